@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,6 +21,14 @@ type crowdTask struct {
 	Locks   int
 	Waiters int           // for each lock, each of which enters again and again
 	Time    time.Duration // for which they do
+}
+
+// tally is what came of a crowdTask.
+type tally struct {
+	Entries  []int         // of each caller, within the task's time
+	Handoffs int           // entries after one at another peer, within that time
+	Ever     int           // the same, over the life of the processes
+	CPU      time.Duration // over that life
 }
 
 // crowdChild joins as one peer and, when it is told that all have joined, lets its
@@ -46,6 +55,8 @@ func crowdChild(in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithDeadline(context.Background(), end.Add(lead))
 	defer cancel()
 	counts := make([]int, task.Locks*task.Waiters)
+	last := make([]conch.Token, task.Locks) // each is guarded by its lock
+	var handoffs, ever atomic.Int64
 	var callers sync.WaitGroup
 	for i := range counts {
 		callers.Go(func() {
@@ -55,8 +66,15 @@ func crowdChild(in io.Reader, out io.Writer) error {
 				if err != nil {
 					return
 				}
+				var handoff int64
+				if hold.Token() != last[i%task.Locks]+1 {
+					handoff = 1
+				}
+				last[i%task.Locks] = hold.Token()
+				ever.Add(handoff)
 				if now := time.Now(); now.After(begin) && now.Before(end) {
 					counts[i]++
+					handoffs.Add(handoff)
 				}
 				if hold.Unlock() != nil {
 					return
@@ -65,20 +83,22 @@ func crowdChild(in io.Reader, out io.Writer) error {
 		})
 	}
 	callers.Wait()
-	if err := json.NewEncoder(out).Encode(counts); err != nil {
+	if err := json.NewEncoder(out).Encode(tally{Entries: counts, Handoffs: int(handoffs.Load()), Ever: int(ever.Load())}); err != nil {
 		return err
 	}
 	_, err = io.Copy(io.Discard, lines)
 	return err
 }
 
-// crowd runs peers with many callers, and returns how often each entered.
-func crowd(b *testing.B, peers int, task crowdTask) []int {
+// crowd runs three peers that together have so many waiters for each lock.
+func crowd(b *testing.B, locks, waiters int) (all tally) {
 	b.Helper()
+	const peers = 3
+	task := crowdTask{Locks: locks, Time: crowdTime}
 	task.Config.Peers = addresses(b, peers)
 	var processes []*child
 	for i := range peers {
-		task.Config.Name = string(rune('a' + i))
+		task.Config.Name, task.Waiters = string(rune('a'+i)), (waiters+i)/peers
 		text, err := json.Marshal(task)
 		if err != nil {
 			b.Fatal(err)
@@ -91,16 +111,18 @@ func crowd(b *testing.B, peers int, task crowdTask) []int {
 	for _, p := range processes {
 		fmt.Fprintln(p.in, "go")
 	}
-	var all []int
 	for _, p := range processes {
-		var counts []int
-		if err := json.Unmarshal([]byte(p.line(b)), &counts); err != nil {
+		var one tally
+		if err := json.Unmarshal([]byte(p.line(b)), &one); err != nil {
 			b.Fatal(err)
 		}
-		all = append(all, counts...)
+		all.Entries = append(all.Entries, one.Entries...)
+		all.Handoffs += one.Handoffs
+		all.Ever += one.Ever
 	}
 	for _, p := range processes {
 		p.finish(b)
+		all.CPU += p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()
 	}
 	return all
 }
@@ -125,24 +147,28 @@ func total(counts []int) (sum int) {
 // crowdTime is for how long callers compete.
 const crowdTime = 3 * time.Second
 
-// BenchmarkCrowd is 30 callers at 3 peers that want one lock all the time: how
-// fair it is, and how many entries there are of those that the delay of a handoff
-// allows, which is measured before, with one caller at each peer. Run it with
+// BenchmarkCrowd is callers at 3 peers that want one lock all the time: how fair it is, what a
+// handoff costs all peers together, and how many entries there are of those that the delay of a
+// handoff allows, which is measured before, with one caller at each peer. Run it with
 // -benchtime 1x.
 func BenchmarkCrowd(b *testing.B) {
-	b.Run("relay/peers=3/waiters=30", func(b *testing.B) {
-		for range b.N {
-			stays := compete(b, 3, peerTask{Entries: 5000})
-			stays = stays[len(stays)/20 : len(stays)/2] // before the first is done
-			each := time.Duration(stays[len(stays)-1].Enter-stays[0].Enter) / time.Duration(len(stays)-1)
-			counts := crowd(b, 3, crowdTask{Locks: 1, Waiters: 10, Time: crowdTime})
-			rate := float64(total(counts)) / crowdTime.Seconds()
-			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(jain(counts), "jain")
-			b.ReportMetric(rate, "entries/s")
-			b.ReportMetric(100*rate*each.Seconds(), "%-of-handoffs")
-		}
-	})
+	for _, waiters := range []int{3, 10, 30} {
+		b.Run(fmt.Sprintf("relay/peers=3/waiters=%d", waiters), func(b *testing.B) {
+			for range b.N {
+				stays := compete(b, 3, peerTask{Entries: 5000})
+				stays = stays[len(stays)/20 : len(stays)/2] // before the first is done
+				each := time.Duration(stays[len(stays)-1].Enter-stays[0].Enter) / time.Duration(len(stays)-1)
+				t := crowd(b, 1, waiters)
+				rate := float64(total(t.Entries)) / crowdTime.Seconds()
+				b.ReportMetric(0, "ns/op")
+				b.ReportMetric(jain(t.Entries), "jain")
+				b.ReportMetric(rate, "entries/s")
+				b.ReportMetric(float64(t.Handoffs)/crowdTime.Seconds(), "handoffs/s")
+				b.ReportMetric(float64(t.CPU.Microseconds())/float64(t.Ever), "cpu-us/handoff")
+				b.ReportMetric(100*rate*each.Seconds(), "%-of-handoffs")
+			}
+		})
+	}
 }
 
 // BenchmarkLocks is entries a second in all, where a caller at each of three peers
@@ -151,7 +177,9 @@ func BenchmarkLocks(b *testing.B) {
 	for locks := 1; locks <= 64; locks *= 2 {
 		b.Run(fmt.Sprintf("relay/peers=3/locks=%d", locks), func(b *testing.B) {
 			for range b.N {
-				counts := crowd(b, 3, crowdTask{Locks: locks, Waiters: 1, Time: crowdTime})
+				t := crowd(b, locks, 3)
+				counts := t.Entries
+				b.ReportMetric(float64(t.Handoffs)/crowdTime.Seconds(), "handoffs/s")
 				b.ReportMetric(0, "ns/op")
 				b.ReportMetric(float64(total(counts))/crowdTime.Seconds(), "entries/s")
 				least := 1.0
