@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/compare"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 )
 
 // compareOptions are the flags of conch compare.
@@ -203,7 +204,7 @@ func (o *compareOptions) simulate(cmd *cobra.Command, p *compare.Plan, r *compar
 
 func (o *compareOptions) interrupted(cmd *cobra.Command, r *compare.Result) error {
 	if cmd.Context().Err() != nil {
-		return fmt.Errorf("interrupted after %s", count(len(r.Rows), "run"))
+		return fmt.Errorf("interrupted after %s", wording.Count(len(r.Rows), "run"))
 	}
 	return nil
 }
@@ -222,7 +223,7 @@ func (o *compareOptions) print(w io.Writer, r *compare.Result) error {
 		kind = "real processes on this machine"
 	}
 	if !o.deaths {
-		fmt.Fprintf(w, "%s, seed %d, %s a run\n\n", kind, o.seed, count(o.entries, "entry"))
+		fmt.Fprintf(w, "%s, seed %d, %s a run\n\n", kind, o.seed, wording.Count(o.entries, "entry"))
 	}
 	return r.WriteText(w)
 }

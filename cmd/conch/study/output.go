@@ -99,17 +99,6 @@ func (o *output) commit() error {
 	return nil
 }
 
-// count writes a number of things: "1 peer", "3 peers", "3 entries".
-func count(n int, thing string) string {
-	switch {
-	case n == 1:
-		return "1 " + thing
-	case strings.HasSuffix(thing, "y"):
-		return fmt.Sprintf("%d %sies", n, strings.TrimSuffix(thing, "y"))
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
-}
-
 // writeJSON writes a file that people can read, too.
 func writeJSON(path string, v any) error {
 	f, err := os.Create(path)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/lab/sim"
 )
 
@@ -90,15 +91,15 @@ func (r *simResult) set(s sim.Stats) {
 
 func (r *simResult) writeText(w io.Writer) error {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "\n%s in %s", count(r.Entries, "entry"), count(r.Steps, "step"))
+	fmt.Fprintf(&b, "\n%s in %s", wording.Count(r.Entries, "entry"), wording.Count(r.Steps, "step"))
 	if len(r.EntriesByPeer) > 1 {
 		fmt.Fprintf(&b, "; by peer: %s", strings.Trim(fmt.Sprint(r.EntriesByPeer), "[]"))
 	}
 	fmt.Fprintf(&b, "\n%.2f messages per entry, and %.2f of upkeep\n", r.MessagesPerEntry, r.UpkeepPerEntry)
 	fmt.Fprintf(&b, "handoff  %s\nwait     %s\n", r.Handoff, r.Wait)
-	fmt.Fprintf(&b, "%s given up, %s lost\n", count(r.Cancelled, "request"), count(r.Lost, "hold"))
+	fmt.Fprintf(&b, "%s given up, %s lost\n", wording.Count(r.Cancelled, "request"), wording.Count(r.Lost, "hold"))
 	if r.NotesRead > 0 {
-		fmt.Fprintf(&b, "notes    %d set, and read %s\n", r.NotesSet, count(r.NotesRead, "time"))
+		fmt.Fprintf(&b, "notes    %d set, and read %s\n", r.NotesSet, wording.Count(r.NotesRead, "time"))
 	}
 	if len(r.happened) > 0 {
 		fmt.Fprintf(&b, "faults   %s\n", strings.Join(r.happened, ", "))
@@ -132,6 +133,6 @@ func shorten(story string) string {
 		return story
 	}
 	half := simStoryLines / 2
-	out := fmt.Sprintf("... %s left out; --json has them ...\n", count(left, "line"))
+	out := fmt.Sprintf("... %s left out; --json has them ...\n", wording.Count(left, "line"))
 	return strings.Join(slices.Concat(lines[:half], []string{out}, lines[len(lines)-half:]), "")
 }

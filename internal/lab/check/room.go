@@ -3,9 +3,9 @@ package check
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -177,6 +177,5 @@ func tell(holds []*hold) (string, []trace.Pos) {
 			lines = append(lines, h.end)
 		}
 	}
-	last := len(names) - 1
-	return strings.Join(names[:last], ", ") + " and " + names[last], lines
+	return wording.List(names), lines
 }

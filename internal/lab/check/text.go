@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"github.com/conchlock/conch/internal/lab/report/wording"
 )
 
 // WriteText writes the report for people: totals first, then the verdict with
@@ -20,10 +22,10 @@ func (r *Report) WriteText(w io.Writer) error {
 
 func (r *Report) totals(b *strings.Builder) {
 	t := &r.Totals
-	fmt.Fprintf(b, "%s, %s, %s in %s\n", count(t.Peers, "peer"), count(t.Locks, "lock"), plural(t.Entries, "entry", "entries"), shortTime(t.SpanNanoseconds))
+	fmt.Fprintf(b, "%s, %s, %s in %s\n", wording.Count(t.Peers, "peer"), wording.Count(t.Locks, "lock"), wording.Count(t.Entries, "entry"), shortTime(t.SpanNanoseconds))
 	row(b, "messages", "%.2f an entry (%d for locks; upkeep %d, about no single lock %d)", t.PerEntry, t.Messages, t.Upkeep, t.NoLock)
 	if t.Shared > 0 {
-		row(b, "shared", "%s took a part of a lock", plural(t.Shared, "entry", "entries"))
+		row(b, "shared", "%s took a part of a lock", wording.Count(t.Shared, "entry"))
 	}
 	back := ""
 	if t.Wait.ClockBack > 0 {
@@ -34,17 +36,17 @@ func (r *Report) totals(b *strings.Builder) {
 	if len(r.Locks) == 1 {
 		l := &r.Locks[0]
 		row(b, "fairness", "%.2f by entries, %.2f by mean waiting time (Jain's index, 1.00 is even); overtaken at most %s",
-			l.JainEntries, l.JainWait, count(l.Overtaken, "time"))
+			l.JainEntries, l.JainWait, wording.Count(l.Overtaken, "time"))
 		return
 	}
 	for i := range r.Locks {
 		l := &r.Locks[i]
 		if i == locksShown {
-			row(b, "", "and %s more", count(t.Locks-i, "lock"))
+			row(b, "", "and %s more", wording.Count(t.Locks-i, "lock"))
 			break
 		}
 		row(b, "", "lock %q: %s, %.2f messages an entry, longest wait %s, fairness %.2f, overtaken at most %s",
-			l.Name, plural(l.Entries, "entry", "entries"), l.PerEntry, shortTime(l.Wait.Max), l.JainEntries, count(l.Overtaken, "time"))
+			l.Name, wording.Count(l.Entries, "entry"), l.PerEntry, shortTime(l.Wait.Max), l.JainEntries, wording.Count(l.Overtaken, "time"))
 	}
 }
 
@@ -59,21 +61,21 @@ func (r *Report) rest(b *strings.Builder) {
 	t := &r.Totals
 	for _, p := range r.Peers {
 		if p.Kills > 0 {
-			row(b, "killed", "%s, %s", p.Name, count(p.Kills, "time"))
+			row(b, "killed", "%s, %s", p.Name, wording.Count(p.Kills, "time"))
 		}
 		if p.End == "the record ends" && p.Events > 0 {
 			row(b, "no end", "the record of %s ends without a stop: it still runs, was killed, or could not write it", p.Name)
 		}
 	}
 	if t.Cancelled+t.RequestsDied > 0 {
-		row(b, "given up", "%s cancelled, %d ended with the death of the peer", count(t.Cancelled, "request"), t.RequestsDied)
+		row(b, "given up", "%s cancelled, %d ended with the death of the peer", wording.Count(t.Cancelled, "request"), t.RequestsDied)
 	}
 	if t.Lost+t.Died+t.Inside > 0 {
-		row(b, "no exit", "%s lost, %d ended with the death of the peer, %d still there when the record ends", count(t.Lost, "hold"), t.Died, t.Inside)
+		row(b, "no exit", "%s lost, %d ended with the death of the peer, %d still there when the record ends", wording.Count(t.Lost, "hold"), t.Died, t.Inside)
 	}
 	for i, x := range r.Broken {
 		if i == brokenShown {
-			row(b, "", "and %s more", count(len(r.Broken)-i, "hold"))
+			row(b, "", "and %s more", wording.Count(len(r.Broken)-i, "hold"))
 			break
 		}
 		where := ""
@@ -86,7 +88,7 @@ func (r *Report) rest(b *strings.Builder) {
 		row(b, "still waits", "%s, request %s for lock %q (%s)", o.Peer, o.Request, o.Lock, o.Line)
 	}
 	if more := t.Open - len(r.Open); more > 0 {
-		row(b, "", "and %s more", count(more, "request"))
+		row(b, "", "and %s more", wording.Count(more, "request"))
 	}
 }
 
@@ -129,21 +131,12 @@ func (r *Report) verdict(b *strings.Builder) {
 		}
 	}
 	if r.Omitted > 0 {
-		fmt.Fprintf(b, "and %s more\n", count(r.Omitted, "finding"))
+		fmt.Fprintf(b, "and %s more\n", wording.Count(r.Omitted, "finding"))
 	}
 }
 
 func row(b *strings.Builder, label, format string, args ...any) {
 	fmt.Fprintf(b, "  %-11s "+format+"\n", append([]any{label}, args...)...)
-}
-
-func count(n int, what string) string { return plural(n, what, what+"s") }
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }
 
 // shortTime writes a duration with two or three figures.

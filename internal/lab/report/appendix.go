@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/report/document"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/plain"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -57,7 +58,7 @@ func (r *run) logOf(reader *trace.Reader, most int, locks bool) ([]document.Bloc
 	note := func(text string) { log.Lines = append(log.Lines, document.LogLine{Text: text, Strong: true}) }
 	skipped := func() {
 		if left > 0 {
-			note(fmt.Sprintf("%s left out here; %s in the run's folder has them", count(left, "line"), open))
+			note(fmt.Sprintf("%s left out here; %s in the run's folder has them", wording.Count(left, "line"), open))
 			left = 0
 		}
 	}
@@ -176,7 +177,7 @@ func (r *run) section(most int) ([]document.Block, error) {
 	case lines.Err() != nil:
 		blocks = append(blocks, document.Paragraph{Kind: document.Key, Text: say("It cannot be read on: ", lines.Err().Error())})
 	case n > most:
-		blocks = append(blocks, document.Paragraph{Kind: document.Remark, Text: say(count(n-most, "more line"), " are in the run's folder.")})
+		blocks = append(blocks, document.Paragraph{Kind: document.Remark, Text: say(wording.Count(n-most, "more line"), " are in the run's folder.")})
 	}
 	return blocks, nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/report/document"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 )
 
 // asked lists what the assignment asks for and, for each, how it is met and
@@ -38,7 +39,7 @@ func asked(runs []*run, o *Options) []document.Block {
 	row("T4", "Nodes find each other: from a file of addresses, from the command line, or through Serf.",
 		discovered(), nil)
 	row("T5", "It is shown with at least three nodes.", say("The nodes are real processes on one machine."),
-		func(r *run) document.Text { return say(to(r.id("setting"), count(len(r.peers), "peer"))) })
+		func(r *run) document.Text { return say(to(r.id("setting"), wording.Count(len(r.peers), "peer"))) })
 	row("T6", "The logs show the sequence of messages that leads to an entry.",
 		say("Every message is logged where it is sent and where it is received, with its Lamport time and the reason. A program puts the logs into causal order."),
 		func(r *run) document.Text { return r.sequence() })
@@ -125,7 +126,7 @@ func (r *run) allEntries() document.Span {
 // answered says what became of the requests.
 func (r *run) answered() string {
 	t := &r.verdict.Totals
-	text := fmt.Sprintf("%s, %d of them still waiting when the logs end", count(t.Entries+t.Cancelled+t.RequestsDied+t.Open, "request"), t.Open)
+	text := fmt.Sprintf("%s, %d of them still waiting when the logs end", wording.Count(t.Entries+t.Cancelled+t.RequestsDied+t.Open, "request"), t.Open)
 	if t.Cancelled+t.RequestsDied > 0 {
 		text += fmt.Sprintf(" (%d given up, %d ended with their peers)", t.Cancelled, t.RequestsDied)
 	}

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/spacetime"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -39,7 +39,7 @@ func (r *run) order() ([]document.Block, error) {
 	}
 	blocks = append(blocks, t)
 	if n := len(l.entries) - listMax; n > 0 {
-		blocks = append(blocks, document.Paragraph{Kind: document.Remark, Text: say(count(n, "more entry"), " follow; ", mono("conch explain DIR --entry K"), " tells about each of them.")})
+		blocks = append(blocks, document.Paragraph{Kind: document.Remark, Text: say(wording.Count(n, "more entry"), " follow; ", mono("conch explain DIR --entry K"), " tells about each of them.")})
 	}
 	list, err := r.tell(l, l.entries[:min(len(l.entries), whyMax)]...)
 	if err != nil {
@@ -63,26 +63,24 @@ func (r *run) entryRow(e *entry) []document.Text {
 		row[3] = say(fmt.Sprintf("%d (%s)", e.token, trace.Portion(e.share)))
 	}
 	if e.asked > 0 {
-		row[4], row[6] = say(ms(e.waited())), say(r.line(e.askedPos, false))
+		row[4], row[6] = say(wording.Milliseconds(e.waited())), say(r.line(e.askedPos, false))
 	}
 	switch {
 	case e.ended == 0:
 		row[8] = say("still inside")
 	case e.how == trace.Exit:
-		row[5], row[8] = say(ms(e.endedAt.Sub(e.at))), say(r.line(e.endPos, false))
+		row[5], row[8] = say(wording.Milliseconds(e.endedAt.Sub(e.at))), say(r.line(e.endPos, false))
 	case e.how == trace.Lost:
-		row[5], row[8] = say(ms(e.endedAt.Sub(e.at))), say("lost, ", r.line(e.endPos, false))
+		row[5], row[8] = say(wording.Milliseconds(e.endedAt.Sub(e.at))), say("lost, ", r.line(e.endPos, false))
 	case e.how == trace.Enter:
 		row[8] = say("before ", r.line(e.endPos, false))
 	case e.how == trace.Start:
 		row[8] = say("killed; back at ", r.line(e.endPos, false))
 	default:
-		row[5], row[8] = say(ms(e.endedAt.Sub(e.at))), say("killed, ", r.line(e.endPos, false))
+		row[5], row[8] = say(wording.Milliseconds(e.endedAt.Sub(e.at))), say("killed, ", r.line(e.endPos, false))
 	}
 	return row
 }
-
-func ms(d time.Duration) string { return fmt.Sprintf("%.2f ms", d.Seconds()*1000) }
 
 // overview draws the beginning of the run, all of it if it is short.
 func (r *run) overview() ([]document.Block, error) {
@@ -165,7 +163,7 @@ func (r *run) rows(x told) document.Table {
 	}
 	for i, row := range x.story.Rows {
 		if i == rowsMax {
-			t.Rows = append(t.Rows, []document.Text{nil, nil, say(count(len(x.story.Rows)-rowsMax, "more row"), "; ", mono("conch explain"), " has them")})
+			t.Rows = append(t.Rows, []document.Text{nil, nil, say(wording.Count(len(x.story.Rows)-rowsMax, "more row"), "; ", mono("conch explain"), " has them")})
 			break
 		}
 		var lines []string
@@ -186,14 +184,14 @@ func (r *run) parts(x told) document.Block {
 	t := document.Table{
 		Head:    []document.Text{say("took"), say("what it waited for"), say("from"), say("to")},
 		Columns: []document.Column{document.Right},
-		Caption: say("Where the time went. The parts add up to ", ms(x.story.Waited), "."),
+		Caption: say("Where the time went. The parts add up to ", wording.Milliseconds(x.story.Waited), "."),
 	}
 	for _, p := range x.story.Parts {
 		text := say(p.Text)
 		if p.Largest && len(x.story.Parts) > 1 {
 			text = append(text, bold(" (the longest)"))
 		}
-		t.Rows = append(t.Rows, []document.Text{say(ms(p.Took)), text, say(r.at(p.Begin, false)), say(r.at(p.End, false))})
+		t.Rows = append(t.Rows, []document.Text{say(wording.Milliseconds(p.Took)), text, say(r.at(p.Begin, false)), say(r.at(p.End, false))})
 	}
 	return t
 }
@@ -228,7 +226,7 @@ func (r *run) broken() ([]document.Block, error) {
 		blocks = append(blocks, of...)
 	}
 	if n > most {
-		blocks = append(blocks, document.Paragraph{Kind: document.Remark, Text: say(count(n-most, "more hold"), " ended without an exit; the verdict lists them.")})
+		blocks = append(blocks, document.Paragraph{Kind: document.Remark, Text: say(wording.Count(n-most, "more hold"), " ended without an exit; the verdict lists them.")})
 	}
 	return blocks, nil
 }

@@ -112,14 +112,3 @@ func (r *run) places(list []string, page bool) document.Text {
 	}
 	return t
 }
-
-// count writes a number of things: "1 peer", "3 peers", "3 entries".
-func count(n int, thing string) string {
-	switch {
-	case n == 1:
-		return "1 " + thing
-	case strings.HasSuffix(thing, "y"):
-		return fmt.Sprintf("%d %sies", n, strings.TrimSuffix(thing, "y"))
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
-}

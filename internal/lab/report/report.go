@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/lab/report/document"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 )
 
 // Options say what stands around the runs.
@@ -117,7 +118,7 @@ func (r *run) title() string {
 
 // what says who ran what.
 func (r *run) what() string {
-	what := count(len(r.peers), "peer")
+	what := wording.Count(len(r.peers), "peer")
 	if name := r.algorithm(); name != "" {
 		what += ", " + name
 	}
@@ -193,7 +194,7 @@ func (r *run) examples() ([]document.Block, error) {
 	if busiest := r.lock.busiest(); busiest != nil && busiest != e {
 		more, err := r.full(busiest, r.id("contended"), fmt.Sprintf("A contended entry: entry %d, of %s", busiest.number, busiest.peer),
 			func(x told) document.Text {
-				return say(fmt.Sprintf("%s came between its request and its entry.", count(len(x.story.Between), "hold")))
+				return say(fmt.Sprintf("%s came between its request and its entry.", wording.Count(len(x.story.Between), "hold")))
 			})
 		if err != nil {
 			return nil, err

@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/lab/report/story"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
 	"github.com/conchlock/conch/internal/trace/tracetest"
 )
@@ -121,7 +122,7 @@ func TestNumbersAgree(t *testing.T) {
 		wants := []string{"Verdict: " + verdictIn(verdict.Verdict), fmt.Sprintf("the logs have %d event", verdict.Totals.Events)}
 		if l := r.figures(); l != nil && l.Entries > 0 {
 			wants = append(wants,
-				fmt.Sprintf("mean | %.2f | %s for %s", l.PerEntry, count(l.Messages, "message"), count(l.Entries, "entry")),
+				fmt.Sprintf("mean | %.2f | %s for %s", l.PerEntry, wording.Count(l.Messages, "message"), wording.Count(l.Entries, "entry")),
 				fmt.Sprintf("messages for an entry, median | %d |", l.Cost.Median),
 				fmt.Sprintf("messages for an entry, most | %d |", l.Cost.Max),
 				fmt.Sprintf("fairness by entries | %.2f |", l.JainEntries),

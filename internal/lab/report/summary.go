@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/story"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 )
 
 const (
@@ -95,11 +96,11 @@ func verdictOf(runs []*run) document.Text {
 			text = append(text, bold("It is unknown whether "+strings.ToLower(name[:1])+name[1:]+" is sound. "))
 		}
 		if f := r.reason(); f != nil {
-			text = append(text, say(cut(capital(f.Text), 300), ". ")...)
+			text = append(text, say(wording.Cut(capital(f.Text), 300), ". ")...)
 		}
 	}
 	if told > most {
-		text = append(text, say(count(told-most, "more run"), " are not known to be sound.")...)
+		text = append(text, say(wording.Count(told-most, "more run"), " are not known to be sound.")...)
 	}
 	return text
 }
@@ -112,14 +113,6 @@ func everyRequest(runs []*run) string {
 		}
 	}
 	return "every request"
-}
-
-// cut shortens a text that is too long.
-func cut(text string, most int) string {
-	if letters := []rune(text); len(letters) > most {
-		return string(letters[:most-1]) + "\u2026"
-	}
-	return text
 }
 
 // atAGlance is a run in the summary: a picture as high as that, who waited longest, and
@@ -139,7 +132,7 @@ func (r *run) atAGlance(high float64) ([]document.Block, error) {
 		caption += fmt.Sprintf(" These are entries %d to %d of %d.", t.first+1, t.end, len(r.lock.entries))
 	}
 	if len(r.locks) > 1 {
-		caption += fmt.Sprintf(" The lock is %q, one of %d.", cut(r.lock.name, 60), len(r.locks))
+		caption += fmt.Sprintf(" The lock is %q, one of %d.", wording.Cut(r.lock.name, 60), len(r.locks))
 	}
 	if more := len(r.peers) - len(t.peers); more > 0 {
 		caption += fmt.Sprintf(" %s not shown.", capital(areMore(more, "peer")))
@@ -163,7 +156,7 @@ func areMore(n int, thing string) string {
 	if n == 1 {
 		return "1 more " + thing + " is"
 	}
-	return count(n, "more "+thing) + " are"
+	return wording.Count(n, "more "+thing) + " are"
 }
 
 // longestWait says which entry was waited for longest, and why.
@@ -228,7 +221,7 @@ func causes(s *story.Story) []*cause {
 
 // waitedFor says what took most of the time until an entry.
 func (r *run) waitedFor(s *story.Story) string {
-	const most = 2
+	const most, named = 2, 4 // causes, and peers of each
 	var said []string
 	for _, c := range causes(s) {
 		if len(said) == most || c.took < s.Waited/8 {
@@ -241,9 +234,9 @@ func (r *run) waitedFor(s *story.Story) string {
 		text := c.text
 		switch {
 		case c.kind == story.Inside:
-			text = names(c.peers) + was + "inside"
+			text = wording.Some(c.peers, named) + was + "inside"
 		case c.kind == story.Local:
-			text = names(c.peers) + was + "at work"
+			text = wording.Some(c.peers, named) + was + "at work"
 		case c.kind == story.Message:
 			text = "messages were on their way"
 		case c.token > 0:
@@ -262,18 +255,6 @@ func (r *run) holder(token algo.Token) string {
 		}
 	}
 	return "the last holder"
-}
-
-// names lists some names.
-func names(list []string) string {
-	const most = 4
-	if more := len(list) - most; more > 0 {
-		return strings.Join(list[:most], ", ") + fmt.Sprintf(" and %d more", more)
-	}
-	if n := len(list); n > 1 {
-		return strings.Join(list[:n-1], ", ") + " and " + list[n-1]
-	}
-	return strings.Join(list, "")
 }
 
 // crashes says which peers were killed or lost the lock, and how it went on.
@@ -343,7 +324,7 @@ func keyFigures(runs []*run, whole bool) document.Table {
 		t.Rows = append(t.Rows, row)
 	}
 	if more := len(runs) - summaryTable; more > 0 {
-		t.Caption = say(count(more, "more run"), " are not in this table.")
+		t.Caption = say(wording.Count(more, "more run"), " are not in this table.")
 	}
 	return t
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/report/document"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 )
 
 // verdictIn says in a few words what a verdict is.
@@ -83,7 +84,7 @@ func (r *run) judged() []document.Block {
 		list.Items = append(list.Items, []document.Block{document.Paragraph{Text: item}})
 	}
 	if v.Omitted > 0 {
-		list.Items = append(list.Items, []document.Block{document.Paragraph{Text: say("and ", count(v.Omitted, "more finding"))}})
+		list.Items = append(list.Items, []document.Block{document.Paragraph{Text: say("and ", wording.Count(v.Omitted, "more finding"))}})
 	}
 	for _, o := range v.Open {
 		list.Items = append(list.Items, []document.Block{document.Paragraph{Text: say(bold(string(o.Peer)), " still waits for lock ", quote(o.Lock), " when the record ends: request ", mono(o.Request), " (", r.at(o.Line, true), ")")}})
@@ -107,10 +108,10 @@ func (r *run) setting() []document.Block {
 		algorithm = fmt.Sprintf("%d different algorithms (%v), so they refused each other", len(v.Runs), v.Runs)
 	}
 	text := say(fmt.Sprintf("%s with %s, %s in %s from %s on; the logs have %s. The folder of the run is called ",
-		count(len(r.peers), "peer"), algorithm, count(v.Totals.Entries, "entry"), time.Duration(v.Totals.SpanNanoseconds).Round(time.Millisecond),
-		r.begin.UTC().Format("2006-01-02 15:04:05 UTC"), count(v.Totals.Events, "event")), mono(r.name), ".")
+		wording.Count(len(r.peers), "peer"), algorithm, wording.Count(v.Totals.Entries, "entry"), time.Duration(v.Totals.SpanNanoseconds).Round(time.Millisecond),
+		r.begin.UTC().Format("2006-01-02 15:04:05 UTC"), wording.Count(v.Totals.Events, "event")), mono(r.name), ".")
 	if len(r.locks) > 1 && r.lock != nil {
-		text = append(text, say(fmt.Sprintf(" There are %s; this part is about ", count(len(r.locks), "lock")), quote(r.lock.name), ".")...)
+		text = append(text, say(fmt.Sprintf(" There are %s; this part is about ", wording.Count(len(r.locks), "lock")), quote(r.lock.name), ".")...)
 	}
 	blocks = append(blocks, document.Paragraph{Text: text})
 	t := document.Table{
@@ -134,7 +135,7 @@ func (r *run) otherLocks() document.Block {
 	t := document.Table{Head: []document.Text{say("lock"), say("entries")}, Columns: []document.Column{document.Left, document.Right}, Caption: say("The locks.")}
 	for i, l := range r.byEntries() {
 		if i == most {
-			t.Caption = say("The locks with the most entries, of ", count(len(r.locks), "lock"), ".")
+			t.Caption = say("The locks with the most entries, of ", wording.Count(len(r.locks), "lock"), ".")
 			break
 		}
 		t.Rows = append(t.Rows, []document.Text{say(quote(l.name)), say(len(l.entries))})

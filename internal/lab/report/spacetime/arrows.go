@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/internal/lab/report/drawing"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 )
 
 // drawn is what a page shows of a message, and what is to be written along it.
@@ -198,12 +199,12 @@ func (p *page) drawPart(a *arrow, list []*arrow) drawn {
 }
 
 // label is what is written along an arrow. The @ tells a message called token from a hold.
-func label(a *arrow) string { return fmt.Sprintf("%s @%d", shorten(a.kind, 24), a.clock) }
+func label(a *arrow) string { return fmt.Sprintf("%s @%d", wording.Cut(a.kind, 24), a.clock) }
 
 // tip tells all about a message.
 func (p *page) tip(a *arrow) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s from %s to %s, sent at Lamport time %d", shorten(a.kind, 60), p.peers[a.from], p.peers[a.to], a.clock)
+	fmt.Fprintf(&b, "%s from %s to %s, sent at Lamport time %d", wording.Cut(a.kind, 60), p.peers[a.from], p.peers[a.to], a.clock)
 	if a.upkeep {
 		b.WriteString(", upkeep")
 	}
@@ -214,7 +215,7 @@ func (p *page) tip(a *arrow) string {
 		b.WriteString(", not received in the record")
 	}
 	if a.why != "" {
-		b.WriteString(": " + shorten(a.why, 160))
+		b.WriteString(": " + wording.Cut(a.why, 160))
 	}
 	return b.String()
 }

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strconv"
 	"time"
-	"unicode/utf8"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/report/story"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -352,15 +352,7 @@ func (s *step) tip(e *trace.Merged) {
 	if e.Reason != "" && e.Kind != trace.Note {
 		text += ": " + e.Reason
 	}
-	s.tips = append(s.tips, shorten(text, 160))
-}
-
-// shorten cuts a text after so many characters.
-func shorten(text string, most int) string {
-	if utf8.RuneCountInString(text) <= most {
-		return text
-	}
-	return string([]rune(text)[:max(most-1, 0)]) + "…"
+	s.tips = append(s.tips, wording.Cut(text, 160))
 }
 
 func later(a, b time.Time) time.Time {

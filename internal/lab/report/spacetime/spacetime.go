@@ -13,11 +13,11 @@ package spacetime
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/report/story"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -216,11 +216,5 @@ func (c *collector) quotedLocks() string {
 		names = append(names, fmt.Sprintf("%q", name))
 	}
 	slices.Sort(names)
-	if len(names) > most {
-		names = append(names[:most], fmt.Sprintf("%d more", len(names)-most))
-	}
-	if len(names) == 1 {
-		return names[0]
-	}
-	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
+	return wording.Some(names, most)
 }

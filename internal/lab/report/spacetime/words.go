@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -38,8 +39,8 @@ func (t *Timeline) title() string {
 	if t.path != nil {
 		return fmt.Sprintf("Entry %d of lock %q: %s, with token %d", t.path.Entry, t.lock, t.path.Peer, t.path.Token)
 	}
-	return fmt.Sprintf("Lock %q: %s, %s, %s", t.lock, count(len(t.peers), "peer", "peers"), count(len(t.entries(0, len(t.rows))), "entry", "entries"),
-		count(len(t.arrows), "message", "messages"))
+	return fmt.Sprintf("Lock %q: %s, %s, %s", t.lock, wording.Count(len(t.peers), "peer"), wording.Count(len(t.entries(0, len(t.rows))), "entry"),
+		wording.Count(len(t.arrows), "message"))
 }
 
 // entry is an entry within the rows that are looked at.
@@ -69,7 +70,7 @@ func (s *sheet) describe(from, to int) string {
 	const most = 20
 	var b strings.Builder
 	fmt.Fprintf(&b, "Space-time diagram: a lifeline for each of %s (%s); time runs downwards, from %s ms to %s ms since the beginning.",
-		count(len(s.peers), "peer", "peers"), s.names(), s.ms(s.rows[from].at), s.ms(s.rows[to-1].until))
+		wording.Count(len(s.peers), "peer"), s.names(), s.ms(s.rows[from].at), s.ms(s.rows[to-1].until))
 	entries := s.entries(from, to)
 	for i, e := range entries {
 		if i == most {
@@ -87,7 +88,7 @@ func (s *sheet) describe(from, to int) string {
 			}
 		}
 	}
-	fmt.Fprintf(&b, " %s", count(sent, "message", "messages"))
+	fmt.Fprintf(&b, " %s", wording.Count(sent, "message"))
 	if lost > 0 {
 		fmt.Fprintf(&b, ", %d of them dropped", lost)
 	}
@@ -163,13 +164,6 @@ func portion(s algo.Share) string {
 		return ""
 	}
 	return " (" + trace.Portion(s) + ")"
-}
-
-func count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return strconv.Itoa(n) + " " + many
 }
 
 func milliseconds(d time.Duration) string {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -171,7 +171,7 @@ func (t *tale) itTook() string {
 	if n := len(took) - most; n > 1 {
 		took = append(took[:most/2:most/2], append([]string{fmt.Sprintf("%d more steps", n)}, took[len(took)-most/2:]...)...)
 	}
-	return " " + after + names(took) + "."
+	return " " + after + wording.List(took) + "."
 }
 
 // ended says how the hold of a part ended, once it has. Others may have
@@ -199,7 +199,7 @@ func wished(p *Part) string {
 func (t *tale) wentAhead() string {
 	var ahead []string
 	unknown := true
-	for _, name := range t.names() {
+	for _, name := range slices.Sorted(maps.Keys(t.peers)) {
 		p := t.peers[name]
 		if p.last.who == t.enter.who {
 			continue
@@ -214,22 +214,14 @@ func (t *tale) wentAhead() string {
 			}
 		}
 	}
-	switch {
-	case len(ahead) == 0:
+	if len(ahead) == 0 {
 		return ""
-	case len(ahead) > most:
-		ahead = append(ahead[:most], fmt.Sprintf("%d more", len(ahead)-most))
 	}
-	text := " It went ahead of older requests that were open: " + names(ahead)
+	text := " It went ahead of older requests that were open: " + wording.Some(ahead, most)
 	if unknown {
 		text += "; it did not know of them"
 	}
 	return text + "."
-}
-
-// names lists the peers, sorted.
-func (t *tale) names() []algo.PeerName {
-	return slices.Sorted(maps.Keys(t.peers))
 }
 
 // open says that a request was neither granted nor given up nor forgotten when
@@ -262,7 +254,7 @@ func length(d time.Duration) string {
 	if d >= time.Second {
 		return fmt.Sprintf("%.2f s", d.Seconds())
 	}
-	return milliseconds(d)
+	return wording.Milliseconds(d)
 }
 
 // ordinal says at which place: first, second, or the 12th.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/conchlock/conch/internal/lab/report/wording"
 )
 
 // finish puts the parts into order and words, and leaves out a peer's own work
@@ -80,20 +82,20 @@ func (s *Story) table() []string {
 			shorts += s.Parts[i].Took
 		}
 	}
-	lines := []string{fmt.Sprintf("It waited %s:", milliseconds(s.Waited))}
+	lines := []string{fmt.Sprintf("It waited %s:", wording.Milliseconds(s.Waited))}
 	for i := range s.Parts {
 		p := &s.Parts[i]
 		if short > 1 && isShort(p) {
 			continue
 		}
-		line := fmt.Sprintf("  %9s  %s", milliseconds(p.Took), p.Text)
+		line := fmt.Sprintf("  %9s  %s", wording.Milliseconds(p.Took), p.Text)
 		if p.Largest && len(s.Parts) > 1 {
 			line += "  <- the longest"
 		}
 		lines = append(lines, line)
 	}
 	if short > 1 {
-		lines = append(lines, fmt.Sprintf("  %9s  in %d short parts", milliseconds(shorts), short))
+		lines = append(lines, fmt.Sprintf("  %9s  in %d short parts", wording.Milliseconds(shorts), short))
 	}
 	if skewed {
 		lines = append(lines, "  The peers' clocks disagree; parts that would be negative are cut.")
@@ -115,7 +117,7 @@ func (s *Story) Lines() []string {
 	case s.ClockBack:
 		title += ", after it asked (its clock was set back in between)."
 	default:
-		title += fmt.Sprintf(", %s after it asked.", milliseconds(s.Waited))
+		title += fmt.Sprintf(", %s after it asked.", wording.Milliseconds(s.Waited))
 	}
 	lines := []string{title, s.Because}
 	width := 0
@@ -127,5 +129,3 @@ func (s *Story) Lines() []string {
 	}
 	return append(lines, s.table()...)
 }
-
-func milliseconds(d time.Duration) string { return fmt.Sprintf("%.2f ms", d.Seconds()*1000) }

@@ -7,9 +7,9 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -159,10 +159,7 @@ func quotedList(all []string) string {
 	for _, lock := range all {
 		names = append(names, fmt.Sprintf("%q", lock))
 	}
-	if len(names) > most {
-		names = append(names[:most], fmt.Sprintf("%d more", len(names)-most))
-	}
-	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
+	return wording.Some(names, most)
 }
 
 // add takes one event.

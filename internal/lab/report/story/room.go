@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -106,10 +107,7 @@ func (t *tale) company() string {
 	for _, enter := range t.beside {
 		list = append(list, fmt.Sprintf("%s (%s)", enter.Peer, mention(enter)))
 	}
-	if n := len(list) - most; n > 0 {
-		list = append(list[:most], fmt.Sprintf("%d more", n))
-	}
-	return "beside " + names(list)
+	return "beside " + wording.Some(list, most)
 }
 
 // mention names the hold of an entry by its token, and says how much of the lock it took.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -43,28 +43,18 @@ func (t *tale) rows() []Row {
 
 // Text says in a sentence what the peer did.
 func (r *Row) Text() string {
-	var b strings.Builder
-	b.WriteString(string(r.Peer))
+	var clauses []string
 	for i, c := range r.Clauses {
-		last := i == len(r.Clauses)-1
-		switch {
-		case i == 0:
-			b.WriteByte(' ')
-		case last:
-			b.WriteString(" and ")
-		default:
-			b.WriteString(", ")
-		}
-		b.WriteString(c.Did)
 		switch {
 		case c.Why == "":
-		case last:
-			b.WriteString(": " + c.Why)
+			clauses = append(clauses, c.Did)
+		case i == len(r.Clauses)-1:
+			clauses = append(clauses, c.Did+": "+c.Why)
 		default:
-			b.WriteString(" (" + c.Why + ")")
+			clauses = append(clauses, c.Did+" ("+c.Why+")")
 		}
 	}
-	return b.String()
+	return string(r.Peer) + " " + wording.List(clauses)
 }
 
 // clauses says what a peer did in one step.
@@ -79,15 +69,15 @@ func (t *tale) clauses(nodes []*node) []Clause {
 			continue
 		}
 		// The same message to several peers is one clause.
-		to := []algo.PeerName{n.Message.To}
+		to := []string{string(n.Message.To)}
 		for i+1 < len(nodes) && sameMessage(n, nodes[i+1]) {
 			i++
-			if !slices.Contains(to, nodes[i].Message.To) { // several holders there may have got one each
-				to = append(to, nodes[i].Message.To)
+			if name := string(nodes[i].Message.To); !slices.Contains(to, name) { // several holders there may have got one each
+				to = append(to, name)
 			}
 			c.Events = append(c.Events, told(nodes[i]))
 		}
-		c.Did, c.Why = "sends "+plain(n.Message.Kind)+" to "+names(to), plain(n.Reason)
+		c.Did, c.Why = "sends "+plain(n.Message.Kind)+" to "+wording.List(to), plain(n.Reason)
 		clauses = append(clauses, c)
 	}
 	return clauses
@@ -162,21 +152,6 @@ func (t *tale) endedWith(n *node) *node {
 // sameMessage says that b is sent in the same words as a.
 func sameMessage(a, b *node) bool {
 	return b.Kind == trace.Send && a.Message.Kind == b.Message.Kind && a.Reason == b.Reason
-}
-
-func names[S ~string](list []S) string {
-	var b strings.Builder
-	for i, name := range list {
-		switch {
-		case i == 0:
-		case i == len(list)-1:
-			b.WriteString(" and ")
-		default:
-			b.WriteString(", ")
-		}
-		b.WriteString(string(name))
-	}
-	return b.String()
 }
 
 // plain makes words from a trace safe to print.
