@@ -70,6 +70,11 @@ type Event struct {
 	Took time.Duration
 }
 
+// Stamp returns the stamp of a Request, by which it is named and ordered.
+func (e *Event) Stamp() algo.Stamp {
+	return algo.Stamp{Time: e.Clock, Peer: e.Peer, Incarnation: e.Incarnation}
+}
+
 // Message is a message as a trace knows it.
 type Message struct {
 	ID     MessageID

@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,12 +90,10 @@ func (l *Log) Close() error {
 	l.closed = true
 	l.mu.Unlock()
 	l.Flush()
-	t := time.NewTimer(logDrain)
-	defer t.Stop()
 	select {
 	case <-l.done:
 		return nil
-	case <-t.C:
+	case <-time.After(logDrain):
 		return errors.New("the log took no more records for 2s, and some are lost: is somebody reading it?")
 	}
 }
@@ -226,10 +225,7 @@ func Phrase(e *Event) string {
 	case Crash:
 		return "was killed"
 	case Note:
-		if e.Reason != "" {
-			return e.Reason
-		}
-		return "does nothing"
+		return cmp.Or(e.Reason, "does nothing")
 	}
 	return "did something unknown: " + strconv.Quote(string(e.Kind))
 }
@@ -249,12 +245,7 @@ func Portion(s algo.Share) string {
 // Tee returns a Recorder that gives every event to each of the recorders, in
 // that order. nil ones are left out.
 func Tee(recorders ...Recorder) Recorder {
-	var t tee
-	for _, r := range recorders {
-		if r != nil {
-			t = append(t, r)
-		}
-	}
+	t := slices.DeleteFunc(slices.Clone(tee(recorders)), func(r Recorder) bool { return r == nil })
 	if len(t) == 1 {
 		return t[0]
 	}

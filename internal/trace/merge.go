@@ -62,15 +62,14 @@ func (p Past) Clone() Past { return Past{seen: slices.Clone(p.seen), Blind: p.Bl
 
 // Sent is a message on its way.
 type Sent struct {
-	ID     MessageID
-	Pos    Pos
-	At     time.Time
-	Index  uint64 // of the send in the sender's trace
-	Kind   string
-	Lock   string
-	Clock  algo.Time
-	Upkeep bool
-	past   *Past // the sender's, apart from its own events
+	ID    MessageID
+	Pos   Pos
+	At    time.Time
+	Index uint64 // of the send in the sender's trace
+	Kind  string
+	Lock  string
+	Clock algo.Time
+	past  *Past // the sender's, apart from its own events
 }
 
 // stream is what a Merger knows of one peer.
@@ -108,6 +107,18 @@ func Merge[S Source](sources ...S) *Merger {
 		m.byName[s.Peer()] = s
 	}
 	return m
+}
+
+// MergeDir returns a Merger over the traces that Dir finds. Its Problems begin with
+// those of Dir.
+func MergeDir(dir string, brief bool) (*Merger, error) {
+	readers, problems, err := Dir(dir, brief)
+	if err != nil {
+		return nil, err
+	}
+	m := Merge(readers...)
+	m.problems = problems
+	return m, nil
 }
 
 // Peers returns the names of the peers, sorted.
@@ -247,12 +258,12 @@ func (m *Merger) send(s *stream, l *Line) {
 		return
 	}
 	if s.snapshot == nil {
-		s.snapshot = &Past{seen: slices.Clone(s.past.seen), Blind: s.past.Blind}
+		s.snapshot = new(s.past.Clone())
 	}
 	k := &s.links[to.who]
 	k.flight = append(k.flight, Sent{
 		ID: l.Message.ID, Pos: l.Pos, At: l.At, Index: s.index, Kind: l.Message.Kind, Lock: l.Lock,
-		Clock: l.Message.Clock, Upkeep: l.Message.Upkeep, past: s.snapshot,
+		Clock: l.Message.Clock, past: s.snapshot,
 	})
 }
 

@@ -84,7 +84,7 @@ type Reader struct {
 func Dir(dir string, brief bool) ([]*Reader, []*Problem, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return nil, nil, folderError(dir, err)
+		return nil, nil, fmt.Errorf("%s: %w", dir, withoutPath(err))
 	}
 	var names []string
 	for _, entry := range entries {
@@ -146,12 +146,12 @@ func traceOf(entry fs.DirEntry) (name string, ok bool) {
 	return entry.Name()[:i], rest == "" || numbered(rest)
 }
 
-func folderError(dir string, err error) error {
-	var pathErr *fs.PathError
-	if errors.As(err, &pathErr) {
-		err = pathErr.Err
+// withoutPath returns what went wrong with a file, for a text that names the file itself.
+func withoutPath(err error) error {
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
+		return pathErr.Err
 	}
-	return fmt.Errorf("%s: %w", dir, err)
+	return err
 }
 
 // NewReader returns a Reader of one peer's trace from in.
@@ -201,7 +201,7 @@ func (r *Reader) Next(l *Line) error {
 		err = r.decoder.decode(text, l)
 		if torn == nil && err == errTorn && !r.order.stopped {
 			// Only a kill leaves such a line, without a line end.
-			torn = r.problem(errTorn.Error())
+			torn = r.problem(errTorn)
 			torn.Disorder = whole
 			continue
 		}
@@ -209,19 +209,19 @@ func (r *Reader) Next(l *Line) error {
 			return torn
 		}
 		if err != nil {
-			return r.problem(err.Error())
+			return r.problem(err)
 		}
 		l.Pos, l.Gap = r.pos, r.gap
 		r.gap = ""
 		if err := r.order.next(l, r.peer, text); err != nil {
-			return r.problem(err.Error())
+			return r.problem(err)
 		}
 		return nil
 	}
 }
 
-func (r *Reader) problem(reason string) *Problem {
-	return &Problem{Pos: r.pos, Reason: reason, Disorder: true}
+func (r *Reader) problem(err error) *Problem {
+	return &Problem{Pos: r.pos, Reason: err.Error(), Disorder: true}
 }
 
 // line returns the next line of the trace, without its line end, and whether
@@ -242,7 +242,7 @@ func (r *Reader) line() (text []byte, whole bool, err error) {
 			return text[:len(text)-1], true, nil
 		}
 		if err != io.EOF {
-			return nil, false, r.unreadable(err)
+			return nil, false, r.problem(withoutPath(err))
 		}
 		r.Close()
 		if len(text) > 0 {
@@ -266,14 +266,6 @@ func (r *Reader) longLine(text []byte) ([]byte, error) {
 	}
 }
 
-func (r *Reader) unreadable(err error) *Problem {
-	var pathErr *fs.PathError
-	if errors.As(err, &pathErr) {
-		err = pathErr.Err
-	}
-	return r.problem(err.Error())
-}
-
 // open opens the next file of the trace.
 func (r *Reader) open() error {
 	if len(r.segments) == 0 {
@@ -287,16 +279,14 @@ func (r *Reader) open() error {
 	case s.Number > r.number+1:
 		r.gap = fmt.Sprintf("what file %d of this trace held is missing", r.number+1)
 	}
-	r.number = s.Number
+	r.number, r.pos = s.Number, Pos{File: s.Path}
 	file, err := OpenFile(s.Path)
 	if err != nil {
-		r.pos = Pos{File: s.Path}
-		return r.unreadable(err)
+		return r.problem(withoutPath(err))
 	}
 	if _, err := file.Seek(s.skipped.bytes, io.SeekStart); err != nil {
 		file.Close()
-		r.pos = Pos{File: s.Path}
-		return r.unreadable(err)
+		return r.problem(withoutPath(err))
 	}
 	r.begin(file, s.Path)
 	r.pos.Line = s.skipped.lines

@@ -3,6 +3,7 @@ package trace
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -57,7 +58,7 @@ func (t *Tail) Look() (changed bool, err error) {
 func (t *Tail) list() ([]fs.FileInfo, error) {
 	entries, err := os.ReadDir(t.dir)
 	if err != nil {
-		return nil, folderError(t.dir, err)
+		return nil, fmt.Errorf("%s: %w", t.dir, withoutPath(err))
 	}
 	var files []fs.FileInfo
 	for _, entry := range entries {

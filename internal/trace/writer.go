@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -53,7 +54,7 @@ type Writer struct {
 	lost    uint64     // events that found no room since the last note
 	last    Event      // the latest event, without its message: where a note would stand
 	torn    int        // bytes cut off by Open, until noted
-	closed  bool
+	closed  bool       // set under both mutexes, so either is enough to read it
 
 	writing sync.Mutex // guards what Flush touches; taken before mu
 	file    *os.File   // nil while it could not be opened again after a rotation
@@ -62,16 +63,13 @@ type Writer struct {
 	size    int64
 	limit   int64 // rotate beyond this size; 0: never
 	err     error // of the last attempt
-	shut    bool  // closed: the file must not be opened again
 }
 
 // Open opens or makes the trace file at path, for appending. A last line that
 // an earlier process could not finish is cut off, and a note says so after
 // the first event.
 func Open(path string, options Options) (*Writer, error) {
-	if options.Buffer == 0 {
-		options.Buffer = bufferDefault
-	}
+	options.Buffer = cmp.Or(options.Buffer, bufferDefault)
 	file, err := openAppend(path)
 	if err != nil {
 		return nil, err
@@ -101,11 +99,7 @@ func openAppend(path string) (*os.File, error) {
 	case errors.Is(err, fs.ErrPermission):
 		mend = "make the folder and the file writable, or choose another folder"
 	}
-	var pathErr *fs.PathError
-	if errors.As(err, &pathErr) {
-		err = pathErr.Err
-	}
-	return nil, fmt.Errorf("trace %s cannot be written: %w; %s", path, err, mend)
+	return nil, fmt.Errorf("trace %s cannot be written: %w; %s", path, withoutPath(err), mend)
 }
 
 // Record takes one event. It encodes it and returns; see Flush.
@@ -180,7 +174,7 @@ func (w *Writer) Flush() {
 // flush writes what there is, and the note about what there could not be. The
 // caller holds writing.
 func (w *Writer) flush() {
-	if w.shut {
+	if w.closed { // the file must not be opened again
 		return
 	}
 	for {
@@ -188,7 +182,7 @@ func (w *Writer) flush() {
 		w.err = w.write()
 		w.mu.Lock()
 		w.waiting = len(w.out)
-		again := w.err == nil && w.lost > 0 && !w.closed
+		again := w.err == nil && w.lost > 0
 		if again {
 			w.noteLost()
 		}
@@ -253,7 +247,6 @@ func (w *Writer) Close() error {
 	w.mu.Lock()
 	w.closed = true
 	w.mu.Unlock()
-	w.shut = true
 	if w.file == nil {
 		return w.err
 	}

@@ -217,11 +217,11 @@ func runDemo(cmd *cobra.Command, o *demoOptions) error {
 // readStories reads the traces of a short run. What is wrong with them is for the verdict to
 // say.
 func readStories(dir, lock string) (*story.Stories, error) {
-	readers, _, err := trace.Dir(dir, true)
+	m, err := trace.MergeDir(dir, true)
 	if err != nil {
 		return nil, err
 	}
-	stories, err := story.Collect(trace.Merge(readers...).Events(), lock)
+	stories, err := story.Collect(m.Events(), lock)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
@@ -293,12 +293,12 @@ const (
 
 // summarize tells what became of the run, in a few lines.
 func (o *demoOptions) summarize(out io.Writer, verdict *check.Report) error {
-	readers, _, err := trace.Dir(o.Dir, true)
+	m, err := trace.MergeDir(o.Dir, true)
 	if err != nil {
 		return exit.With(exit.Unknown, err)
 	}
 	var text strings.Builder
-	l := newLanes(trace.Merge(readers...))
+	l := newLanes(m)
 	l.write(&text, lanesWidth, func(p *lane) string {
 		return fmt.Sprintf("%s, %s sent", wording.Count(p.entries, "entry"), wording.Count(p.messages, "message"))
 	})

@@ -95,14 +95,13 @@ func diagram(cmd *cobra.Command, dir string, o *diagramOptions) error {
 	if options.Begin, err = runBegin(dir); err != nil {
 		return err
 	}
-	readers, problems, err := trace.Dir(dir, true)
+	events, err := trace.MergeDir(dir, true)
 	if err != nil {
 		return err
 	}
-	events := trace.Merge(readers...)
 	timeline, err := spacetime.Collect(events, options)
 	var problem error
-	if problems = append(problems, events.Problems()...); len(problems) > 0 {
+	if problems := events.Problems(); len(problems) > 0 {
 		problem = suspect(dir, problems[0])
 	}
 	if err != nil {

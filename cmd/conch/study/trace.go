@@ -64,15 +64,14 @@ func exportCommand(format, short, long string, write func(w io.Writer, dir strin
 				defer out.discard()
 				w, commit = out, out.commit
 			}
-			readers, problems, err := trace.Dir(args[0], false)
+			events, err := trace.MergeDir(args[0], false)
 			if err != nil {
 				return err
 			}
-			events := trace.Merge(readers...)
 			if err := write(w, args[0], events); err != nil {
 				return err
 			}
-			if problems = append(problems, events.Problems()...); len(problems) > 0 {
+			if problems := events.Problems(); len(problems) > 0 {
 				fmt.Fprintf(cmd.ErrOrStderr(), "conch: the traces have gaps, so the output may have gaps, too: %v; conch check %s reports all problems\n", problems[0], args[0])
 			}
 			return commit()

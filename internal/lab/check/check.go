@@ -17,7 +17,6 @@ package check
 
 import (
 	"errors"
-	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,33 +33,26 @@ const SectionFile = "critical-section.txt"
 // Dir judges the traces in a folder, and the shared file in it, if there is
 // one. The error says that there is nothing to judge.
 func Dir(dir string) (*Report, error) {
-	readers, problems, err := trace.Dir(dir, true)
+	events, err := trace.MergeDir(dir, true)
 	if err != nil {
 		return nil, err
 	}
 	path := filepath.Join(dir, SectionFile)
 	section, err := trace.OpenFile(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return run(trace.Merge(readers...), problems, nil), nil
+		return run(events, nil), nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	defer section.Close()
-	return run(trace.Merge(readers...), problems, readSection(path, section)), nil
-}
-
-// Events is where events come from, in causal order; *trace.Merger is one.
-type Events interface {
-	Peers() []algo.PeerName
-	Events() iter.Seq[*trace.Merged]
-	Problems() []*trace.Problem
+	return run(events, readSection(path, section)), nil
 }
 
 // Run judges all events of a run.
-func Run(events Events) *Report { return run(events, nil, nil) }
+func Run(events *trace.Merger) *Report { return run(events, nil) }
 
-func run(events Events, problems []*trace.Problem, section *section) *Report {
+func run(events *trace.Merger, section *section) *Report {
 	c := &checker{
 		names:  events.Peers(),
 		locks:  make(map[string]*lock),
@@ -72,7 +64,7 @@ func run(events Events, problems []*trace.Problem, section *section) *Report {
 	for e := range events.Events() {
 		c.event(e)
 	}
-	for _, p := range append(problems, events.Problems()...) {
+	for _, p := range events.Problems() {
 		c.problem(p)
 	}
 	c.finish(section)

@@ -171,5 +171,5 @@ func sharedVerdict(run tracetest.Trace, lines []tracetest.Written) Verdict {
 }
 
 func checkWith(events *trace.Merger, text string) *Report {
-	return run(events, nil, readSection(SectionFile, strings.NewReader(text)))
+	return run(events, readSection(SectionFile, strings.NewReader(text)))
 }

@@ -115,7 +115,7 @@ func (c *checker) request(l *lock, t *turn, e *trace.Merged) {
 		c.violation(requests, l.name, []trace.Pos{t.holds[0].enter, e.Pos}, "%s asks while it is inside", e.Peer)
 	}
 	t.asking, t.request, t.at, t.overtaken = true, e.Pos, e.At.Add(-e.Waited), 0
-	t.stamp = algo.Stamp{Time: e.Clock, Peer: e.Peer, Incarnation: e.Incarnation}
+	t.stamp = e.Stamp()
 	t.requests++
 }
 

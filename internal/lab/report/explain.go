@@ -15,11 +15,10 @@ import (
 // kept in memory than what led to the entry, and a few words for each other one. The
 // problem, if there is one, is the first thing that is missing or wrong in the traces.
 func Explain(dir, lock string, k int) (s *story.Story, path *story.Path, problem, err error) {
-	readers, problems, err := trace.Dir(dir, true)
+	m, err := trace.MergeDir(dir, true)
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	m := trace.Merge(readers...)
 	all := &scan{locks: map[string]*scannedLock{}}
 	for e := range m.Events() {
 		all.seq++
@@ -31,7 +30,7 @@ func Explain(dir, lock string, k int) (s *story.Story, path *story.Path, problem
 		}
 		all.hold(e)
 	}
-	if problems = append(problems, m.Problems()...); len(problems) > 0 {
+	if problems := m.Problems(); len(problems) > 0 {
 		problem = problems[0]
 	}
 	if lock, err = story.Choose(slices.Sorted(maps.Keys(all.locks)), lock); err != nil {

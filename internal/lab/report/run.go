@@ -78,14 +78,8 @@ func (r *run) others() string {
 	return text
 }
 
-// merger reads the run once more.
-func (r *run) merger() (*trace.Merger, error) {
-	readers, _, err := trace.Dir(r.dir, true) // its problems are in the verdict
-	if err != nil {
-		return nil, err
-	}
-	return trace.Merge(readers...), nil
-}
+// merger reads the run once more. Its problems are in the verdict.
+func (r *run) merger() (*trace.Merger, error) { return trace.MergeDir(r.dir, true) }
 
 // figures are what the verdict says of the lock that is shown; nil if it has
 // too many locks to list this one, or if there is none.

@@ -167,8 +167,7 @@ func (s *scan) hold(e *trace.Merged) {
 			l.end(s.seq, e)
 		}
 	case trace.Request:
-		stamp := algo.Stamp{Time: e.Clock, Peer: e.Peer, Incarnation: e.Incarnation}
-		s.lock(e.Lock).wishes[e.Who] = wish{s.seq, e.At.Add(-e.Waited), e.Pos, stamp.String()}
+		s.lock(e.Lock).wishes[e.Who] = wish{s.seq, e.At.Add(-e.Waited), e.Pos, e.Stamp().String()}
 	case trace.Cancel:
 		s.lock(e.Lock).giveUp(e.Who, e.Peer, e.At)
 	case trace.Enter:

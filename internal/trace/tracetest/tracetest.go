@@ -5,6 +5,7 @@ package tracetest
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -38,14 +39,7 @@ func (t Trace) Text(peer algo.PeerName) []byte {
 }
 
 // Names returns the peers, sorted.
-func (t Trace) Names() []algo.PeerName {
-	var names []algo.PeerName
-	for name := range t {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
-}
+func (t Trace) Names() []algo.PeerName { return slices.Sorted(maps.Keys(t)) }
 
 // Play plays a run: permissions of all, granted by age of the request.
 func Play(c Config) Trace {
@@ -293,6 +287,10 @@ func (g *game) settle(i, l int, why string) {
 // its way to it is dropped.
 func (g *game) kill(i int) {
 	g.dead = g.players[i]
+	g.dropTo(i)
+}
+
+func (g *game) dropTo(i int) {
 	for j := range g.players {
 		for _, m := range g.links[j*g.Peers+i] {
 			g.record(g.players[j], trace.Event{Kind: trace.Drop, Lock: lockName(m.lock), Message: &m.Message}, false)
@@ -304,13 +302,7 @@ func (g *game) kill(i int) {
 // restart brings the dead player back. Who waited for it asks again.
 func (g *game) restart() {
 	back := g.dead
-	at := slices.Index(g.players, back)
-	for j, p := range g.players {
-		for _, m := range g.links[j*g.Peers+at] {
-			g.record(p, trace.Event{Kind: trace.Drop, Lock: lockName(m.lock), Message: &m.Message}, false)
-		}
-		g.links[j*g.Peers+at] = nil
-	}
+	g.dropTo(slices.Index(g.players, back))
 	g.dead = nil
 	for l := range back.seats {
 		back.seats[l] = seat{left: back.seats[l].left}

@@ -106,7 +106,7 @@ func (t *tale) ranking(enter *node) string {
 	if asked == nil {
 		return "by a request that is not in the record"
 	}
-	mine, its := t.request.stamp(), asked.stamp()
+	mine, its := t.request.Stamp(), asked.Stamp()
 	if its.Compare(mine) < 0 {
 		return fmt.Sprintf("by an older request (%s before %s)", its, mine)
 	}
@@ -120,7 +120,7 @@ func (t *tale) ranking(enter *node) string {
 func (t *tale) manyBetween(rest []*node) string {
 	older := 0
 	for _, enter := range rest {
-		if asked := t.before(enter, trace.Request); asked != nil && asked.stamp().Compare(t.request.stamp()) < 0 {
+		if asked := t.before(enter, trace.Request); asked != nil && asked.Stamp().Compare(t.request.Stamp()) < 0 {
 			older++
 		}
 	}
@@ -206,8 +206,8 @@ func (t *tale) wentAhead() string {
 		}
 		for n := p.last; n != nil; n = n.prev {
 			if n.Kind == trace.Request && t.mine(n) && n.At.Before(t.enter.At) && !n.after(t.enter) {
-				if n.stamp().Compare(t.request.stamp()) < 0 && t.open(n) {
-					ahead = append(ahead, fmt.Sprintf("%s (%s before %s)", name, n.stamp(), t.request.stamp()))
+				if n.Stamp().Compare(t.request.Stamp()) < 0 && t.open(n) {
+					ahead = append(ahead, fmt.Sprintf("%s (%s before %s)", name, n.Stamp(), t.request.Stamp()))
 					unknown = unknown && !t.enter.after(n)
 				}
 				break

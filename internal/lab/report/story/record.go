@@ -65,11 +65,6 @@ func (n *node) after(x *node) bool {
 	return n.past.Has(x.who, x.index)
 }
 
-// stamp is how a request is called.
-func (n *node) stamp() algo.Stamp {
-	return algo.Stamp{Time: n.Clock, Peer: n.Peer, Incarnation: n.Incarnation}
-}
-
 // before returns a peer's last event of a kind that comes before n in its
 // trace and is about the lock, or about none; nil if there is none.
 func (s *Stories) before(n *node, kind trace.Kind) *node {

@@ -97,9 +97,9 @@ func (t *tale) did(n *node) (did, why string) {
 	switch n.Kind {
 	case trace.Request:
 		if n == t.request {
-			return "asks for the lock (request " + n.stamp().String() + portion(n) + ")", why
+			return "asks for the lock (request " + n.Stamp().String() + portion(n) + ")", why
 		}
-		return "makes request " + n.stamp().String(), why
+		return "makes request " + n.Stamp().String(), why
 	case trace.Receive:
 		return "receives " + plain(n.Message.Kind) + " from " + string(n.Message.From), ""
 	case trace.Enter:

@@ -95,7 +95,7 @@ func (s *Stories) TellAs(k, place int) (*Story, error) {
 		story.Because = "Its request is not in the record."
 		return story, nil
 	}
-	story.Request, story.Asked = t.request.stamp().String(), t.request.pos.String()
+	story.Request, story.Asked = t.request.Stamp().String(), t.request.pos.String()
 	waited := t.enter.At.Sub(t.request.At) + t.request.Waited
 	story.Waited, story.ClockBack = max(waited, 0), waited < 0
 	for _, enter := range t.between {
