@@ -1,9 +1,7 @@
 package check
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -63,7 +61,7 @@ func (c *checker) listBroken(l *lock) {
 		if x.Lock != l.name {
 			continue
 		}
-		at, _ := slices.BinarySearchFunc(l.entries, x.Token, func(y entry, t algo.Token) int { return cmp.Compare(y.token, t) })
+		at, _ := l.search(x.Token)
 		for at < len(l.entries) && l.entries[at].token == x.Token {
 			at++
 		}
@@ -78,9 +76,9 @@ func (c *checker) listBroken(l *lock) {
 		if x.Next == x.Peer {
 			who = "it"
 		}
-		when := roughly(time.Duration(x.After)) + " later"
+		when := roughly(x.After) + " later"
 		if x.After < 0 {
-			when = roughly(time.Duration(-x.After)) + " before that by the clocks of the traces"
+			when = roughly(-x.After) + " before that by the clocks of the traces"
 		}
 		if x.then != "" {
 			when += " " + x.then

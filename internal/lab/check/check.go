@@ -65,7 +65,8 @@ func run(events *trace.Merger, section *section) *Report {
 		c.event(e)
 	}
 	for _, p := range events.Problems() {
-		c.problem(p)
+		c.disorder = c.disorder || p.Disorder
+		c.doubt(record, "", []trace.Pos{p.Pos}, "%s", p.Reason)
 	}
 	c.finish(section)
 	return c.report()
@@ -85,8 +86,7 @@ type checker struct {
 	crowds  []crowd
 
 	strangers []pending // who share a lock, and did not know of each other when they entered
-	events    int
-	noLock    int // messages about no lock
+	totals    Totals    // those that no lock keeps for itself
 	last      *lock
 	first     time.Time
 	latest    time.Time
@@ -114,7 +114,7 @@ type peer struct {
 
 // event takes the next event.
 func (c *checker) event(e *trace.Merged) {
-	c.events++
+	c.totals.Events++
 	p := &c.peers[e.Who]
 	p.events++
 	if c.first.IsZero() || e.At.Before(c.first) {
@@ -231,11 +231,13 @@ func (c *checker) finish(section *section) {
 		for who := range l.turns {
 			t := &l.turns[who]
 			if t.asking {
-				l.openRequests++
-				c.listOpen(Open{Lock: l.name, Peer: c.names[who], Request: t.stamp.String(), Line: t.request.String()})
+				c.totals.Open++
+				if len(c.open) < openMax {
+					c.open = append(c.open, Open{Lock: l.name, Peer: c.names[who], Request: t.stamp.String(), Line: t.request.String()})
+				}
 			}
 			for _, h := range slices.Clone(t.holds) {
-				l.openHolds++
+				c.totals.Inside++
 				c.end(l, t, h, unended, nil)
 			}
 		}
@@ -258,19 +260,7 @@ func (c *checker) finish(section *section) {
 		c.shared = true
 		c.section(section)
 	}
-	if c.events == 0 {
+	if c.totals.Events == 0 {
 		c.doubt(record, "", nil, "there is not one event in the record")
 	}
-}
-
-func (c *checker) listOpen(o Open) {
-	if len(c.open) < openMax {
-		c.open = append(c.open, o)
-	}
-}
-
-// problem takes what reading the traces has shown.
-func (c *checker) problem(p *trace.Problem) {
-	c.disorder = c.disorder || p.Disorder
-	c.doubt(record, "", []trace.Pos{p.Pos}, "%s", p.Reason)
 }

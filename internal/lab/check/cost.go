@@ -73,30 +73,37 @@ func (l *lock) cost() Cost {
 // handOff measures from the last exit to the entry e of t, if it is one to the
 // other.
 func (l *lock) handOff(t *turn, e *trace.Merged) {
-	left := l.left
+	if !l.left.IsZero() && t.asking && t.at.Before(l.left) {
+		l.handoffs.add(e.At.Sub(l.left))
+	}
 	l.left = time.Time{}
-	if left.IsZero() || !t.asking || !t.at.Before(left) {
-		return
-	}
-	d := e.At.Sub(left)
-	if d < 0 {
-		d = 0
-		l.handoffsBack++
-	}
-	l.handoffs = append(l.handoffs, d)
 }
 
 func (l *lock) handoff() Handoff {
-	h := Handoff{Count: len(l.handoffs)}
-	if h.Count == 0 {
-		return h
+	n := len(l.handoffs.all)
+	return Handoff{Count: n, Mean: int64(l.handoffs.sum) / int64(max(n, 1)), Wait: l.handoffs.wait()}
+}
+
+// durations are measured by wall clocks.
+type durations struct {
+	all  []time.Duration
+	sum  time.Duration
+	back int // how many were negative, and are taken for 0
+}
+
+// add takes one, and returns what it is taken for.
+func (s *durations) add(d time.Duration) time.Duration {
+	if d < 0 {
+		d = 0
+		s.back++
 	}
-	var sum time.Duration
-	for _, d := range l.handoffs {
-		sum += d
-	}
-	h.Mean = int64(sum) / int64(h.Count)
-	h.Wait = quantiles(slices.Clone(l.handoffs))
-	h.ClockBack = l.handoffsBack
-	return h
+	s.all = append(s.all, d)
+	s.sum += d
+	return d
+}
+
+func (s *durations) wait() Wait {
+	w := quantiles(s.all)
+	w.ClockBack = s.back
+	return w
 }

@@ -180,7 +180,7 @@ const (
 // frontier does not suffice for that: a hold that the clocks have put behind
 // another may be the one that h knew of.
 func (c *checker) token(l *lock, h *hold, past trace.Past) {
-	at, found := slices.BinarySearchFunc(l.entries, h.token, func(x entry, t algo.Token) int { return cmp.Compare(x.token, t) })
+	at, found := l.search(h.token)
 	if found {
 		c.violation(tokens, l.name, []trace.Pos{l.entries[at].pos, h.enter},
 			"token %d was given twice, to %s and to %s", h.token, c.names[l.entries[at].who], h.peer)
@@ -230,7 +230,7 @@ func (c *checker) end(l *lock, t *turn, h *hold, how ending, e *trace.Merged) {
 	if how == unseen {
 		h.endIndex = math.MaxUint64 // it may have lasted beyond the hole
 	}
-	at, _ := slices.BinarySearchFunc(l.entries, h.token, func(x entry, t algo.Token) int { return cmp.Compare(x.token, t) })
+	at, _ := l.search(h.token)
 	for ; at < len(l.entries) && l.entries[at].token == h.token; at++ {
 		if x := &l.entries[at]; x.pos == h.entry {
 			x.clean, x.gone = how == exited && e.Reason != trace.GivenBack, how == died || how == unended

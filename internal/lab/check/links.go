@@ -2,6 +2,7 @@ package check
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/conchlock/conch/algo"
@@ -12,9 +13,8 @@ import (
 // and then a later one was received. That is right only if a drop names them,
 // before or after, or if one of the two ends had restarted.
 type links struct {
-	received int
-	drops    map[trace.MessageID]bool
-	gaps     map[trace.MessageID]gap
+	drops map[trace.MessageID]bool
+	gaps  map[trace.MessageID]gap
 }
 
 type gap struct {
@@ -25,7 +25,7 @@ type gap struct {
 func (c *checker) count(e *trace.Merged) {
 	switch {
 	case e.Lock == "":
-		c.noLock++
+		c.totals.NoLock++
 	case e.Message.Upkeep:
 		c.lock(e.Lock).upkeep++
 	default:
@@ -36,13 +36,14 @@ func (c *checker) count(e *trace.Merged) {
 }
 
 func (c *checker) receive(e *trace.Merged) {
-	c.links.received++
+	c.totals.Received++
 	if e.Again {
 		c.violation(fifo, e.Lock, []trace.Pos{e.Pos}, "%s receives message %s again, or after a later one of that link", e.Peer, e.Message.ID)
 		return
 	}
-	restarted := c.hears(e)
-	if from, found := slices.BinarySearch(c.names, e.Message.From); found && e.Sent != nil {
+	from, found := slices.BinarySearch(c.names, e.Message.From)
+	restarted := found && c.hears(from, e)
+	if found && e.Sent != nil {
 		c.clocks.hear(from, e)
 	}
 	for _, s := range e.Skipped {
@@ -59,11 +60,7 @@ func (c *checker) receive(e *trace.Merged) {
 
 // hears says that e is the first message that a new incarnation of the
 // receiver has from this sender; what went to the earlier one may be lost.
-func (c *checker) hears(e *trace.Merged) bool {
-	from, found := slices.BinarySearch(c.names, e.Message.From)
-	if !found {
-		return false
-	}
+func (c *checker) hears(from int, e *trace.Merged) bool {
 	p := &c.peers[e.Who]
 	if p.heard == nil {
 		p.heard = make([]algo.Incarnation, len(c.names))
@@ -84,11 +81,7 @@ func (c *checker) drop(e *trace.Merged) {
 
 // finishLinks judges the messages that were passed over.
 func (c *checker) finishLinks() {
-	ids := make([]trace.MessageID, 0, len(c.links.gaps))
-	for id := range c.links.gaps {
-		ids = append(ids, id)
-	}
-	slices.SortFunc(ids, func(a, b trace.MessageID) int {
+	ids := slices.SortedFunc(maps.Keys(c.links.gaps), func(a, b trace.MessageID) int {
 		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.Incarnation, b.Incarnation), cmp.Compare(a.Number, b.Number))
 	})
 	for _, id := range ids {

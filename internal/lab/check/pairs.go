@@ -2,7 +2,6 @@ package check
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -188,6 +187,3 @@ func (p *pair) lines() []trace.Pos {
 	}
 	return []trace.Pos{p.a.enter, p.a.end, p.b.enter}
 }
-
-// roughly writes a duration as one says it.
-func roughly(d time.Duration) string { return shortTime(int64(d)) }

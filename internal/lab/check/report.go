@@ -122,7 +122,7 @@ func (c *checker) report() *Report {
 	if c.disorder {
 		c.distrust()
 	}
-	r := &Report{Verdict: c.verdict(), Findings: c.list(), Broken: c.broken, Open: c.open, Runs: slices.Sorted(maps.Keys(c.runs))}
+	r := &Report{Verdict: c.verdict(), Findings: c.list(), Totals: c.totals, Broken: c.broken, Open: c.open, Runs: slices.Sorted(maps.Keys(c.runs))}
 	for i, x := range rules {
 		verdict := cmp.Or(c.worst[i], True)
 		if rule(i) == shared && !c.shared && c.worst[i] == "" {
@@ -138,7 +138,6 @@ func (c *checker) report() *Report {
 		r.Rules = append(r.Rules, Rule{Name: x.name, Verdict: verdict, Rests: rests})
 		r.Omitted += c.more[i]
 	}
-	r.Totals = Totals{Events: c.events, Peers: len(c.peers), Locks: len(c.locks), NoLock: c.noLock, Received: c.links.received, SpanNanoseconds: int64(c.latest.Sub(c.first))}
 	c.sum(r)
 	for i := range c.peers {
 		r.Peers = append(r.Peers, c.peer(i))
@@ -153,35 +152,24 @@ func (c *checker) report() *Report {
 
 // sum fills in the locks and what they add up to.
 func (c *checker) sum(r *Report) {
-	var waits []time.Duration
+	var waits durations
 	t := &r.Totals
+	t.Peers, t.Locks, t.SpanNanoseconds = len(c.peers), len(c.locks), int64(c.latest.Sub(c.first))
 	for _, l := range c.sorted() {
 		t.Entries += len(l.entries)
-		t.Shared += l.shared
-		t.Exits += l.exits
-		t.Lost += l.losses
-		t.Died += l.deaths
-		t.Cancelled += l.cancel
-		t.RequestsDied += l.gone
-		t.Open += l.openRequests
-		t.Inside += l.openHolds
 		t.Messages += l.sends
 		t.Upkeep += l.upkeep
-		waits = append(waits, l.waits...)
-		x := l.report()
-		t.Wait.ClockBack += x.Wait.ClockBack
-		r.Locks = append(r.Locks, x)
+		waits.all = append(waits.all, l.waits.all...)
+		waits.back += l.waits.back
+		r.Locks = append(r.Locks, l.report())
 	}
 	t.PerEntry = perEntry(t.Messages, t.Entries)
-	back := t.Wait.ClockBack
-	t.Wait = quantiles(waits)
-	t.Wait.ClockBack = back
+	t.Wait = waits.wait()
 }
 
 func (l *lock) report() Lock {
 	x := Lock{Name: l.name, Entries: len(l.entries), Messages: l.sends, Upkeep: l.upkeep, PerEntry: perEntry(l.sends, len(l.entries)), Overtaken: l.overtaken}
-	x.Wait = quantiles(slices.Clone(l.waits))
-	x.Wait.ClockBack = l.clockBack
+	x.Wait = l.waits.wait()
 	x.Cost, x.Handoff = l.cost(), l.handoff()
 	var entries, waits []float64
 	for i := range l.turns {

@@ -2,7 +2,6 @@ package check
 
 import (
 	"bufio"
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -112,7 +111,8 @@ func (s *section) mayHaveLeft(x *stay) bool {
 // section judges the shared file: stays follow each other, tokens grow, and it
 // tells of the same entries as the traces.
 func (c *checker) section(s *section) {
-	if s.rest != "" && !c.anyKilled() { // else it may be half a line
+	killed := slices.ContainsFunc(c.peers, func(p peer) bool { return p.kills > 0 || p.running })
+	if s.rest != "" && !killed { // else it may be half a line
 		s.line(s.restAt, s.rest)
 	}
 	for _, p := range s.broken {
@@ -120,7 +120,7 @@ func (c *checker) section(s *section) {
 	}
 	for i := range s.stays {
 		x := &s.stays[i]
-		l, known := c.find(x.peer, x.token)
+		lock, known := c.find(x.peer, x.token)
 		if known != nil && !known.share.Whole() {
 			continue // others may be inside as well: the traces say whether there was room
 		}
@@ -129,14 +129,14 @@ func (c *checker) section(s *section) {
 			c.violation(shared, "", []trace.Pos{before.enter, x.enter}, "%s enters with token %d after %s did with token %d: tokens must grow",
 				x.peer, x.token, before.peer, before.token)
 		}
-		c.stay(x, l, known, s.mayHaveLeft(x))
+		c.stay(x, lock, known, s.mayHaveLeft(x))
 	}
 	c.unwritten(s)
 }
 
 // stay judges one stay. Known is the entry of that lock which the traces have for it, or nil.
 // Unread says that its exit may be there, and cannot be read.
-func (c *checker) stay(x *stay, l *lock, known *entry, unread bool) {
+func (c *checker) stay(x *stay, lock string, known *entry, unread bool) {
 	if known == nil {
 		c.doubt(shared, "", []trace.Pos{x.enter}, "no trace knows that %s entered with token %d", x.peer, x.token)
 	}
@@ -157,28 +157,21 @@ func (c *checker) stay(x *stay, l *lock, known *entry, unread bool) {
 		if x.exit.Line > 0 {
 			lines = append(lines, x.exit)
 		}
-		c.violation(shared, lockName(l), lines, "%s is inside (token %d), and another enters before it has left", x.peer, x.token)
+		c.violation(shared, lock, lines, "%s is inside (token %d), and another enters before it has left", x.peer, x.token)
 	}
-}
-
-func lockName(l *lock) string {
-	if l == nil {
-		return ""
-	}
-	return l.name
 }
 
 // find looks for an entry in the traces.
-func (c *checker) find(peer algo.PeerName, token algo.Token) (*lock, *entry) {
+func (c *checker) find(peer algo.PeerName, token algo.Token) (lock string, known *entry) {
 	for _, l := range c.sorted() {
-		at, _ := slices.BinarySearchFunc(l.entries, token, func(x entry, t algo.Token) int { return cmp.Compare(x.token, t) })
+		at, _ := l.search(token)
 		for ; at < len(l.entries) && l.entries[at].token == token; at++ {
 			if c.names[l.entries[at].who] == peer {
-				return l, &l.entries[at]
+				return l.name, &l.entries[at]
 			}
 		}
 	}
-	return nil, nil
+	return "", nil
 }
 
 // unwritten looks for entries of the traces that the file does not know. A
@@ -207,13 +200,4 @@ func (c *checker) unwritten(s *section) {
 			c.doubt(shared, l.name, []trace.Pos{x.pos}, "%s entered with token %d, and the shared file does not know it", c.names[x.who], x.token)
 		}
 	}
-}
-
-func (c *checker) anyKilled() bool {
-	for i := range c.peers {
-		if c.peers[i].kills > 0 || c.peers[i].running {
-			return true
-		}
-	}
-	return false
 }

@@ -22,7 +22,7 @@ func (r *Report) WriteText(w io.Writer) error {
 
 func (r *Report) totals(b *strings.Builder) {
 	t := &r.Totals
-	fmt.Fprintf(b, "%s, %s, %s in %s\n", wording.Count(t.Peers, "peer"), wording.Count(t.Locks, "lock"), wording.Count(t.Entries, "entry"), shortTime(t.SpanNanoseconds))
+	fmt.Fprintf(b, "%s, %s, %s in %s\n", wording.Count(t.Peers, "peer"), wording.Count(t.Locks, "lock"), wording.Count(t.Entries, "entry"), roughly(t.SpanNanoseconds))
 	row(b, "messages", "%.2f an entry (%d for locks; upkeep %d, about no single lock %d)", t.PerEntry, t.Messages, t.Upkeep, t.NoLock)
 	if t.Shared > 0 {
 		row(b, "shared", "%s took a part of a lock", wording.Count(t.Shared, "entry"))
@@ -32,7 +32,7 @@ func (r *Report) totals(b *strings.Builder) {
 		back = fmt.Sprintf(" (a clock was set back during %d of them)", t.Wait.ClockBack)
 	}
 	row(b, "waiting", "half of the requests at most %s, 99 in 100 at most %s, longest %s%s",
-		shortTime(t.Wait.P50), shortTime(t.Wait.P99), shortTime(t.Wait.Max), back)
+		roughly(t.Wait.P50), roughly(t.Wait.P99), roughly(t.Wait.Max), back)
 	if len(r.Locks) == 1 {
 		l := &r.Locks[0]
 		row(b, "fairness", "%.2f by entries, %.2f by mean waiting time (Jain's index, 1.00 is even); overtaken at most %s",
@@ -46,7 +46,7 @@ func (r *Report) totals(b *strings.Builder) {
 			break
 		}
 		row(b, "", "lock %q: %s, %.2f messages an entry, longest wait %s, fairness %.2f, overtaken at most %s",
-			l.Name, wording.Count(l.Entries, "entry"), l.PerEntry, shortTime(l.Wait.Max), l.JainEntries, wording.Count(l.Overtaken, "time"))
+			l.Name, wording.Count(l.Entries, "entry"), l.PerEntry, roughly(l.Wait.Max), l.JainEntries, wording.Count(l.Overtaken, "time"))
 	}
 }
 
@@ -114,8 +114,7 @@ func (r *Report) verdict(b *strings.Builder) {
 		b.WriteString("Verdict: unknown. What was recorded does not suffice to say yes or no.\n")
 	}
 	for _, x := range r.Rules {
-		word := map[Verdict]string{True: "holds", False: "BROKEN", Unknown: "unknown"}[x.Verdict]
-		fmt.Fprintf(b, "  %-8s %s (by %s)\n", word, x.Name, x.Rests)
+		fmt.Fprintf(b, "  %-8s %s (by %s)\n", x.Answer(), x.Name, x.Rests)
 	}
 	if len(r.Findings) > 0 {
 		b.WriteByte('\n')
@@ -135,12 +134,17 @@ func (r *Report) verdict(b *strings.Builder) {
 	}
 }
 
+// Answer says in a word what has become of the rule.
+func (r Rule) Answer() string {
+	return map[Verdict]string{True: "holds", False: "BROKEN", Unknown: "unknown"}[r.Verdict]
+}
+
 func row(b *strings.Builder, label, format string, args ...any) {
 	fmt.Fprintf(b, "  %-11s "+format+"\n", append([]any{label}, args...)...)
 }
 
-// shortTime writes a duration with two or three figures.
-func shortTime(ns int64) string {
+// roughly writes a duration with two or three figures.
+func roughly[N ~int64](ns N) string {
 	d := time.Duration(ns)
 	switch {
 	case d < time.Microsecond:

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -18,25 +19,19 @@ type lock struct {
 	crowded  bool    // of so many holds at once, not every pair was kept
 	entries  []entry // by token
 
-	shared int // entries that took a part of it
-	sends  int
-	upkeep int
-	exits  int
-	losses int // holds that ended with lost
-	deaths int // holds that ended with their peer
-	cancel int
-	gone   int // requests that ended with their peer
+	sends     int
+	upkeep    int
+	waits     durations
+	overtaken int
 
-	openRequests int
-	openHolds    int
-	waits        []time.Duration
-	clockBack    int // waits that the wall clock says were negative
-	overtaken    int
+	left     time.Time // when it was last left, until the next entry
+	handoffs durations
+	costs    []int // messages of each entry
+}
 
-	left         time.Time // when it was last left, until the next entry
-	handoffs     []time.Duration
-	handoffsBack int   // those that the wall clocks say were negative
-	costs        []int // messages of each entry
+// search returns where the first entry with a token is, or would be.
+func (l *lock) search(token algo.Token) (at int, found bool) {
+	return slices.BinarySearchFunc(l.entries, token, func(x entry, t algo.Token) int { return cmp.Compare(x.token, t) })
 }
 
 // turn is where one peer is with one lock: idle, asking, or inside. It holds
@@ -72,7 +67,7 @@ func (c *checker) turn(e *trace.Merged) {
 		if !t.asking && !t.unseen {
 			c.violation(requests, l.name, []trace.Pos{e.Pos}, "%s cancels a request that it has not made", e.Peer)
 		}
-		l.cancel++
+		c.totals.Cancelled++
 		t.asking = false
 	case trace.Enter:
 		if !t.asking && !t.unseen {
@@ -93,7 +88,7 @@ func (c *checker) turn(e *trace.Merged) {
 		t.asking = false
 		t.entries++
 		if !h.share.Whole() {
-			l.shared++
+			c.totals.Shared++
 		}
 		c.token(l, h, e.Past)
 		c.enter(l, t, h, e.Past)
@@ -164,11 +159,11 @@ func (c *checker) leave(l *lock, t *turn, e *trace.Merged) {
 			"%s enters with token %d, but its %s says %d", e.Peer, h.token, e.Kind, e.Token)
 	}
 	if e.Kind == trace.Exit {
-		l.exits++
+		c.totals.Exits++
 		l.left = e.At
 		c.end(l, t, h, exited, e)
 	} else {
-		l.losses++
+		c.totals.Lost++
 		c.end(l, t, h, lost, e)
 	}
 }
@@ -178,12 +173,12 @@ func (c *checker) leave(l *lock, t *turn, e *trace.Merged) {
 func (c *checker) abandon(l *lock, who int, why ending, e *trace.Merged) {
 	t := &l.turns[who]
 	if t.asking && why == died {
-		l.gone++
+		c.totals.RequestsDied++
 	}
 	t.asking = false
 	for _, h := range slices.Clone(t.holds) {
 		if why == died {
-			l.deaths++
+			c.totals.Died++
 		}
 		c.end(l, t, h, why, e)
 	}
@@ -193,13 +188,7 @@ func (c *checker) abandon(l *lock, who int, why ending, e *trace.Merged) {
 // overtaken once for every entry that a request with a younger stamp makes
 // while it is open.
 func (l *lock) wait(t *turn, e *trace.Merged) {
-	d := e.At.Sub(t.at)
-	if d < 0 {
-		d = 0
-		l.clockBack++
-	}
-	l.waits = append(l.waits, d)
-	t.waited += d
+	t.waited += l.waits.add(e.At.Sub(t.at))
 	for who := range l.turns {
 		other := &l.turns[who]
 		if other != t && other.asking && other.stamp.Compare(t.stamp) < 0 {

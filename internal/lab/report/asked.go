@@ -3,7 +3,6 @@ package report
 import (
 	"fmt"
 
-	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/wording"
 )
@@ -109,7 +108,7 @@ func (r *run) linkUps() []string {
 func (r *run) rule(name string) document.Span {
 	for _, x := range r.verdict.Rules {
 		if x.Name == name {
-			return bold(map[check.Verdict]string{check.True: "holds", check.False: "BROKEN", check.Unknown: "unknown"}[x.Verdict])
+			return bold(x.Answer())
 		}
 	}
 	return bold("unknown")

@@ -71,8 +71,7 @@ func (r *run) judged() []document.Block {
 		Caption: say("The checker does not know the algorithm. It only reads the logs. ", mono("conch check"), " prints the same."),
 	}
 	for _, x := range v.Rules {
-		answer := map[check.Verdict]string{check.True: "holds", check.False: "BROKEN", check.Unknown: "unknown"}[x.Verdict]
-		t.Rows = append(t.Rows, []document.Text{say(x.Name), say(bold(answer)), say(x.Rests)})
+		t.Rows = append(t.Rows, []document.Text{say(x.Name), say(bold(x.Answer())), say(x.Rests)})
 	}
 	blocks = append(blocks, t)
 	var list document.List
