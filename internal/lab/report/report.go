@@ -70,7 +70,7 @@ func Compose(dirs []string, o Options) (*document.Document, error) {
 	if len(runs) == 1 {
 		d.Subtitle = append(d.Subtitle, runs[0].what())
 	}
-	d.Subtitle = append(d.Subtitle, plainText(o.repository()))
+	d.Subtitle = append(d.Subtitle, o.repository().Plain())
 	first, err := summary(runs, !o.Summary)
 	d.Blocks = first
 	if o.Summary || err != nil {
@@ -131,14 +131,6 @@ func (o *Options) repository() document.Text {
 		return say("Go module ", mono(o.Module))
 	}
 	return say(document.Span{Text: o.Repository, Link: o.Repository})
-}
-
-func plainText(t document.Text) string {
-	var b strings.Builder
-	for _, s := range t {
-		b.WriteString(s.Text)
-	}
-	return b.String()
 }
 
 // link turns a relative link of a page in the documentation into one to the

@@ -65,9 +65,9 @@ func text(blocks []document.Block) string {
 	for _, block := range blocks {
 		switch x := block.(type) {
 		case document.Heading:
-			fmt.Fprintf(&b, "%s %s\n", strings.Repeat("#", x.Level), plainText(x.Text))
+			fmt.Fprintf(&b, "%s %s\n", strings.Repeat("#", x.Level), x.Text.Plain())
 		case document.Paragraph:
-			fmt.Fprintln(&b, plainText(x.Text))
+			fmt.Fprintln(&b, x.Text.Plain())
 		case document.List:
 			for _, item := range x.Items {
 				b.WriteString("- " + text(item))
@@ -76,12 +76,12 @@ func text(blocks []document.Block) string {
 			for _, row := range append([][]document.Text{x.Head}, x.Rows...) {
 				var cells []string
 				for _, cell := range row {
-					cells = append(cells, plainText(cell))
+					cells = append(cells, cell.Plain())
 				}
 				fmt.Fprintln(&b, strings.Join(cells, " | "))
 			}
 		case document.Figure:
-			fmt.Fprintf(&b, "[%s] %s\n", x.Drawing.Title, plainText(x.Caption))
+			fmt.Fprintf(&b, "[%s] %s\n", x.Drawing.Title, x.Caption.Plain())
 		case document.Log:
 			for _, l := range x.Lines {
 				fmt.Fprintf(&b, "%d %s\n", l.Number, l.Text)

@@ -312,7 +312,7 @@ func keyFigures(runs []*run, whole bool) document.Table {
 			name = say(fmt.Sprintf("%d: %s", r.number, r.name))
 		}
 		if whole {
-			name = say(to(r.id("run"), plainText(name)))
+			name = say(to(r.id("run"), name.Plain()))
 		}
 		row := []document.Text{name, say(len(r.peers)), say(r.verdict.Totals.Entries)}
 		if l := r.figures(); l != nil && l.Entries > 0 {

@@ -53,30 +53,28 @@ func (c *composer) breaker(t Text, s style) *breaker {
 	return &breaker{fonts: c.fonts, style: s, spans: t, number: c.reference}
 }
 
-// begin says how much room a block wants above it, and returns what it gets.
-func (c *composer) begin(above float64) float64 {
-	above = max(above, c.gap)
-	c.gap = 0
-	return above
-}
-
 // put adds the strips of a block.
 func (c *composer) put(above, below float64, strips ...strip) {
 	if len(strips) == 0 {
 		return
 	}
-	strips[0].above = c.begin(above)
+	strips[0].above = max(above, c.gap)
 	strips[0].fresh = strips[0].fresh || c.fresh
 	c.fresh = false
 	c.strips = append(c.strips, strips...)
 	c.gap = below
 }
 
-// name makes a strip the target of links to an ID, if there are any.
-func (c *composer) name(s *strip, id string) {
-	if c.linked[id] {
-		s.names = append(s.names, id)
+// named makes the first strip the target of links to an ID, if there are any. A
+// block without strips gets a blank one.
+func (c *composer) named(strips []strip, id string) []strip {
+	if len(strips) == 0 {
+		strips = make([]strip, 1)
 	}
+	if c.linked[id] {
+		strips[0].names = append(strips[0].names, id)
+	}
+	return strips
 }
 
 // blocks adds blocks; depth says within how many lists they are.
@@ -144,6 +142,14 @@ func together(strips []strip) []strip {
 	return strips
 }
 
+// withNext keeps the strips on one page with what follows them.
+func withNext(strips []strip) []strip {
+	for i := range strips {
+		strips[i].keep = true
+	}
+	return strips
+}
+
 // unbroken keeps the first two lines and the last two together.
 func unbroken(strips []strip) []strip {
 	if n := len(strips); n > 1 {
@@ -154,17 +160,10 @@ func unbroken(strips []strip) []strip {
 
 func (c *composer) heading(h Heading) {
 	look := headingStyles[min(max(h.Level, 1), 4)-1]
-	strips := c.text(h.Text, look.style, c.wide)
-	if len(strips) == 0 {
-		strips = make([]strip, 1)
-	}
-	for i := range strips {
-		strips[i].keep = true
-	}
+	strips := withNext(c.named(c.text(h.Text, look.style, c.wide), h.ID))
 	strips[0].heading, strips[0].mark = &h, mark(c.headings)
 	strips[0].fresh = h.Level <= 1 && !h.Here
 	c.headings++
-	c.name(&strips[0], h.ID)
 	c.put(look.above, look.below, strips...)
 }
 
@@ -271,9 +270,5 @@ func (c *composer) figure(f Figure) {
 		strips = append(strips, s)
 	}
 	strips = together(append(strips, caption...))
-	if len(strips) == 0 {
-		strips = make([]strip, 1)
-	}
-	c.name(&strips[0], f.ID)
-	c.put(9, 14, strips...)
+	c.put(9, 14, c.named(strips, f.ID)...)
 }

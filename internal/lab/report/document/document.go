@@ -66,8 +66,16 @@ type Table struct {
 	Rows    [][]Text // as long as Head; shorter ones end with empty cells
 	Columns []Column // as many as there are columns; may be nil
 	Caption Text     // may be nil
-	Small   bool     // in a smaller type
 	ID      string
+}
+
+// columns returns how many there are.
+func (t Table) columns() int {
+	n := len(t.Head)
+	for _, row := range t.Rows {
+		n = max(n, len(row))
+	}
+	return n
 }
 
 // Column is how a column is set.
@@ -121,6 +129,15 @@ func (Break) block()     {}
 
 // Text is a run of spans.
 type Text []Span
+
+// Plain returns what a text says, without how it looks.
+func (t Text) Plain() string {
+	out := ""
+	for _, s := range t {
+		out += s.Text
+	}
+	return out
+}
 
 // Span is text that looks the same throughout.
 type Span struct {

@@ -43,10 +43,7 @@ const contentsTitle = "Contents"
 // contents lists the headings of level 1 and 2 with their pages.
 func (c *composer) contents() {
 	look := headingStyles[1]
-	strips := c.text(Words(contentsTitle), look.style, c.wide)
-	for i := range strips {
-		strips[i].keep = true
-	}
+	strips := withNext(c.text(Words(contentsTitle), look.style, c.wide))
 	c.put(look.above, 8, strips...)
 	const number = 34 // room for the page at the right
 	for _, h := range c.Document.headings() {
@@ -91,10 +88,7 @@ func (c *composer) leader(s *strip, look style, mark string) {
 	for _, r := range s.runs {
 		end = max(end, r.x+r.wide)
 	}
-	fc := regular
-	if look.bold {
-		fc = bold
-	}
+	fc := faceOf(Span{Bold: look.bold})
 	page := c.run(strconv.Itoa(c.places[mark].page), 0, look, fc, look.ink)
 	page.x = c.left + c.wide - page.wide
 	page.link = "#" + mark

@@ -2,6 +2,7 @@ package document
 
 import (
 	"bufio"
+	"cmp"
 	_ "embed"
 	"fmt"
 	"io"
@@ -91,10 +92,7 @@ func (h *hypertext) blocks(d *Document, blocks []Block) {
 // heading writes a heading. The title is the only h1.
 func (h *hypertext) heading(b Heading) {
 	level := min(max(b.Level, 1), 4) + 1
-	id := b.ID
-	if id == "" {
-		id = mark(h.headings)
-	}
+	id := cmp.Or(b.ID, mark(h.headings))
 	h.headings++
 	fmt.Fprintf(h, "<h%d id=\"%s\">", level, drawing.Escape(id))
 	h.text(b.Text)
@@ -150,11 +148,7 @@ func (h *hypertext) list(d *Document, l List) {
 }
 
 func (h *hypertext) table(t Table) {
-	class := "scroll"
-	if t.Small {
-		class += " small"
-	}
-	fmt.Fprintf(h, "<div class=\"%s\" tabindex=\"0\" role=\"group\" aria-label=\"Table\"", class)
+	h.WriteString(`<div class="scroll" tabindex="0" role="group" aria-label="Table"`)
 	h.id(t.ID)
 	h.WriteString("><table>\n")
 	if len(t.Caption) > 0 {
@@ -162,10 +156,7 @@ func (h *hypertext) table(t Table) {
 		h.text(t.Caption)
 		h.WriteString("</caption>\n")
 	}
-	columns := len(t.Head)
-	for _, row := range t.Rows {
-		columns = max(columns, len(row))
-	}
+	columns := t.columns()
 	if len(t.Head) > 0 {
 		h.WriteString("<thead>\n")
 		h.row(t, t.Head, columns, "th", ` scope="col"`)
@@ -188,7 +179,7 @@ func (h *hypertext) row(t Table, cells []Text, columns int, tag, attributes stri
 		switch {
 		case i < len(t.Columns) && t.Columns[i] == Right:
 			class = ` class="right"`
-		case i < len(cells) && len(plain(cells[i])) > longCell:
+		case i < len(cells) && len(cells[i].Plain()) > longCell:
 			class = ` class="long"`
 		}
 		fmt.Fprintf(h, "<%s%s%s>", tag, attributes, class)
@@ -255,11 +246,8 @@ func (h *hypertext) contents(d *Document) {
 		if e.Level > 2 {
 			continue
 		}
-		id := e.ID
-		if id == "" {
-			id = e.mark
-		}
-		fmt.Fprintf(h, "<li class=\"level%d\"><a href=\"#%s\">%s</a></li>\n", max(e.Level, 1), drawing.Escape(id), drawing.Escape(plain(e.Text)))
+		id := cmp.Or(e.ID, e.mark)
+		fmt.Fprintf(h, "<li class=\"level%d\"><a href=\"#%s\">%s</a></li>\n", max(e.Level, 1), drawing.Escape(id), drawing.Escape(e.Text.Plain()))
 	}
 	h.WriteString("</ul>\n</nav>\n")
 }

@@ -67,12 +67,7 @@ func (s *sheet) box(b box) {
 func near(a, b float64) bool { return a-b < 1e-3 && b-a < 1e-3 }
 
 // line adds a line of text.
-func (s *sheet) line(l line, x, y float64) {
-	for _, r := range l.runs {
-		r.x, r.y = r.x+x, r.y+y
-		s.runs = append(s.runs, r)
-	}
-}
+func (s *sheet) line(l line, x, y float64) { s.add(sheet{runs: l.runs}, x, y) }
 
 // strip is a part of the text that is never split, as wide as the text.
 type strip struct {
@@ -259,17 +254,8 @@ func (f *flow) at(s *strip) {
 		p.headings = append(p.headings, placed{s.heading, f.y})
 		f.places[s.mark] = here
 		if s.heading.Level <= 1 {
-			f.part = plain(s.heading.Text)
+			f.part = s.heading.Text.Plain()
 			p.part = f.part
 		}
 	}
-}
-
-// plain returns what a text says, without how it looks.
-func plain(t Text) string {
-	out := ""
-	for _, s := range t {
-		out += s.Text
-	}
-	return out
 }

@@ -31,7 +31,6 @@ type style struct {
 	leading float64 // from baseline to baseline
 	ink     drawing.RGB
 	bold    bool
-	italic  bool
 }
 
 // piece is a part of a text that has one look and within which no line ends,
@@ -56,7 +55,7 @@ type breaker struct {
 // face returns the font of a span, in this style.
 func (b *breaker) face(span int) face {
 	s := b.spans[span]
-	s.Bold, s.Italic = s.Bold || b.style.bold, s.Italic || b.style.italic
+	s.Bold = s.Bold || b.style.bold
 	return faceOf(s)
 }
 
@@ -127,14 +126,10 @@ func stretch(word string, code bool) int {
 	return len(word)
 }
 
-// lines breaks the text into lines that are at most as wide as given. Only a
-// line of a single sign may be wider.
+// lines breaks the text into lines that are at most as wide as given, each with as
+// much as it can hold. Only a line of a single sign may be wider.
 func (b *breaker) lines(wide float64) []line {
-	return b.fill(b.pieces(), wide)
-}
-
-// fill puts as much on each line as it can hold.
-func (b *breaker) fill(cut []piece, wide float64) []line {
+	cut := b.pieces()
 	f := filler{breaker: b, room: wide}
 	for len(cut) > 0 {
 		n := 1 // the pieces of a word

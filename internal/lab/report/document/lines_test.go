@@ -133,7 +133,7 @@ func TestLines(t *testing.T) {
 			t.Fatalf("seed %d: got\n%q\nwant\n%q", seed, got.String(), want.String())
 		}
 		whole, part := b.widest()
-		if n := len(b.lines(whole + slack)); n > 1+strings.Count(plain(text), "\n") {
+		if n := len(b.lines(whole + slack)); n > 1+strings.Count(text.Plain(), "\n") {
 			t.Fatalf("seed %d: %d lines in the width of the whole", seed, n)
 		}
 		if part > whole {
@@ -183,7 +183,7 @@ func TestLinesEndWhereTheyShould(t *testing.T) {
 func TestChunks(t *testing.T) {
 	for seed := range uint64(2000) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
-		text, columns := plain(someText(rnd)), 8+rnd.IntN(100)
+		text, columns := someText(rnd).Plain(), 8+rnd.IntN(100)
 		parts := chunks(text, columns, 2)
 		if strings.Join(parts, "") != text || utf8.RuneCountInString(text) <= columns && len(parts) > 1 {
 			t.Fatalf("seed %d: %q became %q", seed, text, parts)

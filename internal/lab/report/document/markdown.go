@@ -73,7 +73,7 @@ func (m *markdown) name(root ast.Node) {
 		if m.first == 0 {
 			m.first = h.Level
 		}
-		base := slug(plain(m.text(h)))
+		base := slug(m.text(h).Plain())
 		id := base
 		for i := 1; m.slugs[id]; i++ {
 			id = base + "-" + strconv.Itoa(i)
@@ -102,17 +102,13 @@ func (m *markdown) blocks(parent ast.Node) []Block {
 		switch n := n.(type) {
 		case *ast.Heading:
 			out = append(out, m.heading(n))
-		case *ast.Paragraph:
-			out = append(out, m.paragraph(n))
-		case *ast.TextBlock:
+		case *ast.Paragraph, *ast.TextBlock:
 			out = append(out, m.paragraph(n))
 		case *ast.List:
 			out = append(out, m.list(n))
 		case *table.Table:
 			out = append(out, m.table(n))
-		case *ast.CodeBlock:
-			out = append(out, m.code(n))
-		case *ast.FencedCodeBlock:
+		case *ast.CodeBlock, *ast.FencedCodeBlock:
 			out = append(out, m.code(n))
 		case *ast.Blockquote:
 			for _, b := range m.blocks(n) {
@@ -200,16 +196,11 @@ func (m *markdown) code(n ast.Node) Code {
 
 // comment says that an HTML block is a comment, and nothing else.
 func (m *markdown) comment(n *ast.HTMLBlock) bool {
-	var b strings.Builder
-	lines := n.Lines()
-	for i := range lines.Len() {
-		at := lines.At(i)
-		b.Write(at.Value(m.source))
-	}
+	html := string(n.Lines().Value(m.source))
 	if n.HasClosure() {
-		b.Write(n.ClosureLine.Value(m.source))
+		html += string(n.ClosureLine.Value(m.source))
 	}
-	return isComment(b.String())
+	return isComment(html)
 }
 
 func isComment(html string) bool {

@@ -36,7 +36,7 @@ func (s *setter) paint(w io.Writer) error {
 		p.frame(i)
 		for _, h := range s.pages[i].headings {
 			p.set(regular, bodyStyle.size) // the library asks for a font, to know how text is encoded
-			p.pdf.Bookmark(s.fonts.clean(regular, plain(h.heading.Text)), depth.of(h.heading.Level), h.y)
+			p.pdf.Bookmark(s.fonts.clean(regular, h.heading.Text.Plain()), depth.of(h.heading.Level), h.y)
 		}
 	}
 	return p.pdf.Output(w)

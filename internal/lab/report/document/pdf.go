@@ -75,27 +75,15 @@ func (s *setter) pass() {
 // settled says that everything is on the page where the last pass had it, which
 // is what this pass has written.
 func (s *setter) settled(last map[string]place) bool {
-	if len(last) != len(s.places) {
-		return false
-	}
-	for name, p := range s.places {
-		if last[name].page != p.page {
-			return false
-		}
-	}
-	return true
+	return maps.EqualFunc(last, s.places, func(a, b place) bool { return a.page == b.page })
 }
 
-// number returns the page of an ID as it is written. It never becomes shorter
+// reference is what is added to a span that names a page. It never becomes shorter
 // from one pass to the next, so that passes come to an end.
-func (s *setter) number(name string) string {
-	return fmt.Sprintf("%0*d", s.digits[name], s.places[name].page)
-}
-
-// reference is what is added to a span that names a page.
 func (s *setter) reference(link string) string {
-	if !strings.HasPrefix(link, "#") {
+	id, ok := strings.CutPrefix(link, "#")
+	if !ok {
 		return ""
 	}
-	return " (p.\u00a0" + s.number(link[1:]) + ")"
+	return fmt.Sprintf(" (p.\u00a0%0*d)", s.digits[id], s.places[id].page)
 }

@@ -62,7 +62,7 @@ func (pic picture) points(points []drawing.Point) []fpdf.PointType {
 
 func (p *painter) polyline(pic picture, l drawing.Line) {
 	points := pic.points(l.Points)
-	if len(points) < 2 || !finite(l.Width) {
+	if len(points) < 2 || !finite(l.Width) || l.Ink == drawing.None {
 		return
 	}
 	head, end, arrow := l.Head()
@@ -71,37 +71,22 @@ func (p *painter) polyline(pic picture, l drawing.Line) {
 			points[len(points)-1] = fpdf.PointType{X: x, Y: y}
 		}
 	}
-	if l.Ink != drawing.None {
-		p.ink(drawing.Light.RGB(l.Ink))
-		p.pdf.SetLineWidth(l.Width * pic.scale)
-		dashes := dashes(l.Dash)
-		for i := range dashes {
-			dashes[i] *= pic.scale
-		}
-		p.pdf.SetDashPattern(dashes, 0)
-		p.pdf.MoveTo(points[0].X, points[0].Y)
-		for _, point := range points[1:] {
-			p.pdf.LineTo(point.X, point.Y)
-		}
-		p.pdf.DrawPath("D")
-		p.pdf.SetDashPattern(nil, 0)
+	p.ink(drawing.Light.RGB(l.Ink))
+	p.pdf.SetLineWidth(l.Width * pic.scale)
+	dashes := l.Dash.Lengths()
+	for i := range dashes {
+		dashes[i] *= pic.scale
 	}
-	if arrow && l.Ink != drawing.None {
+	p.pdf.SetDashPattern(dashes, 0)
+	p.pdf.MoveTo(points[0].X, points[0].Y)
+	for _, point := range points[1:] {
+		p.pdf.LineTo(point.X, point.Y)
+	}
+	p.pdf.DrawPath("D")
+	p.pdf.SetDashPattern(nil, 0)
+	if arrow {
 		p.polygon(pic, head, l.Ink)
 	}
-}
-
-// dashes returns the lengths of what is painted and of what is left out.
-func dashes(d drawing.Dash) []float64 {
-	switch d {
-	case drawing.Dashed:
-		return []float64{5, 3}
-	case drawing.Dotted:
-		return []float64{1.5, 3}
-	case drawing.DashDot:
-		return []float64{6, 3, 1.5, 3}
-	}
-	return nil
 }
 
 func (p *painter) polygon(pic picture, corners []drawing.Point, ink drawing.Ink) {
@@ -172,13 +157,7 @@ func (p *painter) label(pic picture, t drawing.Text) {
 		fc = monoBold
 	}
 	text := p.fonts.replace(fc, t.Text)
-	at := x
-	switch wide := p.fonts.width(fc, size, text); t.Anchor {
-	case drawing.Middle:
-		at -= wide / 2
-	case drawing.End:
-		at -= wide
-	}
+	at := x + t.Anchor.Left(p.fonts.width(fc, size, text))
 	p.set(fc, size)
 	c := drawing.Light.RGB(t.Ink)
 	p.pdf.SetTextColor(int(c.R), int(c.G), int(c.B))

@@ -132,7 +132,7 @@ func nasty() *Document {
 		long.Rows = append(long.Rows, []Text{Words(worst[i%len(worst)]), Words(fmt.Sprint(i)), Words(prose)})
 	}
 	long.Rows = append(long.Rows, []Text{Words(strings.Repeat(prose, 60))})
-	add(wide, long, Table{}, Table{ID: "empty"}, Table{Head: []Text{nil, Words("only a head")}}, Table{Rows: [][]Text{{}, {Words("a")}}, Small: true})
+	add(wide, long, Table{}, Table{ID: "empty"}, Table{Head: []Text{nil, Words("only a head")}}, Table{Rows: [][]Text{{}, {Words("a")}}})
 	add(Figure{}, Figure{Drawing: &drawing.Drawing{}}, Figure{Drawing: &drawing.Drawing{Width: 3000, Height: 100}}, Figure{Caption: Words(worst[0]), ID: "f"})
 	tall := picture1()
 	tall.Height = 5000

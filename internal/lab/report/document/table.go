@@ -20,12 +20,8 @@ var tableSizes = []float64{9, 8.4, 7.8, 7.2, 6.6}
 
 // grid finds the size of type and the widths of the columns.
 func (c *composer) grid(t Table, columns int) grid {
-	sizes := tableSizes
-	if t.Small {
-		sizes = sizes[2:]
-	}
 	var g grid
-	for _, size := range sizes {
+	for _, size := range tableSizes {
 		g = grid{style: style{size: size, leading: size * 1.36, ink: drawing.Light.Ink1}, pad: size * 0.55, row: size * 0.3}
 		whole, part := c.measure(t, columns, g.style)
 		g.wide = widths(whole, part, c.wide-2*g.pad*float64(columns))
@@ -122,12 +118,8 @@ func (s *sharing) settle(want func(i int, share float64) (float64, bool)) {
 
 // table sets a table: a strip for each line of each row, and the caption.
 func (c *composer) table(t Table) {
-	columns := len(t.Head)
-	for _, row := range t.Rows {
-		columns = max(columns, len(row))
-	}
 	var strips []strip
-	if columns > 0 {
+	if columns := t.columns(); columns > 0 {
 		g := c.grid(t, columns)
 		strips = c.rows(g, t)
 	}
@@ -140,11 +132,7 @@ func (c *composer) table(t Table) {
 	}
 	strips = append(strips, caption...)
 	whole(strips)
-	if len(strips) == 0 {
-		strips = make([]strip, 1)
-	}
-	c.name(&strips[0], t.ID)
-	c.put(6, 13, strips...)
+	c.put(6, 13, c.named(strips, t.ID)...)
 }
 
 // whole keeps what is not long on one page: a table with its caption, a frame.
@@ -164,11 +152,8 @@ func (c *composer) rows(g grid, t Table) []strip {
 	if len(t.Head) > 0 {
 		look := g.style
 		look.bold = true
-		head = c.row(g, t.Head, t.Columns, look)
+		head = withNext(c.row(g, t.Head, t.Columns, look))
 		under(head, 0.8, drawing.Light.Ink2)
-		for i := range head {
-			head[i].keep = true
-		}
 	}
 	strips := slices.Clone(head)
 	for i, row := range t.Rows {

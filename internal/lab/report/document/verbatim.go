@@ -126,12 +126,8 @@ func (c *composer) log(l Log) {
 		}
 		strips[len(strips)-1].keep = false
 		if l.ID != "" && line.Number > 0 {
-			c.name(&strips[from], LineID(l.ID, line.Number))
+			c.named(strips[from:], LineID(l.ID, line.Number))
 		}
 	}
-	if len(strips) == 0 {
-		strips = make([]strip, 1)
-	}
-	c.name(&strips[0], l.ID)
-	c.put(6, 10, strips...)
+	c.put(6, 10, c.named(strips, l.ID)...)
 }

@@ -5,6 +5,8 @@
 // functions from data to shapes, and tests compare shapes.
 package drawing
 
+import "unicode/utf8"
+
 // Drawing is a picture. Lengths are points (1/72 inch); x grows to the right, y
 // downwards. Shapes are painted in order.
 type Drawing struct {
@@ -88,6 +90,19 @@ const (
 	DashDot
 )
 
+// Lengths returns those of what is painted and of what is left out, in turns; nil for Solid.
+func (d Dash) Lengths() []float64 {
+	switch d {
+	case Dashed:
+		return []float64{5, 3}
+	case Dotted:
+		return []float64{1.5, 3}
+	case DashDot:
+		return []float64{6, 3, 1.5, 3}
+	}
+	return nil
+}
+
 // Ink says what a mark is for; the palette turns it into a colour.
 type Ink uint8
 
@@ -118,9 +133,5 @@ const textAspect = 0.6
 
 // TextWidth is how wide a text is at a size.
 func TextWidth(text string, size float64) float64 {
-	n := 0
-	for range text {
-		n++
-	}
-	return float64(n) * textAspect * size
+	return float64(utf8.RuneCountInString(text)) * textAspect * size
 }

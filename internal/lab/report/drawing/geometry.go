@@ -9,16 +9,21 @@ const (
 	textDescent = 0.22
 )
 
+// Left returns where a text of this width begins, from its X.
+func (a Anchor) Left(width float64) float64 {
+	switch a {
+	case Middle:
+		return -width / 2
+	case End:
+		return -width
+	}
+	return 0
+}
+
 // Patch returns the corners of the place that a text takes, turned as it is.
 func (t Text) Patch() [4]Point {
 	width := TextWidth(t.Text, t.Size)
-	left := 0.0
-	switch t.Anchor {
-	case Middle:
-		left = -width / 2
-	case End:
-		left = -width
-	}
+	left := t.Anchor.Left(width)
 	top, bottom := -textAscent*t.Size, textDescent*t.Size
 	corners := [4]Point{{left, top}, {left + width, top}, {left + width, bottom}, {left, bottom}}
 	sin, cos := math.Sincos(t.Turn * math.Pi / 180)

@@ -38,24 +38,11 @@ var Dark = Palette{
 
 // RGB returns the colour of an ink. None has none: it gives the paper's.
 func (p *Palette) RGB(ink Ink) RGB {
-	switch ink {
-	case Ink1:
-		return p.Ink1
-	case Ink2:
-		return p.Ink2
-	case Grid:
-		return p.Grid
-	case Message:
-		return p.Message
-	case Waiting:
-		return p.Waiting
-	case Holding:
-		return p.Holding
-	case Broken:
-		return p.Broken
-	}
 	if ink >= Series0 {
 		return p.Series[int(ink-Series0)%SeriesMax]
 	}
-	return p.Paper
+	return [Series0]RGB{
+		None: p.Paper, Paper: p.Paper, Ink1: p.Ink1, Ink2: p.Ink2, Grid: p.Grid,
+		Message: p.Message, Waiting: p.Waiting, Holding: p.Holding, Broken: p.Broken,
+	}[ink]
 }

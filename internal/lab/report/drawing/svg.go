@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -83,11 +84,7 @@ func (s *svg) begin(d *Drawing) {
 	width, height := number(d.Width), number(d.Height)
 	fmt.Fprintf(s, `<svg xmlns="http://www.w3.org/2000/svg" id="%s" width="%s" height="%s" viewBox="0 0 %[2]s %[3]s" role="img" aria-labelledby="%[1]s-title %[1]s-desc" xml:space="preserve">`+"\n", s.id, width, height)
 	fmt.Fprintf(s, "<title id=\"%s-title\">%s</title>\n<desc id=\"%[1]s-desc\">%[3]s</desc>\n", s.id, Escape(d.Title), Escape(d.Description))
-	names := make([]string, 0, len(s.classes))
-	for name := range s.classes {
-		names = append(names, name)
-	}
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(s.classes))
 	fmt.Fprintf(s, "<style>\n#%s text{font-family:%s}\n#%[1]s .halo{paint-order:stroke;stroke-width:3;stroke-linejoin:round}\n#%[1]s .tip{stroke:transparent;stroke-width:7}\n", s.id, fonts)
 	s.style(names, &Light)
 	s.WriteString("@media (prefers-color-scheme:dark){\n")
@@ -196,13 +193,8 @@ func (s *svg) text(t Text) {
 }
 
 func dashes(d Dash) string {
-	switch d {
-	case Dashed:
-		return ` stroke-dasharray="5 3"`
-	case Dotted:
-		return ` stroke-dasharray="1.5 3"`
-	case DashDot:
-		return ` stroke-dasharray="6 3 1.5 3"`
+	if lengths := d.Lengths(); lengths != nil {
+		return ` stroke-dasharray="` + strings.Trim(fmt.Sprint(lengths), "[]") + `"`
 	}
 	return ""
 }
