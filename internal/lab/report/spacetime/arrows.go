@@ -40,12 +40,11 @@ func (p *page) drawArrows() []drawn {
 	var list []drawn
 	for _, main := range []bool{false, true} {
 		var these []drawn
-		for i := 0; i < len(p.arrows); i++ {
-			a := p.arrows[i]
+		for i, a := range p.arrows {
 			if p.beside(a) == main {
 				continue
 			}
-			if shown(a.sent) && shown(a.received) {
+			if a.whole() {
 				if x, ok := p.drawWhole(a); ok {
 					these = append(these, x)
 				}
@@ -165,6 +164,7 @@ func (p *page) drawPart(a *arrow, list []*arrow) drawn {
 		far.Y = y - p.rowHeight*0.55
 		l.Points, l.Arrow = []drawing.Point{far, near}, true
 		text += " from " + string(p.peers[a.from])
+		l.Tip = p.tip(a)
 	} else {
 		l.Points = []drawing.Point{near, far}
 		if a.fate != received {
@@ -181,9 +181,6 @@ func (p *page) drawPart(a *arrow, list []*arrow) drawn {
 		}
 		text += " to " + strings.Join(names, ", ")
 		l.Tip = strings.Join(tips, "\n")
-	}
-	if l.Tip == "" {
-		l.Tip = p.tip(a)
 	}
 	p.d.Add(l)
 	p.lines.add(segment(l.Points[0], l.Points[1]))

@@ -1,6 +1,7 @@
 package spacetime
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -71,9 +72,7 @@ func (c *collector) who(name algo.PeerName) int {
 func (c *collector) add(e *trace.Merged) {
 	if e.Lock != "" {
 		c.locks[e.Lock] = true
-		if c.t.lock == "" {
-			c.t.lock = e.Lock
-		}
+		c.t.lock = cmp.Or(c.t.lock, e.Lock)
 	}
 	p := c.peers[e.Who]
 	if c.t.begin.IsZero() {
@@ -93,7 +92,7 @@ func (c *collector) add(e *trace.Merged) {
 	if c.Path != nil && place == c.Path.End {
 		c.until = p.at
 	}
-	st := c.step(p, e)
+	st := c.step(p, e, ofPeer)
 	shown, inside := c.show(p, st, e, told), c.within(st.at, told)
 	st.told = st.told || told && shown
 	if shown && inside && !st.drawn {
@@ -125,10 +124,9 @@ func (c *collector) bounds(at time.Time) bool {
 	return (c.From == 0 || since >= c.From) && (c.To == 0 || since <= c.To)
 }
 
-// step returns the step that an event belongs to.
-func (c *collector) step(p *peer, e *trace.Merged) *step {
+// step returns the step that an event belongs to: a new one, if it stands apart.
+func (c *collector) step(p *peer, e *trace.Merged, apart bool) *step {
 	st := p.step
-	apart := e.Kind == trace.Start || e.Kind == trace.Stop || e.Kind == trace.Crash
 	if st == nil || apart || st.clock != e.Clock || st.inc != e.Incarnation || e.At.Sub(st.last) > stepMax {
 		c.seq++
 		st = &step{who: e.Who, at: p.at, seq: c.seq, clock: e.Clock, inc: e.Incarnation}
@@ -143,7 +141,7 @@ func (c *collector) show(p *peer, st *step, e *trace.Merged, told bool) bool {
 	at := edge{st, st.at}
 	switch e.Kind {
 	case trace.Request:
-		p.waiting = c.open(p.waiting, waiting, at, 0)
+		c.open(&p.waiting, waiting, at)
 	case trace.Cancel:
 		c.close(&p.waiting, at, false)
 	case trace.Enter:
@@ -160,7 +158,7 @@ func (c *collector) show(p *peer, st *step, e *trace.Merged, told bool) bool {
 	case trace.Stop, trace.Crash:
 		c.close(&p.waiting, at, false)
 		c.leaveAll(p, at, e.Kind == trace.Crash)
-		p.away = c.open(p.away, down, at, 0)
+		c.open(&p.away, down, at)
 	case trace.Start:
 		return c.start(p, st, e)
 	case trace.Send:
@@ -182,12 +180,11 @@ func (c *collector) show(p *peer, st *step, e *trace.Merged, told bool) bool {
 func (c *collector) start(p *peer, st *step, e *trace.Merged) bool {
 	at := edge{st, st.at}
 	if !p.begun {
-		p.away = c.open(nil, unborn, edge{}, 0)
-		p.away.who = e.Who
+		p.away = &bar{kind: unborn, who: e.Who}
 	} else if p.away == nil {
 		c.close(&p.waiting, at, false)
 		c.leaveAll(p, at, true)
-		p.away = c.open(nil, down, at, 0)
+		c.open(&p.away, down, at)
 	}
 	st.marks = append(st.marks, mark{kind: trace.Start, again: p.begun})
 	p.begun = true
@@ -201,8 +198,7 @@ func (c *collector) enter(p *peer, at edge, token algo.Token, share algo.Share) 
 	if share.Whole() {
 		c.leaveAll(p, at, false)
 	}
-	b := c.open(nil, holding, at, token)
-	b.share = share
+	b := &bar{kind: holding, who: at.step.who, from: at, token: token, share: share}
 	for slices.ContainsFunc(p.holding, func(other *bar) bool { return other.slot == b.slot }) {
 		b.slot++
 	}
@@ -225,16 +221,10 @@ func (c *collector) leaveAll(p *peer, at edge, broken bool) {
 	}
 }
 
-// open begins a bar; an earlier one that has no end is left as it is.
-func (c *collector) open(before *bar, kind barKind, from edge, token algo.Token) *bar {
-	if before != nil {
-		c.close(&before, from, false)
-	}
-	b := &bar{kind: kind, from: from, token: token}
-	if from.step != nil {
-		b.who = from.step.who
-	}
-	return b
+// open begins a bar, and ends the one before if that has no end.
+func (c *collector) open(b **bar, kind barKind, from edge) {
+	c.close(b, from, false)
+	*b = &bar{kind: kind, who: from.step.who, from: from}
 }
 
 // close ends a bar, and keeps it if it may be seen.
@@ -249,7 +239,7 @@ func (c *collector) close(b **bar, to edge, broken bool) {
 
 // keep keeps a bar unless it is before or after what is drawn.
 func (c *collector) keep(b *bar) {
-	drawn := b.from.step != nil && b.from.step.drawn || b.to.step != nil && b.to.step.drawn
+	drawn := shown(b.from.step) || shown(b.to.step)
 	first := c.t.begin.Add(c.From)
 	if c.Path != nil {
 		first = c.Path.From

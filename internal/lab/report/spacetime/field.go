@@ -46,31 +46,25 @@ func rectangle(x, y, width, height float64) quad {
 func segment(from, to drawing.Point) quad { return quad{from, to, to, from} }
 
 // field finds areas that meet another, by the strips of the sheet they are in.
-type field struct {
-	strips map[int][]int
-	areas  []quad
-}
+type field map[int][]quad
 
 const stripHeight = 40
 
-func newField() *field { return &field{strips: map[int][]int{}} }
-
-func (f *field) add(a quad) {
+func (f field) add(a quad) {
 	low, high := a.along(drawing.Point{Y: 1})
 	for i := int(math.Floor(low / stripHeight)); i <= int(math.Floor(high/stripHeight)); i++ {
-		f.strips[i] = append(f.strips[i], len(f.areas))
+		f[i] = append(f[i], a)
 	}
-	f.areas = append(f.areas, a)
 }
 
 // count returns how many areas meet a. One that is in several strips may count
 // more than once.
-func (f *field) count(a quad) int {
+func (f field) count(a quad) int {
 	n := 0
 	low, high := a.along(drawing.Point{Y: 1})
 	for i := int(math.Floor(low / stripHeight)); i <= int(math.Floor(high/stripHeight)); i++ {
-		for _, j := range f.strips[i] {
-			if a.meets(f.areas[j]) {
+		for _, b := range f[i] {
+			if a.meets(b) {
 				n++
 			}
 		}

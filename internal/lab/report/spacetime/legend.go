@@ -3,6 +3,7 @@ package spacetime
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/lab/report/wording"
@@ -13,7 +14,6 @@ import (
 type legend struct {
 	items  []legendItem
 	lines  []string
-	rows   int
 	height float64
 }
 
@@ -21,6 +21,7 @@ type legend struct {
 type legendItem struct {
 	text string
 	sign func(p *page, x, y float64) // at the middle of its left
+	x    float64                     // at margin, it begins a row
 }
 
 const (
@@ -31,7 +32,9 @@ const (
 
 func (s *sheet) legend() legend {
 	l := legend{}
-	add := func(text string, sign func(p *page, x, y float64)) { l.items = append(l.items, legendItem{text, sign}) }
+	add := func(text string, sign func(p *page, x, y float64)) {
+		l.items = append(l.items, legendItem{text: text, sign: sign})
+	}
 	add("waits for the lock", func(p *page, x, y float64) {
 		p.d.Add(drawing.Box{X: x, Y: y - 2.5, Width: 20, Height: 5, Fill: drawing.Waiting, Outline: drawing.Waiting, Hatched: true})
 	})
@@ -48,27 +51,27 @@ func (s *sheet) legend() legend {
 		message = "message that led to the entry, sent @ this Lamport time"
 	}
 	add(message, func(p *page, x, y float64) { p.arrowSign(x, y, drawing.Message, drawing.Solid, false) })
-	beside, lost, open, cut, broken, away := s.signs()
-	if beside {
+	if slices.ContainsFunc(s.arrows, s.beside) {
 		text := "upkeep: no entry needs it"
 		if s.path != nil {
 			text = "another message"
 		}
 		add(text, func(p *page, x, y float64) { p.arrowSign(x, y, drawing.Ink2, drawing.Solid, false) })
 	}
-	if lost {
+	if slices.ContainsFunc(s.arrows, func(a *arrow) bool { return a.fate == dropped }) {
 		add("dropped", func(p *page, x, y float64) { p.arrowSign(x, y, drawing.Broken, drawing.Dashed, true) })
 	}
-	if open {
+	if slices.ContainsFunc(s.arrows, func(a *arrow) bool { return a.fate == onItsWay }) {
 		add("not received in the record", func(p *page, x, y float64) { p.arrowSign(x, y, drawing.Ink2, drawing.Dashed, true) })
 	}
-	if cut {
+	if slices.ContainsFunc(s.arrows, func(a *arrow) bool { return a.fate == received && !a.whole() }) {
 		add("from or to a time that is not shown", func(p *page, x, y float64) { p.arrowSign(x, y, drawing.Ink2, drawing.Dotted, false) })
 	}
-	if broken {
+	crashes := s.marks(0, len(s.rows), func(m mark) bool { return m.kind == trace.Crash })
+	if len(crashes) > 0 || slices.ContainsFunc(s.bars, func(b *bar) bool { return b.broken }) {
 		add("killed, or lost the lock", func(p *page, x, y float64) { p.cross(x+10, y, 3.5, drawing.Broken) })
 	}
-	if away {
+	if slices.ContainsFunc(s.bars, func(b *bar) bool { return b.kind == down }) {
 		add("is not running", func(p *page, x, y float64) {
 			p.d.Add(drawing.Line{Points: []drawing.Point{{X: x, Y: y}, {X: x + 20, Y: y}}, Width: 1, Ink: drawing.Grid, Dash: drawing.Dotted})
 		})
@@ -84,37 +87,16 @@ func (s *sheet) legend() legend {
 	return l
 }
 
-// signs says which of the rarer signs are used.
-func (s *sheet) signs() (beside, lost, open, cut, broken, away bool) {
-	for _, a := range s.arrows {
-		beside = beside || s.beside(a)
-		whole := shown(a.sent) && shown(a.received)
-		lost = lost || a.fate == dropped
-		open = open || a.fate == onItsWay
-		cut = cut || !whole && a.fate == received
-	}
-	for _, b := range s.bars {
-		broken = broken || b.broken
-		away = away || b.kind == down
-	}
-	for _, st := range s.steps {
-		for _, m := range st.marks {
-			broken = broken || m.kind == trace.Crash
-		}
-	}
-	return
-}
-
 // place breaks the items and sentences into lines.
 func (l *legend) place(s *sheet) {
-	l.rows = 1
-	x := margin
-	for _, item := range l.items {
+	rows, x := 1, margin
+	for i, item := range l.items {
 		w := signWidth + drawing.TextWidth(item.text, legendSize) + 14
 		if x > margin && x+w > s.width-margin {
-			l.rows++
+			rows++
 			x = margin
 		}
+		l.items[i].x = x
 		x += w
 	}
 	var lines []string
@@ -122,23 +104,20 @@ func (l *legend) place(s *sheet) {
 		lines = append(lines, wrap(line, int((s.width-2*margin)/drawing.TextWidth("x", legendSize)))...)
 	}
 	l.lines = lines
-	l.height = float64(l.rows+len(l.lines))*legendLine + 6
+	l.height = float64(rows+len(l.lines))*legendLine + 6
 }
 
 // draw draws the legend below y.
 func (l *legend) draw(p *page, y float64) {
 	p.d.Add(drawing.Line{Points: []drawing.Point{{X: margin, Y: y}, {X: p.width - margin, Y: y}}, Width: 0.5, Ink: drawing.Grid})
-	x := margin
 	y += 6 + legendLine/2
-	for _, item := range l.items {
-		w := signWidth + drawing.TextWidth(item.text, legendSize) + 14
-		if x > margin && x+w > p.width-margin {
-			x = margin
+	for i, item := range l.items {
+		x := item.x
+		if i > 0 && x == margin {
 			y += legendLine
 		}
 		item.sign(p, x, y)
 		p.d.Add(drawing.Text{X: x + signWidth, Y: y + 3, Size: legendSize, Ink: drawing.Ink1, Text: fit(item.text, p.width-margin-x-signWidth, legendSize)})
-		x += w
 	}
 	for _, line := range l.lines {
 		y += legendLine
@@ -150,11 +129,8 @@ func (l *legend) draw(p *page, y float64) {
 func wrap(text string, most int) []string {
 	var lines []string
 	for len(text) > most && most > 0 {
-		cut := most
-		for cut > 0 && text[cut] != ' ' {
-			cut--
-		}
-		if cut == 0 {
+		cut := strings.LastIndexByte(text[:most+1], ' ')
+		if cut <= 0 {
 			break
 		}
 		lines = append(lines, text[:cut])

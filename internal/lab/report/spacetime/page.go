@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -17,9 +18,9 @@ type page struct {
 	from, to   float64 // what of the sheet it shows
 	first, end int     // rows
 	d          *drawing.Drawing
-	labels     *field // places that are taken by texts and crosses
-	lines      *field // what a text should not cross
-	dots       *field // what a text had better not hide
+	labels     field // places that are taken by texts and crosses
+	lines      field // what a text should not cross
+	dots       field // what a text had better not hide
 	names      []drawing.Text
 }
 
@@ -239,35 +240,28 @@ func (p *page) markTexts() []drawing.Text {
 	for _, b := range p.bars {
 		from, to := p.edges(b)
 		if b.kind == holding && from < p.from && to > p.from {
-			beside(b.who, p.from+5, p.token(b), drawing.Ink1, true)
+			beside(b.who, p.from+5, p.token(b.token), drawing.Ink1, true)
 		}
 	}
-	for i := p.first; i < p.end; i++ {
-		for _, st := range p.rows[i].steps {
-			right := len(st.arrivals) == 0 || st.arrivals[0].from < st.who
-			for _, m := range st.marks {
-				ink := drawing.Ink1
-				if m.kind == trace.Crash || m.kind == trace.Lost {
-					ink = drawing.Broken
-				}
-				word := m.word()
-				if m.kind == trace.Enter {
-					word = p.token(&bar{token: m.token})
-				}
-				if word != "" {
-					beside(st.who, p.ys[i]+3, word, ink, right)
-				}
-			}
+	for _, m := range p.marks(p.first, p.end, func(m mark) bool { return m.word() != "" }) {
+		word, ink := m.word(), drawing.Ink1
+		switch m.kind {
+		case trace.Crash, trace.Lost:
+			ink = drawing.Broken
+		case trace.Enter:
+			word = p.token(m.token)
 		}
+		right := len(m.arrivals) == 0 || m.arrivals[0].from < m.who
+		beside(m.who, p.ys[m.row]+3, word, ink, right)
 	}
 	return texts
 }
 
 // token is how a hold is labelled.
-func (p *page) token(b *bar) string {
-	text := fmt.Sprintf("token %d", b.token)
+func (p *page) token(token algo.Token) string {
+	text := fmt.Sprintf("token %d", token)
 	if drawing.TextWidth(text, p.size)+holdHalf+8 > p.gap {
-		text = fmt.Sprint(b.token)
+		text = fmt.Sprint(token)
 	}
 	return text
 }

@@ -48,6 +48,9 @@ func (a *arrow) first() *step {
 	return a.received
 }
 
+// whole says that both ends of an arrow are drawn.
+func (a *arrow) whole() bool { return shown(a.sent) && shown(a.received) }
+
 // joins says that a step may stand in the last row.
 func (t *Timeline) joins(n int, st *step) bool {
 	r := &t.rows[n]
@@ -69,23 +72,11 @@ func (t *Timeline) findIdle() {
 	if len(between) == 0 {
 		return
 	}
-	usual := slices.Clone(between)
-	slices.Sort(usual)
+	usual := slices.Sorted(slices.Values(between))
 	least := max(idleLeast, idleTimes*usual[len(usual)/2])
 	for i, d := range between {
 		if d >= least {
 			t.rows[i+1].idle = d
 		}
 	}
-}
-
-// after returns the first row that comes after a moment.
-func (t *Timeline) after(at time.Time) int {
-	n, _ := slices.BinarySearchFunc(t.rows, at, func(r row, at time.Time) int {
-		if r.at.After(at) {
-			return 1
-		}
-		return -1
-	})
-	return n
 }

@@ -2,6 +2,7 @@ package spacetime
 
 import (
 	"math"
+	"sort"
 	"time"
 
 	"github.com/conchlock/conch/internal/lab/report/drawing"
@@ -56,7 +57,7 @@ func (t *Timeline) Pages(width, height float64) []*drawing.Drawing {
 	}
 	var pages []*drawing.Drawing
 	for i := range len(cuts) - 1 {
-		p := &page{sheet: s, number: i, cuts: cuts, labels: newField(), lines: newField(), dots: newField()}
+		p := &page{sheet: s, number: i, cuts: cuts, labels: field{}, lines: field{}, dots: field{}}
 		pages = append(pages, p.draw(legend))
 	}
 	return pages
@@ -108,7 +109,7 @@ func (s *sheet) top(row int) float64 {
 func (s *sheet) cuts(room float64) []float64 {
 	crossing := make([]int, len(s.rows)+1) // arrows that go over the top of a row
 	for _, a := range s.arrows {
-		if shown(a.sent) && shown(a.received) {
+		if a.whole() {
 			for i := a.sent.row + 1; i <= a.received.row; i++ {
 				crossing[i]++
 			}
@@ -155,7 +156,7 @@ func (s *sheet) y(e edge) float64 {
 	if shown(e.step) {
 		return s.ys[e.step.row]
 	}
-	row := s.after(e.at)
+	row := sort.Search(len(s.rows), func(i int) bool { return s.rows[i].at.After(e.at) })
 	if row == len(s.rows) {
 		return s.end
 	}

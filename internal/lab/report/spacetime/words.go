@@ -43,26 +43,29 @@ func (t *Timeline) title() string {
 		wording.Count(len(t.arrows), "message"))
 }
 
-// entry is an entry within the rows that are looked at.
-type entry struct {
-	who   int
-	token algo.Token
-	share algo.Share
-	at    time.Time
+// marked is a mark, and the step that has it.
+type marked struct {
+	mark
+	*step
 }
 
-func (t *Timeline) entries(from, to int) []entry {
-	var list []entry
+// marks returns such marks of some rows, in order.
+func (t *Timeline) marks(from, to int, such func(mark) bool) []marked {
+	var list []marked
 	for _, r := range t.rows[from:to] {
 		for _, st := range r.steps {
 			for _, m := range st.marks {
-				if m.kind == trace.Enter {
-					list = append(list, entry{st.who, m.token, m.share, st.at})
+				if such(m) {
+					list = append(list, marked{m, st})
 				}
 			}
 		}
 	}
 	return list
+}
+
+func (t *Timeline) entries(from, to int) []marked {
+	return t.marks(from, to, func(m mark) bool { return m.kind == trace.Enter })
 }
 
 // describe says in sentences what the rows show, to who cannot see them.
@@ -93,14 +96,8 @@ func (s *sheet) describe(from, to int) string {
 		fmt.Fprintf(&b, ", %d of them dropped", lost)
 	}
 	b.WriteString(".")
-	for _, r := range s.rows[from:to] {
-		for _, st := range r.steps {
-			for _, m := range st.marks {
-				if m.worthTelling() {
-					fmt.Fprintf(&b, " %s %s at %s ms.", s.peers[st.who], m.said(), s.ms(st.at))
-				}
-			}
-		}
+	for _, m := range s.marks(from, to, mark.worthTelling) {
+		fmt.Fprintf(&b, " %s %s at %s ms.", s.peers[m.who], m.said(), s.ms(m.at))
 	}
 	return b.String()
 }

@@ -169,7 +169,7 @@ func (t *tale) itTook() string {
 		return ""
 	}
 	if n := len(took) - most; n > 1 {
-		took = append(took[:most/2:most/2], append([]string{fmt.Sprintf("%d more steps", n)}, took[len(took)-most/2:]...)...)
+		took = slices.Replace(took, most/2, len(took)-most/2, fmt.Sprintf("%d more steps", n))
 	}
 	return " " + after + wording.List(took) + "."
 }

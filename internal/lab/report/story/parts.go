@@ -28,26 +28,22 @@ func (w *way) finish() []Part {
 
 // words says what a part is.
 func (p *Part) words() string {
+	why := ""
+	if p.Why != "" {
+		why = ", " + p.Why
+	}
 	switch p.Kind {
 	case Message:
 		return fmt.Sprintf("%s from %s to %s", plain(p.Message), p.Peer, p.Other)
 	case Inside:
-		text := fmt.Sprintf("%s was inside, with token %d", p.Peer, p.Token)
-		if p.Why != "" {
-			text += ", " + p.Why
-		}
-		return text
+		return fmt.Sprintf("%s was inside, with token %d%s", p.Peer, p.Token, why)
 	case Wish:
 		if p.Why != "" {
 			return fmt.Sprintf("%s wanted it, too, %s", p.Peer, p.Why)
 		}
 		return fmt.Sprintf("until %s asked, too", p.Peer)
 	case Clock:
-		text := fmt.Sprintf("%s waited for its clock", p.Peer)
-		if p.Why != "" {
-			text += ", " + p.Why
-		}
-		return text
+		return fmt.Sprintf("%s waited for its clock%s", p.Peer, why)
 	case Down:
 		return fmt.Sprintf("%s was not running: %s", p.Peer, p.Why)
 	case Contact:

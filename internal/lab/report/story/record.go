@@ -142,7 +142,7 @@ func CollectAll(events iter.Seq[*trace.Merged], lock string) []*Stories {
 	}
 	stories := slices.SortedFunc(maps.Values(all), func(a, b *Stories) int { return cmp.Compare(a.lock, b.lock) })
 	for _, s := range stories {
-		slices.SortStableFunc(s.entries, func(a, b *node) int { return cmp.Compare(a.Token, b.Token) })
+		slices.SortStableFunc(s.entries, byToken)
 	}
 	return stories
 }
@@ -230,10 +230,5 @@ func (s *Stories) Find(token algo.Token) int {
 // After returns which entry, counted from 1, is the first with a larger token;
 // 0 if there is none.
 func (s *Stories) After(token algo.Token) int {
-	for k, n := range s.entries {
-		if n.Token > token {
-			return k + 1
-		}
-	}
-	return 0
+	return 1 + slices.IndexFunc(s.entries, func(n *node) bool { return n.Token > token })
 }

@@ -38,7 +38,7 @@ func (t *tale) rows() []Row {
 			between = append(between, row)
 		}
 	}
-	return append(append(first, between...), last...)
+	return slices.Concat(first, between, last)
 }
 
 // Text says in a sentence what the peer did.
@@ -100,8 +100,6 @@ func (t *tale) did(n *node) (did, why string) {
 			return "asks for the lock (request " + n.Stamp().String() + portion(n) + ")", why
 		}
 		return "makes request " + n.Stamp().String(), why
-	case trace.Receive:
-		return "receives " + plain(n.Message.Kind) + " from " + string(n.Message.From), ""
 	case trace.Enter:
 		if n.Share.Whole() {
 			return fmt.Sprintf("enters with token %d", n.Token), why
@@ -125,7 +123,7 @@ func (t *tale) did(n *node) (did, why string) {
 			return "starts again: it was killed" + held, ""
 		}
 		return "starts again", ""
-	case trace.Note:
+	case trace.Receive, trace.Note:
 		return plain(trace.Phrase(&n.Event)), ""
 	}
 	return plain(trace.Phrase(&n.Event)), why

@@ -4,6 +4,7 @@ package story
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -147,8 +148,10 @@ func CheckEntry(lock string, k, n int) error {
 	switch {
 	case n == 0:
 		return fmt.Errorf("there is no entry %d of lock %q: it was never entered", k, lock)
+	case n == 1 && k != 1:
+		return fmt.Errorf("there is no entry %d of lock %q: it was entered once", k, lock)
 	case k < 1 || k > n:
-		return fmt.Errorf("there is no entry %d of lock %q: it was entered %s", k, lock, times(n))
+		return fmt.Errorf("there is no entry %d of lock %q: it was entered %d times", k, lock, n)
 	}
 	return nil
 }
@@ -158,13 +161,6 @@ func CheckEntry(lock string, k, n int) error {
 func (t *tale) answered() bool {
 	earlier := t.before(t.enter, trace.Enter)
 	return earlier != nil && earlier.index > t.request.index
-}
-
-func times(n int) string {
-	if n == 1 {
-		return "once"
-	}
-	return fmt.Sprintf("%d times", n)
 }
 
 // tell takes note of an event, unless it happened before the request or after
@@ -228,8 +224,7 @@ func (t *tale) awaited() {
 			receipts = append(receipts, n)
 		}
 	}
-	for i := len(receipts) - 1; i >= 0; i-- {
-		n := receipts[i]
+	for _, n := range slices.Backward(receipts) {
 		came, matters := t.came(n)
 		if sent := t.sends[n.Message.ID]; !matters && t.answers(sent) {
 			came, matters = []*node{n, sent}, true

@@ -1,6 +1,7 @@
 package story
 
 import (
+	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -209,10 +210,8 @@ func (t *tale) endOf(enter *node) trace.Kind {
 
 // unprompted goes on from an event that nothing in the record made happen.
 func (w *way) unprompted(st *step, to *node) (*step, *node) {
-	for _, n := range st.nodes {
-		if n.Kind == trace.Stop {
-			return w.heard(Part{Kind: Local, Peer: to.Peer, Why: "until it was stopped"}, to)
-		}
+	if slices.ContainsFunc(st.nodes, func(n *node) bool { return n.Kind == trace.Stop }) {
+		return w.heard(Part{Kind: Local, Peer: to.Peer, Why: "until it was stopped"}, to)
 	}
 	p := Part{Kind: Clock, Peer: to.Peer}
 	if enter := w.brokenOff(); enter != nil {
@@ -331,8 +330,7 @@ func death(n *node) *node {
 // brokenOff returns the latest hold before the entry that is not accounted for
 // yet, if it ended without an exit; else nil.
 func (w *way) brokenOff() *node {
-	for i := w.k - 2; i >= 0; i-- {
-		enter := w.entries[i]
+	for _, enter := range slices.Backward(w.entries[:w.k-1]) {
 		if w.seen[enter.step] || enter.At.After(w.at) {
 			continue
 		}
@@ -347,8 +345,7 @@ func (w *way) brokenOff() *node {
 // meanwhile goes on at the hold that there was at the time of an event which
 // does not say itself what the entry waited for till then, or the one before.
 func (w *way) meanwhile(to *node) (*step, *node) {
-	for i := w.k - 2; i >= 0; i-- {
-		enter := w.entries[i]
+	for _, enter := range slices.Backward(w.entries[:w.k-1]) {
 		end := w.ends[enter]
 		if end == nil || w.seen[enter.step] || enter.At.After(w.at) {
 			continue
