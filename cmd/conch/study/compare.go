@@ -1,6 +1,7 @@
 package study
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -13,7 +14,6 @@ import (
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/compare"
-	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/lab/report/wording"
 )
 
@@ -112,9 +112,7 @@ func (o *compareOptions) plan() (*compare.Plan, error) {
 	if p.Peers, err = parsePeers(o.peers); err != nil {
 		return nil, err
 	}
-	if o.load != "" {
-		load = o.load
-	}
+	load = cmp.Or(o.load, load)
 	if p.Loads = compare.Loads(); load != "all" {
 		if !slices.Contains(p.Loads, compare.Load(load)) {
 			return nil, exit.Usage("--load %q: use light, medium, heavy or all", load)
@@ -172,13 +170,11 @@ func runCompare(cmd *cobra.Command, o *compareOptions) error {
 	if err := o.print(cmd.OutOrStdout(), r); err != nil || chart == nil {
 		return err
 	}
-	if err := writeChart(chart, r.Chart()); err != nil {
+	if err := r.Chart().SVG(chart); err != nil {
 		return err
 	}
 	return chart.commit()
 }
-
-func writeChart(w io.Writer, d *drawing.Drawing) error { return d.SVG(w) }
 
 // simulate plays the plan in the simulator.
 func (o *compareOptions) simulate(cmd *cobra.Command, p *compare.Plan, r *compare.Result) error {
@@ -187,7 +183,10 @@ func (o *compareOptions) simulate(cmd *cobra.Command, p *compare.Plan, r *compar
 	}
 	err := compare.Simulate(p, func(x compare.Row) error {
 		r.Rows = append(r.Rows, x)
-		return o.interrupted(cmd, r)
+		if cmd.Context().Err() != nil {
+			return fmt.Errorf("interrupted after %s", wording.Count(len(r.Rows), "run"))
+		}
+		return nil
 	})
 	if err != nil || (o.csv || o.markdown) && !o.deaths {
 		return err
@@ -198,13 +197,6 @@ func (o *compareOptions) simulate(cmd *cobra.Command, p *compare.Plan, r *compar
 			return err
 		}
 		r.Deaths = append(r.Deaths, deaths...)
-	}
-	return nil
-}
-
-func (o *compareOptions) interrupted(cmd *cobra.Command, r *compare.Result) error {
-	if cmd.Context().Err() != nil {
-		return fmt.Errorf("interrupted after %s", wording.Count(len(r.Rows), "run"))
 	}
 	return nil
 }

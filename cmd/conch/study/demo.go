@@ -1,7 +1,6 @@
 package study
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -172,11 +171,7 @@ func runDemo(cmd *cobra.Command, o *demoOptions) error {
 		fmt.Fprintf(out, "the TTL is %s: %s\n", o.TTL, what)
 	}
 
-	play := func() error { return o.play(cmd.Context(), out) }
-	if o.page {
-		play = func() error { return playground.ShowCluster(cmd, o.forPage()) }
-	}
-	if err := play(); err != nil {
+	if err := o.play(cmd, out); err != nil {
 		return exit.With(exit.Unknown, fmt.Errorf("%w; see %s, and run conch check on it", err, o.Dir))
 	}
 	verdict, err := check.Dir(o.Dir)
@@ -264,8 +259,14 @@ func (o *demoOptions) tellFirst(out io.Writer, verdict *check.Report) (int, erro
 	return told, nil
 }
 
-// play runs the peers. Without --explain it shows them meanwhile, at a terminal.
-func (o *demoOptions) play(ctx context.Context, out io.Writer) error {
+// play runs the peers. Without --explain it shows them meanwhile, at a terminal or on the page.
+func (o *demoOptions) play(cmd *cobra.Command, out io.Writer) error {
+	if o.page { // they compete for hours, slowly enough to follow
+		cfg := o.Config
+		cfg.Entries, cfg.Every, cfg.Work = demoEntriesMax, 4*time.Second, 1500*time.Millisecond
+		return playground.ShowCluster(cmd, cfg)
+	}
+	ctx := cmd.Context()
 	if o.explain || o.json {
 		return cluster.Run(ctx, o.Config, out)
 	}
@@ -276,13 +277,6 @@ func (o *demoOptions) play(ctx context.Context, out io.Writer) error {
 	err := cluster.Run(ctx, o.Config, &news)
 	writeFirst(out, news.String(), newsShown)
 	return err
-}
-
-// forPage lets the peers compete for hours, slowly enough to follow.
-func (o *demoOptions) forPage() cluster.Config {
-	cfg := o.Config
-	cfg.Entries, cfg.Every, cfg.Work = demoEntriesMax, 4*time.Second, 1500*time.Millisecond
-	return cfg
 }
 
 const (

@@ -56,13 +56,12 @@ func (v *liveView) Write(text []byte) (int, error) {
 }
 
 func (v *liveView) run(stop <-chan struct{}) {
-	tick := time.NewTicker(liveEvery)
-	defer tick.Stop()
+	tick := time.Tick(liveEvery)
 	for {
 		select {
 		case <-stop:
 			return
-		case <-tick.C:
+		case <-tick:
 			v.draw()
 		}
 	}

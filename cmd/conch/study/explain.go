@@ -3,6 +3,7 @@ package study
 import (
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -92,15 +93,8 @@ const legend = "In each line: the Lamport time, the time since the request, what
 
 // printStory writes a story as text, below an introduction.
 func printStory(w io.Writer, s *story.Story, intro string) error {
-	if _, err := fmt.Fprintln(w, intro); err != nil {
-		return err
-	}
-	for _, line := range s.Lines() {
-		if _, err := fmt.Fprintln(w, line); err != nil {
-			return err
-		}
-	}
-	return nil
+	_, err := fmt.Fprintf(w, "%s\n%s\n", intro, strings.Join(s.Lines(), "\n"))
+	return err
 }
 
 // storyJSON is a story with its lines.

@@ -39,13 +39,12 @@ func (f *follow) run(ctx context.Context, dir string, from int) error {
 		fmt.Fprintln(f.out, legend)
 	}
 	more := true // there is something to be read, even if nothing changes
-	timer := time.NewTimer(0)
-	defer timer.Stop()
+	var pause time.Duration
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-timer.C:
+		case <-time.After(pause):
 		}
 		began := time.Now()
 		changed, err := f.tail.Look()
@@ -57,7 +56,7 @@ func (f *follow) run(ctx context.Context, dir string, from int) error {
 				return err
 			}
 		}
-		timer.Reset(max(followEvery, 3*time.Since(began)))
+		pause = max(followEvery, 3*time.Since(began))
 	}
 }
 
@@ -94,10 +93,9 @@ func (f *follow) report(problems []*trace.Problem) (again bool) {
 		said, known := f.suspected[p.Error()]
 		if known && !said {
 			fmt.Fprintf(f.problems, "conch: %v; the rest of that file is ignored\n", p)
-			said = true
 		}
-		suspected[p.Error()] = said
-		again = again || !said
+		suspected[p.Error()] = known
+		again = again || !known
 	}
 	f.suspected = suspected
 	return again

@@ -2,6 +2,7 @@ package study
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -37,16 +38,13 @@ func createOutput(flag, path string) (*output, error) {
 		return nil, exit.Usage("%s %s is the name of a trace; choose another name", flag, path)
 	case err == nil && info.IsDir():
 		return nil, exit.Usage("%s %s is a directory; name a file", flag, path)
-	case err == nil && !info.Mode().IsRegular(): // a pipe, a terminal
-		file, err := os.OpenFile(path, os.O_WRONLY, 0)
-		if err != nil {
-			return nil, unwritable(flag, path, err)
-		}
-		return &output{bufio.NewWriter(file), path, file, false}, nil
 	case err == nil:
 		file, err := os.OpenFile(path, os.O_WRONLY, 0)
 		if err != nil {
 			return nil, unwritable(flag, path, err)
+		}
+		if !info.Mode().IsRegular() { // a pipe, a terminal
+			return &output{bufio.NewWriter(file), path, file, false}, nil
 		}
 		file.Close()
 	}
@@ -58,8 +56,7 @@ func createOutput(flag, path string) (*output, error) {
 }
 
 func unwritable(flag, path string, err error) error {
-	var pathErr *fs.PathError
-	if errors.As(err, &pathErr) {
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathErr.Err
 	}
 	return exit.Usage("%s %s cannot be written: %w", flag, path, err)
@@ -84,18 +81,14 @@ func (o *output) commit() error {
 	if err == nil && o.temp {
 		err = o.file.Chmod(0o644)
 	}
-	if closeErr := o.file.Close(); err == nil {
-		err = closeErr
-	}
+	err = cmp.Or(err, o.file.Close())
 	if err == nil && o.temp {
 		err = os.Rename(o.file.Name(), o.path)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", o.path, err)
 	}
-	if o.temp {
-		o.file = nil
-	}
+	o.file = nil
 	return nil
 }
 

@@ -21,9 +21,8 @@ import (
 
 // reportOptions are the flags of conch report.
 type reportOptions struct {
-	pdf, html                       string
-	title, author, repository, lock string
-	summary, assignment             bool
+	report.Options
+	pdf, html string
 }
 
 // Report returns conch report.
@@ -56,65 +55,62 @@ func Report() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVarP(&o.pdf, "output", "o", "", "file to write: a PDF, or an HTML page if the name ends in .html")
 	f.StringVar(&o.html, "html", "", "also write the report to this file, as an HTML page")
-	f.BoolVar(&o.summary, "summary", false, "write only the summary")
-	f.BoolVar(&o.assignment, "assignment", false, "add the assignment's requirements, the algorithm and the guarantees")
-	f.StringVar(&o.title, "title", "", "title of the report (default: chosen to fit the runs)")
-	f.StringVar(&o.author, "author", "", "author of the report")
-	f.StringVar(&o.repository, "repository", "", "URL of the source code (default: the name of the Go module)")
-	f.StringVar(&o.lock, "lock", "", "name of the lock (default: in each run, the one with the most entries)")
+	f.BoolVar(&o.Summary, "summary", false, "write only the summary")
+	f.BoolVar(&o.Assignment, "assignment", false, "add the assignment's requirements, the algorithm and the guarantees")
+	f.StringVar(&o.Title, "title", "", "title of the report (default: chosen to fit the runs)")
+	f.StringVar(&o.Author, "author", "", "author of the report")
+	f.StringVar(&o.Repository, "repository", "", "URL of the source code (default: the name of the Go module)")
+	f.StringVar(&o.Lock, "lock", "", "name of the lock (default: in each run, the one with the most entries)")
 	return cmd
 }
 
 // write makes the report. It says on w what it has done.
 func (o *reportOptions) write(w io.Writer, dirs []string) error {
-	if u, err := url.Parse(o.repository); o.repository != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http") {
-		return exit.Usage("--repository %q: use a URL, as in https://example.org/conch", o.repository)
+	if u, err := url.Parse(o.Repository); o.Repository != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http") {
+		return exit.Usage("--repository %q: use a URL, as in https://example.org/conch", o.Repository)
 	}
 	if o.pdf != "" && filepath.Clean(o.pdf) == filepath.Clean(o.html) {
 		return exit.Usage("--html %s is also the file of -o; name another", o.html)
 	}
 	type form struct {
-		*output
-		render func(io.Writer) error
+		flag, path string
+		render     func(*document.Document, io.Writer) error
+		out        *output
 	}
 	var forms []form
-	var made *document.Document
-	for _, f := range []struct {
-		flag, path string
-		render     func(io.Writer) error
-	}{
-		{"-o", o.pdf, func(w io.Writer) error { return made.PDF(w) }},
-		{"--html", o.html, func(w io.Writer) error { return made.HTML(w) }},
+	var err error
+	for _, f := range []form{
+		{flag: "-o", path: o.pdf, render: (*document.Document).PDF},
+		{flag: "--html", path: o.html, render: (*document.Document).HTML},
 	} {
 		if f.path == "" {
 			continue
 		}
-		out, err := createOutput(f.flag, f.path)
-		if err != nil {
+		if f.out, err = createOutput(f.flag, f.path); err != nil {
 			return err
 		}
-		defer out.discard()
-		forms = append(forms, form{out, f.render})
+		defer f.out.discard()
+		forms = append(forms, f)
 	}
-	options := o.options()
-	options.Warn = func(text string) { fmt.Fprintf(w, "conch: %s\n", text) }
-	var err error
-	if made, err = report.Compose(dirs, options); err != nil {
+	o.Module, o.Algorithms, o.Guarantees = module(), reportAlgorithm, docs.Guarantees()
+	o.Warn = func(text string) { fmt.Fprintf(w, "conch: %s\n", text) }
+	made, err := report.Compose(dirs, o.Options)
+	if err != nil {
 		return err
 	}
 	made.Lacking = func(letters []rune) { fmt.Fprintf(w, "conch: %s\n", lacking(letters)) }
 	for _, f := range forms {
-		if err := f.render(f.output); err != nil {
+		if err := f.render(made, f.out); err != nil {
 			return fmt.Errorf("%s: %w", f.path, err)
 		}
 	}
 	for _, f := range forms {
-		if err := f.commit(); err != nil {
+		if err := f.out.commit(); err != nil {
 			return err
 		}
 		fmt.Fprintf(w, "conch: wrote %s\n", f.path)
 	}
-	if o.repository == "" {
+	if o.Repository == "" {
 		fmt.Fprintf(w, "conch: it names the module, %s, because --repository is not set\n", module())
 	}
 	return nil
@@ -132,14 +128,6 @@ func lacking(letters []rune) string {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	return fmt.Sprintf("the PDF fonts lack %s, so the PDF has their numbers instead, as in %s; --html has the letters", text, strings.Trim(strconv.QuoteRuneToASCII(letters[0]), "'"))
-}
-
-func (o *reportOptions) options() report.Options {
-	return report.Options{
-		Title: o.title, Author: o.author, Repository: o.repository, Module: module(), Lock: o.lock,
-		Summary: o.summary, Assignment: o.assignment,
-		Algorithms: reportAlgorithm, Guarantees: docs.Guarantees(),
-	}
 }
 
 // reportAlgorithm is what is known of an algorithm; nil if nothing is.
