@@ -8,17 +8,18 @@ import (
 )
 
 // messages lists the kinds of messages of the run, each with its first example.
-func (r *run) messages() []document.Block {
-	blocks := []document.Block{document.Heading{Level: 2, ID: r.id("messages"), Text: say("Messages, with the first example of each")}}
+func (r *run) messages(d *draft) {
+	d.heading(2, r.id("messages"), "Messages, with the first example of each")
 	if len(r.lock.kinds) == 0 {
 		text := "No message about the lock was sent: with one peer there is nobody to ask."
 		if len(r.peers) > 1 {
 			text = "No message about the lock was sent."
 		}
-		return append(blocks, document.Paragraph{Text: say(text)})
+		d.paragraph(text)
+		return
 	}
 	t := document.Table{
-		Head:    []document.Text{say("message"), say("how many"), say("first"), say("sent because"), say("sent, received")},
+		Head:    cells("message", "how many", "first", "sent because", "sent, received"),
 		Columns: []document.Column{document.Left, document.Right},
 		ID:      r.id("kinds"), Caption: say("Messages about lock ", quote(r.lock.name), ". Upkeep is what no entry needs, such as renewals of a lease."),
 	}
@@ -34,9 +35,9 @@ func (r *run) messages() []document.Block {
 		if k.handed.Line > 0 {
 			where = append(where, say(", ", r.line(k.handed, false))...)
 		}
-		t.Rows = append(t.Rows, []document.Text{say(mono(k.name)), say(many), say(fmt.Sprintf("%s to %s", k.from, k.to)), say(k.reason), where})
+		t.Rows = append(t.Rows, cells(mono(k.name), many, fmt.Sprintf("%s to %s", k.from, k.to), k.reason, where))
 	}
-	return append(blocks, t)
+	d.add(t)
 }
 
 // asides are the parts of a chapter that a report leaves out.

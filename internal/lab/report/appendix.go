@@ -22,37 +22,26 @@ const citedAround = 3
 
 // appendix has the logs of all peers, at most so many lines of each beside those
 // that the report refers to. It comes last: by then all references are known.
-func (r *run) appendix(most int) ([]document.Block, error) {
-	blocks := []document.Block{document.Heading{Level: 1, ID: r.id("logs"), Text: say(fmt.Sprintf("Appendix: the logs of run %d", r.number))}}
-	blocks = append(blocks, document.Paragraph{Text: say("What each peer recorded, line by line: the number of the line in ", mono("NAME"+trace.Suffix), " of the run's folder ", mono(r.name),
-		", the peer's wall clock (UTC), its Lamport time, and what happened. Entries, exits and deaths stand out. References such as ", mono("a:17"), " mean line 17 of the log of peer a.")})
+func (r *run) appendix(d *draft, most int) error {
+	d.heading(1, r.id("logs"), fmt.Sprintf("Appendix: the logs of run %d", r.number))
+	d.paragraph("What each peer recorded, line by line: the number of the line in ", mono("NAME"+trace.Suffix), " of the run's folder ", mono(r.name),
+		", the peer's wall clock (UTC), its Lamport time, and what happened. Entries, exits and deaths stand out. References such as ", mono("a:17"), " mean line 17 of the log of peer a.")
 	readers, _, err := trace.Dir(r.dir, false)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	many := len(r.locks) > 1
-	for i, reader := range readers {
-		of, err := r.logOf(reader, most, many)
-		if err != nil {
-			closeAll(readers[i:])
-			return nil, err
+	for _, reader := range readers {
+		if err := r.logOf(d, reader, most); err != nil {
+			return err
 		}
-		blocks = append(blocks, of...)
 	}
-	shared, err := r.section(most)
-	return append(blocks, shared...), err
-}
-
-func closeAll(readers []*trace.Reader) {
-	for _, r := range readers {
-		r.Close()
-	}
+	return r.section(d, most)
 }
 
 // logOf has the log of one peer. Notes in it have no number.
-func (r *run) logOf(reader *trace.Reader, most int, locks bool) ([]document.Block, error) {
+func (r *run) logOf(d *draft, reader *trace.Reader, most int) error {
 	defer reader.Close()
-	var logs []document.Block
+	d.heading(2, "", "Peer ", mono(string(reader.Peer())))
 	var log document.Log
 	open, total, left := "", 0, 0
 	note := func(text string) { log.Lines = append(log.Lines, document.LogLine{Text: text, Strong: true}) }
@@ -73,14 +62,15 @@ func (r *run) logOf(reader *trace.Reader, most int, locks bool) ([]document.Bloc
 			fallthrough
 		case err == io.EOF:
 			skipped()
-			return append([]document.Block{document.Heading{Level: 2, Text: say("Peer ", mono(string(reader.Peer())))}}, append(logs, log)...), nil
+			d.add(log)
+			return nil
 		case err != nil:
-			return nil, err
+			return err
 		}
 		if base := filepath.Base(l.Pos.File); base != open {
 			skipped()
 			if open != "" {
-				logs = append(logs, log)
+				d.add(log)
 			}
 			open, log = base, document.Log{ID: r.logID(file(l.Pos.File))}
 		}
@@ -92,25 +82,17 @@ func (r *run) logOf(reader *trace.Reader, most int, locks bool) ([]document.Bloc
 		if l.Gap != "" {
 			note("something is missing here: " + l.Gap)
 		}
-		log.Lines = append(log.Lines, document.LogLine{Number: l.Pos.Line, Text: logText(&l.Event, locks), Strong: stands(l.Kind)})
+		standsOut := l.Kind == trace.Enter || l.Kind == trace.Exit || l.Kind == trace.Lost || l.Kind == trace.Crash
+		log.Lines = append(log.Lines, document.LogLine{Number: l.Pos.Line, Text: logText(&l.Event, len(r.locks) > 1), Strong: standsOut})
 	}
 }
 
 // near says that a line is referred to, or close to one that is.
 func (r *run) near(name string, line int) bool {
 	for i := line - citedAround; i <= line+citedAround; i++ {
-		if r.cited[name][i] {
+		if r.cited[trace.Pos{File: name, Line: i}] {
 			return true
 		}
-	}
-	return false
-}
-
-// stands says which events stand out.
-func stands(k trace.Kind) bool {
-	switch k {
-	case trace.Enter, trace.Exit, trace.Lost, trace.Crash:
-		return true
 	}
 	return false
 }
@@ -149,22 +131,19 @@ func logText(e *trace.Event, locks bool) string {
 	return b.String()
 }
 
-// section is the file that all peers write to when they are inside; nil if the
-// run has none.
-func (r *run) section(most int) ([]document.Block, error) {
+// section is the file that all peers write to when they are inside, if the run has one.
+func (r *run) section(d *draft, most int) error {
 	f, err := trace.OpenFile(filepath.Join(r.dir, check.SectionFile))
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil
+		return nil
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer f.Close()
 	log := document.Log{ID: r.id("section")}
-	blocks := []document.Block{
-		document.Heading{Level: 2, Text: say("The shared file, ", mono(check.SectionFile))},
-		document.Paragraph{Text: say("Every peer appends a line when it has entered and another before it leaves, with its token.")},
-	}
+	d.heading(2, "", "The shared file, ", mono(check.SectionFile))
+	d.paragraph("Every peer appends a line when it has entered and another before it leaves, with its token.")
 	lines := bufio.NewScanner(plain.Reader(f))
 	n := 0
 	for lines.Scan() {
@@ -172,12 +151,12 @@ func (r *run) section(most int) ([]document.Block, error) {
 			log.Lines = append(log.Lines, document.LogLine{Number: n, Text: lines.Text()})
 		}
 	}
-	blocks = append(blocks, log)
+	d.add(log)
 	switch {
 	case lines.Err() != nil:
-		blocks = append(blocks, document.Paragraph{Kind: document.Key, Text: say("It cannot be read on: ", lines.Err().Error())})
+		d.key("It cannot be read on: ", lines.Err().Error())
 	case n > most:
-		blocks = append(blocks, document.Paragraph{Kind: document.Remark, Text: say(wording.Count(n-most, "more line"), " are in the run's folder.")})
+		d.remark(wording.Count(n-most, "more line"), " are in the run's folder.")
 	}
-	return blocks, nil
+	return nil
 }

@@ -9,13 +9,13 @@ import (
 
 // asked lists what the assignment asks for and, for each, how it is met and
 // where that can be seen.
-func asked(runs []*run, o *Options) []document.Block {
+func asked(d *draft, runs []*run, o *Options) {
 	t := document.Table{
-		Head: []document.Text{say("requirement"), say("how it is met"), say("where it is shown")}, ID: "asked-table",
+		Head: cells("requirement", "how it is met", "where it is shown"), ID: "asked-table",
 		Caption: say("References such as ", mono("a:17"), " are lines of the logs in the appendix. With more than one run, they belong to the run named before them."),
 	}
 	row := func(name, what string, how document.Text, where func(r *run) document.Text) {
-		t.Rows = append(t.Rows, []document.Text{say(bold(name), " ", what), how, each(runs, where)})
+		t.Rows = append(t.Rows, cells(say(bold(name), " ", what), how, each(runs, where)))
 	}
 	row("R1", "There are peer nodes and a critical section. Any node may want to enter at any time.",
 		say("Peers are processes that run the same program. None has a special role, and there is no server. Each asks when it wants to."),
@@ -34,7 +34,7 @@ func asked(runs []*run, o *Options) []document.Block {
 	row("T2", "A README that says how to start it.", say(mono("README.md"), " in ", o.repository(), ": ", mono("go run ./cmd/conch demo"), " and ", mono("go test ./..."), "."), nil)
 	row("T3", "gRPC for all messages between nodes.",
 		say("Each pair of peers has two gRPC streams, one opened by each. The schema is ", mono("internal/transport/wire/peers.proto"), "."),
-		func(r *run) document.Text { return r.nth(r.linkUps(), "streams begin at ") })
+		func(r *run) document.Text { return r.nth(r.contacts, "streams begin at ") })
 	row("T4", "Nodes find each other: from a file of addresses, from the command line, or through Serf.",
 		discovered(), nil)
 	row("T5", "It is shown with at least three nodes.", say("The nodes are real processes on one machine."),
@@ -45,7 +45,8 @@ func asked(runs []*run, o *Options) []document.Block {
 	row("H", "One report as a PDF: discussion, link to the repository, the logs in its appendix.",
 		say("This document, made from the logs by ", mono("conch report"), ". The repository: ", o.repository(), "."),
 		func(r *run) document.Text { return say(to(r.id("logs"), "the logs")) })
-	return []document.Block{document.Heading{Level: 1, ID: "asked", Text: say("The assignment's requirements")}, t}
+	d.heading(1, "asked", "The assignment's requirements")
+	d.add(t)
 }
 
 // each says the same of every run.
@@ -91,15 +92,6 @@ func (r *run) requests() []string {
 			seen[string(e.peer)] = true
 			list = append(list, e.askedPos.String())
 		}
-	}
-	return list
-}
-
-// linkUps are the lines in which peers first came into contact.
-func (r *run) linkUps() []string {
-	var list []string
-	for _, pos := range r.contacts {
-		list = append(list, pos.String())
 	}
 	return list
 }

@@ -10,19 +10,20 @@ import (
 )
 
 // cost is what the run cost, beside what the literature says.
-func (r *run) cost(a *Algorithm) []document.Block {
-	blocks := []document.Block{document.Heading{Level: 2, ID: r.id("cost"), Text: say("What it cost")}}
+func (r *run) cost(d *draft, a *Algorithm) {
+	d.heading(2, r.id("cost"), "What it cost")
 	l := r.figures()
 	if l == nil || l.Entries == 0 {
-		return append(blocks, document.Paragraph{Text: say("Nobody entered, so there is nothing to measure.")})
+		d.paragraph("Nobody entered, so there is nothing to measure.")
+		return
 	}
 	t := document.Table{
-		Head:    []document.Text{say("of lock ", quote(l.Name)), say("measured"), say("")},
+		Head:    cells(say("of lock ", quote(l.Name)), "measured", ""),
 		Columns: []document.Column{document.Left, document.Right},
 		ID:      r.id("figures"), Caption: say("Measured from the logs. Times are by the peers' wall clocks, which on one machine are the same clock."),
 	}
 	row := func(what, figure, remark string) {
-		t.Rows = append(t.Rows, []document.Text{say(what), say(figure), say(remark)})
+		t.Rows = append(t.Rows, cells(what, figure, remark))
 	}
 	row("messages for an entry, mean", fmt.Sprintf("%.2f", l.PerEntry), fmt.Sprintf("%s for %s; upkeep apart", wording.Count(l.Messages, "message"), wording.Count(l.Entries, "entry")))
 	row("messages for an entry, median", fmt.Sprint(l.Cost.Median), "that happened before it and before no earlier entry")
@@ -36,18 +37,19 @@ func (r *run) cost(a *Algorithm) []document.Block {
 	row("waiting, longest", wording.Milliseconds(time.Duration(l.Wait.Max)), "")
 	row("fairness by entries", fmt.Sprintf("%.2f", l.JainEntries), "Jain's index over the peers: 1 if all entered as often")
 	row("overtaken, most", wording.Count(l.Overtaken, "time"), "entries by younger requests while one waited")
-	blocks = append(blocks, t)
+	d.add(t)
 	if a == nil {
-		return append(blocks, document.Paragraph{Kind: document.Remark, Text: say("The record does not say which one algorithm the peers ran, so there is no formula to compare with.")})
+		d.remark("The record does not say which one algorithm the peers ran, so there is no formula to compare with.")
+		return
 	}
-	return append(blocks, r.theory(a, l.PerEntry)...)
+	r.theory(d, a, l.PerEntry)
 }
 
 // theory compares the messages of an entry with the formulas.
-func (r *run) theory(a *Algorithm, measured float64) []document.Block {
+func (r *run) theory(d *draft, a *Algorithm, measured float64) {
 	n := len(r.peers)
 	t := document.Table{
-		Head:    []document.Text{say("messages for an entry, N peers"), say("formula"), say(fmt.Sprintf("for N = %d", n)), say("measured here")},
+		Head:    cells("messages for an entry, N peers", "formula", fmt.Sprintf("for N = %d", n), "measured here"),
 		Columns: []document.Column{document.Left, document.Left, document.Right, document.Right},
 		Caption: say("Messages against theory. Light: nobody else wants the lock. Heavy: everybody wants it all the time."),
 	}
@@ -65,10 +67,10 @@ func (r *run) theory(a *Algorithm, measured float64) []document.Block {
 		if least != most {
 			value = fmt.Sprintf("%.2f to %.2f", least, most)
 		}
-		t.Rows = append(t.Rows, []document.Text{say(x.load), say(x.f.Text), say(value), say(fmt.Sprintf("%.2f", measured))})
+		t.Rows = append(t.Rows, cells(x.load, x.f.Text, value, fmt.Sprintf("%.2f", measured)))
 	}
 	if len(t.Rows) == 0 {
-		return nil
+		return
 	}
 	const tolerance = 0.005 // what is printed is the same
 	text := fmt.Sprintf("The load was mixed: the mean of %.2f lies between the formulas for light and heavy load, %.2f and %.2f.", measured, low, high)
@@ -81,7 +83,8 @@ func (r *run) theory(a *Algorithm, measured float64) []document.Block {
 	case measured < low-tolerance || measured > high+tolerance:
 		text = fmt.Sprintf("The mean of %.2f is outside the range of the formulas, %.2f to %.2f. They are for long runs without faults: ", measured, low, high) + r.whyOutside()
 	}
-	return []document.Block{t, document.Paragraph{Text: say(text)}}
+	d.add(t)
+	d.paragraph(text)
 }
 
 // mean is between what the mean over many entries lies; nothing, if nothing is
@@ -96,11 +99,7 @@ func (f Formula) mean(n int) (least, most float64) {
 // whyOutside says what in this run the formulas know nothing of.
 func (r *run) whyOutside() string {
 	t := &r.verdict.Totals
-	kills := 0
-	for _, p := range r.verdict.Peers {
-		kills += p.Kills
-	}
-	switch {
+	switch kills := r.kills(); {
 	case kills > 0:
 		return fmt.Sprintf("here peers were killed (%s), and what had been asked was asked again.", wording.Count(kills, "time"))
 	case t.Cancelled+t.Open+t.Inside > 0:

@@ -41,8 +41,8 @@ func Explain(dir, lock string, k int) (s *story.Story, path *story.Path, problem
 		return nil, nil, problem, err
 	}
 	l.sort()
-	e, r := l.entries[k-1], &run{dir: dir, scan: all}
-	switch list, err := r.collect(l, around(l, e), e); {
+	e, r := l.entries[k-1], &run{dir: dir, scan: all, lock: l}
+	switch list, err := r.collect(around(l, e), e); {
 	case err != nil:
 		return nil, nil, problem, err
 	case len(list) == 0:

@@ -64,12 +64,7 @@ func (r *run) line(pos trace.Pos, page bool) document.Span {
 	case !r.files[name].has(pos.Line):
 		return mono(name + ":" + strconv.Itoa(pos.Line))
 	}
-	lines := r.cited[name]
-	if lines == nil {
-		lines = map[int]bool{}
-		r.cited[name] = lines
-	}
-	lines[pos.Line] = true
+	r.cited[trace.Pos{File: name, Line: pos.Line}] = true
 	return document.Span{
 		Text: name + ":" + strconv.Itoa(pos.Line), Mono: true, Link: "#" + document.LineID(r.logID(name), pos.Line), Page: page,
 	}
@@ -78,27 +73,12 @@ func (r *run) line(pos trace.Pos, page bool) document.Span {
 // at is the same for a place that is written FILE:LINE. What is no place of a
 // trace is left as it is.
 func (r *run) at(place string, page bool) document.Span {
-	if pos, ok := parsePos(place); ok {
-		return r.line(pos, page)
+	colon := strings.LastIndexByte(place, ':')
+	line, err := strconv.Atoi(place[colon+1:])
+	if colon < 0 || err != nil || line < 1 || !strings.Contains(filepath.Base(place[:colon]), trace.Suffix) {
+		return mono(filepath.Base(place))
 	}
-	return mono(filepath.Base(place))
-}
-
-func parsePos(place string) (trace.Pos, bool) {
-	path, number, ok := cutLast(place, ":")
-	line, err := strconv.Atoi(number)
-	if !ok || err != nil || line < 1 || !strings.Contains(filepath.Base(path), trace.Suffix) {
-		return trace.Pos{}, false
-	}
-	return trace.Pos{File: path, Line: line}, true
-}
-
-func cutLast(text, sep string) (before, after string, ok bool) {
-	at := strings.LastIndex(text, sep)
-	if at < 0 {
-		return text, "", false
-	}
-	return text[:at], text[at+len(sep):], true
+	return r.line(trace.Pos{File: place[:colon], Line: line}, page)
 }
 
 // places is a list of references.

@@ -5,6 +5,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"path"
@@ -62,42 +63,41 @@ func Compose(dirs []string, o Options) (*document.Document, error) {
 			o.Warn(text)
 		}
 	}
-	d := &document.Document{Title: o.Title, Author: o.Author, Date: began(runs)}
-	if d.Title == "" {
-		d.Title = "A distributed lock at work"
-	}
+	d := &draft{document.Document{Title: cmp.Or(o.Title, "A distributed lock at work"), Author: o.Author, Date: began(runs)}}
 	d.Subject = "What peers without a central server did to enter a critical section one at a time, from their logs"
 	if len(runs) == 1 {
 		d.Subtitle = append(d.Subtitle, runs[0].what())
 	}
 	d.Subtitle = append(d.Subtitle, o.repository().Plain())
-	first, err := summary(runs, !o.Summary)
-	d.Blocks = first
-	if o.Summary || err != nil {
-		return d, err
+	summary(d, runs, !o.Summary)
+	var err error
+	if !o.Summary {
+		err = details(d, runs, &o)
 	}
-	d.Blocks = append(d.Blocks, document.Break{}, document.Contents{})
-	if o.Assignment {
-		d.Blocks = append(d.Blocks, asked(runs, &o)...)
-	}
-	d.Blocks = append(d.Blocks, words(&o)...)
 	for _, r := range runs {
-		part, err := r.part(&o)
-		if err != nil {
-			return nil, err
+		if r.err != nil {
+			return nil, r.err
 		}
-		d.Blocks = append(d.Blocks, part...)
+	}
+	return &d.Document, err
+}
+
+// details is all that follows the summary.
+func details(d *draft, runs []*run, o *Options) error {
+	d.add(document.Break{}, document.Contents{})
+	if o.Assignment {
+		asked(d, runs, o)
+	}
+	words(d, o)
+	for _, r := range runs {
+		r.part(d, o)
 	}
 	if o.Assignment {
-		rest, err := background(runs, &o)
-		if err != nil {
-			return nil, err
+		if err := background(d, runs, o); err != nil {
+			return err
 		}
-		d.Blocks = append(d.Blocks, rest...)
 	}
-	logs, err := appendices(runs, &o)
-	d.Blocks = append(d.Blocks, logs...)
-	return d, err
+	return appendices(d, runs, o)
 }
 
 // began is when the first of the runs did.
@@ -149,56 +149,42 @@ func (o *Options) link(folder string) func(string) string {
 }
 
 // part is what there is to say about one run.
-func (r *run) part(o *Options) ([]document.Block, error) {
-	name := r.algorithm()
-	blocks := []document.Block{document.Heading{Level: 1, ID: r.id("run"), Text: say(r.title())}}
-	blocks = append(blocks, r.setting()...)
+func (r *run) part(d *draft, o *Options) {
+	d.heading(1, r.id("run"), r.title())
+	r.setting(d)
 	if r.lock == nil {
-		blocks = append(blocks, document.Paragraph{Text: say("Nobody wanted a lock.")})
-		return append(blocks, r.judged()...), nil
+		d.paragraph("Nobody wanted a lock.")
+	} else {
+		r.order(d)
+		r.examples(d)
+		r.broken(d)
+		r.messages(d)
+		r.cost(d, o.Algorithms(r.algorithm()))
 	}
-	for _, section := range []func() ([]document.Block, error){r.order, r.examples, r.broken} {
-		of, err := section()
-		if err != nil {
-			return nil, err
-		}
-		blocks = append(blocks, of...)
-	}
-	blocks = append(blocks, r.messages()...)
-	blocks = append(blocks, r.cost(o.Algorithms(name))...)
-	return append(blocks, r.judged()...), nil
+	r.judged(d)
 }
 
 // examples tells an entry in full, and the one that had to wait for the most
 // others.
-func (r *run) examples() ([]document.Block, error) {
+func (r *run) examples(d *draft) {
 	e := r.shown
 	if e == nil {
-		return nil, nil
+		return
 	}
-	blocks, err := r.full(e, r.id("example"), fmt.Sprintf("One entry, message by message: entry %d, of %s", e.number, e.peer),
+	r.full(d, e, r.id("example"), fmt.Sprintf("One entry, message by message: entry %d, of %s", e.number, e.peer),
 		func(told) document.Text {
 			return say("The sequence of messages that led to one entry, as a table and as a picture. Every row can be found in the logs.")
 		})
-	if err != nil {
-		return nil, err
-	}
 	if busiest := r.lock.busiest(); busiest != nil && busiest != e {
-		more, err := r.full(busiest, r.id("contended"), fmt.Sprintf("A contended entry: entry %d, of %s", busiest.number, busiest.peer),
+		r.full(d, busiest, r.id("contended"), fmt.Sprintf("A contended entry: entry %d, of %s", busiest.number, busiest.peer),
 			func(x told) document.Text {
 				return say(fmt.Sprintf("%s came between its request and its entry.", wording.Count(len(x.story.Between), "hold")))
 			})
-		if err != nil {
-			return nil, err
-		}
-		blocks = append(blocks, more...)
 	}
-	return blocks, nil
 }
 
 // background has the chapters of the algorithms that ran, and what is promised.
-func background(runs []*run, o *Options) ([]document.Block, error) {
-	var blocks []document.Block
+func background(d *draft, runs []*run, o *Options) error {
 	seen := map[string]bool{}
 	for _, r := range runs {
 		for _, name := range r.verdict.Runs {
@@ -209,60 +195,52 @@ func background(runs []*run, o *Options) ([]document.Block, error) {
 			seen[name] = true
 			of, err := chapter(a, o)
 			if err != nil {
-				return nil, fmt.Errorf("the chapter on %s: %w", name, err)
+				return fmt.Errorf("the chapter on %s: %w", name, err)
 			}
-			blocks = append(blocks, of...)
+			d.add(of...)
 		}
 	}
 	if len(o.Guarantees) == 0 {
-		return blocks, nil
+		return nil
 	}
 	of, err := document.Markdown(o.Guarantees, document.MarkdownOptions{Name: "guarantees.md", Level: 1, Prefix: "guarantees-", Link: o.link("docs/")})
 	if err != nil {
-		return nil, fmt.Errorf("the guarantees: %w", err)
+		return fmt.Errorf("the guarantees: %w", err)
 	}
-	return append(blocks, of...), nil
+	d.add(of...)
+	return nil
 }
 
 // appendices has the logs of all runs.
-func appendices(runs []*run, o *Options) ([]document.Block, error) {
-	lines, peers := o.LogLines, 0
-	if lines == 0 {
-		lines = LogLinesDefault
-	}
+func appendices(d *draft, runs []*run, o *Options) error {
+	lines, peers := cmp.Or(o.LogLines, LogLinesDefault), 0
 	for _, r := range runs {
 		peers += len(r.peers) + 1 // and the shared file
 	}
-	var blocks []document.Block
 	for _, r := range runs {
-		of, err := r.appendix(max(1, lines/max(1, peers)))
-		if err != nil {
-			return nil, err
+		if err := r.appendix(d, max(1, lines/max(1, peers))); err != nil {
+			return err
 		}
-		blocks = append(blocks, of...)
 	}
-	return blocks, nil
+	return nil
 }
 
 // words explains the few words that the report needs.
-func words(o *Options) []document.Block {
-	item := func(word, text string) []document.Block {
-		return []document.Block{document.Paragraph{Text: say(bold(word), " ", text)}}
-	}
+func words(d *draft, o *Options) {
+	term := func(word, text string) []document.Block { return item(bold(word), " ", text) }
 	list := document.List{Items: [][]document.Block{
-		item("Peer:", "one of these programs. All run the same code."),
-		item("Lock, critical section:", "only one peer at a time may hold the lock. The critical section is what it does while it holds the lock. A peer requests the lock, enters, and exits."),
-		item("Happened before:", "an event happened before another if it was earlier at the same peer, or if it sent a message that the other received, or if a chain of such steps leads from one to the other. Nothing else is certain about the order of events at different peers."),
-		item("Clock, Lamport time:", "each peer counts its steps. When it receives a message with a larger number, it continues from there. So if an event happened before another, its number is smaller."),
-		item("Stamp:", "the Lamport time of a request and the name of its peer, such as 5.b. No two requests have the same stamp, so all peers put them in the same order."),
-		item("Token (fencing token):", "a number that comes with each entry and is larger than all earlier ones. Whatever the lock protects can refuse a token that is smaller than one it has seen."),
+		term("Peer:", "one of these programs. All run the same code."),
+		term("Lock, critical section:", "only one peer at a time may hold the lock. The critical section is what it does while it holds the lock. A peer requests the lock, enters, and exits."),
+		term("Happened before:", "an event happened before another if it was earlier at the same peer, or if it sent a message that the other received, or if a chain of such steps leads from one to the other. Nothing else is certain about the order of events at different peers."),
+		term("Clock, Lamport time:", "each peer counts its steps. When it receives a message with a larger number, it continues from there. So if an event happened before another, its number is smaller."),
+		term("Stamp:", "the Lamport time of a request and the name of its peer, such as 5.b. No two requests have the same stamp, so all peers put them in the same order."),
+		term("Token (fencing token):", "a number that comes with each entry and is larger than all earlier ones. Whatever the lock protects can refuse a token that is smaller than one it has seen."),
 	}}
 	if o.Assignment {
-		list.Items = append(list.Items, item("T:", "the time that a message takes."))
+		list.Items = append(list.Items, term("T:", "the time that a message takes."))
 	}
-	return []document.Block{
-		document.Heading{Level: 1, ID: "words", Text: say("Terms"), Here: !o.Assignment},
-		document.Paragraph{Text: say("Programs on different machines share something that only one of them may use at a time. They share no memory and no clock, and there is no server. All they can do is send each other messages, which take time. This report shows how they agreed, and proves it from their logs.")},
-		list,
-	}
+	d.add(document.Heading{Level: 1, ID: "words", Text: say("Terms"), Here: !o.Assignment})
+	d.paragraph("Programs on different machines share something that only one of them may use at a time. They share no memory and no clock, and there is no server. All they can do is send each other messages, which take time. This report shows how they agreed, and proves it from their logs.")
+	d.add(list)
+	return
 }

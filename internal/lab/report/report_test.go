@@ -172,9 +172,9 @@ func TestWindowsLoseNothing(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			list, err := r.tell(r.lock, e)
-			if err != nil || len(list) != 1 {
-				t.Fatalf("run %d, entry %d: %d stories, %v", i, e.number, len(list), err)
+			list := r.tell(e)
+			if r.err != nil || len(list) != 1 {
+				t.Fatalf("run %d, entry %d: %d stories, %v", i, e.number, len(list), r.err)
 			}
 			explained, _, _, err := Explain(dir, r.lock.name, e.number)
 			if err != nil {

@@ -18,9 +18,10 @@ type run struct {
 	number  int    // among the runs of the report, from 1
 	name    string // of its folder
 	verdict *check.Report
-	lock    *scannedLock // the one that is shown; nil if nobody wanted any
-	shown   *entry       // the entry that is told in full; nil if there is none
-	cited   map[string]map[int]bool
+	lock    *scannedLock       // the one that is shown; nil if nobody wanted any
+	shown   *entry             // the entry that is told in full; nil if there is none
+	cited   map[trace.Pos]bool // the lines that are referred to; files are named as by file
+	err     error              // the first that tell has met: it spoils the report
 }
 
 // readRun judges a run and reads it through. Lock names the lock to show; empty:
@@ -30,7 +31,7 @@ func readRun(dir string, number int, lock string) (*run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &run{dir: dir, number: number, name: filepath.Base(abs), cited: map[string]map[int]bool{}}
+	r := &run{dir: dir, number: number, name: filepath.Base(abs), cited: map[trace.Pos]bool{}}
 	if r.verdict, err = check.Dir(dir); err != nil {
 		return nil, err
 	}
@@ -101,4 +102,12 @@ func (r *run) algorithm() string {
 		return ""
 	}
 	return r.verdict.Runs[0]
+}
+
+// kills is how often peers were killed.
+func (r *run) kills() (n int) {
+	for _, p := range r.verdict.Peers {
+		n += p.Kills
+	}
+	return n
 }

@@ -17,7 +17,7 @@ type scan struct {
 	peers    []algo.PeerName
 	begin    time.Time // the first event, by the clocks
 	locks    map[string]*scannedLock
-	contacts []trace.Pos        // the first few of the lines in which a peer was connected to another
+	contacts []string           // the first few of the lines in which a peer was connected to another
 	files    map[string]*extent // what there is to refer to
 	seq      int                // how many events there were
 	end      time.Time          // the last event, by the clocks
@@ -81,7 +81,7 @@ type entry struct {
 	entered  int
 	at       time.Time
 	ended    int
-	endedAt  time.Time
+	endedAt  time.Time  // or when the record ends
 	how      trace.Kind // of the end
 	oldest   int        // the oldest request of another peer that was open when it entered
 	askedPos trace.Pos
@@ -121,6 +121,9 @@ func scanRun(m *trace.Merger) *scan {
 	for _, l := range s.locks {
 		for who, name := range s.peers {
 			l.giveUp(who, name, s.end)
+			for _, e := range l.inside[who] {
+				e.endedAt = s.end
+			}
 		}
 		l.sort()
 	}
@@ -149,7 +152,7 @@ func (s *scan) event(e *trace.Merged) {
 	switch e.Kind {
 	case trace.LinkUp:
 		if len(s.contacts) < contactsMax {
-			s.contacts = append(s.contacts, e.Pos)
+			s.contacts = append(s.contacts, e.Pos.String())
 		}
 	case trace.Send, trace.Receive:
 		if e.Lock != "" {

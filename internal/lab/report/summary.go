@@ -24,8 +24,8 @@ const (
 
 // summary is what a reader can stop after: two pages at most. Whole says that the rest of the
 // report follows.
-func summary(runs []*run, whole bool) ([]document.Block, error) {
-	blocks := []document.Block{document.Paragraph{Kind: document.Key, Text: verdictOf(runs)}}
+func summary(d *draft, runs []*run, whole bool) {
+	d.key(verdictOf(runs))
 	shown := runs
 	if len(runs) > summaryRuns { // those that somebody has to look at come first
 		shown = slices.Clone(runs)
@@ -34,15 +34,11 @@ func summary(runs []*run, whole bool) ([]document.Block, error) {
 	}
 	for _, r := range shown {
 		if len(runs) > 1 {
-			blocks = append(blocks, document.Heading{Level: 3, Text: say(r.title())})
+			d.heading(3, "", r.title())
 		}
-		of, err := r.atAGlance(min(summaryPicture, summaryPictures/float64(len(shown))))
-		if err != nil {
-			return nil, err
-		}
-		blocks = append(blocks, of...)
+		r.atAGlance(d, min(summaryPicture, summaryPictures/float64(len(shown))))
 	}
-	return append(blocks, keyFigures(runs, whole)), nil
+	d.add(keyFigures(runs, whole))
 }
 
 // urgency is lower for runs that need attention.
@@ -117,13 +113,14 @@ func everyRequest(runs []*run) string {
 
 // atAGlance is a run in the summary: a picture as high as that, who waited longest, and
 // what went wrong.
-func (r *run) atAGlance(high float64) ([]document.Block, error) {
+func (r *run) atAGlance(d *draft, high float64) {
 	if r.lock == nil || len(r.lock.entries) == 0 {
 		text := "Nobody wanted a lock."
 		if r.lock != nil {
 			text = "Nobody entered."
 		}
-		return []document.Block{document.Paragraph{Text: say(text)}}, nil
+		d.paragraph(text)
+		return
 	}
 	t := r.newTimeline()
 	picture := t.draw(r, high)
@@ -137,18 +134,8 @@ func (r *run) atAGlance(high float64) ([]document.Block, error) {
 	if more := len(r.peers) - len(t.peers); more > 0 {
 		caption += fmt.Sprintf(" %s not shown.", capital(areMore(more, "peer")))
 	}
-	blocks := []document.Block{document.Figure{Drawing: picture, Caption: say(caption)}}
-	longest, err := r.longestWait()
-	if err != nil {
-		return nil, err
-	}
-	list := document.List{}
-	for _, text := range append([]document.Text{longest}, r.crashes()...) {
-		if len(text) > 0 {
-			list.Items = append(list.Items, []document.Block{document.Paragraph{Text: text}})
-		}
-	}
-	return append(blocks, list), nil
+	d.add(document.Figure{Drawing: picture, Caption: say(caption)})
+	d.add(document.List{Items: append(r.longestWait(), r.crashes()...)})
 }
 
 // areMore says how many others there are: "1 more peer is", "2 more peers are".
@@ -160,7 +147,7 @@ func areMore(n int, thing string) string {
 }
 
 // longestWait says which entry was waited for longest, and why.
-func (r *run) longestWait() (document.Text, error) {
+func (r *run) longestWait() (items [][]document.Block) {
 	var e *entry
 	for _, x := range r.lock.entries {
 		if x.known() && (e == nil || x.waited() > e.waited()) {
@@ -168,19 +155,15 @@ func (r *run) longestWait() (document.Text, error) {
 		}
 	}
 	if e == nil {
-		return nil, nil
+		return nil
 	}
 	text := say(bold(fmt.Sprintf("Longest wait: %s, %s", e.peer, roughly(e.waited()))), fmt.Sprintf(", before entry %d", e.number))
-	list, err := r.tell(r.lock, e)
-	if err != nil {
-		return nil, err
-	}
-	if len(list) > 0 {
-		if why := r.waitedFor(list[0].story); why != "" {
+	for _, x := range r.tell(e) {
+		if why := r.waitedFor(x.story); why != "" {
 			text = append(text, say(": ", why)...)
 		}
 	}
-	return append(text, say(".")...), nil
+	return append(items, item(text, "."))
 }
 
 // cause is what an entry waited for, for some time in all.
@@ -258,9 +241,9 @@ func (r *run) holder(token algo.Token) string {
 }
 
 // crashes says which peers were killed or lost the lock, and how it went on.
-func (r *run) crashes() []document.Text {
-	var list []document.Text
-	inside, kills := 0, 0
+func (r *run) crashes() [][]document.Block {
+	var list [][]document.Block
+	inside := 0
 	for _, b := range r.verdict.Broken {
 		if b.Lock != r.lock.name {
 			continue
@@ -282,20 +265,17 @@ func (r *run) crashes() []document.Text {
 		case b.Next != "":
 			next = fmt.Sprintf(" %s entered next.", b.Next)
 		}
-		list = append(list, say(bold(what), next))
+		list = append(list, item(bold(what), next))
 	}
-	for _, p := range r.verdict.Peers {
-		kills += p.Kills
-	}
-	switch outside := kills - inside; {
+	switch outside := r.kills() - inside; {
 	case outside > 0:
 		text := "One peer was killed while it was not inside."
 		if outside > 1 {
 			text = fmt.Sprintf("Peers were killed %d times while they were not inside.", outside)
 		}
-		list = append(list, say(text))
+		list = append(list, item(text))
 	case len(list) == 0:
-		list = append(list, say(bold("No peer crashed"), ", and no hold was lost."))
+		list = append(list, item(bold("No peer crashed"), ", and no hold was lost."))
 	}
 	return list
 }
@@ -303,7 +283,7 @@ func (r *run) crashes() []document.Text {
 // keyFigures are the figures of all runs. If the report goes on, they lead to its parts.
 func keyFigures(runs []*run, whole bool) document.Table {
 	t := document.Table{
-		Head:    []document.Text{say("run"), say("peers"), say("entries"), say("messages per entry"), say("median wait"), say("longest wait"), say("median time\nfrom exit to entry")},
+		Head:    cells("run", "peers", "entries", "messages per entry", "median wait", "longest wait", "median time\nfrom exit to entry"),
 		Columns: []document.Column{document.Left, document.Right, document.Right, document.Right, document.Right, document.Right, document.Right},
 	}
 	for _, r := range runs[:min(len(runs), summaryTable)] {
@@ -314,7 +294,7 @@ func keyFigures(runs []*run, whole bool) document.Table {
 		if whole {
 			name = say(to(r.id("run"), name.Plain()))
 		}
-		row := []document.Text{name, say(len(r.peers)), say(r.verdict.Totals.Entries)}
+		row := cells(name, len(r.peers), r.verdict.Totals.Entries)
 		if l := r.figures(); l != nil && l.Entries > 0 {
 			row = append(row, say(fmt.Sprintf("%.1f", l.PerEntry)), say(roughly(time.Duration(l.Wait.P50))), say(roughly(time.Duration(l.Wait.Max))))
 			if l.Handoff.Count > 0 {

@@ -68,15 +68,11 @@ func (r *run) newTimeline() *timeline {
 	shown := l.entries[t.first:t.end]
 	t.from, t.to = shown[0].askedAt, shown[0].at
 	for _, e := range shown {
-		end := e.endedAt
-		if e.ended == 0 {
-			end = r.end
-		}
 		if e.askedAt.Before(t.from) && (t.first == 0 || e.askedAt.After(l.entries[t.first-1].at)) {
 			t.from = e.askedAt
 		}
-		if end.After(t.to) {
-			t.to = end
+		if e.endedAt.After(t.to) {
+			t.to = e.endedAt
 		}
 	}
 	for _, e := range l.entries {
@@ -87,9 +83,6 @@ func (r *run) newTimeline() *timeline {
 	}
 	for _, e := range l.entries {
 		end := e.endedAt
-		if e.ended == 0 {
-			end = r.end
-		}
 		for _, d := range r.downs {
 			if d.peer == e.peer && !d.from.Before(e.at) && d.from.Before(end) {
 				end = d.from
@@ -322,7 +315,7 @@ func (t *timeline) describe(r *run) string {
 	return text
 }
 
-// foremost returns so many peers, in their order: first those that were killed or waited
+// foremost returns so many peers, sorted by name: first those that were killed or waited
 // longest, then the others.
 func (r *run) foremost(most int) []algo.PeerName {
 	if len(r.peers) <= most {
@@ -337,11 +330,7 @@ func (r *run) foremost(most int) []algo.PeerName {
 		weight[e.peer] = max(weight[e.peer], e.waited())
 	}
 	slices.SortStableFunc(list, func(a, b algo.PeerName) int { return cmp.Compare(weight[b], weight[a]) })
-	list = list[:max(most, 1)]
-	slices.SortFunc(list, func(a, b algo.PeerName) int {
-		return cmp.Compare(slices.Index(r.peers, a), slices.Index(r.peers, b))
-	})
-	return list
+	return slices.Sorted(slices.Values(list[:max(most, 1)]))
 }
 
 // entriesOf is how often a peer entered.

@@ -49,9 +49,9 @@ func (r *run) doubtful() string {
 }
 
 // judged is what the checker says of the run.
-func (r *run) judged() []document.Block {
+func (r *run) judged(d *draft) {
 	v := r.verdict
-	blocks := []document.Block{document.Heading{Level: 2, ID: r.id("verdict"), Text: say("Verdict: " + verdictIn(v.Verdict))}}
+	d.heading(2, r.id("verdict"), "Verdict: "+verdictIn(v.Verdict))
 	var text string
 	switch v.Verdict {
 	case check.True:
@@ -65,39 +65,38 @@ func (r *run) judged() []document.Block {
 	default:
 		text = "The record is not complete enough to decide. What is missing is listed below."
 	}
-	blocks = append(blocks, document.Paragraph{Kind: document.Key, Text: say(text)})
+	d.key(text)
 	t := document.Table{
-		Head: []document.Text{say("rule"), say("result"), say("decided by")}, ID: r.id("rules"),
+		Head: cells("rule", "result", "decided by"), ID: r.id("rules"),
 		Caption: say("The checker does not know the algorithm. It only reads the logs. ", mono("conch check"), " prints the same."),
 	}
 	for _, x := range v.Rules {
-		t.Rows = append(t.Rows, []document.Text{say(x.Name), say(bold(x.Answer())), say(x.Rests)})
+		t.Rows = append(t.Rows, cells(x.Name, bold(x.Answer()), x.Rests))
 	}
-	blocks = append(blocks, t)
+	d.add(t)
 	var list document.List
 	for _, f := range v.Findings {
-		item := say(bold(f.Rule), ": ", f.Text)
+		text := say(bold(f.Rule), ": ", f.Text)
 		if len(f.Lines) > 0 {
-			item = append(item, say(" (", r.places(f.Lines, true), ")")...)
+			text = append(text, say(" (", r.places(f.Lines, true), ")")...)
 		}
-		list.Items = append(list.Items, []document.Block{document.Paragraph{Text: item}})
+		list.Items = append(list.Items, item(text))
 	}
 	if v.Omitted > 0 {
-		list.Items = append(list.Items, []document.Block{document.Paragraph{Text: say("and ", wording.Count(v.Omitted, "more finding"))}})
+		list.Items = append(list.Items, item("and ", wording.Count(v.Omitted, "more finding")))
 	}
 	for _, o := range v.Open {
-		list.Items = append(list.Items, []document.Block{document.Paragraph{Text: say(bold(string(o.Peer)), " still waits for lock ", quote(o.Lock), " when the record ends: request ", mono(o.Request), " (", r.at(o.Line, true), ")")}})
+		list.Items = append(list.Items, item(bold(string(o.Peer)), " still waits for lock ", quote(o.Lock), " when the record ends: request ", mono(o.Request), " (", r.at(o.Line, true), ")"))
 	}
 	if len(list.Items) > 0 {
-		blocks = append(blocks, list)
+		d.add(list)
 	}
-	return blocks
 }
 
 // setting says what was run.
-func (r *run) setting() []document.Block {
+func (r *run) setting(d *draft) {
 	v := r.verdict
-	blocks := []document.Block{document.Heading{Level: 2, ID: r.id("setting"), Text: say("The run")}}
+	d.heading(2, r.id("setting"), "The run")
 	algorithm := "an algorithm that the logs do not name"
 	switch len(v.Runs) {
 	case 0:
@@ -112,32 +111,31 @@ func (r *run) setting() []document.Block {
 	if len(r.locks) > 1 && r.lock != nil {
 		text = append(text, say(fmt.Sprintf(" There are %s; this part is about ", wording.Count(len(r.locks), "lock")), quote(r.lock.name), ".")...)
 	}
-	blocks = append(blocks, document.Paragraph{Text: text})
+	d.paragraph(text)
 	t := document.Table{
-		Head:    []document.Text{say("peer"), say("entries"), say("events"), say("starts"), say("kills"), say("at the end"), say("log")},
+		Head:    cells("peer", "entries", "events", "starts", "kills", "at the end", "log"),
 		Columns: []document.Column{document.Left, document.Right, document.Right, document.Right, document.Right},
 		ID:      r.id("peers"),
 	}
 	for _, p := range v.Peers {
-		t.Rows = append(t.Rows, []document.Text{say(bold(string(p.Name))), say(p.Entries), say(p.Events), say(p.Starts), say(p.Kills), say(p.End), say(mono(string(p.Name) + ".ndjson"))})
+		t.Rows = append(t.Rows, cells(bold(string(p.Name)), p.Entries, p.Events, p.Starts, p.Kills, p.End, mono(string(p.Name)+".ndjson")))
 	}
-	blocks = append(blocks, t)
+	d.add(t)
 	if len(r.locks) > 1 {
-		blocks = append(blocks, r.otherLocks())
+		d.add(r.otherLocks())
 	}
-	return blocks
 }
 
 // otherLocks lists all locks, those with the most entries first.
 func (r *run) otherLocks() document.Block {
 	const most = 20
-	t := document.Table{Head: []document.Text{say("lock"), say("entries")}, Columns: []document.Column{document.Left, document.Right}, Caption: say("The locks.")}
+	t := document.Table{Head: cells("lock", "entries"), Columns: []document.Column{document.Left, document.Right}, Caption: say("The locks.")}
 	for i, l := range r.byEntries() {
 		if i == most {
 			t.Caption = say("The locks with the most entries, of ", wording.Count(len(r.locks), "lock"), ".")
 			break
 		}
-		t.Rows = append(t.Rows, []document.Text{say(quote(l.name)), say(len(l.entries))})
+		t.Rows = append(t.Rows, cells(quote(l.name), len(l.entries)))
 	}
 	return t
 }

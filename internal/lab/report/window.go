@@ -77,8 +77,15 @@ type tail struct {
 	next   int
 }
 
+// add copies an event, into the room of the oldest once the tail is full.
 func (t *tail) add(seq int, e *trace.Merged) {
-	t.events[t.next] = keep(seq, e, t.events[t.next])
+	if t.events[t.next] == nil {
+		t.events[t.next] = new(numbered)
+	}
+	n := t.events[t.next]
+	n.line = trace.Line{Event: e.Clone(), Pos: e.Pos, Gap: e.Gap}
+	n.Merged = trace.Merged{Line: &n.line, Who: e.Who, Index: e.Index, Past: e.Past.Clone(), Again: e.Again}
+	n.seq = seq
 	t.next = (t.next + 1) % len(t.events)
 }
 
@@ -87,17 +94,6 @@ type numbered struct {
 	trace.Merged
 	line trace.Line
 	seq  int
-}
-
-// keep copies an event, into room that is there already if there is.
-func keep(seq int, e *trace.Merged, n *numbered) *numbered {
-	if n == nil {
-		n = new(numbered)
-	}
-	n.line = trace.Line{Event: e.Clone(), Pos: e.Pos, Gap: e.Gap}
-	n.Merged = trace.Merged{Line: &n.line, Who: e.Who, Index: e.Index, Past: e.Past.Clone(), Again: e.Again}
-	n.seq = seq
-	return n
 }
 
 func giveAll(before map[int]*tail, yield func(*trace.Merged) bool) bool {
@@ -125,44 +121,41 @@ type told struct {
 	path  *story.Path
 }
 
-// tell tells some entries of a lock. Those that cannot be told are left out:
-// the record lacks what they came from, or there is too much of it.
-func (r *run) tell(l *scannedLock, entries ...*entry) ([]told, error) {
-	if len(entries) == 0 {
-		return nil, nil
+// tell tells some entries of the lock that is shown. Those that cannot be told are left
+// out: the record lacks what they came from, there is too much of it, or r.err says why.
+func (r *run) tell(entries ...*entry) []told {
+	if w := around(r.lock, entries...); w.to-w.from <= windowMax {
+		list, err := r.collect(w, entries...)
+		r.err = cmp.Or(r.err, err)
+		return list
 	}
-	w := around(l, entries...)
-	if w.to-w.from > windowMax {
-		if half := len(entries) / 2; half > 0 {
-			return r.tellBoth(l, entries[:half], entries[half:])
-		}
-		return nil, nil
+	if half := len(entries) / 2; half > 0 {
+		return append(r.tell(entries[:half]...), r.tell(entries[half:]...)...)
 	}
-	return r.collect(l, w, entries...)
+	return nil
 }
 
-// collect tells entries of a lock from a window.
-func (r *run) collect(l *scannedLock, w window, entries ...*entry) ([]told, error) {
+// collect tells entries from a window.
+func (r *run) collect(w window, entries ...*entry) ([]told, error) {
 	m, err := r.merger()
 	if err != nil {
 		return nil, err
 	}
-	all := story.CollectAll(w.events(m, l.name), l.name)
-	i := slices.IndexFunc(all, func(s *story.Stories) bool { return s.Lock() == l.name })
-	if i < 0 {
+	all := story.CollectAll(w.events(m, r.lock.name), r.lock.name)
+	if len(all) == 0 {
 		return nil, nil
 	}
 	var list []told
 	for _, e := range entries {
-		k := all[i].Find(e.token)
+		k := all[0].Find(e.token)
 		if k == 0 {
 			continue
 		}
-		s, err := all[i].TellAs(k, e.number)
+		s, err := all[0].TellAs(k, e.number)
 		if err != nil {
 			return nil, err
 		}
-		path, err := all[i].Path(k)
+		path, err := all[0].Path(k)
 		if err != nil {
 			return nil, err
 		}
@@ -170,15 +163,6 @@ func (r *run) collect(l *scannedLock, w window, entries ...*entry) ([]told, erro
 		list = append(list, told{e, s, path})
 	}
 	return list, nil
-}
-
-func (r *run) tellBoth(l *scannedLock, some, others []*entry) ([]told, error) {
-	first, err := r.tell(l, some...)
-	if err != nil {
-		return nil, err
-	}
-	second, err := r.tell(l, others...)
-	return append(first, second...), err
 }
 
 // picture is the size of a picture of so many peers, in points. One that is

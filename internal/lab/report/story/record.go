@@ -216,9 +216,6 @@ func (s *Stories) began(n *node) *node {
 	return nil
 }
 
-// Lock returns the name of the lock.
-func (s *Stories) Lock() string { return s.lock }
-
 // Entries returns how many entries there are.
 func (s *Stories) Entries() int { return len(s.entries) }
 
