@@ -159,3 +159,18 @@ func TestLongQuietIsShort(t *testing.T) {
 		t.Errorf("%d shapes on the axis", len(d.Shapes))
 	}
 }
+
+// TestTimelineOfLateLoss has a hold that is lost near the end of a run that is shown as a whole.
+func TestTimelineOfLateLoss(t *testing.T) {
+	t.Parallel()
+	const entries = timelineEntries - 10
+	run := tracetest.Play(tracetest.Config{Peers: 1, Entries: entries})
+	run["a"][len(run["a"])-2].Kind = trace.Lost // the last exit, before the stop
+	r, err := readRun(write(t, run), 1, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if line := r.newTimeline(); line.first != 0 || line.end != entries {
+		t.Errorf("it shows the entries %d to %d of %d", line.first+1, line.end, entries)
+	}
+}

@@ -60,7 +60,7 @@ func (r *run) newTimeline() *timeline {
 		if i := slices.IndexFunc(l.entries, func(e *entry) bool { return e.token == b.Token }); b.Lock == l.name && i >= 0 {
 			if i >= timelineEntries*3/4 {
 				t.first = max(0, min(i-timelineEntries/2, len(l.entries)-timelineEntries))
-				t.end = t.first + timelineEntries
+				t.end = min(len(l.entries), t.first+timelineEntries)
 			}
 			break
 		}
