@@ -90,7 +90,7 @@ func (r *run) overview(d *draft) {
 	r.pictures(d, t, r.id("overview"), text)
 }
 
-// pictures are the pages of a diagram.
+// pictures adds the pages of a diagram.
 func (r *run) pictures(d *draft, t *spacetime.Timeline, id string, caption document.Text) {
 	for _, page := range t.Pages(picture(len(r.peers))) {
 		d.add(document.Figure{Drawing: page, Caption: caption, ID: id})
@@ -133,8 +133,7 @@ func (r *run) full(d *draft, e *entry, id, title string, intro func(told) docume
 	d.heading(2, id, title)
 	d.paragraph(intro(x))
 	d.key(x.story.Because)
-	d.add(r.rows(x))
-	d.add(r.parts(x))
+	d.add(r.rows(x), r.parts(x))
 	t, err := r.draw(spacetime.Options{Path: x.path, Most: overviewMax})
 	if err != nil {
 		return

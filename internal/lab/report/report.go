@@ -242,5 +242,4 @@ func words(d *draft, o *Options) {
 	d.add(document.Heading{Level: 1, ID: "words", Text: say("Terms"), Here: !o.Assignment})
 	d.paragraph("Programs on different machines share something that only one of them may use at a time. They share no memory and no clock, and there is no server. All they can do is send each other messages, which take time. This report shows how they agreed, and proves it from their logs.")
 	d.add(list)
-	return
 }

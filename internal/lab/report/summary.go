@@ -158,8 +158,8 @@ func (r *run) longestWait() (items [][]document.Block) {
 		return nil
 	}
 	text := say(bold(fmt.Sprintf("Longest wait: %s, %s", e.peer, roughly(e.waited()))), fmt.Sprintf(", before entry %d", e.number))
-	for _, x := range r.tell(e) {
-		if why := r.waitedFor(x.story); why != "" {
+	if list := r.tell(e); len(list) > 0 {
+		if why := r.waitedFor(list[0].story); why != "" {
 			text = append(text, say(": ", why)...)
 		}
 	}

@@ -121,8 +121,8 @@ type told struct {
 	path  *story.Path
 }
 
-// tell tells some entries of the lock that is shown. Those that cannot be told are left
-// out: the record lacks what they came from, there is too much of it, or r.err says why.
+// tell tells one or more entries of the lock that is shown. Those that cannot be told are
+// left out: the record lacks what they came from, there is too much of it, or r.err says why.
 func (r *run) tell(entries ...*entry) []told {
 	if w := around(r.lock, entries...); w.to-w.from <= windowMax {
 		list, err := r.collect(w, entries...)
