@@ -44,67 +44,53 @@ func (c *Calm) Bound(peers int, ttl algo.Duration) algo.Duration {
 	return messages
 }
 
-// play plays the act. Seen, if not nil, is told every step; stats, if not nil,
-// the longest wait.
-func (c *Calm) play(n *Network, seen func(Event), stats *Stats) error {
+// play plays the act. Stats, if not nil, is told the longest wait.
+func (c *Calm) play(n *Network, stats *Stats) {
 	d := newDriver(n, rand.New(rand.NewPCG(c.Seed, 2)), c.Delay, c.Load)
-	d.seen, d.limit = seen, c.limit
+	d.limit = c.limit
 	bound := c.Bound(len(n.peers), n.TTL)
-	err := c.playCore(d, bound)
 	d.begun, d.bound = n.passed, bound
-	if err == nil {
-		err = d.run(n.passed + d.bound)
+	var core *core // the part of the act in which not all are back yet, if there is one
+	if c.Leases && d.rng.IntN(2) == 0 {
+		core = drawCore(n, d.rng)
 	}
-	if err == nil {
-		d.stopCallers()
-		err = d.run(n.passed + d.bound) // or until there is nothing to do
+	if core == nil {
+		d.adopt()
+	} else {
+		core.play(d)
+		d.begun, d.bound = n.passed, bound
 	}
+	d.run(n.passed + bound)
+	d.stopCallers()
+	d.run(n.passed + bound) // or until there is nothing to do
 	if stats != nil {
 		stats.Steps += d.taken
-		stats.CalmWait, stats.CalmBound = d.longest, d.bound
+		stats.CalmWait, stats.CalmBound = d.longest, bound
 	}
-	if err != nil || d.enough() {
-		return err
+	if !d.enough() {
+		n.settle()
 	}
-	return n.Settle(settleLimit, seen)
-}
-
-// playCore plays the part of the act in which not all are back yet, if there is
-// one, and has the driver adopt the network in any case.
-func (c *Calm) playCore(d *driver, bound algo.Duration) error {
-	if c.Leases && d.rng.IntN(2) == 0 {
-		if core := drawCore(d.net, d.rng); core != nil {
-			return core.play(d, bound+algo.Duration(len(d.peers))*d.net.TTL)
-		}
-	}
-	d.begun, d.bound = d.net.passed, bound
-	d.adopt()
-	return nil
 }
 
 // tell plays the act and tells what came of it, not every step: there are
 // thousands.
-func (c *Calm) tell(n *Network) (string, error) {
+func (c *Calm) tell(n *Network) string {
 	entries, begun := make([]int, len(n.names)), n.passed
-	err := c.play(n, func(e Event) {
+	n.seen = func(e Event) {
 		for _, o := range e.Outputs {
-			if o.Kind != algo.Enter {
-				continue
-			}
-			if e.Step.Op == Deliver {
-				entries[e.Step.Other]++
-			} else {
-				entries[e.Step.Peer]++
+			if o.Kind == algo.Enter {
+				entries[e.Step.Actor()]++
 			}
 		}
-	}, nil)
+	}
+	c.play(n, nil)
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v pass under load; entries:", time.Duration(n.passed-begun))
 	for i, name := range n.names {
 		fmt.Fprintf(&b, " %s %d", name, entries[i])
 	}
 	b.WriteByte('\n')
-	return b.String(), err
+	return b.String()
 }
 
 // String writes the act as a command of a scenario.

@@ -23,8 +23,6 @@ type Changing struct {
 type changing struct {
 	rng   *rand.Rand
 	net   *Network
-	f     *Failure
-	ttl   algo.Duration
 	reach []bool                   // who takes part now
 	slow  [maxPeers][maxPeers]bool // links on which nothing arrives now
 }
@@ -51,75 +49,49 @@ func (r Changing) config(rng *rand.Rand) Config {
 // Run plays the run. The failure is nil if no rule was broken.
 func (r Changing) Run() *Failure {
 	rng := rand.New(rand.NewPCG(r.Seed, 3))
-	c := r.config(rng)
-	x := changing{rng: rng, f: &Failure{Config: c}, ttl: r.TTL, reach: make([]bool, len(c.Peers))}
-	if x.net, x.f.Reason = NewNetwork(c); x.f.Reason != nil {
-		return x.f
-	}
-	if x.f.Steps, x.f.Reason = x.net.meet(); x.f.Reason != nil {
-		return x.f.shrink()
-	}
-	for range 3 + rng.IntN(8) {
-		if !x.turn() {
-			return x.f.shrink()
+	return playActs(r.config(rng), true, func(n *Network) {
+		x := changing{rng: rng, net: n, reach: make([]bool, len(n.peers))}
+		for range 3 + rng.IntN(8) {
+			x.turn()
 		}
-	}
-	if x.f.Reason = x.net.Settle(settleLimit, nil); x.f.Reason != nil {
-		x.f.Settle = true
-		return x.f.shrink()
-	}
-	return nil
-}
-
-// take takes a step if it is possible. It is false if that has broken a rule.
-func (x *changing) take(s Step) bool {
-	if x.net.refuse(s) != "" {
-		return true
-	}
-	x.f.Steps = append(x.f.Steps, s)
-	_, x.f.Reason = x.net.Do(s)
-	return x.f.Reason == nil
+	})
 }
 
 // turn lets somebody enter, and leave in one way or another.
-func (x *changing) turn() bool {
+func (x *changing) turn() {
 	x.draw()
 	for a := range x.reach {
 		for b := range x.reach {
-			if x.reach[a] && !x.reach[b] && x.rng.IntN(2) == 0 && !x.take(Step{Op: Down, Peer: uint8(a), Other: uint8(b)}) {
-				return false
+			if x.reach[a] && !x.reach[b] && x.rng.IntN(2) == 0 {
+				x.net.try(Step{Op: Down, Peer: uint8(a), Other: uint8(b)})
 			}
 		}
 	}
 	for i := range x.reach {
-		if x.reach[i] && x.net.peers[i].phase[0] == idle && x.rng.IntN(2) == 0 && !x.take(Step{Op: Request, Peer: uint8(i)}) {
-			return false
+		if x.reach[i] && x.net.peers[i].phase[0] == idle && x.rng.IntN(2) == 0 {
+			x.net.try(Step{Op: Request, Peer: uint8(i)})
 		}
 	}
 	holder := -1
-	inside := func() bool {
+	x.some(150, func() bool {
 		for i := range x.reach {
 			if x.reach[i] && x.net.Inside(i, 0) {
 				holder = i
 			}
 		}
 		return holder >= 0
-	}
-	if !x.some(150, inside) || holder < 0 {
-		return x.f.Reason == nil
+	})
+	if holder < 0 {
+		return
 	}
 	for range x.rng.IntN(4) {
-		if !x.take(Step{Op: []Op{Write, Read}[x.rng.IntN(2)], Peer: uint8(holder)}) {
-			return false
-		}
+		x.net.try(Step{Op: []Op{Write, Read}[x.rng.IntN(2)], Peer: uint8(holder)})
 		if x.rng.IntN(2) == 0 {
 			x.reach[x.rng.IntN(len(x.reach))] = x.rng.IntN(2) == 0
 		}
-		if !x.some(x.rng.IntN(12)*x.rng.IntN(3), func() bool { return false }) {
-			return false
-		}
+		x.some(x.rng.IntN(12)*x.rng.IntN(3), func() bool { return false })
 	}
-	return x.end(uint8(holder))
+	x.net.try(x.end(uint8(holder)))
 }
 
 // draw draws who takes part, and whose messages are late.
@@ -134,52 +106,47 @@ func (x *changing) draw() {
 }
 
 // some takes up to so many steps of those that take part, in any order.
-func (x *changing) some(most int, until func() bool) bool {
+func (x *changing) some(most int, until func() bool) {
 	var all, fair []Step
 	for range most {
-		if until() {
-			return true
+		if x.net.broken != nil || until() {
+			return
 		}
 		all, fair = x.net.Enabled(all[:0]), fair[:0]
 		for _, s := range all {
 			late := s.Op == Deliver && x.slow[s.Peer][s.Other]
-			if s.Op.fair() && s.Op != Release && x.reach[s.Peer] && (!s.Op.pairwise() || x.reach[s.Other]) && !late {
+			if s.fair() && s.Op != Release && x.reach[s.Peer] && (!s.Op.pairwise() || x.reach[s.Other]) && !late {
 				fair = append(fair, s)
 			}
 		}
-		s := Step{Op: Pass, Time: 1 + algo.Duration(x.rng.Int64N(int64(x.ttl)/3))}
+		s := Step{Op: Pass, Time: 1 + algo.Duration(x.rng.Int64N(int64(x.net.TTL)/3))}
 		if len(fair) > 0 && x.rng.IntN(50) > 0 {
 			s = fair[x.rng.IntN(len(fair))]
 		}
-		if !x.take(s) {
-			return false
-		}
+		x.net.try(s)
 	}
-	return true
 }
 
-// end ends the stay of a holder.
-func (x *changing) end(holder uint8) bool {
+// end draws the step that ends the stay of a holder. A link may break before it.
+func (x *changing) end(holder uint8) Step {
 	other := uint8(x.rng.IntN(len(x.reach)))
 	switch x.rng.IntN(12) {
 	case 0, 1, 2:
-		return x.take(Step{Op: Restart, Peer: holder})
+		return Step{Op: Restart, Peer: holder}
 	case 3:
-		return x.take(Step{Op: Replace, Peer: holder})
+		return Step{Op: Replace, Peer: holder}
 	case 4, 5: // all of them sleep
-		return x.take(Step{Op: Pass, Time: x.ttl + algo.Duration(x.rng.Int64N(int64(x.ttl)))})
+		return Step{Op: Pass, Time: x.net.TTL + algo.Duration(x.rng.Int64N(int64(x.net.TTL)))}
 	case 6:
-		return x.take(Step{Op: Restart, Peer: other})
+		return Step{Op: Restart, Peer: other}
 	case 7, 8:
 		if x.net.mayLose(int(other)) {
-			return x.take(Step{Op: Wipe, Peer: other})
+			return Step{Op: Wipe, Peer: other}
 		}
 	case 9:
-		if !x.take(Step{Op: Lose, Peer: min(holder, other), Other: max(holder, other)}) {
-			return false
-		}
+		x.net.try(Step{Op: Lose, Peer: min(holder, other), Other: max(holder, other)})
 	}
-	return x.take(Step{Op: Release, Peer: holder})
+	return Step{Op: Release, Peer: holder}
 }
 
 // mayLose reports whether memos survive if this disk is lost, too.

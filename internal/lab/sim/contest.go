@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/trace"
@@ -51,11 +52,11 @@ func (c Contest) Run() (*Record, Stats, error) {
 		return nil, Stats{}, err
 	}
 	if c.OneByOne {
-		err = p.oneByOne()
+		p.oneByOne()
 	} else {
-		err = p.together()
+		p.together()
 	}
-	if err == nil {
+	if err = p.driver.net.broken; err == nil {
 		err = p.record.stop()
 	}
 	return p.record, *p.stats, err
@@ -75,24 +76,23 @@ func (c Contest) start() (*contest, error) {
 	d := newDriver(n, rand.New(rand.NewPCG(c.Seed, 3)), t.Delay, c.Load)
 	p := &contest{Contest: &c, driver: d, stats: &Stats{Runs: 1, ByPeer: make([]int, c.Peers)}, record: newRecord(n)}
 	p.record.Size = c.Size
-	d.stats, d.plan, d.seen = p.stats, &faultPlan{}, p.record.see
+	d.stats, d.plan, n.seen = p.stats, &faultPlan{}, p.record.see
 	d.silent = true
 	d.adopt()
-	return p, d.run(contestMeet * c.Delay)
+	d.run(contestMeet * c.Delay)
+	return p, n.broken
 }
 
 // together lets everybody ask as the load says. Where all callers are hot, the
 // first peer stays inside until the requests of all others are known: else it
 // would enter again and again before they are.
-func (p *contest) together() error {
+func (p *contest) together() {
 	d := p.driver
 	d.silent = false
 	if p.Load.Hot == 100 {
 		d.load.Work = Span{contestQuiet * p.Delay, contestQuiet * p.Delay}
 		d.call(0)
-		if err := p.until(func() bool { return p.stats.Entries > 0 }); err != nil {
-			return err
-		}
+		p.until(func() bool { return p.stats.Entries > 0 })
 		d.load.Work = p.Load.Work
 	}
 	for i, a := range d.callers {
@@ -100,54 +100,34 @@ func (p *contest) together() error {
 			d.call(i)
 		}
 	}
-	if err := p.until(func() bool { return p.stats.Entries >= p.Entries }); err != nil {
-		return err
-	}
+	p.until(func() bool { return p.stats.Entries >= p.Entries })
 	d.stopCallers()
-	if err := p.until(p.quiet); err != nil {
-		return err
-	}
-	return d.run(d.net.passed + contestQuiet*p.Delay)
+	p.until(p.quiet)
+	d.run(d.net.passed + contestQuiet*p.Delay)
 }
 
 // oneByOne lets one peer after the other ask, drawn with equal probability.
-func (p *contest) oneByOne() error {
+func (p *contest) oneByOne() {
 	d := p.driver
 	for range p.Entries {
-		if err := d.act(d.rng.IntN(p.Peers)); err != nil {
-			return err
-		}
-		if err := p.until(p.quiet); err != nil {
-			return err
-		}
-		if err := d.run(d.net.passed + contestQuiet*p.Delay); err != nil {
-			return err
-		}
+		d.act(d.rng.IntN(p.Peers))
+		p.until(p.quiet)
+		d.run(d.net.passed + contestQuiet*p.Delay)
 	}
-	return nil
 }
 
 // quiet says that nobody wants the lock, or is inside.
 func (p *contest) quiet() bool {
-	for _, a := range p.driver.callers {
-		if a.phase != idle {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(p.driver.callers, func(a caller) bool { return a.phase != idle })
 }
 
-// until lets things happen until done. The error says that they end before.
-func (p *contest) until(done func() bool) error {
-	limit := p.driver.net.passed + algo.Duration(p.Entries+p.Peers)*(p.TTL+p.Load.Think.Most+p.Load.Work.Most)
-	for !done() {
-		more, err := p.driver.advance(limit)
-		if err == nil && !more {
-			err = fmt.Errorf("%s, %d peers: after %d entries nobody gets in any more; %s", p.Algorithm, p.Peers, p.stats.Entries, p.driver.net.waiters())
-		}
-		if err != nil {
-			return err
+// until lets things happen until done. It breaks a rule if they end before.
+func (p *contest) until(done func() bool) {
+	n := p.driver.net
+	limit := n.passed + algo.Duration(p.Entries+p.Peers)*(p.TTL+p.Load.Think.Most+p.Load.Work.Most)
+	for n.broken == nil && !done() {
+		if !p.driver.advance(limit) {
+			n.broken = fmt.Errorf("%s, %d peers: after %d entries nobody gets in any more; %s", p.Algorithm, p.Peers, p.stats.Entries, n.waiters())
 		}
 	}
-	return nil
 }

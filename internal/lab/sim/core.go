@@ -70,7 +70,7 @@ func (c *core) leave(d *driver) {
 }
 
 // comeBack brings them back. They begin to wait now.
-func (c *core) comeBack(d *driver) error {
+func (c *core) comeBack(d *driver) {
 	d.out = nil
 	for _, l := range c.cut {
 		d.links[d.arrival(l[0], l[1])].cut--
@@ -78,29 +78,21 @@ func (c *core) comeBack(d *driver) error {
 	}
 	d.refreshAll()
 	for _, i := range c.dead {
-		if err := d.resume(i, Pauses); err != nil {
-			return err
+		d.resume(i, Pauses)
+	}
+	for a := range d.callers {
+		if c.out[a/len(d.net.locks)] && d.callers[a].phase == waiting {
+			d.callers[a].since = d.net.passed
+			d.call(a)
 		}
 	}
-	locks := len(d.net.locks)
-	for i, out := range c.out {
-		for l := range locks {
-			if a := i*locks + l; out && d.callers[a].phase == waiting {
-				d.callers[a].since = d.net.passed
-				d.call(a)
-			}
-		}
-	}
-	return nil
 }
 
 // play lets the others go on for as long as one of them may wait, and then some.
-func (c *core) play(d *driver, bound algo.Duration) error {
+func (c *core) play(d *driver) {
 	c.leave(d)
-	d.begun, d.bound = d.net.passed, bound
+	d.bound += algo.Duration(len(d.peers)) * d.net.TTL
 	d.adopt()
-	if err := d.run(d.net.passed + bound + d.net.TTL); err != nil {
-		return err
-	}
-	return c.comeBack(d)
+	d.run(d.net.passed + d.bound + d.net.TTL)
+	c.comeBack(d)
 }

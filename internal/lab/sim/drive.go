@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	"github.com/conchlock/conch/algo"
 )
@@ -38,7 +37,6 @@ type driver struct {
 	plan   *faultPlan // nil in the second
 	faults [faultSlots]fault
 	stats  *Stats
-	steps  *[]Step // where to take note of every step, if not nil
 
 	// In the second act.
 
@@ -47,7 +45,6 @@ type driver struct {
 	longest algo.Duration // that anybody has waited since the act began
 	limit   int           // how many steps are enough; 0: any number
 	out     []bool        // by peer: it is out of reach, and need not get in; nil: nobody is
-	seen    func(Event)   // is told of every step, if not nil
 }
 
 // runner is a peer as a program that runs.
@@ -132,88 +129,74 @@ func (d *driver) adopt() {
 }
 
 // run lets time pass until a moment, or until there is nothing more to happen.
-func (d *driver) run(until algo.Duration) error {
-	for more := true; more; {
-		var err error
-		if more, err = d.advance(until); err != nil {
-			return err
-		}
+func (d *driver) run(until algo.Duration) {
+	for d.advance(until) {
 	}
-	if d.plan == nil {
-		return nil
+	if d.plan != nil {
+		d.pass(until)
 	}
-	return d.pass(until)
 }
 
-// advance lets the next thing happen, unless it is later than until. It is
-// false if nothing did.
-func (d *driver) advance(until algo.Duration) (bool, error) {
+// advance lets the next thing happen, unless it is later than until, or a rule is
+// broken. It is false if nothing did.
+func (d *driver) advance(until algo.Duration) bool {
 	id, at, ok := d.agenda.first()
-	if !ok || at > until || d.enough() {
-		return false, nil
+	if !ok || at > until || d.enough() || d.net.broken != nil {
+		return false
 	}
 	d.agenda.drop(id)
-	if err := d.pass(at); err != nil {
-		return false, err
+	if d.pass(at); d.net.broken == nil {
+		d.happen(id)
 	}
-	return true, d.happen(id)
+	return true
 }
 
 func (d *driver) enough() bool { return d.limit > 0 && d.taken >= d.limit }
 
-func (d *driver) pass(to algo.Duration) error {
-	if to <= d.net.passed {
-		return nil
+func (d *driver) pass(to algo.Duration) {
+	if to > d.net.passed {
+		d.do(Step{Op: Pass, Time: to - d.net.passed})
 	}
-	return d.do(Step{Op: Pass, Time: to - d.net.passed})
 }
 
 // happen does what was on the agenda.
-func (d *driver) happen(id int) error {
+func (d *driver) happen(id int) {
 	n := len(d.peers)
-	i, j := id/n%n, id%n
-	s := Step{Peer: uint8(i), Other: uint8(j)}
-	switch kind := id / (n * n); {
-	case kind == 0:
-		s.Op = Deliver
-	case kind == 1:
-		s.Op = Contact
-	case kind == 2:
-		s.Op = Down
-		if d.net.pair(i, j).down {
-			s.Op = Up
+	switch {
+	case id < d.waking(0):
+		i, j, op := id/n%n, id%n, [...]Op{Deliver, Contact, Down}[id/(n*n)]
+		if op == Down && d.net.pair(i, j).down {
+			op = Up
 		}
+		d.do(Step{Op: op, Peer: uint8(i), Other: uint8(j)})
 	case id < d.syncing(0):
-		return d.do(Step{Op: Wake, Peer: uint8(id - d.waking(0))})
+		d.do(Step{Op: Wake, Peer: uint8(id - d.waking(0))})
 	case id < d.calling(0):
-		return d.do(Step{Op: Sync, Peer: uint8(id - d.syncing(0))})
+		d.do(Step{Op: Sync, Peer: uint8(id - d.syncing(0))})
 	case id < d.failing(0):
-		return d.act(id - d.calling(0))
+		d.act(id - d.calling(0))
 	default:
-		return d.fail(id - d.failing(0))
+		d.fail(id - d.failing(0))
 	}
-	return d.do(s)
 }
 
 // do takes a step and puts on the agenda what follows from it.
-func (d *driver) do(s Step) error {
-	if d.steps != nil {
-		*d.steps = append(*d.steps, s)
+func (d *driver) do(s Step) {
+	if d.net.broken != nil {
+		return
 	}
-	e, err := d.net.Do(s)
-	if d.seen != nil {
-		d.seen(e)
-	}
-	if d.taken++; err != nil {
-		return err
+	e := d.net.take(s)
+	d.taken++
+	if d.net.checkWake(s); d.net.broken != nil {
+		return
 	}
 	i, j := int(s.Peer), int(s.Other)
 	switch s.Op {
 	case Pass:
-		return nil
+		return
 	case Lose:
 		d.refreshPair(i, j)
-		return nil
+		return
 	case Restart, Wipe, Replace:
 		d.refreshPeer(i)
 	case Deliver:
@@ -221,10 +204,6 @@ func (d *driver) do(s Step) error {
 		i = j
 	case Contact, Down, Up, Leave:
 		d.refreshPair(i, j)
-	case Wake:
-		if err := d.net.checkWake(i); err != nil {
-			return err
-		}
 	}
 	for _, o := range e.Outputs {
 		if o.Kind == algo.Send {
@@ -235,7 +214,6 @@ func (d *driver) do(s Step) error {
 		}
 	}
 	d.followPeer(i)
-	return nil
 }
 
 // post decides when new messages on a link arrive.
@@ -354,139 +332,8 @@ func (d *driver) followPeer(i int) {
 
 // checkWake checks that a peer has nothing to do with a time that is past once
 // it has looked at its clock: it would look again and again.
-func (n *Network) checkWake(i int) error {
-	if n.due(i) {
-		return fmt.Errorf("%s has looked at its clock, and still waits for a time that is past", n.names[i])
-	}
-	return nil
-}
-
-// act lets a caller do what it wanted to do.
-func (d *driver) act(c int) error {
-	i, l := c/len(d.net.locks), c%len(d.net.locks)
-	a := &d.callers[c]
-	if d.halted(i) {
-		a.missed = true
-		return nil
-	}
-	s := Step{Peer: uint8(i), Lock: uint8(l)}
-	switch a.phase {
-	case idle:
-		s.Op = Request
-		if list := d.net.shares(); len(list) > 0 && d.rng.IntN(3) > 0 {
-			s.Share = list[d.rng.IntN(len(list))]
-		}
-		if d.net.refuseShare(s) != "" { // the others at this peer first
-			d.agenda.set(d.calling(c), d.net.passed+1+d.delay.draw(d.rng))
-			return nil
-		}
-		a.since = d.net.passed
-	case waiting:
-		if d.plan == nil && d.out != nil && d.out[i] {
-			d.call(c)
-			return nil
-		}
-		if d.plan == nil {
-			return fmt.Errorf("for %v nothing has gone wrong, and %s has waited for the last %v, at most %v are allowed; %s",
-				time.Duration(d.net.passed-d.begun), d.net.names[i], time.Duration(d.net.passed-a.since), time.Duration(a.bound), d.net.waiters())
-		}
-		s.Op = Cancel
-	case inside:
-		if d.plan != nil && (d.net.Memos || d.net.Parts > 0) { // in the second act nobody stays for longer
-			if other := d.drawOther(s); d.net.refuse(other) == "" {
-				err := d.do(other)
-				if err == nil && a.phase == inside {
-					d.call(c)
-				}
-				return err
-			}
-		}
-		s.Op = Release
-	}
-	return d.do(s)
-}
-
-// drawOther draws what a holder may do besides leaving. It need not be possible.
-func (d *driver) drawOther(s Step) Step {
-	switch at := d.rng.IntN(7); {
-	case at < 4 && d.net.Memos:
-		s.Op = []Op{Write, Read}[at%2]
-	case at < 6 && d.net.Parts > 0:
-		s.Op, s.Share = Downgrade, algo.Share{Take: 1, Of: d.net.Parts}
-	default:
-		s.Op = Release
-	}
-	return s
-}
-
-// note takes note that a caller has got further.
-func (d *driver) note(i, l int) {
-	a := &d.callers[i*len(d.net.locks)+l]
-	before := a.phase
-	a.phase = d.net.peers[i].phase[l]
-	switch {
-	case a.phase == inside:
-		d.noteEntry(i, l, a)
-	case before == waiting && d.stats != nil:
-		d.stats.Cancels++ // or its peer died
-	}
-	if before == inside {
-		d.exits[l] = exit{at: d.net.passed, has: true}
-	}
-}
-
-func (d *driver) noteEntry(i, l int, a *caller) {
-	wait := d.net.passed - a.since
-	if d.out == nil || !d.out[i] {
-		d.longest = max(d.longest, wait)
-	}
-	last := &d.exits[l]
-	if s := d.stats; s != nil {
-		unit := float64(d.delay.mean())
-		s.Entries++
-		s.ByPeer[i]++
-		s.Wait.note(float64(wait) / unit)
-		if last.has && a.since < last.at {
-			s.Handoff.note(float64(d.net.passed-last.at) / unit)
-		}
-	}
-	last.has = false
-}
-
-// call puts on the agenda what a caller does next.
-func (d *driver) call(c int) {
-	a, id := &d.callers[c], d.calling(c)
-	d.agenda.drop(id)
-	var after algo.Duration
-	switch a.phase {
-	case idle:
-		if d.silent {
-			return
-		}
-		if !a.hot {
-			after = d.load.Think.draw(d.rng)
-		}
-	case waiting:
-		switch {
-		case d.plan == nil:
-			after, a.bound = d.bound, d.bound
-		case d.rng.IntN(100) < d.load.Cancels:
-			after = d.load.Patience.draw(d.rng)
-		default:
-			return
-		}
-	case inside:
-		after = d.load.Work.draw(d.rng)
-	}
-	d.agenda.set(id, d.net.passed+after)
-}
-
-// stopCallers lets nobody ask any more.
-func (d *driver) stopCallers() {
-	d.silent = true
-	for c, a := range d.callers {
-		if a.phase == idle {
-			d.agenda.drop(d.calling(c))
-		}
+func (n *Network) checkWake(s Step) {
+	if s.Op == Wake && n.broken == nil && n.due(int(s.Peer)) {
+		n.broken = fmt.Errorf("%s has looked at its clock, and still waits for a time that is past", n.names[s.Peer])
 	}
 }

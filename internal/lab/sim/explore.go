@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -176,14 +177,19 @@ func (x *exploration) start() error {
 		return err
 	}
 	x.net = n
+	n.seen = func(e Event) { x.begun = append(x.begun, e.Step) }
 	if x.Met {
-		if x.begun, err = n.meet(); err != nil {
+		if err := n.MakeContact(); err != nil {
 			return err
 		}
 	}
-	if err := x.prefix(); err != nil {
-		return err
+	for line := range strings.Lines(x.Prefix) {
+		words := strings.Fields(line)
+		if err := n.exec(words[0], words[1:], nil); err != nil || n.broken != nil {
+			return cmp.Or(err, n.broken)
+		}
 	}
+	n.seen = nil
 	n.remember()
 	x.budget.others = [...]uint8{Cancel: uint8(x.Cancels), Restart: uint8(x.Restarts), Lose: uint8(x.Losses),
 		Wipe: uint8(x.Wipes), Replace: uint8(x.Replaces), Down: uint8(x.Downs), Leave: uint8(x.Leaves), Write: uint8(x.Writes), Read: uint8(x.Reads), Pass: uint8(x.Passes)}
@@ -195,36 +201,6 @@ func (x *exploration) start() error {
 		}
 	}
 	return nil
-}
-
-// prefix takes the steps that come first.
-func (x *exploration) prefix() error {
-	for line := range strings.Lines(x.Prefix) {
-		words := strings.Fields(line)
-		if words[0] == "run" {
-			if err := x.runFirst(words[1:]); err != nil {
-				return err
-			}
-			continue
-		}
-		s, err := x.net.parse(words[0], words[1:])
-		if err != nil {
-			return err
-		}
-		if _, err := x.net.Do(s); err != nil {
-			return err
-		}
-		x.begun = append(x.begun, s)
-	}
-	return nil
-}
-
-func (x *exploration) runFirst(args []string) error {
-	d, err := x.net.parseRun(args)
-	if err != nil {
-		return err
-	}
-	return lateLinks{}.play(x.net, d, func(e Event) { x.begun = append(x.begun, e.Step) })
 }
 
 func (x *exploration) run() {
@@ -277,7 +253,7 @@ func (x *exploration) expand(at int32, b []byte, next *level) (rest []byte, ok b
 	quiet := true // nothing can happen by itself
 	moved := false
 	for _, s := range x.net.Enabled(steps[:0]) {
-		quiet = quiet && !s.Op.fair()
+		quiet = quiet && !s.fair()
 		if moved {
 			x.load(b)
 		}
@@ -292,8 +268,8 @@ func (x *exploration) expand(at int32, b []byte, next *level) (rest []byte, ok b
 		x.reach(way{from: at, step: s}, next)
 	}
 	if quiet {
-		if err := x.checkQuiet(b); err != nil {
-			x.report.Failure = x.failure(way{from: at}, err)
+		if x.checkQuiet(b); x.net.broken != nil {
+			x.report.Failure = x.failure(way{from: at}, x.net.broken)
 			return rest, false
 		}
 	}
@@ -303,17 +279,15 @@ func (x *exploration) expand(at int32, b []byte, next *level) (rest []byte, ok b
 // checkQuiet checks that nobody waits in a state in which nothing can happen by
 // itself; or, if time can, that everybody gets in when it does: in some of
 // those states, for that takes long.
-func (x *exploration) checkQuiet(b []byte) error {
+func (x *exploration) checkQuiet(b []byte) {
 	const every = 1000
 	x.load(b)
 	if x.TTL == 0 {
-		return x.net.checkServed()
+		x.net.checkServed()
+	} else if x.quiet++; x.quiet%every == 1 {
+		x.report.Settled++
+		x.net.settle()
 	}
-	if x.quiet++; x.quiet%every != 1 {
-		return nil
-	}
-	x.report.Settled++
-	return x.net.Settle(settleLimit, nil)
 }
 
 // maxSteps is more than the steps of a small network at one time.
@@ -330,8 +304,8 @@ func (x *exploration) settle(l level) {
 			continue
 		}
 		x.report.Settled++
-		if err := x.net.Settle(settleLimit, nil); err != nil {
-			x.report.Failure = x.failure(way{from: l.first + int32(i)}, err)
+		if x.net.settle(); x.net.broken != nil {
+			x.report.Failure = x.failure(way{from: l.first + int32(i)}, x.net.broken)
 			return
 		}
 	}
@@ -342,12 +316,9 @@ func (x *exploration) settle(l level) {
 func (x *exploration) failure(last way, reason error) *Failure {
 	f := &Failure{Config: x.Config, Reason: reason, Steps: slices.Clone(x.begun)}
 	met := len(f.Steps)
-	for w := last; ; w = x.ways[w.from] {
+	for w := last; w.from >= 0; w = x.ways[w.from] {
 		if w.step.Op != 0 {
 			f.Steps = append(f.Steps, w.step)
-		}
-		if w.from < 0 {
-			break
 		}
 	}
 	slices.Reverse(f.Steps[met:])

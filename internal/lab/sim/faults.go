@@ -1,132 +1,10 @@
 package sim
 
 import (
-	"fmt"
-	"math/bits"
-	"math/rand/v2"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/conchlock/conch/algo"
 )
-
-// Faults is a set of kinds of faults that may happen in the first act of a timed
-// run. The seed decides which of them do.
-type Faults uint16
-
-// The kinds of faults.
-const (
-	Delays   Faults = 1 << iota // messages on some links take many times longer
-	Cuts                        // links, both ways, carry nothing for a while and lose nothing
-	OneWay                      // the same one way; the sender notices, or does not
-	Swizzles                    // all links of some peers are cut one by one and heal in another order
-	Losses                      // a link breaks and loses what is on it; also where it was cut
-	Crashes                     // a peer dies and comes back after a while
-	Stops                       // a peer stops in good order and starts again; only of algorithms that keep promises
-	Wipes                       // once in a run, it comes back with an empty disk; only with Leases: the others need Lamport clocks that survive
-	Pauses                      // a peer does nothing at all for a while
-	Clocks                      // clocks run at different rates, within the bound that peers are told
-	Leaves                      // some take a peer that has no vote for gone, wrongly; only where such peers come and go
-
-	NoFaults  Faults = 0
-	AllFaults Faults = Leaves<<1 - 1
-)
-
-var faultNames = [...]string{"delay", "cut", "one-way", "swizzle", "loss", "crash", "stop", "wipe", "pause", "clocks", "leave"}
-
-// FaultNames lists the kinds in the order of Stats.Faults.
-func FaultNames() []string { return faultNames[:] }
-
-// ParseFaults reads "none", "all" or names separated by commas.
-func ParseFaults(s string) (Faults, error) {
-	switch s {
-	case "none":
-		return NoFaults, nil
-	case "all":
-		return AllFaults, nil
-	}
-	var f Faults
-	for name := range strings.SplitSeq(s, ",") {
-		i := slices.Index(faultNames[:], name)
-		if i < 0 {
-			return 0, fmt.Errorf("no fault is called %q; there are: %s", name, strings.Join(faultNames[:], ", "))
-		}
-		f |= 1 << i
-	}
-	return f, nil
-}
-
-func (f Faults) String() string {
-	switch f {
-	case NoFaults:
-		return "none"
-	case AllFaults:
-		return "all"
-	}
-	var names []string
-	for i, name := range faultNames {
-		if f&(1<<i) != 0 {
-			names = append(names, name)
-		}
-	}
-	return strings.Join(names, ",")
-}
-
-// Kind is the place of a single fault in lists.
-func (f Faults) Kind() int { return bits.TrailingZeros16(uint16(f)) }
-
-// faultPlan says what goes wrong in a run, and how often.
-type faultPlan struct {
-	weight  [len(faultNames)]int
-	gap     algo.Duration // between two faults, on average
-	longest algo.Duration // that one lasts
-	wiped   bool          // the one wipe has been
-}
-
-// drawFaults lets about half of the kinds happen, each rarely or often: a run
-// in which everything fails all the time shows little.
-func (t Timed) drawFaults(rng *rand.Rand) faultPlan {
-	p := faultPlan{
-		gap:     t.TTL * 16 >> rng.IntN(8),
-		longest: t.TTL * 4 >> rng.IntN(6),
-	}
-	keeps := keeper(t.New, t.TTL)
-	for i := range p.weight {
-		kind := Faults(1) << i
-		if kind == Leaves && (!t.Open || t.Peers == t.Voters) {
-			continue
-		}
-		on := rng.IntN(2) == 0 || bits.OnesCount16(uint16(t.Faults)) == 1
-		if weight := 1 << rng.IntN(4); on && t.Faults&kind&^Clocks != 0 && (t.Leases || kind != Wipes) && (keeps || kind != Stops) {
-			p.weight[i] = weight
-		}
-	}
-	return p
-}
-
-func (p *faultPlan) total() int {
-	total := 0
-	for _, w := range p.weight {
-		total += w
-	}
-	return total
-}
-
-// String says what goes wrong; nothing if nothing does.
-func (p *faultPlan) String() string {
-	if p.total() == 0 {
-		return ""
-	}
-	var kinds []string
-	for i, w := range p.weight {
-		if w > 0 {
-			kinds = append(kinds, fmt.Sprintf("%s %d", faultNames[i], w))
-		}
-	}
-	return fmt.Sprintf("a fault every %v or so, for up to %v; weights: %s",
-		time.Duration(p.gap), time.Duration(p.longest), strings.Join(kinds, ", "))
-}
 
 // faultSlots bounds how many faults there are at a time.
 const faultSlots = 64
@@ -152,26 +30,26 @@ func (d *driver) nextFault() {
 }
 
 // fail begins a fault, ends it, or draws the next one.
-func (d *driver) fail(slot int) error {
+func (d *driver) fail(slot int) {
 	if slot == faultSlots {
 		d.nextFault()
-		return d.drawFault()
+		d.drawFault()
+		return
 	}
-	f := &d.faults[slot]
-	switch {
+	switch f := &d.faults[slot]; {
 	case f.on:
-		return d.endFault(f)
+		d.endFault(f)
 	case f.kind == Stops && d.halted(f.peer):
 		*f = fault{} // who does nothing at all does not stop in good order
-		return nil
+	default:
+		f.on = true
+		d.agenda.set(d.failing(slot), d.net.passed+f.lasts)
+		d.beginFault(f)
 	}
-	f.on = true
-	d.agenda.set(d.failing(slot), d.net.passed+f.lasts)
-	return d.beginFault(f)
 }
 
 // drawFault draws a fault by weight and lets it begin.
-func (d *driver) drawFault() error {
+func (d *driver) drawFault() {
 	at, kind := d.rng.IntN(d.plan.total()), Faults(1)
 	for i, w := range d.plan.weight {
 		if at -= w; at < 0 {
@@ -189,25 +67,27 @@ func (d *driver) drawFault() error {
 	switch {
 	case kind == Stops:
 		d.drawStops(f)
-		return nil
+		return
 	case kind&(Crashes|Wipes|Pauses) != 0:
 		d.plan.wiped = d.plan.wiped || kind == Wipes
 		if !d.halted(f.peer) {
 			d.schedule(f, 0)
 		}
-		return nil
+		return
 	case n == 1:
-		return nil
+		return
 	}
 	other := (f.peer + 1 + d.rng.IntN(n-1)) % n
 	lose := d.plan.weight[Losses.Kind()] > 0 && d.rng.IntN(4) == 0
 	switch kind {
 	case Losses:
 		d.tally(kind)
-		return d.lose(f.peer, other)
+		d.lose(f.peer, other)
+		return
 	case Leaves:
 		d.tally(kind)
-		return d.leave(f.peer, other)
+		d.leave(f.peer, other)
+		return
 	case Delays:
 		f.slow = 2 << d.rng.IntN(6)
 		f.links = d.drawLinks(f.peer, other, true)
@@ -217,10 +97,9 @@ func (d *driver) drawFault() error {
 		f.lose, f.deaf, f.links = lose, d.rng.IntN(2) == 0, d.drawLinks(f.peer, other, false)
 	case Swizzles:
 		d.swizzle(f)
-		return nil
+		return
 	}
 	d.schedule(f, 0)
-	return nil
 }
 
 // drawLinks draws links of a peer: those to one other, those to all, or all
@@ -305,11 +184,12 @@ func (d *driver) tally(kind Faults) {
 	}
 }
 
-func (d *driver) beginFault(f *fault) error {
+func (d *driver) beginFault(f *fault) {
 	d.tally(f.kind)
 	switch f.kind {
 	case Crashes, Stops, Wipes, Pauses:
-		return d.halt(f.peer, f.kind)
+		d.halt(f.peer, f.kind)
+		return
 	}
 	for _, l := range f.links {
 		link := &d.links[d.arrival(l[0], l[1])]
@@ -321,30 +201,27 @@ func (d *driver) beginFault(f *fault) error {
 		link.deaf = f.deaf
 		d.refreshPair(l[0], l[1])
 	}
-	return nil
 }
 
 // halt lets a peer do nothing. If it stops in good order it has done so before,
 // and what starts again then sleeps: to the others it is all the same.
-func (d *driver) halt(i int, kind Faults) error {
+func (d *driver) halt(i int, kind Faults) {
 	if kind == Stops {
-		if err := d.do(Step{Op: Replace, Peer: uint8(i)}); err != nil {
-			return err
-		}
+		d.do(Step{Op: Replace, Peer: uint8(i)})
 	}
 	d.peers[i].halted++
 	d.agenda.drop(d.waking(i))
 	d.agenda.drop(d.syncing(i))
 	d.refreshPeer(i)
-	return nil
 }
 
-func (d *driver) endFault(f *fault) error {
+func (d *driver) endFault(f *fault) {
 	ended := *f
 	*f = fault{}
 	switch ended.kind {
 	case Crashes, Stops, Wipes, Pauses:
-		return d.resume(ended.peer, ended.kind)
+		d.resume(ended.peer, ended.kind)
+		return
 	}
 	for _, l := range ended.links {
 		i, j := l[0], l[1]
@@ -357,33 +234,32 @@ func (d *driver) endFault(f *fault) error {
 		d.hold(i, j)
 		d.refreshPair(i, j)
 		if ended.lose {
-			if err := d.lose(i, j); err != nil {
-				return err
-			}
+			d.lose(i, j)
 		}
 	}
-	return nil
 }
 
 // resume lets a peer run again. What has arrived for it meanwhile, and what it
 // wanted to do, comes in any order.
-func (d *driver) resume(i int, kind Faults) error {
+func (d *driver) resume(i int, kind Faults) {
+	if d.net.broken != nil {
+		return // its process may be in any state
+	}
 	d.peers[i].halted--
 	for j := range d.peers {
 		if j != i {
 			d.hold(j, i)
 		}
 	}
-	var err error
 	switch kind {
 	case Crashes:
-		err = d.do(Step{Op: Restart, Peer: uint8(i)})
+		d.do(Step{Op: Restart, Peer: uint8(i)})
 	case Wipes:
 		s := Step{Op: Wipe, Peer: uint8(i)}
 		if d.net.Memos && !d.net.mayLose(i) {
 			s.Op = Restart
 		}
-		err = d.do(s)
+		d.do(s)
 	default:
 		d.refreshPeer(i)
 		d.followPeer(i)
@@ -397,21 +273,19 @@ func (d *driver) resume(i int, kind Faults) error {
 			}
 		}
 	}
-	return err
 }
 
 // lose breaks the link between two peers, if they know of one.
-func (d *driver) lose(i, j int) error {
+func (d *driver) lose(i, j int) {
 	s := Step{Op: Lose, Peer: uint8(min(i, j)), Other: uint8(max(i, j))}
-	if d.net.refuse(s) != "" {
-		return nil
+	if d.net.Possible(s) {
+		d.do(s)
 	}
-	return d.do(s)
 }
 
 // leave lets one peer, or about half of them, take one for gone: the first that has
 // no vote, from other on.
-func (d *driver) leave(one, other int) error {
+func (d *driver) leave(one, other int) {
 	n := len(d.peers)
 	for d.net.votes(other) {
 		other = (other + 1) % n
@@ -422,26 +296,20 @@ func (d *driver) leave(one, other int) error {
 		if i != one && (!many || d.rng.IntN(2) == 0) || d.halted(i) || d.net.refuse(s) != "" {
 			continue
 		}
-		if err := d.do(s); err != nil {
-			return err
-		}
+		d.do(s)
 		// It takes a while until somebody says that it is there after all.
 		d.agenda.set(d.contact(i, other), d.net.passed+1+algo.Duration(d.rng.Int64N(int64(2*d.net.TTL>>d.rng.IntN(8))+1)))
 	}
-	return nil
 }
 
 // endFaults ends every fault that has begun, for the sake of who is dead.
-func (d *driver) endFaults() error {
+func (d *driver) endFaults() {
 	for slot := range d.faults {
 		f := &d.faults[slot]
 		d.agenda.drop(d.failing(slot))
 		if f.on {
-			if err := d.endFault(f); err != nil {
-				return err
-			}
+			d.endFault(f)
 		}
 	}
 	d.agenda.drop(d.failing(faultSlots))
-	return nil
 }

@@ -31,56 +31,25 @@ func (n *Network) parseLate(args []string) (lateLinks, error) {
 
 // play lets time pass. Everything arrives at once that is on no late link, contacts are made,
 // and peers look at their clocks; callers do nothing.
-func (late lateLinks) play(n *Network, d algo.Duration, seen func(Event)) error {
+func (late lateLinks) play(n *Network, d algo.Duration) {
 	for until := n.passed + d; ; {
-		if err := late.flow(n, seen); err != nil || n.passed >= until {
-			return err
+		if !n.drain(late.flows) {
+			n.broken = fmt.Errorf("after %d steps there is still something to do", settleLimit)
+		}
+		if n.broken != nil || n.passed >= until {
+			return
 		}
 		pass := until - n.passed
 		if wait, any := n.NextWake(func(int) bool { return true }); any {
 			pass = min(pass, wait)
 		}
-		e, err := n.Do(Step{Op: Pass, Time: pass})
-		seen(e)
-		if err != nil {
-			return err
-		}
+		n.take(Step{Op: Pass, Time: pass})
 	}
 }
 
-// flow takes every step that needs neither time nor anybody's choice.
-func (late lateLinks) flow(n *Network, seen func(Event)) error {
-	for taken := 0; taken < settleLimit; {
-		before := taken
-		for _, s := range n.Enabled(nil) {
-			if !s.Op.fair() || s.Op == Release || s.Op == Deliver && late[[2]uint8{s.Peer, s.Other}] || n.refuse(s) != "" {
-				continue
-			}
-			e, err := n.Do(s)
-			seen(e)
-			if err != nil {
-				return err
-			}
-			taken++
-		}
-		if taken == before {
-			return nil
-		}
-	}
-	return fmt.Errorf("after %d steps there is still something to do", settleLimit)
-}
-
-// playRun plays the command run.
-func (s *Scenario) playRun(args []string, seen func(Event)) error {
-	d, err := s.net.parseRun(args)
-	if err == nil {
-		s.broken = s.late.play(s.net, d, func(e Event) {
-			if e.Step.Op != Pass {
-				seen(e)
-			}
-		})
-	}
-	return err
+// flows says that a step needs neither time nor anybody's choice.
+func (late lateLinks) flows(s Step) bool {
+	return s.fair() && s.Op != Release && !(s.Op == Deliver && late[[2]uint8{s.Peer, s.Other}])
 }
 
 // parseRun reads for how long a network runs.

@@ -82,10 +82,8 @@ func (n *Network) start(i int, old *local, wiped bool, last *stop) *local {
 	if !wiped {
 		p.outlived, p.past = old.outlived, old.past
 		for l, until := range old.deadline {
-			if until != algo.Never { // without leases the runtime waits for them
-				if until > p.outlived[l] {
-					p.outlived[l], p.past[l] = until, old.share[l]
-				}
+			if until != algo.Never && until > p.outlived[l] { // without leases the runtime waits for them
+				p.outlived[l], p.past[l] = until, old.share[l]
 			}
 		}
 	}
@@ -196,15 +194,14 @@ func (p *local) step(in algo.Input, sent algo.Time, locks []string, twin algo.Pr
 		case algo.Floor:
 			p.floor = max(p.floor, o.Token)
 		case algo.Enter, algo.Extend, algo.Lost, algo.Differs:
-			if r.err = p.hold(slices.Index(locks, o.Lock), o, in); r.err != nil {
-				return
-			}
+			r.err = p.hold(slices.Index(locks, o.Lock), o, in)
 		case algo.Store:
 			p.keep(o)
 		case algo.Written, algo.Refused, algo.Shown, algo.Unsure:
-			if r.err = p.hear(slices.Index(locks, o.Lock), o); r.err != nil {
-				return
-			}
+			r.err = p.hear(slices.Index(locks, o.Lock), o)
+		}
+		if r.err != nil {
+			return
 		}
 	}
 	if len(locks) > 1 {

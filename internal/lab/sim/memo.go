@@ -47,15 +47,6 @@ type hasher [2]maphash.Seed
 
 func (h hasher) sum(b []byte) sum { return sum{maphash.Bytes(h[0], b), maphash.Bytes(h[1], b)} }
 
-func newMemo(locks []string) *memo {
-	return &memo{
-		hash:  hasher{maphash.MakeSeed(), maphash.MakeSeed()},
-		locks: locks,
-		index: make(map[sum]uint32),
-		done:  make(map[cause]*result),
-	}
-}
-
 // step is local.step, but leaves p as it is. K is the packet of a Receive.
 func (m *memo) step(p *local, in algo.Input, k *packet, sent algo.Time) *result {
 	c := cause{local: p.id, kind: in.Kind, knewMe: in.KnewMe, incarnation: in.Incarnation, sent: sent, now: in.Now, name: string(in.From), share: in.Share}
@@ -142,7 +133,12 @@ func appendString(b []byte, s string) []byte {
 
 // remember makes a network that is stepped from memory.
 func (n *Network) remember() {
-	n.memo = newMemo(n.locks)
+	n.memo = &memo{
+		hash:  hasher{maphash.MakeSeed(), maphash.MakeSeed()},
+		locks: n.locks,
+		index: make(map[sum]uint32),
+		done:  make(map[cause]*result),
+	}
 	for i, p := range n.peers {
 		n.peers[i] = n.memo.intern(p)
 	}

@@ -85,6 +85,11 @@ type Network struct {
 	passed algo.Duration // since the start, in real time
 	result result        // of the last step
 	views  []View        // room for what invariants see
+
+	// Of a run, whose steps go through take.
+
+	seen   func(Event) // is told of every step, if not nil
+	broken error       // the first rule that was broken; no step is taken after that
 }
 
 // pair is one peer's side of its links to another.
@@ -126,7 +131,7 @@ func NewNetwork(c Config) (*Network, error) {
 			clock = algo.ClockAt(c.Clock[i])
 		}
 		n.peers = append(n.peers, n.start(i, &local{clock: clock}, true, nil))
-		if _, promises := n.peers[i].process.(algo.Keeper); promises && n.TTL == 0 {
+		if n.keeps(i) && n.TTL == 0 {
 			return nil, fmt.Errorf("%s lives by leases, and needs to know how long they are: write ttl 12s, say, before peers", n.Algorithm)
 		}
 		if err := n.peers[i].process.Check(); err != nil {
@@ -208,10 +213,7 @@ func (n *Network) restart(i int, wiped bool, last *stop) error {
 	}
 	for j := range n.peers {
 		if j != i {
-			n.cut(i, j)
-			p := n.pair(i, j)
-			p.link, p.first, p.down = 0, 0, false
-			n.pair(j, i).keep(0)
+			n.leave(i, j)
 		}
 	}
 	return n.peers[i].process.Check()
@@ -229,12 +231,11 @@ func (n *Network) cut(i, j int) {
 
 // leave lets peer i take peer j for gone: its end of the link is no more, and what
 // it knew of j. The other end learns of that by the next contact.
-func (n *Network) leave(i, j int) algo.Input {
+func (n *Network) leave(i, j int) {
 	n.cut(i, j)
 	p := n.pair(i, j)
 	p.link, p.first, p.down = 0, 0, false
 	n.pair(j, i).keep(0)
-	return algo.Input{Kind: algo.Leave, From: n.names[j]}
 }
 
 // votes says that a peer's vote counts.
@@ -264,37 +265,21 @@ func (n *Network) send(i int, to algo.PeerName, k *packet) error {
 	return nil
 }
 
-// contacts lists the contacts that are due.
-func (n *Network) contacts() []Step {
-	var steps []Step
+// contactAll makes every contact that is due.
+func (n *Network) contactAll() {
 	for i := range n.names {
 		for j := range n.names {
-			if s := (Step{Op: Contact, Peer: uint8(i), Other: uint8(j)}); n.refuse(s) == "" {
-				steps = append(steps, s)
-			}
+			n.try(Step{Op: Contact, Peer: uint8(i), Other: uint8(j)})
 		}
 	}
-	return steps
 }
 
 // MakeContact makes every contact that is due, and delivers what follows from
 // that: between peers that have just started, the first ones.
 func (n *Network) MakeContact() error {
-	_, err := n.meet()
-	return err
-}
-
-// meet makes every contact that is due, delivers what peers then say to each
-// other, and lists the steps.
-func (n *Network) meet() (steps []Step, err error) {
-	for _, s := range n.contacts() {
-		steps = append(steps, s)
-		if _, err := n.Do(s); err != nil {
-			return steps, err
-		}
-	}
-	err = n.repeat(Op.isDeliver, settleLimit, func(e Event) { steps = append(steps, e.Step) })
-	return steps, err
+	n.contactAll()
+	n.repeat(Deliver.is)
+	return n.broken
 }
 
 // PeerNames lists the peers in order; indices in steps refer to it.

@@ -43,35 +43,26 @@ func (c Contest) Outage(victim int, isInside bool) (Outage, error) {
 		}
 		return n
 	}
-	if err := p.settle(victim, isInside, missing); err != nil {
-		return o, err
-	}
+	p.settle(victim, isInside, missing)
 	// The death.
 	since, died := append([]int(nil), p.stats.ByPeer...), d.net.passed
 	p.record.kill(victim)
-	if err := d.halt(victim, Crashes); err != nil {
-		return o, err
-	}
-	for more := true; more && missing(since) > 0; {
-		if more, err = d.advance(died + outageLeases*p.TTL); err != nil {
-			return o, err
-		}
+	d.halt(victim, Crashes)
+	for missing(since) > 0 && d.advance(died+outageLeases*p.TTL) {
 	}
 	o.Others = p.Peers - 1 - missing(since)
 	if o.GoOn = missing(since) == 0; o.GoOn {
 		o.After = d.net.passed - died
-		return o, nil
+		return o, d.net.broken
 	}
 	// The return.
-	if err := d.pass(died + outageLeases*p.TTL); err != nil {
-		return o, err
-	}
+	d.pass(died + outageLeases*p.TTL)
 	back := d.net.passed
-	if err := d.resume(victim, Crashes); err != nil {
-		return o, err
+	if d.resume(victim, Crashes); d.net.broken != nil {
+		return o, d.net.broken
 	}
-	if err := p.until(func() bool { return missing(since) == 0 }); err != nil {
-		return o, fmt.Errorf("%s was away, and is back: %w", o.Peer, err)
+	if p.until(func() bool { return missing(since) == 0 }); d.net.broken != nil {
+		return o, fmt.Errorf("%s was away, and is back: %w", o.Peer, d.net.broken)
 	}
 	o.After = d.net.passed - back
 	return o, nil
@@ -79,7 +70,7 @@ func (c Contest) Outage(victim int, isInside bool) (Outage, error) {
 
 // settle lets everybody enter, until the victim is where it is to die: inside, or
 // done with the lock for so long that all others have entered since.
-func (p *contest) settle(victim int, isInside bool, missing func(since []int) int) error {
+func (p *contest) settle(victim int, isInside bool, missing func(since []int) int) {
 	d, since := p.driver, make([]int, p.Peers)
 	at := func(where phase) func() bool {
 		return func() bool {
@@ -87,12 +78,11 @@ func (p *contest) settle(victim int, isInside bool, missing func(since []int) in
 		}
 	}
 	if isInside {
-		return p.until(at(inside))
+		p.until(at(inside))
+		return
 	}
-	if err := p.until(at(idle)); err != nil {
-		return err
-	}
+	p.until(at(idle))
 	d.agenda.drop(d.calling(victim)) // it was about to ask again
 	copy(since, p.stats.ByPeer)
-	return p.until(func() bool { return missing(since) == 0 })
+	p.until(func() bool { return missing(since) == 0 })
 }

@@ -33,8 +33,9 @@ type plan struct {
 	usual   int                      // how much likelier a step is than a delivery on a slow link
 	longest algo.Duration            // that passes at a time
 
-	spare  [Pass + 1]int // how many faults of a kind may still happen
-	weight [Pass + 1]int // how likely a kind of step is
+	asked  [randomPeers][maxLocks]int // requests so far
+	spare  [Pass + 1]int              // how many faults of a kind may still happen
+	weight [Pass + 1]int              // how likely a kind of step is
 }
 
 // randomPeers is the size of the largest cluster that chance makes. What goes
@@ -129,7 +130,7 @@ type Failure struct {
 	Config Config
 	Steps  []Step // up to the step that broke it, or to the second act
 	Settle bool   // the second act broke it
-	Calm   *Calm  // the second act, if it takes time; nil: Network.Settle
+	Calm   *Calm  // the second act, if it takes time; nil: Network.settle
 	Reason error
 
 	timed     bool // who has looked at its clock must not want to look again at once
@@ -140,12 +141,27 @@ func (f *Failure) Error() string {
 	return fmt.Sprintf("%v, after %d steps", f.Reason, len(f.Steps))
 }
 
-// settle plays the second act of a run.
-func (f *Failure) settle(n *Network, seen func(Event)) error {
-	if f.Calm != nil {
-		return f.Calm.play(n, seen, nil)
+// note takes note of a step of the first act.
+func (f *Failure) note(e Event) { f.Steps = append(f.Steps, e.Step) }
+
+// playActs plays a first act, after all first contacts if met, and settles the
+// network. The failure is nil if no rule was broken.
+func playActs(c Config, met bool, first func(*Network)) *Failure {
+	n, err := NewNetwork(c)
+	if err != nil {
+		return &Failure{Config: c, Reason: err}
 	}
-	return n.Settle(settleLimit, seen)
+	f := &Failure{Config: c}
+	n.seen = f.note
+	if !met || n.MakeContact() == nil {
+		first(n)
+	}
+	n.seen, f.Settle = nil, n.broken == nil
+	n.settle()
+	if f.Reason = n.broken; f.Reason == nil {
+		return nil
+	}
+	return f.shrink(plainEffort)
 }
 
 // settleLimit bounds the second act. The busiest plan takes a tenth of it.
@@ -156,41 +172,22 @@ const settleLimit = 200_000
 func (r Random) Run() *Failure {
 	rng := rand.New(rand.NewPCG(r.Seed, 0))
 	p := r.plan(rng)
-	n, err := NewNetwork(p.config)
-	if err != nil {
-		return &Failure{Config: p.config, Reason: err}
-	}
-	f := &Failure{Config: p.config}
-	take := func(s Step) bool {
-		f.Steps = append(f.Steps, s)
-		_, f.Reason = n.Do(s)
-		return f.Reason == nil
-	}
-	if p.met {
-		if f.Steps, f.Reason = n.meet(); f.Reason != nil {
-			return f.shrink()
+	return playActs(p.config, p.met, func(n *Network) {
+		var enabled []Step
+		for range p.steps {
+			if r.TTL > 0 && rng.IntN(40) == 0 {
+				p.changeLinks(rng)
+			}
+			enabled = n.Enabled(enabled[:0])
+			s, ok := p.choose(rng, enabled)
+			if !ok {
+				return
+			}
+			if n.take(s); n.broken != nil {
+				return
+			}
 		}
-	}
-	requests := make([]int, len(n.peers)*len(n.locks))
-	var enabled []Step
-	for range p.steps {
-		if r.TTL > 0 && rng.IntN(40) == 0 {
-			p.changeLinks(rng)
-		}
-		enabled = n.Enabled(enabled[:0])
-		s, ok := p.choose(rng, enabled, requests, len(n.locks))
-		if !ok {
-			break
-		}
-		if !take(s) {
-			return f.shrink()
-		}
-	}
-	if f.Reason = n.Settle(settleLimit, nil); f.Reason != nil {
-		f.Settle = true
-		return f.shrink()
-	}
-	return nil
+	})
 }
 
 // changeLinks makes some links slow and others not: the mistakes that are hard
@@ -204,10 +201,10 @@ func (p *plan) changeLinks(rng *rand.Rand) {
 }
 
 // choose draws one of the enabled steps by weight, within what the plan allows.
-func (p *plan) choose(rng *rand.Rand, enabled []Step, requests []int, locks int) (Step, bool) {
+func (p *plan) choose(rng *rand.Rand, enabled []Step) (Step, bool) {
 	weight := func(s Step) int {
 		switch {
-		case s.Op == Request && requests[int(s.Peer)*locks+int(s.Lock)] == p.entries:
+		case s.Op == Request && p.asked[s.Peer][s.Lock] == p.entries:
 			return 0
 		case (s.Op == Restart || s.Op == Lose || s.Op == Wipe || s.Op == Replace || s.Op == Down || s.Op == Leave) && p.spare[s.Op] == 0:
 			return 0
@@ -228,7 +225,7 @@ func (p *plan) choose(rng *rand.Rand, enabled []Step, requests []int, locks int)
 		if at -= weight(s); at < 0 {
 			switch s.Op {
 			case Request:
-				requests[int(s.Peer)*locks+int(s.Lock)]++
+				p.asked[s.Peer][s.Lock]++
 			case Pass:
 				s.Time = 1 + algo.Duration(rng.Int64N(int64(p.longest)))
 			default:

@@ -86,7 +86,7 @@ func (r *Record) add(i int, e trace.Event) {
 // see takes note of a step that was taken.
 func (r *Record) see(e Event) {
 	s := e.Step
-	i := int(s.Peer)
+	i := s.Actor()
 	switch s.Op {
 	case Pass, Lose:
 		return
@@ -98,7 +98,6 @@ func (r *Record) see(e Event) {
 	case Wipe, Replace:
 		panic("sim: a recorded peer does no " + s.Op.String())
 	case Deliver:
-		i = int(s.Other)
 		m := r.flight[e.received]
 		delete(r.flight, e.received)
 		r.add(i, trace.Event{Kind: trace.Receive, Lock: e.received.lock, Message: &m})

@@ -43,12 +43,12 @@ func (t Timed) record(test *testing.T) *Record {
 		test.Fatal(err)
 	}
 	d, r := newDriver(n, rng, p.delay, p.load), newRecord(n)
-	d.plan, d.seen = &p.faults, r.see
-	err = d.firstAct(t.Length)
-	if d.plan = &(faultPlan{}); err == nil {
-		d.stopCallers()
-		err = d.run(n.passed + 20*t.TTL)
-	}
+	d.plan, n.seen = &p.faults, r.see
+	d.firstAct(t.Length)
+	d.plan = &faultPlan{}
+	d.stopCallers()
+	d.run(n.passed + 20*t.TTL)
+	err = n.broken
 	if err == nil {
 		err = r.stop()
 	}

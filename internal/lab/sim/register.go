@@ -124,14 +124,11 @@ func (p *local) hear(lock int, o algo.Output) error {
 // confirmed or shown before: since one writes at a time, that makes the memo linearizable.
 func (n *Network) answer(i, lock int, o algo.Output) error {
 	r := &n.memos[n.lockAt(lock)]
-	if o.Kind == algo.Refused {
-		return nil
-	}
-	if id := idOf(o.Memo); id < r.least {
+	id := idOf(o.Memo)
+	if id < r.least {
 		return fmt.Errorf("%s is told that the memo is %d, and %d was confirmed or shown before", n.names[i], id, r.least)
-	} else {
-		r.least = id
 	}
+	r.least = id
 	return nil
 }
 

@@ -33,22 +33,15 @@ func keeper(create NewProcess, ttl algo.Duration) bool {
 func (n *Network) replace(s Step) (Event, error) {
 	i := int(s.Peer)
 	e := Event{Step: s}
-	for l, lock := range n.locks {
-		t, in := Step{Op: Release, Peer: s.Peer, Lock: uint8(l)}, algo.Input{Kind: algo.Release, Lock: lock}
-		switch n.peers[i].phase[l] {
-		case idle:
-			continue
-		case waiting:
-			t.Op, in.Kind = Cancel, algo.Cancel
-			if n.peers[i].after[l] > 0 {
-				in.Kind = algo.Disband
+	for l := range n.locks {
+		if at := n.peers[i].phase[l]; at != idle {
+			op := [...]Op{waiting: Cancel, inside: Release}[at]
+			if err := e.add(n.Do(Step{Op: op, Peer: s.Peer, Lock: uint8(l)})); err != nil {
+				return e, err
 			}
 		}
-		if err := n.part(&e, t, in); err != nil {
-			return e, err
-		}
 	}
-	if err := n.part(&e, s, algo.Input{Kind: algo.Stop}); err != nil {
+	if err := e.add(n.step(s, i, algo.Input{Kind: algo.Stop}, nil, 0)); err != nil {
 		return e, err
 	}
 	e.stop = e.parts[len(e.parts)-1].stop
@@ -58,10 +51,9 @@ func (n *Network) replace(s Step) (Event, error) {
 	return e, n.check()
 }
 
-// part takes one step of several, and adds what it did to e. Its outputs are
+// add adds what one step of several did, and passes on its error. Its outputs are
 // copied: the next step overwrites them.
-func (n *Network) part(e *Event, s Step, in algo.Input) error {
-	p, err := n.step(s, int(s.Peer), in, nil, 0)
+func (e *Event) add(p Event, err error) error {
 	p.Outputs = slices.Clone(p.Outputs)
 	e.parts = append(e.parts, p)
 	e.Outputs = append(e.Outputs, p.Outputs...)

@@ -65,8 +65,10 @@ type Scenario struct {
 	config Config
 	net    *Network
 	late   lateLinks
-	broken error
 }
+
+// ended says that a rule is broken.
+func (s *Scenario) ended() bool { return s.net != nil && s.net.broken != nil }
 
 // Exec plays one line and tells what happened. A line that cannot be played is
 // an error, and changes nothing; a rule that is broken is told, and ends the
@@ -76,8 +78,8 @@ func (s *Scenario) Exec(line string) (string, error) {
 	if len(words) == 0 {
 		return "", nil
 	}
-	if s.broken != nil {
-		return "", fmt.Errorf("the run has ended: %w", s.broken)
+	if s.ended() {
+		return "", fmt.Errorf("the run has ended: %w", s.net.broken)
 	}
 	switch cmd, args := words[0], words[1:]; cmd {
 	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos":
@@ -189,58 +191,55 @@ func (s *Scenario) setTime(what, value string) error {
 // play plays a command about peers that have started.
 func (s *Scenario) play(cmd string, args []string) (string, error) {
 	var b strings.Builder
-	tell := func(e Event) { b.WriteString(s.net.Tell(e)) }
-	all := len(args) == 1 && args[0] == "all"
-	switch {
+	n := s.net
+	n.seen = func(e Event) {
+		if cmd != "run" || e.Step.Op != Pass {
+			b.WriteString(n.Tell(e))
+		}
+	}
+	switch all := len(args) == 1 && args[0] == "all"; {
 	case cmd == "status" && len(args) == 0:
-		return s.net.Status(), nil
+		return n.Status(), nil
 	case cmd == "settle" && len(args) == 0:
-		s.broken = s.net.Settle(settleLimit, tell)
+		n.settle()
 	case cmd == "late":
-		late, err := s.net.parseLate(args)
+		late, err := n.parseLate(args)
 		if err != nil {
 			return "", err
 		}
 		s.late = late
-	case cmd == "run":
-		if err := s.playRun(args, tell); err != nil {
-			return "", err
-		}
 	case cmd == "load":
-		c, err := s.net.parseCalm(args)
+		c, err := n.parseCalm(args)
 		if err != nil {
 			return "", err
 		}
-		var told string
-		told, s.broken = c.tell(s.net)
-		b.WriteString(told)
-	case cmd == Deliver.String() && all:
-		s.broken = s.net.repeat(Op.isDeliver, settleLimit, tell)
-	case cmd == Wake.String() && all:
-		s.broken = s.net.repeat(Op.isWake, settleLimit, tell)
-	case cmd == Sync.String() && all:
-		s.broken = s.net.repeat(Op.isSync, settleLimit, tell)
-	case cmd == Contact.String() && all:
-		for _, c := range s.net.contacts() {
-			if s.do(c, tell); s.broken != nil {
-				break
-			}
-		}
-		return broken(&b, s.broken), nil
+		b.WriteString(c.tell(n))
+	case all && (cmd == "deliver" || cmd == "wake" || cmd == "sync"):
+		n.repeat(func(s Step) bool { return s.Op.String() == cmd })
+	case all && cmd == "contact":
+		n.contactAll()
 	default:
-		step, err := s.net.parse(cmd, args)
-		if err != nil {
+		if err := n.exec(cmd, args, s.late); err != nil {
 			return "", err
 		}
-		s.do(step, tell)
 	}
-	return broken(&b, s.broken), nil
+	return broken(&b, n.broken), nil
 }
 
-func (s *Scenario) do(step Step, tell func(Event)) {
-	var e Event
-	e, s.broken = s.net.Do(step)
-	tell(e)
+// exec plays a step, or the command run. The error says why it cannot be played.
+func (n *Network) exec(cmd string, args []string, late lateLinks) error {
+	if cmd == "run" {
+		d, err := n.parseRun(args)
+		if err == nil {
+			late.play(n, d)
+		}
+		return err
+	}
+	s, err := n.parse(cmd, args)
+	if err == nil {
+		n.take(s)
+	}
+	return err
 }
 
 // broken adds the rule that was broken, if any.
@@ -283,19 +282,18 @@ func (n *Network) parse(cmd string, args []string) (Step, error) {
 	}
 	switch {
 	case op.pairwise():
-		s.Other, err = n.peerIndex(args[1])
+		if s.Other, err = n.peerIndex(args[1]); err != nil {
+			return Step{}, err
+		}
 		if op == Lose && s.Peer > s.Other { // it is the same
 			s.Peer, s.Other = s.Other, s.Peer
 		}
 	case len(args) == 2:
 		l := slices.Index(n.locks, args[1])
 		if l < 0 {
-			err = fmt.Errorf("no such lock: %s", args[1])
+			return Step{}, fmt.Errorf("no such lock: %s", args[1])
 		}
-		s.Lock = uint8(max(l, 0))
-	}
-	if err != nil {
-		return Step{}, err
+		s.Lock = uint8(l)
 	}
 	return s, n.Refuse(s)
 }
@@ -332,7 +330,7 @@ func (s *Scenario) Play(text string) (string, error) {
 			return b.String(), fmt.Errorf("line %d: %w", i+1, err)
 		}
 		b.WriteString(told)
-		if s.broken != nil {
+		if s.ended() {
 			break
 		}
 	}
@@ -342,6 +340,11 @@ func (s *Scenario) Play(text string) (string, error) {
 // Scenario writes the failing run as a scenario file, with what each step did.
 func (f *Failure) Scenario() string {
 	var b strings.Builder
+	list := func(cmd string, values any) { // leaves out an empty one
+		if words := strings.Trim(fmt.Sprint(values), "[]"); words != "" {
+			fmt.Fprintln(&b, cmd, words)
+		}
+	}
 	fmt.Fprintf(&b, "algorithm %s\n", f.Config.Algorithm)
 	if len(f.Config.Locks) > 0 {
 		fmt.Fprintf(&b, "locks %s\n", strings.Join(f.Config.Locks, " "))
@@ -355,18 +358,14 @@ func (f *Failure) Scenario() string {
 	if f.Config.Forget {
 		b.WriteString("forget clock\n")
 	}
-	if len(f.Config.Voters) > 0 {
-		fmt.Fprintf(&b, "voters %s\n", strings.Trim(fmt.Sprint(f.Config.Voters), "[]"))
-	}
+	list("voters", f.Config.Voters)
 	if f.Config.Open {
 		b.WriteString("open cluster\n")
 	}
 	if f.Config.Memos {
 		b.WriteString(map[bool]string{true: "memos blank\n", false: "memos kept\n"}[f.Config.Blank])
 	}
-	if len(f.Config.Rates) > 0 {
-		fmt.Fprintf(&b, "rates %s\n", strings.Trim(fmt.Sprint(f.Config.Rates), "[]"))
-	}
+	list("rates", f.Config.Rates)
 	if f.Config.Turns > 0 {
 		fmt.Fprintf(&b, "turns %v\n", time.Duration(f.Config.Turns))
 	}
@@ -377,30 +376,25 @@ func (f *Failure) Scenario() string {
 		}
 		b.WriteByte('\n')
 	}
-	if len(f.Config.Clock) > 0 {
-		fmt.Fprintf(&b, "clocks %s\n", strings.Trim(fmt.Sprint(f.Config.Clock), "[]"))
-	}
+	list("clocks", f.Config.Clock)
 	fmt.Fprintf(&b, "peers %s\n----\n", strings.Trim(fmt.Sprint(f.Config.Peers), "[]"))
 	n, err := NewNetwork(f.Config)
 	if err != nil {
-		return b.String() + "BROKEN: " + err.Error() + "\n"
-	}
-	for _, s := range f.Steps {
-		e, err := n.Do(s)
-		fmt.Fprintf(&b, "\n%s\n----\n%s", n.Format(s), n.Tell(e))
-		if err != nil {
-			return broken(&b, err)
-		}
-	}
-	if f.Settle {
-		if f.Calm != nil {
-			told, err := f.Calm.tell(n)
-			fmt.Fprintf(&b, "\n%s\n----\n%s", f.Calm, told)
-			return broken(&b, err)
-		}
-		b.WriteString("\nsettle\n----\n")
-		err := n.Settle(settleLimit, func(e Event) { b.WriteString(n.Tell(e)) })
 		return broken(&b, err)
 	}
-	return broken(&b, f.Reason)
+	n.seen = func(e Event) { fmt.Fprintf(&b, "\n%s\n----\n%s", n.Format(e.Step), n.Tell(e)) }
+	for _, s := range f.Steps {
+		n.take(s)
+	}
+	switch {
+	case n.broken != nil || !f.Settle:
+		return broken(&b, cmp.Or(n.broken, f.Reason))
+	case f.Calm != nil:
+		fmt.Fprintf(&b, "\n%s\n----\n%s", f.Calm, f.Calm.tell(n))
+	default:
+		b.WriteString("\nsettle\n----\n")
+		n.seen = func(e Event) { b.WriteString(n.Tell(e)) }
+		n.settle()
+	}
+	return broken(&b, n.broken)
 }

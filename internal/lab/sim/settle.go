@@ -8,38 +8,28 @@ import (
 	"github.com/conchlock/conch/algo"
 )
 
-// Settle ends a run: no more faults, requests or cancels; contacts are made,
+// settle ends a run: no more faults, requests or cancels; contacts are made,
 // everything is delivered, whoever is inside leaves. Then nobody may wait any
 // more. Where peers know time, it passes when there is nothing else to do:
 // whoever waits has to get in before long, and all have to come to rest. It
-// gives up after limit steps. Seen, if not nil, is told every step.
-func (n *Network) Settle(limit int, seen func(Event)) error {
+// gives up after settleLimit steps in which no time passes.
+func (n *Network) settle() {
 	begun := n.passed
 	patience := n.patience()
 	n.calm = len(n.Olds) == 0 // else nobody may know the memo
 	defer func() { n.calm = false }()
-	for {
-		if err := n.repeat(Op.fair, limit, seen); err != nil {
-			return err
-		}
+	for n.repeat(Step.fair) {
 		wait, any := n.NextWake(func(int) bool { return true })
-		if !any {
-			return n.checkServed()
-		}
-		if d := n.passed - begun; d > patience {
-			if w := n.waiters(); w != "" {
-				return fmt.Errorf("for %v nothing has gone wrong, and %s", time.Duration(d), w)
-			}
-			if d > patience+restless*n.TTL {
-				return fmt.Errorf("for %v nothing has gone wrong, and there is still something to do", time.Duration(d))
-			}
-		}
-		e, err := n.Do(Step{Op: Pass, Time: wait})
-		if seen != nil {
-			seen(e)
-		}
-		if err != nil {
-			return err
+		switch d := n.passed - begun; {
+		case !any:
+			n.checkServed()
+			return
+		case d > patience && n.waiters() != "":
+			n.broken = fmt.Errorf("for %v nothing has gone wrong, and %s", time.Duration(d), n.waiters())
+		case d > patience+restless*n.TTL:
+			n.broken = fmt.Errorf("for %v nothing has gone wrong, and there is still something to do", time.Duration(d))
+		default:
+			n.take(Step{Op: Pass, Time: wait})
 		}
 	}
 }
@@ -55,48 +45,43 @@ func (n *Network) patience() algo.Duration {
 const restless = 4
 
 // fair says that the step happens at some point without anybody's choice.
-func (o Op) fair() bool {
-	return o == Deliver || o == Contact || o == Release || o == Wake || o == Up || o == Sync
+func (s Step) fair() bool {
+	return s.Op == Deliver || s.Op == Contact || s.Op == Release || s.Op == Wake || s.Op == Up || s.Op == Sync
 }
 
-func (o Op) isDeliver() bool { return o == Deliver }
-func (o Op) isWake() bool    { return o == Wake }
-func (o Op) isSync() bool    { return o == Sync }
+func (o Op) is(s Step) bool { return s.Op == o }
 
-// repeat takes steps of some kinds until none is possible. It takes them in
-// turn, so that no peer is passed over.
-func (n *Network) repeat(which func(Op) bool, limit int, seen func(Event)) error {
+// drain takes some of the steps until none is possible. It takes them in turn, so
+// that no peer is passed over. It is false if it gives up, after settleLimit steps.
+func (n *Network) drain(which func(Step) bool) bool {
 	var steps []Step
-	for taken := 0; ; {
-		before := taken
+	for taken, before := 0, -1; taken > before && n.broken == nil; {
+		before = taken
 		steps = n.Enabled(steps[:0])
 		for _, s := range steps {
-			if !which(s.Op) || n.refuse(s) != "" { // an earlier one may have done away with it
-				continue
+			if which(s) && n.try(s) { // an earlier one may have done away with it
+				if taken++; taken == settleLimit && n.broken == nil {
+					return false
+				}
 			}
-			e, err := n.Do(s)
-			if seen != nil {
-				seen(e)
-			}
-			if err != nil {
-				return err
-			}
-			if taken++; taken == limit {
-				return fmt.Errorf("after %d steps without faults there is still something to do; %s", limit, n.waiters())
-			}
-		}
-		if taken == before {
-			return nil
 		}
 	}
+	return true
+}
+
+// repeat is a drain that has to end. It is false if a rule is broken.
+func (n *Network) repeat(which func(Step) bool) bool {
+	if !n.drain(which) {
+		n.broken = fmt.Errorf("after %d steps without faults there is still something to do; %s", settleLimit, n.waiters())
+	}
+	return n.broken == nil
 }
 
 // checkServed checks a network in which nothing can happen by itself.
-func (n *Network) checkServed() error {
+func (n *Network) checkServed() {
 	if w := n.waiters(); w != "" {
-		return fmt.Errorf("nothing more will happen, and %s", w)
+		n.broken = fmt.Errorf("nothing more will happen, and %s", w)
 	}
-	return nil
 }
 
 // waiters says who waits and for whom, or nothing.

@@ -7,17 +7,14 @@ import (
 	"github.com/conchlock/conch/algo"
 )
 
-// shrink leaves out steps, in smaller and smaller runs of them, as long as what
-// remains still breaks a rule.
-func (f *Failure) shrink() *Failure { return f.shrinkWithin(plainEffort) }
-
 // plainEffort is some seconds, and more than most failures take: those whose
 // second act never ends take settleLimit steps for each try.
 const plainEffort = 3_000_000
 
-// shrinkWithin does so until it has taken about so many steps. A time would be
-// no bound: what is told has to be the same every time.
-func (f *Failure) shrinkWithin(effort int) *Failure {
+// shrink leaves out steps, in smaller and smaller runs of them, as long as what
+// remains still breaks a rule, until it has taken about so many steps. A time would
+// be no bound: what is told has to be the same every time.
+func (f *Failure) shrink(effort int) *Failure {
 	if again := f.replay(f.Steps, &effort); again != nil {
 		f = again
 	}
@@ -47,7 +44,7 @@ func (f *Failure) shrinkTimed() *Failure {
 			f = g
 		}
 	}
-	return f.shrinkWithin(effort)
+	return f.shrink(effort)
 }
 
 // without tries to leave out size steps, wherever it can.
@@ -71,28 +68,25 @@ func (f *Failure) replay(steps []Step, effort *int) *Failure {
 		return nil
 	}
 	g := *f
-	g.Steps, g.Settle, g.Reason = make([]Step, 0, len(steps)), false, nil
+	g.Steps = make([]Step, 0, len(steps))
+	n.seen = func(Event) { *effort-- }
 	for _, s := range steps {
-		if n.refuse(s) != "" {
-			continue
-		}
-		g.take(s)
-		*effort--
-		if _, g.Reason = n.Do(s); g.Reason == nil && f.timed && s.Op == Wake {
-			g.Reason = n.checkWake(int(s.Peer))
-		}
-		if g.Reason != nil {
-			return &g
+		if n.try(s) {
+			g.take(s)
+			if f.timed {
+				n.checkWake(s)
+			}
 		}
 	}
-	if f.unsettled {
+	if g.Settle = n.broken == nil && !f.unsettled; g.Settle && f.Calm != nil {
+		f.Calm.play(n, nil)
+	} else if g.Settle {
+		n.settle()
+	}
+	if g.Reason = n.broken; g.Reason == nil {
 		return nil
 	}
-	if g.Reason = f.settle(n, func(Event) { *effort-- }); g.Reason != nil {
-		g.Settle = true
-		return &g
-	}
-	return nil
+	return &g
 }
 
 // take takes note of a step. Time that passes in one go is one step, within what

@@ -49,6 +49,14 @@ type Step struct {
 	Time  algo.Duration // Pass
 }
 
+// Actor is the peer that gets the input of a step.
+func (s Step) Actor() int {
+	if s.Op == Deliver {
+		return int(s.Other)
+	}
+	return int(s.Peer)
+}
+
 // local says that the step is about a lock at one peer; pairwise, that it is
 // about two peers.
 func (o Op) local() bool {
@@ -275,7 +283,8 @@ func (n *Network) Do(s Step) (Event, error) {
 			in.Kind = algo.Down
 		}
 	case Leave:
-		in = n.leave(i, j)
+		n.leave(i, j)
+		in = algo.Input{Kind: algo.Leave, From: n.names[j]}
 	case Wake:
 		in = algo.Input{Kind: algo.Tick}
 	case Pass:
@@ -286,6 +295,25 @@ func (n *Network) Do(s Step) (Event, error) {
 		return Event{Step: s}, nil
 	}
 	return n.step(s, i, in, nil, sent)
+}
+
+// take takes the next step of a run, unless a rule is broken already.
+func (n *Network) take(s Step) (e Event) {
+	if n.broken == nil {
+		if e, n.broken = n.Do(s); n.seen != nil {
+			n.seen(e)
+		}
+	}
+	return e
+}
+
+// try takes a step if it is possible, and says whether it was.
+func (n *Network) try(s Step) bool {
+	ok := n.broken == nil && n.Possible(s)
+	if ok {
+		n.take(s)
+	}
+	return ok
 }
 
 // contact lets peer i learn of peer j on the present link. The handshake says
@@ -336,7 +364,7 @@ func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) 
 			packets = packets[1:]
 		case algo.Enter:
 			err = n.enter(i, slices.Index(n.locks, o.Lock), o)
-		case algo.Written, algo.Shown, algo.Refused:
+		case algo.Written, algo.Shown:
 			err = n.answer(i, slices.Index(n.locks, o.Lock), o)
 		}
 		if err != nil {

@@ -195,19 +195,16 @@ func (t Timed) calm(p timedPlan) *Calm {
 // Run plays the run. The failure is nil if no rule was broken; it is as short
 // as leaving out steps makes it, within a bound on the work that this takes.
 func (t Timed) Run() (Stats, *Failure) {
-	stats, f := t.play(nil)
+	stats, f := t.play(false)
 	if f == nil {
 		return stats, nil
 	}
-	var steps []Step // only now are they worth their room
-	stats, f = t.play(&steps)
-	f.Steps = steps
+	stats, f = t.play(true) // only now are the steps worth their room
 	return stats, f.shrinkTimed()
 }
 
-// play plays both acts. It takes note of the steps of the first, if steps is
-// not nil, and in any case if the second is to blame, of the second's reason.
-func (t Timed) play(steps *[]Step) (Stats, *Failure) {
+// play plays both acts. The failure has the steps of the first if they are to be noted.
+func (t Timed) play(noted bool) (Stats, *Failure) {
 	stats := Stats{Runs: 1, ByPeer: make([]int, t.Peers)}
 	rng := rand.New(rand.NewPCG(t.Seed, 1))
 	if err := t.Validate(); err != nil {
@@ -221,27 +218,27 @@ func (t Timed) play(steps *[]Step) (Stats, *Failure) {
 		return stats, f
 	}
 	d := newDriver(n, rng, p.delay, p.load)
-	d.stats, d.steps = &stats, steps
-	d.plan = &p.faults
-	f.Reason = d.firstAct(t.Length)
-	if stats.Steps = d.taken; f.Reason != nil {
-		f.unsettled = true
-		return stats, f
+	d.stats, d.plan = &stats, &p.faults
+	if noted {
+		n.seen = f.note
 	}
-	f.Calm, f.Settle = t.calm(p), true
-	if f.Reason = f.Calm.play(n, nil, &stats); f.Reason != nil {
-		return stats, f
+	d.firstAct(t.Length)
+	n.seen, stats.Steps = nil, d.taken
+	if f.unsettled = n.broken != nil; !f.unsettled {
+		f.Calm, f.Settle = t.calm(p), true
+		f.Calm.play(n, &stats)
 	}
-	return stats, nil
+	if f.Reason = n.broken; f.Reason == nil {
+		return stats, nil
+	}
+	return stats, f
 }
 
 // firstAct lets things go wrong for a while. What is broken at the end is
 // mended by the second act, but who is dead comes back now.
-func (d *driver) firstAct(length algo.Duration) error {
+func (d *driver) firstAct(length algo.Duration) {
 	d.adopt()
 	d.nextFault()
-	if err := d.run(length); err != nil {
-		return err
-	}
-	return d.endFaults()
+	d.run(length)
+	d.endFaults()
 }
