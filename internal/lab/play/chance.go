@@ -1,6 +1,9 @@
 package play
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+	"slices"
+)
 
 // byNetwork says that a step happens at some point without anybody's choice.
 func (o Op) byNetwork() bool {
@@ -20,7 +23,7 @@ func (w *world) able(which func(Op) bool) []Step {
 		}
 	}
 	for _, op := range []Op{Request, Share, Cancel, Release, Write, Wake, Pause, Resume, Kill, Start, Deliver, Meet, Notice, Recover, Delay, Pass} {
-		switch n := op.peers(); {
+		switch n := ops[op].peers; {
 		case !which(op):
 		case n == 0:
 			add(Step{Op: op})
@@ -85,12 +88,7 @@ func (w *world) next(at int, programs bool) (Step, bool) {
 		return Step{}, false
 	}
 	draw := rand.New(rand.NewPCG(w.Seed, uint64(at))).IntN(total)
-	for k, sum := range upTo {
-		if draw < sum {
-			return steps[k], true
-		}
-	}
-	panic("unreachable")
+	return steps[slices.IndexFunc(upTo, func(sum int) bool { return draw < sum })], true
 }
 
 // addPrograms adds what programs may do now: those inside leave, and of the others

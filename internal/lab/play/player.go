@@ -29,7 +29,6 @@ type Cost struct {
 // Player plays runs. It remembers the last one, so that one more step takes no longer than
 // that step.
 type Player struct {
-	setup Setup
 	steps []Step
 	world *world // after steps; nil: there is none
 }
@@ -53,7 +52,7 @@ func (p *Player) Play(word string, from int) (Run, error) {
 		if err != nil {
 			return Run{}, err
 		}
-		p.setup, p.steps, p.world = setup, nil, w
+		p.steps, p.world = nil, w
 	}
 	if from == 0 {
 		f := p.world.frame(0)
@@ -95,7 +94,7 @@ func (p *Player) JSON(word string, from int) []byte {
 // follows says that the run which is remembered is a beginning of this one, and that the
 // frames from the number from on are yet to come.
 func (p *Player) follows(setup Setup, steps []Step, from int) bool {
-	return p.world != nil && p.setup == setup && len(p.steps) < from && slices.Equal(p.steps, steps[:len(p.steps)])
+	return p.world != nil && p.world.Setup == setup && len(p.steps) < from && slices.Equal(p.steps, steps[:len(p.steps)])
 }
 
 func costOf(s Setup) Cost {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/lab/sim"
 )
 
 // Bounds on a run.
@@ -74,23 +75,38 @@ type Step struct {
 	Peer, Other int
 }
 
-// peers says how many peers a step names; -1 if there is no such step.
-func (o Op) peers() int {
-	switch o {
-	case Pass:
-		return 0
-	case Request, Share, Cancel, Release, Write, Wake, Pause, Resume, Kill, Start:
-		return 1
-	case Deliver, Meet, Notice, Recover, Cut, Mend, Part, Unpart, Delay:
-		return 2
-	}
-	return -1
+// ops describes each kind of step. Other letters have no sentence.
+var ops = [256]struct {
+	peers    int    // how many it names
+	network  sim.Op // what it is to the network; 0: nothing
+	sentence string // about those peers, and what world.sentence adds
+}{
+	Deliver: {2, sim.Deliver, "%[2]s receives %[3]s from %[1]s."},
+	Meet:    {2, sim.Contact, "%s has contact with %s again."},
+	Notice:  {2, sim.Down, "%s notices that %s does not answer."},
+	Recover: {2, sim.Up, "%s notices that %s answers again."},
+	Wake:    {1, sim.Wake, "%s looks at its clock."},
+	Pass:    {0, sim.Pass, "%v pass."},
+	Request: {1, sim.Request, "%s asks for the lock."},
+	Share:   {1, sim.Request, "%s asks to share the lock."},
+	Cancel:  {1, sim.Cancel, "%s gives up its request."},
+	Release: {1, sim.Release, "%s leaves."},
+	Write:   {1, 0, "%s writes with token %d, and the resource accepts it."},
+	Cut:     {2, 0, "Nothing gets from %s to %s any more."},
+	Mend:    {2, 0, "Messages get from %s to %s again."},
+	Part:    {2, 0, "The link between %s and %s is cut."},
+	Unpart:  {2, 0, "The link between %s and %s works again."},
+	Delay:   {2, 0, "What is on its way from %s to %s is late."},
+	Pause:   {1, 0, "%s is paused, with its programs."},
+	Resume:  {1, 0, "%s goes on."},
+	Kill:    {1, 0, "%s dies."},
+	Start:   {1, sim.Restart, "%s starts again."},
 }
 
 // String writes a step as in the word of a run.
 func (s Step) String() string {
 	code := []byte{byte(s.Op), 'a' + byte(s.Peer), 'a' + byte(s.Other)}
-	return string(code[:1+s.Op.peers()])
+	return string(code[:1+ops[s.Op].peers])
 }
 
 // Parse reads the word of a run. If its end cannot be read, the steps before that are
@@ -121,8 +137,8 @@ func parseSteps(code string, peers int) ([]Step, error) {
 	var steps []Step
 	for at := 0; at < len(code); {
 		s := Step{Op: Op(code[at])}
-		n := s.Op.peers()
-		if n < 0 || at+1+n > len(code) {
+		n := ops[s.Op].peers
+		if ops[s.Op].sentence == "" || at+1+n > len(code) {
 			return steps, fmt.Errorf("step %d cannot be read: %.10q", len(steps)+1, code[at:])
 		}
 		for k, p := range []*int{&s.Peer, &s.Other}[:n] {

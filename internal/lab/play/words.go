@@ -11,53 +11,20 @@ import (
 
 // sentence says what a step was. It is asked after the step.
 func (w *world) sentence(s Step, e sim.Event) string {
-	p, other := name(s.Peer), name(s.Other)
+	about := []any{name(s.Peer), name(s.Other)}[:ops[s.Op].peers]
 	switch s.Op {
 	case Deliver:
-		return fmt.Sprintf("%s receives %s from %s.", other, e.Input.Message.Kind(), p)
-	case Meet:
-		return fmt.Sprintf("%s has contact with %s again.", p, other)
-	case Notice:
-		return fmt.Sprintf("%s notices that %s does not answer.", p, other)
-	case Recover:
-		return fmt.Sprintf("%s notices that %s answers again.", p, other)
-	case Wake:
-		return fmt.Sprintf("%s looks at its clock.", p)
+		about = append(about, e.Input.Message.Kind())
 	case Pass:
-		return fmt.Sprintf("%v pass.", time.Duration(e.Step.Time).Round(time.Millisecond))
-	case Request:
-		return fmt.Sprintf("%s asks for the lock.", p)
-	case Share:
-		return fmt.Sprintf("%s asks to share the lock.", p)
-	case Cancel:
-		return fmt.Sprintf("%s gives up its request.", p)
-	case Release:
-		return fmt.Sprintf("%s leaves.", p)
+		about = append(about, time.Duration(e.Step.Time).Round(time.Millisecond))
 	case Write:
-		if w.resource.ok {
-			return fmt.Sprintf("%s writes with token %d, and the resource accepts it.", p, w.peers[s.Peer].token)
+		token := w.peers[s.Peer].token
+		if !w.resource.ok {
+			return fmt.Sprintf("%s writes with token %d. The resource has seen token %d, and refuses.", name(s.Peer), token, w.resource.token)
 		}
-		return fmt.Sprintf("%s writes with token %d. The resource has seen token %d, and refuses.", p, w.peers[s.Peer].token, w.resource.token)
-	case Cut:
-		return fmt.Sprintf("Nothing gets from %s to %s any more.", p, other)
-	case Mend:
-		return fmt.Sprintf("Messages get from %s to %s again.", p, other)
-	case Part:
-		return fmt.Sprintf("The link between %s and %s is cut.", p, other)
-	case Unpart:
-		return fmt.Sprintf("The link between %s and %s works again.", p, other)
-	case Delay:
-		return fmt.Sprintf("What is on its way from %s to %s is late.", p, other)
-	case Pause:
-		return fmt.Sprintf("%s is paused, with its programs.", p)
-	case Resume:
-		return fmt.Sprintf("%s goes on.", p)
-	case Kill:
-		return fmt.Sprintf("%s dies.", p)
-	case Start:
-		return fmt.Sprintf("%s starts again.", p)
+		about = append(about, token)
 	}
-	return ""
+	return fmt.Sprintf(ops[s.Op].sentence, about...)
 }
 
 // told says what a peer did in a step, and why. What it sends to several peers for one

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -35,11 +36,11 @@ type world struct {
 // peer is what the network does not know of a peer.
 type peer struct {
 	condition condition
-	token     algo.Token // the last one that its program was given
-	lowest    algo.Token // of those that were inside then
-	shares    bool       // it lets others in that share the lock
-	entered   string     // why it got in
-	refused   []string   // by peer: why that one holds back what this one waits for
+	token     algo.Token       // the last one that its program was given
+	lowest    algo.Token       // of those that were inside then
+	shares    bool             // it lets others in that share the lock
+	entered   string           // why it got in
+	refused   [MaxPeers]string // by peer: why that one holds back what this one waits for
 }
 
 // condition is how well a peer does.
@@ -84,9 +85,6 @@ func newWorld(s Setup) (*world, error) {
 	}
 	w := &world{Setup: s, leases: roster.Leases(s.Algorithm), peers: make([]peer, s.Peers), links: make([]link, s.Peers*s.Peers),
 		sent: make(map[sim.PacketID]letter)}
-	for i := range w.peers {
-		w.peers[i].refused = make([]string, s.Peers)
-	}
 	c := sim.Config{Algorithm: s.Algorithm, New: create, Peers: sim.Names(s.Peers)}
 	if w.leases {
 		c.TTL, c.Linger, c.Tick, c.Drift, c.Forget, c.Invariant = TTL, TTL/4, TTL/4, 1000, true, together
@@ -117,37 +115,15 @@ func (w *world) talks(i, j int) bool { return w.hears(i, j) && w.hears(j, i) }
 
 // network is a step as the network knows it; false if it is none.
 func (w *world) network(s Step) (sim.Step, bool) {
-	t := sim.Step{Peer: uint8(s.Peer), Other: uint8(s.Other)}
+	t := sim.Step{Op: ops[s.Op].network, Peer: uint8(s.Peer), Other: uint8(s.Other)}
 	switch s.Op {
-	case Deliver:
-		t.Op = sim.Deliver
-	case Meet:
-		t.Op = sim.Contact
-	case Notice:
-		t.Op = sim.Down
-	case Recover:
-		t.Op = sim.Up
-	case Wake:
-		t.Op = sim.Wake
-	case Request:
-		t.Op = sim.Request
 	case Share:
-		t.Op, t.Share = sim.Request, algo.Share{Take: 1, Of: algo.Many}
-	case Cancel:
-		t.Op = sim.Cancel
-	case Release:
-		t.Op = sim.Release
-	case Start:
-		t.Op = sim.Restart
+		t.Share = algo.Share{Take: 1, Of: algo.Many}
 	case Pass:
-		t.Op, t.Time = sim.Pass, w.net.Tick
-		if d, any := w.net.NextWake(w.runs); any {
-			t.Time = d
-		}
-	default:
-		return t, false
+		wait, _ := w.net.NextWake(w.runs)
+		t.Time = cmp.Or(wait, w.net.Tick)
 	}
-	return t, true
+	return t, t.Op != 0
 }
 
 // refuse says why a step is not possible now; nil if it is.
@@ -177,38 +153,34 @@ func (w *world) refusal(s Step) string {
 	}
 	i, j := s.Peer, s.Other
 	is := w.peers[i].condition
-	no := ""
 	switch s.Op {
 	case Pass:
-		if !w.leases {
-			no = w.Algorithm + " knows no time"
-		}
+		return unless(w.leases, w.Algorithm+" knows no time")
 	case Resume:
-		no = unless(is == paused, "it is not paused")
+		return unless(is == paused, "it is not paused")
 	case Start:
-		no = unless(is == dead, "it has not died")
+		return unless(is == dead, "it has not died")
 	case Kill:
-		no = unless(is != dead, "it is dead already")
+		return unless(is != dead, "it is dead already")
 	case Cut, Mend:
-		no = unless(w.link(i, j).cut == (s.Op == Mend), "the link is so already")
+		return unless(w.link(i, j).cut == (s.Op == Mend), "the link is so already")
 	case Part:
-		no = unless(!w.link(i, j).cut || !w.link(j, i).cut, "the link is cut already")
+		return unless(!w.link(i, j).cut || !w.link(j, i).cut, "the link is cut already")
 	case Unpart:
-		no = unless(w.link(i, j).cut || w.link(j, i).cut, "the link is not cut")
+		return unless(w.link(i, j).cut || w.link(j, i).cut, "the link is not cut")
 	case Delay:
-		no = unless(w.net.Queued(i, j) > 0 && !w.link(i, j).late, "there is nothing to delay")
+		return unless(w.net.Queued(i, j) > 0 && !w.link(i, j).late, "there is nothing to delay")
 	case Deliver:
-		no = unless(w.hears(j, i), "it does not get through")
+		return unless(w.hears(j, i), "it does not get through")
 	case Notice:
-		no = unless(is == running && !w.talks(i, j), "it answers")
+		return unless(is == running && !w.talks(i, j), "it answers")
 	case Meet, Recover:
-		no = unless(w.talks(i, j), "they cannot talk to each other")
+		return unless(w.talks(i, j), "they cannot talk to each other")
 	case Write:
-		no = unless(is == running && w.peers[i].token > 0, "it has had no token yet")
+		return unless(is == running && w.peers[i].token > 0, "it has had no token yet")
 	default:
-		no = unless(is == running, "it is paused or dead")
+		return unless(is == running, "it is paused or dead")
 	}
-	return no
 }
 
 func unless(ok bool, reason string) string {
@@ -257,12 +229,8 @@ func (w *world) do(s Step, at int) event {
 	}
 	e, err := w.net.Do(t)
 	w.broken = err
-	actor := i
-	if s.Op == Deliver {
-		actor = j
-	}
-	w.note(actor, e.Outputs)
-	w.post(actor, at, e.Outputs)
+	w.note(t.Actor(), e.Outputs)
+	w.post(t.Actor(), at, e.Outputs)
 	return event{e, got}
 }
 
@@ -284,9 +252,7 @@ func (w *world) note(i int, outputs []algo.Output) {
 		case algo.Enter:
 			w.entries++
 			p.token, p.lowest, p.entered = o.Token, cmp.Or(o.Lowest, o.Token), o.Why.String()
-			for j := range w.peers {
-				w.peers[i].refused[j] = ""
-			}
+			clear(p.refused[:])
 		case algo.Send:
 			if o.Upkeep {
 				w.upkeep++
@@ -349,15 +315,6 @@ func (w *world) stuck() error {
 
 // hurt says that a fault is there that has not been repaired.
 func (w *world) hurt() bool {
-	for i := range w.peers {
-		if !w.runs(i) {
-			return true
-		}
-	}
-	for _, l := range w.links {
-		if l.cut {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(w.peers, func(p peer) bool { return p.condition != running }) ||
+		slices.ContainsFunc(w.links, func(l link) bool { return l.cut })
 }
