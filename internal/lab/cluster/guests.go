@@ -11,15 +11,15 @@ import (
 type guests struct {
 	c       *Cluster
 	f       *faults // says what happens
-	waiting []*guest
-	inside  []*guest // come, and not left yet
+	waiting []*Peer
+	inside  []*Peer // come, and not left yet
 	leaving []*Peer
 }
 
-// guest is one of them.
-type guest struct {
-	p   *Peer
-	due int // how many exits there are before it comes
+// due says how many exits there are before a guest comes. The first ones come early, the
+// last ones when half of the work is done.
+func (cfg *Config) due(guest *Peer) int {
+	return 1 + (guest.number-cfg.Peers)*cfg.Peers*cfg.Entries/(2*cfg.Guests)
 }
 
 func newGuests(c *Cluster, f *faults) (*guests, error) {
@@ -29,36 +29,35 @@ func newGuests(c *Cluster, f *faults) (*guests, error) {
 		if err != nil {
 			return g, err
 		}
-		// The first ones come early, the last ones when half of the work is done.
-		g.waiting = append(g.waiting, &guest{p: p, due: 1 + i*c.cfg.Peers*c.cfg.Entries/(2*c.cfg.Guests)})
+		g.waiting = append(g.waiting, p)
 	}
 	return g, nil
 }
 
 // look lets those come and leave whose time it is.
 func (g *guests) look(s *stays) error {
-	for len(g.waiting) > 0 && s.exits >= g.waiting[0].due {
+	for len(g.waiting) > 0 && s.exits >= g.c.cfg.due(g.waiting[0]) {
 		next := g.waiting[0]
 		g.waiting = g.waiting[1:]
-		g.c.Peers = append(g.c.Peers, next.p)
-		if err := next.p.Start(g.c.cfg.Entries); err != nil {
+		g.c.Peers = append(g.c.Peers, next)
+		if err := next.Start(g.c.cfg.Entries); err != nil {
 			return err
 		}
-		g.f.say("%s comes, without a vote, with %s to make", next.p.Name, entries(g.c.cfg.Entries))
+		g.f.say("%s comes, without a vote, with %s to make", next.Name, entries(g.c.cfg.Entries))
 		g.inside = append(g.inside, next)
 	}
 	stay := g.inside[:0]
-	for _, x := range g.inside {
-		if s.left[x.p.Name] < g.c.cfg.Entries || g.f.busy(x.p) {
-			stay = append(stay, x)
+	for _, p := range g.inside {
+		if s.left[p.Name] < g.c.cfg.Entries || g.f.busy(p) {
+			stay = append(stay, p)
 			continue
 		}
-		x.p.expected.Store(true)
-		if err := x.p.Signal(syscall.SIGTERM); err != nil {
-			return fmt.Errorf("peer %s: %w", x.p.Name, err)
+		p.expected.Store(true)
+		if err := p.Signal(syscall.SIGTERM); err != nil {
+			return fmt.Errorf("peer %s: %w", p.Name, err)
 		}
-		g.f.say("%s has made them, and leaves", x.p.Name)
-		g.leaving = append(g.leaving, x.p)
+		g.f.say("%s has made them, and leaves", p.Name)
+		g.leaving = append(g.leaving, p)
 	}
 	g.inside = stay
 	return nil

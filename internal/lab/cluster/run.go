@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -34,13 +35,7 @@ func Run(ctx context.Context, cfg Config, out io.Writer) error {
 	if err == nil && faulty {
 		f.conclude()
 	}
-	if waitErr := g.wait(); err == nil {
-		err = waitErr
-	}
-	if stopErr := c.Stop(context.Background()); err == nil {
-		err = stopErr
-	}
-	return err
+	return cmp.Or(err, g.wait(), c.Stop(context.Background()))
 }
 
 // waitForEntries waits until the shared file has that many exits, and lets f and g
@@ -48,7 +43,7 @@ func Run(ctx context.Context, cfg Config, out io.Writer) error {
 func (c *Cluster) waitForEntries(ctx context.Context, want int, f *faults, g *guests) error {
 	tick := time.NewTicker(tick)
 	defer tick.Stop()
-	s := &stays{path: filepath.Join(c.cfg.Dir, check.SectionFile)}
+	s := &stays{path: filepath.Join(c.cfg.Dir, check.SectionFile), left: make(map[string]int)}
 	changed := time.Now()
 	for {
 		select {

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"io/fs"
@@ -13,7 +12,6 @@ import (
 type stays struct {
 	path string
 	read int64 // how much of it is known
-	rest []byte
 
 	changed bool // by the last update
 	news    []entry
@@ -41,16 +39,13 @@ func (s *stays) update() error {
 	if err != nil {
 		return err
 	}
-	s.read += int64(len(text))
-	s.rest = append(s.rest, text...)
-	for {
-		line, rest, whole := bytes.Cut(s.rest, []byte("\n"))
-		if !whole {
-			return nil
+	for line := range strings.Lines(string(text)) {
+		if strings.HasSuffix(line, "\n") { // else it is read again when it is whole
+			s.read += int64(len(line))
+			s.line(line)
 		}
-		s.line(string(line))
-		s.rest = rest
 	}
+	return nil
 }
 
 func (s *stays) line(line string) {
@@ -66,9 +61,6 @@ func (s *stays) line(line string) {
 		s.news = append(s.news, s.inside)
 	case "exit":
 		s.exits++
-		if s.left == nil {
-			s.left = make(map[string]int)
-		}
 		s.left[name]++
 		if s.inside.name == name {
 			s.inside = entry{}

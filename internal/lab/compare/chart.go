@@ -30,13 +30,7 @@ const (
 // their names at their ends.
 func (r *Result) Chart() *drawing.Drawing {
 	d := &drawing.Drawing{Title: "Messages per entry against the number of peers"}
-	var loads []Load
-	for _, load := range Loads() {
-		if len(r.under(load)) > 0 {
-			loads = append(loads, load)
-		}
-	}
-	names := r.names()
+	loads, names := r.loads(), r.names()
 	d.Description = fmt.Sprintf("For %s: how many messages an entry takes, under %s load.", strings.Join(names, ", "), joinLoads(loads))
 	d.Width = chartLeft + float64(len(loads))*(panelWidth+labelWidth)
 	d.Height = chartTop + panelHeight + chartBottom
@@ -56,6 +50,11 @@ func joinLoads(loads []Load) string {
 		words = append(words, string(l))
 	}
 	return strings.Join(words, ", ")
+}
+
+// loads lists those under which there are runs.
+func (r *Result) loads() []Load {
+	return slices.DeleteFunc(Loads(), func(l Load) bool { return len(r.under(l)) == 0 })
 }
 
 // names lists the algorithms in the order in which they were compared.

@@ -6,6 +6,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -179,8 +180,5 @@ func (a Algorithm) formula(load Load, n int) (text string, least, most float64) 
 	}
 	l, m := light.Mean(n)
 	l2, m2 := heavy.Mean(n)
-	if text == "" {
-		text = light.Text
-	}
-	return text, min(l, l2), max(m, m2)
+	return cmp.Or(text, light.Text), min(l, l2), max(m, m2)
 }

@@ -3,9 +3,6 @@ package compare
 import (
 	"fmt"
 	"strings"
-
-	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/lab/sim"
 )
 
 // DeathPeers is with how many peers the death of one is played.
@@ -41,28 +38,19 @@ func Deaths(p *Plan, a Algorithm) ([]Death, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s, the death of a peer: %w", a.Name, err)
 			}
-			d.add(o)
-			if o.GoOn {
+			if after := float64(o.After); o.GoOn {
 				goOn = append(goOn, string(o.Peer))
+				d.After, d.Leases = max(d.After, after/float64(T)), max(d.Leases, after/float64(deathTTL))
 			} else {
 				wait = append(wait, string(o.Peer))
+				d.Back = max(d.Back, after/float64(T))
 			}
 		}
+		d.GoOn, d.Wait = len(goOn), len(wait)
 		d.text = d.describe(goOn, wait)
 		deaths = append(deaths, d)
 	}
 	return deaths, nil
-}
-
-func (d *Death) add(o sim.Outage) {
-	in := func(unit algo.Duration) float64 { return float64(o.After) / float64(unit) }
-	if !o.GoOn {
-		d.Wait++
-		d.Back = max(d.Back, in(T))
-		return
-	}
-	d.GoOn++
-	d.After, d.Leases = max(d.After, in(T)), max(d.Leases, in(deathTTL))
 }
 
 // String says what becomes of the others.

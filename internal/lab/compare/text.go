@@ -35,18 +35,14 @@ func (l Load) what() string {
 // WriteText writes tables for a terminal, one for each load.
 func (r *Result) WriteText(w io.Writer) error {
 	var b strings.Builder
-	for _, load := range Loads() {
-		rows := r.under(load)
-		if len(rows) == 0 {
-			continue
-		}
+	for _, load := range r.loads() {
 		title := load.what()
 		if !r.Simulated() {
 			title = string(load) + " load"
 		}
 		fmt.Fprintf(&b, "%s\n\n", title)
-		lines := [][]string{r.head()}
-		for _, x := range rows {
+		lines := [][]string{{"algorithm", "peers", "messages", "formula", "median", "max", "bytes", "upkeep", "handoff", "wait p50", "wait p99", "Jain"}}
+		for _, x := range r.under(load) {
 			lines = append(lines, r.line(x))
 		}
 		align(&b, lines)
@@ -62,17 +58,7 @@ func (r *Result) WriteText(w io.Writer) error {
 }
 
 func (r *Result) under(load Load) []Row {
-	var rows []Row
-	for _, x := range r.Rows {
-		if x.Load == load {
-			rows = append(rows, x)
-		}
-	}
-	return rows
-}
-
-func (r *Result) head() []string {
-	return []string{"algorithm", "peers", "messages", "formula", "median", "max", "bytes", "upkeep", "handoff", "wait p50", "wait p99", "Jain"}
+	return slices.DeleteFunc(slices.Clone(r.Rows), func(x Row) bool { return x.Load != load })
 }
 
 func (r *Result) line(x Row) []string {
@@ -158,7 +144,6 @@ func (r *Result) formulas(b *strings.Builder) {
 		b.WriteString("; under medium load something between light and heavy")
 	}
 	b.WriteByte('\n')
-	var lines [][2]string
 	for _, name := range r.names() {
 		var parts []string
 		for _, load := range []Load{Light, Heavy} {
@@ -172,11 +157,8 @@ func (r *Result) formulas(b *strings.Builder) {
 			parts = []string{strings.TrimPrefix(parts[0], "light: ")}
 		}
 		if len(parts) > 0 {
-			lines = append(lines, [2]string{name, strings.Join(parts, "; ")})
+			fmt.Fprintf(b, "  %-16s %s\n", name, strings.Join(parts, "; "))
 		}
-	}
-	for _, line := range lines {
-		fmt.Fprintf(b, "  %-16s %s\n", line[0], line[1])
 	}
 }
 
@@ -205,15 +187,11 @@ func (r *Result) WriteMarkdown(w io.Writer) error {
 		_, err := io.WriteString(w, b.String())
 		return err
 	}
-	for _, load := range Loads() {
-		rows := r.under(load)
-		if len(rows) == 0 {
-			continue
-		}
+	for _, load := range r.loads() {
 		if b.Len() > 0 {
 			b.WriteByte('\n')
 		}
-		r.markdown(&b, rows, load)
+		r.markdown(&b, load)
 	}
 	if len(r.Deaths) > 0 && len(r.Rows) == 0 {
 		r.markdownDeaths(&b)
@@ -226,13 +204,9 @@ func (r *Result) WriteMarkdown(w io.Writer) error {
 func (r *Result) markdownSurvey(b *strings.Builder, peers int) {
 	head := []string{strconv.Itoa(peers) + " peers"}
 	lines := make(map[string][]string)
-	for _, load := range Loads() {
-		rows := r.under(load)
-		if len(rows) == 0 {
-			continue
-		}
+	for _, load := range r.loads() {
 		head = append(head, "messages per entry, "+string(load)+" load", "formula", delayOf(load))
-		for _, x := range rows {
+		for _, x := range r.under(load) {
 			lines[x.Algorithm] = append(lines[x.Algorithm], fmt.Sprintf("%.1f", x.Messages), x.predicted(), x.delay())
 		}
 	}
@@ -270,10 +244,10 @@ func (r *Result) markdownDeaths(b *strings.Builder) {
 	b.WriteByte('\n')
 }
 
-func (r *Result) markdown(b *strings.Builder, rows []Row, load Load) {
+func (r *Result) markdown(b *strings.Builder, load Load) {
 	names, lines := []string{}, make(map[int][]string)
 	var peers []int
-	for _, x := range rows {
+	for _, x := range r.under(load) {
 		if len(names) == 0 || names[len(names)-1] != x.Algorithm {
 			names = append(names, x.Algorithm)
 		}
