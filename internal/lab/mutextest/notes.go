@@ -11,8 +11,7 @@ import (
 )
 
 // notes are left by one holder and seen by the next, at whichever peer.
-func notes(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 3)
+func notes(t *testing.T, s []Source) {
 	before := ""
 	for i := range 6 {
 		hold := lock(t, s[i%3], "x")

@@ -13,8 +13,7 @@ import (
 
 // once has many come for each of a few runs. The first attempt of each fails; of the others
 // one succeeds, and the rest go home.
-func once(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 3)
+func once(t *testing.T, s []Source) {
 	key, err := conch.Period(time.Now(), time.Hour, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -10,8 +10,7 @@ import (
 )
 
 // readers are inside together, and a writer is alone. Each reader can read the note.
-func readers(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 3)
+func readers(t *testing.T, s []Source) {
 	writer, err := s[0].RWMutex("x").Lock(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -34,9 +33,7 @@ func readers(t *testing.T, make func(t *testing.T, n int) []Source) {
 		if h.Token() <= writer.Token() || h.Lowest() != writer.Token() {
 			t.Errorf("token %d, lowest %d, beside %d", h.Token(), h.Lowest(), writer.Token())
 		}
-		if note, err := h.Note(t.Context()); err != nil || string(note) != "here" {
-			t.Errorf("the note is %q, %v", note, err)
-		}
+		sees(t, h, "here")
 		if err := h.SetNote(t.Context(), nil); err == nil {
 			t.Error("a reader has removed the note")
 		}
@@ -66,8 +63,7 @@ func readers(t *testing.T, make func(t *testing.T, n int) []Source) {
 }
 
 // semaphore has room for so many, and says what is wrong with other numbers.
-func semaphore(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 2)
+func semaphore(t *testing.T, s []Source) {
 	one, err := s[0].Semaphore("x", 3).Acquire(t.Context(), 1)
 	if err != nil {
 		t.Fatal(err)
@@ -99,8 +95,8 @@ func semaphore(t *testing.T, make func(t *testing.T, n int) []Source) {
 }
 
 // itself cannot have what it has, and is told so at once.
-func itself(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 1)[0]
+func itself(t *testing.T, sources []Source) {
+	s := sources[0]
 	hold, err := s.RWMutex("x").RLock(t.Context())
 	if err != nil {
 		t.Fatal(err)

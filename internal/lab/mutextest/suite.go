@@ -27,36 +27,37 @@ type Source interface {
 // one lock. They are closed with the test.
 func Suite(t *testing.T, make func(t *testing.T, n int) []Source) {
 	for _, c := range []struct {
-		name string
-		run  func(t *testing.T, make func(t *testing.T, n int) []Source)
+		name    string
+		sources int
+		run     func(t *testing.T, s []Source)
 	}{
-		{"one at a time", oneAtATime},
-		{"gives up", givesUp},
-		{"tries", tries},
-		{"unlocks once", unlocksOnce},
-		{"closes", closes},
-		{"does", does},
-		{"in order", inOrder},
-		{"bad names", badNames},
-		{"cancelled at once", cancelled},
-		{"progress", progress},
-		{"leads", leads},
-		{"once", once},
-		{"notes", notes},
-		{"readers", readers},
-		{"semaphore", semaphore},
-		{"waits for itself", itself},
+		{"one at a time", 3, oneAtATime},
+		{"gives up", 2, givesUp},
+		{"tries", 2, tries},
+		{"unlocks once", 1, unlocksOnce},
+		{"closes", 3, closes}, // a majority of peers stays
+		{"does", 1, does},
+		{"in order", 1, inOrder},
+		{"bad names", 1, badNames},
+		{"cancelled at once", 2, cancelled},
+		{"progress", 2, progress},
+		{"leads", 3, leads}, // without the first one, a majority is left
+		{"once", 3, once},
+		{"notes", 3, notes},
+		{"readers", 3, readers},
+		{"semaphore", 2, semaphore},
+		{"waits for itself", 1, itself},
 	} {
-		t.Run(c.name, func(t *testing.T) { c.run(t, make) })
+		t.Run(c.name, func(t *testing.T) { c.run(t, make(t, c.sources)) })
 	}
 }
 
 // oneAtATime has many callers: never two inside, tokens grow, all get in.
-func oneAtATime(t *testing.T, make func(t *testing.T, n int) []Source) {
+func oneAtATime(t *testing.T, sources []Source) {
 	var inside atomic.Int32
 	var last conch.Token
 	var wg sync.WaitGroup
-	for _, s := range make(t, 3) {
+	for _, s := range sources {
 		for range 3 {
 			wg.Go(func() {
 				for range 10 {
@@ -82,8 +83,7 @@ func oneAtATime(t *testing.T, make func(t *testing.T, n int) []Source) {
 }
 
 // givesUp ends with the caller's context, and certainly does not hold the lock.
-func givesUp(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 2)
+func givesUp(t *testing.T, s []Source) {
 	hold := lock(t, s[0], "x")
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
@@ -106,8 +106,7 @@ func givesUp(t *testing.T, make func(t *testing.T, n int) []Source) {
 }
 
 // tries does not wait for long.
-func tries(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 2)
+func tries(t *testing.T, s []Source) {
 	hold := tryLock(t, s[0], "x")
 	for i := range s {
 		if _, err := s[i].Mutex("x").TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
@@ -133,8 +132,7 @@ func tryLock(t *testing.T, s Source, name string) *conch.Hold {
 }
 
 // unlocksOnce says what a second Unlock is, and how the context ended.
-func unlocksOnce(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 1)
+func unlocksOnce(t *testing.T, s []Source) {
 	hold := lock(t, s[0], "x")
 	if hold.Lock() != "x" || hold.Token() == 0 || !hold.Deadline().After(time.Now()) {
 		t.Errorf("the hold: lock %q, token %d, deadline %s", hold.Lock(), hold.Token(), hold.Deadline())
@@ -142,7 +140,8 @@ func unlocksOnce(t *testing.T, make func(t *testing.T, n int) []Source) {
 	if err := hold.Context().Err(); err != nil {
 		t.Errorf("the context of a hold has ended: %v", err)
 	}
-	next := lockAfter(t, s[0], hold)
+	unlock(t, hold)
+	next := lock(t, s[0], "x")
 	if err := hold.Unlock(); !errors.Is(err, conch.ErrUnlocked) {
 		t.Errorf("a second Unlock: %v", err)
 	}
@@ -155,16 +154,8 @@ func unlocksOnce(t *testing.T, make func(t *testing.T, n int) []Source) {
 	unlock(t, next)
 }
 
-// lockAfter locks once more, after a hold.
-func lockAfter(t *testing.T, s Source, hold *conch.Hold) *conch.Hold {
-	t.Helper()
-	unlock(t, hold)
-	return lock(t, s, hold.Lock())
-}
-
 // closes ends everything.
-func closes(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 3) // a majority of peers stays
+func closes(t *testing.T, s []Source) {
 	hold, other := lock(t, s[0], "x"), lock(t, s[1], "y")
 	waits := background(func() error {
 		_, err := s[0].Mutex("y").Lock(t.Context())
@@ -189,6 +180,7 @@ func closes(t *testing.T, make func(t *testing.T, n int) []Source) {
 	unlock(t, other)
 }
 
+// background calls f in a goroutine, and returns what it returns.
 func background(f func() error) <-chan error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
@@ -196,8 +188,8 @@ func background(f func() error) <-chan error {
 }
 
 // does passes on what its function returns, and unlocks when it panics.
-func does(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 1)[0]
+func does(t *testing.T, sources []Source) {
+	s := sources[0]
 	wrong := errors.New("wrong")
 	if err := s.Mutex("x").Do(t.Context(), func(context.Context, conch.Token) error { return wrong }); !errors.Is(err, wrong) {
 		t.Errorf("Do: %v", err)
@@ -210,14 +202,13 @@ func does(t *testing.T, make func(t *testing.T, n int) []Source) {
 }
 
 // inOrder serves the callers of one source in the order they came.
-func inOrder(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 1)[0]
+func inOrder(t *testing.T, sources []Source) {
+	s := sources[0]
 	hold := lock(t, s, "x")
 	var order []int
 	var all sync.WaitGroup
 	for i := range 4 {
-		asked := t.Context()
-		ctx, begun := context.WithCancel(asked)
+		ctx, begun := context.WithCancel(t.Context())
 		all.Go(func() {
 			begun()
 			h, err := s.Mutex("x").Lock(t.Context())
@@ -238,8 +229,8 @@ func inOrder(t *testing.T, make func(t *testing.T, n int) []Source) {
 }
 
 // badNames are refused before anybody waits.
-func badNames(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 1)[0]
+func badNames(t *testing.T, sources []Source) {
+	s := sources[0]
 	for _, name := range []string{"", "a\nb", "\xff"} {
 		if _, err := s.Mutex(name).Lock(t.Context()); err == nil {
 			t.Errorf("%q is taken for a lock's name", name)
@@ -251,8 +242,7 @@ func badNames(t *testing.T, make func(t *testing.T, n int) []Source) {
 }
 
 // cancelled has a thousand waiters give up at once; nothing of them stays.
-func cancelled(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 2)
+func cancelled(t *testing.T, s []Source) {
 	hold := lock(t, s[0], "x")
 	ctx, cancel := context.WithCancel(t.Context())
 	var all sync.WaitGroup
@@ -270,8 +260,7 @@ func cancelled(t *testing.T, make func(t *testing.T, n int) []Source) {
 }
 
 // progress is told while a caller waits, and not after that.
-func progress(t *testing.T, make func(t *testing.T, n int) []Source) {
-	s := make(t, 2)
+func progress(t *testing.T, s []Source) {
 	hold, err := s[0].Mutex("x").Lock(t.Context(), conch.WithLabel("who holds"), conch.WithTrace("00-1-2-01"))
 	if err != nil {
 		t.Fatal(err)

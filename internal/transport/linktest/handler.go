@@ -32,6 +32,7 @@ type Handler struct {
 	// Set by StartWith.
 	network   Network
 	transport Transport
+	stop      func()
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced when anything changes
@@ -325,6 +326,15 @@ func calm(sender, receiver *Handler) {
 		}
 	}
 	sender.t.Errorf("%s and %s do not come to rest", sender.name, receiver.name)
+}
+
+// rest calms both ways, twice: what the first packets find out may begin a last session.
+func rest(a, b *Handler) {
+	a.t.Helper()
+	for range 2 {
+		calm(a, b)
+		calm(b, a)
+	}
 }
 
 // look evaluates cond for a peer, and returns what is closed at the next change.

@@ -23,15 +23,24 @@ func mismatches(t *testing.T, n Network) {
 	} {
 		cfg := Config("b", 1)
 		c.change(&cfg)
-		a, stopA := Start(t, n, Config("a", 1), false)
-		b, stopB := Start(t, n, cfg, false)
-		a.WaitDown("b", c.words)
-		b.WaitDown("a", c.words)
-		stopA()
-		stopB()
-		if got := len(a.Peer("b").Contacts) + len(b.Peer("a").Contacts); got > 0 {
-			t.Errorf("%s: %d contacts between peers that do not fit", c.words, got)
-		}
+		refuse(t, n, Config("a", 1), cfg, c.words)
+	}
+}
+
+// refuse starts a and b, which do not fit, and sees both told so in these words.
+func refuse(t *testing.T, n Network, cfgA, cfgB link.Config, words string) {
+	a, stopA := Start(t, n, cfgA, false)
+	b, stopB := Start(t, n, cfgB, false)
+	if cfgA.Open {
+		a.Add("b")
+		b.Add("a")
+	}
+	a.WaitDown("b", words)
+	b.WaitDown("a", words)
+	stopA()
+	stopB()
+	if got := len(a.Peer("b").Contacts) + len(b.Peer("a").Contacts); got > 0 {
+		t.Errorf("%s: %d contacts between peers that do not fit", words, got)
 	}
 }
 
@@ -43,8 +52,7 @@ func twins(t *testing.T, n Network) {
 	if c := stray.Peer("b").Contacts; len(c) > 0 {
 		t.Errorf("the second a has contacts %v", c)
 	}
-	a.WaitUp("b")
-	b.WaitUp("a")
+	up(a, b)
 	a.Send("b", 10)
 	b.WaitReceived("a", 10)
 	b.WantAll("a", 1, 10)
@@ -58,12 +66,9 @@ func twins(t *testing.T, n Network) {
 }
 
 func outdated(t *testing.T, n Network) {
-	a, _ := Start(t, n, Config("a", 1), false)
-	b, stopB := Start(t, n, Config("b", 10), false)
-	a.WaitUp("b")
-	b.WaitUp("a")
+	a, b := pairOf(t, n, Config("a", 1), Config("b", 10))
 	n.Crash("b")
-	stopB()
+	b.stop()
 	setBack(t, n, a, 5, "b says that it is incarnation 5, but its incarnation 10 is known already")
 	setBack(t, n, a, 10, "two processes were started as incarnation 10 of b")
 	b, _ = Start(t, n, Config("b", 11), false)

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/conchlock/conch/algo"
@@ -137,15 +138,12 @@ func goes(t *testing.T, n Network) {
 // have, neither takes the new link for the old one.
 func foundAgain(t *testing.T, n Network) {
 	for _, who := range []string{"a", "b", "ab", "aab", "ba", "aabb"} {
-		s := &storm{t: t, n: n, tide: true, lives: make(map[algo.PeerName][]*Handler), stop: make(map[algo.PeerName]func())}
-		s.start("a")
-		s.start("b")
+		s := startStorm(t, n, true)
 		a, b := s.now("a"), s.now("b")
 		for range 3 {
 			up(a, b)
 			exchange(a, b)
-			n.Cut("a", "b")
-			n.Cut("b", "a")
+			bothWays(n.Cut)
 			a.Send("b", 7)
 			b.Send("a", 9)
 			for _, name := range who {
@@ -153,17 +151,12 @@ func foundAgain(t *testing.T, n Network) {
 				h.Remove(other(h.name))
 				h.Add(other(h.name))
 			}
-			n.Heal("a", "b")
-			n.Heal("b", "a")
-			for range 2 {
-				calm(a, b)
-				calm(b, a)
-			}
+			bothWays(n.Heal)
+			rest(a, b)
 		}
-		s.compare("a", "b")
-		s.compare("b", "a")
-		s.stop["a"]()
-		s.stop["b"]()
+		bothWays(s.compare)
+		a.stop()
+		b.stop()
 	}
 }
 
@@ -182,30 +175,21 @@ func removeWaits(t *testing.T, n Network) {
 	up(a, b)
 	b.Send("a", 1)
 	<-blocked
-	began, removed := make(chan struct{}), make(chan struct{})
+	began, removed := make(chan struct{}), make(chan struct{}, 1)
 	go func() {
 		close(began)
 		a.Remove("b") // says whether a call is under way
-		close(removed)
+		removed <- struct{}{}
 	}()
 	<-began
 	for range 10_000 { // a timer would not do: who waits for a mutex holds up a bubble's time
-		if runtime.Gosched(); ended(removed) {
+		if runtime.Gosched(); len(removed) > 0 {
 			t.Error("Remove returns while packets are handed over")
 			break
 		}
 	}
 	close(free)
 	<-removed
-}
-
-func ended(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }
 
 // always adds and removes what neither is added nor removed.
@@ -234,17 +218,7 @@ func openMismatches(t *testing.T, n Network) {
 		{opened(Config("a", 1), "a", "b", "c"), opened(Config("b", 1), "a", "b"), "only in the list of a: give all peers the same voters"},
 		{opened(Config("a", 1), "a"), opened(Config("b", 1), "a", "c"), "only in the list of b: give all peers the same voters"},
 	} {
-		a, stopA := Start(t, n, c.a, false)
-		b, stopB := Start(t, n, c.b, false)
-		a.Add("b")
-		b.Add("a")
-		a.WaitDown("b", c.words)
-		b.WaitDown("a", c.words)
-		stopA()
-		stopB()
-		if got := len(a.Peer("b").Contacts) + len(b.Peer("a").Contacts); got > 0 {
-			t.Errorf("%s: %d contacts between peers that do not fit", c.words, got)
-		}
+		refuse(t, n, c.a, c.b, c.words)
 	}
 }
 
@@ -297,15 +271,12 @@ func rumour(t *testing.T, n Network) {
 
 // hammer lets both sides remove and add each other at the same time.
 func hammer(t *testing.T, n Network) {
-	s := &storm{t: t, n: n, tide: true, lives: make(map[algo.PeerName][]*Handler), stop: make(map[algo.PeerName]func())}
-	s.start("a")
-	s.start("b")
+	s := startStorm(t, n, true)
 	a, b := s.now("a"), s.now("b")
 	up(a, b)
-	done := make(chan struct{})
+	var both sync.WaitGroup
 	for _, h := range []*Handler{a, b} {
-		go func() {
-			defer func() { done <- struct{}{} }()
+		both.Go(func() {
 			for i := range 50 {
 				h.Remove(other(h.name))
 				h.Add(other(h.name))
@@ -314,14 +285,9 @@ func hammer(t *testing.T, n Network) {
 					h.Send(other(h.name), 20)
 				}
 			}
-		}()
+		})
 	}
-	<-done
-	<-done
-	for range 2 {
-		calm(a, b)
-		calm(b, a)
-	}
-	s.compare("a", "b")
-	s.compare("b", "a")
+	both.Wait()
+	rest(a, b)
+	bothWays(s.compare)
 }

@@ -38,9 +38,7 @@ func renewed(t *testing.T, n Network) {
 // renewedInVain takes the way away when a stream is to be replaced: both sides learn that they
 // are cut off, and meet again when the way is there.
 func renewedInVain(t *testing.T, n Network) {
-	a, _ := Start(t, n, brief(Config("a", 1)), false)
-	b, _ := Start(t, n, brief(Config("b", 1)), false)
-	up(a, b)
+	a, b := pairOf(t, n, brief(Config("a", 1)), brief(Config("b", 1)))
 	n.Stall("a", "b")
 	a.transport.Renew("b")
 	for h, other := range map[*Handler]algo.PeerName{a: "b", b: "a"} {

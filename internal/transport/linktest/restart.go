@@ -24,10 +24,7 @@ func lastContact(h *Handler, name algo.PeerName, incarnation algo.Incarnation) C
 }
 
 func restart(t *testing.T, n Network) {
-	a, _ := Start(t, n, Config("a", 1), false)
-	b1, stopB1 := Start(t, n, Config("b", 1), false)
-	a.WaitUp("b")
-	b1.WaitUp("a")
+	a, b1 := pair(t, n)
 	a.Send("b", 10)
 	b1.WaitReceived("a", 10)
 	old := a.Peer("b").Link
@@ -35,7 +32,7 @@ func restart(t *testing.T, n Network) {
 	n.Crash("b")
 	a.Wait("b", "is down", func(p *Peer) bool { return !p.Up })
 	a.Send("b", 5)
-	stopB1()
+	b1.stop()
 	b2, _ := Start(t, n, Config("b", 2), false)
 	if c := lastContact(a, "b", 2); c.KnewMe {
 		t.Errorf("a was told that b knew an earlier incarnation of it: %v", c)
@@ -71,8 +68,7 @@ func crossingRestarts(t *testing.T, n Network) {
 		var a *Handler
 		a, stopA = Start(t, n, Config("a", i), false)
 		b, stopB = Start(t, n, Config("b", i), false)
-		a.WaitUp("b")
-		b.WaitUp("a")
+		up(a, b)
 		for _, c := range []Contact{lastContact(a, "b", i), lastContact(b, "a", i)} {
 			if c.KnewMe {
 				t.Errorf("two that know nothing were told that they were known")
@@ -84,12 +80,8 @@ func crossingRestarts(t *testing.T, n Network) {
 }
 
 func overflow(t *testing.T, n Network) {
-	a, _ := Start(t, n, small(Config("a", 1)), false)
-	b, _ := Start(t, n, Config("b", 1), false)
-	a.WaitUp("b")
-	b.WaitUp("a")
-	n.Cut("a", "b")
-	n.Cut("b", "a")
+	a, b := pairOf(t, n, small(Config("a", 1)), Config("b", 1))
+	bothWays(n.Cut)
 	a.Wait("b", "is down", func(p *Peer) bool { return !p.Up })
 	b.Send("a", 50)
 	a.Send("b", 101)
@@ -98,8 +90,7 @@ func overflow(t *testing.T, n Network) {
 		t.Errorf("dropped are %v, want from 1 on", a.Peer("b").Dropped)
 	}
 	a.Send("b", 9) // on the link that has ended
-	n.Heal("a", "b")
-	n.Heal("b", "a")
+	bothWays(n.Heal)
 	twice := func(p *Peer) bool { return len(p.Contacts) == 2 && p.Contacts[1] == Contact{Incarnation: 1} && p.Up }
 	a.Wait("b", "is met again", twice)
 	b.Wait("a", "is met again", twice)
@@ -120,10 +111,7 @@ func overflow(t *testing.T, n Network) {
 // restartAfterOverflow checks that a new incarnation is met once, however many
 // links the one before had.
 func restartAfterOverflow(t *testing.T, n Network) {
-	a, _ := Start(t, n, small(Config("a", 1)), false)
-	b1, stopB1 := Start(t, n, Config("b", 1), false)
-	a.WaitUp("b")
-	b1.WaitUp("a")
+	a, b1 := pairOf(t, n, small(Config("a", 1)), Config("b", 1))
 	for links := 1; links < 4; links++ {
 		n.Cut("a", "b")
 		a.Wait("b", "is down", func(p *Peer) bool { return !p.Up })
@@ -134,11 +122,10 @@ func restartAfterOverflow(t *testing.T, n Network) {
 		b1.Wait("a", "is met again", func(p *Peer) bool { return len(p.Contacts) == links+1 && p.Up })
 	}
 	n.Crash("b")
-	stopB1()
+	b1.stop()
 	b2, _ := Start(t, n, Config("b", 2), false)
 	lastContact(a, "b", 2)
-	a.WaitUp("b")
-	b2.WaitUp("a")
+	up(a, b2)
 	a.Send("b", 1)
 	b2.WaitReceived("a", a.Sent())
 	if c := b2.Peer("a").Contacts; len(c) != 1 {
@@ -150,24 +137,15 @@ func restartAfterOverflow(t *testing.T, n Network) {
 }
 
 func overflowBoth(t *testing.T, n Network) {
-	a, _ := Start(t, n, small(Config("a", 1)), false)
-	b, _ := Start(t, n, small(Config("b", 1)), false)
-	a.WaitUp("b")
-	b.WaitUp("a")
+	a, b := pairOf(t, n, small(Config("a", 1)), small(Config("b", 1)))
 	for range 5 {
-		n.Cut("a", "b")
-		n.Cut("b", "a")
+		bothWays(n.Cut)
 		a.Send("b", 101)
 		b.Send("a", 101)
-		n.Heal("a", "b")
-		n.Heal("b", "a")
-		a.WaitUp("b")
-		b.WaitUp("a")
+		bothWays(n.Heal)
+		up(a, b)
 	}
-	for range 2 {
-		calm(a, b)
-		calm(b, a)
-	}
+	rest(a, b)
 }
 
 func stopsReading(t *testing.T, n Network) {
@@ -183,16 +161,11 @@ func stopsReading(t *testing.T, n Network) {
 		}
 	}
 	StartWith(t, n, Config("b", 1), false, b)
-	a.WaitUp("b")
-	b.WaitUp("a")
+	up(a, b)
 	a.Send("b", 1)
 	<-blocked
-	for i := 0; len(a.Peer("b").Dropped) == 0; i++ {
-		a.Send("b", 101)
-		if i == 0 {
-			a.Wait("b", "is over its limit", func(p *Peer) bool { return len(p.Dropped) > 0 })
-		}
-	}
+	a.Send("b", 101)
+	a.Wait("b", "is over its limit", func(p *Peer) bool { return len(p.Dropped) > 0 })
 	close(free)
 	a.Wait("b", "is met again", func(p *Peer) bool { return len(p.Contacts) >= 2 && p.Up })
 	b.Wait("a", "is met again", func(p *Peer) bool { return len(p.Contacts) >= 2 && p.Up })

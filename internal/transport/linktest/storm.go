@@ -19,7 +19,6 @@ type storm struct {
 	r     *rand.Rand
 	tide  bool                         // a and b come and go
 	lives map[algo.PeerName][]*Handler // in order of incarnation, from 1
-	stop  map[algo.PeerName]func()
 }
 
 // Storm has two acts: faults of all kinds, drawn from the seed, with up to the
@@ -27,22 +26,25 @@ type storm struct {
 // arrive. Over each link must have come a prefix of what was sent on it, over
 // the last ones all.
 func Storm(t *testing.T, n Network, seed uint64, between time.Duration) {
-	s := &storm{t: t, n: n, r: rand.New(rand.NewPCG(seed, 77))}
-	s.run(between)
+	startStorm(t, n, false).run(rand.New(rand.NewPCG(seed, 77)), between)
 }
 
 // Tide is a Storm in which each of the two takes the other for gone again and
 // again, and finds it again, without the other's knowing.
 func Tide(t *testing.T, n Network, seed uint64, between time.Duration) {
-	s := &storm{t: t, n: n, r: rand.New(rand.NewPCG(seed, 78)), tide: true}
-	s.run(between)
+	startStorm(t, n, true).run(rand.New(rand.NewPCG(seed, 78)), between)
 }
 
-func (s *storm) run(between time.Duration) {
-	n := s.n
-	s.lives, s.stop = make(map[algo.PeerName][]*Handler), make(map[algo.PeerName]func())
+// startStorm starts the first incarnations of a and b.
+func startStorm(t *testing.T, n Network, tide bool) *storm {
+	s := &storm{t: t, n: n, tide: tide, lives: make(map[algo.PeerName][]*Handler)}
 	s.start("a")
 	s.start("b")
+	return s
+}
+
+func (s *storm) run(r *rand.Rand, between time.Duration) {
+	s.r = r
 	for range 40 {
 		s.fault()
 		if between > 0 {
@@ -51,8 +53,7 @@ func (s *storm) run(between time.Duration) {
 		s.send("a", "b", s.r.IntN(60))
 		s.send("b", "a", s.r.IntN(60))
 	}
-	n.Heal("a", "b")
-	n.Heal("b", "a")
+	bothWays(s.n.Heal)
 	a, b := s.now("a"), s.now("b")
 	if s.tide {
 		a.Add("b")
@@ -60,12 +61,8 @@ func (s *storm) run(between time.Duration) {
 	}
 	lastContact(a, "b", algo.Incarnation(len(s.lives["b"])))
 	lastContact(b, "a", algo.Incarnation(len(s.lives["a"])))
-	for range 2 { // what the first packets find out may begin a last session
-		calm(a, b)
-		calm(b, a)
-	}
-	s.compare("a", "b")
-	s.compare("b", "a")
+	rest(a, b)
+	bothWays(s.compare)
 }
 
 func (s *storm) now(name algo.PeerName) *Handler { return s.lives[name][len(s.lives[name])-1] }
@@ -78,7 +75,7 @@ func (s *storm) start(name algo.PeerName) {
 	if s.tide {
 		cfg = opened(cfg, "c") // which is not there: a and b may both be removed
 	}
-	s.stop[name] = StartWith(s.t, s.n, cfg, false, h)
+	StartWith(s.t, s.n, cfg, false, h)
 	if s.tide {
 		h.Add(other(name))
 	}
@@ -101,10 +98,10 @@ func (s *storm) fault() {
 	switch s.r.IntN(10) {
 	case 0:
 		s.n.Crash(from)
-		s.stop[from]()
+		s.now(from).stop()
 		s.start(from)
 	case 1:
-		s.stop[from]()
+		s.now(from).stop()
 		s.start(from)
 	case 2:
 		s.n.Cut(from, to)

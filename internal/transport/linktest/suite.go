@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -127,38 +128,46 @@ func StartWith(t testing.TB, n Network, cfg link.Config, stray bool, h *Handler)
 	if err := transport.Start(h); err != nil {
 		t.Fatal(err)
 	}
-	stop := func() {
+	h.stop = sync.OnceFunc(func() {
 		if err := transport.Close(); err != nil {
 			t.Errorf("close %s: %v", cfg.Self, err)
 		}
 		h.mu.Lock()
 		h.closed = true
 		h.mu.Unlock()
-	}
-	return onlyOnce(t, stop)
-}
-
-// onlyOnce returns f such that it runs once, at the end of the test at last.
-func onlyOnce(t testing.TB, f func()) func() {
-	done := false
-	g := func() {
-		if !done {
-			done = true
-			f()
-		}
-	}
-	t.Cleanup(g)
-	return g
+	})
+	t.Cleanup(h.stop)
+	return h.stop
 }
 
 // pair starts a and b and waits until they are up.
 func pair(t *testing.T, n Network) (a, b *Handler) {
 	t.Helper()
-	a, _ = Start(t, n, Config("a", 1), false)
-	b, _ = Start(t, n, Config("b", 1), false)
-	a.WaitUp("b")
-	b.WaitUp("a")
+	return pairOf(t, n, Config("a", 1), Config("b", 1))
+}
+
+// pairOf is pair with other configurations.
+func pairOf(t *testing.T, n Network, cfgA, cfgB link.Config) (a, b *Handler) {
+	t.Helper()
+	a, _ = Start(t, n, cfgA, false)
+	b, _ = Start(t, n, cfgB, false)
+	up(a, b)
 	return a, b
+}
+
+// bothWays does something from a to b, and from b to a.
+func bothWays(do func(from, to algo.PeerName)) {
+	do("a", "b")
+	do("b", "a")
+}
+
+// allCome waits for all that a and b have sent, and checks that just that has come.
+func allCome(a, b *Handler) {
+	a.t.Helper()
+	b.WaitReceived("a", a.Sent())
+	a.WaitReceived("b", b.Sent())
+	b.WantAll("a", 1, a.Sent())
+	a.WantAll("b", 1, b.Sent())
 }
 
 func inOrder(t *testing.T, n Network) {
@@ -167,10 +176,7 @@ func inOrder(t *testing.T, n Network) {
 		a.Send("b", 1000)
 		b.Send("a", 700)
 	}
-	b.WaitReceived("a", a.Sent())
-	a.WaitReceived("b", b.Sent())
-	b.WantAll("a", 1, a.Sent())
-	a.WantAll("b", 1, b.Sent())
+	allCome(a, b)
 	for _, p := range []Peer{a.Peer("b"), b.Peer("a")} {
 		if len(p.Contacts) != 1 || p.Contacts[0] != (Contact{Incarnation: 1}) || p.Ups != 1 || len(p.Dropped) > 0 {
 			t.Errorf("contacts %v, up %d times, dropped %v; want one first contact", p.Contacts, p.Ups, p.Dropped)
@@ -264,19 +270,14 @@ func randomFaults(t *testing.T, n Network) {
 		a.Send("b", r.IntN(30))
 		b.Send("a", r.IntN(30))
 		if r.IntN(3) == 0 {
-			n.Heal("a", "b")
-			n.Heal("b", "a")
+			bothWays(n.Heal)
 			b.WaitReceived("a", a.Sent())
 		}
 	}
-	n.Heal("a", "b")
-	n.Heal("b", "a")
+	bothWays(n.Heal)
 	a.Send("b", 1)
 	b.Send("a", 1)
-	b.WaitReceived("a", a.Sent())
-	a.WaitReceived("b", b.Sent())
-	b.WantAll("a", 1, a.Sent())
-	a.WantAll("b", 1, b.Sent())
+	allCome(a, b)
 }
 
 func oneWay(t *testing.T, n Network) {
@@ -289,43 +290,30 @@ func oneWay(t *testing.T, n Network) {
 		t.Errorf("a has contact %v with b, who cannot reach it", c)
 	}
 	n.Heal("b", "a")
-	a.WaitUp("b")
-	b.WaitUp("a")
+	up(a, b)
 	a.Send("b", 5)
 	b.WaitReceived("a", 5)
 }
 
 func silence(t *testing.T, n Network) {
-	a, _ := Start(t, n, brief(Config("a", 1)), false)
-	b, _ := Start(t, n, brief(Config("b", 1)), false)
-	a.WaitUp("b")
-	b.WaitUp("a")
+	a, b := pairOf(t, n, brief(Config("a", 1)), brief(Config("b", 1)))
 	a.Send("b", 10)
 	b.WaitReceived("a", 10)
-	n.Stall("a", "b")
-	n.Stall("b", "a")
+	bothWays(n.Stall)
 	a.Send("b", 10)
 	b.Send("a", 10)
 	a.Wait("b", "is down", func(p *Peer) bool { return !p.Up })
 	b.Wait("a", "is down", func(p *Peer) bool { return !p.Up })
 	a.WaitDown("b", "does not answer")
-	n.Heal("a", "b")
-	n.Heal("b", "a")
-	a.WaitUp("b")
-	b.WaitUp("a")
-	b.WaitReceived("a", 20)
-	a.WaitReceived("b", 10)
-	b.WantAll("a", 1, 20)
-	a.WantAll("b", 1, 10)
+	bothWays(n.Heal)
+	up(a, b)
+	allCome(a, b)
 }
 
 func closeDelivers(t *testing.T, n Network) {
-	a, stopA := Start(t, n, Config("a", 1), false)
-	b, _ := Start(t, n, Config("b", 1), false)
-	a.WaitUp("b")
-	b.WaitUp("a")
+	a, b := pair(t, n)
 	a.Send("b", 1000)
-	stopA()
+	a.stop()
 	b.WaitReceived("a", 1000)
 	b.WantAll("a", 1, 1000)
 	if d := a.Peer("b").Dropped; len(d) > 0 {
@@ -336,18 +324,14 @@ func closeDelivers(t *testing.T, n Network) {
 }
 
 func closeAlone(t *testing.T, n Network) {
-	a, stopA := Start(t, n, Config("a", 1), false)
-	b, _ := Start(t, n, Config("b", 1), false)
-	a.WaitUp("b")
-	b.WaitUp("a")
+	a, b := pair(t, n)
 	a.Send("b", 10)
 	b.WaitReceived("a", 10)
-	n.Cut("a", "b")
-	n.Cut("b", "a")
+	bothWays(n.Cut)
 	a.Wait("b", "is down", func(p *Peer) bool { return !p.Up })
 	a.Send("b", 5)
 	start := time.Now()
-	stopA()
+	a.stop()
 	if d := time.Since(start); d > 5*time.Second {
 		t.Errorf("close took %v", d)
 	}
