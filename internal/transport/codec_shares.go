@@ -111,11 +111,7 @@ func (f *fields) sharers(list []*wire.RelaySharer) []relay.Sharer {
 	for _, s := range list {
 		sharer := relay.Sharer{Number: f.token("inside", s.GetNumber())}
 		if s.GetPeer() != "" { // else it is out
-			peer, err := f.d.peer(s.GetPeer())
-			if err != nil {
-				f.fail("inside", "%w", err)
-			}
-			sharer.Peer, sharer.Incarnation, sharer.Share = peer, algo.Incarnation(s.GetIncarnation()), f.part(s.GetShare())
+			sharer.Peer, sharer.Incarnation, sharer.Share = f.peer("inside", s.GetPeer()), algo.Incarnation(s.GetIncarnation()), f.part(s.GetShare())
 			sharer.Left = algo.Duration(f.length("inside", s.GetLeftNs()))
 		}
 		sharers = append(sharers, sharer)
