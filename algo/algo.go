@@ -123,43 +123,31 @@ const (
 	Disband
 )
 
+var inputNames = [...]string{
+	Acquire:   "acquire",
+	Cancel:    "cancel",
+	Release:   "release",
+	Receive:   "receive",
+	Contact:   "contact",
+	Up:        "up",
+	Down:      "down",
+	Leave:     "leave",
+	Tick:      "tick",
+	Stop:      "stop",
+	Write:     "write",
+	Read:      "read",
+	Stored:    "stored",
+	Downgrade: "downgrade",
+	Join:      "join",
+	Disband:   "disband",
+}
+
 // String returns the kind as a lower-case word.
 func (k InputKind) String() string {
-	switch k {
-	case Acquire:
-		return "acquire"
-	case Cancel:
-		return "cancel"
-	case Release:
-		return "release"
-	case Receive:
-		return "receive"
-	case Contact:
-		return "contact"
-	case Up:
-		return "up"
-	case Down:
-		return "down"
-	case Leave:
-		return "leave"
-	case Tick:
-		return "tick"
-	case Stop:
-		return "stop"
-	case Write:
-		return "write"
-	case Read:
-		return "read"
-	case Stored:
-		return "stored"
-	case Downgrade:
-		return "downgrade"
-	case Join:
-		return "join"
-	case Disband:
-		return "disband"
+	if k == 0 || int(k) >= len(inputNames) {
+		return "unknown input"
 	}
-	return "unknown input"
+	return inputNames[k]
 }
 
 // Input is something that happens to a peer.

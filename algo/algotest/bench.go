@@ -70,17 +70,16 @@ func (s single) Clone() algo.Process             { return single{s.Machine.Clone
 
 func (b *Bench) do(s sim.Step) {
 	b.t.Helper()
+	if err := b.net.Refuse(s); err != nil {
+		b.t.Fatal(err)
+	}
 	e, err := b.net.Do(s)
 	for _, o := range e.Outputs {
 		switch o.Kind {
 		case algo.Send:
 			b.Sent[o.Message.Kind()]++
 		case algo.Enter:
-			at := int(s.Peer)
-			if s.Op == sim.Deliver {
-				at = int(s.Other)
-			}
-			b.Entries = append(b.Entries, b.net.PeerNames()[at])
+			b.Entries = append(b.Entries, b.net.PeerNames()[s.Actor()])
 		}
 	}
 	if err != nil {
@@ -108,13 +107,11 @@ func (b *Bench) Request(p algo.PeerName) { b.t.Helper(); b.local(sim.Request, p)
 func (b *Bench) Cancel(p algo.PeerName)  { b.t.Helper(); b.local(sim.Cancel, p) }
 func (b *Bench) Release(p algo.PeerName) { b.t.Helper(); b.local(sim.Release, p) }
 
+func (b *Bench) index(p algo.PeerName) uint8 { return uint8(slices.Index(b.net.PeerNames(), p)) }
+
 func (b *Bench) local(op sim.Op, p algo.PeerName) {
 	b.t.Helper()
-	step := sim.Step{Op: op, Peer: uint8(slices.Index(b.net.PeerNames(), p))}
-	if err := b.net.Refuse(step); err != nil {
-		b.t.Fatal(err)
-	}
-	b.do(step)
+	b.do(sim.Step{Op: op, Peer: b.index(p)})
 }
 
 // Round lets one message delay pass: what is on its way now arrives. It reports
@@ -138,12 +135,7 @@ func (b *Bench) Round() bool {
 // Deliver lets the next message from one peer to another arrive.
 func (b *Bench) Deliver(from, to algo.PeerName) {
 	b.t.Helper()
-	names := b.net.PeerNames()
-	step := sim.Step{Op: sim.Deliver, Peer: uint8(slices.Index(names, from)), Other: uint8(slices.Index(names, to))}
-	if err := b.net.Refuse(step); err != nil {
-		b.t.Fatal(err)
-	}
-	b.do(step)
+	b.do(sim.Step{Op: sim.Deliver, Peer: b.index(from), Other: b.index(to)})
 }
 
 // Rest lets time pass until nothing is on its way.

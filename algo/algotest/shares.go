@@ -12,7 +12,7 @@ func (s Suite) shares(t *testing.T) {
 	seeds := [...]uint64{Quick: 50, Brief: 600, Usual: 3000, Deep: 300_000}[s.Effort]
 	t.Run("random", func(t *testing.T) {
 		for seed := range seeds {
-			play(t, "shares", sim.Random{Algorithm: s.Algorithm, New: s.New, Seed: seed, TTL: s.TTL, Shares: true, Open: seed%4 == 3, Invariant: s.Invariant})
+			s.play(t, "shares", sim.Random{Seed: seed, Shares: true, Open: seed%4 == 3})
 		}
 	})
 	t.Run("timed", func(t *testing.T) {
@@ -23,11 +23,7 @@ func (s Suite) shares(t *testing.T) {
 		}
 	})
 	t.Run("explore", func(t *testing.T) {
-		for _, x := range s.shareExplorers() {
-			if !t.Run(x.String(), func(t *testing.T) { explore(t, "shares", x) }) {
-				return
-			}
-		}
+		explore(t, "shares", s.shareExplorers())
 	})
 }
 

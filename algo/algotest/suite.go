@@ -42,11 +42,8 @@ func (s Suite) Run(t *testing.T) {
 			run(t)
 		})
 	}
-	part("random", func(t *testing.T) {
-		s.random(t)
-		s.calm(t)
-	})
-	part("explore", s.explore)
+	part("random", s.random)
+	part("explore", func(t *testing.T) { explore(t, "explorer", s.explorers()) })
 	if s.TTL > 0 {
 		part("open", s.open)
 	}
@@ -56,35 +53,37 @@ func (s Suite) Run(t *testing.T) {
 	}
 }
 
-func (s Suite) explore(t *testing.T) {
-	for _, x := range s.explorers() {
-		if !t.Run(x.String(), func(t *testing.T) { explore(t, "explorer", x) }) {
+// explore runs explorers until one of them finds a broken rule.
+func explore(t *testing.T, what string, list []sim.Explorer) {
+	for _, x := range list {
+		sound := t.Run(x.String(), func(t *testing.T) {
+			r := x.Run()
+			t.Log(r)
+			if r.Failure != nil {
+				t.Errorf("%s, after %d states: %v\n\n%s", what, r.States, r.Failure, r.Failure.Scenario())
+			}
+		})
+		if !sound {
 			return
 		}
 	}
 }
 
-func explore(t *testing.T, what string, x sim.Explorer) {
-	r := x.Run()
-	t.Log(r)
-	if r.Failure != nil {
-		t.Errorf("%s, after %d states: %v\n\n%s", what, r.States, r.Failure, r.Failure.Scenario())
+// upTo lets explorers stop at so many states.
+func upTo(states int, list []sim.Explorer) []sim.Explorer {
+	for i := range list {
+		list[i].MaxStates = states
 	}
+	return list
 }
 
-// random plays runs with faults.
+// random plays runs with faults, and then runs without, of every size.
 func (s Suite) random(t *testing.T) {
-	seeds := [...]uint64{Quick: 100, Brief: 1000, Usual: 3000, Deep: 300_000}[s.Effort]
-	for seed := range seeds {
-		play(t, "random", sim.Random{Algorithm: s.Algorithm, New: s.New, Seed: seed, TTL: s.TTL, Invariant: s.Invariant})
+	for seed := range [...]uint64{Quick: 100, Brief: 1000, Usual: 3000, Deep: 300_000}[s.Effort] {
+		s.play(t, "random", sim.Random{Seed: seed})
 	}
-}
-
-// calm plays runs without faults, of every size.
-func (s Suite) calm(t *testing.T) {
-	seeds := [...]uint64{Quick: 10, Brief: 100, Usual: 500, Deep: 50_000}[s.Effort]
-	for seed := range seeds {
-		play(t, "random", sim.Random{Algorithm: s.Algorithm, New: s.New, Seed: seed, Calm: true, TTL: s.TTL, Invariant: s.Invariant})
+	for seed := range [...]uint64{Quick: 10, Brief: 100, Usual: 500, Deep: 50_000}[s.Effort] {
+		s.play(t, "random", sim.Random{Seed: seed, Calm: true})
 	}
 }
 
@@ -93,13 +92,9 @@ func (s Suite) calm(t *testing.T) {
 func (s Suite) open(t *testing.T) {
 	seeds := [...]uint64{Quick: 100, Brief: 1000, Usual: 2000, Deep: 300_000}[s.Effort]
 	for seed := range seeds {
-		play(t, "open", sim.Random{Algorithm: s.Algorithm, New: s.New, Seed: seed, TTL: s.TTL, Open: true, Invariant: s.Invariant})
+		s.play(t, "open", sim.Random{Seed: seed, Open: true})
 	}
-	for _, x := range s.openExplorers() {
-		if !t.Run(x.String(), func(t *testing.T) { explore(t, "open", x) }) {
-			return
-		}
-	}
+	explore(t, "open", s.openExplorers())
 }
 
 // memos plays runs in which holders read and write memos while majorities change.
@@ -114,11 +109,7 @@ func (s Suite) memos(t *testing.T) {
 		}
 	})
 	t.Run("explore", func(t *testing.T) {
-		for _, x := range s.memoExplorers() {
-			if !t.Run(x.String(), func(t *testing.T) { explore(t, "memos", x) }) {
-				return
-			}
-		}
+		explore(t, "memos", s.memoExplorers())
 	})
 }
 
@@ -141,9 +132,7 @@ func (s Suite) memoExplorers() []sim.Explorer {
 		{Config: config(3, 13), Requests: 1, Askers: 2, Met: true, Writes: 1, Reads: 1, Restarts: 1, Prefix: over, Passes: 1},
 		{Config: config(3, 13), Requests: 1, Askers: 2, Met: true, Reads: 1, Wipes: 1, Prefix: written, Passes: 2},
 	}
-	for i := range list {
-		list[i].MaxStates = [...]int{Quick: 2_000, Brief: 30_000, Usual: 300_000, Deep: 20_000_000}[s.Effort]
-	}
+	list = upTo([...]int{Quick: 2_000, Brief: 30_000, Usual: 300_000, Deep: 20_000_000}[s.Effort], list)
 	if s.Effort < Usual {
 		return list
 	}
@@ -156,7 +145,8 @@ func (s Suite) memoExplorers() []sim.Explorer {
 	return append(list, whole[:len(whole)-int(Deep-s.Effort)]...)
 }
 
-func play(t *testing.T, what string, r sim.Random) {
+func (s Suite) play(t *testing.T, what string, r sim.Random) {
+	r.Algorithm, r.New, r.TTL, r.Invariant = s.Algorithm, s.New, s.TTL, s.Invariant
 	if f := r.Run(); f != nil {
 		t.Fatalf("%s, seed %d: %v\n\n%s", what, r.Seed, f, f.Scenario())
 	}
@@ -208,11 +198,13 @@ func (s Suite) explorers() []sim.Explorer {
 		{Config: config(3), Requests: 1, Met: true, Restarts: 2},
 		{Config: config(4), Requests: 1, Met: true},
 	}
-	for i := range brief {
-		brief[i].MaxStates = 100_000
-		if s.Effort == Quick {
-			brief[i].MaxStates = 8_000
-		}
+	switch s.Effort {
+	case Quick:
+		return upTo(8_000, brief)
+	case Brief:
+		return upTo(100_000, brief)
+	case Deep:
+		return append(upTo(1_000_000, usual), upTo(60_000_000, deep)...) // some gigabytes
 	}
 	for i := range usual {
 		usual[i].MaxStates = 100_000 // a second; lamport's three peers have 31 million
@@ -220,15 +212,7 @@ func (s Suite) explorers() []sim.Explorer {
 			usual[i].MaxStates = 250_000
 		}
 	}
-	for i := range deep {
-		deep[i].MaxStates = 60_000_000 // some gigabytes
-	}
-	if s.Effort == Deep {
-		for i := range usual {
-			usual[i].MaxStates = 1_000_000
-		}
-	}
-	return [...][]sim.Explorer{Quick: brief, Brief: brief, Usual: usual, Deep: append(usual, deep...)}[s.Effort]
+	return usual
 }
 
 // openExplorers lists what is explored of an open cluster: the first peers vote.
@@ -246,15 +230,12 @@ func (s Suite) openExplorers() []sim.Explorer {
 		{Config: config(3, 1, 3), Requests: 1, Met: true, Leaves: 1, Passes: 4},
 		{Config: config(2, 1, 13), Requests: 1, Met: true, Leaves: 1, Replaces: 1, Passes: 1},
 	}
-	for i := range list {
-		list[i].MaxStates = [...]int{Quick: 1_500, Brief: 30_000, Usual: 100_000, Deep: 20_000_000}[s.Effort]
-	}
-	return list
+	return upTo([...]int{Quick: 1_500, Brief: 30_000, Usual: 100_000, Deep: 20_000_000}[s.Effort], list)
 }
 
-func (s Suite) timedConfig(peers int, tick algo.Duration, locks ...string) sim.Config {
+func (s Suite) timedConfig(peers int, tick algo.Duration) sim.Config {
 	return sim.Config{
-		Algorithm: s.Algorithm, New: s.New, Peers: sim.Names(peers), Locks: locks, Invariant: s.Invariant,
+		Algorithm: s.Algorithm, New: s.New, Peers: sim.Names(peers), Invariant: s.Invariant,
 		TTL: s.TTL, Linger: s.TTL / 4, Tick: s.TTL / 12 * tick, Drift: 1000, Forget: true,
 	}
 }
@@ -304,17 +285,13 @@ func (s Suite) timed() []sim.Explorer {
 		{Config: config(3, 13), Requests: 1, Askers: 1, Met: true, Replaces: 2, Passes: 1},
 		{Config: config(3, 13), Requests: 1, Askers: 1, Met: true, Restarts: 1, Replaces: 1, Passes: 1},
 	}
-	for i := range brief {
-		brief[i].MaxStates = 60_000
-		if s.Effort == Quick {
-			brief[i].MaxStates = 8_000
-		}
+	switch s.Effort {
+	case Quick:
+		return upTo(8_000, brief)
+	case Brief:
+		return upTo(60_000, brief)
+	case Deep:
+		return append(upTo(800_000, usual), upTo(40_000_000, deep)...) // some gigabytes
 	}
-	for i := range usual {
-		usual[i].MaxStates = 800_000
-	}
-	for i := range deep {
-		deep[i].MaxStates = 40_000_000 // some gigabytes
-	}
-	return [...][]sim.Explorer{Quick: brief, Brief: brief, Usual: usual, Deep: append(usual, deep...)}[s.Effort]
+	return upTo(800_000, usual)
 }

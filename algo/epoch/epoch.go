@@ -19,10 +19,7 @@ type Life struct {
 
 // Compare orders the lives of one peer.
 func (l Life) Compare(m Life) int {
-	if c := cmp.Compare(l.Incarnation, m.Incarnation); c != 0 {
-		return c
-	}
-	return cmp.Compare(l.Losses, m.Losses)
+	return cmp.Or(cmp.Compare(l.Incarnation, m.Incarnation), cmp.Compare(l.Losses, m.Losses))
 }
 
 // Member says which life of a peer an epoch is about.

@@ -49,8 +49,7 @@ func (p *Process) Clone() algo.Process {
 	c := *p
 	c.peers = make(map[algo.PeerName]*peer, len(p.peers))
 	for name, o := range p.peers {
-		oc := *o
-		c.peers[name] = &oc
+		c.peers[name] = new(*o)
 	}
 	c.locks = maps.Clone(p.locks)
 	for name, l := range c.locks {

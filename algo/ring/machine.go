@@ -211,10 +211,7 @@ func (m *Machine) Check() error {
 }
 
 // Clone implements algo.Machine.
-func (m *Machine) Clone() algo.Machine {
-	c := *m
-	return &c
-}
+func (m *Machine) Clone() algo.Machine { return new(*m) }
 
 // AppendState implements algo.Machine.
 func (m *Machine) AppendState(dst []byte) []byte {

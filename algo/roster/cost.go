@@ -117,19 +117,20 @@ func maekawaCost() Cost {
 		}
 		return sum / n, most
 	}
-	times := func(by float64) func(float64) float64 {
-		return func(n float64) float64 {
-			mean, _ := others(n)
-			return by * mean
-		}
-	}
-	return Cost{
-		Light: exactly("3(K-1), K the size of a quorum", times(3), func(n float64) float64 {
-			_, most := others(n)
-			return 3 * most
-		}),
-		Heavy: exactly("4(K-1), K the size of a quorum", times(4), nil),
-	}
+	heavy := times("4(K-1), K the size of a quorum", 4, others)
+	heavy.Most = nil
+	return Cost{Light: times("3(K-1), K the size of a quorum", 3, others), Heavy: heavy}
+}
+
+// times is a multiple of something that has a mean and a maximum.
+func times(text string, by float64, of func(n float64) (mean, most float64)) Formula {
+	return exactly(text, func(n float64) float64 {
+		mean, _ := of(n)
+		return by * mean
+	}, func(n float64) float64 {
+		_, most := of(n)
+		return by * most
+	})
 }
 
 // raymondCost is in terms of the distances in the tree. Under heavy load its
@@ -148,13 +149,7 @@ func raymondCost(shape raymond.Tree) Cost {
 		return sum / n / n, most
 	}
 	return Cost{
-		Light: exactly("2d for d hops to the privilege", func(n float64) float64 {
-			mean, _ := distances(n)
-			return 2 * mean
-		}, func(n float64) float64 {
-			_, most := distances(n)
-			return 2 * most
-		}),
+		Light: times("2d for d hops to the privilege", 2, distances),
 		Heavy: exactly("4(N-1)/N", func(n float64) float64 { return 4 * (n - 1) / n }, nil),
 	}
 }
