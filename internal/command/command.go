@@ -44,10 +44,12 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -161,11 +163,7 @@ func (s Spec) Resolve() (*Command, error) {
 	}
 	c := &Command{spec: s, argv: s.Args}
 	if s.Shell {
-		shell := os.Getenv("SHELL")
-		if shell == "" {
-			shell = "/bin/sh"
-		}
-		c.argv = []string{shell, "-c", strings.Join(s.Args, " ")}
+		c.argv = []string{cmp.Or(os.Getenv("SHELL"), "/bin/sh"), "-c", strings.Join(s.Args, " ")}
 	}
 	path, err := find(c.argv[0])
 	if err != nil {
@@ -186,10 +184,7 @@ func find(name string) (string, error) {
 	}
 	best := error(&StartError{Name: name, Code: 127, Err: fmt.Errorf("%w in $PATH", errNotFound)})
 	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
-		if dir == "" {
-			dir = "." // so say shells
-		}
-		path := filepath.Join(dir, name)
+		path := filepath.Join(cmp.Or(dir, "."), name) // so say shells
 		if !strings.ContainsRune(path, '/') {
 			path = "./" + path // Join has taken it away
 		}
@@ -208,7 +203,7 @@ func find(name string) (string, error) {
 func runnable(name, path string) error {
 	info, err := os.Stat(path)
 	switch {
-	case err != nil && (os.IsPermission(err)):
+	case os.IsPermission(err):
 		return &StartError{Name: name, Code: 126, Err: os.ErrPermission}
 	case err != nil:
 		return &StartError{Name: name, Code: 127, Err: errNotFound}
@@ -225,24 +220,10 @@ func runnable(name, path string) error {
 // or the last, and a command inside a command would see the outer one's values.
 func environment(base, added []string) []string {
 	name := func(entry string) string { n, _, _ := strings.Cut(entry, "="); return n }
-	replaced := make(map[string]bool, len(added))
-	for _, e := range added {
-		replaced[name(e)] = true
-	}
-	env := make([]string, 0, len(base)+len(added))
-	for _, e := range base {
-		if !replaced[name(e)] {
-			env = append(env, e)
-		}
-	}
-	for i, e := range added {
-		again := false
-		for _, later := range added[i+1:] {
-			again = again || name(later) == name(e)
-		}
-		if !again {
-			env = append(env, e)
-		}
+	env := slices.Clone(base)
+	for _, entry := range added {
+		env = slices.DeleteFunc(env, func(old string) bool { return name(old) == name(entry) })
+		env = append(env, entry)
 	}
 	return env
 }

@@ -10,6 +10,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+func (r *runner) look(now time.Time) (order, time.Time) {
+	return r.watch.look(now, earlier(r.hold.Deadline(), r.limit), r.hold.Context().Err() != nil)
+}
+
+func (r *runner) lasts() bool {
+	return r.watch.lasts(time.Now(), r.hold.Deadline(), r.hold.Context().Err() != nil)
+}
+
 // enforce ends the command, and what it has left behind, if it is time for that,
 // and says when to look again.
 func (r *runner) enforce(now time.Time) time.Time {

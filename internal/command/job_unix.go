@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -151,7 +152,7 @@ func (r *runner) halt() {
 func (r *runner) suspend() {
 	if !r.freeze() {
 		// If somebody goes on, somebody has to watch the lease.
-		r.warn(fmt.Sprintf("cannot stop: %s goes on", names(running(r.tree.survey()))))
+		r.warn(fmt.Sprintf("cannot stop: %s goes on", names(r.running())))
 		r.send(unix.SIGCONT)
 		r.thaw()
 		return
@@ -177,7 +178,7 @@ func (r *runner) suspend() {
 func (r *runner) freeze() bool {
 	for range 200 {
 		r.send(unix.SIGSTOP)
-		awake := running(r.tree.survey())
+		awake := r.running()
 		if len(awake) == 0 {
 			return true
 		}
@@ -224,13 +225,7 @@ func (r *runner) resume() {
 	r.thaw()
 }
 
-// running are those that are not stopped.
-func running(list []process) []process {
-	var awake []process
-	for _, p := range list {
-		if !p.stopped {
-			awake = append(awake, p)
-		}
-	}
-	return awake
+// running returns those of the command's processes that are not stopped.
+func (r *runner) running() []process {
+	return slices.DeleteFunc(r.tree.survey(), func(p process) bool { return p.stopped })
 }

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
+	"syscall"
 )
 
 // supported: process groups and their signals are needed to end a command with
@@ -21,3 +23,6 @@ func (c *Command) Run(context.Context, Hold, ...string) Result {
 
 // Keep is of no use here: there is nobody to stand in for.
 func Keep() error { return errNoRunner }
+
+// Die ends the process with the exit code that stands for a signal.
+func Die(sig syscall.Signal) { os.Exit(128 + int(sig)) }

@@ -164,8 +164,8 @@ func (r *runner) start(c *Command, env []string) *StartError {
 		// A script that does not say what for, which every shell takes for its own.
 		pid, err = syscall.ForkExec("/bin/sh", append([]string{"/bin/sh", c.path}, c.argv[1:]...), attr)
 	}
+	r.tty.given = attr.Sys.Foreground // a child that has failed may have got as far as that, too
 	if err != nil {
-		r.tty.given = attr.Sys.Foreground // the child may have got as far as that
 		r.tty.take()
 		return startError(c, err)
 	}
@@ -176,7 +176,6 @@ func (r *runner) start(c *Command, env []string) *StartError {
 	}
 	r.tree.group = pid
 	r.keeper.job.Group, r.keeper.again = pid, time.Time{}
-	r.tty.given = attr.Sys.Foreground
 	return nil
 }
 
@@ -393,12 +392,4 @@ func (r *runner) sendAll(sig syscall.Signal) {
 			unix.Kill(p.pid, sig)
 		}
 	}
-}
-
-func (r *runner) look(now time.Time) (order, time.Time) {
-	return r.watch.look(now, earlier(r.hold.Deadline(), r.limit), r.hold.Context().Err() != nil)
-}
-
-func (r *runner) lasts() bool {
-	return r.watch.lasts(time.Now(), r.hold.Deadline(), r.hold.Context().Err() != nil)
 }

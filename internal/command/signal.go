@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,10 +18,6 @@ func ParseSignal(text string) (syscall.Signal, error) {
 	if s, ok := signalNames[strings.TrimPrefix(strings.ToUpper(text), "SIG")]; ok {
 		return s, nil
 	}
-	var names []string
-	for name := range signalNames {
-		names = append(names, name)
-	}
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(signalNames))
 	return 0, fmt.Errorf("signal %q: use one of %s", text, strings.Join(names, ", "))
 }
