@@ -19,7 +19,7 @@ const maxMembers = 1024
 // gate decides who is let in: peers of this cluster, with tags that can be read, and
 // with a name of their own. It is serf's merge delegate. Serf asks it with everybody
 // that somebody else knows, before two clusters become one, and with one member at
-// each of its signs of life. Serf holds locks then, so the gate calls nobody.
+// each of its signs of life. Serf holds locks then, so NotifyMerge calls nobody.
 type gate struct {
 	name      string
 	cluster   string
@@ -69,11 +69,6 @@ func (g *gate) NotifyMerge(members []*serf.Member) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var first error
-	defer func() { // what is refused has been said
-		if err := first; err != nil {
-			g.refusal = err.Error()
-		}
-	}()
 	good := 0
 	for _, m := range members {
 		err, taken := g.admit(m, len(members) > 1)
@@ -83,7 +78,7 @@ func (g *gate) NotifyMerge(members []*serf.Member) error {
 		if err == nil {
 			good++
 		} else if first == nil {
-			first = err
+			first, g.refusal = err, err.Error() // what is refused has been said
 		}
 	}
 	if good > 0 {
@@ -156,18 +151,14 @@ func (g *gate) namesake(m *serf.Member, addr netip.AddrPort, listed bool) (err e
 	return err, true
 }
 
-// begin is called before an attempt to join; ghost is a rival that is known not to
-// answer. Quiet is for an address that was somebody's: that another cluster is there
-// now is no mistake of anybody's.
-func (g *gate) begin(ghost netip.AddrPort, quiet bool) {
+// attempt makes an attempt to join, and returns where else the others believe this peer to
+// be, if they do. Ghost is a rival that is known not to answer. Quiet is for an address that
+// was somebody's: that another cluster is there now is no mistake of anybody's.
+func (g *gate) attempt(agent *serf.Serf, addr, ghost netip.AddrPort, quiet bool) (rival netip.AddrPort, err error) {
 	g.mu.Lock()
-	defer g.mu.Unlock()
 	g.joining, g.quiet, g.rival, g.listed, g.ghost = true, quiet, netip.AddrPort{}, false, ghost
-}
-
-// end is called after an attempt to join. It returns where else the others believe
-// this peer to be, if they do, and whether they know where it really is.
-func (g *gate) end() (rival netip.AddrPort, listed bool) {
+	g.mu.Unlock()
+	_, err = agent.Join([]string{addr.String()}, true) // it calls NotifyMerge
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.joining, g.ghost = false, netip.AddrPort{}
@@ -177,7 +168,7 @@ func (g *gate) end() (rival netip.AddrPort, listed bool) {
 	case g.listed:
 		g.homeless = false
 	}
-	return g.rival, g.listed
+	return g.rival, err
 }
 
 // refused says that an attempt to join has failed for a reason that was said here.

@@ -95,13 +95,12 @@ func parseKeyring(name string, text []byte) ([][]byte, error) {
 // watch follows the file. It also undoes what others change by serf's own
 // commands: the file rules.
 func (k *keyring) watch(ctx context.Context, every time.Duration) {
-	tick := time.NewTicker(every)
-	defer tick.Stop()
+	tick := time.Tick(every)
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-tick:
 			keys, err := k.read()
 			if err != nil {
 				k.said.once("keyring", fmt.Sprintf("%v; until this is corrected, the old keys stay in use", err))

@@ -3,6 +3,7 @@ package serf
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -82,12 +83,7 @@ func (n *notices) over(key string) {
 		return
 	}
 	delete(n.said, key)
-	for i, k := range n.order {
-		if k == key {
-			n.order = append(n.order[:i], n.order[i+1:]...)
-			break
-		}
-	}
+	n.order = slices.DeleteFunc(n.order, func(k string) bool { return k == key })
 }
 
 // take returns what is to be said.

@@ -54,7 +54,7 @@ func newSeeker(self string, at place, source Source, seen *contacts, agent *serf
 		wake: make(chan struct{}, 1), seen: seen, doubts: doubts,
 	}
 	for _, addr := range source.Join {
-		s.targets = append(s.targets, &target{addr: addr, due: time.Now()})
+		s.targets = append(s.targets, &target{addr: addr})
 	}
 	s.retarget()
 	for _, t := range s.targets {
@@ -65,8 +65,6 @@ func newSeeker(self string, at place, source Source, seen *contacts, agent *serf
 
 // run looks for them until the context ends.
 func (s *seeker) run(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for ctx.Err() == nil {
 		members := s.agent.Members()
 		s.note(members)
@@ -77,14 +75,13 @@ func (s *seeker) run(ctx context.Context) {
 			}
 			wait = s.pace.gap
 		}
-		timer.Reset(wait)
 		var wake <-chan struct{}
 		if t == nil { // else the gap is kept, whoever comes
 			wake = s.wake
 		}
 		select {
 		case <-ctx.Done():
-		case <-timer.C:
+		case <-time.After(wait):
 		case <-wake:
 		case name := <-s.doubts:
 			s.doubt(name, members)
@@ -278,9 +275,7 @@ func (s *seeker) there(addr netip.AddrPort) bool {
 // elsewhere, whoever is there is asked for an answer: if none comes, it is this peer
 // before it was started again, and its name will be free soon.
 func (s *seeker) join(ctx context.Context, addr netip.AddrPort, quiet bool) error {
-	s.gate.begin(netip.AddrPort{}, quiet)
-	_, err := s.agent.Join([]string{addr.String()}, true)
-	rival, _ := s.gate.end()
+	rival, err := s.gate.attempt(s.agent, addr, netip.AddrPort{}, quiet)
 	if !rival.IsValid() || ctx.Err() != nil {
 		return err
 	}
@@ -289,9 +284,7 @@ func (s *seeker) join(ctx context.Context, addr netip.AddrPort, quiet bool) erro
 		return errSaid
 	}
 	s.said.once("elsewhere "+rival.String(), fmt.Sprintf("the other peers still expect %s at %s, where it does not answer: it gets in when they have noticed; trying again", s.self, rival))
-	s.gate.begin(rival, quiet)
-	_, err = s.agent.Join([]string{addr.String()}, true)
-	s.gate.end()
+	_, err = s.gate.attempt(s.agent, addr, rival, quiet)
 	return err
 }
 

@@ -1,6 +1,7 @@
 package serf
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -88,13 +89,11 @@ func readTags(name string, tags map[string]string) (about, error) {
 		return about{}, fmt.Errorf("its tags have version %.8q, but here they have version %s: update the older of the two", v, version)
 	}
 	a := about{name: name, cluster: tags[tagCluster], addr: tags[tagAddr], algorithm: tags[tagAlgorithm]}
-	if err := checkText("cluster", a.cluster, maxCluster); err != nil {
-		return about{}, err
-	}
-	if err := checkText("algorithm", a.algorithm, maxAlgorithm); err != nil {
-		return about{}, err
-	}
-	if err := checkText("address", a.addr, maxAddr); err != nil {
+	if err := cmp.Or(
+		checkText("cluster", a.cluster, maxCluster),
+		checkText("algorithm", a.algorithm, maxAlgorithm),
+		checkText("address", a.addr, maxAddr),
+	); err != nil {
 		return about{}, err
 	}
 	if err := discovery.CheckAddr(a.addr); err != nil {

@@ -3,6 +3,7 @@ package serf
 import (
 	"context"
 	"log"
+	"maps"
 	"net"
 	"net/netip"
 	"sync"
@@ -60,16 +61,9 @@ const listenTries = 10
 
 func listen(bind netip.AddrPort, patience time.Duration, logger *log.Logger, seams seams) (*wire, error) {
 	conf := &memberlist.NetTransportConfig{BindAddrs: []string{bind.Addr().String()}, BindPort: int(bind.Port()), Logger: logger}
-	tries := 1
-	if bind.Port() == 0 {
-		tries = listenTries
-	}
-	var inner transport
-	var err error
-	for range tries {
-		if inner, err = seams.listen(conf); err == nil {
-			break
-		}
+	inner, err := seams.listen(conf)
+	for tries := 1; err != nil && bind.Port() == 0 && tries < listenTries; tries++ {
+		inner, err = seams.listen(conf)
 	}
 	if err != nil {
 		return nil, err
@@ -138,20 +132,18 @@ func (w *wire) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (
 // hangUp ends what was dialed here, and dialing itself, for ever.
 func (w *wire) hangUp() {
 	w.stop()
-	w.close(func(dialed bool) bool { return dialed })
+	w.close(false)
 }
 
-func (w *wire) close(which func(dialed bool) bool) {
+// close closes the connections that were dialed here, or all.
+func (w *wire) close(all bool) {
 	w.mu.Lock()
-	var found []*conn
-	for c, dialed := range w.conns {
-		if which(dialed) {
-			found = append(found, c)
-		}
-	}
+	conns := maps.Clone(w.conns)
 	w.mu.Unlock()
-	for _, c := range found {
-		c.Close()
+	for c, dialed := range conns {
+		if dialed || all {
+			c.Close()
+		}
 	}
 }
 
@@ -169,7 +161,7 @@ func (w *wire) Shutdown() error {
 		err = w.transport.Shutdown()
 		close(down)
 		waste.Wait()
-		w.close(func(bool) bool { return true })
+		w.close(true)
 	})
 	return err
 }
