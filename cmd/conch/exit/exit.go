@@ -51,12 +51,6 @@ func Usage(format string, args ...any) error { return With(Misused, fmt.Errorf(f
 // Everyday is the annotation of a command with the names of the flags that its help lists first.
 const Everyday = "everyday"
 
-// failed marks an error that came from a command's work. What cobra finds wrong
-// before that is bad usage.
-type failed struct{ error }
-
-func (f failed) Unwrap() error { return f.error }
-
 // Main runs the command line of this process, and ends the process. The context of the
 // command ends at the first interrupt, or when the terminal is closed.
 func Main(root *cobra.Command) {
@@ -80,12 +74,8 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	if err == nil {
 		return OK, 0
 	}
-	var exit Error
-	switch {
-	case errors.As(err, &exit):
-	case errors.As(err, &failed{}):
-		exit = Error{Code: False, Err: err}
-	default:
+	exit, ok := errors.AsType[Error](err)
+	if !ok { // cobra has found it, before the command began its work
 		exit = Error{Code: Misused, Err: err}
 	}
 	if exit.Err != nil {
@@ -97,7 +87,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	return exit.Code, exit.Signal
 }
 
-// markFailures makes a command, and those below it, say which errors come from their work.
+// markFailures gives a code to each error from the work of a command, and of those below it.
 func markFailures(cmd *cobra.Command) {
 	for _, below := range cmd.Commands() {
 		markFailures(below)
@@ -107,9 +97,10 @@ func markFailures(cmd *cobra.Command) {
 		return
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := inner(cmd, args); err != nil {
-			return failed{err}
+		err := inner(cmd, args)
+		if err != nil && !errors.As(err, new(Error)) {
+			return With(False, err)
 		}
-		return nil
+		return err
 	}
 }
