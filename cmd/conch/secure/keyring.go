@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -59,17 +58,11 @@ func newKey() string {
 }
 
 func initKeyring(cmd *cobra.Command, path string) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists, and is left as it is; conch keyring rotate replaces its key", path)
-	} else if err != nil {
-		return err
+	text := "# Keys for the gossip between peers: conch peer --keyring. The first one encrypts.\n" + newKey() + "\n"
+	if err := create(path, []byte(text), 0o600); err != nil {
+		return exists(err, "conch keyring rotate replaces its key")
 	}
-	_, err = fmt.Fprintf(f, "# Keys for the gossip between peers: conch peer --keyring. The first one encrypts.\n%s\n", newKey())
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s has a new key; copy the file to every peer, and keep it secret\n", path)
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s has a new key; copy the file to every peer, and keep it secret\n", path)
 	return err
 }
 

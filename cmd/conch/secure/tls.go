@@ -109,13 +109,8 @@ func write(cert string, files certs.Files, replace bool) error {
 		if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		out, err := os.OpenFile(next, os.O_CREATE|os.O_EXCL|os.O_WRONLY, f.mode)
-		if err != nil {
+		if err := create(next, f.text, f.mode); err != nil {
 			return err
-		}
-		_, err = out.Write(f.text)
-		if err := errors.Join(err, out.Sync(), out.Close()); err != nil {
-			return errors.Join(err, os.Remove(next))
 		}
 		if err := os.Rename(next, f.path); err != nil {
 			return err
@@ -124,10 +119,22 @@ func write(cert string, files certs.Files, replace bool) error {
 	return nil
 }
 
+// create writes a file that is not there yet, all or nothing.
+func create(path string, text []byte, mode os.FileMode) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
+}
+
 // exists adds what to do to an error about a file that is there already.
 func exists(err error, todo string) error {
-	var path *fs.PathError
-	if errors.As(err, &path) && errors.Is(err, fs.ErrExist) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s exists, and is left as it is; %s", path.Path, todo)
 	}
 	return err
