@@ -72,8 +72,7 @@ func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, err
 	spec.Listening = func() { exit.LendSignals(cmd.Context(), true) }
 	var err error
 	j.program, err = spec.Resolve()
-	var unfit *command.StartError
-	if errors.As(err, &unfit) {
+	if unfit, ok := errors.AsType[*command.StartError](err); ok {
 		return nil, exit.With(unfit.Code, err)
 	} else if err != nil {
 		return nil, err
@@ -89,9 +88,9 @@ func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, err
 }
 
 // run runs the command, and then gives the lock back. It returns what Unlock does, too.
-func (j *lockJob) run(ctx context.Context, hold held) (result command.Result, unlocked error) {
+func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, unlocked error) {
 	over := make(chan struct{})
-	for _, h := range holdsOf(hold) {
+	for _, h := range hold.each {
 		go func() {
 			select {
 			case <-h.Asked():

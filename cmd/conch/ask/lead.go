@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
@@ -109,7 +109,7 @@ func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) err
 		case exit.Told(cmd.Context()), result.Ours, errors.Is(result.Err, cmd.Context().Err()) && cmd.Context().Err() != nil:
 			return o.end(hold, result, unlocked)
 		case result.Lost, errors.Is(unlocked, conch.ErrLost):
-			o.say(fmt.Sprintf("the lead of %s was lost%s; this machine is a candidate again", name, why(hold)))
+			o.say(fmt.Sprintf("the lead of %s was lost%s; this machine is a candidate again", name, why(hold.Hold)))
 			continue
 		}
 		pause = leadPause(pause, time.Since(began))
@@ -148,54 +148,43 @@ func Leader() *cobra.Command {
 			if len(args) > 1 || cmd.ArgsLenAtDash() == 1 {
 				return exit.Usage("conch leader only shows who leads; to run a command on the leader: conch lead %s", shellWords(append([]string{args[0], "--"}, args[1:]...)))
 			}
-			return cobra.ExactArgs(1)(cmd, args)
+			return oneLock(&o.lock)(cmd, args)
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			name, err := algo.LockName(args[0])
-			if err != nil {
-				return exit.Usage("%w", err)
-			}
-			return runLeader(cmd, &o, name)
-		},
+		RunE: o.local.asking(o.runLeader),
 	}
 	o.add(cmd)
 	return cmd
 }
 
-func runLeader(cmd *cobra.Command, o *viewOptions, name string) error {
-	c, err := o.local.dial()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (o *viewOptions) runLeader(cmd *cobra.Command, c *client.Client) error {
 	out := cmd.OutOrStdout()
 	if o.watch {
 		return again(cmd.Context(), c, func(ctx context.Context, tell func(view.Holder) error) error {
-			return c.WatchLeader(ctx, name, tell)
-		}, func(h view.Holder) error { return o.leader(out, name, h) })
+			return c.WatchLeader(ctx, o.lock, tell)
+		}, func(h view.Holder) error { return o.leader(out, h) })
 	}
-	h, err := within(cmd.Context(), func(ctx context.Context) (view.Holder, error) { return c.Leader(ctx, name) })
+	h, err := within(cmd.Context(), func(ctx context.Context) (view.Holder, error) { return c.Leader(ctx, o.lock) })
 	if errors.Is(err, conch.ErrNotHeld) || errors.Is(err, conch.ErrSilent) {
 		return exit.With(exit.False, errors.New(strings.TrimPrefix(err.Error(), "client: ")))
 	} else if err != nil {
 		return noAnswer(c, err)
 	}
-	return o.leader(out, name, h)
+	return o.leader(out, h)
 }
 
 // leader prints one leader, or that there is none.
-func (o *viewOptions) leader(out io.Writer, name string, h view.Holder) error {
+func (o *viewOptions) leader(out io.Writer, h view.Holder) error {
 	switch {
 	case o.json:
 		return json.NewEncoder(out).Encode(h)
 	case h.Peer == "":
-		_, err := fmt.Fprintf(out, "%s: nobody is known to lead\n", name)
+		_, err := fmt.Fprintf(out, "%s: nobody is known to lead\n", o.lock)
 		return err
 	}
 	note := ""
 	if h.Note != "" {
 		note = ": " + show.Text(h.Note)
 	}
-	_, err := fmt.Fprintf(out, "%s: peer %s leads since %s, with token %d%s%s\n", name, h.Peer, h.Since.Format(time.RFC3339), h.Token, labelled(h.Label), note)
+	_, err := fmt.Fprintf(out, "%s: peer %s leads since %s, with token %d%s%s\n", o.lock, h.Peer, h.Since.Format(time.RFC3339), h.Token, labelled(h.Label), note)
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/peer"
@@ -39,28 +40,40 @@ func (f *localFlags) dial() (*client.Client, error) { return f.dialAt("--addr", 
 
 // dialAt returns a client of the peer at the address that a flag gives.
 func (f *localFlags) dialAt(flag, addr string) (*client.Client, error) {
-	tls, err := f.tls()
-	if err != nil {
+	if err := peer.CompleteTLS(f.all); err != nil {
 		return nil, err
 	}
-	c, err := client.New(client.Config{Addr: addr, TLS: tls})
+	c, err := client.New(client.Config{Addr: addr, TLS: f.tls()})
 	if err != nil {
 		return nil, exit.Usage("%s: %s", flag, strings.TrimPrefix(err.Error(), "client: "))
 	}
 	return c, nil
 }
 
-// tls returns the certificate by which a command proves who it is at HOST:PORT.
-func (f *localFlags) tls() (tls conch.TLS, err error) {
-	if err := peer.CompleteTLS(f.all); err != nil {
-		return tls, err
-	}
-	for flag, to := range map[string]*string{"tls-cert": &tls.Cert, "tls-key": &tls.Key, "tls-ca": &tls.CA} {
-		if *to, err = f.all.GetString(flag); err != nil {
-			return tls, err
+// tls returns the certificate by which a command proves who it is at HOST:PORT, after dial.
+func (f *localFlags) tls() conch.TLS {
+	file := func(flag string) string { return f.all.Lookup(flag).Value.String() }
+	return conch.TLS{Cert: file("tls-cert"), Key: file("tls-key"), CA: file("tls-ca")}
+}
+
+// asking returns the RunE of a command that has a client of the peer while it runs.
+func (f *localFlags) asking(run func(*cobra.Command, *client.Client) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, _ []string) error {
+		c, err := f.dial()
+		if err != nil {
+			return err
 		}
+		defer c.Close()
+		return run(cmd, c)
 	}
-	return tls, nil
+}
+
+// oneLock returns the Args of a command that takes the name of a lock, and puts that in name.
+func oneLock(name *string) cobra.PositionalArgs {
+	return cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) (err error) {
+		*name, err = algo.LockName(args[0])
+		return err
+	})
 }
 
 // answerTime is how long a peer on this machine may take to answer.

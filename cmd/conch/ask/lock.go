@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -100,10 +99,7 @@ func Lock() *cobra.Command {
 
 // check finds what is wrong with the arguments, and returns the command.
 func (o *lockOptions) check(cmd *cobra.Command, args []string) (name string, words []string, err error) {
-	if err := o.once.check(cmd, time.Now()); err != nil {
-		return "", nil, err
-	}
-	if err := o.share.check(cmd); err != nil {
+	if err := cmp.Or(o.once.check(cmd), o.share.check(cmd)); err != nil {
 		return "", nil, err
 	}
 	dash := cmd.ArgsLenAtDash()
@@ -166,7 +162,7 @@ func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 	if err != nil {
 		return err
 	}
-	hold, err := o.acquireAll(cmd.Context(), from, name, cmd.ErrOrStderr())
+	hold, err := o.acquire(cmd.Context(), from, name, cmd.ErrOrStderr())
 	if errors.Is(err, conch.ErrDone) {
 		from.Close()
 		return o.once.done(cmd.ErrOrStderr(), err)
@@ -196,13 +192,9 @@ func (o *lockOptions) dial(within context.Context, ttl time.Duration) (*client.C
 	if err != nil {
 		return nil, err
 	}
-	tls, err := o.local.tls()
-	if err != nil {
-		return nil, err
-	}
 	ctx, cancel := context.WithTimeoutCause(within, answerTime, errStopped)
 	defer cancel()
-	c, err := client.Dial(ctx, client.Config{Addr: wire.Addr(), TLS: tls, TTL: ttl, Label: o.label})
+	c, err := client.Dial(ctx, client.Config{Addr: wire.Addr(), TLS: o.local.tls(), TTL: ttl, Label: o.label})
 	switch {
 	case err != nil && within.Err() != nil:
 		return nil, exit.Interrupted(within, errors.New("interrupted"))
@@ -216,44 +208,40 @@ func (o *lockOptions) dial(within context.Context, ttl time.Duration) (*client.C
 	return c, nil
 }
 
-// acquire waits for the lock, for as long as the flags say.
-func (o *lockOptions) acquire(ctx context.Context, from mutexes, name string, out io.Writer) (*conch.Hold, error) {
-	m := o.share.mutex(from, name)
-	ctx, options, end := o.begin(ctx, from, name, out)
-	defer end()
+// tryAll is how long --try tries to get several locks.
+const tryAll = time.Second
+
+// acquire waits for the lock and for those of --and, for as long as the flags say.
+func (o *lockOptions) acquire(ctx context.Context, from mutexes, name string, out io.Writer) (*held, error) {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	if p, ok := from.(*part); ok {
+		defer context.AfterFunc(p.shared.Gone, func() { stop(errPeerEnded) })()
+	}
+	wait := o.wait
+	if o.try && len(o.share.and) > 0 {
+		wait = tryAll
+	}
+	if wait > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, wait, fmt.Errorf("%w within %s", conch.ErrNotAcquired, wait))
+		defer cancel()
+	}
+	options := []conch.Option{conch.WithLabel(o.label), conch.WithTrace(o.trace), notForItself(stop, o.say)}
+	if !o.try && show.IsTerminal(out) {
+		line := newWaitLine(out, name)
+		defer line.end()
+		options = append(options, conch.WithProgress(line.tell))
+	}
+	first := o.share.mutex(from, name).With(options...)
 	if o.once.key != "" {
 		slow, end := o.once.slow(o.say)
 		defer end()
-		options = append(options, conch.Once(o.once.key), slow)
+		first = first.With(conch.Once(o.once.key), slow)
 	}
-	if o.try {
-		return m.TryLock(ctx, options...)
+	var others []*conch.Mutex
+	for _, other := range o.share.and {
+		others = append(others, from.Mutex(other).With(options...))
 	}
-	return m.Lock(ctx, options...)
-}
-
-// begin returns a context for as long as the flags say, and options, until end is called.
-func (o *lockOptions) begin(ctx context.Context, from mutexes, name string, out io.Writer) (_ context.Context, options []conch.Option, end func()) {
-	ctx, stop := context.WithCancelCause(ctx)
-	ends := []func(){func() { stop(nil) }}
-	if p, ok := from.(*part); ok {
-		unbind := context.AfterFunc(p.shared.Gone, func() { stop(errPeerEnded) })
-		ends = append(ends, func() { unbind() })
-	}
-	options = []conch.Option{conch.WithLabel(o.label), conch.WithTrace(o.trace), notForItself(stop, o.say)}
-	if o.wait > 0 && !o.try {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, o.wait, fmt.Errorf("%w within %s", conch.ErrNotAcquired, o.wait))
-		ends = append(ends, cancel)
-	}
-	if !o.try && show.IsTerminal(out) {
-		line := newWaitLine(out, name)
-		ends = append(ends, line.end)
-		options = append(options, conch.WithProgress(line.tell))
-	}
-	return ctx, options, func() {
-		for _, end := range slices.Backward(ends) {
-			end()
-		}
-	}
+	return o.take(ctx, first, others)
 }

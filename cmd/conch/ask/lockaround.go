@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/view"
 )
 
@@ -29,9 +30,9 @@ const aroundEnv = "CONCH_HELD_BY"
 const maxAround = 64
 
 // environment tells a command of its hold, and of those around it.
-func environment(hold held) []string {
+func environment(hold *held) []string {
 	var locks, around []string
-	for _, h := range holdsOf(hold) {
+	for _, h := range hold.each {
 		locks = append(locks, h.Lock())
 		around = append(around, fmt.Sprintf("%d %d %s", os.Getpid(), h.Token(), h.Lock()))
 	}
@@ -63,13 +64,9 @@ var errItself = errors.New("it is held by a command that runs this one: it would
 // heldAround returns the process that holds a lock if the environment tells of this very
 // hold; else 0. Its command waits for this process if that is its descendant.
 func heldAround(l *view.Lock) (process int, waits bool) {
-	holders := l.Sharers
-	if len(holders) == 0 && l.Holder != nil {
-		holders = []view.Holder{*l.Holder}
-	}
 	for line := range strings.Lines(os.Getenv(aroundEnv)) {
 		pid, hold, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-		if !slices.ContainsFunc(holders, func(h view.Holder) bool { return hold == fmt.Sprintf("%d %s", h.Token, l.Name) }) {
+		if !slices.ContainsFunc(show.Holders(l), func(h view.Holder) bool { return hold == fmt.Sprintf("%d %s", h.Token, l.Name) }) {
 			continue
 		}
 		if process, _ = strconv.Atoi(pid); process > 0 {

@@ -61,20 +61,19 @@ func (o *lockOptions) inTheWay(ctx context.Context, name string) string {
 }
 
 // end turns what became of the command into the exit code.
-func (o *lockOptions) end(hold held, r command.Result, unlocked error) error {
+func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
 	var left string
-	name := hold.Lock()
 	if len(r.Left) > 0 {
 		left = fmt.Sprintf("; these could not be ended: %v", r.Left)
 	}
 	switch {
 	case r.Lost, errors.Is(unlocked, conch.ErrLost): // perhaps before the command was started
-		lost := lostOf(hold)
+		lost := hold.lost()
 		return exit.With(o.codeLost, fmt.Errorf("lock %q was lost while the command ran%s%s", lost.Lock(), why(lost), left))
 	case r.Err != nil:
 		return exit.With(r.Code, r.Err)
 	case unlocked != nil:
-		return exit.With(o.codeLost, fmt.Errorf("unlock %q: %w", name, unlocked))
+		return exit.With(o.codeLost, fmt.Errorf("unlock %q: %w", hold.Lock(), unlocked))
 	case r.Ours:
 		return exit.Error{Code: r.Code, Signal: r.Signal}
 	case r.Code != 0:
@@ -84,9 +83,9 @@ func (o *lockOptions) end(hold held, r command.Result, unlocked error) error {
 }
 
 // why says, as the end of a sentence, why a hold has ended.
-func why(hold held) string {
+func why(hold *conch.Hold) string {
 	cause := context.Cause(hold.Context())
-	if cause == nil || !errors.Is(cause, conch.ErrLost) {
+	if !errors.Is(cause, conch.ErrLost) {
 		return ""
 	}
 	return strings.TrimPrefix(cause.Error(), conch.ErrLost.Error())

@@ -38,7 +38,7 @@ func (o *onceFlags) add(cmd *cobra.Command) {
 
 // check finds what is wrong with the flags, and fixes the period: whoever waits until the
 // next one has begun does not run in that.
-func (o *onceFlags) check(cmd *cobra.Command, now time.Time) (err error) {
+func (o *onceFlags) check(cmd *cobra.Command) (err error) {
 	every, at, once := cmd.Flags().Changed("every"), cmd.Flags().Changed("at"), cmd.Flags().Changed("once")
 	switch {
 	case once && o.once == "--":
@@ -48,7 +48,7 @@ func (o *onceFlags) check(cmd *cobra.Command, now time.Time) (err error) {
 	case at && !every:
 		return exit.Usage("--at says when the periods of --every begin, and --every is missing")
 	case every:
-		if o.key, err = conch.Period(now, time.Duration(o.every), time.Duration(o.at)); err != nil {
+		if o.key, err = conch.Period(time.Now(), time.Duration(o.every), time.Duration(o.at)); err != nil {
 			return exit.Usage("--every: %w", err)
 		}
 	case once:
@@ -91,7 +91,7 @@ func (o *onceFlags) done(out io.Writer, err error) error {
 
 // complete records that a command has succeeded, if it has. It says whether that was in
 // vain: the command has done its work, whatever becomes of the hold.
-func (o *onceFlags) complete(ctx context.Context, hold held, r command.Result, say func(string)) (failed bool) {
+func (o *onceFlags) complete(ctx context.Context, hold *held, r command.Result, say func(string)) (failed bool) {
 	if o.key == "" || r.Code != 0 || r.Lost || r.Err != nil {
 		return false
 	}

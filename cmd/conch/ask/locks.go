@@ -8,18 +8,18 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/view"
 )
 
-// viewOptions are the flags of conch locks and conch why.
+// viewOptions are the flags of the commands that show what a peer knows.
 type viewOptions struct {
 	local localFlags
 	watch bool
 	json  bool
-	write func(w io.Writer, v *view.View, lock string)
+	lock  string                                       // the argument; empty: all locks
+	write func(w io.Writer, v *view.View, lock string) // of conch locks and conch why
 }
 
 func (o *viewOptions) add(cmd *cobra.Command) {
@@ -41,7 +41,7 @@ func Locks() *cobra.Command {
 			"the peer on this machine, which asks the others. With --watch, print them again whenever\n" +
 			"something changes, until interrupted. The exit code is 69 if no peer answers.",
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return runView(cmd, &o, "") },
+		RunE: o.local.asking(o.runView),
 	}
 	o.add(cmd)
 	return cmd
@@ -49,7 +49,7 @@ func Locks() *cobra.Command {
 
 // Why returns conch why.
 func Why() *cobra.Command {
-	o := viewOptions{write: func(w io.Writer, v *view.View, lock string) { show.Why(w, v, lock) }}
+	o := viewOptions{write: show.Why}
 	cmd := &cobra.Command{
 		Use:               "why NAME",
 		ValidArgsFunction: completeLocks,
@@ -59,53 +59,43 @@ func Why() *cobra.Command {
 			"known, and the peers that each of them needs a message from. Peers that do not answer\n" +
 			"are listed, too. With --watch, print this again whenever something changes, until\n" +
 			"interrupted. The exit code is 69 if no peer answers.",
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			lock, err := algo.LockName(args[0])
-			if err != nil {
-				return exit.Usage("%w", err)
-			}
-			return runView(cmd, &o, lock)
-		},
+		Args: oneLock(&o.lock),
+		RunE: o.local.asking(o.runView),
 	}
 	o.add(cmd)
 	return cmd
 }
 
 // runView prints what is known of a lock, or of all.
-func runView(cmd *cobra.Command, o *viewOptions, lock string) error {
-	c, err := o.local.dial()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	if o.watch {
-		watch := func(ctx context.Context, tell func(view.View) error) error { return c.Watch(ctx, lock, tell) }
+		watch := func(ctx context.Context, tell func(view.View) error) error { return c.Watch(ctx, o.lock, tell) }
 		s := newScreen(out)
 		return again(ctx, c, watch, func(v view.View) error {
 			if o.json {
-				return o.print(out, &v, lock)
+				return o.encode(out, &v)
 			}
 			var key, text strings.Builder
-			o.write(&key, still(&v), lock)
-			o.write(&text, &v, lock)
+			o.write(&key, still(&v), o.lock)
+			o.write(&text, &v, o.lock)
 			s.show(key.String(), text.String())
 			return nil
 		})
 	}
-	v, err := within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, lock) })
+	v, err := within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, o.lock) })
 	if err != nil {
 		return noAnswer(c, err)
 	}
-	return o.print(out, &v, lock)
+	if o.json {
+		return o.encode(out, &v)
+	}
+	o.write(show.Fit(out), &v, o.lock)
+	return nil
 }
 
-func (o *viewOptions) print(out io.Writer, v *view.View, lock string) error {
-	if !o.json {
-		o.write(show.Fit(out), v, lock)
-		return nil
-	}
+// encode prints JSON, in one line if more will follow.
+func (o *viewOptions) encode(out io.Writer, v any) error {
 	to := json.NewEncoder(out)
 	if !o.watch {
 		to.SetIndent("", "  ")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/command"
 )
 
 // shareFlags say how much of the lock a command takes, and which other locks it needs.
@@ -79,31 +77,24 @@ func (o *shareFlags) mutex(from mutexes, name string) *conch.Mutex {
 	return from.Mutex(name)
 }
 
-// held is what a command runs under: a conch.Hold, or several.
-type held interface {
-	command.Hold
-	Lock() string
-	Token() conch.Token
-	Lowest() conch.Token
-	Asked() <-chan struct{}
-	AskedBy() (by, reason string)
-	Complete(ctx context.Context) error
-	Unlock() error
-}
-
-// several are the hold of a lock and those of --and. They last until the first of them ends.
-type several struct {
+// held is what a command runs under: the hold of its lock, and those of --and. They last
+// until the first of them ends.
+type held struct {
 	*conch.Hold
-	all *conch.Holds
+	each []*conch.Hold
+	all  interface { // the conch.Hold, or conch.Holds
+		Context() context.Context
+		Unlock() error
+	}
 }
 
 // Context implements command.Hold.
-func (s *several) Context() context.Context { return s.all.Context() }
+func (h *held) Context() context.Context { return h.all.Context() }
 
 // Deadline implements command.Hold.
-func (s *several) Deadline() (first time.Time) {
-	for _, h := range s.all.List() {
-		if d := h.Deadline(); first.IsZero() || !d.IsZero() && d.Before(first) {
+func (h *held) Deadline() (first time.Time) {
+	for _, hold := range h.each {
+		if d := hold.Deadline(); first.IsZero() || !d.IsZero() && d.Before(first) {
 			first = d
 		}
 	}
@@ -111,61 +102,34 @@ func (s *several) Deadline() (first time.Time) {
 }
 
 // Unlock gives all of them back.
-func (s *several) Unlock() error { return s.all.Unlock() }
+func (h *held) Unlock() error { return h.all.Unlock() }
 
-// holdsOf lists the holds that a command runs under.
-func holdsOf(h held) []*conch.Hold {
-	switch h := h.(type) {
-	case *several:
-		return h.all.List()
-	case *conch.Hold:
-		return []*conch.Hold{h}
-	}
-	return nil
-}
-
-// lostOf returns the hold that was lost, of those that a command ran under.
-func lostOf(all held) held {
-	for _, h := range holdsOf(all) {
-		if errors.Is(context.Cause(h.Context()), conch.ErrLost) {
-			return h
+// lost returns the hold that was lost, or else that of the command's own lock.
+func (h *held) lost() *conch.Hold {
+	for _, hold := range h.each {
+		if errors.Is(context.Cause(hold.Context()), conch.ErrLost) {
+			return hold
 		}
 	}
-	return all
+	return h.Hold
 }
 
-// tryAll is how long --try tries to get several locks.
-const tryAll = time.Second
-
-// acquireAll waits for the lock, and for those of --and.
-func (o *lockOptions) acquireAll(ctx context.Context, from mutexes, name string, out io.Writer) (held, error) {
-	if len(o.share.and) == 0 {
-		hold, err := o.acquire(ctx, from, name, out)
+// take acquires a lock, and others with it.
+func (o *lockOptions) take(ctx context.Context, first *conch.Mutex, others []*conch.Mutex) (*held, error) {
+	if len(others) > 0 {
+		all, err := conch.LockAll(ctx, append([]*conch.Mutex{first}, others...)...)
 		if err != nil {
-			return nil, err // not a nil *conch.Hold
+			return nil, err
 		}
-		return hold, nil
+		return &held{all.Hold(first), all.List(), all}, nil
 	}
+	lock := first.Lock
 	if o.try {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, tryAll, fmt.Errorf("%w within %s", conch.ErrNotAcquired, tryAll))
-		defer cancel()
+		lock = first.TryLock
 	}
-	ctx, options, end := o.begin(ctx, from, name, out)
-	defer end()
-	first := o.share.mutex(from, name).With(options...)
-	if o.once.key != "" {
-		slow, end := o.once.slow(o.say)
-		defer end()
-		first = first.With(conch.Once(o.once.key), slow)
-	}
-	list := []*conch.Mutex{first}
-	for _, other := range o.share.and {
-		list = append(list, from.Mutex(other).With(options...))
-	}
-	all, err := conch.LockAll(ctx, list...)
+	hold, err := lock(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &several{all.Hold(first), all}, nil
+	return &held{hold, []*conch.Hold{hold}, hold}, nil
 }

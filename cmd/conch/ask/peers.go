@@ -2,7 +2,6 @@ package ask
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"strings"
@@ -15,16 +14,9 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 )
 
-// peersOptions are the flags of conch peers.
-type peersOptions struct {
-	local localFlags
-	watch bool
-	json  bool
-}
-
 // Peers returns conch peers.
 func Peers() *cobra.Command {
-	var o peersOptions
+	var o viewOptions
 	cmd := &cobra.Command{
 		Use:   "peers",
 		Short: "List the peers that the peer on this machine knows",
@@ -33,26 +25,19 @@ func Peers() *cobra.Command {
 			"dead, and why. With --watch, print them again whenever something changes, until\n" +
 			"interrupted. The exit code is 69 if no peer answers.",
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return runPeers(cmd, &o) },
+		RunE: o.local.asking(o.runPeers),
 	}
-	o.local.add(cmd)
-	cmd.Flags().BoolVar(&o.watch, "watch", false, "print again whenever something changes")
-	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON; with --watch, one object per line")
+	o.add(cmd)
 	return cmd
 }
 
-func runPeers(cmd *cobra.Command, o *peersOptions) error {
-	c, err := o.local.dial()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (o *viewOptions) runPeers(cmd *cobra.Command, c *client.Client) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	if o.watch {
 		on := newScreen(out)
 		return again(ctx, c, c.WatchPeers, func(s conch.Status) error {
 			if o.json {
-				return o.print(ctx, c, out, &s)
+				return o.peers(ctx, c, out, &s)
 			}
 			var key, text strings.Builder
 			err := errors.Join(show.Peers(&key, stillStatus(s), time.Unix(0, 0)), show.Peers(&text, &s, time.Now()))
@@ -64,10 +49,11 @@ func runPeers(cmd *cobra.Command, o *peersOptions) error {
 	if err != nil {
 		return noAnswer(c, err)
 	}
-	return o.print(ctx, c, out, &s)
+	return o.peers(ctx, c, out, &s)
 }
 
-func (o *peersOptions) print(ctx context.Context, c *client.Client, out io.Writer, s *conch.Status) error {
+// peers prints them once.
+func (o *viewOptions) peers(ctx context.Context, c *client.Client, out io.Writer, s *conch.Status) error {
 	if !o.json {
 		return show.Peers(show.Fit(out), s, time.Now())
 	}
@@ -75,11 +61,7 @@ func (o *peersOptions) print(ctx context.Context, c *client.Client, out io.Write
 	if err != nil {
 		return err
 	}
-	to := json.NewEncoder(out)
-	if !o.watch {
-		to.SetIndent("", "  ")
-	}
-	return to.Encode(rollOf(s, why, time.Now()))
+	return o.encode(out, rollOf(s, why, time.Now()))
 }
 
 // unready says why a peer is not ready to give locks; nothing if it is.

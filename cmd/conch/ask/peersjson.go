@@ -45,20 +45,16 @@ func (s seconds) MarshalText() ([]byte, error) {
 }
 
 func rollOf(s *conch.Status, unready string, at time.Time) roll {
-	r := roll{
-		Self: rollPeerOf(show.Self(s)), Others: []rollPeer{}, Listen: s.Listen, Gossip: s.Gossip, Abstains: seconds(s.Abstains),
+	var all []rollPeer
+	for _, p := range show.Everybody(s) {
+		to := rollPeer{Name: p.Name, Addr: p.Addr, Voter: p.Voter, Incarnation: p.Incarnation, Up: p.Up, Since: p.Since, Reason: p.Reason, Suspected: p.Suspected, CertificateEnds: p.CertificateEnds}
+		if p.RoundTrip > 0 {
+			to.RoundTrip = new(seconds(p.RoundTrip))
+		}
+		all = append(all, to)
+	}
+	return roll{
+		Self: all[0], Others: all[1:], Listen: s.Listen, Gossip: s.Gossip, Abstains: seconds(s.Abstains),
 		Algorithm: s.Algorithm, Cluster: s.Cluster, Unready: unready, At: at.UTC(),
 	}
-	for _, p := range s.Peers {
-		r.Others = append(r.Others, rollPeerOf(&p))
-	}
-	return r
-}
-
-func rollPeerOf(p *conch.PeerStatus) rollPeer {
-	to := rollPeer{Name: p.Name, Addr: p.Addr, Voter: p.Voter, Incarnation: p.Incarnation, Up: p.Up, Since: p.Since, Reason: p.Reason, Suspected: p.Suspected, CertificateEnds: p.CertificateEnds}
-	if p.RoundTrip > 0 {
-		to.RoundTrip = new(seconds(p.RoundTrip))
-	}
-	return to
 }

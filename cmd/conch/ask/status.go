@@ -2,24 +2,18 @@ package ask
 
 import (
 	"context"
-	"encoding/json"
 
 	"github.com/spf13/cobra"
 
+	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/view"
 )
 
-// statusOptions are the flags of conch status.
-type statusOptions struct {
-	local localFlags
-	json  bool
-}
-
 // Status returns conch status.
 func Status() *cobra.Command {
-	var o statusOptions
+	var o viewOptions
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of the cluster, as the peer on this machine sees it",
@@ -27,19 +21,14 @@ func Status() *cobra.Command {
 			"whole cluster. The exit code is 0 if the peer is ready, 1 if not, and 69 if no peer\n" +
 			"answers.",
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return runStatus(cmd, &o) },
+		RunE: o.local.asking(o.runStatus),
 	}
 	o.local.add(cmd)
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
 	return cmd
 }
 
-func runStatus(cmd *cobra.Command, o *statusOptions) error {
-	c, err := o.local.dial()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (o *viewOptions) runStatus(cmd *cobra.Command, c *client.Client) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	s, err := within(ctx, c.Status)
 	if err != nil {
@@ -54,9 +43,7 @@ func runStatus(cmd *cobra.Command, o *statusOptions) error {
 		return noAnswer(c, err)
 	}
 	if o.json {
-		to := json.NewEncoder(out)
-		to.SetIndent("", "  ")
-		err = to.Encode(struct {
+		err = o.encode(out, struct {
 			Roll roll       `json:"peers"`
 			View *view.View `json:"view"`
 		}{rollOf(&s, why, v.At), &v})

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,17 +20,17 @@ import (
 
 // steerOptions are the flags of conch ask and conch unlock.
 type steerOptions struct {
-	local  localFlags
-	reason string
-	by     string
-	force  bool
-	token  uint64
+	local   localFlags
+	lock    string // the argument
+	request conch.Request
+	force   bool
+	token   uint64
 }
 
 func (o *steerOptions) add(cmd *cobra.Command, reason string) {
 	o.local.add(cmd)
-	cmd.Flags().StringVar(&o.reason, "reason", "", reason)
-	cmd.Flags().StringVar(&o.by, "by", "", "your name, shown to people (default: user and machine)")
+	cmd.Flags().StringVar(&o.request.Reason, "reason", "", reason)
+	cmd.Flags().StringVar(&o.request.By, "by", "", "your name, shown to people (default: user and machine)")
 }
 
 // Ask returns conch ask.
@@ -44,8 +45,8 @@ func Ask() *cobra.Command {
 			"prints the request, and with --on-ask also sends its command a signal. The exit code is\n" +
 			"1 if nobody was asked, and 69 if no peer answers.",
 		Example: "  conch ask nightly-report --reason 'the disk is needed'",
-		Args:    cobra.ExactArgs(1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return runAsk(cmd, &o, args[0]) },
+		Args:    cobra.MatchAll(oneLock(&o.lock), o.check),
+		RunE:    o.local.asking(o.runAsk),
 	}
 	o.add(cmd, "why, shown to the holder")
 	return cmd
@@ -65,8 +66,8 @@ func Unlock() *cobra.Command {
 			"If the holder's peer does not answer, this command is not needed: the lease ends by\n" +
 			"itself. The exit code is 1 if no hold was ended, and 69 if no peer answers.",
 		Example: "  conch unlock --force nightly-report --reason 'it hangs since midnight'",
-		Args:    cobra.ExactArgs(1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return runUnlock(cmd, &o, args[0]) },
+		Args:    cobra.MatchAll(oneLock(&o.lock), o.check, o.checkForce),
+		RunE:    o.local.asking(o.runUnlock),
 	}
 	o.add(cmd, "why, shown to the holder and recorded in the audit log")
 	cmd.Flags().BoolVar(&o.force, "force", false, "end the hold, whatever its program is doing")
@@ -74,35 +75,27 @@ func Unlock() *cobra.Command {
 	return cmd
 }
 
-// check finds what is wrong with the arguments, and fills in who wants it. It returns the
-// lock's name.
-func (o *steerOptions) check(lock string) (string, error) {
-	lock, err := algo.LockName(lock)
-	if err != nil {
-		return "", exit.Usage("%w", err)
+// check finds what is wrong with the flags, and fills in who wants it.
+func (o *steerOptions) check(*cobra.Command, []string) error {
+	if o.request.By == "" {
+		o.request.By = userAtHost()
 	}
-	if o.by == "" {
-		o.by = userAtHost()
-	}
-	for _, text := range []struct{ flag, text string }{{"--by", o.by}, {"--reason", o.reason}} {
-		if err := algo.CheckText(text.flag, text.text); err != nil {
-			return "", exit.Usage("%w", err)
-		}
-	}
-	return lock, nil
+	return cmp.Or(algo.CheckText("--by", o.request.By), algo.CheckText("--reason", o.request.Reason))
 }
 
-func runAsk(cmd *cobra.Command, o *steerOptions, lock string) error {
-	lock, err := o.check(lock)
-	if err != nil {
-		return err
+// checkForce finds what is missing to end a hold.
+func (o *steerOptions) checkForce(*cobra.Command, []string) error {
+	switch {
+	case !o.force:
+		return exit.Usage("only the program that holds a lock can release it; use --force to end its hold anyway")
+	case o.request.Reason == "":
+		return exit.Usage("--reason is required: it is shown to the holder and recorded in the audit log")
 	}
-	c, err := o.local.dial()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	h, err := within(cmd.Context(), func(ctx context.Context) (view.Holder, error) { return c.AskHolder(ctx, lock, o.request()) })
+	return nil
+}
+
+func (o *steerOptions) runAsk(cmd *cobra.Command, c *client.Client) error {
+	h, err := within(cmd.Context(), func(ctx context.Context) (view.Holder, error) { return c.AskHolder(ctx, o.lock, o.request) })
 	if err != nil {
 		return steered(c, err)
 	}
@@ -110,31 +103,16 @@ func runAsk(cmd *cobra.Command, o *steerOptions, lock string) error {
 	if h.Share != "" {
 		whom = "all who share it, among them the holder"
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s: asked %s at peer %s, token %d%s\n", lock, whom, h.Peer, h.Token, labelled(h.Label))
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: asked %s at peer %s, token %d%s\n", o.lock, whom, h.Peer, h.Token, labelled(h.Label))
 	return nil
 }
 
-func runUnlock(cmd *cobra.Command, o *steerOptions, lock string) error {
-	lock, err := o.check(lock)
-	if err != nil {
-		return err
-	}
-	switch {
-	case !o.force:
-		return exit.Usage("only the program that holds a lock can release it; use --force to end its hold anyway")
-	case o.reason == "":
-		return exit.Usage("--reason is required: it is shown to the holder and recorded in the audit log")
-	}
-	c, err := o.local.dial()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	h, err := within(cmd.Context(), func(ctx context.Context) (view.Holder, error) {
 		if o.token == 0 {
-			return c.EndAnyHold(ctx, lock, o.request())
+			return c.EndAnyHold(ctx, o.lock, o.request)
 		}
-		return c.EndHold(ctx, lock, conch.Token(o.token), o.request())
+		return c.EndHold(ctx, o.lock, conch.Token(o.token), o.request)
 	})
 	if err != nil {
 		return steered(c, err)
@@ -146,12 +124,9 @@ func runUnlock(cmd *cobra.Command, o *steerOptions, lock string) error {
 	if !h.Deadline.IsZero() {
 		when += ", in " + show.Precise(time.Until(h.Deadline)) + " at the latest"
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s: told the holder at peer %s to leave, token %d%s; %s\n", lock, h.Peer, h.Token, labelled(h.Label), when)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: told the holder at peer %s to leave, token %d%s; %s\n", o.lock, h.Peer, h.Token, labelled(h.Label), when)
 	return nil
 }
-
-// request says who wants it, and why.
-func (o *steerOptions) request() conch.Request { return conch.Request{By: o.by, Reason: o.reason} }
 
 // steered gives a refusal of the peer's its exit code: a peer was there.
 func steered(c *client.Client, err error) error {

@@ -44,11 +44,10 @@ func (l *waitLine) tell(place int, seen view.Lock) {
 // run brings the line up to date as time passes.
 func (l *waitLine) run() {
 	defer close(l.done)
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+	tick := time.Tick(time.Second)
 	for {
 		select {
-		case now := <-tick.C:
+		case now := <-tick:
 			l.mu.Lock()
 			if l.known {
 				l.write(now)

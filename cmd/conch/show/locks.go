@@ -3,6 +3,7 @@ package show
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -17,35 +18,8 @@ func Locks(out io.Writer, v *view.View) {
 	} else {
 		w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(w, "LOCK\tHELD AT\tFOR\tLEASE\tTOKEN\tWAITING\tBY")
-		for i := range v.Locks {
-			l := &v.Locks[i]
-			waiting := fmt.Sprint(len(l.Waiters) + l.More)
-			row := func(name, at, since, lease, token, waiting, by string) {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", name, at, since, lease, token, waiting, by)
-			}
-			holder := func(name, waiting string, h *view.Holder) {
-				lease := "-"
-				if !h.Deadline.IsZero() {
-					lease = Age(h.Deadline.Sub(v.At))
-				}
-				row(name, h.Peer, Age(v.At.Sub(h.Since)), lease, fmt.Sprint(h.Token), waiting, holderText(h))
-			}
-			switch {
-			case len(l.Sharers) > 0:
-				for i := range l.Sharers {
-					name, rest := l.Name, waiting
-					if i > 0 {
-						name, rest = "", ""
-					}
-					holder(name, rest, &l.Sharers[i])
-				}
-			case l.Holder != nil:
-				holder(l.Name, waiting, l.Holder)
-			case l.Lent != nil:
-				row(l.Name, l.Lent.Peer+"?", "-", Age(l.Lent.Until.Sub(v.At)), "-", waiting, "")
-			default:
-				row(l.Name, "-", "-", "-", "-", waiting, "")
-			}
+		for _, l := range v.Locks {
+			lockRows(w, &l, v.At)
 		}
 		w.Flush()
 	}
@@ -54,12 +28,37 @@ func Locks(out io.Writer, v *view.View) {
 	}
 }
 
+// lockRows writes a row for each holder of a lock, or one if it has none.
+func lockRows(w io.Writer, l *view.Lock, at time.Time) {
+	name, waiting := l.Name, fmt.Sprint(len(l.Waiters)+l.More)
+	switch holders := Holders(l); {
+	case len(holders) > 0:
+		for _, h := range holders {
+			lease := "-"
+			if !h.Deadline.IsZero() {
+				lease = Age(h.Deadline.Sub(at))
+			}
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%v\t%s\t%s\n", name, h.Peer, Age(at.Sub(h.Since)), lease, h.Token, waiting, holderText(&h))
+			name, waiting = "", ""
+		}
+	case l.Lent != nil:
+		fmt.Fprintf(w, "%s\t%s?\t-\t%s\t-\t%s\t\n", name, l.Lent.Peer, Age(l.Lent.Until.Sub(at)), waiting)
+	default:
+		fmt.Fprintf(w, "%s\t-\t-\t-\t-\t%s\t\n", name, waiting)
+	}
+}
+
+// Holders lists who holds a lock, alone or with others.
+func Holders(l *view.Lock) []view.Holder {
+	if len(l.Sharers) == 0 && l.Holder != nil {
+		return []view.Holder{*l.Holder}
+	}
+	return l.Sharers
+}
+
 // holderText says who holds a lock, and what is special about that.
 func holderText(h *view.Holder) string {
-	by := h.Label
-	if h.Share != "" {
-		by = join(by, ShareText(h.Share))
-	}
+	by := withShare(h.Label, h.Share)
 	if h.Silent {
 		by = join(by, "its peer does not answer")
 	}
@@ -69,13 +68,15 @@ func holderText(h *view.Holder) string {
 	return by
 }
 
-// ShareText says how much of a lock somebody takes.
-func ShareText(share string) string {
-	take, of, limited := strings.Cut(share, "/")
-	if !limited {
-		return "shared"
+// withShare adds to a label how much of a lock somebody takes, unless that is all of it.
+func withShare(label, share string) string {
+	switch take, of, limited := strings.Cut(share, "/"); {
+	case limited:
+		return join(label, take+" of "+of+" slots")
+	case share != "":
+		return join(label, "shared")
 	}
-	return fmt.Sprintf("%s of %s slots", take, of)
+	return label
 }
 
 func join(a, b string) string {
@@ -116,7 +117,7 @@ func Why(out io.Writer, v *view.View, name string) {
 		fmt.Fprintln(out, "waiting, in this order as far as is known:")
 		w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 		for i, waiter := range l.Waiters {
-			fmt.Fprintf(w, "  %d\tat %s\tfor %s\t%s\t%s\n", i+1, waiter.Peer, Age(v.At.Sub(waiter.Since)), waitText(&l, i), waiterText(&waiter))
+			fmt.Fprintf(w, "  %d\tat %s\tfor %s\t%s\t%s\n", i+1, waiter.Peer, Age(v.At.Sub(waiter.Since)), waitText(&l, i), withShare(waiter.Label, waiter.Share))
 		}
 		w.Flush()
 	}
@@ -136,13 +137,6 @@ func whyShared(out io.Writer, v *view.View, l *view.Lock) {
 		fmt.Fprintf(w, "  at %s\tfor %s\ttoken %d\tlease %s\t%s\n", h.Peer, Age(v.At.Sub(h.Since)), h.Token, Precise(h.Deadline.Sub(v.At)), holderText(h))
 	}
 	w.Flush()
-}
-
-func waiterText(w *view.Waiter) string {
-	if w.Share == "" {
-		return w.Label
-	}
-	return join(w.Label, ShareText(w.Share))
 }
 
 // leaseText says how long a holder can stay.
@@ -168,12 +162,8 @@ func waitText(l *view.Lock, i int) string {
 	if len(w.WaitsFor) > 0 {
 		return "for a message of " + strings.Join(w.WaitsFor, ", ")
 	}
-	for _, before := range l.Waiters[:i] {
-		if before.Peer == w.Peer {
-			return "for those before it"
-		}
-	}
-	if l.Holder != nil && l.Holder.Peer == w.Peer && len(l.Sharers) == 0 {
+	first := !slices.ContainsFunc(l.Waiters[:i], func(before view.Waiter) bool { return before.Peer == w.Peer })
+	if first && l.Holder != nil && l.Holder.Peer == w.Peer && len(l.Sharers) == 0 {
 		return "for the holder, at its own peer"
 	}
 	return "for those before it"

@@ -32,7 +32,7 @@ func Status(out io.Writer, s *conch.Status, unready string, v *view.View) error 
 
 // upVoters lists the voters that are up.
 func upVoters(s *conch.Status) (names []string) {
-	for _, p := range append([]conch.PeerStatus{*Self(s)}, s.Peers...) {
+	for _, p := range Everybody(s) {
 		if p.Up && p.Voter {
 			names = append(names, p.Name)
 		}
@@ -62,7 +62,7 @@ func Peers(out io.Writer, s *conch.Status, at time.Time) error {
 	if s.Abstains > 0 {
 		remark += fmt.Sprintf("; has just started: grants nothing for another %s", s.Abstains.Round(time.Millisecond))
 	}
-	row(Self(s), "up", "-", remark)
+	row(&Everybody(s)[0], "up", "-", remark)
 	for _, p := range s.Peers {
 		state, trip := "down", "-"
 		var remarks []string
@@ -93,9 +93,10 @@ func until(p *conch.PeerStatus) string {
 	return "-"
 }
 
-// Self is the peer that was asked, as one among the others.
-func Self(s *conch.Status) *conch.PeerStatus {
-	return &conch.PeerStatus{Name: s.Name, Addr: s.Addr, Voter: s.Voter, Incarnation: s.Incarnation, Up: true, Since: s.Since, CertificateEnds: s.CertificateEnds}
+// Everybody lists the peer that was asked, and then the others.
+func Everybody(s *conch.Status) []conch.PeerStatus {
+	self := conch.PeerStatus{Name: s.Name, Addr: s.Addr, Voter: s.Voter, Incarnation: s.Incarnation, Up: true, Since: s.Since, CertificateEnds: s.CertificateEnds}
+	return append([]conch.PeerStatus{self}, s.Peers...)
 }
 
 // refusedHint says, behind the reason why a peer on another machine is down, what to look at.
