@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -64,12 +66,12 @@ func (o *adminOptions) check(cmd *cobra.Command) error {
 type admin struct {
 	listener net.Listener
 	registry *prometheus.Registry
-	server   *http.Server
-	page     bool     // it shows the locks of the cluster
-	secure   bool     // it has certificates
-	names    []string // of this machine
+	server   *http.Server // nil before serve
+	page     bool         // it serves the page, which shows all locks with their labels
+	secure   bool         // it has certificates
+	names    []string     // of this machine
 	rules    *ruleKeeper
-	done     chan struct{} // closed when serve has ended; nil before it
+	serving  sync.WaitGroup
 }
 
 // Bounds on what clients may cost a peer that has other things to do.
@@ -93,14 +95,10 @@ func (o *adminOptions) listen(cfg *conch.Config, door local.Door) (*admin, error
 		// about to have. So it is not bad usage, and a service manager tries again.
 		return nil, fmt.Errorf("--admin: %w", err)
 	}
-	locks := o.locks
-	if locks == 0 {
-		locks = -1
-	}
-	m := metrics.New(metrics.Options{Locks: locks})
+	m := metrics.New(metrics.Options{Locks: cmp.Or(o.locks, -1)}) // there, 0 is the default
 	cfg.Observer = m
 	host, _, _ := net.SplitHostPort(o.addr)
-	a := &admin{listener: l, registry: prometheus.NewRegistry(), names: []string{host}, secure: door.Certs != nil}
+	a := &admin{listener: l, registry: prometheus.NewRegistry(), names: []string{host}, page: o.locks > 0, secure: door.Certs != nil}
 	if name, err := os.Hostname(); err == nil {
 		a.names = append(a.names, name)
 	}
@@ -119,8 +117,13 @@ func (a *admin) serve(peer *conch.Peer, rules *ruleKeeper, logger *slog.Logger, 
 		return
 	}
 	a.rules = rules
+	mux, paths := adminHandler(peer, a.registry), "/metrics, /healthz, /readyz, /debug/pprof/"
+	if a.page {
+		mux.Handle(pagePath, pageHandler(peer))
+		paths += ", " + pagePath
+	}
 	a.server = &http.Server{
-		Handler:        a.guard(a.withPage(peer, adminHandler(peer, a.registry))),
+		Handler:        a.guard(mux),
 		ConnContext:    service.WithConn,
 		ReadTimeout:    adminTime,
 		WriteTimeout:   adminTime, // package pprof adds the time that a profile takes
@@ -129,18 +132,16 @@ func (a *admin) serve(peer *conch.Peer, rules *ruleKeeper, logger *slog.Logger, 
 		ConnState:      atMost(adminConns),
 		ErrorLog:       slog.NewLogLogger(logger.Handler(), slog.LevelWarn),
 	}
-	a.done = make(chan struct{})
-	go func() {
-		defer close(a.done)
+	a.serving.Go(func() {
 		if err := a.server.Serve(a.listener); !errors.Is(err, http.ErrServerClosed) {
 			logger.Error("--admin no longer serves", "error", err)
 		}
-	}()
+	})
 	scheme := "http"
 	if a.secure {
 		scheme = "https"
 	}
-	out.printf("%s serves metrics and health at %s://%s: %s", peer.Name(), scheme, a.listener.Addr(), a.paths())
+	out.printf("%s serves metrics and health at %s://%s: %s", peer.Name(), scheme, a.listener.Addr(), paths)
 }
 
 // Close ends what is under way, and gives the address back.
@@ -148,11 +149,11 @@ func (a *admin) Close() error {
 	switch {
 	case a == nil:
 		return nil
-	case a.done == nil:
+	case a.server == nil:
 		return a.listener.Close()
 	}
 	err := a.server.Close()
-	<-a.done
+	a.serving.Wait()
 	return err
 }
 
@@ -172,7 +173,7 @@ func atMost(n int64) func(net.Conn, http.ConnState) {
 }
 
 // adminHandler answers GET and HEAD, and nothing else.
-func adminHandler(peer *conch.Peer, from prometheus.Gatherer) http.Handler {
+func adminHandler(peer *conch.Peer, from prometheus.Gatherer) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(from, promhttp.HandlerOpts{MaxRequestsInFlight: adminScrapes}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, "the peer runs", peer.Err()) })

@@ -83,8 +83,8 @@ func (c *config) locate(err error) error {
 
 // place does that for one error, and returns the key of the file that it is about, if any.
 func (c *config) place(err error) (key string, located error) {
-	var wrong *flagError
-	if !errors.As(err, &wrong) {
+	wrong, ok := errors.AsType[*flagError](err)
+	if !ok {
 		return "", err
 	}
 	line := c.lines[wrong.flag]
@@ -95,8 +95,7 @@ func (c *config) place(err error) (key string, located error) {
 		return "", err
 	}
 	located = fmt.Errorf("%s:%d: %s%w", c.path, line, wrong.flag, wrong.what)
-	var coded exit.Error
-	if errors.As(err, &coded) {
+	if coded, ok := errors.AsType[exit.Error](err); ok {
 		located = exit.With(coded.Code, located)
 	}
 	return wrong.flag, located

@@ -52,38 +52,20 @@ func (c *config) parse(text []byte, flags *pflag.FlagSet) []error {
 		}
 		c.lines[name] = at.keys[key]
 		flag.Changed = true // even if it is wrong: then it is not missing, too
+		before := len(wrong)
 		if key == peersTable {
-			if misplaced := misplaced(values, flags); misplaced != "" {
-				c.wrong[name] = true
-				report(at.peers[misplaced], fmt.Errorf("%s is a key of its own: write it above [peers]", misplaced))
-				continue
-			}
-			c.readPeers(values[key], flag, at, func(line int, err error) { c.wrong[name] = true; report(line, err) })
+			c.readPeers(values, flags, at, report)
 		} else if err := setFlag(flag, values[key]); err != nil {
-			c.wrong[name] = true
 			report(at.keys[key], err)
 		}
+		c.wrong[name] = len(wrong) > before
 	}
 	return wrong
 }
 
-// misplaced returns a key that was written below [peers], where it would be one peer
-// more; "" if there is none. A peer may be called like a key: then it is this one, or
-// named among the voters.
-func misplaced(values map[string]any, flags *pflag.FlagSet) string {
-	table, _ := values[peersTable].(map[string]any)
-	voters, _ := values["voters"].([]any)
-	for _, name := range slices.Sorted(maps.Keys(table)) {
-		if flags.Lookup(name) != nil && !notInFile(name) && values["name"] != name && !slices.Contains(voters, any(name)) {
-			return name
-		}
-	}
-	return ""
-}
-
 // readPeers reads the table of peers.
-func (c *config) readPeers(value any, flag *pflag.Flag, at places, report func(line int, err error)) {
-	table, ok := value.(map[string]any)
+func (c *config) readPeers(values map[string]any, flags *pflag.FlagSet, at places, report func(line int, err error)) {
+	table, ok := values[peersTable].(map[string]any)
 	if !ok {
 		report(at.keys[peersTable], errors.New(`write a table, as in [peers] and then a = "10.0.0.1:7400"`))
 		return
@@ -92,8 +74,18 @@ func (c *config) readPeers(value any, flag *pflag.Flag, at places, report func(l
 		report(at.keys[peersTable], errors.New(`no peers; write one per line, as in a = "10.0.0.1:7400"`))
 		return
 	}
+	// A key that was written below [peers] would be one peer more. A peer may be called like a
+	// key: then it is this one, or named among the voters.
+	names := slices.Sorted(maps.Keys(table))
+	voters, _ := values["voters"].([]any)
+	for _, name := range names {
+		if flags.Lookup(name) != nil && !notInFile(name) && values["name"] != name && !slices.Contains(voters, any(name)) {
+			report(at.peers[name], fmt.Errorf("%s is a key of its own: write it above [peers]", name))
+			return
+		}
+	}
 	var list []string
-	for _, peer := range slices.Sorted(maps.Keys(table)) {
+	for _, peer := range names {
 		line := at.peers[peer]
 		addr, ok := table[peer].(string)
 		if !ok {
@@ -107,7 +99,7 @@ func (c *config) readPeers(value any, flag *pflag.Flag, at places, report func(l
 		c.lines[peersTable+"."+peer] = line
 		list = append(list, peer+"="+addr)
 	}
-	if err := flag.Value.(pflag.SliceValue).Replace(list); err != nil {
+	if err := flags.Lookup("peer").Value.(pflag.SliceValue).Replace(list); err != nil {
 		report(at.keys[peersTable], err)
 	}
 }

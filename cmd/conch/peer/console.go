@@ -39,10 +39,6 @@ type typedLock struct {
 	cancel context.CancelFunc // ends the waiting
 }
 
-func newConsole(peer *conch.Peer, out *lines, quit func()) *console {
-	return &console{peer: peer, out: out, quit: quit, locks: make(map[string]*typedLock)}
-}
-
 // read carries out commands until the input ends, which ends nothing else.
 func (c *console) read(ctx context.Context, in io.Reader) {
 	scanner := bufio.NewScanner(in)

@@ -100,7 +100,7 @@ func jobsPeerMain(args []string) int {
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT) // jobs decide when it ends
 	outliveReaders()
 	var err error
-	if len(args) > 0 && args[0] == orphan {
+	if args[0] == orphan {
 		keepFiles()
 		err = startJobsPeer(os.Stdout, os.Stderr, args[1:]).Start()
 	} else {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/cmd/conch/show"
 )
 
 // notifier tells the service manager that has started this process how it is, as
@@ -76,12 +77,7 @@ func (n *notifier) run(ctx context.Context, peer observed, algorithm string) {
 	if n == nil {
 		return
 	}
-	var tick <-chan time.Time
-	if n.watchdog > 0 {
-		ticker := time.NewTicker(n.watchdog / 2)
-		defer ticker.Stop()
-		tick = ticker.C
-	}
+	tick := time.Tick(n.watchdog / 2) // nil without a watchdog
 	said, ready := "", false
 	for {
 		changed := peer.PeersChanged() // before Status, so that no change is missed
@@ -111,11 +107,8 @@ func (n *notifier) run(ctx context.Context, peer observed, algorithm string) {
 
 // statusLine says in one line who is there, this peer included.
 func statusLine(s conch.Status, algorithm string) string {
-	voters, votes, up := 0, 0, 1
-	if s.Voter {
-		voters, votes = 1, 1
-	}
-	for _, p := range s.Peers {
+	voters, votes, up := 0, 0, 0
+	for _, p := range show.Everybody(&s) {
 		if p.Up {
 			up++
 		}

@@ -93,15 +93,10 @@ func (o *Options) verify(cmd *cobra.Command) error {
 
 // check finds what is wrong with single flags, all of it.
 func (o *Options) check(cmd *cobra.Command) error {
-	var wrong problems
-	wrong = append(wrong, o.section.check(cmd)...)
-	if err := algo.PeerName(o.Name).Check(); err != nil {
-		wrong.add("name", ": %w", err)
-	}
+	wrong := o.section.check(cmd)
+	wrong.check("name", algo.PeerName(o.Name).Check())
 	for _, name := range o.Voters {
-		if err := algo.PeerName(name).Check(); err != nil {
-			wrong.add("voters", ": %w", err)
-		}
+		wrong.check("voters", algo.PeerName(name).Check())
 	}
 	most := cmp.Or(o.TTL, conch.DefaultTTL) / 3
 	switch {
@@ -127,20 +122,14 @@ func (o *Options) check(cmd *cobra.Command) error {
 		wrong.add("socket-mode", ": %w", err)
 	}
 	if o.serve != "" {
-		if err := local.CheckTCP(o.serve, o.TLS != (conch.TLS{})); err != nil {
-			wrong.add("serve", ": %w", err)
-		}
+		wrong.check("serve", local.CheckTCP(o.serve, o.TLS != (conch.TLS{})))
 	}
 	if _, _, err := rules.Open(o.rules, rules.OnMachine); err != nil {
 		wrong = append(wrong, wrongRules(err))
 	}
-	if err := o.admin.check(cmd); err != nil {
-		wrong = append(wrong, err)
-	}
+	wrong = append(wrong, o.admin.check(cmd))
 	if o.Advertise != "" {
-		if err := discovery.CheckAddr(o.Advertise); err != nil {
-			wrong.add("advertise", ": %w", err)
-		}
+		wrong.check("advertise", discovery.CheckAddr(o.Advertise))
 	}
 	return errors.Join(wrong...)
 }

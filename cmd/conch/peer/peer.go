@@ -141,12 +141,11 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 	}
 	out := &lines{w: cmd.OutOrStdout()}
 	out.printf("%s listens on %s; type help for the commands", peer.Name(), peer.Addr())
-	admin.showLocks(o.admin.locks > 0)
 	admin.serve(peer, rules, notices.Logger(), out)
 
-	console := newConsole(peer, out, cancel)
+	console := &console{peer: peer, out: out, quit: cancel, locks: make(map[string]*typedLock)}
 	go console.read(ctx, cmd.InOrStdin()) // a read of stdin cannot be interrupted: left behind at exit
-	worked := make(chan error, 1)
+	failed := make(chan error, 1)
 	var working sync.WaitGroup
 	working.Go(func() {
 		if text := o.onLoopback(ctx, peer.Addr(), net.DefaultResolver.LookupNetIP); text != "" {
@@ -155,20 +154,17 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 	})
 	working.Go(func() { manager.run(ctx, peer, cmp.Or(o.Algorithm, roster.Default)) })
 	if o.section.every > 0 {
-		working.Go(func() { worked <- enterRepeatedly(ctx, peer, o.section, out) })
+		working.Go(func() {
+			if err := enterRepeatedly(ctx, peer, o.section, out); err != nil {
+				failed <- err
+			} // else all entries are made: stay and answer
+		})
 	}
 	select {
 	case <-ctx.Done():
 	case <-peer.Done():
 		err = peer.Err()
-	case err = <-worked:
-		if err == nil {
-			select { // all entries made: stay and answer
-			case <-ctx.Done():
-			case <-peer.Done():
-				err = peer.Err()
-			}
-		}
+	case err = <-failed:
 	}
 	cancel()
 	working.Wait() // it leaves the section itself: Close would let the next one in before that

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -157,13 +158,9 @@ func (o sectionOptions) write(what, name string, token conch.Token) error {
 
 // random returns the peer's source of chance. Peers of one seed differ by name.
 func (o sectionOptions) random(name string) *rand.Rand {
-	seed := o.seed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
 	h := fnv.New64a()
 	h.Write([]byte(name))
-	return rand.New(rand.NewPCG(seed, h.Sum64()))
+	return rand.New(rand.NewPCG(cmp.Or(o.seed, rand.Uint64()), h.Sum64()))
 }
 
 // around returns a duration between half and one and a half of d.
@@ -173,10 +170,8 @@ func around(random *rand.Rand, d time.Duration) time.Duration {
 
 // pause waits for d, and says whether ctx let it.
 func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 		return true
 	case <-ctx.Done():
 		return false

@@ -25,9 +25,7 @@ func (o *Options) addSerf(f *pflag.FlagSet) {
 func (o *Options) completeSerf() error {
 	var wrong problems
 	for _, addr := range o.gossip.Join {
-		if err := discovery.CheckAddr(addr); err != nil {
-			wrong.add("join", ": %w", err)
-		}
+		wrong.check("join", discovery.CheckAddr(addr))
 	}
 	if len(o.Voters) == 0 {
 		flag := "join"
@@ -42,9 +40,7 @@ func (o *Options) completeSerf() error {
 		}
 	}
 	if o.gossip.Advertise != "" {
-		if err := discovery.CheckAddr(o.gossip.Advertise); err != nil {
-			wrong.add("serf-advertise", ": %w", err)
-		}
+		wrong.check("serf-advertise", discovery.CheckAddr(o.gossip.Advertise))
 	}
 	var err error
 	if o.gossip.Network, err = serf.ParseNetwork(o.network); err != nil {

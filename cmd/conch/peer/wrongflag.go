@@ -35,6 +35,13 @@ func (p *problems) add(flag, format string, args ...any) {
 	*p = append(*p, wrongFlag(flag, format, args...))
 }
 
+// check notes an error about a flag, if there is one.
+func (p *problems) check(flag string, err error) {
+	if err != nil {
+		p.add(flag, ": %w", err)
+	}
+}
+
 // Join joins the cluster. Its errors name flags, not the fields of conch.Config.
 func (o *Options) Join(ctx context.Context) (*conch.Peer, error) {
 	p, err := conch.Join(ctx, o.Config)
@@ -46,8 +53,8 @@ func (o *Options) Join(ctx context.Context) (*conch.Peer, error) {
 
 // ofFlag is an error of conch.Join or conch.Config.Check, as it is said of flags.
 func (o *Options) ofFlag(err error) error {
-	var wrong *conch.ConfigError
-	if !errors.As(err, &wrong) {
+	wrong, ok := errors.AsType[*conch.ConfigError](err)
+	if !ok {
 		return errors.New(strings.TrimPrefix(err.Error(), "conch: "))
 	}
 	if flag := o.flagOf(wrong.Field); flag != "" {
