@@ -45,8 +45,7 @@ func Parse(name string, file []byte) (text []byte, values map[string]any, err er
 	}
 	if err := toml.Unmarshal(text, &values); err != nil {
 		line := 1
-		var at *toml.DecodeError
-		if errors.As(err, &at) {
+		if at, ok := errors.AsType[*toml.DecodeError](err); ok {
 			line, _ = at.Position()
 		}
 		return nil, nil, fmt.Errorf("%s:%d: %s", name, line, cmp.Or(meant(text, line), strings.TrimPrefix(err.Error(), "toml: ")))

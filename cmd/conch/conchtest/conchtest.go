@@ -61,11 +61,10 @@ func Refuses(t *testing.T, root *cobra.Command, line string, code int, want stri
 // net, for a word on what was missing.
 func Wait(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	limit, tick := time.After(5*time.Minute), time.NewTicker(10*time.Millisecond)
-	defer tick.Stop()
+	limit, tick := time.After(5*time.Minute), time.Tick(10*time.Millisecond)
 	for !holds() {
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-limit:
 			t.Fatalf("waited in vain for %s", what)
 		}

@@ -50,15 +50,8 @@ func (s *Serving) serve(cmd *cobra.Command, c page.Config, moment string, api ht
 	if !s.noBrowser {
 		openBrowser(address.String())
 	}
-	done := make(chan error, 1)
-	go func() { done <- server.Serve(l) }()
-	select {
-	case err := <-done:
-		return err
-	case <-cmd.Context().Done():
-	}
-	_ = server.Close() // ends Serve
-	if err := <-done; !errors.Is(err, http.ErrServerClosed) {
+	defer context.AfterFunc(cmd.Context(), func() { server.Close() })()
+	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil

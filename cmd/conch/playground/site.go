@@ -1,6 +1,7 @@
 package playground
 
 import (
+	"bytes"
 	"compress/gzip"
 	"context"
 	"encoding/json"
@@ -69,19 +70,11 @@ func buildEngine(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	packed, err := os.Create(wasm + ".gz")
-	if err != nil {
-		return err
-	}
-	defer packed.Close()
-	z, err := gzip.NewWriterLevel(packed, gzip.BestCompression)
-	if err != nil {
-		return err
-	}
-	if _, err := z.Write(code); err != nil {
-		return err
-	}
-	if err := errors.Join(z.Close(), packed.Close()); err != nil {
+	var packed bytes.Buffer                                    // it takes whatever is written
+	z, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // the level is one that there is
+	z.Write(code)
+	z.Close()
+	if err := os.WriteFile(wasm+".gz", packed.Bytes(), 0o666); err != nil {
 		return err
 	}
 	glue, err := os.ReadFile(filepath.Join(root, "lib", "wasm", "wasm_exec.js"))

@@ -2,6 +2,7 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -128,11 +129,7 @@ func write(w http.ResponseWriter, to *http.ResponseController, n News) bool {
 func peerOf(s conch.Status) *Peer {
 	p := &Peer{Name: s.Name, Voter: s.Voter, Algorithm: s.Algorithm, Links: []Link{}}
 	for _, o := range s.Peers {
-		l := Link{Name: o.Name, Voter: o.Voter, Up: o.Up, Reason: o.Reason}
-		if o.Suspected != "" {
-			l.Reason = o.Suspected
-		}
-		p.Links = append(p.Links, l)
+		p.Links = append(p.Links, Link{Name: o.Name, Voter: o.Voter, Up: o.Up, Reason: cmp.Or(o.Suspected, o.Reason)})
 	}
 	return p
 }
