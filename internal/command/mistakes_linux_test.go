@@ -12,7 +12,7 @@ var seeded = flag.Bool("mistakes", false, "break the package on purpose, and see
 // mistakes are rules of this package, each broken on purpose, and the tests that
 // must notice.
 var mistakes = []struct{ what, tests, file, old, new string }{
-	{"SIGTERM is all", "LeaseEnds", "end_unix.go", "if r.forfeited || o == kill {", "if r.forfeited {"},
+	{"SIGTERM is all", "LeaseEnds|HoldEnds", "end_unix.go", "if r.forfeited || o == kill {", "if r.forfeited {"},
 	{"SIGKILL comes when the lease ends", "Watch", "watch.go", "last := deadline.Add(-w.margin())", "last := deadline"},
 	{"only the command is ended, not its group", "HoldEnds|LeftBehind|Signals", "run_unix.go", "unix.Kill(-r.group, sig)", "unix.Kill(r.group, sig)"},
 	{"orphans are not adopted", "Daemons|LeftBehind", "tree_linux.go", "unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == nil", "true"},
