@@ -22,6 +22,8 @@ var (
 	ErrSilent = board.ErrSilent
 	// ErrOtherToken means that the lock is held, but with a different token.
 	ErrOtherToken = board.ErrOther
+	// ErrShared means that several share the lock, so EndAnyHold ends none of them.
+	ErrShared = board.ErrShared
 )
 
 // Look asks all peers what they know about a lock or, if the name is empty, about all
@@ -103,7 +105,7 @@ func (p *Peer) EndHold(ctx context.Context, lock string, token Token, r Request)
 
 // EndAnyHold is like EndHold, but ends the current hold of the lock, whatever its
 // token. This may be a later hold than the one the caller has in mind. If several share the
-// lock, EndAnyHold ends none of them: use EndHold.
+// lock, EndAnyHold ends none of them, and the error wraps ErrShared: use EndHold.
 func (p *Peer) EndAnyHold(ctx context.Context, lock string, r Request) (view.Holder, error) {
 	return p.end(ctx, lock, 0, r)
 }

@@ -84,7 +84,8 @@ func (c *Client) EndHold(ctx context.Context, lock string, token conch.Token, r 
 }
 
 // EndAnyHold is like EndHold, but ends the current hold of the lock, whatever its
-// token. This may be a later hold than the one the caller has in mind.
+// token. This may be a later hold than the one the caller has in mind. If several share the
+// lock, EndAnyHold ends none of them, and the error wraps conch.ErrShared.
 func (c *Client) EndAnyHold(ctx context.Context, lock string, r conch.Request) (view.Holder, error) {
 	return c.end(ctx, lock, 0, r)
 }
@@ -102,7 +103,7 @@ func (c *Client) refusal(err error) error {
 	if !errors.As(err, &answer) || !answer.IsRemote() || answer.Code() == connect.CodePermissionDenied {
 		return c.wire.Explain(err)
 	}
-	for _, known := range []error{conch.ErrNotHeld, conch.ErrSilent, conch.ErrOtherToken} {
+	for _, known := range []error{conch.ErrNotHeld, conch.ErrSilent, conch.ErrOtherToken, conch.ErrShared} {
 		if lock, more, ok := strings.Cut(answer.Message(), `": `+known.Error()); ok {
 			return fmt.Errorf(`%s": %w%s`, lock, known, more)
 		}

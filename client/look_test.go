@@ -87,6 +87,24 @@ func TestSeeAndSteer(t *testing.T) {
 	}
 }
 
+// Of several holders none is ended without its token.
+func TestEndAnyHoldOfSeveral(t *testing.T) {
+	t.Parallel()
+	peers, addrs := peersOf(t, 1, time.Hour)
+	for range 2 {
+		if _, err := peers[0].RWMutex("x").RLock(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const want = `conch: lock "x": several share it, 2 of them: give the token of the one that is meant`
+	for _, see := range []both{peers[0], newClient(t, addrs[0])} {
+		_, err := see.EndAnyHold(t.Context(), "x", conch.Request{By: "me", Reason: "it hangs"})
+		if !errors.Is(err, conch.ErrShared) || err.Error() != want {
+			t.Errorf("%T: %v", see, err)
+		}
+	}
+}
+
 // A client knows the whole status of its peer.
 func TestStatus(t *testing.T) {
 	t.Parallel()
