@@ -81,7 +81,10 @@ func (l *Log) write(line any) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("the audit log cannot be written: %w", err)
 	}
-	if dir, err := os.Open(filepath.Dir(l.path)); missing != nil && err == nil {
+	if missing == nil {
+		return nil
+	}
+	if dir, err := os.Open(filepath.Dir(l.path)); err == nil {
 		defer dir.Close()
 		dir.Sync() // as well as the system can: so the file is there after a power cut
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -86,5 +87,24 @@ func TestNoDisk(t *testing.T) {
 	r.Close()
 	if err := l.End("done", End{Lock: "x"}); err == nil || !strings.Contains(err.Error(), "cannot be written") {
 		t.Error(err)
+	}
+}
+
+// An entry leaves no file open.
+func TestNothingStaysOpen(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // the collector would close it
+	l := New("a", t.TempDir(), slog.New(slog.DiscardHandler))
+	openAfterEntry := func() int {
+		if err := l.End("done", End{}); err != nil {
+			t.Fatal(err)
+		}
+		open, err := os.ReadDir("/proc/self/fd")
+		if err != nil {
+			t.Skip(err)
+		}
+		return len(open)
+	}
+	if first, second := openAfterEntry(), openAfterEntry(); second > first {
+		t.Errorf("%d files are open, after %d", second, first)
 	}
 }
