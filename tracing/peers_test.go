@@ -2,6 +2,7 @@ package tracing_test
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -140,5 +141,19 @@ func TestLinks(t *testing.T) {
 	want("a", third)
 	if err := fourth.Unlock(); err != nil {
 		t.Error(err)
+	}
+}
+
+// Do records a run that has succeeded, and no other.
+func TestDoOnce(t *testing.T) {
+	t.Parallel()
+	a, _ := pair(t)
+	m := tracing.New(a.Mutex("x"), tracing.Options{})
+	failed := errors.New("failed")
+	for i, run := range []struct{ result, want error }{{failed, failed}, {nil, nil}, {nil, conch.ErrDone}} {
+		err := m.Do(t.Context(), func(context.Context, conch.Token) error { return run.result }, conch.Once("key"))
+		if !errors.Is(err, run.want) {
+			t.Errorf("run %d: got %v, want %v", i+1, err, run.want)
+		}
 	}
 }

@@ -157,6 +157,9 @@ func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, token conch.
 	defer cancel(nil)
 	defer context.AfterFunc(hold.Context(), func() { cancel(context.Cause(hold.Context())) })()
 	err = f(within, hold.Token())
+	if err == nil {
+		err = hold.complete()
+	}
 	unlocked = true
 	return errors.Join(err, hold.Unlock())
 }
@@ -174,6 +177,15 @@ type Hold struct {
 // from the context that was passed to Lock.
 func (h *Hold) Context() context.Context {
 	return trace.ContextWithSpan(h.Hold.Context(), h.span)
+}
+
+// complete records the run, if the lock was acquired for one.
+func (h *Hold) complete() error {
+	err := h.Complete(context.Background()) // it ends with the hold
+	if errors.Unwrap(err) == errors.ErrUnsupported {
+		return nil
+	}
+	return err
 }
 
 // Unlock is like [conch.Hold.Unlock], and ends the span.
