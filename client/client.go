@@ -40,7 +40,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/local"
@@ -282,7 +281,7 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Options) (lo
 			<-ctx.Done() // the peer was told of its deadline, and has a clock of its own
 			return nil, context.Cause(ctx)
 		case !temporary(err):
-			return nil, explainShare(lock, err, c.wire.Explain(err))
+			return nil, c.explainShare(lock, err)
 		}
 		if !sleep(ctx, pause) {
 			return nil, cause(ctx, c.wire.Explain(err))
@@ -322,7 +321,7 @@ const (
 // cause says why a call gave up, and what stood in its way, if anything.
 func cause(ctx context.Context, err error) error {
 	why := context.Cause(ctx)
-	if err == nil || errors.Is(err, why) || errors.Is(err, ctx.Err()) {
+	if errors.Is(err, why) || errors.Is(err, ctx.Err()) {
 		return why
 	}
 	return fmt.Errorf("%w (%w)", why, err)
@@ -349,7 +348,7 @@ func (c *Client) attempt(ctx context.Context, lock string, o locker.Options) (*h
 		}
 		s.notice(err)
 		again = again || !local.Unsent(err)
-		if !temporary(err) || s.hasEnded() || !sleep(ctx, pause) { // else the same wish, in its place
+		if !temporary(err) || s.ctx.Err() != nil || !sleep(ctx, pause) { // else the same wish, in its place
 			if again {
 				s.giveUp(w.RequestId)
 			}
@@ -378,10 +377,8 @@ func (c *Client) progress(ctx context.Context, w *conchv1.AcquireRequest, tell l
 
 // sleep waits, and says whether ctx let it.
 func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 		return true
 	case <-ctx.Done():
 		return false
@@ -391,19 +388,9 @@ func sleep(ctx context.Context, d time.Duration) bool {
 // temporary says that a call may succeed when it is made again: nobody answered, or
 // the session has ended.
 func temporary(err error) bool {
-	var answer *connect.Error
-	if !errors.As(err, &answer) || !answer.IsRemote() {
+	code, _ := local.Answer(err)
+	if code == 0 {
 		return !errors.Is(err, conch.ErrClosed)
 	}
-	return answer.Code() == connect.CodeUnavailable || answer.Code() == connect.CodeNotFound
+	return code == connect.CodeUnavailable || code == connect.CodeNotFound
 }
-
-// errSession says that a session has ended.
-var errSession = errors.New("the session with the peer has ended")
-
-// slack is by how much a lease is taken for shorter, since the clocks of two
-// processes on one machine are one, but nothing is the same everywhere.
-func slack(d algo.Duration) algo.Duration { return d / 500 }
-
-// margin is the time before the end of a lease in which its holder is to stop.
-func margin(ttl time.Duration) time.Duration { return min(ttl/16, 100*time.Millisecond) }

@@ -37,7 +37,18 @@ type hold struct {
 	asked    chan struct{} // closed when by is set; nil until somebody asks for it
 	by       string        // who has asked it to give way, last
 	reason   string
+	changing chan struct{} // see turn; nil until somebody asks for it
 }
+
+// errSession says that a session has ended.
+var errSession = errors.New("the session with the peer has ended")
+
+// slack is by how much a lease is taken for shorter, since the clocks of two
+// processes on one machine are one, but nothing is the same everywhere.
+func slack(d algo.Duration) algo.Duration { return d / 500 }
+
+// margin is the time before the end of a lease in which its holder is to stop.
+func margin(ttl time.Duration) time.Duration { return min(ttl/16, 100*time.Millisecond) }
 
 // take takes over a lease that was granted to a wish.
 func (s *session) take(ctx context.Context, wish string, again bool, l *conchv1.Lease) (*hold, error) {
@@ -130,9 +141,7 @@ func (h *hold) look(now algo.Instant) {
 		left = time.Duration(h.deadline.Sub(now))
 	default:
 		delete(s.holds, h)
-		delete(s.turns, h)
-		s.over[h.wish] = true
-		s.hurry()
+		s.tellLater(h.wish, true)
 		return
 	}
 	if young := listenAfter - now.Sub(h.since); young > 0 {
@@ -188,18 +197,12 @@ func (h *hold) drop(lost bool) (there bool) {
 	ctx, cancel := context.WithTimeout(s.c.ctx, tellTime)
 	defer cancel()
 	answer, err := s.c.calls.Release(ctx, &conchv1.ReleaseRequest{Session: s.id, Lock: h.lock, Token: uint64(h.token), Lost: lost})
-	if err != nil {
-		s.notice(err)
-	}
+	s.notice(err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.turns, h)
-	if !s.ended {
-		delete(s.holds, h)
-		if err != nil || h.again {
-			s.over[h.wish] = lost
-			s.hurry()
-		}
+	delete(s.holds, h)
+	if err != nil || h.again {
+		s.tellLater(h.wish, lost)
 	}
 	return answer.GetLost()
 }
@@ -220,7 +223,6 @@ func (h *hold) tell() bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.turns, h)
 	delete(s.holds, h)
 	return true
 }

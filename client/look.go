@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/board"
+	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/view"
@@ -99,16 +100,16 @@ func (c *Client) end(ctx context.Context, lock string, token conch.Token, r conc
 // refusal returns the error that conch.Peer returns when it asks nobody or ends no hold: the
 // same words, and the same errors in them.
 func (c *Client) refusal(err error) error {
-	var answer *connect.Error
-	if !errors.As(err, &answer) || !answer.IsRemote() || answer.Code() == connect.CodePermissionDenied {
+	code, text := local.Answer(err)
+	if code == 0 || code == connect.CodePermissionDenied {
 		return c.wire.Explain(err)
 	}
 	for _, known := range []error{conch.ErrNotHeld, conch.ErrSilent, conch.ErrOtherToken, conch.ErrShared} {
-		if lock, more, ok := strings.Cut(answer.Message(), `": `+known.Error()); ok {
+		if lock, more, ok := strings.Cut(text, `": `+known.Error()); ok {
 			return fmt.Errorf(`%s": %w%s`, lock, known, more)
 		}
 	}
-	return errors.New(answer.Message())
+	return errors.New(text)
 }
 
 // Status returns what the peer knows now. See conch.Peer.Status. Peers older than this
@@ -150,28 +151,21 @@ func statusOf(r *conchv1.Roll, locks []*conchv1.LockStatus) conch.Status {
 		Name: self.GetName(), Listen: r.GetListen(), Addr: self.GetAddr(), Gossip: r.GetGossip(), Voter: self.GetVoter(),
 		Cluster: r.GetCluster(), Algorithm: r.GetAlgorithm(), TTL: r.GetTtl().AsDuration(),
 		Incarnation: self.GetIncarnation(), Since: self.GetSince().AsTime(), Abstains: r.GetAbstains().AsDuration(),
-	}
-	if t := self.GetCertificateEnds(); t != nil {
-		s.CertificateEnds = t.AsTime()
+		CertificateEnds: viewcodec.DecodeTime(self.GetCertificateEnds()),
 	}
 	for _, o := range r.GetOthers() {
 		s.Peers = append(s.Peers, conch.PeerStatus{
 			Name: o.GetName(), Addr: o.GetAddr(), Voter: o.GetVoter(), Incarnation: o.GetIncarnation(),
 			Up: o.GetUp(), Since: o.GetSince().AsTime(), Reason: o.GetReason(), Suspected: o.GetSuspected(), RoundTrip: o.GetRoundTrip().AsDuration(),
+			CertificateEnds: viewcodec.DecodeTime(o.GetCertificateEnds()),
 		})
-		if t := o.GetCertificateEnds(); t != nil {
-			s.Peers[len(s.Peers)-1].CertificateEnds = t.AsTime()
-		}
 	}
 	for _, l := range locks {
-		to := conch.LockStatus{
+		s.Locks = append(s.Locks, conch.LockStatus{
 			Name: l.GetName(), Held: l.GetHeld(), Token: conch.Token(l.GetToken()), Label: l.GetLabel(),
 			Since: l.GetSince().AsTime(), Waiters: int(l.GetWaiters()), WaitsFor: l.GetWaitsFor(),
-		}
-		if l.GetDeadline() != nil {
-			to.Deadline = l.GetDeadline().AsTime()
-		}
-		s.Locks = append(s.Locks, to)
+			Deadline: viewcodec.DecodeTime(l.GetDeadline()),
+		})
 	}
 	return s
 }

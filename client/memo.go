@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/memo"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
@@ -43,16 +43,10 @@ func (h *hold) keep(ctx context.Context, m *memo.Memo) error {
 func (h *hold) turn() chan struct{} {
 	h.s.mu.Lock()
 	defer h.s.mu.Unlock()
-	if !h.s.holds[h] { // the call is about to fail
-		return make(chan struct{}, 1)
+	if h.changing == nil {
+		h.changing = make(chan struct{}, 1)
 	}
-	if h.s.turns[h] == nil {
-		if h.s.turns == nil {
-			h.s.turns = make(map[*hold]chan struct{})
-		}
-		h.s.turns[h] = make(chan struct{}, 1)
-	}
-	return h.s.turns[h]
+	return h.changing
 }
 
 // waits returns how long the peer may take: a little less than ctx allows, so that it can say
@@ -75,16 +69,15 @@ func (h *hold) call(ctx context.Context, do func(context.Context) error) error {
 			return nil
 		}
 		h.s.notice(err)
-		var answer *connect.Error
-		switch {
+		switch code, text := local.Answer(err); {
 		case h.cause() != nil:
 			return h.cause()
 		case ctx.Err() != nil:
-			return cause(ctx, nil)
-		case errors.As(err, &answer) && answer.IsRemote() && answer.Code() == connect.CodeDeadlineExceeded:
-			return fmt.Errorf("%w%s", context.DeadlineExceeded, strings.TrimPrefix(answer.Message(), context.DeadlineExceeded.Error()))
-		case errors.As(err, &answer) && answer.IsRemote() && answer.Code() == connect.CodeFailedPrecondition:
-			return fmt.Errorf("%w: %s", conch.ErrLost, answer.Message())
+			return context.Cause(ctx)
+		case code == connect.CodeDeadlineExceeded:
+			return fmt.Errorf("%w%s", context.DeadlineExceeded, strings.TrimPrefix(text, context.DeadlineExceeded.Error()))
+		case code == connect.CodeFailedPrecondition:
+			return fmt.Errorf("%w: %s", conch.ErrLost, text)
 		case !temporary(err):
 			return h.s.c.wire.Explain(err)
 		}

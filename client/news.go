@@ -1,9 +1,6 @@
 package client
 
 import (
-	"context"
-	"time"
-
 	"connectrpc.com/connect/v2"
 
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -19,28 +16,19 @@ func (s *session) listen() {
 
 // hear shows a sign of life whenever there is news: the answer has it.
 func (s *session) hear() {
-	ctx, cancel := context.WithCancel(s.c.ctx)
-	defer cancel()
-	go func() {
-		select {
-		case <-s.done:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	for pause := retryMin; ; pause = min(2*pause, time.Second) {
-		stream, err := s.c.calls.Watch(ctx, &conchv1.WatchSessionRequest{Session: s.id})
+	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+		stream, err := s.c.calls.Watch(s.ctx, &conchv1.WatchSessionRequest{Session: s.id})
 		for err == nil {
 			if _, err = stream.Receive(); err == nil {
 				pause = retryMin
-				s.refresh(ctx) // if it fails, keepAlive goes on
+				s.refresh(s.ctx) // if it fails, keepAlive goes on
 			}
 		}
 		if connect.CodeOf(err) == connect.CodeUnimplemented {
 			return // an older peer; the signs of life bring the news, too
 		}
-		s.refresh(ctx) // it may be about to end
-		if !sleep(ctx, pause) {
+		s.refresh(s.ctx) // it may be about to end
+		if !sleep(s.ctx, pause) {
 			return
 		}
 	}

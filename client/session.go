@@ -30,7 +30,8 @@ type session struct {
 	c    *Client
 	id   string
 	ttl  time.Duration
-	done chan struct{} // closed when it has ended
+	ctx  context.Context // ends with it, or with the client
+	stop context.CancelFunc
 	news chan struct{} // tells keepAlive that a sign of life may be due earlier
 
 	mu        sync.Mutex
@@ -44,15 +45,15 @@ type session struct {
 	armed     algo.Instant    // by when it does, or earlier; Never if it is not set
 	freed     algo.Instant    // when a hold was given back, last
 	ended     bool
-	listening bool                    // for news of its holds
-	turns     map[*hold]chan struct{} // see memo.Access
+	listening bool // for news of its holds
 }
 
 func newSession(c *Client, id string, ttl time.Duration) *session {
 	s := &session{
-		c: c, id: id, ttl: ttl, done: make(chan struct{}), news: make(chan struct{}, 1),
+		c: c, id: id, ttl: ttl, news: make(chan struct{}, 1),
 		holds: make(map[*hold]bool), over: make(map[string]bool), shown: clock.Now(), armed: algo.Never,
 	}
+	s.ctx, s.stop = context.WithCancel(c.ctx)
 	s.alarm = time.AfterFunc(time.Hour, s.look)
 	s.alarm.Stop()
 	return s
@@ -77,15 +78,6 @@ func (s *session) arm(now algo.Instant, left time.Duration) {
 	if at := now.Add(algo.Duration(left)); at < s.armed {
 		s.armed = at
 		s.alarm.Reset(max(clock.Timer(left), tick))
-	}
-}
-
-func (s *session) hasEnded() bool {
-	select {
-	case <-s.done:
-		return true
-	default:
-		return false
 	}
 }
 
@@ -115,9 +107,7 @@ func (s *session) keepAlive() {
 		select {
 		case <-timer.C:
 		case <-s.news:
-		case <-s.done:
-			return
-		case <-s.c.ctx.Done():
+		case <-s.ctx.Done():
 			return
 		}
 		if s.next() < tick {
@@ -178,20 +168,20 @@ func (s *session) refresh(ctx context.Context) error {
 		s.notice(err)
 		return err
 	}
-	leases := make(map[algo.Token]map[string]*conchv1.Lease, len(answer.GetLeases()))
+	type held struct {
+		lock  string
+		token algo.Token
+	}
+	leases := make(map[held]*conchv1.Lease, len(answer.GetLeases()))
 	for _, l := range answer.GetLeases() {
-		t := algo.Token(l.GetToken())
-		if leases[t] == nil {
-			leases[t] = make(map[string]*conchv1.Lease)
-		}
-		leases[t][l.GetLock()] = l
+		leases[held{l.GetLock(), algo.Token(l.GetToken())}] = l
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.shown = max(s.shown, asked)
 	now := clock.Now()
 	for h := range s.holds {
-		switch l := leases[h.token][h.lock]; {
+		switch l := leases[held{h.lock, h.token}]; {
 		case h.why != nil: // what is lost stays lost
 		case l != nil:
 			h.extend(l, now)
@@ -206,30 +196,30 @@ func (s *session) refresh(ctx context.Context) error {
 // cancel tells the peer that a wish is over.
 func (s *session) cancel(ctx context.Context, id string, lost bool) error {
 	_, err := s.c.calls.Cancel(ctx, &conchv1.CancelRequest{Session: s.id, RequestId: id, Lost: lost})
-	if err != nil {
-		s.notice(err)
-	}
+	s.notice(err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err == nil || !temporary(err) {
 		delete(s.over, id)
 		return nil
 	}
+	s.tellLater(id, lost)
+	return err
+}
+
+// tellLater has the next sign of life come soon, and say that a wish is over. s.mu is held.
+func (s *session) tellLater(id string, lost bool) {
 	if !s.ended {
 		s.over[id] = lost
 		s.hurry()
 	}
-	return err
 }
 
 // unheard tells the peer again that a wish is over.
 func (s *session) unheard(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.ended {
-		s.over[id] = false
-		s.hurry()
-	}
+	s.tellLater(id, false)
 }
 
 // giveUp tells the peer at once that a wish is over.
@@ -241,7 +231,7 @@ func (s *session) giveUp(id string) {
 
 // notice ends the session if an error says that the peer does not know it any more.
 func (s *session) notice(err error) {
-	if connect.CodeOf(err) == connect.CodeNotFound {
+	if err != nil && connect.CodeOf(err) == connect.CodeNotFound {
 		s.c.forget(s)
 		s.lose(fmt.Errorf("%w: %s", conch.ErrLost, ended(err)))
 	}
@@ -251,8 +241,7 @@ func (s *session) notice(err error) {
 // they could open anew.
 func ended(err error) string {
 	text := err.Error()
-	var answer *connect.Error
-	if errors.As(err, &answer) {
+	if answer, ok := errors.AsType[*connect.Error](err); ok {
 		text = answer.Message()
 	}
 	if rest, ok := strings.CutPrefix(text, "no such session: it "); ok {
@@ -269,10 +258,10 @@ func (s *session) lose(why error) {
 		return
 	}
 	s.ended = true
-	close(s.done)
+	s.stop()
 	for h := range s.holds {
 		h.finish(why)
 	}
-	s.holds, s.over, s.turns = nil, nil, nil
+	s.holds, s.over = nil, nil
 	s.alarm.Stop()
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/locker"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
@@ -49,19 +50,16 @@ func (e *shareError) Unwrap() error { return e.is }
 
 // explainShare names the error of package conch if a lock was refused because of how others
 // share it.
-func explainShare(lock string, err, explained error) error {
-	var answer *connect.Error
-	if !errors.As(err, &answer) || !answer.IsRemote() {
-		return explained
-	}
-	text := strings.TrimPrefix(answer.Message(), fmt.Sprintf("conch: lock %q: ", lock)) // which the caller adds
-	switch answer.Code() {
+func (c *Client) explainShare(lock string, err error) error {
+	code, text := local.Answer(err)
+	text = strings.TrimPrefix(text, fmt.Sprintf("conch: lock %q: ", lock)) // which the caller adds
+	switch code {
 	case connect.CodeFailedPrecondition:
 		return &shareError{text, conch.ErrLimit}
 	case connect.CodeUnimplemented:
 		return &shareError{text, conch.ErrNotShared}
 	}
-	return explained
+	return c.wire.Explain(err)
 }
 
 // Lowest implements locker.Hold.

@@ -10,11 +10,10 @@ import (
 // What is kept for a hold whose memo has changed goes with the hold, however that ends.
 func TestTurnsEnd(t *testing.T) {
 	t.Parallel()
-	s := newSession(nil, "", time.Second)
+	s := newSession(&Client{ctx: t.Context()}, "", time.Second)
 	h := &hold{s: s}
 	s.holds[h], s.listening = true, true
-	h.turn()
-	if len(s.turns) != 1 {
+	if first := h.turn(); cap(first) != 1 || h.turn() != first {
 		t.Fatal("two callers could change the memo at once")
 	}
 	look := func() {
@@ -25,7 +24,7 @@ func TestTurnsEnd(t *testing.T) {
 	look() // its lease is over, which its holder learns
 	look()
 	h.turn() // by a holder who has not noticed
-	if len(s.turns) != 0 {
+	if len(s.holds) != 0 {
 		t.Error("the session keeps a hold that is lost")
 	}
 }

@@ -2,6 +2,7 @@ package local
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -163,10 +164,18 @@ func (a answered) Is(target error) bool { return target == a.is }
 // UnknownCall is how the answer of a peer begins that does not know a call.
 const UnknownCall = "this peer does not know the call "
 
+// Answer returns the code and the words with which the peer has refused a call. The code is 0
+// if the error is not an answer of the peer.
+func Answer(err error) (code connect.Code, text string) {
+	if answer, ok := errors.AsType[*connect.Error](err); ok && answer.IsRemote() {
+		return cmp.Or(answer.Code(), connect.CodeUnknown), answer.Message()
+	}
+	return 0, ""
+}
+
 // Explain says what is to be done about a call that failed.
 func (w *Wire) Explain(err error) error {
-	var answer *connect.Error
-	switch {
+	switch code, text := Answer(err); {
 	case err == nil:
 		return nil
 	case errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED):
@@ -177,16 +186,16 @@ func (w *Wire) Explain(err error) error {
 		return fmt.Errorf("%w at %s: start one with conch peer, or give the socket of a running one, which is unix:DIR/%s for a peer with --dir DIR (--addr, $%s)%s", ErrNoPeer, w.addr, SocketName, addrEnv, other)
 	case errors.Is(err, os.ErrPermission):
 		return fmt.Errorf("%w to this user: %s belongs to another user", ErrNoPeer, w.addr)
-	case errors.As(err, &answer) && answer.IsRemote() && answer.Code() == connect.CodeUnavailable:
-		return answered{fmt.Errorf("the peer at %s: %s", w.addr, answer.Message()), ErrNoPeer} // it is about to end
-	case errors.As(err, &answer) && answer.IsRemote() && answer.Code() == connect.CodePermissionDenied:
-		return answered{fmt.Errorf("the peer at %s: %s", w.addr, answer.Message()), ErrDenied}
-	case answer != nil && answer.IsRemote() && strings.HasPrefix(answer.Message(), UnknownCall):
+	case code == connect.CodeUnavailable:
+		return answered{fmt.Errorf("the peer at %s: %s", w.addr, text), ErrNoPeer} // it is about to end
+	case code == connect.CodePermissionDenied:
+		return answered{fmt.Errorf("the peer at %s: %s", w.addr, text), ErrDenied}
+	case strings.HasPrefix(text, UnknownCall):
 		return fmt.Errorf("the peer at %s runs an earlier version of Conch, which cannot do that: start it again with the present one", w.addr)
-	case answer != nil && answer.IsRemote():
-		return fmt.Errorf("the peer at %s: %s", w.addr, answer.Message())
+	case code != 0:
+		return fmt.Errorf("the peer at %s: %s", w.addr, text)
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
-	case answer != nil || err == io.EOF: // whatever is there, it is no peer, or not any more
+	case errors.As(err, new(*connect.Error)) || err == io.EOF: // whatever is there, it is no peer, or not any more
 		if why := w.refused.Load(); why != nil && *why != nil && *why != io.EOF {
 			err = *why
 		}

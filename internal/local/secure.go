@@ -53,10 +53,9 @@ type secured struct {
 	err    error         // why
 	work   sync.WaitGroup
 
-	mu     sync.Mutex
-	begun  map[net.Conn]struct{} // nil after Close
-	closed sync.Once
-	said   string // whom it has refused last, to say it once
+	mu    sync.Mutex
+	begun map[net.Conn]struct{} // nil after Close
+	said  string                // whom it has refused last, to say it once
 }
 
 // Secure has a listener accept only whom the door lets in.
@@ -197,15 +196,13 @@ func (s *secured) Accept() (net.Conn, error) {
 // Close implements net.Listener.
 func (s *secured) Close() error {
 	err := s.Listener.Close()
-	s.closed.Do(func() {
-		s.mu.Lock()
-		for conn := range s.begun {
-			conn.Close()
-		}
-		s.begun = nil
-		s.mu.Unlock()
-		s.work.Wait()
-	})
+	s.mu.Lock()
+	for conn := range s.begun {
+		conn.Close()
+	}
+	s.begun = nil
+	s.mu.Unlock()
+	s.work.Wait()
 	return err
 }
 

@@ -136,11 +136,10 @@ func removeLeft(path string) error {
 	}
 	switch err := knock(path); {
 	case refused(err):
-		err = os.Remove(path)
-		if errors.Is(err, os.ErrNotExist) {
-			err = nil
+		if err := os.Remove(path); !errors.Is(err, os.ErrNotExist) {
+			return err
 		}
-		return err
+		return nil
 	case errors.Is(err, os.ErrNotExist):
 		return nil
 	case errors.Is(err, os.ErrPermission):

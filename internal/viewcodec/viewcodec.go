@@ -14,12 +14,12 @@ import (
 
 // Encode returns the message that says what v says.
 func Encode(v *view.View) *conchv1.View {
-	to := &conchv1.View{Peer: v.Peer, At: stamp(v.At), More: uint32(v.More)}
+	to := &conchv1.View{Peer: v.Peer, At: EncodeTime(v.At), More: uint32(v.More)}
 	for i := range v.Locks {
 		to.Locks = append(to.Locks, encodeLock(&v.Locks[i]))
 	}
 	for _, s := range v.Silent {
-		to.Silent = append(to.Silent, &conchv1.Silent{Peer: s.Peer, Reason: s.Reason, Since: stamp(s.Since)})
+		to.Silent = append(to.Silent, &conchv1.Silent{Peer: s.Peer, Reason: s.Reason, Since: EncodeTime(s.Since)})
 	}
 	return to
 }
@@ -33,10 +33,10 @@ func encodeLock(l *view.Lock) *conchv1.Lock {
 		to.Sharers = append(to.Sharers, EncodeHolder(&l.Sharers[i]))
 	}
 	for _, w := range l.Waiters {
-		to.Waiters = append(to.Waiters, &conchv1.Waiter{Peer: w.Peer, Label: w.Label, Trace: w.Trace, Since: stamp(w.Since), Share: w.Share, WaitsFor: w.WaitsFor})
+		to.Waiters = append(to.Waiters, &conchv1.Waiter{Peer: w.Peer, Label: w.Label, Trace: w.Trace, Since: EncodeTime(w.Since), Share: w.Share, WaitsFor: w.WaitsFor})
 	}
 	if l.Lent != nil {
-		to.Lent = &conchv1.Lent{Peer: l.Lent.Peer, Until: stamp(l.Lent.Until)}
+		to.Lent = &conchv1.Lent{Peer: l.Lent.Peer, Until: EncodeTime(l.Lent.Until)}
 	}
 	if l.Note != "" || len(l.Runs) > 0 {
 		to.Memo = encodeMemo(l)
@@ -50,7 +50,7 @@ func encodeMemo(l *view.Lock) *conchv1.Memo {
 		to.NoteToken = l.Holder.Token
 	}
 	for _, r := range l.Runs {
-		to.Runs = append(to.Runs, &conchv1.Run{Key: r.Key, By: r.By, At: stamp(r.At), Took: durationpb.New(r.Took)})
+		to.Runs = append(to.Runs, &conchv1.Run{Key: r.Key, By: r.By, At: EncodeTime(r.At), Took: durationpb.New(r.Took)})
 	}
 	return to
 }
@@ -59,19 +59,19 @@ func encodeMemo(l *view.Lock) *conchv1.Memo {
 func EncodeHolder(h *view.Holder) *conchv1.Holder {
 	return &conchv1.Holder{
 		Peer: h.Peer, Token: h.Token, Label: h.Label, Trace: h.Trace,
-		Since: stamp(h.Since), Deadline: stamp(h.Deadline), Ended: h.Ended, Silent: h.Silent, Share: h.Share,
+		Since: EncodeTime(h.Since), Deadline: EncodeTime(h.Deadline), Ended: h.Ended, Silent: h.Silent, Share: h.Share,
 	}
 }
 
 // Decode returns what a message says.
 func Decode(v *conchv1.View) view.View {
 	// Lists are never nil: in JSON they are [].
-	to := view.View{Peer: v.GetPeer(), At: moment(v.GetAt()), More: int(v.GetMore()), Locks: []view.Lock{}, Silent: []view.Silent{}}
+	to := view.View{Peer: v.GetPeer(), At: DecodeTime(v.GetAt()), More: int(v.GetMore()), Locks: []view.Lock{}, Silent: []view.Silent{}}
 	for _, l := range v.GetLocks() {
 		to.Locks = append(to.Locks, decodeLock(l))
 	}
 	for _, s := range v.GetSilent() {
-		to.Silent = append(to.Silent, view.Silent{Peer: s.GetPeer(), Reason: s.GetReason(), Since: moment(s.GetSince())})
+		to.Silent = append(to.Silent, view.Silent{Peer: s.GetPeer(), Reason: s.GetReason(), Since: DecodeTime(s.GetSince())})
 	}
 	return to
 }
@@ -79,17 +79,16 @@ func Decode(v *conchv1.View) view.View {
 func decodeLock(l *conchv1.Lock) view.Lock {
 	to := view.Lock{Name: l.GetName(), More: int(l.GetMore()), Waiters: []view.Waiter{}}
 	if h := l.GetHolder(); h != nil {
-		held := DecodeHolder(h)
-		to.Holder = &held
+		to.Holder = new(DecodeHolder(h))
 	}
 	for _, h := range l.GetSharers() {
 		to.Sharers = append(to.Sharers, DecodeHolder(h))
 	}
 	for _, w := range l.GetWaiters() {
-		to.Waiters = append(to.Waiters, view.Waiter{Peer: w.GetPeer(), Label: w.GetLabel(), Trace: w.GetTrace(), Since: moment(w.GetSince()), Share: w.GetShare(), WaitsFor: w.GetWaitsFor()})
+		to.Waiters = append(to.Waiters, view.Waiter{Peer: w.GetPeer(), Label: w.GetLabel(), Trace: w.GetTrace(), Since: DecodeTime(w.GetSince()), Share: w.GetShare(), WaitsFor: w.GetWaitsFor()})
 	}
 	if lent := l.GetLent(); lent != nil {
-		to.Lent = &view.Lent{Peer: lent.GetPeer(), Until: moment(lent.GetUntil())}
+		to.Lent = &view.Lent{Peer: lent.GetPeer(), Until: DecodeTime(lent.GetUntil())}
 	}
 	m := l.GetMemo()
 	to.Note = string(m.GetNote())
@@ -97,7 +96,7 @@ func decodeLock(l *conchv1.Lock) view.Lock {
 		to.Holder.Note = to.Note
 	}
 	for _, r := range m.GetRuns() {
-		to.Runs = append(to.Runs, view.Run{Key: r.GetKey(), By: r.GetBy(), At: moment(r.GetAt()), Took: r.GetTook().AsDuration()})
+		to.Runs = append(to.Runs, view.Run{Key: r.GetKey(), By: r.GetBy(), At: DecodeTime(r.GetAt()), Took: r.GetTook().AsDuration()})
 	}
 	return to
 }
@@ -106,19 +105,20 @@ func decodeLock(l *conchv1.Lock) view.Lock {
 func DecodeHolder(h *conchv1.Holder) view.Holder {
 	return view.Holder{
 		Peer: h.GetPeer(), Token: h.GetToken(), Label: h.GetLabel(), Trace: h.GetTrace(),
-		Since: moment(h.GetSince()), Deadline: moment(h.GetDeadline()), Ended: h.GetEnded(), Silent: h.GetSilent(), Share: h.GetShare(),
+		Since: DecodeTime(h.GetSince()), Deadline: DecodeTime(h.GetDeadline()), Ended: h.GetEnded(), Silent: h.GetSilent(), Share: h.GetShare(),
 	}
 }
 
-// stamp leaves out a time that is not said.
-func stamp(t time.Time) *timestamppb.Timestamp {
+// EncodeTime leaves out a time that is not said.
+func EncodeTime(t time.Time) *timestamppb.Timestamp {
 	if t.IsZero() {
 		return nil
 	}
 	return timestamppb.New(t)
 }
 
-func moment(t *timestamppb.Timestamp) time.Time {
+// DecodeTime returns the zero time for one that is left out.
+func DecodeTime(t *timestamppb.Timestamp) time.Time {
 	if t == nil {
 		return time.Time{}
 	}
