@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -71,10 +72,7 @@ var phrase = map[rules.Action]string{rules.See: "see", rules.Take: "take", rules
 
 // called is how a program is called that may have no identity.
 func called(name string) string {
-	if name == "" {
-		return "programs without an identity"
-	}
-	return name
+	return cmp.Or(name, "programs without an identity")
 }
 
 // checkLook returns an error if the program may not look at a lock or, with an empty name, at

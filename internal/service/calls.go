@@ -89,10 +89,9 @@ func (c *call) finish(why error) {
 	var answer *conchv1.AcquireResponse
 	now := clock.Now()
 	if why == nil {
-		granted, told := c.s.lease(c.w, now)
-		switch {
-		case told:
-			answer = &conchv1.AcquireResponse{Lease: granted.proto()}
+		switch granted := c.s.lease(c.w, now); {
+		case granted != nil:
+			answer = &conchv1.AcquireResponse{Lease: granted}
 		case c.s.all.isClosed():
 			why = conch.ErrClosed
 		default:

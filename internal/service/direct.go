@@ -154,8 +154,7 @@ func respond(c *mux.Call, answer proto.Message, err error) {
 // left out.
 func asFailure(err error) *mux.Failure {
 	f := &mux.Failure{Code: uint32(connect.CodeOf(err))}
-	var known *connect.Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*connect.Error](err); ok {
 		f.Message = known.Message()
 	}
 	return f

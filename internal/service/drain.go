@@ -30,16 +30,14 @@ func (a *sessions) drain() {
 		if left <= 0 {
 			return
 		}
-		timer := time.NewTimer(min(time.Duration(left), drainQuiet))
 		select {
-		case <-timer.C:
+		case <-time.After(min(time.Duration(left), drainQuiet)):
 			if !said && left > algo.Duration(drainQuiet) {
 				said = true
 				a.warn(a.awaited(time.Duration(left)))
 			}
 		case <-a.released:
 		}
-		timer.Stop()
 	}
 }
 

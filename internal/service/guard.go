@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -29,10 +30,8 @@ func guard(next http.Handler) http.Handler {
 	writer := connecthttp.NewErrorWriter()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		err := CheckHost(r)
-		if err == nil {
-			if crossed := origins.Check(r); crossed != nil {
-				err = fmt.Errorf("the request comes from a web page of another origin (%s), and such pages get no locks of this machine", origin(r))
-			}
+		if err == nil && origins.Check(r) != nil {
+			err = fmt.Errorf("the request comes from a web page of another origin (%s), and such pages get no locks of this machine", origin(r))
 		}
 		if err != nil {
 			writer.Write(w, r, connect.NewError(connect.CodePermissionDenied, err.Error()))
@@ -77,10 +76,7 @@ func CheckHost(r *http.Request, also ...string) error {
 
 // origin says where a request comes from, as far as the browser tells.
 func origin(r *http.Request) string {
-	if o := r.Header.Get("Origin"); o != "" {
-		return o
-	}
-	return "Sec-Fetch-Site: " + r.Header.Get("Sec-Fetch-Site")
+	return cmp.Or(r.Header.Get("Origin"), "Sec-Fetch-Site: "+r.Header.Get("Sec-Fetch-Site"))
 }
 
 // lasting says that a call may wait for as long as it likes.

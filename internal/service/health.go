@@ -29,30 +29,25 @@ var checked = []string{"", conchv1connect.LocksName, conchv1connect.PeersName, c
 // register registers the calls.
 func (h *health) register(calls *connect.Server) {
 	methods := grpc_health_v1.File_grpc_health_v1_health_proto.Services().ByName("Health").Methods()
-	for name, m := range map[protoreflect.Name]struct {
-		kind    connect.StreamType
-		handler connect.ServerFunc
-	}{
-		"Check": {connect.StreamTypeUnary, h.check},
-		"List":  {connect.StreamTypeUnary, h.list},
-		"Watch": {connect.StreamTypeServer, h.watch},
-	} {
+	add := func(name protoreflect.Name, kind connect.StreamType, handler connect.ServerFunc) {
 		calls.Register(connect.Method{
-			Spec:    connect.Spec{StreamType: m.kind, Procedure: fmt.Sprintf("/%s/%s", healthService, name), Schema: methods.ByName(name)},
-			Handler: m.handler,
+			Spec:    connect.Spec{StreamType: kind, Procedure: fmt.Sprintf("/%s/%s", healthService, name), Schema: methods.ByName(name)},
+			Handler: handler,
 		})
 	}
+	add("Check", connect.StreamTypeUnary, h.check)
+	add("List", connect.StreamTypeUnary, h.list)
+	add("Watch", connect.StreamTypeServer, h.watch)
 }
 
 // status says how it is now.
 func (h *health) status() *grpc_health_v1.HealthCheckResponse {
-	status := grpc_health_v1.HealthCheckResponse_SERVING
+	status := grpc_health_v1.HealthCheckResponse_NOT_SERVING
 	select {
 	case <-h.peer:
-		status = grpc_health_v1.HealthCheckResponse_NOT_SERVING
 	case <-h.done:
-		status = grpc_health_v1.HealthCheckResponse_NOT_SERVING
 	default:
+		status = grpc_health_v1.HealthCheckResponse_SERVING
 	}
 	return &grpc_health_v1.HealthCheckResponse{Status: status}
 }

@@ -1,9 +1,11 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -25,37 +27,33 @@ type locks struct {
 	done     <-chan struct{} // closed when the server ends
 }
 
+// errorCodes gives errors their codes. The first that fits counts.
+var errorCodes = []struct {
+	code connect.Code
+	of   []error
+}{
+	{connect.CodeNotFound, []error{errNoSession, errEnded}},
+	{connect.CodeDeadlineExceeded, []error{conch.ErrNotAcquired}},
+	{connect.CodeUnavailable, []error{conch.ErrClosed, conch.ErrSilent}},
+	{connect.CodeAborted, []error{errWatched}},
+	{connect.CodeCanceled, []error{errGivenUp, context.Canceled}},
+	{connect.CodeDeadlineExceeded, []error{context.DeadlineExceeded}},
+	{connect.CodeResourceExhausted, []error{errManyWishes, errManyWaits, errManyCalls, errManyOpen, memo.ErrFull}},
+	{connect.CodeFailedPrecondition, []error{conch.ErrLimit, conch.ErrNotHeld, conch.ErrOtherToken}},
+	{connect.CodeUnimplemented, []error{memo.ErrUnsupported, conch.ErrNotShared}},
+}
+
 // refuse turns an error into one with a code.
 func refuse(err error) error {
-	var known *connect.Error
-	code := connect.CodeUnknown
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &known):
+	if _, known := errors.AsType[*connect.Error](err); known || err == nil {
 		return err
-	case errors.Is(err, errNoSession) || errors.Is(err, errEnded):
-		code = connect.CodeNotFound
-	case errors.Is(err, conch.ErrNotAcquired):
-		code = connect.CodeDeadlineExceeded
-	case errors.Is(err, conch.ErrClosed):
-		code = connect.CodeUnavailable
-	case errors.Is(err, errWatched):
-		code = connect.CodeAborted
-	case errors.Is(err, errGivenUp) || errors.Is(err, context.Canceled):
-		code = connect.CodeCanceled
-	case errors.Is(err, context.DeadlineExceeded):
-		code = connect.CodeDeadlineExceeded
-	case errors.Is(err, errManyWishes) || errors.Is(err, errManyWaits) || errors.Is(err, errManyCalls) || errors.Is(err, errManyOpen):
-		code = connect.CodeResourceExhausted
-	case errors.Is(err, memo.ErrFull):
-		code = connect.CodeResourceExhausted
-	case errors.Is(err, conch.ErrLimit):
-		code = connect.CodeFailedPrecondition
-	case errors.Is(err, memo.ErrUnsupported) || errors.Is(err, conch.ErrNotShared):
-		code = connect.CodeUnimplemented
 	}
-	return connect.NewError(code, err.Error()).WithCause(err)
+	for _, c := range errorCodes {
+		if slices.ContainsFunc(c.of, func(target error) bool { return errors.Is(err, target) }) {
+			return connect.NewError(c.code, err.Error()).WithCause(err)
+		}
+	}
+	return connect.NewError(connect.CodeUnknown, err.Error()).WithCause(err)
 }
 
 func invalid(format string, args ...any) error {
@@ -111,31 +109,13 @@ func (l *locks) KeepAlive(ctx context.Context, r *conchv1.KeepAliveRequest) (*co
 	if err != nil {
 		return nil, refuse(err)
 	}
-	answer := &conchv1.KeepAliveResponse{}
 	leases, ended := s.leases()
-	for _, x := range leases {
-		answer.Leases = append(answer.Leases, x.proto())
-	}
-	for _, w := range ended {
-		by, reason := w.hold.AskedBy()
-		answer.Ended = append(answer.Ended, &conchv1.Ended{
-			Lock: w.typed, Token: uint64(w.hold.Token()), Reason: context.Cause(w.hold.Context()).Error(), AskedBy: by, AskedReason: reason,
-		})
-	}
-	return answer, nil
-}
-
-func (x lease) proto() *conchv1.Lease {
-	l := &conchv1.Lease{Lock: x.lock, Token: uint64(x.token), AskedNs: x.asked, Length: durationpb.New(x.length), AskedBy: x.by, AskedReason: x.reason}
-	if x.lowest != x.token {
-		l.Lowest = uint64(x.lowest)
-	}
-	return l
+	return &conchv1.KeepAliveResponse{Leases: leases, Ended: ended}, nil
 }
 
 // Close implements conchv1connect.LocksHandler.
 func (l *locks) Close(ctx context.Context, r *conchv1.CloseRequest) (*conchv1.CloseResponse, error) {
-	if s, err := l.sessions.leaving(ctx, r.GetSession()); err == nil {
+	if s, err := l.sessions.lookup(ctx, r.GetSession(), 0); err == nil {
 		s.end(false)
 	}
 	return &conchv1.CloseResponse{}, nil // one that has ended before is closed
@@ -191,10 +171,7 @@ func (l *locks) wish(ctx context.Context, r *conchv1.AcquireRequest) (*call, err
 	if err != nil {
 		return nil, err
 	}
-	label := printable(r.GetLabel())
-	if label == "" {
-		label = s.label
-	}
+	label := cmp.Or(printable(r.GetLabel()), s.label)
 	w, err := s.want(ask{
 		r.GetRequestId(), lock, r.GetLock(), !l.sessions.access.allows(s.owner, rules.Take, lock),
 		locker.Options{Share: share, Label: label, Trace: r.GetTrace(), Try: r.GetTry() || noWait(r)},
@@ -219,10 +196,7 @@ func checkAcquire(r *conchv1.AcquireRequest) (lock string, err error) {
 	if lock, err = algo.LockName(r.GetLock()); err != nil {
 		return "", invalid("%v", err)
 	}
-	if err := checkText("label", printable(r.GetLabel())); err != nil {
-		return "", err
-	}
-	return lock, checkText("trace", r.GetTrace())
+	return lock, cmp.Or(checkText("label", printable(r.GetLabel())), checkText("trace", r.GetTrace()))
 }
 
 func checkID(id string) error {
@@ -237,7 +211,7 @@ func (l *locks) Cancel(ctx context.Context, r *conchv1.CancelRequest) (*conchv1.
 	if err := checkID(r.GetRequestId()); err != nil { // it is remembered
 		return nil, err
 	}
-	s, err := l.sessions.leaving(ctx, r.GetSession())
+	s, err := l.sessions.lookup(ctx, r.GetSession(), 0)
 	if err != nil {
 		return nil, refuse(err)
 	}
@@ -247,7 +221,7 @@ func (l *locks) Cancel(ctx context.Context, r *conchv1.CancelRequest) (*conchv1.
 
 // Release implements conchv1connect.LocksHandler.
 func (l *locks) Release(ctx context.Context, r *conchv1.ReleaseRequest) (*conchv1.ReleaseResponse, error) {
-	s, err := l.sessions.leaving(ctx, r.GetSession())
+	s, err := l.sessions.lookup(ctx, r.GetSession(), 0)
 	if err != nil {
 		return nil, refuse(err)
 	}

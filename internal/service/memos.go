@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"connectrpc.com/connect/v2"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
@@ -27,12 +26,12 @@ type aboutHold interface {
 	GetToken() uint64
 }
 
-// waiting is one that may wait for other peers, and says for how long.
+// waitingRequest is one that may wait for other peers, and says for how long.
 type waitingRequest interface{ GetWait() *durationpb.Duration }
 
-// withHold calls f for a hold of a session, with its label. If that fails because the hold has
+// withHold calls f for a hold of a session, with its wish. If that fails because the hold has
 // ended, the error says so.
-func (l *locks) withHold(ctx context.Context, r aboutHold, f func(ctx context.Context, h locker.Hold, label string) error) error {
+func (l *locks) withHold(ctx context.Context, r aboutHold, f func(ctx context.Context, h locker.Hold, w *wish) error) error {
 	if w, waits := r.(waitingRequest); waits && w.GetWait() != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, w.GetWait().AsDuration())
@@ -46,43 +45,32 @@ func (l *locks) withHold(ctx context.Context, r aboutHold, f func(ctx context.Co
 	if err != nil {
 		return invalid("%v", err)
 	}
-	hold, label := s.holds(lock, conch.Token(r.GetToken()))
-	if hold == nil {
+	s.all.mu.Lock()
+	w := s.wishOf(lock, conch.Token(r.GetToken()))
+	s.all.mu.Unlock()
+	if w == nil {
 		return notHeld(fmt.Sprintf("the session does not hold lock %q with token %d, or not any more", lock, r.GetToken()))
 	}
-	err = f(ctx, (*locker.Held)(hold).Hold(), label)
-	if err != nil && hold.Context().Err() != nil {
-		return notHeld(fmt.Sprintf("lock %q is not held any more: %v", lock, context.Cause(hold.Context())))
+	err = f(ctx, (*locker.Held)(w.hold).Hold(), w)
+	if err != nil && w.hold.Context().Err() != nil {
+		return notHeld(fmt.Sprintf("lock %q is not held any more: %v", lock, context.Cause(w.hold.Context())))
 	}
 	return refuse(err)
 }
 
 func notHeld(text string) error { return connect.NewError(connect.CodeFailedPrecondition, text) }
 
-// holds returns the session's hold of a lock with a token, and its label, or nil.
-func (s *session) holds(lock string, token conch.Token) (*conch.Hold, string) {
-	s.all.mu.Lock()
-	defer s.all.mu.Unlock()
-	if w := s.wishOf(lock, token); w != nil {
-		return w.hold, w.options.Label
-	}
-	return nil, ""
-}
-
 // Recall implements conchv1connect.LocksHandler.
 func (l *locks) Recall(ctx context.Context, r *conchv1.RecallRequest) (*conchv1.RecallResponse, error) {
 	answer := &conchv1.RecallResponse{}
-	err := l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, _ string) error {
+	err := l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, _ *wish) error {
 		m, err := h.Recall(ctx)
 		if err == nil {
 			answer.Memo = m.Message()
 		}
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	return answer, nil
+	return answer, err
 }
 
 // SetNote implements conchv1connect.LocksHandler.
@@ -90,13 +78,10 @@ func (l *locks) SetNote(ctx context.Context, r *conchv1.SetNoteRequest) (*conchv
 	if err := memo.CheckNote(r.GetNote()); err != nil {
 		return nil, invalid("%v", err)
 	}
-	err := l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, _ string) error {
+	err := l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, _ *wish) error {
 		return h.Remember(ctx, func(m *memo.Memo) error { return m.SetNote(r.GetNote(), h.Token()) })
 	})
-	if err != nil {
-		return nil, err
-	}
-	return &conchv1.SetNoteResponse{}, nil
+	return &conchv1.SetNoteResponse{}, err
 }
 
 // Complete implements conchv1connect.LocksHandler.
@@ -109,14 +94,11 @@ func (l *locks) Complete(ctx context.Context, r *conchv1.CompleteRequest) (*conc
 	if r.GetRun().GetAt() == nil {
 		run.At = time.Now()
 	}
-	err = l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, label string) error {
-		run.By = cmp.Or(run.By, label)
+	err = l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, w *wish) error {
+		run.By = cmp.Or(run.By, w.options.Label)
 		return h.Remember(ctx, func(m *memo.Memo) error { return m.Add(run) })
 	})
-	if err != nil {
-		return nil, err
-	}
-	return &conchv1.CompleteResponse{}, nil
+	return &conchv1.CompleteResponse{}, err
 }
 
 // Remember implements conchv1connect.LocksHandler.
@@ -125,16 +107,13 @@ func (l *locks) Remember(ctx context.Context, r *conchv1.RememberRequest) (*conc
 	if err != nil {
 		return nil, invalid("%v", err)
 	}
-	err = l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, _ string) error {
+	err = l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, _ *wish) error {
 		return h.Remember(ctx, func(m *memo.Memo) error {
 			m.Replace(next)
 			return nil
 		})
 	})
-	if err != nil {
-		return nil, err
-	}
-	return &conchv1.RememberResponse{}, nil
+	return &conchv1.RememberResponse{}, err
 }
 
 // waiting lists the unary calls that may wait for other peers.
@@ -159,7 +138,6 @@ func (d *direct) wait(c *mux.Call, handle handler, request []byte) {
 	request = bytes.Clone(request)
 	d.locks.sessions.wishes.Go(func() {
 		defer cancel()
-		var answer proto.Message
 		answer, err := handle(ctx, request)
 		respond(c, answer, err)
 	})

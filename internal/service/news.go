@@ -9,7 +9,7 @@ import (
 
 // Watch implements conchv1connect.LocksHandler.
 func (l *locks) Watch(ctx context.Context, r *conchv1.WatchSessionRequest, stream conchv1connect.LocksWatchServerStream) error {
-	s, err := l.sessions.leaving(ctx, r.GetSession())
+	s, err := l.sessions.lookup(ctx, r.GetSession(), 0)
 	if err != nil {
 		return refuse(err)
 	}

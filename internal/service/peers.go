@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"slices"
-	"time"
 
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/rules"
+	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -75,11 +75,11 @@ func roll(s *conch.Status, unready error) *conchv1.Roll {
 	if unready != nil {
 		r.Unready = unready.Error()
 	}
-	r.Self.CertificateEnds = moment(s.CertificateEnds)
+	r.Self.CertificateEnds = viewcodec.EncodeTime(s.CertificateEnds)
 	for _, o := range s.Peers {
 		p := &conchv1.Peer{
 			Name: o.Name, Addr: o.Addr, Voter: o.Voter, Incarnation: o.Incarnation,
-			Up: o.Up, Since: timestamppb.New(o.Since), Reason: o.Reason, Suspected: o.Suspected, CertificateEnds: moment(o.CertificateEnds),
+			Up: o.Up, Since: timestamppb.New(o.Since), Reason: o.Reason, Suspected: o.Suspected, CertificateEnds: viewcodec.EncodeTime(o.CertificateEnds),
 		}
 		if o.RoundTrip > 0 {
 			p.RoundTrip = durationpb.New(o.RoundTrip)
@@ -89,25 +89,14 @@ func roll(s *conch.Status, unready error) *conchv1.Roll {
 	return r
 }
 
-// moment is a time on the wire; absent if it is zero.
-func moment(t time.Time) *timestamppb.Timestamp {
-	if t.IsZero() {
-		return nil
-	}
-	return timestamppb.New(t)
-}
-
 // inUse says which locks are held or wanted at it.
 func inUse(s *conch.Status) (locks []*conchv1.LockStatus) {
 	for _, l := range s.Locks {
-		to := &conchv1.LockStatus{
+		locks = append(locks, &conchv1.LockStatus{
 			Name: l.Name, Held: l.Held, Token: uint64(l.Token), Label: l.Label,
 			Since: timestamppb.New(l.Since), Waiters: uint32(l.Waiters), WaitsFor: l.WaitsFor,
-		}
-		if !l.Deadline.IsZero() {
-			to.Deadline = timestamppb.New(l.Deadline)
-		}
-		locks = append(locks, to)
+			Deadline: viewcodec.EncodeTime(l.Deadline),
+		})
 	}
 	return locks
 }

@@ -4,6 +4,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,9 +117,7 @@ func (s *Server) Serve(l net.Listener) {
 		if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			if s.failed == nil {
-				s.failed = fmt.Errorf("no more programs are served at %s: %w", l.Addr(), err)
-			}
+			s.failed = cmp.Or(s.failed, fmt.Errorf("no more programs are served at %s: %w", l.Addr(), err))
 		}
 	})
 }

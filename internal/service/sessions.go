@@ -5,14 +5,19 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/rules"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
 const (
@@ -116,13 +121,8 @@ func (a *sessions) find(ctx context.Context, id string, asked int64) (*session, 
 	return a.lookup(ctx, id, asked)
 }
 
-// leaving does so for who gives something back, which is heard until the end.
-func (a *sessions) leaving(ctx context.Context, id string) (*session, error) {
-	return a.lookup(ctx, id, 0)
-}
-
-// lookup is find, also while the service is about to close. Whose session it is not hears
-// that there is none.
+// lookup is find, also while the service is about to close: who gives something back is heard
+// until the end. Whose session it is not hears that there is none.
 func (a *sessions) lookup(ctx context.Context, id string, asked int64) (*session, error) {
 	who := a.access.who(ctx)
 	a.mu.Lock()
@@ -218,10 +218,7 @@ func (s *session) end(lost bool) {
 // close ends all sessions, and waits until nothing of them is left. It comes after drain.
 func (a *sessions) close() {
 	a.mu.Lock()
-	var all []*session
-	for _, s := range a.byID {
-		all = append(all, s)
-	}
+	all := slices.Collect(maps.Values(a.byID))
 	a.mu.Unlock()
 	for _, s := range all {
 		s.end(false)
@@ -229,20 +226,9 @@ func (a *sessions) close() {
 	a.wishes.Wait()
 }
 
-// lease is how long a hold of the session lasts from now on, by what the client
-// can count: from when its last request that carried its clock came in.
-type lease struct {
-	lock       string // as the client has written it
-	token      conch.Token
-	lowest     conch.Token
-	asked      int64
-	length     time.Duration
-	by, reason string // who has asked the holder to give way
-}
-
 // leases lists what the session holds, and apart from that the holds that have ended. They
 // are not given back here: the client has the time until their leases end to stop in.
-func (s *session) leases() (list []lease, ended []*wish) {
+func (s *session) leases() (list []*conchv1.Lease, ended []*conchv1.Ended) {
 	s.all.mu.Lock()
 	var holds []*wish
 	for _, w := range s.wishes {
@@ -253,12 +239,15 @@ func (s *session) leases() (list []lease, ended []*wish) {
 	s.all.mu.Unlock()
 	for _, w := range holds {
 		if w.hold.Context().Err() == nil {
-			if l, told := s.lease(w, clock.Now()); told {
+			if l := s.lease(w, clock.Now()); l != nil {
 				list = append(list, l)
 			}
 			continue
 		}
-		ended = append(ended, w)
+		by, reason := w.hold.AskedBy()
+		ended = append(ended, &conchv1.Ended{
+			Lock: w.typed, Token: uint64(w.hold.Token()), Reason: context.Cause(w.hold.Context()).Error(), AskedBy: by, AskedReason: reason,
+		})
 		if deadline := w.hold.Deadline(); !deadline.IsZero() && deadline.Before(time.Now()) {
 			s.release(w.lock, w.hold.Token(), false)
 		}
@@ -267,9 +256,10 @@ func (s *session) leases() (list []lease, ended []*wish) {
 }
 
 // lease says how long one hold lasts: until its own lease ends, or the session's, which
-// lives while a call is under way. It is false if that is not to be told any more. Now
-// was read just before: a pause since then makes the lease shorter, not longer.
-func (s *session) lease(w *wish, now algo.Instant) (lease, bool) {
+// lives while a call is under way. It counts as the client can: from when its last request that
+// carried its clock came in. It is nil if that is not to be told any more. Now was read just
+// before: a pause since then makes the lease shorter, not longer.
+func (s *session) lease(w *wish, now algo.Instant) *conchv1.Lease {
 	at := time.Now()
 	end := now.Add(s.all.ttl)
 	if deadline := w.hold.Deadline(); !deadline.IsZero() {
@@ -278,7 +268,7 @@ func (s *session) lease(w *wish, now algo.Instant) (lease, bool) {
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()
 	if s.all.closed || s.wishes[w.id] != w { // it may have been given up in this moment
-		return lease{}, false
+		return nil
 	}
 	if s.attached > 0 {
 		s.live(now)
@@ -289,5 +279,9 @@ func (s *session) lease(w *wish, now algo.Instant) (lease, bool) {
 	}
 	w.told = max(w.told, until)
 	by, reason := w.hold.AskedBy()
-	return lease{lock: w.typed, token: w.hold.Token(), lowest: w.hold.Lowest(), asked: asked, length: time.Duration(until.Sub(got)), by: by, reason: reason}, true
+	l := &conchv1.Lease{Lock: w.typed, Token: uint64(w.hold.Token()), AskedNs: asked, Length: durationpb.New(time.Duration(until.Sub(got))), AskedBy: by, AskedReason: reason}
+	if lowest := uint64(w.hold.Lowest()); lowest != l.Token {
+		l.Lowest = lowest
+	}
+	return l
 }

@@ -1,11 +1,10 @@
 package service
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"time"
 
-	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -113,7 +112,7 @@ func (v *views) Ask(ctx context.Context, r *conchv1.AskRequest) (*conchv1.AskRes
 	}
 	h, err := v.peer.AskHolder(ctx, lock, conch.Request{By: r.GetBy(), Reason: r.GetReason()})
 	if err != nil {
-		return nil, refuseSteer(err)
+		return nil, refuse(err)
 	}
 	return &conchv1.AskResponse{Holder: viewcodec.EncodeHolder(&h)}, nil
 }
@@ -132,7 +131,7 @@ func (v *views) End(ctx context.Context, r *conchv1.EndRequest) (*conchv1.EndRes
 	}
 	h, err := v.end(ctx, lock, conch.Token(r.GetToken()), conch.Request{By: r.GetBy(), Reason: r.GetReason(), Identity: connOf(ctx).identity().String()})
 	if err != nil {
-		return nil, refuseSteer(err)
+		return nil, refuse(err)
 	}
 	answer := &conchv1.EndResponse{Holder: viewcodec.EncodeHolder(&h)}
 	if !h.Deadline.IsZero() {
@@ -169,22 +168,5 @@ func checkSteer(typed, by, reason string) (lock string, err error) {
 	if by == "" {
 		return "", invalid("say who wants it (by)")
 	}
-	if err := checkText("by", by); err != nil {
-		return "", err
-	}
-	return lock, checkText("reason", reason)
-}
-
-// refuseSteer gives the errors of Ask and End their codes.
-func refuseSteer(err error) error {
-	code := connect.CodeUnknown
-	switch {
-	case errors.Is(err, conch.ErrNotHeld) || errors.Is(err, conch.ErrOtherToken):
-		code = connect.CodeFailedPrecondition
-	case errors.Is(err, conch.ErrSilent):
-		code = connect.CodeUnavailable
-	default:
-		return refuse(err)
-	}
-	return connect.NewError(code, err.Error()).WithCause(err)
+	return lock, cmp.Or(checkText("by", by), checkText("reason", reason))
 }
