@@ -46,17 +46,11 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/discovery"
-	"github.com/conchlock/conch/internal/audit"
-	"github.com/conchlock/conch/internal/board"
-	"github.com/conchlock/conch/internal/node"
-	"github.com/conchlock/conch/internal/transport"
-	"github.com/conchlock/conch/internal/transport/link"
 )
 
 // Peers maps the name of each peer of a cluster to its address, HOST:PORT.
@@ -205,30 +199,6 @@ const (
 	traceCap       = 1 << 30 // bytes
 )
 
-// Peer is one peer of a cluster. Its methods are safe for concurrent use.
-type Peer struct {
-	name        algo.PeerName
-	addrs       Peers // those known beforehand
-	identity    link.Identity
-	leases      bool     // a majority of voters is enough
-	observer    Observer // nil: nobody
-	listen      string
-	advertise   string
-	node        *node.Node
-	links       *transport.Transport
-	board       *board.Board
-	audit       *audit.Log
-	search      discovery.Search // nil if all peers are known beforehand
-	incarnation algo.Incarnation
-	since       time.Time      // when it started
-	release     []func() error // what Close lets go of after the node, last first
-
-	watching sync.WaitGroup // of watch, and of who hears the news
-
-	closing sync.Once
-	closed  error // what Close returns
-}
-
 // Join starts a peer. It returns as soon as the peer listens, without waiting for the
 // others. Locks can be acquired once a majority of the voters is connected or, with the
 // classic algorithms, once every peer is.
@@ -317,24 +287,18 @@ func (c *Config) complete() (Peers, error) {
 	if err := c.completeAddrs(peers); err != nil {
 		return nil, err
 	}
-	if c.Cluster == "" {
-		c.Cluster = defaultCluster
-	}
+	c.Cluster = cmp.Or(c.Cluster, defaultCluster)
 	if len(c.Cluster) > clusterMax {
 		return nil, wrong("Cluster", "it has %d bytes, at most %d are allowed", len(c.Cluster), clusterMax)
 	}
-	if c.Algorithm == "" {
-		c.Algorithm = roster.Default
-	}
+	c.Algorithm = cmp.Or(c.Algorithm, roster.Default)
 	if _, err := roster.New(c.Algorithm); err != nil {
 		return nil, &ConfigError{"Algorithm", err}
 	}
 	if err := c.completeVoters(peers); err != nil {
 		return nil, err
 	}
-	if c.TTL == 0 {
-		c.TTL = DefaultTTL
-	}
+	c.TTL = cmp.Or(c.TTL, DefaultTTL)
 	if c.TTL < MinTTL {
 		return nil, wrong("TTL", "%s is too short, the least is %s", c.TTL, MinTTL)
 	}
@@ -356,24 +320,6 @@ func (c *Config) finder() discovery.Finder {
 	return f
 }
 
-// open says that peers without a vote come and go.
-func (c *Config) open() bool { return c.finder() != nil && roster.Leases(c.Algorithm) }
-
-// identity is what all peers of the cluster must be told alike.
-func (c *Config) identity(peers Peers) link.Identity {
-	i := link.Identity{Cluster: c.Cluster, Algorithm: c.Algorithm, Open: c.open(), TTL: c.TTL, Drift: c.Tuning.Drift}
-	for _, name := range c.Voters {
-		i.Members = append(i.Members, link.Member{Name: algo.PeerName(name), Votes: 1})
-	}
-	for name := range peers {
-		if !slices.Contains(c.Voters, name) && (!i.Open || name != c.Name) {
-			i.Members = append(i.Members, link.Member{Name: algo.PeerName(name)})
-		}
-	}
-	slices.SortFunc(i.Members, func(a, b link.Member) int { return cmp.Compare(a.Name, b.Name) })
-	return i
-}
-
 // completeAddrs checks this peer's own addresses.
 func (c *Config) completeAddrs(peers Peers) error {
 	own, ok := peers[c.Name]
@@ -383,9 +329,7 @@ func (c *Config) completeAddrs(peers Peers) error {
 	case !ok:
 		return wrong("Name", "%s is not among the peers (%s)", c.Name, strings.Join(slices.Sorted(maps.Keys(peers)), ", "))
 	}
-	if c.Listen == "" {
-		c.Listen = own
-	}
+	c.Listen = cmp.Or(c.Listen, own)
 	if c.Advertise == "" && c.finder() != nil {
 		return nil // once it listens, there is more to say
 	}
@@ -396,64 +340,45 @@ func (c *Config) completeAddrs(peers Peers) error {
 	return nil
 }
 
-// completeVoters checks the voters, and sorts them.
+// completeVoters checks the voters, and sorts them. Where peers are found, the voters are all
+// that is known of the cluster beforehand.
 func (c *Config) completeVoters(peers Peers) error {
-	if c.finder() != nil {
-		return c.completeFoundVoters()
-	}
-	names := slices.Sorted(maps.Keys(peers))
+	found, names := c.finder() != nil, slices.Sorted(maps.Keys(peers))
 	if len(c.Voters) == 0 {
+		if found {
+			return wrong("Voters", "no voters are given: if peers are found at run time, name those whose votes count, the same at every peer and for as long as the cluster exists")
+		}
 		c.Voters = names
-		return nil
 	}
 	c.Voters = slices.Sorted(slices.Values(c.Voters))
 	for i, name := range c.Voters {
-		if _, ok := peers[name]; !ok {
-			return wrong("Voters", "%q is not among the peers (%s)", name, strings.Join(names, ", "))
-		}
-		if i > 0 && name == c.Voters[i-1] {
-			return wrong("Voters", "%s is named twice", name)
-		}
-	}
-	if len(c.Voters) < len(names) && !roster.Leases(c.Algorithm) {
-		return wrong("Voters", "%s needs every peer, so all of them must vote: name no voters, or all peers", c.Algorithm)
-	}
-	return nil
-}
-
-// completeFoundVoters does so where peers are found: the voters are all that is
-// known of the cluster beforehand.
-func (c *Config) completeFoundVoters() error {
-	if len(c.Voters) == 0 {
-		return wrong("Voters", "no voters are given: if peers are found at run time, name those whose votes count, the same at every peer and for as long as the cluster exists")
-	}
-	c.Voters = slices.Sorted(slices.Values(c.Voters))
-	for i, name := range c.Voters {
-		if err := algo.PeerName(name).Check(); err != nil {
+		switch err := algo.PeerName(name).Check(); {
+		case found && err != nil:
 			return &ConfigError{"Voters", err}
-		}
-		if i > 0 && name == c.Voters[i-1] {
+		case !found && !slices.Contains(names, name):
+			return wrong("Voters", "%q is not among the peers (%s)", name, strings.Join(names, ", "))
+		case i > 0 && name == c.Voters[i-1]:
 			return wrong("Voters", "%s is named twice", name)
 		}
 	}
-	if !c.open() && !slices.Contains(c.Voters, c.Name) {
+	switch {
+	case roster.Leases(c.Algorithm): // a majority is enough
+	case found && !slices.Contains(c.Voters, c.Name):
 		return wrong("Voters", "%s needs every peer, so only the voters (%s) can take part, and %s is not one of them: "+
 			"add it to the voters at every peer, or use relay", c.Algorithm, strings.Join(c.Voters, ", "), c.Name)
+	case !found && len(c.Voters) < len(names):
+		return wrong("Voters", "%s needs every peer, so all of them must vote: name no voters, or all peers", c.Algorithm)
 	}
 	return nil
 }
 
 // complete does the same for its part.
 func (t *Tuning) complete(ttl time.Duration) error {
-	if t.Linger == 0 {
-		t.Linger = ttl / 4
-	}
+	t.Linger = cmp.Or(t.Linger, ttl/4)
 	if t.Linger < 0 || t.Linger > ttl/3 {
 		return wrong("Tuning.Linger", "%s; it must be positive and at most a third of the TTL, %s", t.Linger, ttl/3)
 	}
-	if t.Drift == 0 {
-		t.Drift = defaultDrift
-	}
+	t.Drift = cmp.Or(t.Drift, defaultDrift)
 	if t.Drift < 0 || t.Drift > MaxDrift {
 		return wrong("Tuning.Drift", "%d parts per million; it must be positive and at most %d", t.Drift, MaxDrift)
 	}

@@ -36,7 +36,7 @@ func (p *Peer) find(ctx context.Context, cfg Config, finder discovery.Finder, lo
 	p.advertise = addr
 	r := &members{
 		self: p.name, identity: p.identity, node: p.node, links: p.links, logger: logger,
-		wake: make(chan struct{}, 1), found: make(map[string]standing), gone: make(map[string]discovery.News),
+		wake: make(chan struct{}, 1), found: make(map[string]string), gone: make(map[string]discovery.News),
 	}
 	p.watching.Go(r.run)
 	self := discovery.Self{
@@ -115,30 +115,27 @@ type members struct {
 	news []discovery.News // not heard yet; of each peer the last
 
 	// Of run.
-	found map[string]standing       // those without a vote that the node knows
+	found map[string]string         // those without a vote that the node knows, and why each is held for dead, if it is
 	gone  map[string]discovery.News // those of them that are said to be gone, and have a link
 	waits []discovery.News          // those for whom there was no room, who came first first; a finder bounds them
 
 	crowded bool // somebody waits, which was said
 }
 
-// standing is what is said of a peer that was found.
-type standing struct {
-	failed string // why it is held for dead; empty if it is not
-}
-
 // tell takes news. It never blocks.
 func (r *members) tell(n discovery.News) {
 	r.mu.Lock()
-	if i := slices.IndexFunc(r.news, func(old discovery.News) bool { return old.Name == n.Name }); i >= 0 {
-		r.news = slices.Delete(r.news, i, i+1)
-	}
-	r.news = append(r.news, n)
+	r.news = append(without(r.news, n.Name), n)
 	r.mu.Unlock()
 	select {
 	case r.wake <- struct{}{}:
 	default:
 	}
+}
+
+// without removes the news of a peer.
+func without(news []discovery.News, name string) []discovery.News {
+	return slices.DeleteFunc(news, func(n discovery.News) bool { return n.Name == name })
 }
 
 // run hears the news until the node ends.
@@ -171,7 +168,7 @@ func (r *members) hear(n discovery.News) {
 	name := algo.PeerName(n.Name)
 	votes := r.identity.Votes(name) > 0
 	_, found := r.found[n.Name]
-	r.waits = slices.DeleteFunc(r.waits, func(old discovery.News) bool { return old.Name == n.Name })
+	r.waits = without(r.waits, n.Name)
 	switch {
 	case name == r.self:
 	case name.Check() != nil:
@@ -185,7 +182,7 @@ func (r *members) hear(n discovery.News) {
 		r.waits = append(r.waits, n)
 	case n.Kind == discovery.Failed:
 		if found {
-			r.found[n.Name] = standing{failed: reason(n)}
+			r.found[n.Name] = reason(n)
 		}
 		r.node.Suspect(name, reason(n))
 		r.links.Rest(name, true)
@@ -216,9 +213,9 @@ func (r *members) admit() {
 
 // makeRoom forgets somebody who is held for dead, and has no link.
 func (r *members) makeRoom() bool {
-	for name, s := range r.found {
-		if s.failed != "" && !r.node.IsUp(algo.PeerName(name)) {
-			r.drop(name, s.failed+"; others need the room")
+	for name, failed := range r.found {
+		if failed != "" && !r.node.IsUp(algo.PeerName(name)) {
+			r.drop(name, failed+"; others need the room")
 			return true
 		}
 	}
@@ -236,7 +233,7 @@ func (r *members) join(n discovery.News, votes bool) {
 		why += "; it says that it has a vote, but it has none here"
 	}
 	if delete(r.gone, n.Name); !votes {
-		r.found[n.Name] = standing{}
+		r.found[n.Name] = ""
 	}
 	r.node.Join(name, why)
 	r.links.Locate(name, n.Addr)

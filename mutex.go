@@ -1,6 +1,7 @@
 package conch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,32 +58,19 @@ type own Peer
 
 // Acquire implements locker.Locker.
 func (o *own) Acquire(ctx context.Context, lock string, options locker.Options) (locker.Hold, error) {
-	about := aboutOf(options)
-	if options.Progress != nil {
-		return o.acquireTold(ctx, lock, about, options.Progress)
+	if tell := options.Progress; tell != nil {
+		id := cmp.Or(options.ID, locker.NewID())
+		options.ID = id
+		defer tell.Report(func(ctx context.Context) {
+			(*Peer)(o).Watch(ctx, lock, func(v view.View) error {
+				l := v.Lock(lock)
+				tell(l.Place(v.Peer, id), l)
+				return nil
+			})
+		})()
 	}
-	return o.acquire(ctx, lock, about)
-}
-
-// acquireTold is Acquire, and tells the caller what it waits for meanwhile.
-func (o *own) acquireTold(ctx context.Context, lock string, about node.About, tell locker.Progress) (locker.Hold, error) {
-	if about.ID == 0 {
-		about.ID = locker.NewID()
-	}
-	defer tell.Report(func(ctx context.Context) {
-		(*Peer)(o).Watch(ctx, lock, func(v view.View) error {
-			l := v.Lock(lock)
-			tell(l.Place(v.Peer, about.ID), l)
-			return nil
-		})
-	})()
-	return o.acquire(ctx, lock, about)
-}
-
-// acquire waits for the lock, and tells the observer, if there is one, how it went.
-func (o *own) acquire(ctx context.Context, lock string, about node.About) (locker.Hold, error) {
 	from := o.asks()
-	h, err := o.node.Acquire(ctx, lock, about)
+	h, err := o.node.Acquire(ctx, lock, aboutOf(options))
 	o.answered(lock, from, err)
 	if err != nil {
 		return nil, err // not a nil *node.Hold

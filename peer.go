@@ -1,16 +1,20 @@
 package conch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/clock"
@@ -20,6 +24,30 @@ import (
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
 )
+
+// Peer is one peer of a cluster. Its methods are safe for concurrent use.
+type Peer struct {
+	name        algo.PeerName
+	addrs       Peers // those known beforehand
+	identity    link.Identity
+	leases      bool     // a majority of voters is enough
+	observer    Observer // nil: nobody
+	listen      string
+	advertise   string
+	node        *node.Node
+	links       *transport.Transport
+	board       *board.Board
+	audit       *audit.Log
+	search      discovery.Search // nil if all peers are known beforehand
+	incarnation algo.Incarnation
+	since       time.Time      // when it started
+	release     []func() error // what Close lets go of after the node, last first
+
+	watching sync.WaitGroup // of watch, and of who hears the news
+
+	closing sync.Once
+	closed  error // what Close returns
+}
 
 // start opens what the peer consists of, from the bottom up. What was opened
 // when it fails is in p.release.
@@ -102,6 +130,22 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	return nil
 }
 
+// identity is what all peers of the cluster must be told alike.
+func (c *Config) identity(peers Peers) link.Identity {
+	open := c.finder() != nil && roster.Leases(c.Algorithm) // peers without a vote come and go
+	i := link.Identity{Cluster: c.Cluster, Algorithm: c.Algorithm, Open: open, TTL: c.TTL, Drift: c.Tuning.Drift}
+	for _, name := range c.Voters {
+		i.Members = append(i.Members, link.Member{Name: algo.PeerName(name), Votes: 1})
+	}
+	for name := range peers {
+		if !slices.Contains(c.Voters, name) && (!i.Open || name != c.Name) {
+			i.Members = append(i.Members, link.Member{Name: algo.PeerName(name)})
+		}
+	}
+	slices.SortFunc(i.Members, func(a, b link.Member) int { return cmp.Compare(a.Name, b.Name) })
+	return i
+}
+
 // places says where the peers are that are known beforehand.
 func (p *Peer) places() map[algo.PeerName]string {
 	places := make(map[algo.PeerName]string, len(p.addrs))
@@ -116,10 +160,7 @@ func (p *Peer) setup(cfg Config, kept *state.State) algo.Setup {
 	promises, good := kept.Kept()
 	memos, blank := kept.Memos()
 	voters := p.identity.Voters()
-	others := slices.Clone(voters)
-	for name := range p.addrs {
-		others = append(others, algo.PeerName(name))
-	}
+	others := slices.AppendSeq(slices.Clone(voters), maps.Keys(p.places()))
 	slices.Sort(others)
 	others = slices.DeleteFunc(slices.Compact(others), func(name algo.PeerName) bool { return name == p.name })
 	return algo.Setup{

@@ -35,14 +35,11 @@ func (p *Peer) Ready() error {
 			missing = append(missing, fmt.Sprintf("%s (%s)", o.Name, o.Reason))
 		}
 	}
-	if !p.leases {
-		needed = len(s.Peers) + 1
-	}
-	switch {
+	switch all := len(s.Peers) + 1; {
 	case up < needed && p.leases:
 		return fmt.Errorf("%d of %d voters are up, and %d are needed; missing: %s", up, voters, needed, strings.Join(missing, ", "))
-	case up < needed:
-		return fmt.Errorf("%d of %d peers are up, and this algorithm needs all; missing: %s", up, needed, strings.Join(missing, ", "))
+	case up < all && !p.leases:
+		return fmt.Errorf("%d of %d peers are up, and this algorithm needs all; missing: %s", up, all, strings.Join(missing, ", "))
 	case s.Abstains > 0:
 		return fmt.Errorf("%s grants no votes for another %s: it may have forgotten the votes that it granted before its restart",
 			p.name, max(time.Millisecond, s.Abstains.Round(time.Millisecond)))

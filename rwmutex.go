@@ -2,6 +2,8 @@ package conch
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/locker"
@@ -63,4 +65,13 @@ func sharing(m *Mutex, s algo.Share, wrong error) *Mutex {
 
 // Downgrade makes a writer a reader without releasing the lock in between. Other readers get
 // in, and the next writer waits for this hold, too. The token stays the same.
-func (h *Hold) Downgrade() error { return h.wrap("downgrade", h.inner().Downgrade(reading)) }
+func (h *Hold) Downgrade() error {
+	err := h.inner().Downgrade(reading)
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, context.Canceled) {
+		err = ErrUnlocked
+	}
+	return fmt.Errorf("conch: downgrade lock %q: %w", h.Lock(), err)
+}

@@ -2,7 +2,6 @@ package conch
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 
@@ -69,14 +68,3 @@ func (s *Semaphore) mutex() *Mutex { return (*Mutex)((*locker.Semaphore)(s).Mute
 // entered, itself among them. For a hold of the whole lock that is its own Token. Package fence
 // uses it, so that a resource does not refuse an older holder that is still inside.
 func (h *Hold) Lowest() Token { return Token(h.inner().Lowest()) }
-
-// wrap says what has failed, and of which lock.
-func (h *Hold) wrap(does string, err error) error {
-	if err == nil {
-		return nil
-	}
-	if errors.Is(err, context.Canceled) {
-		err = ErrUnlocked
-	}
-	return fmt.Errorf("conch: %s lock %q: %w", does, h.Lock(), err)
-}

@@ -1,6 +1,7 @@
 package locker
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -26,9 +27,7 @@ func NewMutex(from Locker, name string) *Mutex {
 func (m *Mutex) With(wrong error, options ...func(*Options)) *Mutex {
 	c := *m
 	c.usual = append(slices.Clip(m.usual), options...)
-	if c.wrong == nil {
-		c.wrong = wrong
-	}
+	c.wrong = cmp.Or(m.wrong, wrong)
 	return &c
 }
 
