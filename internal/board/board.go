@@ -109,20 +109,17 @@ func (b *Board) Watch(ctx context.Context, lock string, tell func(view.View) err
 	}
 }
 
-// errOne ends a Watch after one view.
-var errOne = errors.New("one view is enough")
-
 // Look tells it once.
 func (b *Board) Look(ctx context.Context, lock string) (view.View, error) {
-	var one view.View
-	err := b.Watch(ctx, lock, func(v view.View) error {
-		one = v
-		return errOne
-	})
-	if err == errOne {
-		err = nil
+	w, err := b.join(lock)
+	if err != nil {
+		return view.View{}, err
 	}
-	return one, err
+	defer b.leave(w)
+	if err := w.first(ctx); err != nil {
+		return view.View{}, err
+	}
+	return w.view(), nil
 }
 
 // Errors of Steer. With each of them, nobody was told anything.
@@ -153,14 +150,12 @@ func (b *Board) Steer(ctx context.Context, lock string, want node.Demand) (view.
 			}
 			b.tellOthers(ctx, lock, l.Sharers[1:], want)
 		}
-		peer, one := algo.PeerName(h.Peer), want
-		one.Token = algo.Token(h.Token)
-		told, err := b.tell(ctx, peer, lock, one)
+		told, err := b.tell(ctx, h, lock, want)
 		switch {
 		case err != nil:
 			return h, fmt.Errorf("%s, which holds it: %w", h.Peer, err)
 		case told != nil:
-			return holderOf(peer, told, time.Now()), nil
+			return holderOf(algo.PeerName(h.Peer), told, time.Now()), nil
 		case want.Token != 0 || tries == steerTries:
 			return h, fmt.Errorf("%w any more: %s has just left it", ErrNotHeld, h.Peer)
 		}
@@ -176,8 +171,10 @@ const (
 	steerTries = 3
 )
 
-// tell tells a peer's holder.
-func (b *Board) tell(ctx context.Context, peer algo.PeerName, lock string, want node.Demand) (*node.HoldState, error) {
+// tell tells one holder, by its token.
+func (b *Board) tell(ctx context.Context, h view.Holder, lock string, want node.Demand) (*node.HoldState, error) {
+	peer := algo.PeerName(h.Peer)
+	want.Token = algo.Token(h.Token)
 	if peer == b.self {
 		return b.local.Steer(lock, want)
 	}
@@ -195,9 +192,7 @@ func (b *Board) tell(ctx context.Context, peer algo.PeerName, lock string, want 
 func (b *Board) tellOthers(ctx context.Context, lock string, others []view.Holder, want node.Demand) {
 	var all sync.WaitGroup
 	for _, h := range others {
-		one := want
-		one.Token = algo.Token(h.Token)
-		all.Go(func() { b.tell(ctx, algo.PeerName(h.Peer), lock, one) })
+		all.Go(func() { b.tell(ctx, h, lock, want) })
 	}
 	all.Wait()
 }

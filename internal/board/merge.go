@@ -23,7 +23,9 @@ type report struct {
 // merge puts together what peers say of their locks, sorted by peer.
 func merge(reports []report, now time.Time) (_ []view.Lock, more int) {
 	byName, locks := make(map[string]*draft), []view.Lock{} // lists are never nil: in JSON they are []
+	answers := make(map[algo.PeerName]bool, len(reports))
 	for _, r := range reports {
+		answers[r.peer] = !r.silent
 		if !r.silent {
 			more = max(more, r.More) // it may be the same locks
 		}
@@ -37,12 +39,8 @@ func merge(reports []report, now time.Time) (_ []view.Lock, more int) {
 			d.add(&r, s, now)
 		}
 	}
-	silent := make(map[algo.PeerName]bool, len(reports))
-	for _, r := range reports {
-		silent[r.peer] = r.silent
-	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		if l, any := byName[name].finish(silent); any {
+		if l, any := byName[name].finish(answers); any {
 			locks = append(locks, l)
 		}
 	}
@@ -123,8 +121,7 @@ func (d *draft) share() {
 		d.Sharers = nil
 		return
 	}
-	first := d.Sharers[0]
-	d.Holder = &first
+	d.Holder = new(d.Sharers[0])
 }
 
 // shareText writes how much of a lock a caller takes, unless that is all of it.
@@ -147,7 +144,7 @@ func holderOf(peer algo.PeerName, h *node.HoldState, at time.Time) view.Holder {
 // finish puts the waiters in order, and says whether there is anything to say. A peer
 // has one request at a time, and asks for its next caller when that is through: so the
 // second of a peer goes behind the first of all others.
-func (d *draft) finish(silent map[algo.PeerName]bool) (view.Lock, bool) {
+func (d *draft) finish(answers map[algo.PeerName]bool) (view.Lock, bool) {
 	slices.SortStableFunc(d.queue, func(a, b place) int {
 		return cmp.Or(cmp.Compare(a.round, b.round), cmp.Compare(a.stamp, b.stamp), cmp.Compare(a.Peer, b.Peer))
 	})
@@ -157,7 +154,7 @@ func (d *draft) finish(silent map[algo.PeerName]bool) (view.Lock, bool) {
 	d.share()
 	if d.Holder == nil {
 		for _, l := range d.lent {
-			if answers, known := silent[algo.PeerName(l.Peer)]; known && !answers {
+			if answers[algo.PeerName(l.Peer)] {
 				continue // it says itself that it does not hold it
 			}
 			if d.Lent == nil || d.Lent.Until.Before(l.Until) {

@@ -1,8 +1,10 @@
 package board
 
 import (
+	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -77,7 +79,7 @@ type answer struct {
 	link   link
 	asked  bool      // it has said something, or failed to
 	failed string    // why it says nothing any more; empty if it does
-	since  time.Time // it does, or does not
+	since  time.Time // when it began to fail
 	cancel context.CancelFunc
 }
 
@@ -117,7 +119,7 @@ func (w *watch) others() (follow []func()) {
 	for _, p := range peers {
 		delete(gone, p.Name)
 		before := w.answers[p.Name]
-		a := &answer{since: time.Now(), cancel: func() {}}
+		a := &answer{cancel: func() {}}
 		if p.Up {
 			a.link = link{p.Incarnation, p.Since.UnixNano()}
 		}
@@ -171,9 +173,6 @@ func (w *watch) heard(ctx context.Context, a *answer, r Report) {
 		return
 	}
 	a.Report, a.at = r, time.Now()
-	if a.failed != "" {
-		a.since = a.at
-	}
 	a.asked, a.failed = true, ""
 	w.notify()
 }
@@ -220,20 +219,14 @@ func (w *watch) wait(ctx context.Context, changed <-chan struct{}, at <-chan tim
 
 // first waits until every peer that is up has answered, but not for long.
 func (w *watch) first(ctx context.Context) error {
-	late := time.After(firstTime)
+	late := time.Now().Add(firstTime)
 	for {
-		changed := w.next()
-		if w.complete() {
+		changed, left := w.next(), time.Until(late)
+		if left <= 0 || w.complete() {
 			return nil
 		}
-		select {
-		case <-changed:
-		case <-late:
-			return nil
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-w.ctx.Done():
-			return node.ErrClosed
+		if err := w.wait(ctx, changed, time.After(left)); err != nil {
+			return err
 		}
 	}
 }
@@ -259,10 +252,7 @@ func (w *watch) view() view.View {
 	reports := []report{{Report: own, peer: self, at: now}}
 	w.mu.Lock()
 	for _, p := range peers {
-		a := w.answers[p.Name]
-		if a == nil {
-			a = &answer{}
-		}
+		a := cmp.Or(w.answers[p.Name], &answer{})
 		reason, since := a.failed, a.since
 		switch {
 		case !p.Up:
@@ -283,22 +273,17 @@ func (w *watch) view() view.View {
 // lapse fires when a view will not be true any more although nothing has happened: what a
 // silent peer held, or may hold, has ended. It is nil if that is never.
 func lapse(v *view.View) <-chan time.Time {
-	var first time.Time
-	early := func(at time.Time) {
-		if first.IsZero() || at.Before(first) {
-			first = at
-		}
-	}
+	var ends []time.Time
 	for i := range v.Locks {
 		switch l := &v.Locks[i]; {
 		case l.Holder != nil && l.Holder.Silent && !l.Holder.Deadline.IsZero():
-			early(l.Holder.Deadline)
+			ends = append(ends, l.Holder.Deadline)
 		case l.Lent != nil:
-			early(l.Lent.Until)
+			ends = append(ends, l.Lent.Until)
 		}
 	}
-	if first.IsZero() {
+	if len(ends) == 0 {
 		return nil
 	}
-	return time.After(time.Until(first))
+	return time.After(time.Until(slices.MinFunc(ends, time.Time.Compare)))
 }
