@@ -1,6 +1,7 @@
 package fence
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -87,12 +88,8 @@ func (h HTTP) Handler(next http.Handler) http.Handler {
 	if h.Lock == nil {
 		panic("fence: HTTP.Lock is missing: say which lock guards what a request writes")
 	}
-	if h.Limit == 0 {
-		h.Limit = DefaultLimit
-	}
-	if h.Logger == nil {
-		h.Logger = slog.New(slog.DiscardHandler)
-	}
+	h.Limit = cmp.Or(h.Limit, DefaultLimit)
+	h.Logger = cmp.Or(h.Logger, slog.New(slog.DiscardHandler))
 	return &fenced{HTTP: h, next: next}
 }
 

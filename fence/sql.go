@@ -77,10 +77,7 @@ func Check(ctx context.Context, tx *sql.Tx, lock string, token Token) error {
 	if err != nil {
 		return err
 	}
-	others := make([]any, lockname.MaxSpellings)
-	for i := range others {
-		others[i] = "" // no lock's name
-	}
+	others := slices.Repeat([]any{""}, lockname.MaxSpellings) // no lock's name
 	for i, name := range lockname.Spellings(lock) {
 		others[i] = name
 	}

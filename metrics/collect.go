@@ -4,8 +4,6 @@ import (
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/conchlock/conch"
 )
 
 // What is asked of the peer when somebody looks, instead of being counted.
@@ -46,15 +44,11 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	if peer == nil {
 		return // not joined yet
 	}
-	collectStatus(to, peer.Status(), peer.Ready() == nil)
-}
-
-// collectStatus tells what a status says.
-func collectStatus(to chan<- prometheus.Metric, s conch.Status, isReady bool) {
+	s := peer.Status()
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
-	gauge(ready, number(isReady))
+	gauge(ready, number(peer.Ready() == nil))
 	gauge(abstaining, s.Abstains.Seconds())
 	var holds, wishes, calls int
 	for _, l := range s.Locks {

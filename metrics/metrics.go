@@ -7,6 +7,7 @@
 package metrics
 
 import (
+	"cmp"
 	"runtime/debug"
 	"strconv"
 	"sync"
@@ -78,11 +79,8 @@ var (
 
 // New returns the metrics for one peer.
 func New(o Options) *Metrics {
-	if o.Locks == 0 {
-		o.Locks = DefaultLocks
-	}
 	m := &Metrics{
-		limit: o.Locks,
+		limit: cmp.Or(o.Locks, DefaultLocks),
 		wait: histogram("conch_lock_wait_seconds", "Time from a call of Lock or TryLock at this peer until it acquired the lock. The count is the number of entries.",
 			1e-6, 1e-5, 1e-4, 5e-4, 1e-3, 2.5e-3, 5e-3, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300),
 		hold: histogram("conch_lock_hold_seconds", "Time from an entry at this peer to the end of the hold, by unlocking or loss.",
@@ -166,10 +164,8 @@ func (m *Metrics) Observe(e conch.Event) {
 		m.traffic(e).received.Inc()
 	case conch.Dropped:
 		m.traffic(e).dropped.Inc()
-	case conch.LinkUp:
-		m.turn(e.Peer, true)
-	case conch.LinkDown:
-		m.turn(e.Peer, false)
+	case conch.LinkUp, conch.LinkDown:
+		m.turn(e.Peer, e.Kind == conch.LinkUp)
 	}
 }
 

@@ -16,8 +16,6 @@ package fencegrpc
 
 import (
 	"context"
-	"errors"
-	"io"
 	"net/url"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -94,10 +92,7 @@ func outgoing(ctx context.Context) context.Context {
 		return ctx
 	}
 	md, _ := metadata.FromOutgoingContext(ctx)
-	md = md.Copy()
-	if md == nil {
-		md = metadata.MD{}
-	}
+	md = md.Copy() // never nil
 	md.Set(TokenKey, token.String())
 	md.Set(LockKey, url.PathEscape(lock))
 	md.Delete(LowestKey)
@@ -128,9 +123,5 @@ func StreamClient(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientCon
 type clientStream struct{ grpc.ClientStream }
 
 func (s clientStream) RecvMsg(m any) error {
-	err := s.ClientStream.RecvMsg(m)
-	if err == nil || errors.Is(err, io.EOF) {
-		return err
-	}
-	return received(err)
+	return received(s.ClientStream.RecvMsg(m))
 }

@@ -1,6 +1,7 @@
 package fencegrpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -98,10 +99,7 @@ func (s *Server) serve(ctx context.Context, call Call, handle func(context.Conte
 	if s.Store == nil {
 		return answer(handle(ctx))
 	}
-	limit := s.Limit
-	if limit == 0 {
-		limit = fence.DefaultLimit
-	}
+	limit := cmp.Or(s.Limit, fence.DefaultLimit)
 	defer s.inside.Add(-1)
 	if s.inside.Add(1) > int64(limit) {
 		return status.Error(codes.ResourceExhausted, "fence: too many calls are waiting; this one has not begun")
@@ -151,9 +149,8 @@ func shown(ctx context.Context, lock string) (holder fence.Holder, err error) {
 // answer turns the refusal of a token into the status of one, and returns other
 // errors as they are.
 func answer(err error) error {
-	var stale *fence.StaleError
-	if !errors.As(err, &stale) {
-		return err
+	if stale, ok := errors.AsType[*fence.StaleError](err); ok {
+		return refused(stale).Err()
 	}
-	return refused(stale).Err()
+	return err
 }

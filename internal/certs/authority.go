@@ -56,11 +56,11 @@ func NewAuthority(now, until time.Time) (Files, error) {
 // ReadAuthority reads what NewAuthority has made, or another authority in the same form. Of
 // several certificates it takes the one that the key is for.
 func ReadAuthority(f Files) (*Authority, error) {
-	var misfit error
+	misfit := errors.New("there is no certificate in PEM")
 	for rest := plain.Text(f.Cert); ; {
 		var block *pem.Block
 		if block, rest = pem.Decode(rest); block == nil {
-			break
+			return nil, misfit
 		}
 		pair, err := tls.X509KeyPair(pem.EncodeToMemory(block), plain.Text(f.Key))
 		if err != nil {
@@ -72,10 +72,6 @@ func ReadAuthority(f Files) (*Authority, error) {
 		}
 		return &Authority{pair.Leaf, pair.PrivateKey}, nil
 	}
-	if misfit == nil {
-		misfit = errors.New("there is no certificate in PEM")
-	}
-	return nil, misfit
 }
 
 // Until returns when the authority ends, and with it all that it has issued.

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -62,9 +63,7 @@ type material struct {
 // Open returns a source, or why there is none. The logger is told when files have changed and
 // cannot be used; nil discards that.
 func Open(s Settings, logger *slog.Logger) (*Source, error) {
-	if logger == nil {
-		logger = slog.New(slog.DiscardHandler)
-	}
+	logger = cmp.Or(logger, slog.New(slog.DiscardHandler))
 	if s.Config != nil {
 		if s.Cert != "" || s.Key != "" || s.CA != "" {
 			return nil, errors.New("files and a tls.Config are given; give one of them")
@@ -120,7 +119,7 @@ func (s *Source) reread() error {
 			return err
 		}
 	}
-	if s.last != nil && bytes.Equal(read[0], s.read[0]) && bytes.Equal(read[1], s.read[1]) && bytes.Equal(read[2], s.read[2]) {
+	if s.last != nil && slices.EqualFunc(read[:], s.read[:], bytes.Equal) {
 		return nil
 	}
 	next, err := s.parse(read)

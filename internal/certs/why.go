@@ -2,6 +2,7 @@ package certs
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -16,11 +17,7 @@ var errNoCertificate = errors.New("it has shown no certificate")
 // nameOf returns what an authority calls itself, or whom it has issued a certificate for, in
 // quotes.
 func nameOf(cert *x509.Certificate) string {
-	name := cert.Subject.CommonName
-	if name == "" {
-		name = cert.Subject.String()
-	}
-	return fmt.Sprintf("%.100q", name)
+	return fmt.Sprintf("%.100q", cmp.Or(cert.Subject.CommonName, cert.Subject.String()))
 }
 
 // called says which certificate a message is about.
@@ -68,17 +65,13 @@ func (m *material) verify(chain []*x509.Certificate, now time.Time, usage x509.E
 	if err := Timely(chain[0], now); err != nil {
 		return err
 	}
-	var unknown x509.UnknownAuthorityError
 	switch {
-	case !errors.As(err, &unknown):
+	case !errors.As(err, new(x509.UnknownAuthorityError)):
 		return fmt.Errorf("%s does not prove anything: %s", called(chain[0]), strings.TrimPrefix(err.Error(), "x509: "))
 	case bytes.Equal(chain[0].RawIssuer, chain[0].RawSubject):
 		return fmt.Errorf("%s is self-signed: have it issued by an authority", called(chain[0]))
 	}
-	trusted := "others"
-	if len(m.authorities) > 0 {
-		trusted = strings.Join(m.authorities, ", ")
-	}
+	trusted := cmp.Or(strings.Join(m.authorities, ", "), "others")
 	return fmt.Errorf("%s was issued by %.100q, and trusted here: %s", called(chain[0]), chain[0].Issuer.CommonName, trusted)
 }
 
@@ -87,7 +80,6 @@ func (m *material) verify(chain []*x509.Certificate, now time.Time, usage x509.E
 // client learns that its certificate was refused.
 func (s *Source) Explain(err error) error {
 	var verification *tls.CertificateVerificationError
-	var header tls.RecordHeaderError
 	var remote *net.OpError
 	switch {
 	case err == nil:
@@ -96,7 +88,7 @@ func (s *Source) Explain(err error) error {
 		if why := m.verify(verification.UnverifiedCertificates, m.now(), x509.ExtKeyUsageClientAuth); why != nil {
 			return why
 		}
-	case errors.As(err, &header):
+	case errors.As(err, new(tls.RecordHeaderError)):
 		return ErrPlain
 	case errors.As(err, &remote) && remote.Op == "remote error":
 		return s.refused(remote.Err)

@@ -43,9 +43,6 @@ func Program(name string) Identity { return Identity{kindProgram + ":" + name} }
 // Peer returns the identity of whoever has proven by a certificate to be a peer.
 func Peer(name string) Identity { return Identity{kindPeer + ":" + name} }
 
-// is says that a name is among those of an identity.
-func (i Identity) is(name string) bool { return slices.Contains(i, name) }
-
 // Same says that two programs are of the same user, or have the same name.
 func (i Identity) Same(other Identity) bool {
 	if len(i) == 0 || len(other) == 0 {

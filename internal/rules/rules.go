@@ -7,6 +7,7 @@
 package rules
 
 import (
+	"slices"
 	"strings"
 )
 
@@ -91,44 +92,25 @@ func (s *Set) why(who Identity, do Action, lock pattern) (line int) {
 // Named says that there is something that somebody may do. Whoever may do nothing learns
 // nothing either, not even which peers there are.
 func (s *Set) Named(who Identity) bool {
-	if s == nil {
-		return true
-	}
-	for _, r := range s.rules {
-		if r.names(who) {
-			return true
-		}
-	}
-	return false
+	return s == nil || slices.ContainsFunc(s.rules, func(r rule) bool { return r.names(who) })
 }
 
 // names says that a rule is about somebody.
 func (r *rule) names(who Identity) bool {
-	for _, name := range r.who {
-		if name == anyone || who.is(name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.who, func(name string) bool { return name == anyone || slices.Contains(who, name) })
 }
 
 // reaches says that a rule is about a lock, or about all that a pattern fits.
 func (r *rule) reaches(lock pattern) bool {
-	for _, p := range r.locks {
-		if p.covers(lock) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.locks, func(p pattern) bool { return p.covers(lock) })
 }
 
 // idle returns the lines of the rules that change nothing, because others allow all that
 // they do. Of two rules that say the same it is the later one.
 func (s *Set) idle() (lines []int) {
-	left := append([]rule(nil), s.rules...)
-	for i := len(left) - 1; i >= 0; i-- {
-		r := left[i]
-		rest := append(append([]rule(nil), left[:i]...), left[i+1:]...)
+	left := s.rules
+	for i, r := range slices.Backward(s.rules) {
+		rest := slices.Concat(left[:i], left[i+1:])
 		if len(r.who) > 0 && (&Set{rest}).include(r) {
 			left, lines = rest, append([]int{r.line}, lines...)
 		}

@@ -101,15 +101,6 @@ func Open(dir string, name algo.PeerName, at Moment) (*State, error) {
 	}
 	s := &State{file: f, boot: at.Boot}
 	err = f.update(func(tx *bbolt.Tx) error {
-		if tx.Bucket(bucket) == nil {
-			err := initialize(tx, name, uint64(at.Wall.UnixMicro()))
-			if err == nil {
-				err = tx.Bucket(bucket).Put(keyBlank, []byte{1})
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", f.path, err)
-			}
-		}
 		if err := s.begin(tx, name, at); err != nil {
 			return fmt.Errorf("%s: %w", f.path, err)
 		}
@@ -141,6 +132,14 @@ func initialize(tx *bbolt.Tx, name algo.PeerName, from uint64) error {
 // begin checks that the directory is this peer's, counts the incarnation, and
 // takes what the last one has promised.
 func (s *State) begin(tx *bbolt.Tx, name algo.PeerName, at Moment) error {
+	if tx.Bucket(bucket) == nil { // the directory is new
+		if err := initialize(tx, name, uint64(at.Wall.UnixMicro())); err != nil {
+			return err
+		}
+		if err := tx.Bucket(bucket).Put(keyBlank, []byte{1}); err != nil {
+			return err
+		}
+	}
 	b := tx.Bucket(bucket)
 	if owner := string(b.Get(keyName)); owner != string(name) {
 		return fmt.Errorf("this is the state of peer %q, not of %q; give each peer its own directory", owner, name)
