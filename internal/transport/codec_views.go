@@ -115,3 +115,10 @@ func printable(text string) string {
 	}
 	return text
 }
+
+func encodeShare(s algo.Share) *wire.RelayShare {
+	if s == (algo.Share{}) {
+		return nil
+	}
+	return &wire.RelayShare{Take: s.Take, Of: s.Of}
+}

@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// EncodePacket is for tests that play a peer by hand.
-var EncodePacket = encodePacket
-
 // Zoned is for tests without an interface of their own.
 var Zoned = zoned
 

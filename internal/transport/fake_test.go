@@ -11,10 +11,13 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/transport"
+	"github.com/conchlock/conch/internal/transport/codec"
 	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/transport/linktest"
 	"github.com/conchlock/conch/internal/transport/wire"
@@ -163,10 +166,10 @@ func TestMalformedPackets(t *testing.T) {
 	}{
 		{"no message", &wire.Packet{Number: 1}, "packet 0 of a batch, number 1: it has no message"},
 		{"number 0", &wire.Packet{Message: want()}, "numbers start at 1"},
-		{"time", &wire.Packet{Number: 1, Time: 1 << 53, Message: want()}, "time 9007199254740992 is over the largest"},
+		{"time", &wire.Packet{Number: 1, Time: 1 << 53, Message: want()}, "time: 9007199254740992 is over the largest"},
 		{"stamp's time", &wire.Packet{Number: 1, Message: stamp(1<<63, "a")}, "stamp: time"},
-		{"stamp's peer", &wire.Packet{Number: 1, Message: stamp(1, "A/../b")}, "stamp: peer name"},
-		{"no stamp", &wire.Packet{Number: 1, Message: &wire.Packet_RicartAgrawalaReply{}}, "its stamp is missing"},
+		{"stamp's peer", &wire.Packet{Number: 1, Message: stamp(1, "A/../b")}, "stamp: peer: peer name"},
+		{"no stamp", &wire.Packet{Number: 1, Message: &wire.Packet_RicartAgrawalaReply{}}, "stamp: it is missing"},
 		{"long lock", &wire.Packet{Number: 1, Lock: strings.Repeat("x", 201), Message: want()}, "lock name"},
 		{"unprintable lock", &wire.Packet{Number: 1, Lock: "a\x00b", Message: want()}, "cannot be printed"},
 		{"unsorted epoch", &wire.Packet{Number: 1, Message: &wire.Packet_EpochJoin{EpochJoin: &wire.EpochJoin{
@@ -190,7 +193,7 @@ func TestMalformedPackets(t *testing.T) {
 func TestFramesOutOfTurn(t *testing.T) {
 	checkGoroutines(t)
 	f := newFake(t, nil)
-	packet := &wire.Packet{Number: 1, Message: want()}
+	packet := &wire.Packet{Number: 1, Lock: "x", Message: want()}
 	wantEnd(t, f.dial(batchFrame(packet)), codes.InvalidArgument, "begins with one hello")
 	wantEnd(t, f.dial(&wire.Frame{}), codes.InvalidArgument, "does not know")
 	wantEnd(t, f.dial(helloFrame(f.hello()), helloFrame(f.hello())), codes.InvalidArgument, "begins with one hello")
@@ -239,10 +242,11 @@ func TestDoubles(t *testing.T) {
 	checkGoroutines(t)
 	f := newFake(t, nil)
 	packet := func(n uint64) *wire.Packet {
-		p := linktest.Packet(n)
-		out := &wire.Packet{}
-		transport.EncodePacket(out, &p)
-		return out
+		var frame wire.Frame
+		if err := proto.Unmarshal(new(codec.Coder).Encode(nil, []node.Packet{linktest.Packet(n)}), &frame); err != nil {
+			t.Fatal(err)
+		}
+		return frame.GetBatch().GetPackets()[0]
 	}
 	for range 3 {
 		stream := f.dial(helloFrame(f.hello()))

@@ -11,7 +11,7 @@ import (
 )
 
 // The frames of package link, and what they are on the wire. Batches have a
-// path of their own, in streams.go, since only they come often.
+// path of their own, in package codec, since only they come often.
 
 func encodeHello(h *link.Hello) *wire.Hello {
 	hello := &wire.Hello{

@@ -7,12 +7,16 @@ import (
 	"net"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/transport/call"
+	"github.com/conchlock/conch/internal/transport/codec"
 	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/transport/wire"
 )
@@ -25,68 +29,82 @@ type dialed struct {
 	conn  net.Conn
 	proof *proof // nil: nothing is proven
 
-	// Reused from batch to batch.
-	frame   wire.Frame
-	batch   wire.Frame_Batch
-	packets []*wire.Packet
+	coder codec.Coder
+	batch []byte // reused, unless it was large
 }
 
 // Send implements link.Stream.
 func (d *dialed) Send(f *link.Frame) error {
 	switch f.Kind {
 	case link.PacketsFrame:
-		d.encodeBatch(f.Packets)
+		batch := d.coder.Encode(d.batch[:0], f.Packets)
+		if cap(batch) <= 64<<10 {
+			d.batch = batch
+		}
+		return d.Call.Send(batch)
 	case link.HelloFrame:
-		d.frame.Frame = &wire.Frame_Hello{Hello: encodeHello(f.Hello)}
+		return send(d.Call, &wire.Frame{Frame: &wire.Frame_Hello{Hello: encodeHello(f.Hello)}})
 	case link.BeatFrame:
-		d.frame.Frame = &wire.Frame_Beat{Beat: &wire.Beat{Ask: f.Ask, Leaving: f.Leaving, Renewing: f.Renewing}}
-	default:
-		panic(fmt.Sprintf("transport: a dialer sends no frame of kind %d", f.Kind))
+		return send(d.Call, &wire.Frame{Frame: &wire.Frame_Beat{Beat: &wire.Beat{Ask: f.Ask, Leaving: f.Leaving, Renewing: f.Renewing}}})
 	}
-	return d.SendMsg(&d.frame)
-}
-
-func (d *dialed) encodeBatch(packets []node.Packet) {
-	if d.batch.Batch == nil {
-		d.batch.Batch = &wire.Batch{}
-	}
-	for len(d.packets) < len(packets) {
-		d.packets = append(d.packets, &wire.Packet{})
-	}
-	for i := range packets {
-		encodePacket(d.packets[i], &packets[i])
-	}
-	d.batch.Batch.Packets = d.packets[:len(packets)]
-	d.frame.Frame = &d.batch
+	panic(fmt.Sprintf("transport: a dialer sends no frame of kind %d", f.Kind))
 }
 
 // Recv implements link.Stream.
 func (d *dialed) Recv(f *link.Frame) error {
 	var answer wire.Answer
-	if err := d.RecvMsg(&answer); err != nil {
+	b, err := d.Call.Recv()
+	if err == nil {
+		err = proto.Unmarshal(b, &answer)
+	}
+	if err != nil {
 		return plain(err)
 	}
 	return decodeAnswer(f, &answer)
 }
 
-// messages is what package grpc's streams and a call.Call have in common.
+// messages is a call that carries encoded messages, as a call.Call does.
 type messages interface {
-	SendMsg(m any) error
-	RecvMsg(m any) error
+	Send([]byte) error
+	Recv() ([]byte, error)
+}
+
+func send(to messages, m proto.Message) error {
+	b, err := proto.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return to.Send(b)
+}
+
+// encoded makes a stream of package grpc carry encoded messages: as fields that Empty does not know.
+type encoded struct{ grpc.ServerStream }
+
+// Send implements messages.
+func (s encoded) Send(b []byte) error {
+	var m emptypb.Empty
+	m.ProtoReflect().SetUnknown(b)
+	return s.SendMsg(&m)
+}
+
+// Recv implements messages.
+func (s encoded) Recv() ([]byte, error) {
+	var m emptypb.Empty
+	err := s.RecvMsg(&m)
+	return m.ProtoReflect().GetUnknown(), err
 }
 
 // served is a link.Stream that another peer has opened.
 type served struct {
 	stream  messages
 	caller  credentials.AuthInfo
-	decoder *decoder
-	frame   wire.Frame
+	coder   codec.Coder
 	packets []node.Packet
 }
 
 // serve carries a link that another peer has opened, and returns why it has ended.
 func serve(links *link.Transport, stream messages, caller credentials.AuthInfo) error {
-	err := links.Serve(&served{stream: stream, caller: caller, decoder: newDecoder()})
+	err := links.Serve(&served{stream: stream, caller: caller})
 	if errors.Is(err, io.EOF) {
 		return nil
 	}
@@ -94,21 +112,28 @@ func serve(links *link.Transport, stream messages, caller credentials.AuthInfo) 
 }
 
 // Send implements link.Stream.
-func (s *served) Send(f *link.Frame) error { return plain(s.stream.SendMsg(encodeAnswer(f))) }
+func (s *served) Send(f *link.Frame) error { return plain(send(s.stream, encodeAnswer(f))) }
 
 // Recv implements link.Stream.
 func (s *served) Recv(f *link.Frame) error {
-	if err := s.stream.RecvMsg(&s.frame); err != nil {
+	b, err := s.stream.Recv()
+	if err != nil {
 		return plain(err)
 	}
-	switch frame := s.frame.GetFrame().(type) {
-	case *wire.Frame_Batch:
-		var err error
-		clear(s.packets)
-		if s.packets, err = s.decoder.packets(s.packets[:0], frame.Batch); err != nil {
-			return &link.ProtocolError{Text: err.Error()}
-		}
+	clear(s.packets)
+	var isBatch bool
+	if s.packets, isBatch, err = s.coder.Decode(s.packets[:0], b); err != nil {
+		return &link.ProtocolError{Text: err.Error()}
+	}
+	if isBatch {
 		*f = link.Frame{Kind: link.PacketsFrame, Packets: s.packets}
+		return nil
+	}
+	var other wire.Frame
+	if err := proto.Unmarshal(b, &other); err != nil {
+		return &link.ProtocolError{Text: err.Error()}
+	}
+	switch frame := other.GetFrame().(type) {
 	case *wire.Frame_Beat:
 		*f = link.Frame{Kind: link.BeatFrame, Ask: frame.Beat.GetAsk(), Leaving: frame.Beat.GetLeaving(), Renewing: frame.Beat.GetRenewing()}
 	case *wire.Frame_Hello:

@@ -1,6 +1,6 @@
 // Package transport carries links over gRPC: one long-lived stream for each
 // direction between two peers. Package link has the protocol; here are the
-// schema's encoding, the server and the dialing.
+// server and the dialing.
 package transport
 
 import (
@@ -25,6 +25,7 @@ import (
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/transport/call"
+	"github.com/conchlock/conch/internal/transport/codec"
 	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/transport/wire"
 )
@@ -112,7 +113,7 @@ func newServer(ttl time.Duration, options ...grpc.ServerOption) *grpc.Server {
 
 func linkConfig(cfg Config) link.Config {
 	c := cfg.Config
-	c.Size = messageSize
+	c.Size = codec.Bound
 	if c.Members == nil {
 		names := slices.DeleteFunc(slices.Collect(maps.Keys(cfg.Peers)), func(name algo.PeerName) bool { return name == c.Self })
 		c.Members = link.Equals(append(names, c.Self)...)
@@ -292,5 +293,5 @@ type server struct {
 
 // Link implements wire.PeersServer, for peers of earlier versions.
 func (s *server) Link(stream wire.Peers_LinkServer) error {
-	return serve(s.links, stream, caller(stream.Context()))
+	return serve(s.links, encoded{stream}, caller(stream.Context()))
 }

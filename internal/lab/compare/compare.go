@@ -15,7 +15,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/sim"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/trace"
-	"github.com/conchlock/conch/internal/transport"
+	"github.com/conchlock/conch/internal/transport/codec"
 )
 
 // Algorithm is one of those that are compared.
@@ -143,7 +143,7 @@ func simulate(p *Plan, a Algorithm, n int, load Load) (Row, error) {
 
 // size says what a simulated message would be on the wire.
 func size(m *trace.Message, lock string, content algo.Message) int {
-	return transport.Size(&node.Packet{Number: m.ID.Number, Time: m.Clock, Lock: lock, Message: content, Upkeep: m.Upkeep})
+	return codec.Size(&node.Packet{Number: m.ID.Number, Time: m.Clock, Lock: lock, Message: content, Upkeep: m.Upkeep})
 }
 
 // Measure takes a row from the report on a run with one lock. Times are counted

@@ -1,6 +1,6 @@
 // Package call carries one gRPC call over a connection of its own. It is for the links between
-// peers, where the time of each message counts. A message is with the kernel when SendMsg returns,
-// and RecvMsg reads from the kernel: package grpc leaves both to other goroutines, and waking them
+// peers, where the time of each message counts. A message is with the kernel when Send returns,
+// and Recv reads from the kernel: package grpc leaves both to other goroutines, and waking them
 // takes longer than everything else that a peer does for a lock.
 //
 // Both sides also talk to package grpc. A client says by a setting of HTTP/2, which others ignore,
@@ -20,7 +20,6 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
-	"google.golang.org/protobuf/proto"
 )
 
 const (
@@ -45,7 +44,7 @@ type Call struct {
 	server bool
 	stop   func() bool // of the client's watch over its context
 
-	// reading is held by RecvMsg, and guards what follows.
+	// reading is held by Recv, and guards what follows.
 	reading sync.Mutex
 	in      bytes.Buffer // has come and was not returned
 	unsaid  uint32       // bytes that have come since the other side was last told that there is room
@@ -54,7 +53,7 @@ type Call struct {
 
 	// writing is held while a frame is written.
 	writing sync.Mutex
-	out     []byte // of SendMsg
+	out     []byte // of Send
 
 	// flow guards what follows. It is taken last, and nobody waits for the network under it.
 	flow       sync.Mutex
@@ -76,14 +75,10 @@ func newCall(conn net.Conn, limit int) *Call {
 	return c
 }
 
-// SendMsg sends a message of protobuf. It waits only if the other side has not read much of what
-// was sent before. Once the call has ended it returns io.EOF, and RecvMsg says why.
-func (c *Call) SendMsg(m any) error {
-	out, err := proto.MarshalOptions{}.MarshalAppend(append(c.out[:0], make([]byte, prefix)...), m.(proto.Message))
-	if err != nil {
-		c.abort(err) // nothing may follow a gap
-		return err
-	}
+// Send sends an encoded message. It waits only if the other side has not read much of what
+// was sent before. Once the call has ended it returns io.EOF, and Recv says why.
+func (c *Call) Send(m []byte) error {
+	out := append(append(c.out[:0], make([]byte, prefix)...), m...)
 	if binary.BigEndian.PutUint32(out[1:], uint32(len(out)-prefix)); cap(out) <= keepMax {
 		c.out = out
 	}
@@ -129,53 +124,53 @@ func (c *Call) write(f func() error) error {
 	return err
 }
 
-// RecvMsg receives a message of protobuf. When the other side has ended the call it returns io.EOF,
-// or an error with the server's status.
-func (c *Call) RecvMsg(m any) error {
+// Recv returns the next message, which is valid until the next call. When the other side has ended
+// the call it returns io.EOF, or an error with the server's status.
+func (c *Call) Recv() ([]byte, error) {
 	c.reading.Lock()
 	defer c.reading.Unlock()
 	for {
-		done, err := c.next(m.(proto.Message))
-		if err == nil && !done {
+		m, err := c.next()
+		if m != nil {
+			return m, nil
+		}
+		if err == nil {
 			err = c.read()
 		}
-		switch {
-		case err != nil:
+		if err != nil {
 			if why := c.end(err); errors.Is(err, net.ErrClosed) {
-				return why // for which it was closed here
+				return nil, why // for which it was closed here
 			}
-			return err
-		case done:
-			return nil
+			return nil, err
 		}
 	}
 }
 
-// next takes a message from what has come, if it is all there.
-func (c *Call) next(m proto.Message) (done bool, err error) {
+// next takes a message from what has come. It returns nil if not all of it is there.
+func (c *Call) next() ([]byte, error) {
 	if c.in.Len() < prefix {
 		if c.closing {
-			return false, io.EOF
+			return nil, io.EOF
 		}
-		return false, nil
+		return nil, nil
 	}
 	n := int(binary.BigEndian.Uint32(c.in.Bytes()[1:]))
 	switch {
 	case c.in.Bytes()[0] != 0:
-		return false, errors.New("a message is compressed, which nobody has asked for")
+		return nil, errors.New("a message is compressed, which nobody has asked for")
 	case n < 0 || n > c.limit:
-		return false, fmt.Errorf("a message has %d bytes, and %d are the limit", n, c.limit)
+		return nil, fmt.Errorf("a message has %d bytes, and %d are the limit", n, c.limit)
 	case c.in.Len()-prefix < n:
 		if c.closing {
-			return false, errors.New("a message ends early")
+			return nil, errors.New("a message ends early")
 		}
-		return false, nil
+		return nil, nil
 	}
-	err = proto.Unmarshal(c.in.Next(prefix + n)[prefix:], m)
+	m := c.in.Next(prefix + n)[prefix:]
 	if c.in.Len() == 0 && c.in.Cap() > keepMax {
 		c.in = bytes.Buffer{}
 	}
-	return err == nil, err
+	return m, nil
 }
 
 // end lets no more be sent, and returns why: the first reason counts.

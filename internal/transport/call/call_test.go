@@ -385,18 +385,6 @@ func TestServerGivesUp(t *testing.T) {
 	}
 }
 
-// A message that cannot be encoded ends the call, too.
-func TestBadMessage(t *testing.T) {
-	addr, _ := serve(t, true, echo)
-	c := dial(t, t.Context(), true, addr)
-	if err := c.SendMsg(wrapperspb.String("\xff")); err == nil || err == io.EOF {
-		t.Errorf("SendMsg returned %v", err)
-	}
-	if err := c.SendMsg(wrapperspb.String("x")); err != io.EOF {
-		t.Errorf("after a message that was not sent, SendMsg returned %v", err)
-	}
-}
-
 // failing is a connection that can fail to write once.
 type failing struct {
 	net.Conn

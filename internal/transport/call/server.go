@@ -98,7 +98,7 @@ func accept(conn net.Conn, settings *http2.SettingsFrame, limit int) (c *Call, m
 }
 
 // Finish ends a call that Accept has returned, with a status for the client, and closes the
-// connection when the client has read it, or had the time. Another goroutine's RecvMsg returns.
+// connection when the client has read it, or had the time. Another goroutine's Recv returns.
 func (c *Call) Finish(why error) {
 	defer c.net.Close()
 	c.end(net.ErrClosed)
@@ -109,7 +109,7 @@ func (c *Call) Finish(why error) {
 	c.net.SetReadDeadline(time.Now())
 	c.reading.Lock()
 	defer c.reading.Unlock()
-	c.limit = -1 // RecvMsg must not go on in the middle
+	c.limit = -1 // Recv must not go on in the middle
 	c.net.SetReadDeadline(time.Now().Add(lastTime))
 	io.CopyN(io.Discard, c.net, lastBytes)
 }

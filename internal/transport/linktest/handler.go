@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay"
 	"github.com/conchlock/conch/algo/ricartagrawala"
 	"github.com/conchlock/conch/internal/node"
 )
@@ -200,7 +201,7 @@ func (h *Handler) BeforeSend() {
 // follows from the number.
 func Packet(number uint64) node.Packet {
 	stamp := algo.Stamp{Time: algo.Time(number * 3), Peer: "a", Incarnation: algo.Incarnation(number % 5)}
-	p := node.Packet{Number: number, Time: algo.Time(number * 7), Message: ricartagrawala.Request{Stamp: stamp}}
+	p := node.Packet{Number: number, Time: algo.Time(number * 7), Message: relay.Fetch{After: fmt.Sprint(number)}}
 	if number%4 != 0 {
 		p.Lock = fmt.Sprintf("lock-%d", number%10)
 		p.Message = ricartagrawala.Reply{Stamp: stamp}

@@ -1,4 +1,4 @@
-package transport
+package codec
 
 import (
 	"strings"
@@ -44,18 +44,18 @@ func TestRefusesSharers(t *testing.T) {
 	}
 	one := &wire.RelayShare{Take: 1, Of: 3}
 	for want, p := range map[string]*wire.Packet{
-		"relay's vote: share: 0 of 0 parts are no share": vote(&wire.RelaySharer{Number: 1, Peer: "a", Share: &wire.RelayShare{}}),
-		"relay's vote: share: 3 of 3 parts leave no":     vote(&wire.RelaySharer{Number: 1, Peer: "a", Share: &wire.RelayShare{Take: 3, Of: 3}}),
-		"relay's vote: share: 0 of 0 parts leave no":     vote(&wire.RelaySharer{Number: 1, Peer: "a"}),
-		"relay's vote: inside: 9007199254740992 is over": vote(&wire.RelaySharer{Number: 1 << 53}),
-		"relay's vote: inside: -1 ns is no length":       vote(&wire.RelaySharer{Number: 1, Peer: "a", Share: one, LeftNs: -1}),
-		"relay's vote: inside: its holders are not":      vote(&wire.RelaySharer{Number: 2}, &wire.RelaySharer{Number: 1}),
-		"relay's vote: inside: 8193 holders":             vote(make([]*wire.RelaySharer, maxSharers+1)...),
-		"relay's stay: share: 4 of 3 parts are no share": {Lock: "x", Message: &wire.Packet_RelayStay{RelayStay: &wire.RelayStay{Term: stamp, Share: &wire.RelayShare{Take: 4, Of: 3}}}},
-		"a left is about a lock":                         {Message: &wire.Packet_RelayLeft{RelayLeft: &wire.RelayLeft{}}},
+		"relay's vote: inside: share: 0 of 0 parts are no share": vote(&wire.RelaySharer{Number: 1, Peer: "a", Share: &wire.RelayShare{}}),
+		"relay's vote: inside: share: 3 of 3 parts leave no":     vote(&wire.RelaySharer{Number: 1, Peer: "a", Share: &wire.RelayShare{Take: 3, Of: 3}}),
+		"relay's vote: inside: share: it is missing":             vote(&wire.RelaySharer{Number: 1, Peer: "a"}),
+		"relay's vote: inside: number: 9007199254740992 is over": vote(&wire.RelaySharer{Number: 1 << 53}),
+		"relay's vote: inside: -1 ns is no length":               vote(&wire.RelaySharer{Number: 1, Peer: "a", Share: one, LeftNs: -1}),
+		"relay's vote: inside: the list is not sorted":           vote(&wire.RelaySharer{Number: 2}, &wire.RelaySharer{Number: 1}),
+		"relay's vote: inside: more than 8192":                   vote(make([]*wire.RelaySharer, maxSharers+1)...),
+		"relay's stay: share: 4 of 3 parts are no share":         {Lock: "x", Message: &wire.Packet_RelayStay{RelayStay: &wire.RelayStay{Term: stamp, Share: &wire.RelayShare{Take: 4, Of: 3}}}},
+		"relay's left is about a lock":                           {Message: &wire.Packet_RelayLeft{RelayLeft: &wire.RelayLeft{}}},
 	} {
 		p.Number = 1
-		_, err := newDecoder().packets(nil, &wire.Batch{Packets: []*wire.Packet{p}})
+		_, err := decode(t, p)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}

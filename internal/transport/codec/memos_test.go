@@ -1,4 +1,4 @@
-package transport
+package codec
 
 import (
 	"strings"
@@ -51,18 +51,18 @@ func TestRefusesMemos(t *testing.T) {
 	}
 	long := make([]byte, algo.MaxMemo+1)
 	for want, p := range map[string]*wire.Packet{
-		"relay's vote: memo: 0 is no kind":              vote(&wire.RelayRecall{}),
-		"relay's vote: memo: 7 is no kind":              vote(&wire.RelayRecall{Kind: 7}),
-		"relay's vote: memo: it has 32769 bytes":        vote(&wire.RelayRecall{Kind: 2, Text: long}),
-		"relay's vote: memo: 9007199254740992 is over":  vote(&wire.RelayRecall{Kind: 2, Number: 1 << 53}),
-		"relay's memos: memo: it has 32769 bytes":       memos(&wire.RelayMemo{Lock: "x", Text: long}),
-		"relay's memos: memo: 9007199254740992 is over": memos(&wire.RelayMemo{Lock: "x", Number: 1 << 53}),
-		"relay's memos: a lock needs a name":            memos(&wire.RelayMemo{}),
-		"relay's memos: memos: its locks are not":       memos(&wire.RelayMemo{Lock: "y"}, &wire.RelayMemo{Lock: "x"}),
-		"relay's fetch: ":                               {Message: &wire.Packet_RelayFetch{RelayFetch: &wire.RelayFetch{After: "\n"}}},
+		"relay's vote: memo: 0 is no kind":                      vote(&wire.RelayRecall{}),
+		"relay's vote: memo: 7 is no kind":                      vote(&wire.RelayRecall{Kind: 7}),
+		"relay's vote: memo: it has 32769 bytes":                vote(&wire.RelayRecall{Kind: 2, Text: long}),
+		"relay's vote: memo: number: 9007199254740992 is over":  vote(&wire.RelayRecall{Kind: 2, Number: 1 << 53}),
+		"relay's memos: memo: it has 32769 bytes":               memos(&wire.RelayMemo{Lock: "x", Text: long}),
+		"relay's memos: memo: number: 9007199254740992 is over": memos(&wire.RelayMemo{Lock: "x", Number: 1 << 53}),
+		"relay's memos: memo: lock: it is missing":              memos(&wire.RelayMemo{}),
+		"relay's memos: memos: the list is not sorted":          memos(&wire.RelayMemo{Lock: "y"}, &wire.RelayMemo{Lock: "x"}),
+		"relay's fetch: ": {Message: &wire.Packet_RelayFetch{RelayFetch: &wire.RelayFetch{After: "\n"}}},
 	} {
 		p.Number = 1
-		_, err := newDecoder().packets(nil, &wire.Batch{Packets: []*wire.Packet{p}})
+		_, err := decode(t, p)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}

@@ -1,4 +1,4 @@
-package transport
+package codec
 
 import (
 	"strings"
@@ -26,16 +26,16 @@ func maekawaSamples() []node.Packet {
 // What cannot be true is refused, and the error names the place.
 func TestRefusesMaekawa(t *testing.T) {
 	for want, p := range map[string]*wire.Packet{
-		"maekawa's request: stamp: its stamp is missing": {Lock: "x", Message: &wire.Packet_MaekawaRequest{}},
-		"maekawa's release: stamp: stamp: a peer needs a name": {Lock: "x", Message: &wire.Packet_MaekawaRelease{
+		"maekawa's request: stamp: it is missing": {Lock: "x", Message: &wire.Packet_MaekawaRequest{}},
+		"maekawa's release: stamp: peer: it is missing": {Lock: "x", Message: &wire.Packet_MaekawaRelease{
 			MaekawaRelease: &wire.MaekawaRelease{Stamp: &wire.Stamp{Time: 1}}}},
-		"maekawa's inquire: stamp: stamp: time 9007199254740992 is over the largest": {Lock: "x", Message: &wire.Packet_MaekawaInquire{
+		"maekawa's inquire: stamp: time: 9007199254740992 is over the largest": {Lock: "x", Message: &wire.Packet_MaekawaInquire{
 			MaekawaInquire: &wire.MaekawaInquire{Stamp: &wire.Stamp{Time: uint64(algo.MaxTime) + 1, Peer: "b"}}}},
 		"maekawa's locked is about a lock": {Message: &wire.Packet_MaekawaLocked{
 			MaekawaLocked: &wire.MaekawaLocked{Stamp: &wire.Stamp{Time: 1, Peer: "b"}}}},
 	} {
 		p.Number = 1
-		_, err := newDecoder().packets(nil, &wire.Batch{Packets: []*wire.Packet{p}})
+		_, err := decode(t, p)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}

@@ -1,4 +1,4 @@
-package transport
+package codec
 
 import (
 	"fmt"
@@ -62,7 +62,7 @@ func samples() []node.Packet {
 	}...)...)
 }
 
-// classicSamples are those of the algorithms in codec_classics.go.
+// classicSamples are those of the algorithms in classics.go.
 func classicSamples() []node.Packet {
 	const most = uint64(algo.MaxTime)
 	lock := strings.Repeat("é", 100)
@@ -102,25 +102,25 @@ func TestRefusesClassics(t *testing.T) {
 		return &wire.Packet{Message: &wire.Packet_SuzukiKasamiToken{SuzukiKasamiToken: &wire.SuzukiKasamiToken{Served: served}}}
 	}
 	for want, p := range map[string]*wire.Packet{
-		"lamport's request: stamp: its stamp is missing":                 {Message: &wire.Packet_LamportRequest{}},
-		"lamport's ack: time: time 9007199254740992 is over":             {Message: &wire.Packet_LamportAck{LamportAck: &wire.LamportAck{Time: over}}},
-		"lamport's release: time: time 9007199254740992 is over":         {Message: &wire.Packet_LamportRelease{LamportRelease: &wire.LamportRelease{Time: over}}},
-		"lamport's ack is about a lock":                                  {Message: &wire.Packet_LamportAck{}},
-		"suzuki-kasami's request: number: 9007199254740992 is over":      {Message: &wire.Packet_SuzukiKasamiRequest{SuzukiKasamiRequest: &wire.SuzukiKasamiRequest{Number: over}}},
-		"suzuki-kasami's token: queue: 1025 peers are named":             queue(many...),
-		"suzuki-kasami's token: queue: a peer is named twice":            queue("b", "a", "b"),
-		"suzuki-kasami's token: queue: a peer needs a name":              queue(""),
-		"suzuki-kasami's token: served: 1025 peers are named":            ln(served...),
-		"suzuki-kasami's token: served: its peers are not sorted":        ln(served[1], served[0]),
-		"suzuki-kasami's token: served: numbers start at 1":              ln(&wire.SuzukiKasamiServed{Peer: "a"}),
-		"suzuki-kasami's token: served: 9007199254740992 is over":        ln(&wire.SuzukiKasamiServed{Peer: "a", Number: over}),
-		"suzuki-kasami's token: served: peer name \"A\": use lower-case": ln(&wire.SuzukiKasamiServed{Peer: "A", Number: 1}),
+		"lamport's request: stamp: it is missing":                              {Message: &wire.Packet_LamportRequest{}},
+		"lamport's ack: time: 9007199254740992 is over":                        {Message: &wire.Packet_LamportAck{LamportAck: &wire.LamportAck{Time: over}}},
+		"lamport's release: time: 9007199254740992 is over":                    {Message: &wire.Packet_LamportRelease{LamportRelease: &wire.LamportRelease{Time: over}}},
+		"lamport's ack is about a lock":                                        {Message: &wire.Packet_LamportAck{}},
+		"suzuki-kasami's request: number: 9007199254740992 is over":            {Message: &wire.Packet_SuzukiKasamiRequest{SuzukiKasamiRequest: &wire.SuzukiKasamiRequest{Number: over}}},
+		"suzuki-kasami's token: queue: more than 1024":                         queue(many...),
+		"suzuki-kasami's token: queue: a peer is named twice":                  queue("b", "a", "b"),
+		"suzuki-kasami's token: queue: a peer needs a name":                    queue(""),
+		"suzuki-kasami's token: served: more than 1024":                        ln(served...),
+		"suzuki-kasami's token: served: the list is not sorted":                ln(served[1], served[0]),
+		"suzuki-kasami's token: served: numbers start at 1":                    ln(&wire.SuzukiKasamiServed{Peer: "a"}),
+		"suzuki-kasami's token: served: number: 9007199254740992 is over":      ln(&wire.SuzukiKasamiServed{Peer: "a", Number: over}),
+		"suzuki-kasami's token: served: peer: peer name \"A\": use lower-case": ln(&wire.SuzukiKasamiServed{Peer: "A", Number: 1}),
 	} {
 		p.Number = 1
 		if want != "lamport's ack is about a lock" {
 			p.Lock = "x"
 		}
-		_, err := newDecoder().packets(nil, &wire.Batch{Packets: []*wire.Packet{p}})
+		_, err := decode(t, p)
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "packet 0 of a batch") {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
@@ -132,7 +132,7 @@ func TestRefusesRelay(t *testing.T) {
 	stamp := &wire.Stamp{Time: 4, Peer: "c", Incarnation: 1}
 	lease := &wire.Lease{AskedNs: 1, LengthNs: 1}
 	const over = uint64(algo.MaxTime) + 1
-	many := make([]*wire.Stamp, maxServed+1)
+	many := make([]*wire.Stamp, maxPeers+1)
 	for i := range many {
 		many[i] = &wire.Stamp{Peer: fmt.Sprintf("p%04d", i)}
 	}
@@ -151,23 +151,23 @@ func TestRefusesRelay(t *testing.T) {
 		"vote: lease: it is missing":                          vote(func(v *wire.RelayVote) { v.Lease = nil }),
 		"vote: lease: -1 ns is no length":                     vote(func(v *wire.RelayVote) { v.Lease = &wire.Lease{LengthNs: -1} }),
 		"vote: lease: 9223372036854775807 ns is no length":    vote(func(v *wire.RelayVote) { v.Lease = &wire.Lease{LengthNs: 1<<63 - 1} }),
-		"vote: lease: -1 ns is no reading":                    vote(func(v *wire.RelayVote) { v.Lease = &wire.Lease{AskedNs: -1} }),
-		"vote: term: its stamp is missing":                    vote(func(v *wire.RelayVote) { v.Term = nil }),
-		"vote: term: stamp: a peer needs a name":              vote(func(v *wire.RelayVote) { v.Term = &wire.Stamp{} }),
+		"vote: lease: asked: -1 ns is no reading":             vote(func(v *wire.RelayVote) { v.Lease = &wire.Lease{AskedNs: -1} }),
+		"vote: term: it is missing":                           vote(func(v *wire.RelayVote) { v.Term = nil }),
+		"vote: term: peer: it is missing":                     vote(func(v *wire.RelayVote) { v.Term = &wire.Stamp{} }),
 		"request: now: 9223372036854775807 ns is no reading": {Message: &wire.Packet_RelayRequest{
 			RelayRequest: &wire.RelayRequest{Stamp: stamp, NowNs: 1<<63 - 1}}},
-		"renewed: eldest: stamp: time 9007199254740992 is over": {Message: &wire.Packet_RelayRenewed{
+		"renewed: eldest: time: 9007199254740992 is over": {Message: &wire.Packet_RelayRenewed{
 			RelayRenewed: &wire.RelayRenewed{Term: stamp, Lease: lease, Eldest: &wire.Stamp{Time: over, Peer: "b"}}}},
-		"release: served: 1025 peers are named": release(many...),
-		"release: served: its peers are not":    release(stamp, stamp),
-		"yield is about a lock":                 {Message: &wire.Packet_RelayYield{RelayYield: &wire.RelayYield{Term: stamp}}},
-		"cancel: stamp: its stamp is missing":   {Message: &wire.Packet_RelayCancel{}},
+		"release: served: more than 1024":         release(many...),
+		"release: served: the list is not sorted": release(stamp, stamp),
+		"yield is about a lock":                   {Message: &wire.Packet_RelayYield{RelayYield: &wire.RelayYield{Term: stamp}}},
+		"cancel: stamp: it is missing":            {Message: &wire.Packet_RelayCancel{}},
 	} {
 		p.Number = 1
 		if want != "yield is about a lock" {
 			p.Lock = "x"
 		}
-		_, err := newDecoder().packets(nil, &wire.Batch{Packets: []*wire.Packet{p}})
+		_, err := decode(t, p)
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "packet 0 of a batch") {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
@@ -178,66 +178,51 @@ func TestRefusesRelay(t *testing.T) {
 func TestRefusesTrees(t *testing.T) {
 	for _, m := range []*wire.NaimiTrehelRequest{nil, {}, {Peer: "a b"}} {
 		p := &wire.Packet{Number: 1, Lock: "x", Message: &wire.Packet_NaimiTrehelRequest{NaimiTrehelRequest: m}}
-		_, err := newDecoder().packets(nil, &wire.Batch{Packets: []*wire.Packet{p}})
+		_, err := decode(t, p)
 		if err == nil || !strings.Contains(err.Error(), "naimi-trehel's request: ") || !strings.Contains(err.Error(), "packet 0 of a batch") {
 			t.Errorf("%v: %v", m, err)
 		}
 	}
 }
 
-// What is encoded is decoded to the same, and is no larger than estimated.
-func TestCodec(t *testing.T) {
-	cfg := link.Config{Size: messageSize}
-	encoded := &wire.Packet{}
-	for _, p := range samples() {
-		encodePacket(encoded, &p) // over the one before
-		bytes, err := proto.Marshal(&wire.Frame{Frame: &wire.Frame_Batch{Batch: &wire.Batch{Packets: []*wire.Packet{encoded}}}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if size := cfg.PacketSize(&p); len(bytes) > size {
-			t.Errorf("%v takes %d bytes, estimated were %d", p, len(bytes), size)
-		}
-		var frame wire.Frame
-		if err := proto.Unmarshal(bytes, &frame); err != nil {
-			t.Fatal(err)
-		}
-		got, err := newDecoder().packets(nil, frame.GetBatch())
-		if err != nil || len(got) != 1 || !reflect.DeepEqual(got[0], p) {
-			t.Errorf("%v came back as %v, %v", p, got, err)
-		}
+// marshal encodes a frame with one packet by the generated code.
+func marshal(t *testing.T, p *wire.Packet) []byte {
+	t.Helper()
+	b, err := proto.Marshal(&wire.Frame{Frame: &wire.Frame_Batch{Batch: &wire.Batch{Packets: []*wire.Packet{p}}}})
+	if err != nil {
+		t.Fatal(err)
 	}
+	return b
 }
 
-// hellos are an empty one, and one in which everything is set.
-func hellos() []*link.Hello {
-	return []*link.Hello{{}, {
-		Version: 3, VersionMin: 2,
-		Identity: link.Identity{Cluster: "c", Algorithm: "relay", Open: true, Members: []link.Member{{Name: "a", Votes: 1}, {Name: "b"}}, TTL: 5, Drift: 7},
-		From:     "a", To: "b", Incarnation: 9, Clock: 11, Known: 13, Process: 1<<64 - 1, KnownProcess: 17, KnewEarlier: true, Floor: 19,
-	}}
+func decode(t *testing.T, p *wire.Packet) ([]node.Packet, error) {
+	t.Helper()
+	packets, _, err := new(Coder).Decode(nil, marshal(t, p))
+	return packets, err
 }
 
-// What is said in a hello is heard, all of it.
-func TestHello(t *testing.T) {
-	all := hellos()[1]
-	for _, full := range []reflect.Value{reflect.ValueOf(*all), reflect.ValueOf(all.Identity)} {
-		for i := range full.NumField() {
-			if full.Field(i).IsZero() {
-				t.Errorf("no sample says %s", full.Type().Field(i).Name)
-			}
-		}
+// roundTrip checks that the generated code reads all of a packet and writes the same bytes, that
+// these decode to the same packet, and that they are no more than estimated.
+func roundTrip(t *testing.T, p node.Packet) *wire.Packet {
+	t.Helper()
+	b := new(Coder).Encode(nil, []node.Packet{p})
+	if size := (&link.Config{Size: Bound}).PacketSize(&p); len(b) > size {
+		t.Errorf("%v takes %d bytes, estimated were %d", p, len(b), size)
 	}
-	for _, h := range hellos() {
-		bytes, err := proto.Marshal(encodeHello(h))
-		if err != nil {
-			t.Fatal(err)
-		}
-		var got wire.Hello
-		if err := proto.Unmarshal(bytes, &got); err != nil || !reflect.DeepEqual(decodeHello(&got), h) {
-			t.Errorf("%v came back as %v, %v", h, decodeHello(&got), err)
-		}
+	var frame wire.Frame
+	if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(b, &frame); err != nil {
+		t.Fatal(err)
 	}
+	generated := frame.GetBatch().GetPackets()[0]
+	if want := marshal(t, generated); !slices.Equal(b, want) || Size(&p) != proto.Size(generated) {
+		t.Errorf("%v is encoded as %x, of size %d, want %x", p, b, Size(&p), want)
+	}
+	got, _, err := new(Coder).Decode(nil, b)
+	clear(b) // a stream uses its buffer again
+	if err != nil || len(got) != 1 || !reflect.DeepEqual(got[0], p) {
+		t.Errorf("%v came back as %v, %v", p, got, err)
+	}
+	return generated
 }
 
 // There is a sample of every kind of message in the schema, so that the fuzzer
@@ -246,9 +231,7 @@ func TestSamples(t *testing.T) {
 	var have []string
 	kinds := (&wire.Packet{}).ProtoReflect().Descriptor().Oneofs().ByName("message")
 	for _, p := range samples() {
-		encoded := &wire.Packet{}
-		encodePacket(encoded, &p)
-		have = append(have, string(encoded.ProtoReflect().WhichOneof(kinds).Name()))
+		have = append(have, string(roundTrip(t, p).ProtoReflect().WhichOneof(kinds).Name()))
 	}
 	for i := range kinds.Fields().Len() {
 		if name := string(kinds.Fields().Get(i).Name()); !slices.Contains(have, name) {
@@ -260,8 +243,8 @@ func TestSamples(t *testing.T) {
 // A kind of message without a place in the schema is a mistake in this program.
 func TestUnknownMessage(t *testing.T) {
 	for _, f := range []func(){
-		func() { messageSize(stranger{}) },
-		func() { encodePacket(&wire.Packet{}, &node.Packet{Message: stranger{}}) },
+		func() { Bound(stranger{}) },
+		func() { Size(&node.Packet{Message: stranger{}}) },
 	} {
 		func() {
 			defer func() {
@@ -279,56 +262,17 @@ type stranger struct{}
 func (stranger) Kind() string                               { return "stranger" }
 func (stranger) AppendFields(dst []algo.Field) []algo.Field { return dst }
 
-// FuzzDecode feeds frames of any bytes to the decoders. What they accept must
-// come back the same after another round.
+// FuzzDecode feeds any bytes to the decoder. What it accepts must come back the same after another
+// round.
 func FuzzDecode(f *testing.F) {
+	var c Coder // keeps names from input to input, as on a stream
 	for _, p := range samples() {
-		encoded := &wire.Packet{}
-		encodePacket(encoded, &p)
-		bytes, err := proto.Marshal(&wire.Batch{Packets: []*wire.Packet{encoded, encoded}})
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(bytes)
+		f.Add(c.Encode(nil, []node.Packet{p, p}))
 	}
-	for _, h := range hellos() {
-		bytes, err := proto.Marshal(encodeHello(h))
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(bytes)
-	}
-	decoder := newDecoder() // keeps names from input to input, as on a stream
-	f.Fuzz(func(t *testing.T, bytes []byte) {
-		var answer wire.Answer
-		if proto.Unmarshal(bytes, &answer) == nil {
-			_ = decodeAnswer(&link.Frame{}, &answer)
-		}
-		var hello wire.Hello
-		if proto.Unmarshal(bytes, &hello) == nil {
-			h := decodeHello(&hello)
-			if again := decodeHello(encodeHello(h)); !reflect.DeepEqual(again, h) {
-				t.Errorf("%v came back as %v", h, again)
-			}
-		}
-		var batch wire.Batch
-		if proto.Unmarshal(bytes, &batch) != nil {
-			return
-		}
-		packets, err := decoder.packets(nil, &batch)
-		if err != nil {
-			return
-		}
-		cfg := link.Config{Size: messageSize}
-		for _, p := range packets {
-			encoded := &wire.Packet{}
-			encodePacket(encoded, &p)
-			if n := proto.Size(encoded); n > cfg.PacketSize(&p) {
-				t.Errorf("%v takes %d bytes, estimated were %d", p, n, cfg.PacketSize(&p))
-			}
-			again, err := decoder.packet(encoded)
-			if err != nil || !reflect.DeepEqual(again, p) {
-				t.Errorf("%v came back as %v, %v", p, again, err)
+	f.Fuzz(func(t *testing.T, frame []byte) {
+		if packets, _, err := c.Decode(nil, frame); err == nil {
+			for _, p := range packets {
+				roundTrip(t, p)
 			}
 		}
 	})

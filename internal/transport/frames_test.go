@@ -1,0 +1,66 @@
+package transport
+
+import (
+	"reflect"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/conchlock/conch/internal/transport/link"
+	"github.com/conchlock/conch/internal/transport/wire"
+)
+
+// hellos are an empty one, and one in which everything is set.
+func hellos() []*link.Hello {
+	return []*link.Hello{{}, {
+		Version: 3, VersionMin: 2,
+		Identity: link.Identity{Cluster: "c", Algorithm: "relay", Open: true, Members: []link.Member{{Name: "a", Votes: 1}, {Name: "b"}}, TTL: 5, Drift: 7},
+		From:     "a", To: "b", Incarnation: 9, Clock: 11, Known: 13, Process: 1<<64 - 1, KnownProcess: 17, KnewEarlier: true, Floor: 19,
+	}}
+}
+
+// What is said in a hello is heard, all of it.
+func TestHello(t *testing.T) {
+	all := hellos()[1]
+	for _, full := range []reflect.Value{reflect.ValueOf(*all), reflect.ValueOf(all.Identity)} {
+		for i := range full.NumField() {
+			if full.Field(i).IsZero() {
+				t.Errorf("no sample says %s", full.Type().Field(i).Name)
+			}
+		}
+	}
+	for _, h := range hellos() {
+		bytes, err := proto.Marshal(encodeHello(h))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got wire.Hello
+		if err := proto.Unmarshal(bytes, &got); err != nil || !reflect.DeepEqual(decodeHello(&got), h) {
+			t.Errorf("%v came back as %v, %v", h, decodeHello(&got), err)
+		}
+	}
+}
+
+// FuzzHello feeds any bytes to the decoders of the handshake.
+func FuzzHello(f *testing.F) {
+	for _, h := range hellos() {
+		bytes, err := proto.Marshal(encodeHello(h))
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(bytes)
+	}
+	f.Fuzz(func(t *testing.T, bytes []byte) {
+		var answer wire.Answer
+		if proto.Unmarshal(bytes, &answer) == nil {
+			_ = decodeAnswer(&link.Frame{}, &answer)
+		}
+		var hello wire.Hello
+		if proto.Unmarshal(bytes, &hello) == nil {
+			h := decodeHello(&hello)
+			if again := decodeHello(encodeHello(h)); !reflect.DeepEqual(again, h) {
+				t.Errorf("%v came back as %v", h, again)
+			}
+		}
+	})
+}
