@@ -10,8 +10,9 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
+
+	"github.com/conchlock/conch/internal/quick"
 )
 
 // ErrBroken says that a connection has ended. Whether a call under way happened is
@@ -64,8 +65,9 @@ type reply struct {
 // NewClient returns a client on a connection, which is its own from now on. What has been
 // read of it already is in r.
 func NewClient(conn net.Conn, r *bufio.Reader) *Client {
+	conn = quick.Conn(conn, false)
 	c := &Client{
-		in: reader{in: r, max: headSize + maxAnswer}, out: newWriter(conn, syscall.Write, patience), waits: make(map[uint64]chan reply),
+		in: reader{in: resume(r, conn), max: headSize + maxAnswer}, out: newWriter(conn, patience), waits: make(map[uint64]chan reply),
 		turn: make(chan struct{}, 1), busy: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 	c.turn <- struct{}{}

@@ -25,6 +25,7 @@ package mux
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -111,6 +112,14 @@ type reader struct {
 	max  int // of a frame's length
 	buf  []byte
 	left []byte // of buf, what a frame that has begun still lacks
+}
+
+// resume returns a reader of what r has buffered, and then of rest.
+func resume(r *bufio.Reader, rest io.Reader) *bufio.Reader {
+	if began, _ := r.Peek(r.Buffered()); len(began) > 0 {
+		rest = io.MultiReader(bytes.NewReader(bytes.Clone(began)), rest)
+	}
+	return bufio.NewReader(rest)
 }
 
 // length returns the length of the next frame, once its first bytes are there.

@@ -2,7 +2,6 @@ package mux
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/conchlock/conch/internal/quick"
 )
 
 // Limits bound what a client can cost a server.
@@ -72,11 +73,8 @@ type Call struct {
 // Serve serves a connection, which is the server's from now on, and returns at once. What
 // has been read of it already is in r. All its calls have the context.
 func (s *Server) Serve(ctx context.Context, conn net.Conn, r *bufio.Reader) {
-	from, to := quickly(conn)
-	if began, _ := r.Peek(r.Buffered()); len(began) > 0 {
-		from = io.MultiReader(bytes.NewReader(bytes.Clone(began)), from)
-	}
-	c := &served{server: s, ctx: ctx, in: reader{in: bufio.NewReader(from), max: headSize + 1 + 255 + s.limits.Request}, out: newWriter(conn, to, s.limits.Silence), calls: make(map[uint64]*Call)}
+	conn = quick.Conn(conn, true)
+	c := &served{server: s, ctx: ctx, in: reader{in: resume(r, conn), max: headSize + 1 + 255 + s.limits.Request}, out: newWriter(conn, s.limits.Silence), calls: make(map[uint64]*Call)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {

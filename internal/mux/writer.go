@@ -5,8 +5,9 @@ import (
 	"net"
 	"os"
 	"sync"
-	"syscall"
 	"time"
+
+	"github.com/conchlock/conch/internal/quick"
 )
 
 // writer writes frames. There is no goroutine for it while the other side reads:
@@ -16,8 +17,7 @@ import (
 // runs out of time.
 type writer struct {
 	conn     net.Conn
-	raw      syscall.RawConn // nil if there is none
-	to       write           // its socket
+	socket   quick.Socket // the same; nil if it is none
 	patience time.Duration
 
 	mu      sync.Mutex
@@ -28,8 +28,9 @@ type writer struct {
 	err     error  // the first; nothing is written any more
 }
 
-func newWriter(conn net.Conn, to write, patience time.Duration) *writer {
-	w := &writer{conn: conn, raw: rawConn(conn), to: to, patience: patience}
+func newWriter(conn net.Conn, patience time.Duration) *writer {
+	w := &writer{conn: conn, patience: patience}
+	w.socket, _ = conn.(quick.Socket)
 	w.changed.L = &w.mu
 	return w
 }
@@ -68,10 +69,10 @@ func (w *writer) drain(brief bool, rest []byte) []byte {
 		}
 		send := w.conn.Write
 		switch {
-		case brief && w.raw == nil:
+		case brief && w.socket == nil:
 			return rest
 		case brief:
-			send = func(b []byte) (int, error) { return tryWrite(w.raw, w.to, b) }
+			send = w.socket.TryWrite
 		default:
 			w.conn.SetWriteDeadline(time.Now().Add(w.patience)) // if it fails, so does Write
 		}

@@ -1,8 +1,8 @@
-//go:build !linux
+//go:build !unix
 
 package quick
 
 import "net"
 
-// Conn returns the connection itself: only Linux has a quicker way.
-func Conn(c net.Conn) net.Conn { return c }
+// Conn returns the connection itself: this system has no quicker way.
+func Conn(c net.Conn, _ bool) net.Conn { return c }

@@ -58,7 +58,7 @@ func pair(t *testing.T, network, addr string) (near, far net.Conn) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	near, far = Conn(dialed), Conn(accepted)
+	near, far = Conn(dialed, false), Conn(accepted, true)
 	t.Cleanup(func() { near.Close(); far.Close() })
 	return near, far
 }

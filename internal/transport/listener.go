@@ -13,10 +13,10 @@ import (
 type listener struct {
 	net.Listener
 
-	mu     sync.Mutex
-	closed bool
-	conns  map[*conn]struct{}
-	quick  bool // see package quick
+	mu        sync.Mutex
+	closed    bool
+	conns     map[*conn]struct{}
+	dedicated bool // see package quick
 }
 
 // conn is a connection that a listener remembers until it is closed.
@@ -25,8 +25,8 @@ type conn struct {
 	listener *listener
 }
 
-func newListener(l net.Listener, quick bool) *listener {
-	return &listener{Listener: l, conns: make(map[*conn]struct{}), quick: quick}
+func newListener(l net.Listener, dedicated bool) *listener {
+	return &listener{Listener: l, conns: make(map[*conn]struct{}), dedicated: dedicated}
 }
 
 // Accept implements net.Listener.
@@ -35,10 +35,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.quick {
-		tcp = quick.Conn(tcp)
-	}
-	c := &conn{tcp, l}
+	c := &conn{quick.Conn(tcp, l.dedicated), l}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {

@@ -7,8 +7,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-
-	"github.com/conchlock/conch/internal/quick"
 )
 
 // dialer connects to other peers.
@@ -38,15 +36,6 @@ func (d dialer) reach(ctx context.Context, addr string, turn int) (net.Conn, err
 		}
 	}
 	return nil, err
-}
-
-// dialQuick is net.Dialer's DialContext for a dedicated process.
-func dialQuick(ctx context.Context, network, addr string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
-	if err != nil {
-		return nil, err
-	}
-	return quick.Conn(conn), nil
 }
 
 // target is an address as gRPC takes it, in a URL: the zone of an IPv6 address begins

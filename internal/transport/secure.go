@@ -19,6 +19,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/quick"
 	"github.com/conchlock/conch/internal/transport/call"
 	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/transport/wire"
@@ -166,9 +167,15 @@ func (c *secured) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// reach connects to an address.
+func (t *Transport) reach(ctx context.Context, addr string, turn int) (net.Conn, error) {
+	conn, err := t.dialer.reach(ctx, addr, turn)
+	return quick.Conn(conn, t.listener.dedicated), err
+}
+
 // connect connects to a peer, which proves to be that one.
 func (t *Transport) connect(ctx context.Context, to algo.PeerName, addr string, turn int) (net.Conn, error) {
-	tcp, err := t.dialer.reach(ctx, addr, turn)
+	tcp, err := t.reach(ctx, addr, turn)
 	if err != nil || t.certs == nil {
 		return tcp, err
 	}
@@ -185,7 +192,7 @@ func (t *Transport) connect(ctx context.Context, to algo.PeerName, addr string, 
 	var other *certs.OtherError
 	switch err = t.certs.Explain(err); {
 	case errors.Is(err, certs.ErrPlain) && t.certs.Optional():
-		return t.dialer.reach(ctx, addr, turn)
+		return t.reach(ctx, addr, turn)
 	case errors.Is(err, certs.ErrPlain):
 		err = fmt.Errorf("%w: give it a certificate, too", err)
 	case errors.As(err, &other):

@@ -75,9 +75,6 @@ var _ node.Transport = (*Transport)(nil)
 // New binds the listener and returns a transport that is not yet started.
 func New(cfg Config) (*Transport, error) {
 	t := &Transport{self: cfg.Self, peers: cfg.Peers, listen: cfg.Listen, certs: cfg.Certs, dialer: dialer{new(net.Dialer).DialContext, net.DefaultResolver.LookupIPAddr}}
-	if cfg.Dedicated {
-		t.dialer.dial = dialQuick
-	}
 	links, err := link.New(linkConfig(cfg), t)
 	if err != nil {
 		return nil, err
