@@ -93,6 +93,7 @@ type Node struct {
 	sent    uint64 // packets numbered so far
 	peers   map[algo.PeerName]*peer
 	locks   map[string]*lock
+	recent  [2]*lock      // the last two whose requests had to wait, the earlier one first
 	spare   *lock         // to be used again
 	out     []algo.Output // reused by every step
 	queued  []Link        // have packets that were sent in this turn
@@ -228,7 +229,7 @@ func (n *Node) end() {
 // trace to the kernel and a log to its goroutine, and then the messages to other peers.
 func (n *Node) unlock() {
 	recorded := n.recorded
-	more := n.more
+	more := n.more || len(n.queued) > 0 && n.crowded()
 	n.recorded, n.read, n.more, n.at = false, false, false, time.Time{}
 	var some [8]Link
 	links := append(some[:0], n.queued...)
@@ -240,6 +241,14 @@ func (n *Node) unlock() {
 	for _, l := range links {
 		l.Flush(more)
 	}
+}
+
+// crowded reports that requests for several locks are under way, so that more messages are soon to
+// come. One frame for many of them costs less, and keeps a token together with its sender's next
+// request.
+func (n *Node) crowded() bool {
+	l := n.recent[0]
+	return l != nil && l.open && n.at.Sub(l.requested) < time.Millisecond
 }
 
 // Done is closed when the node serves nobody any more; Err says why.

@@ -25,7 +25,7 @@ const (
 	// slice is how long Go lets a goroutine compute before it preempts it.
 	slice = 10 * time.Millisecond
 	// busyWakes is how often a socket has to wake its reader within a slice to be worth a timer.
-	busyWakes = 4
+	busyWakes = 2
 )
 
 // alarm is a timer that runs while a socket is busy, so that the monitor sleeps for a slice at most.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"runtime"
 	"sync"
 	"time"
 
@@ -54,6 +55,7 @@ func (w *writer) run(hello *Hello) error {
 			o.link.writer = w
 			o.peer.sendMu.Unlock()
 		case <-o.peer.queued:
+			runtime.Gosched() // what others are about to queue goes into the same frame
 		case <-ticker.C:
 			err = w.beat()
 		case <-draining:
