@@ -67,7 +67,7 @@ func crowdChild(in io.Reader, out io.Writer) error {
 					return
 				}
 				var handoff int64
-				if hold.Token() != last[i%task.Locks]+1 {
+				if before := last[i%task.Locks]; before != 0 && hold.Token() != before+1 { // tokens have no gaps
 					handoff = 1
 				}
 				last[i%task.Locks] = hold.Token()
@@ -90,7 +90,7 @@ func crowdChild(in io.Reader, out io.Writer) error {
 	return err
 }
 
-// crowd runs three peers that together have so many waiters for each lock.
+// crowd runs three peers that together have the given number of waiters for each lock.
 func crowd(b *testing.B, locks, waiters int) (all tally) {
 	b.Helper()
 	const peers = 3

@@ -17,7 +17,7 @@ import (
 // runs out of time.
 type writer struct {
 	conn     net.Conn
-	socket   quick.Socket // the same; nil if it is none
+	socket   quick.Socket // conn as a Socket, or nil
 	patience time.Duration
 
 	mu      sync.Mutex

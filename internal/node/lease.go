@@ -20,7 +20,7 @@ import (
 // hold recorded as lost and the next caller here asks. If the process says
 // first that it is Lost, it ends with that.
 //
-// One timer serves the process's wishes (Wake), another one all contexts, which so
+// One timer serves the process's ticks (Wake), another one all contexts, which so
 // end in time whatever the node is busy with: see guard. Timers may run slower than
 // this peer's clock, and stand still while a machine sleeps. So they are set for less than
 // is left, and again when they fire (clock.Timer); whatever comes in looks at the clock

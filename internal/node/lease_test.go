@@ -379,7 +379,7 @@ func TestDownInTurn(t *testing.T) {
 type nowhere struct{}
 
 func (nowhere) Send(node.Packet) {}
-func (nowhere) Flush(bool)       {}
+func (nowhere) Flush(node.Pace)  {}
 
 // A stop in good order keeps what the process has promised; it is no matter if
 // that cannot be kept.

@@ -229,7 +229,12 @@ func (n *Node) end() {
 // trace to the kernel and a log to its goroutine, and then the messages to other peers.
 func (n *Node) unlock() {
 	recorded := n.recorded
-	more := n.more || len(n.queued) > 0 && n.crowded()
+	pace := Now
+	if len(n.queued) > 0 && n.crowded() {
+		pace = Gathered
+	} else if n.more {
+		pace = Soon
+	}
 	n.recorded, n.read, n.more, n.at = false, false, false, time.Time{}
 	var some [8]Link
 	links := append(some[:0], n.queued...)
@@ -239,7 +244,7 @@ func (n *Node) unlock() {
 		n.cfg.Recorder.Flush()
 	}
 	for _, l := range links {
-		l.Flush(more)
+		l.Flush(pace)
 	}
 }
 

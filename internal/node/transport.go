@@ -57,10 +57,21 @@ type Link interface {
 	// Calls must come in the order of Packet.Number.
 	Send(p Packet)
 	// Flush sends what is queued; packets that are not Late leave only after it. Another
-	// goroutine does it if this one would have to wait, or if more is soon to come, to be sent
-	// together.
-	Flush(more bool)
+	// goroutine does it if this one would have to wait.
+	Flush(Pace)
 }
+
+// Pace says how long packets wait for others, to be sent together.
+type Pace uint8
+
+const (
+	// Now sends them from the caller's goroutine.
+	Now Pace = iota
+	// Soon leaves them to another goroutine, since the caller is about to queue more.
+	Soon
+	// Gathered also lets the other goroutines that are ready run first, since they have more.
+	Gathered
+)
 
 // Contact is what the handshake of a new link has brought to light.
 type Contact struct {

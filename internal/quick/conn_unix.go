@@ -3,6 +3,8 @@
 package quick
 
 import (
+	"cmp"
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -14,7 +16,6 @@ import (
 type conn struct {
 	net.Conn
 	raw       syscall.RawConn
-	tcp       bool
 	dedicated bool
 	alarm     alarm
 	in, out   transfer
@@ -43,7 +44,6 @@ func Conn(c net.Conn, dedicated bool) net.Conn {
 		return c
 	}
 	q := &conn{Conn: c, raw: raw, dedicated: dedicated}
-	_, q.tcp = c.(*net.TCPConn)
 	q.in.try, q.out.try = q.read, q.write
 	return q
 }
@@ -53,7 +53,7 @@ func (c *conn) SyscallConn() (syscall.RawConn, error) { return c.raw, nil }
 
 // Read implements net.Conn.
 func (c *conn) Read(b []byte) (int, error) {
-	n, err := c.in.run("read", c.raw.Read, b, true)
+	n, err := c.run(&c.in, "read", c.raw.Read, b, true)
 	if n == 0 && err == nil && len(b) > 0 {
 		err = io.EOF
 	}
@@ -61,12 +61,12 @@ func (c *conn) Read(b []byte) (int, error) {
 }
 
 // Write implements net.Conn.
-func (c *conn) Write(b []byte) (int, error) { return c.out.run("write", c.raw.Write, b, true) }
+func (c *conn) Write(b []byte) (int, error) { return c.run(&c.out, "write", c.raw.Write, b, true) }
 
 // TryWrite implements Socket.
-func (c *conn) TryWrite(b []byte) (int, error) { return c.out.run("write", c.raw.Write, b, false) }
+func (c *conn) TryWrite(b []byte) (int, error) { return c.run(&c.out, "write", c.raw.Write, b, false) }
 
-func (t *transfer) run(op string, poll func(func(uintptr) bool) error, b []byte, mayWait bool) (int, error) {
+func (c *conn) run(t *transfer, op string, poll func(func(uintptr) bool) error, b []byte, mayWait bool) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
@@ -76,12 +76,16 @@ func (t *transfer) run(op string, poll func(func(uintptr) bool) error, b []byte,
 	err := poll(t.try)
 	t.b = nil
 	switch {
-	case err != nil || t.err == nil:
-		return t.n, err
+	case err != nil: // closed, or past its deadline
+		err = cmp.Or(errors.Unwrap(err), err)
+	case t.err == nil:
+		return t.n, nil
 	case t.err == syscall.EAGAIN:
-		return t.n, os.ErrDeadlineExceeded
+		err = os.ErrDeadlineExceeded
+	default:
+		err = os.NewSyscallError(op, t.err)
 	}
-	return t.n, &net.OpError{Op: op, Err: os.NewSyscallError(op, t.err)}
+	return t.n, &net.OpError{Op: op, Net: c.LocalAddr().Network(), Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
 }
 
 // call makes a system call for the rest of the transfer.
@@ -96,9 +100,6 @@ func (t *transfer) call(f func(int, []byte) (int, error), fd uintptr) {
 func (c *conn) read(fd uintptr) (done bool) {
 	t, read := &c.in, syscall.Read
 	waited := t.err != nil
-	if waited && c.tcp {
-		delayAck(fd)
-	}
 	if hasRaw && (!waited || c.dedicated || c.alarm.covers()) {
 		read = rawRead
 	}

@@ -1,4 +1,4 @@
-// Package quick reads and writes sockets with less work for Go's runtime and for the kernel.
+// Package quick reads and writes sockets with less work for Go's runtime.
 //
 // When a process is idle, the runtime's monitor thread sleeps until the next timer. An ordinary
 // system call wakes it, which can take longer than the call. Go's sockets never block, so their

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 )
@@ -32,7 +33,7 @@ func TestConn(t *testing.T) {
 				t.Errorf("at the end it reads %d bytes: %v", n, err)
 			}
 			near.Close()
-			if _, err := near.Read(make([]byte, 1)); !errors.Is(err, net.ErrClosed) {
+			if _, err := near.Read(make([]byte, 1)); !errors.Is(err, net.ErrClosed) || !strings.HasPrefix(err.Error(), "read "+network) {
 				t.Errorf("Read when it is closed: %v", err)
 			}
 			if _, err := near.Write([]byte{1}); !errors.Is(err, net.ErrClosed) {

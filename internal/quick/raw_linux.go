@@ -1,4 +1,4 @@
-//go:build (amd64 || arm64) && !race && !msan
+//go:build !race && !msan
 
 package quick
 
@@ -18,12 +18,4 @@ func raw(call uintptr, fd int, b []byte) (int, error) {
 		return 0, errno
 	}
 	return int(n), nil
-}
-
-// delayAck lets TCP acknowledge only every other small segment. Where messages flow one way, Linux
-// would send an ACK within each read, before the reader sees the message. The option does not last,
-// and nothing but time is lost if it fails.
-func delayAck(fd uintptr) {
-	var off int32
-	syscall.RawSyscall6(syscall.SYS_SETSOCKOPT, fd, syscall.IPPROTO_TCP, syscall.TCP_QUICKACK, uintptr(unsafe.Pointer(&off)), 4, 0)
 }

@@ -1,4 +1,4 @@
-//go:build unix && !(linux && (amd64 || arm64) && !race && !msan)
+//go:build unix && (!linux || race || msan)
 
 package quick
 
@@ -10,5 +10,3 @@ const hasRaw = false
 
 func rawRead(fd int, b []byte) (int, error)  { return syscall.Read(fd, b) }
 func rawWrite(fd int, b []byte) (int, error) { return syscall.Write(fd, b) }
-
-func delayAck(uintptr) {}

@@ -2,8 +2,9 @@
 // that it decodes, and its errors name the place.
 //
 // Each kind of message has one layout, which serves both directions. Going through the generated
-// types instead would take a fifth of the CPU time of a handoff. The tests hold the layouts
-// against those types.
+// types instead would take a fifth of the CPU time of a handoff. The tests check the layouts
+// against those types. Unlike them, a Coder refuses what no encoder of this schema writes: a field
+// that comes twice, and a list of numbers that is not packed.
 package codec
 
 import (
@@ -18,8 +19,11 @@ import (
 )
 
 const (
-	frameBatch   = 2 // the field Frame.batch
-	batchPackets = 1 // the field Batch.packets
+	// Numbers of fields in the schema.
+	frameHello   = 1
+	frameBatch   = 2
+	frameBeat    = 3
+	batchPackets = 1
 
 	maxPeers  = 1024     // that one message names
 	maxNames  = 4096     // that a Coder remembers
@@ -60,6 +64,9 @@ func (c *Coder) Decode(dst []node.Packet, frame []byte) (packets []node.Packet, 
 	c.decodes, c.err, c.in.bytes, c.in.scanned = true, nil, frame, false
 	if !c.has(frameBatch) {
 		return dst, false, c.err
+	}
+	if c.has(frameHello) || c.has(frameBeat) {
+		c.refuse("a frame is a batch and something else")
 	}
 	var f field
 	for b := c.single(frameBatch, protowire.BytesType).bytes; c.next(&b, &f); {

@@ -145,16 +145,16 @@ func TestRefusesRelay(t *testing.T) {
 		return &wire.Packet{Message: &wire.Packet_RelayRelease{RelayRelease: &wire.RelayRelease{Term: stamp, Served: served}}}
 	}
 	for want, p := range map[string]*wire.Packet{
-		"vote: ballot: 9007199254740992 is over the largest":  vote(func(v *wire.RelayVote) { v.Ballot = over }),
-		"vote: offer: 9007199254740992 is over the largest":   vote(func(v *wire.RelayVote) { v.Offer = over }),
-		"vote: ceiling: 9007199254740992 is over the largest": vote(func(v *wire.RelayVote) { v.Ceiling = over }),
-		"vote: lease: it is missing":                          vote(func(v *wire.RelayVote) { v.Lease = nil }),
-		"vote: lease: -1 ns is no length":                     vote(func(v *wire.RelayVote) { v.Lease = &wire.Lease{LengthNs: -1} }),
-		"vote: lease: 9223372036854775807 ns is no length":    vote(func(v *wire.RelayVote) { v.Lease = &wire.Lease{LengthNs: 1<<63 - 1} }),
-		"vote: lease: asked: -1 ns is no reading":             vote(func(v *wire.RelayVote) { v.Lease = &wire.Lease{AskedNs: -1} }),
-		"vote: term: it is missing":                           vote(func(v *wire.RelayVote) { v.Term = nil }),
-		"vote: term: peer: it is missing":                     vote(func(v *wire.RelayVote) { v.Term = &wire.Stamp{} }),
-		"request: now: 9223372036854775807 ns is no reading": {Message: &wire.Packet_RelayRequest{
+		"vote: ballot: 9007199254740992 is over the largest":       vote(func(v *wire.RelayVote) { v.Ballot = over }),
+		"vote: offer: 9007199254740992 is over the largest":        vote(func(v *wire.RelayVote) { v.Offer = over }),
+		"vote: ceiling: 9007199254740992 is over the largest":      vote(func(v *wire.RelayVote) { v.Ceiling = over }),
+		"vote: lease: it is missing":                               vote(func(v *wire.RelayVote) { v.Lease = nil }),
+		"vote: lease: -1 ns is not a valid lease":                  vote(func(v *wire.RelayVote) { v.Lease = &wire.Lease{LengthNs: -1} }),
+		"vote: lease: 9223372036854775807 ns is not a valid lease": vote(func(v *wire.RelayVote) { v.Lease = &wire.Lease{LengthNs: 1<<63 - 1} }),
+		"vote: lease: asked: -1 ns is not a valid clock":           vote(func(v *wire.RelayVote) { v.Lease = &wire.Lease{AskedNs: -1} }),
+		"vote: term: it is missing":                                vote(func(v *wire.RelayVote) { v.Term = nil }),
+		"vote: term: peer: it is missing":                          vote(func(v *wire.RelayVote) { v.Term = &wire.Stamp{} }),
+		"request: now: 9223372036854775807 ns is not a valid clock": {Message: &wire.Packet_RelayRequest{
 			RelayRequest: &wire.RelayRequest{Stamp: stamp, NowNs: 1<<63 - 1}}},
 		"renewed: eldest: time: 9007199254740992 is over": {Message: &wire.Packet_RelayRenewed{
 			RelayRenewed: &wire.RelayRenewed{Term: stamp, Lease: lease, Eldest: &wire.Stamp{Time: over, Peer: "b"}}}},
@@ -269,10 +269,26 @@ func FuzzDecode(f *testing.F) {
 	for _, p := range samples() {
 		f.Add(c.Encode(nil, []node.Packet{p, p}))
 	}
+	f.Add(append(c.Encode(nil, samples()[:1]), frameBeat<<3|2, 0))
 	f.Fuzz(func(t *testing.T, frame []byte) {
-		if packets, _, err := c.Decode(nil, frame); err == nil {
-			for _, p := range packets {
-				roundTrip(t, p)
+		packets, _, err := c.Decode(nil, frame)
+		if err != nil {
+			return
+		}
+		for _, p := range packets {
+			roundTrip(t, p)
+		}
+		var generated wire.Frame
+		if (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(frame, &generated) != nil {
+			return // in a field that the decoder has no use for
+		}
+		list := generated.GetBatch().GetPackets()
+		if len(list) != len(packets) {
+			t.Fatalf("%d packets, and the generated code reads %d", len(packets), len(list))
+		}
+		for i, p := range list {
+			if got := roundTrip(t, packets[i]); got.Number != p.Number || got.Lock != p.Lock || reflect.TypeOf(got.Message) != reflect.TypeOf(p.Message) {
+				t.Errorf("got %v, and the generated code reads %v", got, p)
 			}
 		}
 	})

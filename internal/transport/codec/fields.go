@@ -70,7 +70,7 @@ func (c *Coder) has(id protowire.Number) bool {
 	return in.seen&(1<<id) != 0
 }
 
-// single returns a field that the message has, and that is no list.
+// single returns a field that the message has, and that is not a list.
 func (c *Coder) single(id protowire.Number, kind protowire.Type) *field {
 	f := &c.in.fields[id]
 	if c.in.twice&(1<<id) != 0 || f.kind != kind {

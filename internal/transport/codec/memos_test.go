@@ -51,8 +51,8 @@ func TestRefusesMemos(t *testing.T) {
 	}
 	long := make([]byte, algo.MaxMemo+1)
 	for want, p := range map[string]*wire.Packet{
-		"relay's vote: memo: 0 is no kind":                      vote(&wire.RelayRecall{}),
-		"relay's vote: memo: 7 is no kind":                      vote(&wire.RelayRecall{Kind: 7}),
+		"relay's vote: memo: 0 is not a known kind":             vote(&wire.RelayRecall{}),
+		"relay's vote: memo: 7 is not a known kind":             vote(&wire.RelayRecall{Kind: 7}),
 		"relay's vote: memo: it has 32769 bytes":                vote(&wire.RelayRecall{Kind: 2, Text: long}),
 		"relay's vote: memo: number: 9007199254740992 is over":  vote(&wire.RelayRecall{Kind: 2, Number: 1 << 53}),
 		"relay's memos: memo: it has 32769 bytes":               memos(&wire.RelayMemo{Lock: "x", Text: long}),

@@ -129,13 +129,13 @@ func lease(c *Coder, l relay.Lease) relay.Lease {
 
 func instant(c *Coder, id protowire.Number, name string, v *algo.Instant) {
 	if integer(c, id, v); *v < 0 || *v > maxInstant {
-		c.refuse("%s: %d ns is no reading of a clock", name, *v)
+		c.refuse("%s: %d ns is not a valid clock reading", name, *v)
 	}
 }
 
 func length(c *Coder, id protowire.Number, v *algo.Duration) {
 	if integer(c, id, v); *v < 0 || *v > maxLength {
-		c.refuse("%d ns is no length of a lease", *v)
+		c.refuse("%d ns is not a valid lease length", *v)
 	}
 }
 
@@ -164,7 +164,7 @@ func recall(c *Coder, r *relay.Recall) *relay.Recall {
 	}
 	kind := int64(r.Kind)
 	if integer(c, 1, &kind); kind < int64(relay.Unknown) || kind > int64(relay.Found) {
-		c.refuse("%d is no kind of what there is to say", kind)
+		c.refuse("%d is not a known kind", kind)
 	} else if c.decodes { // several links may be encoding it
 		r.Kind = relay.RecallKind(kind)
 	}

@@ -48,7 +48,7 @@ func TestRefusesSharers(t *testing.T) {
 		"relay's vote: inside: share: 3 of 3 parts leave no":     vote(&wire.RelaySharer{Number: 1, Peer: "a", Share: &wire.RelayShare{Take: 3, Of: 3}}),
 		"relay's vote: inside: share: it is missing":             vote(&wire.RelaySharer{Number: 1, Peer: "a"}),
 		"relay's vote: inside: number: 9007199254740992 is over": vote(&wire.RelaySharer{Number: 1 << 53}),
-		"relay's vote: inside: -1 ns is no length":               vote(&wire.RelaySharer{Number: 1, Peer: "a", Share: one, LeftNs: -1}),
+		"relay's vote: inside: -1 ns is not a valid lease":       vote(&wire.RelaySharer{Number: 1, Peer: "a", Share: one, LeftNs: -1}),
 		"relay's vote: inside: the list is not sorted":           vote(&wire.RelaySharer{Number: 2}, &wire.RelaySharer{Number: 1}),
 		"relay's vote: inside: more than 8192":                   vote(make([]*wire.RelaySharer, maxSharers+1)...),
 		"relay's stay: share: 4 of 3 parts are no share":         {Lock: "x", Message: &wire.Packet_RelayStay{RelayStay: &wire.RelayStay{Term: stamp, Share: &wire.RelayShare{Take: 4, Of: 3}}}},

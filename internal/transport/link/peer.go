@@ -126,12 +126,13 @@ func (l *Link) Send(packet node.Packet) {
 }
 
 // Flush implements node.Link.
-func (l *Link) Flush(more bool) {
+func (l *Link) Flush(pace node.Pace) {
 	p := l.peer
 	p.sendMu.Lock()
 	w := l.writer
 	p.sendMu.Unlock()
-	if w != nil && (more || !w.flush(true)) {
+	if w != nil && (pace != node.Now || !w.flush(true)) {
+		w.gathers.Store(pace == node.Gathered)
 		signal(p.queued)
 	}
 }

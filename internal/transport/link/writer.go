@@ -6,6 +6,7 @@ import (
 	"io"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/conchlock/conch/internal/node"
@@ -17,6 +18,10 @@ const (
 	promptBytes = 64 << 10
 	// promptBatches is how many batches they send, if others queue more meanwhile.
 	promptBatches = 4
+	// If gathering takes longer than gatherMax, the program computes on all cores, and packets
+	// must not wait behind it. Then nothing is gathered for gatherPause.
+	gatherMax   = 10 * time.Millisecond
+	gatherPause = time.Second
 )
 
 // writer sends on a stream that this peer has dialed. Packets are sent by whoever has queued them,
@@ -24,6 +29,9 @@ const (
 type writer struct {
 	out    *outgoing
 	stream Stream
+
+	gathers atomic.Bool // see node.Gathered
+	delayed time.Time   // when gather last took too long; used by run only
 
 	// mu is held while something is sent. Whoever releases it must check the queue again (flush):
 	// others may have left packets there. It is taken before peer.sendMu.
@@ -55,7 +63,7 @@ func (w *writer) run(hello *Hello) error {
 			o.link.writer = w
 			o.peer.sendMu.Unlock()
 		case <-o.peer.queued:
-			runtime.Gosched() // what others are about to queue goes into the same frame
+			w.gather()
 		case <-ticker.C:
 			err = w.beat()
 		case <-draining:
@@ -71,6 +79,17 @@ func (w *writer) run(hello *Hello) error {
 		if ready == nil {
 			w.flush(false)
 		}
+	}
+}
+
+// gather lets other goroutines add their packets to the next frame, if that was asked for.
+func (w *writer) gather() {
+	if !w.gathers.Swap(false) || time.Since(w.delayed) < gatherPause {
+		return
+	}
+	began := time.Now()
+	if runtime.Gosched(); time.Since(began) > gatherMax {
+		w.delayed = time.Now()
 	}
 }
 

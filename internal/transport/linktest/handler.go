@@ -223,7 +223,7 @@ func (h *Handler) Send(to algo.PeerName, count int) {
 	}
 	l := p.Link
 	h.mu.Unlock()
-	l.Flush(false)
+	l.Flush(node.Now)
 }
 
 // Transport returns the transport that Start has started.
