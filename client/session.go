@@ -35,7 +35,7 @@ type session struct {
 	news chan struct{} // tells keepAlive that a sign of life may be due earlier
 
 	mu        sync.Mutex
-	wishes    uint64          // how many there were: so they have their ids
+	lastWish  uint64          // the id of the latest wish
 	holds     map[*hold]bool  // not given back
 	over      map[string]bool // wishes that are over, and the peer may not know; true: a hold that was lost
 	shown     algo.Instant    // when the last sign of life was sent that was answered
@@ -85,8 +85,8 @@ func (s *session) arm(now algo.Instant, left time.Duration) {
 func (s *session) wish() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.wishes++
-	return strconv.FormatUint(s.wishes, 10)
+	s.lastWish++
+	return strconv.FormatUint(s.lastWish, 10)
 }
 
 const (

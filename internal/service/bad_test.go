@@ -170,7 +170,7 @@ func TestLimits(t *testing.T) {
 		t.Errorf("one of the last that were given up: %v", err)
 	}
 	s.end(false)
-	server.sessions.wishes.Wait()
+	server.sessions.work.Wait()
 	server.sessions.mu.Lock()
 	if n := server.sessions.waits; n != 0 {
 		t.Errorf("%d wishes are open, and all were given up", n)

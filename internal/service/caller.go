@@ -81,7 +81,7 @@ func (s *session) bind(by net.Conn, process string, alone bool) {
 		return
 	}
 	s.process, s.alone = caller, alone
-	s.all.wishes.Go(func() {
+	s.all.work.Go(func() {
 		if caller.Wait() {
 			s.die()
 		}

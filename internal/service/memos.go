@@ -136,7 +136,7 @@ func (d *direct) wait(c *mux.Call, handle handler, request []byte) {
 	ctx, cancel := context.WithCancel(c.Context())
 	c.Gone(cancel)
 	request = bytes.Clone(request)
-	d.locks.sessions.wishes.Go(func() {
+	d.locks.sessions.work.Go(func() {
 		defer cancel()
 		answer, err := handle(ctx, request)
 		respond(c, answer, err)

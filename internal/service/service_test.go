@@ -218,7 +218,7 @@ func TestGivenUpAsGranted(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	w := &wish{ask: ask{id: "1", lock: "x"}, cancel: cancel, done: make(chan struct{})}
 	all.waits++
-	all.wishes.Add(1)
+	all.work.Add(1)
 	givenBack := make(chan struct{})
 	var once sync.Once
 	s.begin(seen{ctx, func() {

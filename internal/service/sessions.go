@@ -47,7 +47,7 @@ type sessions struct {
 	closed   bool           // no client is told of a lease any more, nor waits for one
 	warn     func(string)   // what people should know
 	released chan struct{}  // has room for a signal: a client has given something back
-	wishes   sync.WaitGroup // their goroutines
+	work     sync.WaitGroup // their goroutines
 }
 
 // session is a client that comes back to it. It ends when it has shown no sign of
@@ -223,7 +223,7 @@ func (a *sessions) close() {
 	for _, s := range all {
 		s.end(false)
 	}
-	a.wishes.Wait()
+	a.work.Wait()
 }
 
 // leases lists what the session holds, and apart from that the holds that have ended. They

@@ -80,7 +80,7 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 	s.wishes[r.id] = w
 	s.attach(w)
 	a.waits++
-	a.wishes.Add(1) // until answer
+	a.work.Add(1) // until answer
 	return w, ctx, nil
 }
 
@@ -117,7 +117,7 @@ func (s *session) begin(ctx context.Context, w *wish) {
 
 // answer takes note of what has become of a wish, and answers the calls that wait for it.
 func (s *session) answer(ctx context.Context, w *wish, hold *conch.Hold, err error) {
-	defer s.all.wishes.Done()
+	defer s.all.work.Done()
 	if err == nil && !s.all.access.allows(s.owner, rules.Take, w.lock) { // the rules have changed while it waited
 		hold.Unlock()
 		hold, err = nil, s.all.access.refused(s.owner, rules.Take, w.lock)

@@ -63,8 +63,8 @@ type scannedLock struct {
 
 	unmet []span // the requests that did not lead to an entry
 
-	wishes map[int]wish     // of each peer, the request that is open
-	inside map[int][]*entry // of each peer, the holds that last: several if they share the lock
+	requests map[int]wish     // of each peer, the request that is open
+	inside   map[int][]*entry // of each peer, the holds that last: several if they share the lock
 }
 
 // entry is one entry. Places in the run (asked, entered, ended, oldest) are numbers of
@@ -170,7 +170,7 @@ func (s *scan) hold(e *trace.Merged) {
 			l.end(s.seq, e)
 		}
 	case trace.Request:
-		s.lock(e.Lock).wishes[e.Who] = wish{s.seq, e.At.Add(-e.Waited), e.Pos, e.Stamp().String()}
+		s.lock(e.Lock).requests[e.Who] = wish{s.seq, e.At.Add(-e.Waited), e.Pos, e.Stamp().String()}
 	case trace.Cancel:
 		s.lock(e.Lock).giveUp(e.Who, e.Peer, e.At)
 	case trace.Enter:
@@ -206,9 +206,9 @@ func (s *scan) live(e *trace.Merged) {
 
 // giveUp ends the request of a peer, if one is open.
 func (l *scannedLock) giveUp(who int, peer algo.PeerName, at time.Time) {
-	if w, open := l.wishes[who]; open {
+	if w, open := l.requests[who]; open {
 		l.unmet = append(l.unmet, span{peer, w.at, at, drawing.Waiting})
-		delete(l.wishes, who)
+		delete(l.requests, who)
 	}
 }
 
@@ -218,13 +218,13 @@ func (l *scannedLock) enter(seq int, e *trace.Merged) {
 	if e.Share.Whole() {
 		l.end(seq, e)
 	}
-	from := l.wishes[e.Who]
-	delete(l.wishes, e.Who)
+	from := l.requests[e.Who]
+	delete(l.requests, e.Who)
 	x := &entry{peer: e.Peer, token: e.Token, lowest: cmp.Or(e.Lowest, e.Token), share: e.Share, stamp: from.stamp, asked: from.seq, askedAt: from.at, askedPos: from.pos, entered: seq, at: e.At, pos: e.Pos}
 	if from.seq == 0 {
 		x.askedAt = e.At
 	}
-	for _, w := range l.wishes {
+	for _, w := range l.requests {
 		if x.oldest == 0 || w.seq < x.oldest {
 			x.oldest = w.seq
 		}
@@ -248,7 +248,7 @@ func (l *scannedLock) end(seq int, e *trace.Merged) {
 func (s *scan) lock(name string) *scannedLock {
 	l := s.locks[name]
 	if l == nil {
-		l = &scannedLock{name: name, wishes: map[int]wish{}, inside: map[int][]*entry{}}
+		l = &scannedLock{name: name, requests: map[int]wish{}, inside: map[int][]*entry{}}
 		s.locks[name] = l
 	}
 	return l
