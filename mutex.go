@@ -290,7 +290,7 @@ func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, token Token)
 	return hold.do(ctx, func(ctx context.Context) error { return f(ctx, hold.Token()) })
 }
 
-// do calls f in a context that ends with ctx or the hold, and unlocks when f has returned.
+// do is Run, and unlocks when f has returned.
 func (h *Hold) do(ctx context.Context, f func(ctx context.Context) error) error {
 	unlocked := false
 	defer func() {
@@ -298,6 +298,14 @@ func (h *Hold) do(ctx context.Context, f func(ctx context.Context) error) error 
 			h.Unlock()
 		}
 	}()
+	err := h.Run(ctx, f)
+	unlocked = true
+	return errors.Join(err, h.Unlock())
+}
+
+// Run calls f as Mutex.Do does, but does not unlock. The context of f ends with ctx or the hold.
+// With Once or Every, Run records the run if f returns nil.
+func (h *Hold) Run(ctx context.Context, f func(ctx context.Context) error) error {
 	within, cancel := context.WithCancelCause((*locker.Held)(h).Within(ctx))
 	defer cancel(nil)
 	defer context.AfterFunc(h.Context(), func() { cancel(context.Cause(h.Context())) })()
@@ -305,8 +313,7 @@ func (h *Hold) do(ctx context.Context, f func(ctx context.Context) error) error 
 	if err == nil && h.isRun() {
 		err = h.Complete(h.Context())
 	}
-	unlocked = true
-	return errors.Join(err, h.Unlock())
+	return err
 }
 
 // Hold is a lock that is held. Its methods are safe for concurrent use.

@@ -153,7 +153,7 @@ func (h *Hold) isRun() bool {
 func (h *Hold) Complete(ctx context.Context) error {
 	r, ok := h.inner().(*run)
 	if !ok {
-		return noRun{h}
+		return fmt.Errorf("conch: lock %q was acquired without Once and Every: there is no run to complete", h.Lock())
 	}
 	err := r.Remember(ctx, func(m *memo.Memo) error {
 		return m.Add(memo.Run{Key: r.key, By: r.by, At: r.began, Took: time.Since(r.began)})
@@ -163,13 +163,3 @@ func (h *Hold) Complete(ctx context.Context) error {
 	}
 	return nil
 }
-
-// noRun is the error of Complete for any other hold. Package tracing knows it by
-// errors.ErrUnsupported.
-type noRun struct{ hold *Hold }
-
-func (e noRun) Error() string {
-	return fmt.Sprintf("conch: lock %q was acquired without Once and Every: there is no run to complete", e.hold.Lock())
-}
-
-func (noRun) Unwrap() error { return errors.ErrUnsupported }

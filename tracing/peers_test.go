@@ -157,3 +157,22 @@ func TestDoOnce(t *testing.T) {
 		}
 	}
 }
+
+// A function that asks for its own lock gets an error, and does not wait for itself.
+func TestDoAgain(t *testing.T) {
+	t.Parallel()
+	a, _ := pair(t)
+	x, y := tracing.New(a.Mutex("x"), tracing.Options{}), tracing.New(a.Mutex("y"), tracing.Options{})
+	x.Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
+		return y.Do(ctx, func(ctx context.Context, _ conch.Token) error {
+			for _, m := range []*tracing.Mutex{x, y} {
+				ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+				defer cancel()
+				if _, err := m.Lock(ctx); err == nil || errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("Lock within Do returned %v", err)
+				}
+			}
+			return nil
+		})
+	})
+}

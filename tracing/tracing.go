@@ -153,13 +153,7 @@ func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, token conch.
 			hold.Unlock()
 		}
 	}()
-	within, cancel := context.WithCancelCause(trace.ContextWithSpan(ctx, hold.span))
-	defer cancel(nil)
-	defer context.AfterFunc(hold.Context(), func() { cancel(context.Cause(hold.Context())) })()
-	err = f(within, hold.Token())
-	if err == nil {
-		err = hold.complete()
-	}
+	err = hold.Run(ctx, func(ctx context.Context) error { return f(ctx, hold.Token()) })
 	unlocked = true
 	return errors.Join(err, hold.Unlock())
 }
@@ -179,13 +173,9 @@ func (h *Hold) Context() context.Context {
 	return trace.ContextWithSpan(h.Hold.Context(), h.span)
 }
 
-// complete records the run, if the lock was acquired for one.
-func (h *Hold) complete() error {
-	err := h.Complete(context.Background()) // it ends with the hold
-	if errors.Unwrap(err) == errors.ErrUnsupported {
-		return nil
-	}
-	return err
+// Run is like [conch.Hold.Run]. The context of f carries the span.
+func (h *Hold) Run(ctx context.Context, f func(ctx context.Context) error) error {
+	return h.Hold.Run(trace.ContextWithSpan(ctx, h.span), f)
 }
 
 // Unlock is like [conch.Hold.Unlock], and ends the span.
