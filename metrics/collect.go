@@ -50,18 +50,18 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	}
 	gauge(ready, number(peer.Ready() == nil))
 	gauge(abstaining, s.Abstains.Seconds())
-	var holds, wishes, calls int
-	for _, l := range s.Locks {
-		if l.Held {
+	var holds, wants, calls int
+	for i, l := range s.Locks {
+		if l.Held && (i == 0 || s.Locks[i-1].Name != l.Name) { // each sharer has an entry
 			holds++
 		}
 		if l.Waiters > 0 {
-			wishes++
+			wants++
 		}
 		calls += l.Waiters
 	}
 	gauge(held, float64(holds))
-	gauge(wanted, float64(wishes))
+	gauge(wanted, float64(wants))
 	gauge(waiting, float64(calls))
 	if !s.CertificateEnds.IsZero() {
 		gauge(ends, float64(s.CertificateEnds.Unix()), s.Name)
