@@ -39,7 +39,7 @@ var errorCodes = []struct {
 	{connect.CodeCanceled, []error{errGivenUp, context.Canceled}},
 	{connect.CodeDeadlineExceeded, []error{context.DeadlineExceeded}},
 	{connect.CodeResourceExhausted, []error{errManyWishes, errManyWaits, errManyCalls, errManyOpen, memo.ErrFull}},
-	{connect.CodeFailedPrecondition, []error{conch.ErrLimit, conch.ErrNotHeld, conch.ErrOtherToken}},
+	{connect.CodeFailedPrecondition, []error{conch.ErrLimit, conch.ErrNotHeld, conch.ErrOtherToken, conch.ErrShared}},
 	{connect.CodeUnimplemented, []error{memo.ErrUnsupported, conch.ErrNotShared}},
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
 // Downgrade may be repeated, since its answer may be lost. Whoever shares the lock from the
@@ -130,6 +131,22 @@ func TestOneShareOfWish(t *testing.T) {
 	}
 	r.Share = nil
 	if _, err := calls.Acquire(t.Context(), r); connect.CodeOf(err) != connect.CodeInvalidArgument || !strings.Contains(err.Error(), "take a new one") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// To end one of several holds without its token is the caller's mistake, not the peer's.
+func TestEndOfSeveral(t *testing.T) {
+	t.Parallel()
+	peer := join(t)
+	_, path := serve(t, peer)
+	for range 2 {
+		if _, err := peer.RWMutex("x").RLock(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err := conchv1connect.NewViewsClient(callers(t, path)).End(t.Context(), &conchv1.EndRequest{Lock: "x", By: "me", Reason: "it hangs"})
+	if connect.CodeOf(err) != connect.CodeFailedPrecondition {
 		t.Errorf("got %v", err)
 	}
 }
