@@ -82,7 +82,7 @@ func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
 		t.Run(m.what, func(t *testing.T) {
 			edits := []overlay.Edit{{File: m.file, Old: m.old, New: m.new}}
-			out, passed := overlay.Test(t, edits, "-timeout", "2m", "-run", "AgreeWithOracle|AgreeOnMistakes|SectionAgrees", ".")
+			out, passed := overlay.Test(t, edits, "-timeout", "2m", "-run", "AgreeWithOracle|AgreeOnMistakes|SectionAgrees|TestShares", ".")
 			if passed {
 				t.Fatal("not caught")
 			}

@@ -124,6 +124,17 @@ var shareCases = []struct {
 		s.meet()
 		s.leave(1, 2)
 	}, False, "a (token 1) and b (token 2) are inside at once"},
+	{"a reader that knows nothing of the downgrade, which is later by the clocks", func(s *scene) {
+		s.enter("a", 1)
+		for range 5 {
+			s.message("c", "b", time.Millisecond)
+		}
+		s.share("b", 2, 1, reader)
+		s.message("b", "c", 10*time.Millisecond)
+		s.event("a", trace.Event{Kind: trace.Extend, Token: 1, Lease: lease, Share: reader})
+		s.meet()
+		s.leave(1, 2)
+	}, Unknown, "no message says that this was before b (token 2) entered"},
 }
 
 func TestShares(t *testing.T) {
