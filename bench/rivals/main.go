@@ -40,7 +40,7 @@ func run(args []string) error {
 	}
 	f := flag.NewFlagSet("rivals", flag.ContinueOnError)
 	only := f.String("only", "", "measure these services alone, with commas between them, and print the table")
-	rounds := f.Int("rounds", 3, "how often each scenario runs")
+	rounds := f.Int("rounds", 5, "how often each scenario runs")
 	length := f.Duration("length", 2*time.Second, "how long a scenario runs")
 	page := f.String("page", "../../docs/performance.md", "the page that has the table")
 	if err := f.Parse(args); err != nil {

@@ -13,7 +13,7 @@ import (
 const (
 	firstLock   = "`Lock` of a lock that was never used, in round trips"
 	lockAgain   = "`Lock` and `Unlock` of the same free lock, in round trips"
-	handOver    = "hand-over to who has waited for 10 to 20 ms, in round trips"
+	handOver    = "hand-over to a client that has waited for 10 to 20 ms, in round trips"
 	handRested  = "the same, in round trips after such a rest"
 	handOvers   = "10 clients, one lock: hand-overs a second"
 	fairness    = "the same: Jain's fairness index"
