@@ -121,9 +121,10 @@ func (l *lock) inquireAgain(i int) {
 }
 
 // receiveYield ends the vote of exactly that term and ballot: a late one must
-// not end the next vote for the same request (rule 3).
+// not end the next vote for the same request (rule 3). It ends no vote that has been
+// renewed, since a later owner of the term counts on that renewal.
 func (l *lock) receiveYield(from int, m Yield) {
-	if m.Term.Peer == l.names[from] && m.Term == l.vote.term && m.Ballot == l.vote.ballot {
+	if m.Term.Peer == l.names[from] && m.Term == l.vote.term && m.Ballot == l.vote.ballot && !l.vote.renewed {
 		l.vote = vote{}
 	}
 }
