@@ -5,20 +5,15 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay"
-	"github.com/conchlock/conch/internal/lab/sim"
 )
 
 // together checks what relay keeps over all peers; other algorithms know no
 // leases.
-func together(views []sim.View) error {
-	if _, ok := views[0].Process.(*relay.Process); !ok {
+func together(peers []algo.Seen, messages []algo.InFlight) error {
+	if _, ok := peers[0].Process.(*relay.Process); !ok {
 		return nil
 	}
-	seen := make([]relay.Seen, len(views))
-	for i, v := range views {
-		seen[i] = relay.Seen{Process: v.Process, Now: v.Now}
-	}
-	return relay.CheckTogether(seen)
+	return relay.CheckTogether(peers, messages)
 }
 
 // older says what a peer makes of a message if its version keeps no memos.

@@ -17,7 +17,7 @@ type Suite struct {
 	// TTL is for algorithms that know time; 0 for the others. Invariant is what
 	// they keep over several peers.
 	TTL       algo.Duration
-	Invariant func(peers []sim.View) error
+	Invariant algo.Invariant
 	// Older says what a peer whose version keeps no memos and shares no locks makes of a
 	// message. It is nil if the algorithm does neither.
 	Older func(algo.Message) algo.Message

@@ -37,7 +37,7 @@ type entry struct {
 func newRun(t *testing.T, peers int, delay algo.Duration) *run {
 	t.Helper()
 	net, err := sim.NewNetwork(sim.Config{Algorithm: "relay", New: relay.New, Peers: sim.Names(peers), TTL: ttl, Linger: ttl / 4, Drift: 1000,
-		Forget: true, Invariant: together})
+		Forget: true, Invariant: relay.CheckTogether})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,14 +47,6 @@ func newRun(t *testing.T, peers int, delay algo.Duration) *run {
 		t.Fatal(err)
 	}
 	return r
-}
-
-func together(views []sim.View) error {
-	seen := make([]relay.Seen, len(views))
-	for i, v := range views {
-		seen[i] = relay.Seen{Process: v.Process, Now: v.Now}
-	}
-	return relay.CheckTogether(seen)
 }
 
 // do takes a step, if it is possible, and counts what comes of it.

@@ -271,15 +271,12 @@ func (l *lock) check() error {
 }
 
 // Seen is a process at one moment of its own clock.
-type Seen struct {
-	Process algo.Process
-	Now     algo.Instant
-}
+type Seen = algo.Seen
 
 // CheckTogether tests what makes relay safe (docs/algorithms/relay.md, section
 // 7), over all peers at one moment: at most one of them believes in a token
 // (I2), and a majority of voters supports its term (I3) or abstains.
-func CheckTogether(peers []Seen) error {
+func CheckTogether(peers []Seen, messages []algo.InFlight) error {
 	for i := range peers {
 		p := peers[i].Process.(*Process)
 		for name, l := range p.locks {

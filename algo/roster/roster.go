@@ -77,6 +77,15 @@ func Choices() string {
 // clocks that never go back.
 func Leases(name string) bool { return name == "relay" }
 
+// Invariant returns the check of what an algorithm keeps over all peers and the messages
+// between them, or nil if it has none.
+func Invariant(name string) algo.Invariant {
+	if name == "relay" {
+		return relay.CheckTogether
+	}
+	return nil
+}
+
 // New returns the constructor of one incarnation's part in all locks, for a name
 // from Names or Variants.
 func New(name string) (func(algo.Setup) algo.Process, error) {

@@ -122,6 +122,7 @@ func (o *simOptions) timed() (sim.Timed, error) {
 	t := sim.Timed{
 		Algorithm: o.algorithm, New: create, Seed: o.seed, Peers: o.peers, Voters: o.voters, Open: o.open, Leases: leases,
 		TTL: algo.Duration(o.ttl), Length: algo.Duration(o.duration), Faults: faults, Delay: delay, Memos: o.notes, Shares: o.shares,
+		Invariant: roster.Invariant(o.algorithm),
 	}
 	if err := t.Validate(); err != nil {
 		return none, exit.Usage("%w", err)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/algo/relay"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/lab/sim"
 )
@@ -87,21 +86,12 @@ func newWorld(s Setup) (*world, error) {
 		sent: make(map[sim.PacketID]letter)}
 	c := sim.Config{Algorithm: s.Algorithm, New: create, Peers: sim.Names(s.Peers)}
 	if w.leases {
-		c.TTL, c.Linger, c.Tick, c.Drift, c.Forget, c.Invariant = TTL, TTL/4, TTL/4, 1000, true, together
+		c.TTL, c.Linger, c.Tick, c.Drift, c.Forget, c.Invariant = TTL, TTL/4, TTL/4, 1000, true, roster.Invariant(s.Algorithm)
 	}
 	if w.net, err = sim.NewNetwork(c); err != nil {
 		return nil, err
 	}
 	return w, w.net.MakeContact()
-}
-
-// together checks what relay keeps over all peers.
-func together(views []sim.View) error {
-	seen := make([]relay.Seen, len(views))
-	for i, v := range views {
-		seen[i] = relay.Seen{Process: v.Process, Now: v.Now}
-	}
-	return relay.CheckTogether(seen)
 }
 
 func (w *world) link(i, j int) *link { return &w.links[i*w.Peers+j] }

@@ -16,7 +16,7 @@ type Changing struct {
 	Seed      uint64
 	TTL       algo.Duration
 	Older     func(algo.Message) algo.Message // as in Config; nil: no peer is older
-	Invariant func(peers []View) error
+	Invariant algo.Invariant
 }
 
 // changing is a run under way.

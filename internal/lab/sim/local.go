@@ -41,6 +41,7 @@ const (
 // packet is a message on its way.
 type packet struct {
 	lock    string
+	sender  algo.Incarnation
 	time    algo.Time // the sender's clock
 	message algo.Message
 	id      uint32        // names the packet, if there is a memo
@@ -190,7 +191,7 @@ func (p *local) step(in algo.Input, sent algo.Time, locks []string, twin algo.Pr
 		o := r.out[k]
 		switch o.Kind {
 		case algo.Send:
-			r.packets = append(r.packets, &packet{lock: o.Lock, time: in.Time, message: o.Message})
+			r.packets = append(r.packets, &packet{lock: o.Lock, sender: p.incarnation, time: in.Time, message: o.Message})
 		case algo.Floor:
 			p.floor = max(p.floor, o.Token)
 		case algo.Enter, algo.Extend, algo.Lost, algo.Differs:

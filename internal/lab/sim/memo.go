@@ -115,7 +115,7 @@ func (m *memo) intern(p *local) *local {
 // themselves is for people, and leaves out the incarnation in a stamp.
 func (m *memo) internPacket(k *packet) *packet {
 	b := appendString(append(m.buf[:0], 'p'), k.lock)
-	b = binary.AppendUvarint(b, uint64(k.time))
+	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(k.sender)), uint64(k.time))
 	m.buf = fmt.Appendf(b, "%#v", k.message)
 	id, known := m.index[m.hash.sum(m.buf)]
 	if known {

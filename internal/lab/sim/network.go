@@ -53,14 +53,7 @@ type Config struct {
 	Older func(algo.Message) algo.Message
 	Olds  []algo.PeerName
 	// Invariant, if not nil, is checked after every step.
-	Invariant func(peers []View) error
-}
-
-// View is a peer as invariants over several of them see it.
-type View struct {
-	Name    algo.PeerName
-	Process algo.Process
-	Now     algo.Instant // by its own clock
+	Invariant algo.Invariant
 }
 
 // Network is a cluster in which nothing happens by itself.
@@ -84,7 +77,11 @@ type Network struct {
 	calm   bool          // who waits for a memo does not leave
 	passed algo.Duration // since the start, in real time
 	result result        // of the last step
-	views  []View        // room for what invariants see
+
+	// The arguments of Invariant are kept, so that a check allocates nothing.
+
+	views    []algo.Seen
+	inFlight []algo.InFlight
 
 	// Of a run, whose steps go through take.
 
@@ -216,7 +213,10 @@ func (n *Network) restart(i int, wiped bool, last *stop) error {
 			n.leave(i, j)
 		}
 	}
-	return n.peers[i].process.Check()
+	if err := n.peers[i].process.Check(); err != nil {
+		return err
+	}
+	return n.check()
 }
 
 // cut ends the link between two peers. What was sent on it may still arrive

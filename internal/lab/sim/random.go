@@ -20,7 +20,7 @@ type Random struct {
 	Open      bool          // peers without a vote come and go; only with a TTL
 	TTL       algo.Duration // 0: no time passes
 	Shares    bool          // callers share locks, and stay for long; only with a TTL
-	Invariant func(peers []View) error
+	Invariant algo.Invariant
 }
 
 // plan is what a seed decides before the first step.

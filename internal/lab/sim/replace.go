@@ -45,10 +45,7 @@ func (n *Network) replace(s Step) (Event, error) {
 		return e, err
 	}
 	e.stop = e.parts[len(e.parts)-1].stop
-	if err := n.restart(i, false, e.stop); err != nil {
-		return e, err
-	}
-	return e, n.check()
+	return e, n.restart(i, false, e.stop)
 }
 
 // add adds what one step of several did, and passes on its error. Its outputs are

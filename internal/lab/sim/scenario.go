@@ -60,7 +60,7 @@ import (
 //	status              say where everybody stands and what is on its way
 type Scenario struct {
 	Algorithms func(name string) (NewProcess, error)
-	Invariant  func(peers []View) error // of algorithms that know time; may be nil
+	Invariant  algo.Invariant // of algorithms that know time; may be nil
 
 	config Config
 	net    *Network

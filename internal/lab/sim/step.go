@@ -292,7 +292,7 @@ func (n *Network) Do(s Step) (Event, error) {
 		return Event{Step: s}, n.check()
 	case Lose:
 		n.cut(i, j)
-		return Event{Step: s}, nil
+		return Event{Step: s}, n.check()
 	}
 	return n.step(s, i, in, nil, sent)
 }
@@ -374,14 +374,21 @@ func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) 
 	return e, n.check()
 }
 
-// check checks what holds between peers.
+// check checks the invariant over all peers and all messages in flight.
 func (n *Network) check() error {
 	if n.Invariant == nil {
 		return nil
 	}
-	n.views = n.views[:0]
+	n.views, n.inFlight = n.views[:0], n.inFlight[:0]
 	for i, p := range n.peers {
-		n.views = append(n.views, View{Name: p.name, Process: p.process, Now: n.now(i)})
+		n.views = append(n.views, algo.Seen{Process: p.process, Now: n.now(i)})
+		for j, to := range n.peers {
+			for _, q := range n.pair(i, j).queue {
+				n.inFlight = append(n.inFlight, algo.InFlight{
+					From: i, To: j, FromIncarnation: q.sender, ToIncarnation: to.incarnation, Lock: q.lock, Message: q.message,
+				})
+			}
+		}
 	}
-	return n.Invariant(n.views)
+	return n.Invariant(n.views, n.inFlight)
 }

@@ -39,7 +39,7 @@ type Timed struct {
 	Linger algo.Duration
 	Drift  int64
 
-	Invariant func(peers []View) error
+	Invariant algo.Invariant
 }
 
 // Span is a range of durations.

@@ -53,6 +53,9 @@ func TestTimedSound(t *testing.T) {
 				r := timed(seed, name, create, leases)
 				if name != "central" { // it has one lock
 					r.Locks, r.Voters = 1+int(seed%3), int(seed/5)%(r.Peers+1)
+					if leases {
+						r.Invariant = roster.Invariant("relay")
+					}
 				}
 				if r.Open = name == "open"; r.Open {
 					r.Voters = 1 + int(seed/5)%r.Peers
