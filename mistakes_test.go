@@ -1,13 +1,12 @@
 package conch_test
 
 import (
-	"flag"
+	"fmt"
 	"testing"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var seeded = flag.Bool("mistakes", false, "break the package on purpose, and see that its tests notice")
 
 // mistakes are rules of runs that are done once, and of leaders, each broken on purpose, and
 // the tests that must notice.
@@ -27,10 +26,10 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 
 // TestMistakes makes every mistake and demands that a test notices:
 //
-//	go test . -run Mistakes -mistakes -v
+//	CONCH_TESTS=deep go test . -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	t.Parallel()
 	for _, m := range mistakes {
-		overlay.Mistake(t, *seeded, m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "10s")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "1m")
 	}
 }

@@ -1,13 +1,11 @@
 package client_test
 
 import (
-	"flag"
 	"testing"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var seeded = flag.Bool("mistakes", false, "break the package on purpose, and see that its tests notice")
 
 // mistakes let a program believe in a hold for too long, or keep others from a lock that it
 // has given back.
@@ -20,10 +18,10 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 
 // TestMistakes makes every mistake and demands that a test notices:
 //
-//	go test ./client -run Mistakes -mistakes -v
+//	CONCH_TESTS=deep go test ./client -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	t.Parallel()
 	for _, m := range mistakes {
-		overlay.Mistake(t, *seeded, m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "20s")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "1m")
 	}
 }

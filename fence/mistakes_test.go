@@ -1,16 +1,12 @@
 package fence_test
 
 import (
-	"flag"
-	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var seeded = flag.Bool("mistakes", false, "break the fence on purpose, and see that the tests notice")
 
 // mistakes are the rules of the fence, each broken on purpose.
 var mistakes = []struct{ what, file, old, new string }{
@@ -30,7 +26,7 @@ var mistakes = []struct{ what, file, old, new string }{
 	{"text is not checked for a lowest token above the hold's own", "with.go", "err != nil || h.lowest > own", "err != nil"},
 
 	{"memory: the turn ends before the write", "memory.go", "\tdefer leave()\n\tif err := m.raise", "\tleave()\n\tif err := m.raise"},
-	{"memory: the check comes after the write", "memory.go", "if err := m.raise(h); err != nil {\n\t\treturn err\n\t}\n\treturn write()", "err = write()\n\treturn errors.Join(err, m.raise(h))"},
+	{"memory: the check comes after the write", "memory.go", "if err := m.raise(h); err != nil {\n\t\treturn err\n\t}\n\treturn write()", "if err := write(); err != nil {\n\t\tm.raise(h)\n\t\treturn err\n\t}\n\treturn m.raise(h)"},
 	{"memory: the check comes before the turn", "memory.go", "\tleave, err := m.turns.enter(ctx, h.lock)", "\tif err := m.raise(h); err != nil {\n\t\treturn err\n\t}\n\tleave, err := m.turns.enter(ctx, h.lock)"},
 	{"a turn is forgotten while others wait", "memory.go", "k.users--; k.users == 0", "k.users--; k.users <= 1"},
 	{"who gives up keeps its place", "memory.go", "\t\tt.forget(key, k)\n\t\treturn nil", "\t\treturn nil"},
@@ -73,36 +69,9 @@ var mistakes = []struct{ what, file, old, new string }{
 
 // TestMistakes makes every mistake and demands that a test catches it:
 //
-//	go test ./fence -run Mistakes -mistakes -v
+//	CONCH_TESTS=deep go test ./fence -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		edits := []overlay.Edit{{File: m.file, Old: m.old, New: m.new}}
-		if strings.Contains(m.new, "errors.Join") && m.file == "memory.go" {
-			edits = append(edits, overlay.Edit{File: m.file, Old: "\t\"fmt\"\n", New: "\t\"errors\"\n\t\"fmt\"\n"})
-		}
-		if err := overlay.Check(edits); err != nil {
-			t.Errorf("%s: %v", m.what, err)
-		}
-		if !*seeded {
-			continue
-		}
-		t.Run(m.what, func(t *testing.T) {
-			t.Parallel()
-			if strings.Contains(m.old, "checkMount") && os.Getuid() != 0 {
-				t.Skip("mounting needs root")
-			}
-			out, passed := overlay.Test(t, edits, "-short", "-failfast", "-timeout", "10s", "-skip", "Mistakes", "./"+filepath.Dir(m.file))
-			if passed {
-				t.Fatal("not caught")
-			}
-			if !strings.Contains(out, "--- FAIL: ") && !strings.Contains(out, "panic: test timed out") {
-				t.Fatalf("this is no finding:\n%s", out)
-			}
-			for line := range strings.Lines(out) {
-				if strings.HasPrefix(line, "--- FAIL") {
-					t.Log(strings.TrimSpace(line))
-				}
-			}
-		})
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, ".", "1m", "./"+filepath.Dir(m.file))
 	}
 }

@@ -1,8 +1,6 @@
 package algotest_test
 
 import (
-	"cmp"
-	"flag"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -10,19 +8,13 @@ import (
 
 	"github.com/conchlock/conch/algo/algotest"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/lab/longtest"
 )
-
-// effortEnv is for what cannot give the flag: go test of several packages.
-const effortEnv = "CONCH_TEST_EFFORT"
-
-var effortFlag = flag.String("effort", cmp.Or(os.Getenv(effortEnv), "quick"), "how far to look: quick, brief, usual (a minute or two) or deep (hours; add -timeout 0 -v)")
-
-var efforts = map[string]algotest.Effort{"quick": algotest.Quick, "brief": algotest.Brief, "usual": algotest.Usual, "deep": algotest.Deep}
 
 // TestMain lets the heap grow: explorers keep what they reach, so that looking for
 // garbage often costs a fifth of the time and frees little.
 func TestMain(m *testing.M) {
-	if flag.Parse(); *effortFlag != "deep" {
+	if !longtest.Deep() {
 		debug.SetGCPercent(400)
 	}
 	os.Exit(m.Run())
@@ -30,12 +22,12 @@ func TestMain(m *testing.M) {
 
 // TestConformance runs the suite over every algorithm. For minutes or hours of it:
 //
-//	go test ./algo/algotest -run Conformance -effort usual
-//	go test ./algo/algotest -run Conformance -effort deep -timeout 0 -v
+//	CONCH_TESTS=all go test ./algo/algotest -run Conformance
+//	CONCH_TESTS=deep go test ./algo/algotest -run Conformance -parallel 1 -timeout 0 -v
 func TestConformance(t *testing.T) {
-	effort, known := efforts[*effortFlag]
-	if !known {
-		t.Fatalf("-effort %s: write quick, brief, usual or deep", *effortFlag)
+	effort := longtest.Pick(algotest.Quick, algotest.Usual, algotest.Deep)
+	if testing.Short() {
+		effort = min(effort, algotest.Brief)
 	}
 	for _, name := range append(roster.Names(), roster.Variants()...) {
 		t.Run(name, func(t *testing.T) {

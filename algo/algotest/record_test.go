@@ -80,9 +80,9 @@ func (r rule) record(t *testing.T) {
 	if r.faults {
 		args = append(args, "-faults")
 	}
-	out, passed := overlay.Test(t, m.edits(), args...)
-	if !passed {
-		t.Fatalf("%s", out)
+	out, err := overlay.Test(m.edits(), args...)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
 	t.Logf("%s", out)
 }

@@ -1,14 +1,12 @@
 package sqltest
 
 import (
-	"flag"
 	"strings"
 	"testing"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var seeded = flag.Bool("mistakes", false, "break the SQL part of the fence on purpose, and see that the tests notice")
 
 // mistakes are the rules of fence/sql.go, each broken on purpose. SQLite shows all
 // but the last, which only PostgreSQL can.
@@ -31,36 +29,13 @@ var mistakes = []struct{ what, run, old, new string }{
 
 // TestMistakes makes every mistake and demands that a test catches it:
 //
-//	cd fence/sqltest && go test -run Mistakes -mistakes -v
+//	cd fence/sqltest && CONCH_TESTS=deep go test -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
 		file := "../sql.go"
 		if strings.Contains(m.old, "token.Check()") {
 			file = "../fence.go"
 		}
-		edits := []overlay.Edit{{File: file, Old: m.old, New: m.new}}
-		if err := overlay.Check(edits); err != nil {
-			t.Errorf("%s: %v", m.what, err)
-		}
-		if !*seeded {
-			continue
-		}
-		t.Run(m.what, func(t *testing.T) {
-			if m.run == "/PostgreSQL" {
-				openPostgres(t) // skips this, if it is not here
-			}
-			out, passed := overlay.Test(t, edits, "-failfast", "-timeout", "5m", "-run", "(Check|Shared|Names|Rollback|Crowd|OneAtATime)"+m.run, ".")
-			if passed {
-				t.Fatal("not caught")
-			}
-			if !strings.Contains(out, "--- FAIL: ") {
-				t.Fatalf("this is no finding:\n%s", out)
-			}
-			for line := range strings.Lines(out) {
-				if strings.HasPrefix(line, "--- FAIL") {
-					t.Log(strings.TrimSpace(line))
-				}
-			}
-		})
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: file, Old: m.old, New: m.new}, "(Check|Shared|Names|Rollback|Crowd|OneAtATime)"+m.run, "5m")
 	}
 }

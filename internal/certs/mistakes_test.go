@@ -1,13 +1,11 @@
 package certs_test
 
 import (
-	"flag"
 	"testing"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var seeded = flag.Bool("mistakes", false, "let somebody in on purpose, and see that the tests notice")
 
 // mistakes are ways to let in who has proven nothing.
 var mistakes = []struct{ what, file, old, new string }{
@@ -24,10 +22,10 @@ var mistakes = []struct{ what, file, old, new string }{
 
 // TestMistakes makes every mistake and demands that a test catches it:
 //
-//	go test ./internal/certs -run Mistakes -mistakes -v
+//	CONCH_TESTS=deep go test ./internal/certs -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		overlay.Mistake(t, *seeded, m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new},
-			"Handshake|NoCertificate|Replaced|OpenRefuses|OwnConfig|Impostors|TLSRefuses", "1m", "../transport", "../..")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new},
+			"Handshake|NoCertificate|Replaced|OpenRefuses|OwnConfig|Impostors|TLSRefuses", "1m", ".", "../transport", "../..")
 	}
 }

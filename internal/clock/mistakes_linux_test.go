@@ -1,13 +1,11 @@
 package clock
 
 import (
-	"flag"
 	"testing"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var seeded = flag.Bool("mistakes", false, "break the clock on purpose, and see that its tests notice")
 
 // mistakes let the clock go back, or read what it has not read yet, or read long ago.
 var mistakes = []struct{ what, old, new string }{
@@ -21,9 +19,9 @@ var mistakes = []struct{ what, old, new string }{
 
 // TestMistakes makes every mistake and demands that a test notices:
 //
-//	go test ./internal/clock -run Mistakes -mistakes -v
+//	CONCH_TESTS=deep go test ./internal/clock -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		overlay.Mistake(t, *seeded, m.what, overlay.Edit{File: "clock_linux.go", Old: m.old, New: m.new}, "Awake", "20s")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: "clock_linux.go", Old: m.old, New: m.new}, "Awake", "1m")
 	}
 }

@@ -1,13 +1,11 @@
 package command
 
 import (
-	"flag"
 	"testing"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var seeded = flag.Bool("mistakes", false, "break the package on purpose, and see that its tests notice")
 
 // mistakes are rules of this package, each broken on purpose, and the tests that
 // must notice.
@@ -60,9 +58,9 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 
 // TestMistakes makes every mistake and demands that a test notices:
 //
-//	go test ./internal/command -run Mistakes -mistakes -v
+//	CONCH_TESTS=deep go test ./internal/command -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		overlay.Mistake(t, *seeded, m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "30s")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "1m")
 	}
 }

@@ -1,13 +1,11 @@
 package node_test
 
 import (
-	"flag"
 	"testing"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var seeded = flag.Bool("mistakes", false, "break the package on purpose, and see that its tests notice")
 
 // mistakes are rules of steering and of time, each broken on purpose, and the tests that must notice.
 var mistakes = []struct{ what, tests, file, old, new string }{
@@ -26,9 +24,9 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 
 // TestMistakes makes every mistake and demands that a test notices:
 //
-//	go test ./internal/node -run Mistakes -mistakes -v
+//	CONCH_TESTS=deep go test ./internal/node -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		overlay.Mistake(t, *seeded, m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "5s")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "1m")
 	}
 }

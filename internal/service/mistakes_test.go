@@ -1,13 +1,11 @@
 package service
 
 import (
-	"flag"
 	"testing"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var seeded = flag.Bool("mistakes", false, "break the package on purpose, and see that its tests notice")
 
 // mistakes let programs do what no rule allows, and the tests that must notice.
 var mistakes = []struct{ what, tests, file, old, new string }{
@@ -28,10 +26,10 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 
 // TestMistakes makes every mistake and demands that a test notices:
 //
-//	go test ./internal/service -run Mistakes -mistakes -v
+//	CONCH_TESTS=deep go test ./internal/service -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	t.Parallel()
 	for _, m := range mistakes {
-		overlay.Mistake(t, *seeded, m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "20s")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "1m")
 	}
 }

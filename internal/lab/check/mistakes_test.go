@@ -1,14 +1,11 @@
 package check
 
 import (
-	"flag"
-	"strings"
 	"testing"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var seeded = flag.Bool("mistakes", false, "break the checker on purpose, and see that the oracle notices")
 
 // mistakes are the rules by which holds with leases are judged, each broken on
 // purpose. The oracle must catch every one, without the runs written by hand.
@@ -74,26 +71,9 @@ var mistakes = []struct{ what, file, old, new string }{
 
 // TestMistakes makes every mistake and demands that the oracle catches it:
 //
-//	go test ./internal/lab/check -run Mistakes -mistakes -v
+//	CONCH_TESTS=deep go test ./internal/lab/check -run TestMistakes -v
 func TestMistakes(t *testing.T) {
-	if !*seeded {
-		t.Skip("builds and runs the tests once for each mistake; with -mistakes")
-	}
 	for _, m := range mistakes {
-		t.Run(m.what, func(t *testing.T) {
-			edits := []overlay.Edit{{File: m.file, Old: m.old, New: m.new}}
-			out, passed := overlay.Test(t, edits, "-timeout", "2m", "-run", "AgreeWithOracle|AgreeOnMistakes|SectionAgrees|TestShares", ".")
-			if passed {
-				t.Fatal("not caught")
-			}
-			if !strings.Contains(out, "--- FAIL: Test") {
-				t.Fatalf("this is no finding:\n%s", out)
-			}
-			for line := range strings.Lines(out) {
-				if strings.HasPrefix(line, "--- FAIL") {
-					t.Log(strings.TrimSpace(line))
-				}
-			}
-		})
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, "AgreeWithOracle|AgreeOnMistakes|SectionAgrees|TestShares", "5m")
 	}
 }

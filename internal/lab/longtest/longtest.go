@@ -1,25 +1,53 @@
-// Package longtest keeps go test ./... quick: it leaves out tests that take long and find little
-// that the others do not. .ci/run runs them all:
+// Package longtest tells tests how thorough to be. The variable CONCH_TESTS selects one of
+// three levels:
 //
-//	CONCH_TESTS=all go test ./...
+//	go test ./...                              quick
+//	CONCH_TESTS=all go test ./...              also the slow tests, as in .ci/run
+//	CONCH_TESTS=deep go test -timeout 0 ./...  also long runs and deliberate mistakes, as in .ci/deep
 package longtest
 
 import (
+	"fmt"
 	"os"
-	"slices"
 	"testing"
 )
 
-// All is what to set in the environment to run all tests.
+// All is the entry of the environment that selects the level "all".
 const All = "CONCH_TESTS=all"
 
-// Wanted reports whether all tests are to run.
-func Wanted() bool { return slices.Contains(os.Environ(), All) }
+// Pick returns the value for the current level. It panics if the level is unknown, so that a
+// typing error cannot turn tests off.
+func Pick[T any](quick, all, deep T) T {
+	switch level := os.Getenv("CONCH_TESTS"); level {
+	case "":
+		return quick
+	case "all":
+		return all
+	case "deep":
+		return deep
+	default:
+		panic(fmt.Sprintf("CONCH_TESTS=%s: set it to all or deep, or leave it unset", level))
+	}
+}
 
-// Skip skips a test unless all are to run.
+// Wanted reports whether the slow tests are to run.
+func Wanted() bool { return Pick(false, true, true) }
+
+// Deep reports whether the level is "deep".
+func Deep() bool { return Pick(false, false, true) }
+
+// Skip skips a slow test at the quick level.
 func Skip(t testing.TB) {
 	t.Helper()
 	if !Wanted() {
 		t.Skip("to run it, set " + All)
+	}
+}
+
+// SkipUnlessDeep skips a test at every level but "deep".
+func SkipUnlessDeep(t testing.TB) {
+	t.Helper()
+	if !Deep() {
+		t.Skip("to run it, set CONCH_TESTS=deep")
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"testing"
 
 	"github.com/conchlock/conch/internal/lab/longtest"
 )
@@ -47,68 +46,41 @@ func apply(edits []Edit) (map[string]string, error) {
 	return edited, nil
 }
 
-// Test runs "go test" with args while edits are in place, and returns what it
-// printed and whether the tests passed. Code that does not build ends t.
-func Test(t *testing.T, edits []Edit, args ...string) (output string, passed bool) {
-	t.Helper()
+// Test runs "go test" with args at the level "all" while edits are in place, and returns what it
+// printed. The error is nil if the tests passed.
+func Test(edits []Edit, args ...string) (string, error) {
+	dir, err := os.MkdirTemp("", "overlay")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(dir)
+	overlay, err := write(dir, edits)
+	if err != nil {
+		return "", err
+	}
+	cmd := exec.Command("go", append([]string{"test", "-vet=off", "-count=1", "-overlay", overlay}, args...)...)
+	cmd.Env = append(os.Environ(), longtest.All)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+// write puts the edited files into dir, and returns the file that lists them for -overlay.
+func write(dir string, edits []Edit) (string, error) {
 	edited, err := apply(edits)
 	if err != nil {
-		t.Fatal(err)
+		return "", err
 	}
-	dir := t.TempDir()
 	replace := make(map[string]string)
 	for file, code := range edited {
 		replace[file] = filepath.Join(dir, fmt.Sprintf("edited%d.go", len(replace)))
-		write(t, replace[file], code)
+		if err := os.WriteFile(replace[file], []byte(code), 0o600); err != nil {
+			return "", err
+		}
 	}
 	list, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
-		t.Fatal(err)
+		return "", err
 	}
 	overlay := filepath.Join(dir, "overlay.json")
-	write(t, overlay, string(list))
-	cmd := exec.Command("go", append([]string{"test", "-vet=off", "-overlay", overlay}, args...)...)
-	cmd.Env = append(os.Environ(), longtest.All)
-	out, err := cmd.CombinedOutput()
-	if strings.Contains(string(out), "[build failed]") || strings.Contains(string(out), "[setup failed]") {
-		t.Fatalf("%s", out)
-	}
-	return string(out), err == nil
-}
-
-// Mistake demands that an edit can be made and, if seeded is true, that a test notices it: one
-// that tests names, within a time such as "20s". The test is in this package, or in those given.
-func Mistake(t *testing.T, seeded bool, what string, e Edit, tests, within string, packages ...string) {
-	t.Helper()
-	if err := Check([]Edit{e}); err != nil {
-		t.Errorf("%s: %v", what, err)
-		return
-	}
-	if !seeded {
-		return
-	}
-	t.Run(what, func(t *testing.T) {
-		args := []string{"-timeout", within, "-failfast", "-skip", "Mistakes", "-run", tests}
-		out, passed := Test(t, []Edit{e}, append(args, append(packages, ".")...)...)
-		if passed {
-			t.Fatal("not caught")
-		}
-		found := false
-		for line := range strings.Lines(out) {
-			if line = strings.TrimSpace(line); strings.HasPrefix(line, "--- FAIL: ") || strings.HasPrefix(line, "panic: ") {
-				found = true
-				t.Log(line)
-			}
-		}
-		if !found {
-			t.Fatalf("this is no finding:\n%s", out)
-		}
-	})
-}
-
-func write(t *testing.T, name, text string) {
-	t.Helper()
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	return overlay, os.WriteFile(overlay, list, 0o600)
 }

@@ -1,13 +1,11 @@
 package memory_test
 
 import (
-	"flag"
 	"testing"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var seeded = flag.Bool("mistakes", false, "break the links on purpose, and see that the tests notice")
 
 // mistakes are what could be wrong with peers that come and go.
 var mistakes = []struct{ what, file, old, new string }{
@@ -49,9 +47,9 @@ var mistakes = []struct{ what, file, old, new string }{
 
 // TestMistakes makes every mistake and demands that a test catches it:
 //
-//	go test ./internal/transport/memory -run Mistakes -mistakes -v
+//	CONCH_TESTS=deep go test ./internal/transport/memory -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		overlay.Mistake(t, *seeded, m.what, overlay.Edit{File: "../link/" + m.file, Old: m.old, New: m.new}, ".", "1m", "../link")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: "../link/" + m.file, Old: m.old, New: m.new}, ".", "1m", "../link", ".")
 	}
 }
