@@ -51,6 +51,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/env"
 )
 
 // Peers maps the name of each peer of a cluster to its address, HOST:PORT.
@@ -211,7 +212,10 @@ const (
 //
 // The context applies only to Join itself: to that wait, and to a Discovery that needs
 // the network. Once Join has returned, ctx has no effect on the peer.
-func Join(ctx context.Context, cfg Config) (*Peer, error) {
+func Join(ctx context.Context, cfg Config) (*Peer, error) { return join(ctx, cfg, env.RealPeer()) }
+
+// join is Join in a given environment.
+func join(ctx context.Context, cfg Config, on env.Peer) (*Peer, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -220,7 +224,7 @@ func Join(ctx context.Context, cfg Config) (*Peer, error) {
 		return nil, fmt.Errorf("conch: %w", err)
 	}
 	p := &Peer{
-		name: algo.PeerName(cfg.Name), addrs: peers, identity: cfg.identity(peers),
+		env: on, name: algo.PeerName(cfg.Name), addrs: peers, identity: cfg.identity(peers),
 		leases: roster.Leases(cfg.Algorithm), observer: cfg.Observer, advertise: cfg.Advertise,
 	}
 	if err := p.start(ctx, cfg); err != nil {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/node"
-	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
 )
 
@@ -107,7 +107,7 @@ type members struct {
 	self     algo.PeerName
 	identity link.Identity
 	node     *node.Node
-	links    *transport.Transport
+	links    env.Network
 	logger   *slog.Logger
 
 	wake chan struct{}

@@ -17,7 +17,7 @@ import (
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/board"
-	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/trace"
@@ -27,6 +27,7 @@ import (
 
 // Peer is one peer of a cluster. Its methods are safe for concurrent use.
 type Peer struct {
+	env         env.Peer
 	name        algo.PeerName
 	addrs       Peers // those known beforehand
 	identity    link.Identity
@@ -35,7 +36,7 @@ type Peer struct {
 	listen      string
 	advertise   string
 	node        *node.Node
-	links       *transport.Transport
+	links       env.Network
 	board       *board.Board
 	audit       *audit.Log
 	search      discovery.Search // nil if all peers are known beforehand
@@ -61,7 +62,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		return err
 	}
 	if !p.leases && (cfg.Crashed || kept.Crashed()) {
-		if err := outlast(ctx, time.Duration(max(promised(cfg), kept.Bound())), logger); err != nil {
+		if err := p.outlast(ctx, time.Duration(max(promised(cfg), kept.Bound())), logger); err != nil {
 			return err
 		}
 	}
@@ -75,7 +76,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	links, err := transport.New(transport.Config{
+	links, err := p.env.Listen(transport.Config{
 		Config: link.Config{
 			Identity:    p.identity,
 			Self:        p.name,
@@ -99,13 +100,13 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return &ConfigError{"Listen", err}
 	}
-	p.links, p.listen = links, links.Addr().String()
+	p.links, p.listen = links, links.Addr()
 	p.incarnation, p.since = kept.Incarnation(), time.Now()
 	p.node, err = node.Start(node.Config{
 		Setup:     setup,
 		Algorithm: cfg.Algorithm,
 		New:       process,
-		Clock:     clock.Now,
+		Clock:     p.env.Clock,
 		Memory:    kept,
 		Transport: links,
 		Recorder:  recorder,
@@ -117,8 +118,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	p.watching.Go(func() { p.watch(outdated) })
 	p.audit = audit.New(cfg.Name, cfg.Dir, logger)
 	seen := local{p.node, p.audit}
-	p.board = board.New(p.name, seen, links.Views())
-	links.Views().Answer(seen)
+	p.board = board.New(p.name, seen, links.Views(seen))
 	if finder := cfg.finder(); finder != nil {
 		if err := p.find(ctx, cfg, finder, logger); err != nil {
 			p.board.Close()
@@ -156,7 +156,7 @@ func (p *Peer) places() map[algo.PeerName]string {
 }
 
 // setup says what this incarnation begins with.
-func (p *Peer) setup(cfg Config, kept *state.State) algo.Setup {
+func (p *Peer) setup(cfg Config, kept env.State) algo.Setup {
 	promises, good := kept.Kept()
 	memos, blank := kept.Memos()
 	voters := p.identity.Voters()
@@ -204,10 +204,10 @@ func promised(cfg Config) algo.Duration {
 // outlast waits until no program believes any more that it holds a lock because the
 // last run of this peer, which has crashed, said so. An algorithm without leases knows
 // nothing of such programs, so the peer must not take part before.
-func outlast(ctx context.Context, d time.Duration, logger *slog.Logger) error {
+func (p *Peer) outlast(ctx context.Context, d time.Duration, logger *slog.Logger) error {
 	logger.Warn("the last run crashed: this one waits until no program can still believe that it holds a lock through it", "wait", d)
-	for until := clock.Now().Add(algo.Duration(d)); ; {
-		left := time.Duration(until.Sub(clock.Now()))
+	for until := p.env.Clock().Add(algo.Duration(d)); ; {
+		left := time.Duration(until.Sub(p.env.Clock()))
 		if left <= 0 {
 			return nil
 		}
@@ -220,11 +220,12 @@ func outlast(ctx context.Context, d time.Duration, logger *slog.Logger) error {
 }
 
 // openState begins the peer's next incarnation.
-func (p *Peer) openState(cfg Config) (*state.State, error) {
+func (p *Peer) openState(cfg Config) (env.State, error) {
+	at := state.Moment{Wall: time.Now(), Now: p.env.Clock(), Boot: p.env.Boot, Bound: promised(cfg)}
 	if cfg.Dir == "" {
-		return state.WallClock(time.Now()), nil
+		return p.env.State(at), nil
 	}
-	s, err := state.Open(cfg.Dir, p.name, state.Moment{Wall: time.Now(), Now: clock.Now(), Boot: clock.Boot(), Bound: promised(cfg)})
+	s, err := state.Open(cfg.Dir, p.name, at)
 	if err != nil {
 		return nil, &ConfigError{"Dir", err}
 	}

@@ -40,8 +40,9 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/viewcodec"
@@ -100,6 +101,7 @@ type Client struct {
 	views conchv1connect.ViewsClient
 	peers conchv1connect.PeersClient
 	cfg   Config
+	clock func() algo.Instant
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelCauseFunc
@@ -117,7 +119,10 @@ var _ locker.Locker = (*Client)(nil)
 // client contacts it when a method needs it. The first call of Lock opens a session,
 // and waits for the peer to appear as it waits for the lock. The error says what is
 // wrong with Config.Addr.
-func New(cfg Config) (*Client, error) {
+func New(cfg Config) (*Client, error) { return newClient(cfg, env.RealClient()) }
+
+// newClient is New in a given environment.
+func newClient(cfg Config, on env.Client) (*Client, error) {
 	addr := local.Addr(cfg.Addr)
 	var source *certs.Source
 	if cfg.TLS != (conch.TLS{}) && !strings.HasPrefix(addr, local.UnixPrefix) {
@@ -126,14 +131,14 @@ func New(cfg Config) (*Client, error) {
 			return nil, fmt.Errorf("client: TLS: %w", err)
 		}
 	}
-	wire, err := local.Dial(addr, source)
+	wire, err := local.DialWith(on.Dial, addr, source)
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
 	calls := connect.NewClient(wire)
 	c := &Client{
 		wire: wire, calls: conchv1connect.NewLocksClient(calls), views: conchv1connect.NewViewsClient(calls), peers: conchv1connect.NewPeersClient(calls),
-		cfg: cfg,
+		cfg: cfg, clock: on.Clock,
 	}
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	return c, nil
@@ -337,7 +342,7 @@ func (c *Client) attempt(ctx context.Context, lock string, o locker.Options) (*h
 	defer o.Progress.Report(func(ctx context.Context) { c.progress(ctx, w, o.Progress) })()
 	again := false // the peer may have heard of it before
 	for pause := retryMin; ; pause = min(2*pause, retryMax) {
-		w.AskedNs = int64(clock.Now())
+		w.AskedNs = int64(c.clock())
 		answer, err := c.calls.Acquire(ctx, w)
 		if err == nil {
 			h, err := s.take(ctx, w.RequestId, again, answer.GetLease())

@@ -10,7 +10,6 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/clock"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -52,7 +51,7 @@ func margin(ttl time.Duration) time.Duration { return min(ttl/16, 100*time.Milli
 
 // take takes over a lease that was granted to a wish.
 func (s *session) take(ctx context.Context, wish string, again bool, l *conchv1.Lease) (*hold, error) {
-	h := &hold{s: s, wish: wish, again: again, lock: l.GetLock(), token: algo.Token(l.GetToken()), low: algo.Token(l.GetLowest()), since: clock.Now()}
+	h := &hold{s: s, wish: wish, again: again, lock: l.GetLock(), token: algo.Token(l.GetToken()), low: algo.Token(l.GetLowest()), since: s.c.clock()}
 	s.mu.Lock()
 	if s.ended {
 		s.mu.Unlock()
@@ -99,7 +98,7 @@ func (h *hold) Token() algo.Token { return h.token }
 
 // Deadline implements locker.Hold.
 func (h *hold) Deadline() time.Time {
-	at, now := time.Now(), clock.Now()
+	at, now := time.Now(), h.s.c.clock()
 	h.s.mu.Lock()
 	defer h.s.mu.Unlock()
 	return at.Add(time.Duration(h.deadline.Sub(now)))
@@ -109,7 +108,7 @@ func (h *hold) Deadline() time.Time {
 func (h *hold) Context() context.Context {
 	h.s.mu.Lock()
 	defer h.s.mu.Unlock()
-	h.look(clock.Now())
+	h.look(h.s.c.clock())
 	if h.ctx == nil {
 		h.ctx, h.end = context.WithCancelCause(context.Background())
 		if h.why != nil {
@@ -176,7 +175,7 @@ func (h *hold) finish(why error) {
 func (h *hold) cause() error {
 	h.s.mu.Lock()
 	defer h.s.mu.Unlock()
-	h.look(clock.Now())
+	h.look(h.s.c.clock())
 	return h.why
 }
 
@@ -233,7 +232,7 @@ func (h *hold) tell() bool {
 func (h *hold) Release() error {
 	s := h.s
 	s.mu.Lock()
-	now := clock.Now()
+	now := h.s.c.clock()
 	h.look(now)
 	before, held := h.why, s.holds[h]
 	h.finish(context.Canceled)

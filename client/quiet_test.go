@@ -12,7 +12,7 @@ import (
 // signs of life are as rare as without it.
 func TestLostHoldIsQuiet(t *testing.T) {
 	t.Parallel()
-	s := newSession(&Client{ctx: t.Context()}, "s", time.Minute)
+	s := newSession(&Client{ctx: t.Context(), clock: clock.Now}, "s", time.Minute)
 	s.holds[&hold{s: s, due: clock.Now(), why: conch.ErrLost}] = true
 	if next := s.next(); next < s.ttl/4 {
 		t.Errorf("the next sign of life is due in %v, and the session lasts for %v", next, s.ttl)

@@ -51,7 +51,7 @@ type session struct {
 func newSession(c *Client, id string, ttl time.Duration) *session {
 	s := &session{
 		c: c, id: id, ttl: ttl, news: make(chan struct{}, 1),
-		holds: make(map[*hold]bool), over: make(map[string]bool), shown: clock.Now(), armed: algo.Never,
+		holds: make(map[*hold]bool), over: make(map[string]bool), shown: c.clock(), armed: algo.Never,
 	}
 	s.ctx, s.stop = context.WithCancel(c.ctx)
 	s.alarm = time.AfterFunc(time.Hour, s.look)
@@ -65,7 +65,7 @@ func (s *session) look() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.armed = algo.Never
-	now := clock.Now()
+	now := s.c.clock()
 	for h := range s.holds {
 		h.look(now)
 	}
@@ -115,7 +115,7 @@ func (s *session) keepAlive() {
 				pause = retryMin
 			} else {
 				s.mu.Lock()
-				s.retry = clock.Now().Add(algo.Duration(pause))
+				s.retry = s.c.clock().Add(algo.Duration(pause))
 				s.mu.Unlock()
 				pause = min(2*pause, retryMax)
 			}
@@ -139,7 +139,7 @@ func (s *session) next() time.Duration {
 		s.wakes = s.shown
 	}
 	s.wakes = max(s.wakes, s.shown.Add(nextMin), s.retry)
-	return time.Duration(s.wakes.Sub(clock.Now()))
+	return time.Duration(s.wakes.Sub(s.c.clock()))
 }
 
 // hurry has keepAlive look again at when the next sign of life is due.
@@ -162,7 +162,7 @@ func (s *session) refresh(ctx context.Context) error {
 			return err
 		}
 	}
-	asked := clock.Now()
+	asked := s.c.clock()
 	answer, err := s.c.calls.KeepAlive(ctx, &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(asked)})
 	if err != nil {
 		s.notice(err)
@@ -179,7 +179,7 @@ func (s *session) refresh(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.shown = max(s.shown, asked)
-	now := clock.Now()
+	now := s.c.clock()
 	for h := range s.holds {
 		switch l := leases[held{h.lock, h.token}]; {
 		case h.why != nil: // what is lost stays lost

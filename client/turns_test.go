@@ -10,7 +10,7 @@ import (
 // What is kept for a hold whose memo has changed goes with the hold, however that ends.
 func TestTurnsEnd(t *testing.T) {
 	t.Parallel()
-	s := newSession(&Client{ctx: t.Context()}, "", time.Second)
+	s := newSession(&Client{ctx: t.Context(), clock: clock.Now}, "", time.Second)
 	h := &hold{s: s}
 	s.holds[h], s.listening = true, true
 	if first := h.turn(); cap(first) != 1 || h.turn() != first {

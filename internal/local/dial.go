@@ -37,6 +37,11 @@ type Wire struct {
 // Dial returns the way to the peer that serves at an address, unix:PATH or HOST:PORT. With
 // certificates, both sides prove who they are at HOST:PORT; at a socket the kernel does that.
 func Dial(addr string, source *certs.Source) (*Wire, error) {
+	return DialWith(new(net.Dialer).DialContext, addr, source)
+}
+
+// DialWith is like Dial, but makes its connections with open.
+func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, error), addr string, source *certs.Source) (*Wire, error) {
 	network, target := "tcp", addr
 	if path, ok := strings.CutPrefix(addr, UnixPrefix); ok {
 		network, target, source = "unix", path, nil
@@ -48,7 +53,7 @@ func Dial(addr string, source *certs.Source) (*Wire, error) {
 	}
 	w := &Wire{addr: addr, certs: source}
 	dial := func(ctx context.Context, protocol string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, target)
+		conn, err := open(ctx, network, target)
 		switch {
 		case err != nil:
 			return nil, err

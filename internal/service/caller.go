@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/rules"
 )
@@ -92,7 +91,7 @@ func (s *session) bind(by net.Conn, process string, alone bool) {
 // wants, at once; what it was told that it holds, then too if it was alone, and else when it
 // would have stopped believing so, since others may go on with its work.
 func (s *session) die() {
-	now := clock.Now()
+	now := s.all.clock()
 	s.all.mu.Lock()
 	s.dead, s.expires = true, now
 	var over []*wish

@@ -7,7 +7,6 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/clock"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -87,7 +86,7 @@ func (c *call) finish(why error) {
 		c.timer.Stop()
 	}
 	var answer *conchv1.AcquireResponse
-	now := clock.Now()
+	now := c.s.all.clock()
 	if why == nil {
 		switch granted := c.s.lease(c.w, now); {
 		case granted != nil:

@@ -8,7 +8,6 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/clock"
 )
 
 // drain tells no client of a lease any more, and waits until none believes in one: each
@@ -26,7 +25,7 @@ func (a *sessions) drain() {
 			}
 		}
 		a.mu.Unlock()
-		left := until.Sub(clock.Now())
+		left := until.Sub(a.clock())
 		if left <= 0 {
 			return
 		}
@@ -51,7 +50,7 @@ func (a *sessions) awaited(left time.Duration) string {
 	var holds []string
 	for _, s := range a.byID {
 		for _, w := range s.wishes {
-			if w.told > clock.Now() {
+			if w.told > a.clock() {
 				holds = append(holds, strings.TrimSuffix(fmt.Sprintf("%s (%s)", w.lock, w.options.Label), " ()"))
 			}
 		}

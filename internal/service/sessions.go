@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/rules"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -36,6 +37,7 @@ const (
 // sessions are what clients hold and want at this peer.
 type sessions struct {
 	peer   *conch.Peer
+	clock  func() algo.Instant
 	access access
 	ttl    algo.Duration // no lease is told for longer: so long a peer waits after a crash
 	run    string        // begins the ids of all sessions, and is new whenever the peer is started
@@ -91,7 +93,7 @@ var (
 )
 
 func newSessions(peer *conch.Peer) *sessions {
-	return &sessions{peer: peer, run: rand.Text()[:8], ttl: algo.Duration(peer.Status().TTL), byID: make(map[string]*session), released: make(chan struct{}, 1), warn: func(string) {}}
+	return &sessions{peer: peer, clock: env.Of(peer).Clock, run: rand.Text()[:8], ttl: algo.Duration(peer.Status().TTL), byID: make(map[string]*session), released: make(chan struct{}, 1), warn: func(string) {}}
 }
 
 // open begins a session.
@@ -108,7 +110,7 @@ func (a *sessions) open(ctx context.Context, ttl time.Duration, label string) (*
 	}
 	a.byID[s.id] = s
 	s.timer = time.AfterFunc(clock.Timer(ttl), s.expire)
-	s.live(clock.Now())
+	s.live(a.clock())
 	return s, nil
 }
 
@@ -126,7 +128,7 @@ func (a *sessions) find(ctx context.Context, id string, asked int64) (*session, 
 func (a *sessions) lookup(ctx context.Context, id string, asked int64) (*session, error) {
 	who := a.access.who(ctx)
 	a.mu.Lock()
-	now := clock.Now()
+	now := a.clock()
 	s := a.byID[id]
 	if s != nil && !s.owner.Same(who) {
 		a.mu.Unlock()
@@ -174,7 +176,7 @@ func (s *session) over(now algo.Instant) bool {
 // expire ends the session if it has shown no sign of life for its TTL.
 func (s *session) expire() {
 	s.all.mu.Lock()
-	now := clock.Now()
+	now := s.all.clock()
 	over := s.over(now)
 	if !over {
 		left := time.Duration(s.expires.Sub(now))
@@ -239,7 +241,7 @@ func (s *session) leases() (list []*conchv1.Lease, ended []*conchv1.Ended) {
 	s.all.mu.Unlock()
 	for _, w := range holds {
 		if w.hold.Context().Err() == nil {
-			if l := s.lease(w, clock.Now()); l != nil {
+			if l := s.lease(w, s.all.clock()); l != nil {
 				list = append(list, l)
 			}
 			continue

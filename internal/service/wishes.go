@@ -7,7 +7,6 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/rules"
 )
@@ -50,7 +49,7 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 	a := s.all
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if s.dead || s.over(clock.Now()) { // since it was found; expire may have seen that, and be about to end it
+	if s.dead || s.over(s.all.clock()) { // since it was found; expire may have seen that, and be about to end it
 		return nil, nil, errNoSession
 	}
 	if slices.Contains(s.refused, r.id) {

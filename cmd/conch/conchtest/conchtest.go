@@ -1,4 +1,5 @@
-// Package conchtest runs conch in tests.
+// Package conchtest runs the conch command in the tests of cmd/conch. To test a program
+// that uses Conch, see package github.com/conchlock/conch/conchtest instead.
 package conchtest
 
 import (

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
@@ -26,6 +27,15 @@ type Source interface {
 // Suite runs over sources that make makes: so many, whose mutexes of one name are
 // one lock. They are closed with the test.
 func Suite(t *testing.T, make func(t *testing.T, n int) []Source) {
+	suite(t, make, func(t *testing.T, f func(*testing.T)) { f(t) })
+}
+
+// VirtualSuite is Suite for sources in memory. Each case runs in its own synctest bubble.
+func VirtualSuite(t *testing.T, make func(t *testing.T, n int) []Source) {
+	suite(t, make, synctest.Test)
+}
+
+func suite(t *testing.T, make func(t *testing.T, n int) []Source, within func(*testing.T, func(*testing.T))) {
 	for _, c := range []struct {
 		name    string
 		sources int
@@ -48,7 +58,9 @@ func Suite(t *testing.T, make func(t *testing.T, n int) []Source) {
 		{"semaphore", 2, semaphore},
 		{"waits for itself", 1, itself},
 	} {
-		t.Run(c.name, func(t *testing.T) { c.run(t, make(t, c.sources)) })
+		t.Run(c.name, func(t *testing.T) {
+			within(t, func(t *testing.T) { c.run(t, make(t, c.sources)) })
+		})
 	}
 }
 

@@ -1,0 +1,8 @@
+package client
+
+import "github.com/conchlock/conch/internal/env"
+
+// This function lets package conchtest make clients, without adding to the API.
+func init() {
+	env.NewClient = func(cfg any, on env.Client) (any, error) { return newClient(cfg.(Config), on) }
+}

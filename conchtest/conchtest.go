@@ -1,0 +1,198 @@
+// Package conchtest runs a cluster in memory, for testing code that uses Conch.
+//
+// The peers and clients are the real ones. Only their network, clock and disks are
+// replaced, so a cluster needs no port and no file. Inside [testing/synctest.Test] it
+// runs in virtual time, and a lease expires without any real waiting:
+//
+//	synctest.Test(t, func(t *testing.T) {
+//		cluster := conchtest.New(t, 3)
+//		time.AfterFunc(time.Minute, func() { cluster.Cut("a") })
+//		err := cluster.Peer("a").Mutex("report").Do(t.Context(), writeReport)
+//		if !errors.Is(err, conch.ErrLost) {
+//			t.Errorf("got %v, want ErrLost", err)
+//		}
+//	})
+//
+// Outside a bubble, the cluster runs in real time.
+package conchtest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/virtual"
+)
+
+// Cluster is a set of peers in memory. Its methods are safe for concurrent use. They fail
+// the test with Fatal if they are misused, for example with the name of an unknown peer.
+type Cluster struct {
+	t       testing.TB
+	world   *virtual.World
+	names   []string
+	configs map[string]conch.Config
+
+	mu        sync.Mutex
+	processes map[string]*process // the latest one of each peer
+	clients   map[*client.Client]*connSet
+	stopping  sync.WaitGroup // counts the processes that have not ended
+}
+
+// maxPeers is the number of letters that name peers.
+const maxPeers = 26
+
+// New starts n peers named "a", "b", "c" and so on, and returns when all are connected
+// and ready. The cluster and its clients are closed when the test ends. To use virtual
+// time, call New inside the bubble, with the bubble's t.
+//
+// Each configure function is called once with the Config of each peer. It may set fields
+// such as TTL, Voters, Algorithm, Logger and Observer. It must leave Name, Peers,
+// Discovery, Listen and TLS alone. A peer needs no Dir to keep its state across Restart.
+func New(t testing.TB, n int, configure ...func(*conch.Config)) *Cluster {
+	t.Helper()
+	if n < 1 || n > maxPeers {
+		t.Fatalf("conchtest: a cluster has 1 to %d peers, not %d", maxPeers, n)
+	}
+	c := &Cluster{
+		t: t, world: virtual.NewWorld(), configs: make(map[string]conch.Config),
+		processes: make(map[string]*process), clients: make(map[*client.Client]*connSet),
+	}
+	addrs := make(conch.Peers)
+	for i := range n {
+		name := string(rune('a' + i))
+		c.names = append(c.names, name)
+		addrs[name] = virtual.Addr(name)
+	}
+	t.Cleanup(c.close)
+	for _, name := range c.names {
+		cfg := conch.Config{Name: name, Peers: maps.Clone(addrs)}
+		for _, f := range configure {
+			f(&cfg)
+		}
+		if cfg.Name != name || !maps.Equal(cfg.Peers, addrs) || cfg.Discovery != nil || cfg.Listen != "" || cfg.TLS != (conch.TLS{}) {
+			t.Fatalf("conchtest: peer %s: the network is in memory, so leave Name, Peers, Discovery, Listen and TLS alone", name)
+		}
+		c.configs[name] = cfg
+		c.start(name)
+	}
+	c.Settle()
+	return c
+}
+
+// Peer returns the peer with the given name. After Restart it returns the new peer.
+func (c *Cluster) Peer(name string) *conch.Peer {
+	c.t.Helper()
+	return c.process(name).peer
+}
+
+// Peers returns all peers, sorted by name, including those that have stopped.
+func (c *Cluster) Peers() []*conch.Peer {
+	peers := make([]*conch.Peer, len(c.names))
+	for i, name := range c.names {
+		peers[i] = c.Peer(name)
+	}
+	return peers
+}
+
+// Cut separates the named peers from all others. They still reach each other, and their
+// clients still reach them. Cuts add up, and last until Heal, even across Restart.
+func (c *Cluster) Cut(names ...string) {
+	c.t.Helper()
+	if len(names) == 0 {
+		c.t.Fatalf("conchtest: Cut needs the name of at least one peer")
+	}
+	for _, name := range names {
+		c.check(name)
+		for _, other := range c.names {
+			if !slices.Contains(names, other) {
+				c.world.SetCut(name, other, true)
+			}
+		}
+	}
+}
+
+// Heal lets the named peers reach all others again. Without names it ends all cuts. The
+// peers need a moment to reconnect; see Settle.
+func (c *Cluster) Heal(names ...string) {
+	c.t.Helper()
+	if len(names) == 0 {
+		names = c.names
+	}
+	for _, name := range names {
+		c.check(name)
+		for _, other := range c.names {
+			c.world.SetCut(name, other, false)
+		}
+	}
+}
+
+// Settle waits until every running peer knows which others it can reach, and votes again
+// after a crash. Then Peer.Ready tells whether it has a majority. Calls of Lock need no
+// Settle, because they wait anyway.
+func (c *Cluster) Settle() {
+	c.t.Helper()
+	ttl := c.Peer(c.names[0]).Status().TTL
+	limit := time.Minute + 2*ttl
+	deadline := time.Now().Add(limit)
+	for pause := time.Millisecond; ; pause = min(2*pause, ttl/50) {
+		err := c.unsettled()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			c.t.Fatalf("conchtest: the cluster has not settled after %s: %v", limit, err)
+		}
+		time.Sleep(pause)
+	}
+}
+
+// unsettled returns what Settle still waits for, or nil.
+func (c *Cluster) unsettled() error {
+	for _, peer := range c.Peers() {
+		if peer.Err() != nil {
+			continue
+		}
+		s := peer.Status()
+		for _, other := range s.Peers {
+			switch reaches := c.world.Reaches(s.Name, other.Name); {
+			case reaches && !other.Up:
+				return fmt.Errorf("%s is not connected to %s: %s", s.Name, other.Name, other.Reason)
+			case other.Up && (!reaches || other.Incarnation != c.Peer(other.Name).Status().Incarnation):
+				return fmt.Errorf("%s has not noticed that it lost its connection to %s", s.Name, other.Name)
+			}
+		}
+		if s.Abstains > 0 {
+			return fmt.Errorf("%s grants no votes for another %s", s.Name, s.Abstains)
+		}
+	}
+	return nil
+}
+
+// check fails the test unless the cluster has a peer with the given name.
+func (c *Cluster) check(name string) {
+	c.t.Helper()
+	if !slices.Contains(c.names, name) {
+		c.t.Fatalf("conchtest: there is no peer %q; the peers are %s", name, strings.Join(c.names, ", "))
+	}
+}
+
+// close closes the clients first, so that no peer has to wait for their leases.
+func (c *Cluster) close() {
+	c.mu.Lock()
+	clients, processes := maps.Clone(c.clients), maps.Clone(c.processes)
+	c.mu.Unlock()
+	for remote, conns := range clients {
+		_ = remote.Close() // It fails if the test has left it without a peer.
+		conns.cut()
+	}
+	for _, p := range processes {
+		p.stop()
+	}
+	c.stopping.Wait()
+}

@@ -1,0 +1,104 @@
+package conchtest
+
+import (
+	"context"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/service"
+	"github.com/conchlock/conch/internal/virtual"
+)
+
+// process is one run of a peer together with its service, like one run of conch peer.
+type process struct {
+	peer     *conch.Peer
+	listener *virtual.Listener
+	conns    connSet
+	kill     context.CancelFunc // It closes the peer without waiting for the service.
+	stop     context.CancelFunc // It begins an orderly stop.
+	closed   chan struct{}      // It is closed when the next run can start.
+}
+
+// start starts the next run of a peer.
+func (c *Cluster) start(name string) {
+	c.t.Helper()
+	peer, err := c.world.Join(context.Background(), c.configs[name])
+	if err != nil {
+		c.t.Fatalf("conchtest: %v", err)
+	}
+	running, stop := context.WithCancel(context.Background())
+	alive, kill := context.WithCancel(context.Background())
+	p := &process{peer: peer, listener: virtual.NewListener(), kill: kill, stop: stop, closed: make(chan struct{})}
+	server := service.New(peer)
+	server.Serve(p.listener)
+
+	// An orderly stop closes the service, which waits for the holds of its clients, and
+	// then the peer. After a crash the peer does not wait for the service.
+	c.stopping.Go(func() {
+		select {
+		case <-running.Done():
+		case <-peer.Done():
+		}
+		if err := server.Close(); err != nil {
+			c.t.Errorf("conchtest: close the service of %s: %v", name, err)
+		}
+		p.kill()
+	})
+	c.stopping.Go(func() {
+		<-alive.Done()
+		if err := peer.Close(); err != nil {
+			c.t.Errorf("conchtest: close %s: %v", name, err)
+		}
+		close(p.closed)
+	})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.processes[name] = p
+}
+
+// process returns the latest run of a peer.
+func (c *Cluster) process(name string) *process {
+	c.t.Helper()
+	c.check(name)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.processes[name]
+}
+
+// Stop stops a peer in good order, as SIGTERM stops conch peer. It waits until the peer's
+// clients have unlocked or their leases have ended. Then the peer releases its locks, so
+// others get them at once. Stopping a peer that does not run has no effect.
+func (c *Cluster) Stop(name string) {
+	c.t.Helper()
+	p := c.process(name)
+	p.stop()
+	<-p.closed
+}
+
+// Crash stops a peer as kill -9 would. It releases nothing, so others wait for its leases
+// to end, and its clients lose their connections. Crashing a peer that does not run has
+// no effect.
+//
+// The goroutines that use the peer directly cannot be killed with it. Their holds end at
+// once with conch.ErrLost, and their calls return conch.ErrClosed.
+func (c *Cluster) Crash(name string) {
+	c.t.Helper()
+	p := c.process(name)
+	if p.peer.Err() == nil {
+		p.conns.cut()
+		c.world.Crash(p.peer)
+	}
+	p.kill()
+}
+
+// Restart starts a peer again, and returns the new peer. If the old one still runs,
+// Restart calls Stop first. Calls for the same peer must not overlap.
+//
+// The new peer has the state of the old one, as with Config.Dir: tokens keep growing, and
+// notes and completed runs are remembered. Clients reconnect by themselves. Like
+// conch.Join, Restart does not wait for the other peers; see Settle.
+func (c *Cluster) Restart(name string) *conch.Peer {
+	c.t.Helper()
+	c.Stop(name)
+	c.start(name)
+	return c.Peer(name)
+}

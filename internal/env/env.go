@@ -1,0 +1,100 @@
+// Package env describes what a peer and a client run on: a network, a clock and a disk.
+// Programs get those of the machine. Tests can get them in memory, from package virtual.
+package env
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/board"
+	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/transport"
+)
+
+// Peer is what a peer runs on.
+type Peer struct {
+	// Clock reads the clock by which leases are counted. Boot names that clock, as
+	// clock.Boot does.
+	Clock func() algo.Instant
+	Boot  string
+	// Listen opens the peer's end of the network.
+	Listen func(transport.Config) (Network, error)
+	// State begins the next incarnation of a peer that has no directory.
+	State func(state.Moment) State
+}
+
+// Client is what a client runs on.
+type Client struct {
+	// Clock reads the clock by which leases are counted.
+	Clock func() algo.Instant
+	// Dial connects to the service of a peer.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
+// Network connects a peer to the others. Methods without a comment are those of
+// transport.Transport.
+type Network interface {
+	node.Transport
+	// Addr returns the address that the peer listens on.
+	Addr() string
+	// Views lets self answer the other peers' questions about locks, and returns the
+	// way to ask them.
+	Views(self board.Local) board.Carrier
+
+	Locate(peer algo.PeerName, addr string)
+	Located(peer algo.PeerName) string
+	Rest(peer algo.PeerName, rests bool)
+	RoundTrip(peer algo.PeerName) time.Duration
+	CertificateEnds(peer algo.PeerName) time.Time
+	OwnCertificateEnds() time.Time
+}
+
+// State is what an incarnation inherits and what it leaves to the next one. Its methods
+// are those of state.State.
+type State interface {
+	node.Memory
+	Incarnation() algo.Incarnation
+	Floor() algo.Token
+	Bound() algo.Duration
+	Crashed() bool
+	Kept() ([]algo.Promise, bool)
+	Memos() (list []algo.LockMemo, blank bool)
+}
+
+// RealPeer returns the machine's clock and network. No state survives a restart.
+func RealPeer() Peer {
+	return Peer{
+		Clock:  clock.Now,
+		Boot:   clock.Boot(),
+		Listen: listenTCP,
+		State:  func(at state.Moment) State { return state.WallClock(at.Wall) },
+	}
+}
+
+// RealClient returns the machine's clock and network.
+func RealClient() Client {
+	return Client{Clock: clock.Now, Dial: new(net.Dialer).DialContext}
+}
+
+// tcp is the Network of a real peer.
+type tcp struct{ *transport.Transport }
+
+func listenTCP(cfg transport.Config) (Network, error) {
+	t, err := transport.New(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return tcp{t}, nil
+}
+
+func (t tcp) Addr() string { return t.Transport.Addr().String() }
+
+func (t tcp) Views(self board.Local) board.Carrier {
+	views := t.Transport.Views()
+	views.Answer(self)
+	return views
+}

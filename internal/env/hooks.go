@@ -1,0 +1,20 @@
+package env
+
+import "context"
+
+// These functions give the rest of the module what packages conch and client do not
+// export. Each is set once, by an init function in hooks.go of its package. Both import
+// this package, so their types appear here as any.
+var (
+	// Join is conch.Join in a given environment. It takes a conch.Config and returns a
+	// *conch.Peer.
+	Join func(ctx context.Context, cfg any, on Peer) (any, error)
+	// Of returns the environment of a *conch.Peer.
+	Of func(peer any) Peer
+	// Crash stops a *conch.Peer without letting it release or save anything. The peer
+	// must still be closed.
+	Crash func(peer any, cause error)
+	// NewClient is client.New in a given environment. It takes a client.Config and
+	// returns a *client.Client.
+	NewClient func(cfg any, on Client) (any, error)
+)

@@ -1,0 +1,92 @@
+package virtual
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/state"
+)
+
+// disk stands in for a peer's directory. A new one is like a directory from state.Create:
+// the cluster is new too, so all numbers start at 0.
+type disk struct {
+	mu    sync.Mutex
+	saved record
+	memos map[string]algo.LockMemo
+}
+
+// record is what a disk holds besides memos.
+type record struct {
+	incarnation algo.Incarnation
+	ceiling     algo.Time
+	floor       algo.Token
+	bound       algo.Duration
+	running     bool // The incarnation has not stopped in good order.
+	kept        bool // It has, and promises lists all that it has promised.
+	promises    []algo.Promise
+}
+
+// ceilingStep is how far the ceiling of the Lamport clock is raised at a time.
+const ceilingStep = 1 << 20
+
+// open begins the next incarnation.
+func (d *disk) open(at state.Moment) env.State {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	last := d.saved
+	d.saved = record{incarnation: last.incarnation + 1, ceiling: last.ceiling, floor: last.floor, bound: max(last.bound, at.Bound), running: true}
+	byLock := func(a, b algo.LockMemo) int { return cmp.Compare(a.Lock, b.Lock) }
+	return &incarnation{d, last, slices.SortedFunc(maps.Values(d.memos), byLock)}
+}
+
+func (d *disk) Raise(t algo.Time) (algo.Time, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved.ceiling = t + ceilingStep
+	return d.saved.ceiling, nil
+}
+
+func (d *disk) RaiseFloor(t algo.Token) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved.floor = max(d.saved.floor, t)
+	return nil
+}
+
+func (d *disk) Store(list []algo.LockMemo) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, m := range list {
+		if m.Lock != "" && m.Number > d.memos[m.Lock].Number {
+			d.memos[m.Lock] = m
+		}
+	}
+	return nil
+}
+
+func (d *disk) Keep(promises []algo.Promise, now algo.Instant) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved.running, d.saved.kept, d.saved.promises = false, now != algo.Never, promises
+	return nil
+}
+
+// incarnation is an env.State. It reads what its predecessor has left, and writes to the
+// disk.
+type incarnation struct {
+	*disk
+	last      record
+	lastMemos []algo.LockMemo
+}
+
+func (i *incarnation) Incarnation() algo.Incarnation  { return i.last.incarnation + 1 }
+func (i *incarnation) Start() algo.Time               { return i.last.ceiling }
+func (i *incarnation) Floor() algo.Token              { return i.last.floor }
+func (i *incarnation) Bound() algo.Duration           { return i.last.bound }
+func (i *incarnation) Crashed() bool                  { return i.last.running }
+func (i *incarnation) Kept() ([]algo.Promise, bool)   { return i.last.promises, i.last.kept }
+func (i *incarnation) Memos() ([]algo.LockMemo, bool) { return i.lastMemos, false }

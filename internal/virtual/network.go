@@ -1,0 +1,101 @@
+package virtual
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/board"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/transport"
+	"github.com/conchlock/conch/internal/transport/memory"
+)
+
+var (
+	errRefused = errors.New("connection refused")
+	errReset   = errors.New("connection reset")
+)
+
+// endpoint is one peer's env.Network and its board.Carrier.
+type endpoint struct {
+	*memory.Transport
+	world *World
+	self  algo.PeerName
+}
+
+func (w *World) listen(cfg transport.Config) (env.Network, error) {
+	t, err := w.links.TransportWith(cfg.Config)
+	if err != nil {
+		return nil, err
+	}
+	return &endpoint{t, w, cfg.Self}, nil
+}
+
+func (e *endpoint) Addr() string                          { return Addr(string(e.self)) }
+func (*endpoint) Located(peer algo.PeerName) string       { return Addr(string(peer)) }
+func (*endpoint) RoundTrip(algo.PeerName) time.Duration   { return 0 }
+func (*endpoint) CertificateEnds(algo.PeerName) time.Time { return time.Time{} }
+func (*endpoint) OwnCertificateEnds() time.Time           { return time.Time{} }
+
+func (e *endpoint) Close() error {
+	defer e.world.remove(e.self)
+	return e.Transport.Close()
+}
+
+func (e *endpoint) Views(self board.Local) board.Carrier {
+	e.world.mu.Lock()
+	defer e.world.mu.Unlock()
+	e.world.boards[e.self] = self
+	return e
+}
+
+// watch is a call of Watch that is under way.
+type watch struct {
+	route
+	cancel context.CancelCauseFunc
+}
+
+// breakWatches ends the watches that have lost their route. The caller holds w.mu.
+func (w *World) breakWatches() {
+	for call := range w.watches {
+		if w.across(call.route) == nil {
+			call.cancel(errReset)
+		}
+	}
+}
+
+func (e *endpoint) Watch(ctx context.Context, peer algo.PeerName, lock string, tell func(board.Report)) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	w, call := e.world, &watch{route{e.self, peer}, cancel}
+	w.mu.Lock()
+	other := w.across(call.route)
+	w.watches[call] = true
+	w.mu.Unlock()
+	defer func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		delete(w.watches, call)
+	}()
+	if other == nil {
+		return errRefused
+	}
+	return board.Follow(ctx, other, lock, func(r board.Report) error {
+		if ctx.Err() == nil {
+			tell(r)
+		}
+		return context.Cause(ctx)
+	})
+}
+
+func (e *endpoint) Steer(_ context.Context, peer algo.PeerName, lock string, d node.Demand) (*node.HoldState, error) {
+	e.world.mu.Lock()
+	other := e.world.across(route{e.self, peer})
+	e.world.mu.Unlock()
+	if other == nil {
+		return nil, errRefused
+	}
+	return other.Steer(lock, d)
+}

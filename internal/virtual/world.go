@@ -1,0 +1,125 @@
+// Package virtual runs real peers on a network, a clock and disks that exist only in
+// memory. Nothing in it does I/O, so it works in a testing/synctest bubble.
+//
+// Package conchtest adds the service and its clients. This package is separate so that
+// the tests inside those two packages can use it.
+package virtual
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/board"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/transport/memory"
+)
+
+// World is what the peers of one cluster run on. Its methods are safe for concurrent use.
+type World struct {
+	epoch time.Time
+	links *memory.Network
+
+	mu      sync.Mutex
+	disks   map[string]*disk
+	boards  map[algo.PeerName]board.Local // of the peers that run
+	cuts    map[route]bool
+	watches map[*watch]bool
+}
+
+// route leads from one peer to another.
+type route struct{ from, to algo.PeerName }
+
+// NewWorld returns a world without peers.
+func NewWorld() *World {
+	return &World{
+		epoch:   time.Now().Add(-time.Hour), // The service takes a reading of 0 for a missing one.
+		links:   memory.NewNetwork(1),
+		disks:   make(map[string]*disk),
+		boards:  make(map[algo.PeerName]board.Local),
+		cuts:    make(map[route]bool),
+		watches: make(map[*watch]bool),
+	}
+}
+
+// Addr returns the address of a peer, for its Config. No real host has such a name.
+func Addr(name string) string { return name + ".invalid:7400" }
+
+// Now reads the clock that all peers share. It follows package time.
+func (w *World) Now() algo.Instant { return algo.Instant(time.Since(w.epoch)) }
+
+// Join starts a peer, as conch.Join does. An earlier peer of the same name must have been
+// closed. The new one inherits its state, even without a Config.Dir.
+func (w *World) Join(ctx context.Context, cfg conch.Config) (*conch.Peer, error) {
+	peer, err := env.Join(ctx, cfg, env.Peer{
+		Clock:  w.Now,
+		Boot:   "virtual " + w.epoch.Format(time.RFC3339Nano),
+		Listen: w.listen,
+		State:  w.disk(cfg.Name).open,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return peer.(*conch.Peer), nil
+}
+
+func (w *World) disk(name string) *disk {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.disks[name] == nil {
+		w.disks[name] = &disk{memos: make(map[string]algo.LockMemo)}
+	}
+	return w.disks[name]
+}
+
+// Crash stops a peer as kill -9 would: it tells nobody and saves nothing. The peer must
+// still be closed.
+func (w *World) Crash(peer *conch.Peer) {
+	name := algo.PeerName(peer.Name())
+	w.links.Crash(name)
+	w.remove(name)
+	env.Crash(peer, fmt.Errorf("peer %s has crashed", name))
+}
+
+// remove ends the views from and to a peer that has stopped.
+func (w *World) remove(name algo.PeerName) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.boards, name)
+	w.breakWatches()
+}
+
+// SetCut cuts or restores the connections between two peers, in both directions.
+func (w *World) SetCut(a, b string, cut bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	x, y := algo.PeerName(a), algo.PeerName(b)
+	for _, r := range []route{{x, y}, {y, x}} {
+		w.cuts[r] = cut
+		if cut {
+			w.links.Cut(r.from, r.to)
+		} else {
+			w.links.Heal(r.from, r.to)
+		}
+	}
+	w.breakWatches()
+}
+
+// Reaches reports whether two peers run and no cut separates them.
+func (w *World) Reaches(a, b string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.across(route{algo.PeerName(a), algo.PeerName(b)}) != nil
+}
+
+// across returns the peer at the end of a route, or nil if it cannot be reached. The
+// caller holds w.mu.
+func (w *World) across(r route) board.Local {
+	if w.cuts[r] || w.boards[r.from] == nil {
+		return nil
+	}
+	return w.boards[r.to]
+}
