@@ -38,7 +38,6 @@ func (e *end) send() {
 		Number: e.number, Time: 1 << 50, Lock: "nightly-report",
 		Message: ricartagrawala.Request{Stamp: algo.Stamp{Time: 1 << 50, Peer: "a", Incarnation: 1 << 50}},
 	})
-	e.link.Flush(node.Now)
 }
 
 func newTransport(self, other algo.PeerName, addr string) (*transport.Transport, map[algo.PeerName]string, error) {

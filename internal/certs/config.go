@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 )
@@ -80,6 +81,15 @@ func (s *Source) Client(peer string, protocols ...string) *tls.Config {
 		}
 		return nil
 	}
+	return c
+}
+
+// ClientAt is like Client for a peer at HOST:PORT. The handshake names the host (SNI), so that a
+// proxy can choose the server. A name in the program's own configuration takes precedence.
+func (s *Source) ClientAt(addr, peer string, protocols ...string) *tls.Config {
+	c := s.Client(peer, protocols...)
+	host, _, _ := net.SplitHostPort(addr)
+	c.ServerName = cmp.Or(c.ServerName, host)
 	return c
 }
 

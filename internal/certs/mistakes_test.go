@@ -16,8 +16,8 @@ var mistakes = []struct{ what, file, old, new string }{
 	{"a configuration may trust everybody", "config.go", "c.RootCAs == nil && c.VerifyPeerCertificate == nil", "false"},
 	{"a pair of another authority is taken", "source.go", "err = m.verify(chain, now, x509.ExtKeyUsageAny)", "_ = m.verify(chain, now, x509.ExtKeyUsageAny)"},
 	{"a peer may say any name", "../transport/secure.go", "id != (certs.Identity{Kind: certs.Peer, Name: string(name)})", "false"},
-	{"who does not use TLS is let in", "../transport/secure.go", "\t\tif d.certs.Optional() {\n", "\t\tif true {\n"},
-	{"peers fall back to connections without TLS", "../transport/secure.go", "errors.Is(err, certs.ErrPlain) && t.certs.Optional()", "errors.Is(err, certs.ErrPlain)"},
+	{"who does not use TLS is let in", "../transport/secure.go", "isTLS || d.certs.Optional()", "isTLS || true"},
+	{"peers fall back to connections without TLS", "../transport/dial.go", "errors.Is(err, certs.ErrPlain) && t.certs.Optional()", "errors.Is(err, certs.ErrPlain)"},
 }
 
 // TestMistakes makes every mistake and demands that a test catches it:

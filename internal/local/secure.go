@@ -19,8 +19,6 @@ const (
 	// maxHandshakes bounds the connections that have not done so yet.
 	maxHandshakes = 1 << 10
 
-	handshakeRecord = 22 // the first byte that a client of TLS sends
-
 	// lastWords bounds how long a client that was refused has to read why, and lastBytes what
 	// it may still say.
 	lastWords = 2 * time.Second
@@ -149,19 +147,18 @@ func (s *secured) admit(conn net.Conn) {
 }
 
 func (s *secured) handshake(conn net.Conn) (net.Conn, error) {
-	first := make([]byte, 1)
-	if _, err := io.ReadFull(conn, first); err != nil {
+	conn, isTLS, err := certs.Sniff(conn)
+	if err != nil {
 		return nil, io.EOF
 	}
-	conn = &read{conn, first}
-	if first[0] == handshakeRecord {
+	if isTLS {
 		secure := tls.Server(conn, s.config)
 		return secure, s.door.Certs.Explain(secure.Handshake())
 	}
 	if s.door.Plain {
 		return conn, nil
 	}
-	_, err := io.WriteString(conn, needsTLS)
+	_, err = io.WriteString(conn, needsTLS)
 	return nil, errors.Join(errPlain, err)
 }
 
@@ -204,19 +201,4 @@ func (s *secured) Close() error {
 	s.mu.Unlock()
 	s.work.Wait()
 	return err
-}
-
-// read is a connection of which something was read.
-type read struct {
-	net.Conn
-	first []byte
-}
-
-func (c *read) Read(b []byte) (int, error) {
-	if len(c.first) > 0 && len(b) > 0 {
-		n := copy(b, c.first)
-		c.first = c.first[n:]
-		return n, nil
-	}
-	return c.Conn.Read(b)
 }

@@ -11,8 +11,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/conchlock/conch/internal/quick"
 )
 
 // ErrBroken says that a connection has ended. Whether a call under way happened is
@@ -65,7 +63,6 @@ type reply struct {
 // NewClient returns a client on a connection, which is its own from now on. What has been
 // read of it already is in r.
 func NewClient(conn net.Conn, r *bufio.Reader) *Client {
-	conn = quick.Conn(conn, false)
 	c := &Client{
 		in: reader{in: resume(r, conn), max: headSize + maxAnswer}, out: newWriter(conn, patience), waits: make(map[uint64]chan reply),
 		turn: make(chan struct{}, 1), busy: make(chan struct{}, 1), done: make(chan struct{}),

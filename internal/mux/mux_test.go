@@ -13,8 +13,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/conchlock/conch/internal/quick"
 )
 
 var limits = Limits{
@@ -374,7 +372,7 @@ func TestCloseSlowReader(t *testing.T) {
 // sent does not wait.
 func TestFull(t *testing.T) {
 	near, far := sockets(t)
-	w := newWriter(quick.Conn(far, false), time.Minute)
+	w := newWriter(far, time.Minute)
 	large := bytes.Repeat([]byte("0123456789"), 100_000) // the socket takes a part of it
 	bodies := [][]byte{large}
 	for range 2000 {

@@ -10,8 +10,6 @@ import (
 	"os"
 	"sync"
 	"time"
-
-	"github.com/conchlock/conch/internal/quick"
 )
 
 // Limits bound what a client can cost a server.
@@ -73,7 +71,6 @@ type Call struct {
 // Serve serves a connection, which is the server's from now on, and returns at once. What
 // has been read of it already is in r. All its calls have the context.
 func (s *Server) Serve(ctx context.Context, conn net.Conn, r *bufio.Reader) {
-	conn = quick.Conn(conn, true)
 	c := &served{server: s, ctx: ctx, in: reader{in: resume(r, conn), max: headSize + 1 + 255 + s.limits.Request}, out: newWriter(conn, s.limits.Silence), calls: make(map[uint64]*Call)}
 	s.mu.Lock()
 	defer s.mu.Unlock()

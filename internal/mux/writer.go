@@ -1,13 +1,10 @@
 package mux
 
 import (
-	"errors"
 	"net"
-	"os"
 	"sync"
+	"syscall"
 	"time"
-
-	"github.com/conchlock/conch/internal/quick"
 )
 
 // writer writes frames. There is no goroutine for it while the other side reads:
@@ -17,7 +14,7 @@ import (
 // runs out of time.
 type writer struct {
 	conn     net.Conn
-	socket   quick.Socket // conn as a Socket, or nil
+	socket   syscall.RawConn // nil unless conn is a plain socket
 	patience time.Duration
 
 	mu      sync.Mutex
@@ -30,7 +27,9 @@ type writer struct {
 
 func newWriter(conn net.Conn, patience time.Duration) *writer {
 	w := &writer{conn: conn, patience: patience}
-	w.socket, _ = conn.(quick.Socket)
+	if socket, ok := conn.(syscall.Conn); ok {
+		w.socket, _ = socket.SyscallConn()
+	}
 	w.changed.L = &w.mu
 	return w
 }
@@ -72,7 +71,7 @@ func (w *writer) drain(brief bool, rest []byte) []byte {
 		case brief && w.socket == nil:
 			return rest
 		case brief:
-			send = w.socket.TryWrite
+			send = func(b []byte) (int, error) { return tryWrite(w.socket, b), nil }
 		default:
 			w.conn.SetWriteDeadline(time.Now().Add(w.patience)) // if it fails, so does Write
 		}
@@ -80,14 +79,14 @@ func (w *writer) drain(brief bool, rest []byte) []byte {
 		n, err := send(rest)
 		w.mu.Lock()
 		switch {
+		case brief && n < len(rest):
+			return rest[n:] // still writing
 		case err == nil:
 			if cap(rest) <= keptBuffer {
 				w.spare = rest
 			}
 			rest = nil
 			w.changed.Broadcast()
-		case brief && errors.Is(err, os.ErrDeadlineExceeded):
-			return rest[n:] // still writing
 		case w.err == nil:
 			w.err, w.pending = err, nil
 		}

@@ -74,11 +74,6 @@ func (h *Hold) finish(cause error) {
 	}
 }
 
-// againTime is how short a hold is after which its caller, if it is in this process, probably wants
-// the lock again at once. Both messages then go together: the next holder would otherwise enter
-// again and again, until it hears that somebody waits.
-const againTime = 100 * time.Microsecond
-
 // Release leaves the section. If the hold has ended before, it returns the cause:
 // context.Canceled for an earlier Release, ErrClosed, or ErrLost.
 func (h *Hold) Release() error {
@@ -88,7 +83,6 @@ func (h *Hold) Release() error {
 	n.endExpired()
 	ended := n.guard.cause(h)
 	if n.failure == nil && h.inside() {
-		n.more = h.about.Lost == nil && len(h.lock.waiters) == 0 && n.at.Sub(h.since) < againTime
 		n.leave(h, context.Canceled, trace.Event{Kind: trace.Exit})
 	}
 	switch {

@@ -379,7 +379,6 @@ func TestDownInTurn(t *testing.T) {
 type nowhere struct{}
 
 func (nowhere) Send(node.Packet) {}
-func (nowhere) Flush(node.Pace)  {}
 
 // A stop in good order keeps what the process has promised; it is no matter if
 // that cannot be kept.

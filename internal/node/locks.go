@@ -143,9 +143,6 @@ func (n *Node) openNext(l *lock) bool {
 	l.stamp = n.clock.Now() + 1 // the step's
 	share := l.waiters[0].hold.about.Share
 	n.step(algo.Input{Kind: algo.Acquire, Lock: l.name, Share: share}, trace.Event{Kind: trace.Request, Share: share})
-	if l.open && l != n.recent[1] {
-		n.recent = [2]*lock{n.recent[1], l}
-	}
 	n.together(l)
 	return true
 }

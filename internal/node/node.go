@@ -6,8 +6,8 @@
 // the clock, the Process and the record of events, and whoever brings an input
 // (a caller, a link's reader, the timer) takes the step itself. A step is short
 // and, but for the rare raise of the clock's ceiling or of the floor, does no
-// I/O, so nobody waits long, and a message is answered without a change of
-// goroutine.
+// I/O, so nobody waits long. Messages are only queued: each link has a goroutine
+// that sends them.
 //
 // Where holds have leases, everything that comes in looks at the clock first:
 // see lease.go. Contexts of holds end by time even while a step hangs: see
@@ -93,11 +93,8 @@ type Node struct {
 	sent    uint64 // packets numbered so far
 	peers   map[algo.PeerName]*peer
 	locks   map[string]*lock
-	recent  [2]*lock      // the last two whose requests had to wait, the earlier one first
 	spare   *lock         // to be used again
 	out     []algo.Output // reused by every step
-	queued  []Link        // have packets that were sent in this turn
-	more    bool          // its caller probably comes back at once, with more to send
 	words   bool          // the recorder wants them
 	event   trace.Event   // reused by every record
 	message trace.Message // likewise
@@ -225,35 +222,15 @@ func (n *Node) end() {
 	}
 }
 
-// unlock ends a turn with the node, and hands on what has come of it: what was recorded, a
-// trace to the kernel and a log to its goroutine, and then the messages to other peers.
+// unlock ends a turn with the node, and hands on what it has recorded: a trace to the kernel, and
+// a log to its goroutine.
 func (n *Node) unlock() {
 	recorded := n.recorded
-	pace := Now
-	if len(n.queued) > 0 && n.crowded() {
-		pace = Gathered
-	} else if n.more {
-		pace = Soon
-	}
-	n.recorded, n.read, n.more, n.at = false, false, false, time.Time{}
-	var some [8]Link
-	links := append(some[:0], n.queued...)
-	n.queued = n.queued[:0]
+	n.recorded, n.read, n.at = false, false, time.Time{}
 	n.mu.Unlock()
 	if recorded {
 		n.cfg.Recorder.Flush()
 	}
-	for _, l := range links {
-		l.Flush(pace)
-	}
-}
-
-// crowded reports that requests for several locks are under way, so that more messages are soon to
-// come. One frame for many of them costs less, and keeps a token together with its sender's next
-// request.
-func (n *Node) crowded() bool {
-	l := n.recent[0]
-	return l != nil && l.open && n.at.Sub(l.requested) < time.Millisecond
 }
 
 // Done is closed when the node serves nobody any more; Err says why.

@@ -155,9 +155,6 @@ func (n *Node) send(now algo.Time, o *algo.Output) {
 		panic(fmt.Sprintf("node: %s sends %s to %s, with which there was no contact", n.self, o.Message.Kind(), o.To))
 	}
 	to.link.Send(p)
-	if !p.Late && !slices.Contains(n.queued, to.link) {
-		n.queued = append(n.queued, to.link)
-	}
 }
 
 // reason puts a reason together if somebody will read it.

@@ -56,22 +56,7 @@ type Link interface {
 	// delivered because the link has ended is given to Handler.Dropped.
 	// Calls must come in the order of Packet.Number.
 	Send(p Packet)
-	// Flush sends what is queued; packets that are not Late leave only after it. Another
-	// goroutine does it if this one would have to wait.
-	Flush(Pace)
 }
-
-// Pace says how long packets wait for others, to be sent together.
-type Pace uint8
-
-const (
-	// Now sends them from the caller's goroutine.
-	Now Pace = iota
-	// Soon leaves them to another goroutine, since the caller is about to queue more.
-	Soon
-	// Gathered also lets the other goroutines that are ready run first, since they have more.
-	Gathered
-)
 
 // Contact is what the handshake of a new link has brought to light.
 type Contact struct {
@@ -84,7 +69,7 @@ type Contact struct {
 }
 
 // Handler is what a transport tells the node. None of its methods blocks for
-// long, and none calls back into the transport except to Send and Flush.
+// long, and none calls back into the transport except to Send.
 type Handler interface {
 	// Contact announces a link. It replaces every earlier link to that peer; no
 	// packet of an earlier one is received afterwards, nor is one that came on
@@ -101,7 +86,7 @@ type Handler interface {
 	// Dropped says that packets were discarded, because one end's incarnation
 	// was gone or the link had ended.
 	Dropped(peer algo.PeerName, packets []Packet)
-	// BeforeSend is called by whoever sends packets before they leave the
+	// BeforeSend is called by a link's writer before packets leave the
 	// process, so that what led to them can be recorded first.
 	BeforeSend()
 }

@@ -3,8 +3,6 @@ package transport
 import (
 	"net"
 	"sync"
-
-	"github.com/conchlock/conch/internal/quick"
 )
 
 // listener remembers the connections that it has accepted, so that Close can
@@ -13,10 +11,9 @@ import (
 type listener struct {
 	net.Listener
 
-	mu        sync.Mutex
-	closed    bool
-	conns     map[*conn]struct{}
-	dedicated bool // see package quick
+	mu     sync.Mutex
+	closed bool
+	conns  map[*conn]struct{}
 }
 
 // conn is a connection that a listener remembers until it is closed.
@@ -25,8 +22,8 @@ type conn struct {
 	listener *listener
 }
 
-func newListener(l net.Listener, dedicated bool) *listener {
-	return &listener{Listener: l, conns: make(map[*conn]struct{}), dedicated: dedicated}
+func newListener(l net.Listener) *listener {
+	return &listener{Listener: l, conns: make(map[*conn]struct{})}
 }
 
 // Accept implements net.Listener.
@@ -35,7 +32,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &conn{quick.Conn(tcp, l.dedicated), l}
+	c := &conn{tcp, l}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/health/grpc_health_v1"
+
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/certs"
 )
@@ -193,7 +195,7 @@ func (r *renewal) keep(name algo.PeerName, old *proof, next *dialed, err error, 
 			r.logger.Warn("a connection cannot be renewed, and goes on as it is", "peer", name, "reason", err)
 		}
 		return false
-	case next.proof.edition == old.edition && next.proof.cert.Equal(old.cert):
+	case next.conn.proof.edition == old.edition && next.conn.proof.cert.Equal(old.cert):
 		next.Close() // the other side has no new certificate yet
 		old.ask = now.Add(freshTime)
 		return false
@@ -211,9 +213,13 @@ func (r *renewal) connect(to algo.PeerName) (*dialed, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.proof == nil {
+	if d.conn.proof == nil {
 		d.Close()
 		return nil, certs.ErrPlain
+	}
+	if _, err := grpc_health_v1.NewHealthClient(d.client).Check(ctx, new(grpc_health_v1.HealthCheckRequest)); err != nil {
+		defer d.Close()
+		return nil, r.t.explain(d.conn, err)
 	}
 	return d, nil
 }

@@ -4,18 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/conchlock/conch/internal/node"
-	"github.com/conchlock/conch/internal/transport/call"
 	"github.com/conchlock/conch/internal/transport/codec"
 	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/transport/wire"
@@ -23,11 +20,11 @@ import (
 
 // dialed is a link.Stream that this peer has opened.
 type dialed struct {
-	*call.Call
-	addr  string
-	made  time.Time
-	conn  net.Conn
-	proof *proof // nil: nothing is proven
+	addr   string
+	made   time.Time
+	conn   *outbound
+	client *grpc.ClientConn
+	stream wire.Peers_LinkClient
 
 	coder codec.Coder
 	batch []byte // reused, unless it was large
@@ -41,85 +38,47 @@ func (d *dialed) Send(f *link.Frame) error {
 		if cap(batch) <= 64<<10 {
 			d.batch = batch
 		}
-		return d.Call.Send(batch)
+		var m encoded
+		m.ProtoReflect().SetUnknown(batch)
+		return plain(d.stream.SendMsg(&m))
 	case link.HelloFrame:
-		return send(d.Call, &wire.Frame{Frame: &wire.Frame_Hello{Hello: encodeHello(f.Hello)}})
+		return plain(d.stream.Send(&wire.Frame{Frame: &wire.Frame_Hello{Hello: encodeHello(f.Hello)}}))
 	case link.BeatFrame:
-		return send(d.Call, &wire.Frame{Frame: &wire.Frame_Beat{Beat: &wire.Beat{Ask: f.Ask, Leaving: f.Leaving, Renewing: f.Renewing}}})
+		return plain(d.stream.Send(&wire.Frame{Frame: &wire.Frame_Beat{Beat: &wire.Beat{Ask: f.Ask, Leaving: f.Leaving, Renewing: f.Renewing}}}))
 	}
 	panic(fmt.Sprintf("transport: a dialer sends no frame of kind %d", f.Kind))
 }
 
 // Recv implements link.Stream.
 func (d *dialed) Recv(f *link.Frame) error {
-	var answer wire.Answer
-	b, err := d.Call.Recv()
-	if err == nil {
-		err = proto.Unmarshal(b, &answer)
-	}
+	answer, err := d.stream.Recv()
 	if err != nil {
 		return plain(err)
 	}
-	return decodeAnswer(f, &answer)
+	return decodeAnswer(f, answer)
 }
 
-// messages is a call that carries encoded messages, as a call.Call does.
-type messages interface {
-	Send([]byte) error
-	Recv() ([]byte, error)
-}
-
-func send(to messages, m proto.Message) error {
-	b, err := proto.Marshal(m)
-	if err != nil {
-		return err
-	}
-	return to.Send(b)
-}
-
-// encoded makes a stream of package grpc carry encoded messages: as fields that Empty does not know.
-type encoded struct{ grpc.ServerStream }
-
-// Send implements messages.
-func (s encoded) Send(b []byte) error {
-	var m emptypb.Empty
-	m.ProtoReflect().SetUnknown(b)
-	return s.SendMsg(&m)
-}
-
-// Recv implements messages.
-func (s encoded) Recv() ([]byte, error) {
-	var m emptypb.Empty
-	err := s.RecvMsg(&m)
-	return m.ProtoReflect().GetUnknown(), err
-}
+// encoded carries the bytes of package codec through gRPC, as fields that it does not know.
+type encoded = emptypb.Empty
 
 // served is a link.Stream that another peer has opened.
 type served struct {
-	stream  messages
-	caller  credentials.AuthInfo
+	stream  wire.Peers_LinkServer
 	coder   codec.Coder
 	packets []node.Packet
 }
 
-// serve carries a link that another peer has opened, and returns why it has ended.
-func serve(links *link.Transport, stream messages, caller credentials.AuthInfo) error {
-	err := links.Serve(&served{stream: stream, caller: caller})
-	if errors.Is(err, io.EOF) {
-		return nil
-	}
-	return coded(err)
-}
-
 // Send implements link.Stream.
-func (s *served) Send(f *link.Frame) error { return plain(send(s.stream, encodeAnswer(f))) }
+func (s *served) Send(f *link.Frame) error { return plain(s.stream.Send(encodeAnswer(f))) }
 
 // Recv implements link.Stream.
 func (s *served) Recv(f *link.Frame) error {
-	b, err := s.stream.Recv()
+	var m encoded
+	err := s.stream.RecvMsg(&m)
 	if err != nil {
 		return plain(err)
 	}
+	b := m.ProtoReflect().GetUnknown()
 	clear(s.packets)
 	var isBatch bool
 	if s.packets, isBatch, err = s.coder.Decode(s.packets[:0], b); err != nil {
@@ -139,14 +98,14 @@ func (s *served) Recv(f *link.Frame) error {
 	case *wire.Frame_Hello:
 		hello := decodeHello(frame.Hello)
 		*f = link.Frame{Kind: link.HelloFrame, Hello: hello}
-		return proven(s.caller, hello.From)
+		return proven(caller(s.stream.Context()), hello.From)
 	default:
 		return &link.ProtocolError{Text: "a frame of a kind that this version does not know"}
 	}
 	return nil
 }
 
-// Close does nothing: the stream ends when serve returns.
+// Close does nothing: the stream ends when its handler returns.
 func (s *served) Close() {}
 
 // plain takes gRPC's wrapping from an error that people will read.

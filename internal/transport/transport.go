@@ -4,10 +4,9 @@
 package transport
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
@@ -24,7 +22,6 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/node"
-	"github.com/conchlock/conch/internal/transport/call"
 	"github.com/conchlock/conch/internal/transport/codec"
 	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/transport/wire"
@@ -33,7 +30,7 @@ import (
 // maxFrame is gRPC's limit on a message, both ways.
 const maxFrame = link.MaxBatch + link.MaxPacket + 4096
 
-// window is how much may be under way on a connection of package grpc that its reader
+// window is how much may be under way on a connection that its reader
 // has not taken. It is fixed since gRPC's own estimate costs a ping for nearly every
 // small message, on the hot path.
 const window = 4 << 20
@@ -51,7 +48,7 @@ type Config struct {
 	Listen      string                   // address to listen on, HOST:PORT
 	Peers       map[algo.PeerName]string // where each peer is reached, as far as that is known (Self may be left out); read from Start on
 	Certs       *certs.Source            // nil: connections are not encrypted
-	Dedicated   bool                     // the process does little else than run the peer
+	Dedicated   bool                     // has no effect
 }
 
 // Transport is a node.Transport over gRPC.
@@ -66,7 +63,7 @@ type Transport struct {
 	dialer   dialer
 	certs    *certs.Source // nil: connections are not encrypted
 	renewal  *renewal
-	reached  sync.Map      // from a peer's name to where it was last connected to, IP:PORT
+	reached  sync.Map      // from a peer's name to the place where it was last reached
 	serving  chan struct{} // closed when server.Serve has returned; nil before Start
 }
 
@@ -84,8 +81,8 @@ func New(cfg Config) (*Transport, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen on %s: %w", cfg.Listen, cause(err))
 	}
-	t.listener = newListener(tcp, cfg.Dedicated)
-	t.server = newServer(cfg.TTL, grpc.Creds(newDoor(links, cfg.Certs, cfg.Logger)))
+	t.listener = newListener(tcp)
+	t.server = newServer(cfg.TTL, secure(cfg.Certs, cfg.Logger)...)
 	wire.RegisterPeersServer(t.server, &server{links: links})
 	t.views = newViews(cfg.Self, cfg.Cluster, t.place, t.connect)
 	wire.RegisterViewsServer(t.server, viewsServer{Views: t.views})
@@ -208,79 +205,8 @@ func (t *Transport) RoundTrip(peer algo.PeerName) time.Duration { return t.links
 // peer.
 func (t *Transport) Located(peer algo.PeerName) string { return t.links.Located(peer) }
 
-// place is where a peer is as far as is known: of the places that its address leads to, the
-// one that was connected to.
-func (t *Transport) place(peer algo.PeerName) string {
-	if addr, ok := t.reached.Load(peer); ok {
-		return addr.(string)
-	}
-	return t.Located(peer)
-}
-
 // Where implements link.Carrier.
 func (t *Transport) Where(to algo.PeerName) string { return t.peers[to] }
-
-// Dial implements link.Carrier. Every attempt has a connection of its own, so
-// that the pauses between attempts are package link's alone, and a stream says
-// something about the address as it is now.
-func (t *Transport) Dial(ctx context.Context, to algo.PeerName, addr string, turn int) (link.Stream, error) {
-	d := t.renewal.take(to, addr)
-	if d == nil {
-		var err error
-		if d, err = t.open(ctx, to, addr, turn); err != nil {
-			return nil, err
-		}
-	}
-	t.reached.Store(to, d.conn.RemoteAddr().String())
-	if err := d.Begin(ctx, addr, wire.Peers_Link_FullMethodName); err != nil {
-		d.Close()
-		return nil, cmp.Or(t.refusal(d.conn), err)
-	}
-	t.renewal.made(to, d.proof)
-	return d, nil
-}
-
-// open makes a connection, and returns when both sides have accepted the certificates of each
-// other.
-func (t *Transport) open(ctx context.Context, to algo.PeerName, addr string, turn int) (*dialed, error) {
-	conn, err := t.connect(ctx, to, addr, turn)
-	if err != nil {
-		return nil, cause(err)
-	}
-	c, err := call.New(ctx, conn, maxFrame)
-	if err != nil {
-		if ctx.Err() == nil {
-			err = cmp.Or(t.refusal(conn), cause(err))
-		}
-		return nil, err
-	}
-	d := &dialed{Call: c, addr: addr, conn: conn, made: time.Now()}
-	if c, ok := conn.(*secured); ok {
-		d.proof = &proof{edition: c.edition, cert: c.ConnectionState().PeerCertificates[0]}
-	}
-	return d, nil
-}
-
-// dialOptions are those of every connection to another peer.
-func dialOptions() []grpc.DialOption {
-	return []grpc.DialOption{
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxFrame), grpc.MaxCallSendMsgSize(maxFrame)),
-		grpc.WithDisableRetry(),
-		grpc.WithDisableServiceConfig(),
-		grpc.WithIdleTimeout(0),
-		grpc.WithNoProxy(),
-	}
-}
-
-// cause takes from a network error what the reader knows: operation, address.
-func cause(err error) error {
-	var op *net.OpError
-	if errors.As(err, &op) {
-		return op.Err
-	}
-	return err
-}
 
 // server is what gRPC calls.
 type server struct {
@@ -288,7 +214,11 @@ type server struct {
 	links *link.Transport
 }
 
-// Link implements wire.PeersServer, for peers of earlier versions.
+// Link implements wire.PeersServer.
 func (s *server) Link(stream wire.Peers_LinkServer) error {
-	return serve(s.links, encoded{stream}, caller(stream.Context()))
+	err := s.links.Serve(&served{stream: stream})
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return coded(err)
 }

@@ -26,7 +26,7 @@ const maxFollowers = 1024
 // board.Carrier.
 type Views struct {
 	self, cluster string
-	locate        func(algo.PeerName) string
+	locate        func(algo.PeerName) place
 	connect       connector
 	local         atomic.Pointer[board.Local] // nil until it can answer
 	followers     atomic.Int32
@@ -35,14 +35,8 @@ type Views struct {
 	conns map[place]*shared
 }
 
-// connector connects to a peer at an address; see Transport.connect.
-type connector func(ctx context.Context, to algo.PeerName, addr string, turn int) (net.Conn, error)
-
-// place is whom a connection leads to, and where.
-type place struct {
-	peer algo.PeerName
-	addr string
-}
+// connector connects to a peer; see Transport.connect.
+type connector func(ctx context.Context, to place, turn int) (*outbound, error)
 
 // shared is a connection that several calls use.
 type shared struct {
@@ -50,7 +44,7 @@ type shared struct {
 	calls int
 }
 
-func newViews(self algo.PeerName, cluster string, locate func(algo.PeerName) string, connect connector) *Views {
+func newViews(self algo.PeerName, cluster string, locate func(algo.PeerName) place, connect connector) *Views {
 	return &Views{self: string(self), cluster: cluster, locate: locate, connect: connect, conns: make(map[place]*shared)}
 }
 
@@ -118,7 +112,7 @@ func (s viewsServer) Steer(ctx context.Context, r *wire.SteerRequest) (*wire.Ste
 
 // call makes a call to a peer.
 func (v *Views) call(peer algo.PeerName, f func(wire.ViewsClient, *wire.Party) error) error {
-	to := place{peer, v.locate(peer)}
+	to := v.locate(peer)
 	if to.addr == "" {
 		return fmt.Errorf("nobody has said where %s is", peer)
 	}
@@ -140,9 +134,7 @@ func (v *Views) conn(to place) (*shared, error) {
 	defer v.mu.Unlock()
 	c := v.conns[to]
 	if c == nil {
-		conn, err := grpc.NewClient(target(to.addr), append(dialOptions(), grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
-			return v.connect(ctx, to.peer, addr, 0)
-		}))...)
+		conn, err := newClient(to.addr, func(ctx context.Context, _ string) (net.Conn, error) { return v.connect(ctx, to, 0) })
 		if err != nil {
 			return nil, err
 		}
@@ -156,10 +148,14 @@ func (v *Views) conn(to place) (*shared, error) {
 // done ends the use of a connection.
 func (v *Views) done(to place, c *shared) {
 	v.mu.Lock()
-	defer v.mu.Unlock()
-	if c.calls--; c.calls == 0 {
-		c.Close()
+	c.calls--
+	last := c.calls == 0
+	if last {
 		delete(v.conns, to)
+	}
+	v.mu.Unlock()
+	if last {
+		_ = c.Close() // It writes to the socket, so calls to other peers must not wait for it.
 	}
 }
 

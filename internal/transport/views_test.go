@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
@@ -93,11 +92,11 @@ func TestViewsOverNetwork(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer to.Close()
-	from := newViews("a", "one", func(p algo.PeerName) string {
+	from := newViews("a", "one", func(p algo.PeerName) place {
 		if p == "lost" {
-			return ""
+			return place{}
 		}
-		return to.Addr().String()
+		return place{p, to.Addr().String(), to.Addr().String()}
 	}, to.connect)
 	watch := func(peer algo.PeerName) (got board.Report, err error) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -142,10 +141,10 @@ func TestFollowerVanishes(t *testing.T) {
 		wire.RegisterViewsServer(server, viewsServer{Views: v})
 		go server.Serve(listener)
 		gone := make(chan struct{})
-		conn, err := grpc.NewClient("passthrough:///b", append(dialOptions(), grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
+		conn, err := newClient("b", func(context.Context, string) (net.Conn, error) {
 			c, err := listener.Dial()
 			return &vanishing{Conn: c, gone: gone}, err
-		}))...)
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -28,10 +28,10 @@ const (
 	maxBatchPackets = 4096
 
 	// Acknowledgements come with heartbeats, and when this much has come in
-	// since the last one: often enough that senders need not wait (promptBytes), and
+	// since the last one: often enough to keep queues short, and
 	// seldom enough to cost nothing.
 	ackPackets = 256
-	ackBytes   = promptBytes / 2
+	ackBytes   = 256 << 10
 
 	// Between attempts to reach a peer: twice as long each time, up to the
 	// maximum, less a random part of up to half.

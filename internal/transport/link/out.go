@@ -13,7 +13,7 @@ import (
 )
 
 // outgoing is a stream that this peer dials, from the attempt to its end. One
-// goroutine reads, one keeps it alive and sends what others do not (writer).
+// goroutine reads, and one writes.
 type outgoing struct {
 	peer   *peer
 	addr   string // where it is dialed
@@ -28,16 +28,15 @@ type outgoing struct {
 	ending atomic.Bool             // the writer has said so to the other side
 	ready  chan struct{}           // closed when link is set
 	done   chan struct{}           // closed when both goroutines have ended
-	// It has found the peer. It is written under peer.mu.
-	welcomed atomic.Bool
 
 	// Guarded by peer.mu.
-	link  *Link            // that it carries, once the other side is ready
-	claim algo.Incarnation // of a Hello that came after this dial began, if new
+	welcomed bool             // it has found the peer
+	link     *Link            // that it carries, once the other side is ready
+	claim    algo.Incarnation // of a Hello that came after this dial began, if new
 }
 
 // liveLocked says that o, which may be nil, has found the peer and not lost it.
-func (o *outgoing) liveLocked() bool { return o != nil && o.welcomed.Load() && o.ctx.Err() == nil }
+func (o *outgoing) liveLocked() bool { return o != nil && o.welcomed && o.ctx.Err() == nil }
 
 // errAgain ends a stream only so that another one is dialed.
 var errAgain = errors.New("the handshake begins anew")
@@ -180,10 +179,11 @@ func (p *peer) watch(o *outgoing) {
 	}
 }
 
-// giveUp ends a stream on which nothing was heard for too long. It waits for no lock: whoever has
-// one may be sending on the stream.
+// giveUp ends a stream on which nothing was heard for too long.
 func (p *peer) giveUp(o *outgoing) {
-	if o.welcomed.Load() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if o.welcomed {
 		o.cancel(fmt.Errorf("nothing was heard from %s for %v", p.name, silentBeats*p.t.beat))
 	} else {
 		o.cancel(fmt.Errorf("%s at %s does not answer", p.name, o.addr))
@@ -192,9 +192,7 @@ func (p *peer) giveUp(o *outgoing) {
 
 // explain gives a reason when the peer answers and yet is not up for long.
 func (p *peer) explain(o *outgoing) {
-	if !p.mu.TryLock() {
-		return // so something happens; the next beat will do
-	}
+	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.renewsLocked() || !o.liveLocked() || time.Since(o.began) < silentBeats*p.t.beat {
 		return
@@ -217,7 +215,7 @@ func (p *peer) outEnded(o *outgoing) (useful bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.out = nil
-	if !o.welcomed.Load() {
+	if !o.welcomed {
 		p.turn++
 	}
 	cause := context.Cause(o.ctx)
@@ -243,9 +241,10 @@ func (o *outgoing) run(hello *Hello) {
 	var reader sync.WaitGroup
 	reader.Go(func() { o.cancel(o.receive(stream)) })
 	w := &writer{out: o, stream: stream}
-	w.fail(w.run(hello))
+	if err := w.run(hello); !errors.Is(err, io.EOF) { // On EOF the reader gets the reason.
+		o.cancel(err)
+	}
 	reader.Wait()
-	w.close()
 }
 
 // receive reads what the other side answers, until the stream ends.
@@ -304,7 +303,7 @@ func (p *peer) welcome(o *outgoing, h *Hello) error {
 	switch {
 	case o.ctx.Err() != nil:
 		return context.Cause(o.ctx)
-	case o.welcomed.Load():
+	case o.welcomed:
 		return protocolError("%s says welcome twice", p.name)
 	case o.claim != 0 && o.claim != h.Incarnation:
 		// The claim is younger than this dial: ask again.
@@ -324,7 +323,7 @@ func (p *peer) welcome(o *outgoing, h *Hello) error {
 	p.knewMe, p.clock, p.forgets = h.KnewEarlier, h.Clock, h.Version < versionMemos
 	p.stray = 0
 	p.reached = o.addr
-	o.welcomed.Store(true)
+	o.welcomed = true
 	p.judgeLocked(time.Since(o.asked))
 	if in := p.pending; in != nil {
 		p.pending = nil
@@ -368,7 +367,7 @@ func (p *peer) otherReady(o *outgoing, session, received uint64) error {
 	switch {
 	case o.ctx.Err() != nil:
 		return context.Cause(o.ctx)
-	case !o.welcomed.Load() || o.link != nil || session == 0 || session > maxSession:
+	case !o.welcomed || o.link != nil || session == 0 || session > maxSession:
 		return protocolError("%s says ready out of turn", p.name)
 	case session < p.session:
 		// It has not heard yet: the Ready on its own stream says so.

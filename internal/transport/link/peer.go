@@ -78,9 +78,8 @@ type peer struct {
 type Link struct {
 	peer *peer
 	// Guarded by peer.sendMu.
-	queue  queue
-	writer *writer // of the stream that carries it, or of the last one; nil before the first
-	ended  string  // why it has ended, empty while it has not
+	queue queue
+	ended string // why it has ended, empty while it has not
 }
 
 var _ node.Link = (*Link)(nil)
@@ -117,7 +116,9 @@ func (l *Link) Send(packet node.Packet) {
 	switch {
 	case ended:
 		signal(p.wake)
-	case packet.Late && !p.delays.Swap(true):
+	case !packet.Late:
+		signal(p.queued)
+	case !p.delays.Swap(true):
 		time.AfterFunc(lateTime, func() {
 			p.delays.Store(false)
 			signal(p.queued)
@@ -125,24 +126,9 @@ func (l *Link) Send(packet node.Packet) {
 	}
 }
 
-// Flush implements node.Link.
-func (l *Link) Flush(pace node.Pace) {
-	p := l.peer
-	p.sendMu.Lock()
-	w := l.writer
-	p.sendMu.Unlock()
-	if w != nil && (pace != node.Now || !w.flush(true)) {
-		w.gathers.Store(pace == node.Gathered)
-		signal(p.queued)
-	}
-}
-
 // sweep reports dropped packets, and ends a link that Send could not keep.
 func (p *peer) sweep() {
-	if !p.mu.TryLock() { // whoever has it may be sending on the stream that watch has to end
-		time.AfterFunc(lateTime, func() { signal(p.wake) })
-		return
-	}
+	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.link != nil {
 		p.sendMu.Lock()
@@ -178,7 +164,7 @@ func (p *peer) newLinkLocked(session uint64) {
 func (p *peer) loseLinkLocked(why string) {
 	p.endLinkLocked(why)
 	p.session++
-	if p.out != nil && p.out.welcomed.Load() {
+	if p.out != nil && p.out.welcomed {
 		p.out.cancel(fmt.Errorf("%s", why))
 	}
 	p.kick()

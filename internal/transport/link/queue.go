@@ -26,9 +26,6 @@ type slot struct {
 
 func (q *queue) len() int { return len(q.slots) - q.head }
 
-// waits says whether there are packets that were not taken.
-func (q *queue) waits() bool { return q.next < len(q.slots) }
-
 // push appends p, unless that would exceed the limits.
 func (q *queue) push(p node.Packet, size int, limits Limits) bool {
 	if q.len() >= limits.Packets || q.bytes+size > limits.Bytes {

@@ -212,6 +212,7 @@ func Packet(number uint64) node.Packet {
 // Send sends as many packets to a peer, on the present link. One in five is not urgent.
 func (h *Handler) Send(to algo.PeerName, count int) {
 	h.mu.Lock()
+	defer h.mu.Unlock()
 	p := h.peerLocked(to)
 	session := &p.Sessions[len(p.Sessions)-1]
 	for range count {
@@ -221,9 +222,6 @@ func (h *Handler) Send(to algo.PeerName, count int) {
 		packet.Late = h.sent%5 == 0
 		p.Link.Send(packet)
 	}
-	l := p.Link
-	h.mu.Unlock()
-	l.Flush(node.Now)
 }
 
 // Transport returns the transport that Start has started.

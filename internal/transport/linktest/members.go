@@ -109,7 +109,6 @@ func goes(t *testing.T, n Network) {
 		t.Errorf("dropped are %v, want at least %d to %d", dropped, a.Sent()-9, a.Sent())
 	}
 	old.Send(Packet(1000)) // says nothing, and does no harm
-	old.Flush(node.Now)
 	b.WaitDown("a", "a has not found b yet: it is looked for")
 	a.Remove("b") // once more
 

@@ -48,7 +48,6 @@ func restart(t *testing.T, n Network) {
 	a.mu.Lock()
 	a.sent++
 	old.Send(Packet(a.sent))
-	old.Flush(node.Now)
 	a.mu.Unlock()
 	a.Wait("b", "has 16 dropped", func(p *Peer) bool { return slices.Contains(p.Dropped, 16) })
 	a.Send("b", 4)
@@ -180,7 +179,6 @@ func tooLarge(t *testing.T, n Network) {
 	a.mu.Lock()
 	a.sent++
 	a.peers["b"].Link.Send(huge)
-	a.peers["b"].Link.Flush(node.Now)
 	a.mu.Unlock()
 	a.Wait("b", "drops it", func(p *Peer) bool { return slices.Contains(p.Dropped, 1) })
 	a.Wait("b", "says why", func(p *Peer) bool {

@@ -36,11 +36,8 @@ var mistakes = []struct{ what, file, old, new string }{
 	{"a renewed stream is told to be down where it was dialed", "out.go", "\tcase errors.Is(cause, errRenewed):\n\t\tp.kick()\n", ""},
 	{"a renewed stream is told to be down at the other side", "in.go", " && left.renews {", " && false {"},
 
-	{"what came while somebody sent is left", "writer.go", "if prompt && i == promptBatches {\n\t\t\treturn false", "if prompt && i == promptBatches {\n\t\t\treturn true"},
-	{"who has sent does not look again", "writer.go", "\t\tif !sent {\n\t\t\treturn false\n\t\t}\n", "\t\t_ = sent\n\t\treturn true\n"},
-	{"who takes leave forgets what is queued", "writer.go", "\tfor w.waits() {", "\tfor false {"},
-	{"the writer of an ended stream takes packets", "writer.go", "\tw.closed = true\n", ""},
-	{"much is sent by who has queued it", "writer.go", "prompt && q.bytes > promptBytes", "false"},
+	{"an urgent packet waits for others", "peer.go", "case !packet.Late:", "case false:"},
+	{"a peer that leaves forgets what is queued", "writer.go", "if err := w.flush(); err != nil {", "if err := error(nil); err != nil {"},
 
 	{"a rest never ends", "members.go", "\tp.resting.Store(false)\n", ""},
 }

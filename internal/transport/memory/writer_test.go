@@ -7,8 +7,7 @@ import (
 	"github.com/conchlock/conch/internal/transport/linktest"
 )
 
-// What is queued while somebody else sends leaves right after it, and however much that is, who
-// sends is not kept for long.
+// What is queued while the writer sends leaves right after it.
 func TestQueuedMeanwhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t, 1)
@@ -17,12 +16,7 @@ func TestQueuedMeanwhile(t *testing.T) {
 		sent := 0
 		a.OnSend = func() {
 			if sent++; sent <= more {
-				done := make(chan struct{})
-				go func() {
-					defer close(done)
-					a.Send("b", 1) // returns, although somebody sends
-				}()
-				<-done
+				a.Send("b", 1)
 			}
 		}
 		linktest.StartWith(t, n, linktest.Config("a", 1), false, a)
