@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/certs"
 )
 
@@ -94,14 +95,14 @@ func (d *Door) config() *tls.Config {
 
 // accept hands connections over once they are through the door.
 func (s *secured) accept() {
-	for pause := minPause; ; {
+	pauses := backoff.Backoff{Min: minPause, Max: maxPause}
+	for {
 		conn, err := s.Listener.Accept()
 		if failed, ok := err.(interface{ Temporary() bool }); ok && failed.Temporary() { // there are too many files open, say
-			time.Sleep(pause)
-			pause = min(2*pause, maxPause)
+			time.Sleep(pauses.Next())
 			continue
 		}
-		pause = minPause
+		pauses.Reset()
 		if err != nil {
 			s.err = err
 			close(s.ended)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/backoff"
 )
 
 // outgoing is a stream that this peer dials, from the attempt to its end. One
@@ -44,19 +45,20 @@ var errAgain = errors.New("the handshake begins anew")
 // run dials the peer until it is removed or the transport is closed.
 func (p *peer) run() {
 	defer close(p.done)
-	for attempt := 0; !p.t.drains() && p.ctx.Err() == nil; attempt++ {
+	pauses := backoff.Backoff{Min: pauseMin}
+	for !p.t.drains() && p.ctx.Err() == nil {
 		if p.t.where(p.name) == "" {
 			p.awaitAddress()
-			attempt = -1
+			pauses.Reset()
 			continue
 		}
 		o := p.dial()
 		p.watch(o)
 		if p.outEnded(o) {
-			attempt = 0
+			pauses.Reset()
 		}
-		if p.pause(attempt, o.began) {
-			attempt = -1
+		if p.pause(&pauses, o.began) {
+			pauses.Reset()
 		}
 	}
 }
@@ -82,14 +84,12 @@ func (p *peer) awaitAddress() {
 
 // pause waits before the next attempt. It returns true if it was cut short,
 // because the peer has shown that it is there, or is said to be.
-func (p *peer) pause(attempt int, began time.Time) bool {
-	d := pauseMax
+func (p *peer) pause(pauses *backoff.Backoff, began time.Time) bool {
+	pauses.Max = pauseMax
 	if p.resting.Load() {
-		d = pauseRest
+		pauses.Max = pauseRest
 	}
-	if attempt < 10 {
-		d = min(d, pauseMin<<attempt)
-	}
+	d := pauses.Next()
 	d = d/2 + time.Duration(p.rand.Int64N(int64(d/2)))
 	timer := time.NewTimer(d)
 	defer timer.Stop()

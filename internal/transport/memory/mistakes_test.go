@@ -31,7 +31,7 @@ var mistakes = []struct{ what, file, old, new string }{
 	{"a rumour breaks what is up", "members.go", "\tif p.up {\n\t\treturn\n\t}\n", ""},
 	{"a new address waits for the end of the pause", "members.go", "\t\tp.out.cancel(errAgain)\n\t}\n\tp.arouse()\n", "\t\tp.out.cancel(errAgain)\n\t}\n"},
 	{"who is nowhere is dialed", "out.go", "if p.t.where(p.name) == \"\" {", "if false {"},
-	{"nobody rests", "out.go", "d = pauseRest", "_ = pauseRest"},
+	{"nobody rests", "out.go", "pauses.Max = pauseRest", "_ = pauseRest"},
 	{"a stream from it ends no rest", "in.go", "\tp.arouse()\n", "\tp.kick()\n"},
 	{"a renewed stream is told to be down where it was dialed", "out.go", "\tcase errors.Is(cause, errRenewed):\n\t\tp.kick()\n", ""},
 	{"a renewed stream is told to be down at the other side", "in.go", " && left.renews {", " && false {"},
