@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 )
 
 // Help is broken anew to fit a terminal, but for lists and examples.
@@ -28,5 +30,27 @@ func TestHelpCompletion(t *testing.T) {
 		if !strings.Contains(out, want) || strings.Contains(out, "__") {
 			t.Errorf("conch help %s offers\n%s", command, out)
 		}
+	}
+}
+
+// The help shows no empty default, and the TTL that a job really has.
+func TestHelpDefaults(t *testing.T) {
+	t.Parallel()
+	walk(rootCommand(), func(cmd *cobra.Command) {
+		help := cmd.UsageString()
+		if strings.Contains(help, "(default )") {
+			t.Errorf("%s shows an empty default:\n%s", cmd.CommandPath(), help)
+		}
+		if (cmd.Name() == "lock" || cmd.Name() == "lead") && !strings.Contains(cmd.Flag("ttl").Usage, "(default: 10s; with --name, 5s)") {
+			t.Errorf("%s --ttl: %s", cmd.CommandPath(), cmd.Flag("ttl").Usage)
+		}
+	})
+}
+
+// walk visits a command and all commands below it.
+func walk(cmd *cobra.Command, visit func(*cobra.Command)) {
+	visit(cmd)
+	for _, below := range cmd.Commands() {
+		walk(below, visit)
 	}
 }

@@ -56,9 +56,35 @@ func (f *localFlags) tls() conch.TLS {
 	return conch.TLS{Cert: file("tls-cert"), Key: file("tls-key"), CA: file("tls-ca")}
 }
 
+// warnTLS warns about TLS flags if the peer and all others are at Unix sockets. It must be
+// called before dial, which adds the defaults from the environment to the flags.
+func (f *localFlags) warnTLS(cmd *cobra.Command, others ...string) {
+	for _, addr := range append([]string{f.addr}, others...) {
+		if !strings.HasPrefix(local.Addr(addr), local.UnixPrefix) {
+			return
+		}
+	}
+	exit.Ignored(cmd, "at a Unix socket, where the peer goes by the user of the process", "tls-cert", "tls-key", "tls-ca")
+}
+
+// status asks the peer at an address for its status.
+func (f *localFlags) status(ctx context.Context, addr string) (conch.Status, error) {
+	c, err := f.dialAt("--addr", addr)
+	if err != nil {
+		return conch.Status{}, err
+	}
+	defer c.Close()
+	s, err := within(ctx, c.Status)
+	if err != nil {
+		return s, noAnswer(c, err)
+	}
+	return s, nil
+}
+
 // asking returns the RunE of a command that has a client of the peer while it runs.
 func (f *localFlags) asking(run func(*cobra.Command, *client.Client) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, _ []string) error {
+		f.warnTLS(cmd)
 		c, err := f.dial()
 		if err != nil {
 			return err

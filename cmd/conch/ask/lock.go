@@ -65,7 +65,8 @@ func Lock() *cobra.Command {
 		Long: "Wait for a lock, run a command while holding it, and release it. By default, conch lock\n" +
 			"uses the peer that runs on this machine (conch peer). With --name and the flags of\n" +
 			"conch peer, it takes part in the cluster itself while the command runs. Commands that\n" +
-			"run at the same time share that peer.\n\n" +
+			"run at the same time share that peer. Without --name, flags that describe a cluster must\n" +
+			"agree with the running peer.\n\n" +
 			"The command uses this terminal, stdin, stdout and stderr. It receives signals, and its\n" +
 			"exit code is passed on. Its environment has " + lockEnv + " and " + tokenEnv + ": give the token to\n" +
 			"everything that the command writes to. If the lease cannot be renewed, the command and\n" +
@@ -92,7 +93,7 @@ func Lock() *cobra.Command {
 	f.IntVar(&o.codeLost, "code-lost", exit.Lost, "exit code if the lock was lost")
 	o.once.add(cmd)
 	o.share.add(cmd)
-	f.Lookup("wait").DefValue = "" // its text says it
+	f.Lookup("wait").DefValue = "0" // The help omits a default of 0.
 	cmd.Annotations = map[string]string{exit.Everyday: "wait try every once shell label command-only code-not-acquired"}
 	return cmd
 }
@@ -135,6 +136,13 @@ func (o *lockOptions) check(cmd *cobra.Command, args []string) (name string, wor
 		if o.askSignal, err = command.ParseSignal(o.onAsk); err != nil {
 			return "", nil, exit.Usage("--on-ask: %w", err)
 		}
+	}
+	o.share.warnTwice(cmd, name)
+	if o.peer.Name != "" {
+		exit.Ignored(cmd, "with --name: the command takes part in the cluster itself", "addr")
+		o.local.addr = ""
+	} else {
+		o.local.warnTLS(cmd)
 	}
 	o.try = o.try || cmd.Flags().Changed("wait") && o.wait == 0
 	return name, args[dash:], nil
@@ -183,7 +191,18 @@ func (o *lockOptions) open(cmd *cobra.Command, name string) (mutexes, error) {
 	if o.peer.Name != "" {
 		return o.takePart(cmd, name)
 	}
-	return o.dial(cmd.Context(), cmp.Or(o.peer.TTL, lockTTL))
+	c, err := o.dial(cmd.Context(), cmp.Or(o.peer.TTL, lockTTL))
+	if err != nil {
+		return nil, err
+	}
+	status := func(addr string) (conch.Status, error) { return o.local.status(cmd.Context(), addr) }
+	if err := o.peer.Agree(cmd, c.Addr(), status); err != nil {
+		if cmd.Context().Err() != nil {
+			err = exit.Interrupted(cmd.Context(), errors.New("interrupted"))
+		}
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
 }
 
 // dial begins a session with the peer on this machine.

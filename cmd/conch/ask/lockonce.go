@@ -32,7 +32,7 @@ func (o *onceFlags) add(cmd *cobra.Command) {
 	f.Var(&o.every, "every", "run the command only if it has not succeeded yet in this period of the UTC clock, such as 24h or 7d, on any machine")
 	f.Var(&o.at, "at", "with --every: when the periods begin, in UTC; those of 7d begin on Mondays")
 	f.StringVar(&o.once, "once", "", "run the command only if it has not succeeded yet with this KEY, on any machine; the last 100 keys are remembered")
-	f.Lookup("every").DefValue = "" // there is none
+	f.Lookup("every").DefValue = "0" // The help omits a default of 0.
 	f.IntVar(&o.codeDone, "code-done", exit.OK, "exit code if --every or --once finds that it has succeeded already")
 }
 
@@ -56,6 +56,8 @@ func (o *onceFlags) check(cmd *cobra.Command) (err error) {
 			return exit.Usage("--once: %w", err)
 		}
 		o.key = o.once
+	default:
+		exit.Ignored(cmd, "without --every or --once", "code-done")
 	}
 	return nil
 }

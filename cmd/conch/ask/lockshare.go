@@ -28,7 +28,6 @@ func (o *shareFlags) add(cmd *cobra.Command) {
 	f.IntVar(&o.slots, "slots", 0, "let this many commands hold the lock at the same time; all that use it at a time must give the same number")
 	f.IntVar(&o.take, "take", 1, "with --slots: how many slots the command takes")
 	f.StringArrayVar(&o.and, "and", nil, "hold this lock as well; can be repeated. Locks are acquired in the order of their names, so commands that need the same locks do not block each other")
-	f.Lookup("slots").DefValue = ""
 }
 
 // check finds what is wrong with the flags.
@@ -50,6 +49,16 @@ func (o *shareFlags) check(cmd *cobra.Command) error {
 		}
 	}
 	return nil
+}
+
+// warnTwice warns if --and names the command's own lock, which is then taken whole.
+func (o *shareFlags) warnTwice(cmd *cobra.Command, name string) {
+	for _, other := range o.and {
+		if other, _ = algo.LockName(other); other == name {
+			exit.Ignored(cmd, fmt.Sprintf("with --and %s, which takes the whole lock", name), "shared", "slots", "take")
+			return
+		}
+	}
 }
 
 // partly reports whether the command leaves room for others.

@@ -110,6 +110,7 @@ func (o *steerOptions) runAsk(cmd *cobra.Command, c *client.Client) error {
 func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	h, err := within(cmd.Context(), func(ctx context.Context) (view.Holder, error) {
 		if o.token == 0 {
+			exit.Ignored(cmd, "if it is 0: the current hold is ended, whatever its token", "token")
 			return c.EndAnyHold(ctx, o.lock, o.request)
 		}
 		return c.EndHold(ctx, o.lock, conch.Token(o.token), o.request)

@@ -25,6 +25,7 @@ func UI() *cobra.Command {
 			"this machine does not answer at the start.",
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			local.warnTLS(cmd, also...)
 			c, err := local.dial()
 			if err != nil {
 				return err

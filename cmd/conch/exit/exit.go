@@ -66,6 +66,7 @@ func Main(root *cobra.Command) {
 func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer) (int, syscall.Signal) {
 	markFailures(root)
 	root.SilenceErrors, root.SilenceUsage = true, true
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return warnRepeated(cmd, args) }
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)

@@ -14,7 +14,7 @@ import (
 // lookupHost finds the addresses of a host.
 type lookupHost func(ctx context.Context, network, host string) ([]netip.Addr, error)
 
-// lookupTime is how long a peer looks for the addresses of others, only to warn.
+// lookupTime is how long a peer looks for the addresses of others, to check its flags.
 const lookupTime = 10 * time.Second
 
 // onLoopback returns a warning if a peer that listens at an address, IP:PORT, is reached

@@ -88,6 +88,7 @@ func (o *Options) verify(cmd *cobra.Command) error {
 	case err != nil:
 		return exit.With(exit.Misused, o.ofFlag(err))
 	}
+	o.warnIgnored(cmd)
 	return nil
 }
 

@@ -4,6 +4,7 @@ package playground
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/page"
 )
 
@@ -30,6 +31,10 @@ func Play(ui *cobra.Command) *cobra.Command {
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.site != "" {
+				exit.Ignored(cmd, "with --site, which only writes files", "addr", "listen", "no-browser")
+				if len(args) > 0 {
+					exit.Warn(cmd, "the moment has no effect with --site: add #%s to the address of the page", args[0])
+				}
 				return writeSite(cmd.Context(), cmd.OutOrStdout(), o.site)
 			}
 			moment := ""

@@ -73,10 +73,14 @@ func runIssue(cmd *cobra.Command, o *issueOptions, names []string) error {
 				return err
 			}
 		}
+		if id.Kind == certs.Program {
+			exit.Ignored(cmd, "for "+id.String()+": only the certificate of a peer is valid for a server", "host")
+		}
 		now := time.Now()
 		until := now.Add(time.Duration(o.days) * day)
 		if end := authority.Until(); until.After(end) {
 			until = end
+			exit.Ignored(cmd, "beyond "+date(end)+", when the authority expires", "days")
 		}
 		files, err := authority.Issue(id, hosts, now, until)
 		if err != nil {

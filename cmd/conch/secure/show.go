@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -42,6 +43,9 @@ func showCommand() *cobra.Command {
 				}
 				fits = fits && ok
 			}
+			if !slices.ContainsFunc(paths, isIssued) {
+				exit.Ignored(cmd, "on keys and authorities", "ca")
+			}
 			if !fits {
 				return exit.With(exit.False, nil)
 			}
@@ -50,6 +54,12 @@ func showCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&ca, "ca", "", "file with the authorities to trust (default: ca.pem next to each file)")
 	return cmd
+}
+
+// isIssued reports whether a file has the certificate of a peer or a program.
+func isIssued(path string) bool {
+	chain, err := certs.ReadCertificates(path)
+	return err == nil && len(chain) > 0 && !chain[0].IsCA
 }
 
 // showFile says what a file has. It returns false if some of it is of no use.

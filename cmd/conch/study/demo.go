@@ -150,6 +150,12 @@ func (o *demoOptions) completeGuests() error {
 
 // runDemo runs the demo from start to verdict.
 func runDemo(cmd *cobra.Command, o *demoOptions) error {
+	if o.page {
+		exit.Ignored(cmd, "with --play: the peers go on until they are interrupted", "entries")
+	}
+	if o.json {
+		exit.Ignored(cmd, "with --json, which prints only the verdict", "explain")
+	}
 	if err := o.complete(); err != nil {
 		return err
 	}

@@ -49,6 +49,9 @@ func Report() *cobra.Command {
 			if otherFormat(o.pdf, ".pdf") {
 				return exit.Usage("-o %s: a report is a PDF or an HTML page", o.pdf)
 			}
+			if o.Summary {
+				exit.Ignored(cmd, "with --summary, which writes only the summary", "assignment")
+			}
 			return o.write(cmd.ErrOrStderr(), dirs)
 		},
 	}

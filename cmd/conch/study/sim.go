@@ -130,11 +130,27 @@ func (o *simOptions) timed() (sim.Timed, error) {
 	return t, nil
 }
 
+// warnIgnored warns about flags that change nothing in the run.
+func (o *simOptions) warnIgnored(cmd *cobra.Command, t *sim.Timed) {
+	switch {
+	case !t.Leases:
+		exit.Ignored(cmd, "with "+o.algorithm+", which needs every peer", "voters")
+	case o.voters < 0:
+		exit.Ignored(cmd, "if it is negative: all peers vote", "voters")
+	case o.voters == o.peers:
+		exit.Ignored(cmd, "if all peers vote", "open")
+	}
+	if o.faults != "all" && t.Faults&sim.Leaves != 0 && (!o.open || o.voters == o.peers) {
+		exit.Warn(cmd, "--faults leave has no effect without --open and a peer that does not vote")
+	}
+}
+
 func runSim(cmd *cobra.Command, o *simOptions) error {
 	t, err := o.timed()
 	if err != nil {
 		return err
 	}
+	o.warnIgnored(cmd, &t)
 	out := cmd.OutOrStdout()
 	if o.json {
 		out = io.Discard

@@ -1,0 +1,288 @@
+//go:build unix
+
+package main
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/local"
+)
+
+// Commands that share flags are listed together, with the arguments that they need.
+const (
+	jobCommands  = "lock x|lead y"
+	peerCommands = "peer --config a.toml|config check a.toml"
+	viewCommands = "locks|why x|peers|leader x"
+)
+
+// alwaysUsed lists the flags that take effect whatever else a valid command line has.
+var alwaysUsed = map[string]string{
+	jobCommands:  "shell command-only kill-after label on-ask ttl",
+	"lock":       "try and code-not-acquired code-lost",
+	"lead":       "note",
+	peerCommands: "config name voters listen algorithm cluster ttl drift dir tls-cert socket serve admin trace-dir log-format log-level enter-every",
+	viewCommands: "addr watch json",
+	"status":     "addr json",
+	"ask|unlock": "addr by reason",
+	"unlock":     "force",
+	"ui":         "addr also listen no-browser",
+	"play":       "site",
+	"demo":       "peers algorithm discovery seed dir ttl report json play",
+	"sim":        "seed runs algorithm peers ttl duration delay json",
+	"compare":    "algorithms seed deaths",
+	"check":      "json",
+	"explain":    "lock json follow entry",
+	"diagram":    "output lock entry upkeep",
+	"report":     "output html summary title author repository lock",
+	"tls init":   "dir days",
+	"tls issue":  "dir program renew",
+
+	"trace shiviz|trace perfetto": "output",
+}
+
+// flagCase is a command line on which some flags cannot take effect.
+type flagCase struct {
+	commands, args string
+	warned         string // These flags get a warning, and no others do.
+	refused        string // The error names these flags, and the exit code is 64.
+	code           int    // This is the exit code if no flag is refused.
+}
+
+const tlsArgs, tlsFlags = "--tls-cert a.pem --tls-key a-key.pem --tls-ca ca.pem", "tls-cert tls-key tls-ca"
+
+// flagCases run in the directory of flagFixture.
+var flagCases = []flagCase{
+	{commands: jobCommands, args: "--cluster staging --algorithm relay --voters a --peers-file staging.txt --ttl 1m"},
+	{commands: jobCommands, args: "--cluster prod --algorithm lamport --voters p --peers-file prod.txt", refused: "cluster algorithm voters peers-file"},
+	{commands: jobCommands, args: "--peers-file missing.txt", refused: "peers-file"},
+	{commands: jobCommands, args: "--peer a=$FREE", refused: "peer"},
+	{commands: jobCommands, args: "--join $FREE", refused: "join"},
+	{commands: jobCommands, args: "--dir $PROD", refused: "dir"},
+	{commands: jobCommands, args: "--dir $STAGING", warned: "dir"},
+	{commands: jobCommands, args: "--name= --listen $FREE --advertise $FREE --serf-addr $FREE --serf-advertise $FREE --keyring k --network wan --linger 1s --drift 5 --dir new --tls-optional",
+		warned: "name listen advertise serf-addr serf-advertise keyring network linger drift dir tls-optional"},
+	{commands: jobCommands, args: "--name d --peer d=$FREE --addr unix:nowhere --advertise $FREE", warned: "addr advertise"},
+	{commands: jobCommands + "|status|locks|why x|peers|ui --no-browser", args: tlsArgs, warned: tlsFlags},
+	{commands: "leader z|ask z|unlock z --force --reason r", args: tlsArgs, warned: tlsFlags, code: exit.False},
+	{commands: "unlock z --force --reason r", args: "--token 0", warned: "token", code: exit.False},
+	{commands: "lock x", args: "--code-done 3", warned: "code-done"},
+	{commands: "lock x", args: "--code-done 3 --once key --and p --and q --label same --label same"},
+	{commands: "lock x", args: "-w 1m --wait 2m", warned: "wait"},
+	{commands: "lock x", args: "--shared --and x", warned: "shared"},
+	{commands: "lock x", args: "--slots 3 --take 2 --and x", warned: "slots take"},
+	{commands: "lock x", args: "--try --wait 1s", refused: "wait"},
+	{commands: "lock x", args: "--once key --every 1h", refused: "once every"},
+	{commands: "lock x", args: "--at 03:00", refused: "at"},
+	{commands: "lock x", args: "--take 2", refused: "take"},
+
+	{commands: peerCommands, args: "--linger 1s --socket-mode 0660 --rules rules.toml --trace --trace-dir ."},
+	{commands: peerCommands, args: "--advertise $FREE --algorithm lamport --linger 1s --socket none --socket-mode 0660 --rules rules.toml --trace=false --trace-dir .",
+		warned: "advertise linger socket-mode rules trace"},
+	{commands: peerCommands, args: "--serf-advertise $FREE", refused: "serf-advertise"},
+	{commands: peerCommands, args: "--keyring k", refused: "keyring"},
+	{commands: peerCommands, args: "--network wan", refused: "network"},
+	{commands: peerCommands, args: "--tls-key k", refused: "tls-key"},
+	{commands: peerCommands, args: "--tls-ca c", refused: "tls-ca"},
+	{commands: peerCommands, args: "--tls-optional", refused: "tls-optional"},
+	{commands: peerCommands, args: "--admin-locks 7", refused: "admin-locks"},
+	{commands: peerCommands, args: "--entries 1", refused: "entries"},
+	{commands: peerCommands, args: "--critical-section f", refused: "critical-section"},
+	{commands: peerCommands, args: "--lock x", refused: "lock"},
+	{commands: peerCommands, args: "--work 1s", refused: "work"},
+	{commands: peerCommands, args: "--seed 1", refused: "seed"},
+	{commands: peerCommands, args: "--linger-at 1", refused: "linger-at"},
+	{commands: peerCommands, args: "--peers-file prod.txt --join $FREE", refused: "peer peers-file join"},
+	{commands: peerCommands, args: "--serf-addr $FREE", refused: "serf-addr"},
+
+	// The directory is not empty, which stops these two before they start a compiler or a browser.
+	{commands: "play", args: "--site . --addr unix:nowhere --listen $FREE --no-browser", warned: "addr listen no-browser", code: exit.Misused},
+	{commands: "demo", args: "--dir . --play --entries 2", warned: "entries", code: exit.Misused},
+	{commands: "demo", args: "--dir run --peers 1 --entries 1 --json --explain", warned: "explain"},
+	{commands: "demo", args: "--play --crash --kill 1 --guests 1", refused: "crash kill guests"},
+	{commands: "sim --seed 1 --duration 1s", args: "--algorithm lamport --voters 2", warned: "voters"},
+	{commands: "sim --seed 1 --duration 1s", args: "--voters 5 --open --faults leave", warned: "open faults"},
+	{commands: "sim --seed 1 --duration 1s", args: "--voters 3 --open --faults leave"},
+	{commands: "sim", args: "--algorithm lamport --notes", refused: "notes"},
+	{commands: "sim", args: "--algorithm lamport --shares", refused: "shares"},
+	{commands: "compare", args: "--json --csv --markdown", refused: "json csv markdown"},
+	{commands: "compare", args: "--deaths --real", refused: "real"},
+	{commands: "compare", args: "--deaths --chart c.svg", refused: "chart"},
+	{commands: "compare", args: "--deaths --peers 3", refused: "peers"},
+	{commands: "compare", args: "--deaths --load light", refused: "load"},
+	{commands: "compare", args: "--deaths --entries 3", refused: "entries"},
+	{commands: "diagram $RUN", args: "-o d.svg --entry 1 --from 1 --to 2", refused: "from to"},
+	{commands: "report $RUN", args: "-o r.html --summary --assignment", warned: "assignment"},
+
+	{commands: "tls issue p", args: "--program --host p.example --days 9999", warned: "host days"},
+	{commands: "tls issue q", args: "--host q.example --days 9"},
+	{commands: "tls show ca.pem", args: "--ca ca.pem", warned: "ca"},
+	{commands: "tls show ca.pem a.pem", args: "--ca ca.pem"},
+	{commands: "rules check rules.toml", args: "--who anyone", refused: "who"},
+	{commands: "rules check rules.toml", args: "--lock x", refused: "lock"},
+}
+
+// A new flag fails this test until its author has decided when it takes effect.
+func TestEveryFlagIsAccountedFor(t *testing.T) {
+	t.Parallel()
+	root, known := rootCommand(), make(map[*pflag.Flag]bool)
+	account := func(commands, flags string) {
+		for command := range strings.SplitSeq(commands, "|") {
+			cmd, _, err := root.Find(strings.Fields(command))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for name := range strings.FieldsSeq(flags) {
+				if cmd.Flag(name) == nil {
+					t.Errorf("%s has no flag --%s", cmd.CommandPath(), name)
+				}
+				known[cmd.Flag(name)] = true
+			}
+		}
+	}
+	for commands, flags := range alwaysUsed {
+		account(commands, flags)
+	}
+	for _, c := range flagCases {
+		account(c.commands, c.warned+" "+c.refused)
+	}
+	walk(root, func(cmd *cobra.Command) {
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if !known[f] {
+				t.Errorf("%s --%s: if it always takes effect, add it to alwaysUsed; otherwise warn with exit.Ignored or refuse it, and add that to flagCases", cmd.CommandPath(), f.Name)
+			}
+		})
+	})
+}
+
+func TestNoFlagIsIgnoredInSilence(t *testing.T) {
+	t.Parallel()
+	dir, vars := flagFixture(t)
+	warning := regexp.MustCompile(`(?m)^conch: warning: --(\S+)`)
+	for _, c := range flagCases {
+		if c.refused != "" {
+			c.code = exit.Misused
+		}
+		for command := range strings.SplitSeq(c.commands, "|") {
+			line := os.Expand(command+" "+c.args, func(name string) string { return vars[name] })
+			code, stdout, stderr := runIn(t, dir, vars["STAGING"], line)
+			var warned []string
+			for _, m := range warning.FindAllStringSubmatch(stderr, -1) {
+				warned = append(warned, m[1])
+			}
+			slices.Sort(warned)
+			if code != c.code || !slices.Equal(warned, slices.Sorted(strings.FieldsSeq(c.warned))) {
+				t.Errorf("conch %s: exit %d, want %d and warnings about [%s]:\n%s", line, code, c.code, c.warned, stderr)
+			}
+			for flag := range strings.FieldsSeq(c.refused) {
+				if named := regexp.MustCompile(`(--|\[|\[.* )` + flag + `[^\w-]`); !named.MatchString(stderr) || stdout != "" {
+					t.Errorf("conch %s: want no output and an error about --%s:\n%s%s", line, flag, stdout, stderr)
+				}
+			}
+		}
+	}
+}
+
+// A warning about a key names its line, and fits a log in JSON.
+func TestIgnoredKey(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "a.toml")
+	if err := os.WriteFile(file, []byte("name = 'a'\npeer = ['a=127.0.0.1:1']\nsocket-mode = '0660'\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for format, prefix := range map[string]string{"text": "conch: warning: ", "json": `"msg":"`} {
+		code, _, stderr := runConch(t, "config", "check", file, "--socket", "none", "--log-format", format)
+		if want := prefix + file + ":3: socket-mode has no effect"; code != exit.OK || !strings.Contains(stderr, want) {
+			t.Errorf("exit %d, stderr %q; want %q", code, stderr, want)
+		}
+	}
+}
+
+// flagFixture starts the clusters staging and prod, each with a peer a. It returns a directory
+// with the files that flagCases name, and the values of their variables.
+func flagFixture(t *testing.T) (dir string, vars map[string]string) {
+	t.Helper()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	free, err := loopback.Free(1)
+	must(err)
+	run, err := filepath.Abs("../../docs/algorithms/runs/relay")
+	must(err)
+	dir, vars = t.TempDir(), map[string]string{"FREE": free[0], "RUN": run}
+	write := func(name, text string) { must(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)) }
+	for _, cluster := range []string{"staging", "prod"} {
+		_, addr := conchtest.Alone(t, "--cluster", cluster)
+		c, err := client.New(client.Config{Addr: addr})
+		must(err)
+		s, err := c.Status(t.Context())
+		must(err)
+		must(c.Close())
+		write(cluster+".txt", "a "+s.Addr+"\n")
+		vars[strings.ToUpper(cluster)] = filepath.Dir(strings.TrimPrefix(addr, local.UnixPrefix))
+	}
+	write("a.toml", "name = 'a'\nsocket = 'a.sock'\npeer = ['a="+free[0]+"']\n")
+	write("rules.toml", "[[rule]]\nwho = 'anyone'\nlocks = '*'\nmay = 'take'\n")
+	for _, line := range []string{"tls init", "tls issue a"} {
+		if code, _, stderr := runIn(t, dir, vars["STAGING"], line); code != exit.OK {
+			t.Fatal(stderr)
+		}
+	}
+	return dir, vars
+}
+
+// runIn runs conch as a process in dir, beside the peer in peerDir, and returns the first line
+// of its output. A command that would run forever is stopped there, and counts as successful.
+func runIn(t *testing.T, dir, peerDir, line string) (code int, stdout, stderr string) {
+	t.Helper()
+	args := strings.Fields(line)
+	if args[0] == "lock" || args[0] == "lead" {
+		args = append(args, "--", "echo", "--label=1", "--label=2") // These are not flags of conch.
+	}
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	var errOut strings.Builder
+	cmd := exec.CommandContext(ctx, self, args...)
+	cmd.Dir, cmd.Stderr = dir, &errOut
+	cmd.Env = append(os.Environ(), "CONCH_ADDR="+local.UnixPrefix+filepath.Join(peerDir, local.SocketName))
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	stdout, _ = bufio.NewReader(out).ReadString('\n')
+	stopped := stdout != "" && slices.Contains([]string{"peer", "lead", "ui"}, args[0]) && cmd.Process.Signal(syscall.SIGTERM) == nil
+	if _, err := io.Copy(io.Discard, out); err != nil {
+		t.Error(err)
+	}
+	if err := cmd.Wait(); err != nil && !stopped {
+		code = cmd.ProcessState.ExitCode()
+	}
+	return code, stdout, errOut.String()
+}

@@ -1,0 +1,43 @@
+package peer
+
+import (
+	"cmp"
+	"log/slog"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/discovery"
+)
+
+// warnIgnored warns about the flags and configuration keys that other settings leave without
+// effect.
+func (o *Options) warnIgnored(cmd *cobra.Command) {
+	if cmd.Name() == jobsPeerCommand { // The job that started this peer has warned already.
+		return
+	}
+	_, gossips := o.Discovery.(discovery.Finder)
+	for _, c := range []struct {
+		flag    string
+		ignored bool
+		reason  string
+	}{
+		{"advertise", !gossips, "on the other peers without --join or --serf-addr: they use their own lists"},
+		{"linger", !roster.Leases(cmp.Or(o.Algorithm, roster.Default)), "with " + o.Algorithm + ", which has no leases"},
+		{"socket-mode", o.socket == noSocket, "with --socket none"},
+		{"rules", o.socket == noSocket && o.serve == "" && o.admin.addr == "", "without a socket, --serve or --admin: rules apply to programs, not to other peers"},
+		{"admin-locks", o.admin.addr == "", "without --admin"},
+		{"trace", !o.trace && o.TraceDir != "", "with --trace-dir, which turns the trace on"},
+	} {
+		if !c.ignored || !cmd.Flags().Changed(c.flag) {
+			continue
+		}
+		warning := o.config.locate(wrongFlag(c.flag, " has no effect %s", c.reason))
+		if o.logFormat == "json" {
+			slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil)).Warn(warning.Error(), "peer", o.Name)
+		} else {
+			exit.Warn(cmd, "%v", warning)
+		}
+	}
+}
