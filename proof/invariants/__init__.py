@@ -1,0 +1,1 @@
+"""What holds in every state that the model can reach."""

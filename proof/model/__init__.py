@@ -1,0 +1,1 @@
+"""The state and the steps of relay, for one lock."""

@@ -1,0 +1,136 @@
+"""Rules 28 to 34 and 38: shared locks, as in room.go, stay.go and shares.go.
+
+What VOTE, TOKEN and RENEW say about sharers is part of the steps that send them.
+"""
+
+from model.owner import begin_hold
+from model.state import Hold, Majority, Peer, Renew, Term, Token, Voter, World, meet
+from model.voter import knows
+from notation import every, obeys, require, step
+
+
+@step
+def enter_shared(k: Token, h: Hold) -> None:
+    """Rule 28. Parts are not counted: a sharer may enter beside any others."""
+    begin_hold(k, h)
+    h.whole = False
+    begin_stay(k, h)
+    k.lists[h] = obeys("rule 28: a sharer adds itself to the list")
+
+
+@step
+def downgrade(k: Token) -> None:
+    """Rule 38."""
+    require(k.owned and k.inside and k.deadline > World.now)
+    k.inside = False
+    begin_stay(k, k.hold)
+    k.lists[k.hold] = obeys("rule 38: a downgraded hold goes on the list")
+
+
+@step
+def leave_stay(h: Hold) -> None:
+    """The program unlocks, or its lease has ended."""
+    require(h.peer.stays[h])
+    h.ended = True
+    h.peer.stays[h] = False
+
+
+@step
+def send_wait(k: Token, h: Hold) -> None:
+    """Rule 29. This also stands for an owner that looks for its own holds (rule 28)."""
+    require(k.owned and k.lists[h])
+    h.called = True
+
+
+@step
+def send_left(p: Peer, h: Hold) -> None:
+    """Rules 29 and 33. WAIT may reach any incarnation, such as one with an empty disk."""
+    require(h.called or h.ended)
+    require(not p.stays[h], "rule 29: LEFT waits until the sharer has left")
+    require(p == h.peer, "rule 33: a peer vouches only for holds of its own incarnation")
+    h.left = True
+
+
+@step
+def owner_hears_left(k: Token, h: Hold) -> None:
+    """Rules 28 and 29."""
+    require(k.owned and h.left)
+    k.lists[h] = False
+
+
+@step
+def voter_hears_left(v: Voter, h: Hold) -> None:
+    """Rule 29. A peer that learns that a sharer has left forgets it as a voter, too."""
+    require(h.left)
+    v.known[h] = 0.0
+
+
+@step
+def extend_stay(k: Token, h: Hold) -> None:
+    """Rule 30: the stays of an owner last as long as its term."""
+    require(k.owned and k.peer.stays[h])
+    lengthen(h, k.deadline)
+    h.term = k.term
+    h.stayed = False
+    if obeys("rule 30: the list shows the time that the term gives a sharer"):
+        k.until[h] = max(k.until[h], k.deadline)
+
+
+@step
+def receive_stay(v: Voter, h: Hold, t: Term) -> None:
+    """Rules 30 to 33. STAY may come from any past sharer, and name any term that has won."""
+    require(h.shares and t.won)
+    require(World.now >= v.abstains, "rule 33: a voter that abstains lets no sharer stay")
+    if not knows(v, h):
+        sealed = v.votes and not v.renewed and v.term != t
+        require(not sealed, "rule 31: after VOTE a voter adds only sharers of that term")
+        require(not v.denied[h], "rule 32: a voter adds no sharer that it has called out")
+    v.known[h] = World.now + World.ttl
+    v.allowed[h] = max(v.allowed[h], v.known[h])
+
+
+@step
+def receive_stayed(h: Hold, q: Majority, lease: float) -> None:
+    """Rule 30."""
+    require(h.peer.stays[h])
+    for v in every(Voter):
+        if q.has[v]:
+            require(v.allowed[h] >= lease, "rule 30: a sharer stays as long as a majority allows")
+    lengthen(h, lease)
+    h.stayed = True
+    h.backers = q
+
+
+@step
+def hear_of_time(k: Token, h: Hold, until: float) -> None:
+    """Rule 32: RENEWED says that a sharer has time left."""
+    require(k.owned and k.lists[h])
+    require(until > k.until[h], "rule 32: an answer never shortens the time of a sharer")
+    k.until[h] = until
+
+
+@step
+def call_out(k: Token, h: Hold, q: Majority, questions: dict[Voter, Renew]) -> None:
+    """Rule 32. Each voter may have answered another RENEW of the term."""
+    require(k.owned and k.deadline > World.now and k.lists[h] and k.until[h] <= World.now)
+    for v in every(Voter):
+        if q.has[v]:
+            r = questions[v]
+            require(r.sent and r.term == k.term)
+            require(r.out[v][h], "rule 32: a majority says that the sharer is out")
+            require(r.asked >= k.until[h], "rule 32: it was asked after the time had ended")
+            require(r.lease[v] > World.now, "rule 32: none of its votes has ended since")
+    meet(q, h.backers)
+    k.lists[h] = False
+
+
+def begin_stay(k: Token, h: Hold) -> None:
+    h.shares = True
+    k.peer.stays[h] = True
+    k.until[h] = k.deadline
+
+
+def lengthen(h: Hold, lease: float) -> None:
+    require(lease > h.lease)
+    require(h.lease > World.now, "rule 30: a stay that has ended is not extended")
+    h.lease = lease

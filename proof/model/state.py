@@ -1,0 +1,169 @@
+"""Sections 1, 3 and 4: assumptions, state and messages.
+
+There may be any number of things of each class. A field without a value starts with any
+value. A float is an instant of real time; clocks.py says why. A ghost field exists only for
+the invariants, and decides nothing in a step.
+
+A message stays available once it is sent. So it may arrive at any time, often, or never.
+The exceptions are the rules that cite section 1.
+"""
+
+from __future__ import annotations
+
+from notation import each, every, require, step
+
+
+class World:
+    now: float = 0.0
+    ttl: float
+    block: int
+    renewals: int = 0  # This many RENEWs have been sent.
+
+
+class Majority:
+    has: dict[Voter, bool]
+    common: dict[Majority, Voter]
+
+
+class Voter:
+    """A voter, through all its incarnations."""
+
+    votes: bool = False  # It has a vote, which the next five fields describe.
+    term: Term  # The term, ballot and expiry outlive a crash, as ghosts.
+    ballot: Ballot
+    expiry: float = 0.0
+    ceiling: int = 0
+    renewed: bool = False
+    offer: int = 1  # Ghost: the offer of the ballot's first VOTE.
+    base: int = 0
+    floor: int = 0
+    abstains: float = 0.0
+    known: dict[Hold, float] = each(0.0)  # It knows the sharer until then.
+    denied: dict[Hold, bool] = each(False)
+    asker: int = 0  # The number in the RENEW that named the denied sharers.
+
+    # These fields describe its messages and links, so no crash erases them.
+    granted: dict[Term, float] = each(0.0)  # The latest end of a lease in a RENEWED.
+    confirmed: dict[Term, int] = each(0)  # The highest ceiling in a RENEWED.
+    allowed: dict[Hold, float] = each(0.0)  # The latest end of a lease in a STAYED.
+    heard: dict[Token, int] = each(0)  # The order of the last RENEW from this owner.
+
+
+class Peer:
+    """One incarnation of a peer. The next one is another Peer, which remembers nothing."""
+
+    stays: dict[Hold, bool] = each(False)  # These are its own holds that share the lock.
+
+
+class Term:
+    """A request, and the term that it may win."""
+
+    won: bool = False
+    cancelled: bool = False  # CANCEL was sent.
+    released: bool = False  # RELEASE was sent.
+    last: int = 0  # The number in RELEASE.
+
+    # The rest are ghosts.
+    deadline: float = 0.0  # The latest deadline of any of its owners.
+    backers: Majority  # They granted that deadline.
+    ceiling: int = 0  # The highest ceiling of any of its owners.
+    confirmers: Majority  # They confirmed that ceiling.
+    start: int = 0  # All its numbers are above this one.
+    used: int = 0  # The highest number that an entry or a memo has taken.
+
+
+class Ballot:
+    """One vote of one voter."""
+
+    cast: bool = False
+    voter: Voter
+    term: Term
+    inquired: bool = False  # INQUIRE was sent.
+    yielded: bool = False  # YIELD is on its way.
+
+
+class Vote:
+    """A VOTE message. A ballot has several if the voter repeats it."""
+
+    counts: bool = False  # It is on its way, or the candidate counts it.
+    voter: Voter
+    term: Term
+    ballot: Ballot
+    lease: float
+    offer: int
+    ceiling: int
+    names: dict[Hold, bool]
+
+
+class Token:
+    """A token at one owner, or the TOKEN on its way there. A handoff makes a new Token."""
+
+    made: bool = False
+    travels: bool = False
+    owned: bool = False
+    peer: Peer
+    term: Term
+    deadline: float
+    number: int
+    ceiling: int
+    entered: bool  # This owner has entered.
+    inside: bool  # This owner holds the whole lock, with the hold below.
+    hold: Hold
+    lists: dict[Hold, bool]  # These sharers may be inside.
+    until: dict[Hold, float]  # They have time until then, unless they have renewed.
+
+
+class Renew:
+    """A RENEW message, and what each voter's RENEWED answers about sharers."""
+
+    sent: bool = False
+    order: int
+    sender: Token
+    term: Term
+    number: int
+    asked: float
+    asks: bool  # It names a sharer.
+    gone: dict[Hold, bool] = each(False)
+    out: dict[Voter, dict[Hold, bool]] = each(each(False))
+    lease: dict[Voter, float] = each(0.0)
+
+
+class Hold:
+    """An entry, as its program sees it. The program may outlive its peer."""
+
+    begun: bool = False
+    ended: bool = False
+    shares: bool = False
+    peer: Peer
+    term: Term  # It entered in this term, or this term has extended it last.
+    number: int
+    lease: float
+    called: bool = False  # WAIT was sent.
+    left: bool = False  # LEFT was sent.
+
+    # The rest are ghosts.
+    follows: dict[Hold, bool] = each(False)  # These holds began before it.
+    whole: bool  # It entered with the whole lock.
+    origin: Term  # It entered in this term.
+    stayed: bool = False  # Its lease comes from STAYED, not from its term.
+    backers: Majority  # They sent that STAYED.
+
+
+def assumptions() -> None:
+    """Section 1. Of majorities the proof only knows that any two have a voter in common."""
+    require(World.ttl > 0.0 and World.block > 0)
+    for q in every(Majority):
+        for other in every(Majority):
+            meet(q, other)
+
+
+def meet(q: Majority, other: Majority) -> None:
+    """This holds for all majorities. A step repeats it to show z3 which two of them matter."""
+    require(q.has[q.common[other]] and other.has[q.common[other]])
+
+
+@step
+def time_passes(to: float) -> None:
+    """Any time may pass between two steps, so a peer may be paused anywhere."""
+    require(to > World.now, "section 1: no clock goes back")
+    World.now = to
