@@ -1,4 +1,4 @@
-// Package archtest has no code, only tests: they hold the rules about who may
-// import whom, how long things may get, and where documents may link to, and say
-// why when one is broken.
+// Package archtest tests the rules of the repository that no linter knows: tests do not sleep,
+// and the documents agree with the code and with each other. The rules for imports and sizes
+// are in .golangci.yml.
 package archtest

@@ -1,0 +1,64 @@
+# Installs the tools that the checks need. A tool that cannot be installed fails its part.
+
+tools=${XDG_CACHE_HOME:-$HOME/.cache}/conch-ci
+
+has() { command -v "$1" >/dev/null; }
+
+# apt_install PACKAGE... installs Debian packages.
+apt_install() {
+	local apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=-1)
+	[ "$(id -u)" = 0 ] || apt=(sudo -n "${apt[@]}")
+	echo "installing $*"
+	"${apt[@]}" update && "${apt[@]}" install --no-install-recommends "$@" >/dev/null || {
+		echo "cannot install $*; install that by hand and try again"
+		return 1
+	}
+}
+
+# need COMMAND [PACKAGE...] installs the Debian packages of a command unless it is in PATH,
+# wherever it came from. By default the package has the name of the command.
+need() {
+	has "$1" || apt_install "${2:-$1}" "${@:3}"
+}
+
+# need_version COMMAND VERSION [GO-PACKAGE] puts that version of a linter into PATH, because
+# another version has other findings. It takes the binary of conda-forge if micromamba is there.
+# Otherwise it compiles the Go package or, if none is given, uses pip.
+need_version() {
+	local dir=$tools/$1-$2
+	if [ ! -x "$dir/bin/$1" ]; then
+		echo "installing $1 $2 in $dir"
+		rm -rf "$dir"
+		if has micromamba; then
+			micromamba create -qy -p "$dir" -c conda-forge "$1=$2"
+		elif [ $# = 3 ]; then
+			GOBIN=$dir/bin go install "$3@v$2"
+		else
+			python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
+			python3 -m venv "$dir"
+			"$dir/bin/pip" install -q "$1==$2"
+		fi
+	fi
+	mkdir -p "$tmp/bin"
+	ln -sf "$dir/bin/$1" "$tmp/bin"
+	PATH=$tmp/bin:$PATH
+}
+
+# need_test_tools provides the programs without which tests of the main module skip themselves.
+need_test_tools() {
+	need curl
+	need python3
+	if [ "$(uname)" = Linux ]; then
+		need ip iproute2
+		need systemd-analyze systemd
+	fi
+	go build -modfile=tools/go.mod -o "$tools/grpcurl/" github.com/fullstorydev/grpcurl/cmd/grpcurl
+	PATH=$tools/grpcurl:$PATH
+}
+
+# need_module_tools does the same for the other modules.
+need_module_tools() {
+	need chromium
+	compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || need initdb postgresql
+	[ "$(uname)" != Linux ] || need systemd-sysusers systemd
+}

@@ -1,0 +1,194 @@
+# The rules for imports and sizes, which all Go code follows. .ci/golangci-new.yml has further
+# checks for new code. Run both with: .ci/run lint
+version: "2"
+run:
+  relative-path-mode: cfg
+  allow-parallel-runners: true
+output:
+  show-stats: false
+  formats: {text: {print-issued-lines: false}}
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
+linters:
+  default: none
+  enable: [depguard, revive]
+  settings:
+    revive:
+      rules:
+        - {name: file-length-limit, arguments: [max: 500]}
+        - {name: function-length, arguments: [0, 78]} # 80 with its first and last line
+        - name: package-naming
+          arguments:
+            - skip-collision-with-common-std: true
+              user-defined-bad-names: [base, helper, helpers, shared]
+    depguard:
+      rules:
+        # Time, randomness, network and disk are inputs and outputs of a machine, so the simulator
+        # and the explorer run the production code.
+        algorithms-are-pure:
+          list-mode: lax
+          files:
+            - "!$test"
+            - "${base-path}/algo/**"
+            - "${base-path}/internal/lockname/**"
+            - "!${base-path}/algo/algotest/**"
+          deny:
+            - pkg: context
+            - pkg: crypto/rand
+            - pkg: log
+            - pkg: math/rand
+            - pkg: net
+            - pkg: os
+            - pkg: runtime
+            - pkg: sync
+            - pkg: syscall
+            - pkg: time
+            - pkg: unsafe
+        # Each algorithm can be read or removed without the others. Go keeps the internal packages
+        # of an algorithm to that algorithm.
+        algorithms-stand-alone:
+          list-mode: strict
+          files:
+            - "!$test"
+            - "${base-path}/algo/**"
+            - "!${base-path}/algo/algotest/**"
+            - "!${base-path}/algo/roster/**"
+          allow:
+            - $gostd
+            - github.com/conchlock/conch/algo$
+            - github.com/conchlock/conch/algo/relay/internal/
+            - github.com/conchlock/conch/internal/lockname
+        # Only the roster knows all algorithms, and it is as pure as they are.
+        roster-only-lists:
+          list-mode: strict
+          files: ["!$test", "${base-path}/algo/roster/**"]
+          allow: [$gostd, github.com/conchlock/conch/algo]
+        # A verdict, a simulation or a picture rests on events, not on how an algorithm works.
+        judges-know-no-algorithm:
+          list-mode: lax
+          files:
+            - "!$test"
+            - "${base-path}/internal/lab/{check,compare,report,sim}/**"
+            - "${base-path}/internal/trace/**"
+          deny: [pkg: github.com/conchlock/conch/algo/]
+        # The library runs without the code that plays and judges runs.
+        lab-is-no-part-of-a-peer:
+          list-mode: lax
+          files: ["!$test", "!${base-path}/{algo/algotest,bench,cmd,internal/lab}/**"]
+          deny: [pkg: github.com/conchlock/conch/internal/lab/]
+        # The node declares the transport that it needs, so links in memory serve it too.
+        node-knows-no-grpc:
+          list-mode: lax
+          files: ["!$test", "${base-path}/internal/node/**"]
+          deny: [pkg: github.com/conchlock/conch/internal/transport, pkg: google.golang.org]
+        # The command is flags, wiring and exit codes. Not even tests may depend on it.
+        command-is-a-leaf:
+          list-mode: lax
+          files: ["!${base-path}/cmd/**"]
+          deny: [pkg: github.com/conchlock/conch/cmd/]
+        # Every program can do what the command does with locks. The exceptions serve programs, read
+        # files or study runs.
+        command-uses-the-public-api:
+          list-mode: lax
+          files: ["!$test", "${base-path}/cmd/**", "!${base-path}/cmd/conch/conchtest/**"]
+          deny:
+            - pkg: github.com/conchlock/conch/algo/
+            - pkg: github.com/conchlock/conch/internal/
+            - pkg: github.com/conchlock/conch/proto/
+          allow:
+            - github.com/conchlock/conch/algo/roster
+            - github.com/conchlock/conch/internal/audit
+            - github.com/conchlock/conch/internal/backoff
+            - github.com/conchlock/conch/internal/certs
+            - github.com/conchlock/conch/internal/clock
+            - github.com/conchlock/conch/internal/command
+            - github.com/conchlock/conch/internal/lab/
+            - github.com/conchlock/conch/internal/local
+            - github.com/conchlock/conch/internal/page
+            - github.com/conchlock/conch/internal/plain
+            - github.com/conchlock/conch/internal/rules
+            - github.com/conchlock/conch/internal/service
+            - github.com/conchlock/conch/internal/state
+            - github.com/conchlock/conch/internal/text
+            - github.com/conchlock/conch/internal/tomlfile
+            - github.com/conchlock/conch/internal/trace
+        # Subcommands share only exit and show. The exceptions are under "exclusions".
+        subcommands-stand-alone:
+          list-mode: lax
+          files: ["!$test", "${base-path}/cmd/conch/*/**"]
+          deny: [pkg: github.com/conchlock/conch/cmd/]
+          allow: [github.com/conchlock/conch/cmd/conch/exit, github.com/conchlock/conch/cmd/conch/show]
+        # Only programs that ask for gossip or metrics link their dependencies.
+        gossip-and-metrics-are-optional:
+          list-mode: lax
+          files: ["!$test", "!${base-path}/{bench,cmd,discovery/serf}/**"]
+          deny: [pkg: github.com/conchlock/conch/discovery/serf, pkg: github.com/conchlock/conch/metrics]
+        # Only programs that ask for spans link OpenTelemetry, and they choose the SDK.
+        tracing-is-optional:
+          list-mode: lax
+          files: ["!$test", "!${base-path}/bench/**"]
+          deny: [pkg: github.com/conchlock/conch/tracing, pkg: go.opentelemetry.io/otel/sdk]
+        # Any observer can see what metrics and tracing see.
+        observers-use-the-public-api:
+          list-mode: lax
+          files: ["!$test", "${base-path}/{metrics,tracing}/**"]
+          deny: [pkg: github.com/conchlock/conch/]
+          allow: [github.com/conchlock/conch/view]
+        # Gossip finds peers and decides nothing.
+        gossip-knows-no-locks:
+          list-mode: lax
+          files: ["!$test", "${base-path}/discovery/serf/**"]
+          deny: [pkg: github.com/conchlock/conch]
+          allow:
+            - github.com/conchlock/conch/algo$
+            - github.com/conchlock/conch/discovery$
+            - github.com/conchlock/conch/internal/backoff
+            - github.com/conchlock/conch/internal/plain
+        # Ending a command in time needs no lock, and whatever lockname imports ends up in the
+        # fence.
+        needs-nothing-of-conch:
+          list-mode: lax
+          files: ["!$test", "${base-path}/internal/{command,lockname}/**"]
+          deny: [pkg: github.com/conchlock/conch]
+          allow: [github.com/conchlock/conch/internal/command/]
+        # A program that only guards a resource joins no cluster.
+        fence-stands-alone:
+          list-mode: lax
+          files: ["!$test", "${base-path}/fence/**"]
+          deny: [pkg: github.com/conchlock/conch]
+          allow: [github.com/conchlock/conch/fence$, github.com/conchlock/conch/internal/lockname]
+        # Each outside module is used in few packages, which are listed under "exclusions".
+        homes:
+          list-mode: strict
+          files: ["!$test", "!${base-path}/bench/**"]
+          allow: [$gostd, github.com/conchlock/conch]
+  exclusions:
+    generated: strict
+    rules:
+      # ask may run a peer for its jobs, and ask and study show peers in the playground.
+      - {text: "conch/peer'.*'subcommands-stand-alone'", path: ^cmd/conch/ask/}
+      - {text: "conch/playground'.*'subcommands-stand-alone'", path: ^cmd/conch/(ask|study)/}
+      # The home of each outside module. docs/dependencies.md says why it is there.
+      - {text: "codeberg.org/go-pdf/fpdf.*'homes'", path: ^internal/lab/report/document/}
+      - {text: "connectrpc.com/connect.*'homes'", path: ^(internal/service|internal/local|client|proto)/}
+      - {text: "connectrpc.com/grpcreflect.*'homes'", path: ^internal/service/}
+      - {text: "github.com/anishathalye/porcupine.*'homes'", path: ^internal/lab/chaos/}
+      - {text: "github.com/cockroachdb/datadriven.*'homes'", path: ^algo/algotest/}
+      - {text: "github.com/hashicorp/memberlist.*'homes'", path: ^discovery/serf/}
+      - {text: "github.com/hashicorp/serf.*'homes'", path: ^discovery/serf/}
+      - {text: "github.com/pelletier/go-toml.*'homes'", path: ^(cmd/conch/peer|internal/rules|internal/tomlfile)/}
+      - {text: "github.com/prometheus/client_golang.*'homes'", path: ^(metrics|cmd/conch/peer)/}
+      - {text: "github.com/spf13/cobra.*'homes'", path: ^cmd/conch/}
+      - {text: "github.com/spf13/pflag.*'homes'", path: ^cmd/conch/}
+      - {text: "github.com/yuin/goldmark.*'homes'", path: ^internal/lab/report/document/}
+      - {text: "go.etcd.io/bbolt.*'homes'", path: ^internal/state/}
+      - {text: "go.opentelemetry.io/otel.*'homes'", path: ^tracing/}
+      - {text: "golang.org/x/image.*'homes'", path: ^internal/lab/report/document/}
+      - {text: "golang.org/x/net.*'homes'", path: ^internal/transport/}
+      - {text: "golang.org/x/sys.*'homes'", path: ^(internal/clock|internal/command|internal/local)/}
+      - {text: "golang.org/x/term.*'homes'", path: ^cmd/conch/show/}
+      - {text: "golang.org/x/text.*'homes'", path: ^(internal/lockname|internal/plain|internal/lab/report/document)/}
+      - {text: "google.golang.org/genproto.*'homes'", path: ^fence/fencegrpc/}
+      - {text: "google.golang.org/grpc.*'homes'", path: ^(internal/transport|internal/service|fence/fencegrpc)/}
+      - {text: "google.golang.org/protobuf.*'homes'", path: ^(internal/transport|internal/service|internal/viewcodec|internal/memo|internal/openapi|client|proto|internal/local)/}
