@@ -3,6 +3,7 @@ package algotest_test
 import (
 	"encoding/json"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,8 +12,6 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
-
-var record = flag.Bool("record", false, "record the runs without a rule that the page shows")
 
 // recordings is where the page has them.
 const recordings = "../../internal/page/site/rules"
@@ -28,14 +27,15 @@ type listed struct {
 // TestRecordings checks that the page has a recording of every rule, and that it ends as it
 // should. To record them anew:
 //
-//	go test ./algo/algotest -run Recordings -record
+//	go test ./algo/algotest -run Recordings -rewrite
 func TestRecordings(t *testing.T) {
+	rewrite := flag.Lookup("rewrite").Value.String() == "true" // Package datadriven defines the flag.
 	var list []listed
 	for _, r := range rules {
 		algorithm, _, _ := strings.Cut(r.run, "/")
 		list = append(list, listed{r.id, algorithm, r.title, r.text})
 		t.Run(r.id, func(t *testing.T) {
-			if *record {
+			if rewrite {
 				t.Parallel()
 				r.record(t)
 			}
@@ -48,13 +48,13 @@ func TestRecordings(t *testing.T) {
 	}
 	index = append(index, '\n')
 	file := filepath.Join(recordings, "index.json")
-	if *record {
+	if rewrite {
 		if err := os.WriteFile(file, index, 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != string(index) {
-		t.Errorf("%s does not list these rules (%v); record them with -record", file, err)
+		t.Errorf("%s does not list these rules (%v); record them with -rewrite", file, err)
 	}
 	files, err := filepath.Glob(filepath.Join(recordings, "*.json"))
 	if err != nil || len(files) != len(rules)+1 {
@@ -76,11 +76,8 @@ func (r rule) record(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	args := []string{"-v", "-run", "^TestFind$", "../../internal/lab/play", "-find", r.run, "-want", r.want, "-out", file}
-	if r.faults {
-		args = append(args, "-faults")
-	}
-	out, err := overlay.Test(m.edits(), args...)
+	out, err := overlay.Test(m.edits(), "-v", "-run", "^TestFind$", "../../internal/lab/play",
+		"-args", r.run, r.want, fmt.Sprint(r.faults), file)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -91,7 +88,7 @@ func (r rule) record(t *testing.T) {
 func (r rule) check(t *testing.T) {
 	text, err := os.ReadFile(r.file())
 	if err != nil {
-		t.Fatalf("%v; record it with -record", err)
+		t.Fatalf("%v; record it with -rewrite", err)
 	}
 	var run struct {
 		Word   string

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -110,14 +109,9 @@ func TestDemoInterrupted(t *testing.T) {
 // A demo that kills its peers ends with all entries made and a sound verdict,
 // whatever the algorithm; the verdict knows of the hold that was broken off.
 func TestDemoKills(t *testing.T) {
-	if !*demos {
-		longtest.Skip(t)
-	}
+	longtest.Skip(t)
 	t.Parallel()
-	ways := 1
-	if *demos {
-		ways = 4
-	}
+	ways := longtest.Pick(1, 1, 4)
 	for _, algorithm := range demoed() {
 		for _, c := range []struct {
 			args        string
@@ -179,18 +173,11 @@ func TestDemoKills(t *testing.T) {
 	}
 }
 
-var demos = flag.Bool("demos", false, "run demos of all algorithms, and kill peers in all ways; takes a minute")
-
 // demoed are the algorithms that run as processes: a few by default, as the processes are
 // the same.
 func demoed() []string {
-	switch {
-	case *demos:
-		return roster.Names()
-	case longtest.Wanted():
-		return roster.Names()[:3]
-	}
-	return roster.Names()[:2]
+	names := roster.Names()
+	return names[:longtest.Pick(2, 3, len(names))]
 }
 
 // A demo writes its report beside the traces.

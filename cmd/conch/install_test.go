@@ -2,7 +2,6 @@ package main
 
 import (
 	"archive/zip"
-	"flag"
 	"fmt"
 	"io"
 	"io/fs"
@@ -15,10 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
 )
-
-var install = flag.Bool("install", false, "install the command, and get the library, as from a proxy; takes a minute")
 
 const modulePath = "github.com/conchlock/conch"
 
@@ -29,9 +27,7 @@ var installVersion = fmt.Sprintf("v0.999999.%d", time.Now().Unix())
 // What the README says about a first use works outside of a checkout: go install and go run
 // of the command, and its program in a module of its own.
 func TestInstall(t *testing.T) {
-	if !*install {
-		t.Skip("run it with -install")
-	}
+	longtest.SkipUnlessDeep(t)
 	dir := t.TempDir()
 	cache, err := exec.Command("go", "env", "GOMODCACHE").Output()
 	if err != nil {

@@ -3,7 +3,6 @@ package node_test
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/trace"
 	"github.com/conchlock/conch/internal/transport/memory"
@@ -384,13 +384,11 @@ func TestTooManyLocks(t *testing.T) {
 	})
 }
 
-var manyLocks = flag.Int("locks", 1024, "how many are many; 16384 are allowed")
-
 // As many as are allowed can be wanted, and held over a restart, by peers that
 // go on afterwards.
 func TestManyLocks(t *testing.T) {
 	each(t, 2, func(t *testing.T, c *cluster) {
-		locks := *manyLocks
+		locks := longtest.Pick(1024, 1024, 16384)
 		name := func(i int) string { return fmt.Sprintf("%0200d", i) }
 		var wg sync.WaitGroup
 		holds := make([]*node.Hold, locks)

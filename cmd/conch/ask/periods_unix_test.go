@@ -3,7 +3,6 @@
 package ask
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,8 +19,6 @@ import (
 	"github.com/conchlock/conch/internal/lab/longtest"
 )
 
-var periods = flag.Int("periods", 3, "how many periods TestPeriods has")
-
 // Three machines come for a job in each period, as cron has them, while peers are killed: now
 // one whose machine waits, now the one whose machine runs the job and has not done its work.
 // Each period's work is done once.
@@ -35,8 +32,8 @@ func TestPeriods(t *testing.T) {
 	c := conchtest.Three(t, "", time.Second)
 	dir, job := newJob(t)
 	var want strings.Builder
-	killed := 0
-	for i := range *periods {
+	periods, killed := longtest.Pick(3, 3, 70), 0
+	for i := range periods {
 		key, err := conch.Period(time.Date(2026, 1, 1, i, 0, 0, 0, time.UTC), time.Hour, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -68,7 +65,7 @@ func TestPeriods(t *testing.T) {
 	if text := done(t, dir); text != want.String() {
 		t.Errorf("this was done:\n%s", text)
 	}
-	t.Logf("%d periods, each done once; %d peers were killed", *periods, killed)
+	t.Logf("%d periods, each done once; %d peers were killed", periods, killed)
 }
 
 // A job that succeeds while no majority is left counts as a success, but it may run again. One

@@ -18,18 +18,9 @@ import (
 	"github.com/conchlock/conch/internal/lab/pulse"
 )
 
-var (
-	chaosFor  = flag.Duration("chaos", 0, "how long peers are under fire, at most 10m; a few seconds if 0")
-	chaosCuts = flag.Bool("cuts", false, "fail if no link can be cut here, instead of leaving that out")
-	chaosSerf = flag.Bool("serf", false, "peers find each other by gossip; three vote, and a fourth comes and goes")
-	chaosTLS  = flag.Bool("tls", false, "links are encrypted, and all certificates are replaced in every round")
-	chaosSeed = flag.Uint64("seed", 0, "decides the schedule of the faults; chance if 0")
-)
+var chaosSeed = flag.Uint64("seed", 0, "decides the schedule of the faults; chance if 0")
 
 const (
-	briefly = 8 * time.Second  // without -chaos
-	longest = 10 * time.Minute // with -timeout: go test ends a test after ten
-
 	// settlesWithin is how long it may take after a fault until everybody has
 	// been inside every lock: a TTL until leases to who is no more have run out
 	// or who has started again may vote, one until links that were cut are up
@@ -55,6 +46,8 @@ func TestMain(m *testing.M) {
 // arena is one run: the peers, the place where they live, and the resource.
 type arena struct {
 	t      *testing.T
+	gossip bool // Peers find each other by gossip. Three vote, and a fourth comes and goes.
+	tls    bool // Links are encrypted, and all certificates are replaced in every round.
 	seed   uint64
 	dir    string
 	traces string
@@ -72,16 +65,26 @@ type arena struct {
 
 // TestChaos puts peers under fire and judges what became of it.
 func TestChaos(t *testing.T) {
-	atMost := *chaosFor
-	switch {
-	case atMost == 0 && (testing.Short() || !longtest.Wanted()):
-		t.Skip("it takes seconds of real time; give -chaos, or leave out -short and set " + longtest.All)
-	case atMost == 0:
-		atMost = briefly
-	case atMost < 0 || atMost > longest:
-		t.Fatalf("-chaos %s: use at most %s", atMost, longest)
+	longtest.Skip(t)
+	if testing.Short() {
+		t.Skip("it takes seconds of real time; leave out -short")
 	}
-	a := &arena{t: t, seed: *chaosSeed, locks: []string{"north", "south"}, ended: make(map[string]map[uint64]time.Time)}
+	t.Run("list", func(t *testing.T) {
+		(&arena{t: t}).run(longtest.Pick(0, 34*time.Second, 10*time.Minute))
+	})
+	t.Run("gossip", func(t *testing.T) {
+		(&arena{t: t, gossip: true}).run(longtest.Pick(0, 20*time.Second, 5*time.Minute))
+	})
+	t.Run("tls", func(t *testing.T) {
+		(&arena{t: t, tls: true}).run(longtest.Pick(0, 8*time.Second, 5*time.Minute))
+	})
+}
+
+// run plans faults for about that long, plays them and judges the result.
+func (a *arena) run(atMost time.Duration) {
+	t := a.t
+	a.seed, a.locks = *chaosSeed, []string{"north", "south"}
+	a.ended = make(map[string]map[uint64]time.Time)
 	for _, lock := range a.locks {
 		a.ended[lock] = make(map[uint64]time.Time)
 	}
@@ -90,11 +93,11 @@ func TestChaos(t *testing.T) {
 	}
 	random := rand.New(rand.NewPCG(a.seed, 1))
 	names := []string{"a", "b", "c", "d", "e"}[:3+random.IntN(3)]
-	if *chaosSerf {
+	if a.gossip {
 		names = []string{"a", "b", "c", "d"}
 	}
 	a.open(names)
-	rounds := plan(random, atMost, len(names), a.locks, place{cuts: a.ground.cuts, disks: a.ground.disks, gossip: *chaosSerf})
+	rounds := plan(random, atMost, len(names), a.locks, place{cuts: a.ground.cuts, disks: a.ground.disks, gossip: a.gossip})
 	t.Logf("seed %d: %d peers, TTL %s, about %s", a.seed, len(names), ttl, atMost)
 	for i, r := range rounds {
 		t.Logf("%3d. %s", i+1, r)
@@ -133,13 +136,13 @@ func (a *arena) open(names []string) {
 		a.t.Fatal(err)
 	}
 	var without string
-	if a.ground, without = newGround(a.t, dir, names); without != "" && *chaosCuts {
+	if a.ground, without = newGround(a.t, dir, names); without != "" && longtest.Deep() {
 		a.t.Fatalf("no link can be cut: %s", without)
 	} else if without != "" {
 		a.t.Logf("peers share the loopback and no link is cut: %s", without)
 	}
 	a.t.Cleanup(a.killAll) // before the ground is taken from under them
-	if *chaosTLS {
+	if a.tls {
 		a.certs = certstest.New(a.t, dir)
 	}
 	a.res = newResource(a.t, a.socket, len(names), a.locks)

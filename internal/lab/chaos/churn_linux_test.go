@@ -3,7 +3,6 @@ package chaos
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"runtime"
 	"sync"
@@ -16,8 +15,6 @@ import (
 	"github.com/conchlock/conch/internal/lab/longtest"
 )
 
-var churnFor = flag.Duration("churn", 0, "how long peers come and go in TestChurn; a few seconds if 0")
-
 // churnGuests is how many peers come and go at a time.
 const churnGuests = 4
 
@@ -25,13 +22,11 @@ const churnGuests = 4
 // and again, each with a name of its own, and wants the voters to keep nothing of
 // them: neither goroutines nor memory.
 func TestChurn(t *testing.T) {
-	lasts := *churnFor
-	switch {
-	case lasts == 0 && (testing.Short() || !longtest.Wanted()):
-		t.Skip("it takes seconds of real time; give -churn, or leave out -short and set " + longtest.All)
-	case lasts == 0:
-		lasts = 6 * time.Second
+	longtest.Skip(t)
+	if testing.Short() {
+		t.Skip("it takes seconds of real time; leave out -short")
 	}
+	lasts := longtest.Pick(0, 6*time.Second, 15*time.Minute)
 	voters := []string{"a", "b", "c"}
 	var join []string
 	for _, name := range voters {

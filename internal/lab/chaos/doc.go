@@ -6,11 +6,9 @@
 // saw, by the traces, by how long it took until somebody was inside again, and
 // by whether what the clients saw is linearizable.
 //
-//	go test ./internal/lab/chaos                              a few seconds
-//	go test ./internal/lab/chaos -run Chaos -v -chaos 1m      longer, with a report; at most 9m
-//	go test ./internal/lab/chaos -run Chaos -v -chaos 1m -seed 7
-//	go test ./internal/lab/chaos -run Chaos -v -chaos 1m -serf   peers find each other by gossip, which is under fire, too; one has no vote
-//	go test ./internal/lab/chaos -run Chaos -v -chaos 1m -tls    links are encrypted, and all certificates are replaced in every round
+//	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos -v              a minute, with a report
+//	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos -v -timeout 0  twenty minutes
+//	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos/gossip -seed 7  one of list, gossip and tls
 //
 // The seed decides the number of peers and the order and details of the faults.
 // The moments at which messages meet are the machine's, so a seed repeats a
@@ -19,6 +17,6 @@
 // Every peer lives in a network namespace of its own, and a router in another
 // one; a link is cut in one direction by a rule in the router. That needs root
 // and the command ip (iproute2) on Linux. Without them peers share the loopback
-// and only kills and stops are tried, and the test says so; with -cuts it fails. On other systems the
-// package has only its histories to test.
+// and only kills and stops are tried, and the test says so; at the deep level it fails.
+// On other systems the package has only its histories to test.
 package chaos

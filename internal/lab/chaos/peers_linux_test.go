@@ -51,7 +51,7 @@ func (a *arena) newProcess(i int) (*process, error) {
 	for j, other := range a.ground.names {
 		p.task.Config.Peers[other] = a.ground.addr(j)
 	}
-	if *chaosSerf {
+	if a.gossip {
 		a.gossips(p)
 	}
 	if a.certs != nil {

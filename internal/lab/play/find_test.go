@@ -9,13 +9,6 @@ import (
 	"testing"
 )
 
-var (
-	find   = flag.String("find", "", "look for a run in which a rule is broken: ALGORITHM/PEERS")
-	want   = flag.String("want", "", "with -find: what the verdict has to say, a regular expression")
-	faults = flag.Bool("faults", false, "with -find: peers may be killed and started again")
-	out    = flag.String("out", "", "with -find: where to write the run")
-)
-
 const (
 	findSeeds = 3000
 	findSteps = 70
@@ -24,24 +17,28 @@ const (
 
 // TestFind looks for the shortest run in which a rule is broken. In this code there is none:
 // algo/algotest runs it over code with a mistake, and records the run for the page.
+//
+// Its arguments are ALGORITHM/PEERS, a regular expression for the verdict, whether peers may be
+// killed, and the file to write.
 func TestFind(t *testing.T) {
-	if *find == "" {
-		t.Skip("algo/algotest runs it with -find")
+	if flag.NArg() != 4 {
+		t.Skip("TestRecordings of algo/algotest runs it")
 	}
+	find, want, faults, out := flag.Arg(0), flag.Arg(1), flag.Arg(2) == "true", flag.Arg(3)
 	var (
-		wanted = regexp.MustCompile(*want)
+		wanted = regexp.MustCompile(want)
 		best   []Step
 		setup  Setup
 		found  int
 		seen   = make(map[string]bool)
 	)
 	for seed := uint64(1); seed <= findSeeds && found < findBest; seed++ {
-		s, _, err := Parse(*find + "/1/")
+		s, _, err := Parse(find + "/1/")
 		if err != nil {
 			t.Fatal(err)
 		}
 		s.Seed = seed
-		steps, verdict := byChance(t, s)
+		steps, verdict := byChance(t, s, faults)
 		if verdict.OK || !wanted.MatchString(verdict.Text) {
 			seen[verdict.Text] = true
 			continue
@@ -55,7 +52,7 @@ func TestFind(t *testing.T) {
 		for text := range seen {
 			t.Log(text)
 		}
-		t.Fatalf("in %d runs, no verdict says %s", findSeeds, *want)
+		t.Fatalf("in %d runs, no verdict says %s", findSeeds, want)
 	}
 	var p Player
 	run, err := p.Play(Word(setup, best), 0)
@@ -70,14 +67,14 @@ func TestFind(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(*out, append(text, '\n'), 0o644); err != nil {
+	if err := os.WriteFile(out, append(text, '\n'), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("%s\n%s", run.Word, run.Frames[len(run.Frames)-1].Verdict.Text)
 }
 
 // byChance plays a run until a rule is broken.
-func byChance(t *testing.T, s Setup) ([]Step, Verdict) {
+func byChance(t *testing.T, s Setup, faults bool) ([]Step, Verdict) {
 	w, err := newWorld(s)
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +86,7 @@ func byChance(t *testing.T, s Setup) ([]Step, Verdict) {
 		if asks := w.able(func(o Op) bool { return o == Request }); len(asks) > 0 && rng.IntN(4) == 0 {
 			step, ok = asks[rng.IntN(len(asks))], true // more of them than people could follow
 		}
-		if *faults && rng.IntN(10) == 0 {
+		if faults && rng.IntN(10) == 0 {
 			some := w.able(func(o Op) bool { return o == Kill || o == Start })
 			step, ok = some[rng.IntN(len(some))], true
 		}

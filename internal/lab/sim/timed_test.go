@@ -1,7 +1,6 @@
 package sim_test
 
 import (
-	"flag"
 	"fmt"
 	"strings"
 	"testing"
@@ -15,14 +14,8 @@ import (
 
 const ttl = algo.Duration(10 * time.Second)
 
-var seeds = flag.Int("seeds", usualSeeds(), "how many timed runs of each kind")
-
-func usualSeeds() int {
-	if longtest.Wanted() {
-		return 20
-	}
-	return 8
-}
+// seeds is the number of timed runs of each kind.
+var seeds = longtest.Pick(8, 20, 200)
 
 // timed is a run of an algorithm with everything that can go wrong.
 func timed(seed uint64, name string, create sim.NewProcess, leases bool) sim.Timed {
@@ -49,7 +42,7 @@ func TestTimedSound(t *testing.T) {
 				create, leases = mustProcess(t, name)
 			}
 			var total sim.Stats
-			for seed := range uint64(*seeds) {
+			for seed := range uint64(seeds) {
 				r := timed(seed, name, create, leases)
 				if name != "central" { // it has one lock
 					r.Locks, r.Voters = 1+int(seed%3), int(seed/5)%(r.Peers+1)
@@ -67,14 +60,14 @@ func TestTimedSound(t *testing.T) {
 				}
 				total.Add(stats)
 			}
-			if name == "memos" && (total.Written < 20**seeds || total.Shown < total.Written) {
+			if name == "memos" && (total.Written < 20*seeds || total.Shown < total.Written) {
 				t.Errorf("only %d memos were written, and %d read", total.Written, total.Shown)
 			}
-			if total.Entries < 50**seeds {
+			if total.Entries < 50*seeds {
 				t.Errorf("only %d entries", total.Entries)
 			}
 			for i, n := range total.Faults {
-				if n == 0 && i != sim.Clocks.Kind() && *seeds >= 20 && (leases || i != sim.Wipes.Kind()) && (name == "relay" || name == "open" || name == "memos" || i != sim.Stops.Kind()) && (name == "open" || i != sim.Leaves.Kind()) {
+				if n == 0 && i != sim.Clocks.Kind() && seeds >= 20 && (leases || i != sim.Wipes.Kind()) && (name == "relay" || name == "open" || name == "memos" || i != sim.Stops.Kind()) && (name == "open" || i != sim.Leaves.Kind()) {
 					t.Errorf("no %s ever", sim.FaultNames()[i])
 				}
 			}

@@ -2,5 +2,5 @@
 // nobody else needs what it is made of.
 //
 //	go test .                            all tests; skipped where there is no Chromium
-//	go test . -run Pictures -keep DIR    keep pictures of the page, to look at
+//	go test . -run Pictures -artifacts   keep pictures of the page, to look at
 package browser

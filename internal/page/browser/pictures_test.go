@@ -14,11 +14,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-var (
-	keep    = flag.String("keep", "", "directory for pictures of the page")
-	rewrite = flag.Bool("rewrite", false, "take the picture in docs/play.md anew")
-	moments = flag.String("moments", "relay/5/7/rbdbadbdrbcrc ricart-agrawala/3/7/rarb", "what they show")
-)
+var rewrite = flag.Bool("rewrite", false, "take the picture in docs/play.md anew")
+
+// keepsPictures reports whether go test was given -artifacts.
+func keepsPictures() bool { return flag.Lookup("test.artifacts").Value.String() == "true" }
 
 // TestDocs takes the picture in docs/play.md.
 func TestDocs(t *testing.T) {
@@ -39,10 +38,10 @@ func TestDocs(t *testing.T) {
 
 // TestPictures takes pictures in both widths and colour schemes.
 func TestPictures(t *testing.T) {
-	if *keep == "" {
-		t.Skip("run it with -keep DIR")
+	if !keepsPictures() {
+		t.Skip("run it with -artifacts")
 	}
-	for _, moment := range strings.Fields(*moments) {
+	for _, moment := range []string{"relay/5/7/rbdbadbdrbcrc", "ricart-agrawala/3/7/rarb"} {
 		address := serve(t, "play", "--no-browser", moment)
 		for _, width := range []int64{1280, 390} {
 			for _, scheme := range []string{"light", "dark"} {
@@ -57,14 +56,14 @@ func TestPictures(t *testing.T) {
 // picture keeps a picture of the page, if somebody wants to see it.
 func (p *tab) picture(name string) {
 	p.Helper()
-	if *keep == "" {
+	if !keepsPictures() {
 		return
 	}
 	picture, err := chromedp.Run(p.ctx, chromedp.FullScreenshot(100))
 	if err != nil {
 		p.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(*keep, name), picture, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(p.ArtifactDir(), name), picture, 0o644); err != nil {
 		p.Fatal(err)
 	}
 }

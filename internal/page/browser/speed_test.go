@@ -1,13 +1,11 @@
 package browser
 
 import (
-	"flag"
+	"os"
 	"testing"
 
 	"github.com/chromedp/chromedp"
 )
-
-var measure = flag.Bool("measure", false, "measure how smoothly the page plays")
 
 // frames counts how many frames the browser draws in three seconds.
 const frames = `new Promise((done) => {
@@ -35,8 +33,8 @@ const steps = `(async () => {
 // TestSpeed prints how many frames a second the page draws while five peers play, beside how
 // many it draws when nothing moves, and how long a step takes.
 func TestSpeed(t *testing.T) {
-	if !*measure {
-		t.Skip("run it with -measure")
+	if os.Getenv("CONCH_TESTS") != "deep" {
+		t.Skip("to run it, set CONCH_TESTS=deep")
 	}
 	p := open(t, serve(t, "play", "--no-browser", "relay/5/7/@0"), chromedp.EmulateViewport(1280, 900))
 	run := func(script string) float64 {

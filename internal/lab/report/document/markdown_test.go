@@ -46,8 +46,8 @@ func TestChapters(t *testing.T) {
 		if strings.Contains(html.String(), "figures: conch") {
 			t.Errorf("%s: a comment is in the page", name)
 		}
-		if *keep != "" && i%4 == 0 {
-			if err := os.WriteFile(filepath.Join(*keep, filepath.Base(name)+".pdf"), pdf.Bytes(), 0o644); err != nil {
+		if i%4 == 0 {
+			if err := os.WriteFile(filepath.Join(t.ArtifactDir(), filepath.Base(name)+".pdf"), pdf.Bytes(), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -11,13 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 )
 
-var (
-	rewrite = flag.Bool("rewrite", false, "write the golden files anew")
-	keep    = flag.String("keep", "", "write the sample documents into this folder, to be looked at")
-)
+var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
 
 // picture1 is a drawing with one of each shape.
 func picture1() *drawing.Drawing {
@@ -179,10 +177,9 @@ func long(lines int) *Document {
 	return d
 }
 
+// TestKeep writes the sample documents. With -artifacts they are kept, to be looked at.
 func TestKeep(t *testing.T) {
-	if *keep == "" {
-		t.Skip("nothing is kept without -keep DIR")
-	}
+	longtest.SkipUnlessDeep(t)
 	for name, build := range documents {
 		for kind, write := range map[string]func(*Document, io.Writer) error{"pdf": (*Document).PDF, "html": (*Document).HTML} {
 			var b bytes.Buffer
@@ -191,7 +188,7 @@ func TestKeep(t *testing.T) {
 				t.Fatal(name, err)
 			}
 			t.Log(name, kind, b.Len(), "bytes", time.Since(start))
-			if err := os.WriteFile(filepath.Join(*keep, name+"."+kind), b.Bytes(), 0o644); err != nil {
+			if err := os.WriteFile(filepath.Join(t.ArtifactDir(), name+"."+kind), b.Bytes(), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
