@@ -3,8 +3,10 @@
 //
 // Each kind of message has one layout, which serves both directions. Going through the generated
 // types instead would take a fifth of the CPU time of a handoff. The tests check the layouts
-// against those types. Unlike them, a Coder refuses what no encoder of this schema writes: a field
-// that comes twice, and a list of numbers that is not packed.
+// against those types.
+//
+// Layouts read the usual encoding, and refuse the others that protobuf allows, such as a field that
+// comes twice or a list that is not packed. Decode has the generated types rewrite those first.
 package codec
 
 import (
@@ -13,9 +15,11 @@ import (
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/transport/wire"
 )
 
 const (
@@ -58,6 +62,26 @@ func (c *Coder) Encode(dst []byte, packets []node.Packet) []byte {
 // Decode appends the packets of a Frame to dst, and reports whether the frame is a batch. The
 // packets share no memory with the frame.
 func (c *Coder) Decode(dst []node.Packet, frame []byte) (packets []node.Packet, isBatch bool, err error) {
+	if packets, isBatch, err = c.decode(dst, frame); err != nil {
+		if usual, ok := normalize(frame); ok {
+			return c.decode(dst, usual)
+		}
+	}
+	return packets, isBatch, err
+}
+
+// normalize returns the usual encoding of a Frame, if the bytes are one.
+func normalize(frame []byte) (usual []byte, ok bool) {
+	var f wire.Frame
+	if (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(frame, &f) != nil {
+		return nil, false
+	}
+	usual, err := proto.Marshal(&f)
+	return usual, err == nil
+}
+
+// decode is Decode for the usual encoding.
+func (c *Coder) decode(dst []node.Packet, frame []byte) (packets []node.Packet, isBatch bool, err error) {
 	if c.in == nil || len(c.in.bytes) > maxKept {
 		c.in = new(input)
 	}

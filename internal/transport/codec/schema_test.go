@@ -99,7 +99,7 @@ func compare(t *testing.T, path string, want protoreflect.Value, got reflect.Val
 	}
 }
 
-// Fields of later versions are ignored. Bytes that could mean two things are refused.
+// Fields of later versions are ignored. Bytes that are not protobuf are refused.
 func TestOddBytes(t *testing.T) {
 	tag := func(id protowire.Number, kind protowire.Type, value ...byte) []byte {
 		return append(protowire.AppendTag(nil, id, kind), value...)
@@ -111,9 +111,6 @@ func TestOddBytes(t *testing.T) {
 		{tag(5, protowire.VarintType, 7), "<nil>"},
 		{tag(6, protowire.Fixed32Type, 1, 2, 3, 4), "<nil>"},
 		{tag(1000, protowire.BytesType, 1, 0xff), "<nil>"},
-		{tag(1, protowire.VarintType, 7), "field 1 comes twice"},
-		{tag(2, protowire.BytesType, 0), "wrong type"},
-		{tag(13, protowire.BytesType, 0), "two messages"},
 		{tag(1000, protowire.BytesType, 9, 0), "not protobuf"},
 	} {
 		p := &wire.Packet{Number: 1, Lock: "x", Message: &wire.Packet_RingWant{}}
