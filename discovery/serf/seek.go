@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/serf/serf"
+
+	"github.com/conchlock/conch/internal/backoff"
 )
 
 // settled is how many of the longest pauses pass before an address is looked at
@@ -26,8 +28,8 @@ type target struct {
 	addr  string // HOST:PORT
 	addrs []netip.AddrPort
 
-	pause time.Duration // the last one
-	due   time.Time     // of the next attempt; zero: not looked for
+	pauses backoff.Backoff
+	due    time.Time // of the next attempt; zero: not looked for
 }
 
 // seeker looks for whoever is known of and not there, for ever: one attempt at a
@@ -172,7 +174,8 @@ func (s *seeker) next(members []serf.Member, now time.Time) (*target, time.Durat
 	consider := func(t *target, there bool) {
 		switch {
 		case there:
-			t.pause, t.due = 0, time.Time{}
+			t.pauses.Reset()
+			t.due = time.Time{}
 			return
 		case t.due.IsZero():
 			s.wait(t, now)
@@ -201,12 +204,12 @@ func (s *seeker) next(members []serf.Member, now time.Time) (*target, time.Durat
 // moment. Those without a vote may be many and gone for good, so in the end they are
 // looked for more rarely: they look for the voters, too.
 func (s *seeker) wait(t *target, now time.Time) {
-	longest := s.pace.longest
+	t.pauses.Min, t.pauses.Max = s.pace.first, s.pace.longest
 	if t.name != "" && !t.voter {
-		longest *= settled
+		t.pauses.Max *= settled
 	}
-	t.pause = min(max(s.pace.first, 2*t.pause), longest)
-	t.due = now.Add(t.pause*3/4 + rand.N(t.pause/2))
+	pause := t.pauses.Next()
+	t.due = now.Add(pause*3/4 + rand.N(pause/2))
 }
 
 // attempt looks for a target once, and returns whether somebody has answered.

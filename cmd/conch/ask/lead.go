@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/command"
 	"github.com/conchlock/conch/view"
 )
@@ -52,13 +53,12 @@ const (
 	leadPauseMax = time.Minute
 )
 
-// leadPause is how long a machine whose command ran for ran is no candidate, after the pause
-// before that one.
-func leadPause(last, ran time.Duration) time.Duration {
-	if last == 0 || ran >= leadPauseMax {
-		return leadPauseMin
+// leadPause returns how long a machine is no candidate after its command has run for some time.
+func leadPause(pauses *backoff.Backoff, ran time.Duration) time.Duration {
+	if ran >= pauses.Max {
+		pauses.Reset()
 	}
-	return min(2*last, leadPauseMax)
+	return pauses.Next()
 }
 
 // runLead leads whenever it can, until a signal comes.
@@ -79,7 +79,8 @@ func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) err
 		return err
 	}
 	defer func() { from.Close() }()
-	for pause := time.Duration(0); ; {
+	pauses := backoff.Backoff{Min: leadPauseMin, Max: leadPauseMax}
+	for {
 		hold, err := o.acquire(cmd.Context(), from, name, cmd.ErrOrStderr())
 		if errors.Is(err, errPeerEnded) && cmd.Context().Err() == nil { // it was killed, say
 			from.Close()
@@ -112,7 +113,7 @@ func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) err
 			o.say(fmt.Sprintf("the lead of %s was lost%s; this machine is a candidate again", name, why(hold.Hold)))
 			continue
 		}
-		pause = leadPause(pause, time.Since(began))
+		pause := leadPause(&pauses, time.Since(began))
 		o.say(fmt.Sprintf("%s; this machine is a candidate again in %s", howEnded(result), pause))
 		select {
 		case <-time.After(pause):

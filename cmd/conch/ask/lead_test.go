@@ -14,18 +14,19 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/lab/loopback"
 )
 
 func TestLeadPause(t *testing.T) {
 	t.Parallel()
-	last := time.Duration(0)
+	pauses := backoff.Backoff{Min: leadPauseMin, Max: leadPauseMax}
 	for _, want := range []time.Duration{1, 2, 4, 8, 16, 32, 60, 60} {
-		if last = leadPause(last, time.Second); last != want*time.Second {
+		if last := leadPause(&pauses, time.Second); last != want*time.Second {
 			t.Errorf("a pause of %s, want %s", last, want*time.Second)
 		}
 	}
-	if got := leadPause(last, time.Hour); got != leadPauseMin {
+	if got := leadPause(&pauses, time.Hour); got != leadPauseMin {
 		t.Errorf("after a command that ran for long: %s", got)
 	}
 }
