@@ -171,10 +171,9 @@ type Tuning struct {
 	// The maximum is MaxDrift. All peers must use the same value.
 	Drift int64
 
-	// Dedicated says that this process does little else than run the peer, as `conch peer`
-	// does. On Linux, the first message after a rest then takes less time. Do not set it in a
-	// program that computes on all cores, because there messages could wait until a computation
-	// ends.
+	// Dedicated has no effect.
+	//
+	// Deprecated: Leave it unset.
 	Dedicated bool
 }
 
