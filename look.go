@@ -44,7 +44,7 @@ func (p *Peer) Look(ctx context.Context, lock string) (view.View, error) {
 // times a second. It returns when ctx ends, when the peer is closed (ErrClosed), or
 // when tell returns an error, which Watch then returns. Peers notify each other of
 // changes, so there is no polling. At most 256 locks can be watched at one peer at the
-// same time.
+// same time. The limit does not apply to Look, AskHolder and EndHold.
 func (p *Peer) Watch(ctx context.Context, lock string, tell func(view.View) error) error {
 	lock, err := lookName(lock)
 	if err != nil {

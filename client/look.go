@@ -17,6 +17,8 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
+var _ conch.Locks = (*Client)(nil)
+
 // Look returns what the peers of the cluster know about a lock or, if the name is
 // empty, about all locks. See conch.Peer.Look.
 func (c *Client) Look(ctx context.Context, lock string) (view.View, error) {

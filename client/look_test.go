@@ -15,19 +15,6 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// both is what a program can do with a peer of its own, and with the one on its machine.
-type both interface {
-	Mutex(name string) *conch.Mutex
-	Look(ctx context.Context, lock string) (view.View, error)
-	Watch(ctx context.Context, lock string, tell func(view.View) error) error
-	AskHolder(ctx context.Context, lock string, r conch.Request) (view.Holder, error)
-	EndHold(ctx context.Context, lock string, token conch.Token, r conch.Request) (view.Holder, error)
-	EndAnyHold(ctx context.Context, lock string, r conch.Request) (view.Holder, error)
-	Close() error
-}
-
-var _ = []both{(*conch.Peer)(nil), (*client.Client)(nil)}
-
 // newClient returns a client without a session.
 func newClient(t *testing.T, addr string) *client.Client {
 	t.Helper()
@@ -48,7 +35,7 @@ func TestSeeAndSteer(t *testing.T) {
 		t.Fatal(err)
 	}
 	why := conch.Request{By: "me", Reason: "it hangs"}
-	for _, see := range []both{peers[1], newClient(t, addrs[1])} {
+	for _, see := range []conch.Locks{peers[1], newClient(t, addrs[1])} {
 		seen, err := mutextest.Seen(func() (view.View, error) { return see.Look(t.Context(), "x") })
 		if h := seen.Lock("x").Holder; err != nil || h == nil || h.Peer != "p0" || h.Label != "a program" {
 			t.Errorf("%T.Look: %+v, %v", see, seen, err)
@@ -97,7 +84,7 @@ func TestEndAnyHoldOfSeveral(t *testing.T) {
 		}
 	}
 	const want = `conch: lock "x": several share it, 2 of them: give the token of the one that is meant`
-	for _, see := range []both{peers[0], newClient(t, addrs[0])} {
+	for _, see := range []conch.Locks{peers[0], newClient(t, addrs[0])} {
 		_, err := see.EndAnyHold(t.Context(), "x", conch.Request{By: "me", Reason: "it hangs"})
 		if !errors.Is(err, conch.ErrShared) || err.Error() != want {
 			t.Errorf("%T: %v", see, err)

@@ -8,7 +8,6 @@ package board
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -59,14 +58,16 @@ type Board struct {
 
 	mu      sync.Mutex
 	watches map[string]*watch // by lock, or "" for all
+	watched map[string]int    // counts the calls of Watch for each lock
 }
 
-// maxWatched bounds the locks that are watched at a time.
+// maxWatched bounds the locks that are watched at a time. Look and Steer do not count: they
+// end soon, and operators need them most when many callers wait and watch.
 const maxWatched = 256
 
 // New returns the board of a peer.
 func New(self algo.PeerName, local Local, carrier Carrier) *Board {
-	b := &Board{self: self, local: local, carrier: carrier, watches: make(map[string]*watch)}
+	b := &Board{self: self, local: local, carrier: carrier, watches: make(map[string]*watch), watched: make(map[string]int)}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	return b
 }
@@ -84,6 +85,11 @@ func (b *Board) Close() {
 // error. The first view comes when every peer that can be reached has answered, or after
 // a second.
 func (b *Board) Watch(ctx context.Context, lock string, tell func(view.View) error) error {
+	release, err := b.reserve(lock)
+	if err != nil {
+		return err
+	}
+	defer release()
 	w, err := b.join(lock)
 	if err != nil {
 		return err
@@ -122,109 +128,21 @@ func (b *Board) Look(ctx context.Context, lock string) (view.View, error) {
 	return w.view(), nil
 }
 
-// Errors of Steer. With each of them, nobody was told anything.
-var (
-	ErrNotHeld = errors.New("nobody holds it")
-	ErrSilent  = errors.New("the peer that may hold it does not answer")
-	ErrOther   = errors.New("it is held with another token")
-	ErrShared  = errors.New("several share it")
-)
-
-// Steer tells the holder of a lock what somebody wants, wherever it is, and returns who
-// that is. With a token of 0 it is whoever holds the lock now: if several share it, all are
-// asked to give way, and the first is returned, but none is ended. After an error that is none
-// of the above the holder may have been told.
-func (b *Board) Steer(ctx context.Context, lock string, want node.Demand) (view.Holder, error) {
-	for tries := 1; ; tries++ {
-		v, err := b.Look(ctx, lock)
-		if err != nil {
-			return view.Holder{}, err
+// reserve counts a call of Watch against maxWatched until release is called.
+func (b *Board) reserve(lock string) (release func(), err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.watched[lock] == 0 && len(b.watched) >= maxWatched {
+		return nil, fmt.Errorf("%d locks are watched at this peer, and that is the limit", maxWatched)
+	}
+	b.watched[lock]++
+	return func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if b.watched[lock]--; b.watched[lock] == 0 {
+			delete(b.watched, lock)
 		}
-		h, err := holder(&v, lock, want.Token)
-		if err != nil {
-			return h, err
-		}
-		if l := v.Lock(lock); want.Token == 0 && len(l.Sharers) > 1 {
-			if want.End {
-				return h, fmt.Errorf("%w, %d of them: give the token of the one that is meant", ErrShared, len(l.Sharers))
-			}
-			b.tellOthers(ctx, lock, l.Sharers[1:], want)
-		}
-		told, err := b.tell(ctx, h, lock, want)
-		switch {
-		case err != nil:
-			return h, fmt.Errorf("%s, which holds it: %w", h.Peer, err)
-		case told != nil:
-			return holderOf(algo.PeerName(h.Peer), told, time.Now()), nil
-		case want.Token != 0 || tries == steerTries:
-			return h, fmt.Errorf("%w any more: %s has just left it", ErrNotHeld, h.Peer)
-		}
-	}
-}
-
-const (
-	// steerTime is how long the holder's peer may take to answer: less than those
-	// wait who ask the peer on their machine.
-	steerTime = 2 * time.Second
-	// steerTries is how often another holder is looked for if whoever was meant has
-	// just left.
-	steerTries = 3
-)
-
-// tell tells one holder, by its token.
-func (b *Board) tell(ctx context.Context, h view.Holder, lock string, want node.Demand) (*node.HoldState, error) {
-	peer := algo.PeerName(h.Peer)
-	want.Token = algo.Token(h.Token)
-	if peer == b.self {
-		return b.local.Steer(lock, want)
-	}
-	within, cancel := context.WithTimeout(ctx, steerTime)
-	defer cancel()
-	told, err := b.carrier.Steer(within, peer, lock, want)
-	if err != nil && within.Err() != nil && ctx.Err() == nil {
-		err = fmt.Errorf("no answer within %s; it may be told later", steerTime)
-	}
-	return told, err
-}
-
-// tellOthers asks further holders that share a lock to give way. One that has left meanwhile
-// need not be told.
-func (b *Board) tellOthers(ctx context.Context, lock string, others []view.Holder, want node.Demand) {
-	var all sync.WaitGroup
-	for _, h := range others {
-		all.Go(func() { b.tell(ctx, h, lock, want) })
-	}
-	all.Wait()
-}
-
-// holder finds who holds a lock and can be told something.
-func holder(v *view.View, lock string, token algo.Token) (view.Holder, error) {
-	l := v.Lock(lock)
-	h := l.Holder
-	for i := range l.Sharers {
-		if l.Sharers[i].Token == uint64(token) {
-			h = &l.Sharers[i]
-		}
-	}
-	switch {
-	case h == nil && l.Lent != nil:
-		return view.Holder{}, fmt.Errorf("%w: %s; others get the lock in %s at the latest, unless it still reaches them", ErrSilent, l.Lent.Peer, left(v, l.Lent.Until))
-	case h == nil && len(v.Silent) > 0:
-		return view.Holder{}, fmt.Errorf("%w, as far as is known: no answer from %s", ErrNotHeld, v.Silent[0].Peer)
-	case h == nil:
-		return view.Holder{}, ErrNotHeld
-	case token != 0 && uint64(token) != h.Token:
-		return *h, fmt.Errorf("%w, %d", ErrOther, h.Token)
-	case h.Silent && h.Deadline.IsZero():
-		return *h, fmt.Errorf("%w: %s, and its hold has no lease that could end", ErrSilent, h.Peer)
-	case h.Silent:
-		return *h, fmt.Errorf("%w: %s; its lease ends by itself in %s at the latest, unless it still reaches a majority", ErrSilent, h.Peer, left(v, h.Deadline))
-	}
-	return *h, nil
-}
-
-func left(v *view.View, until time.Time) time.Duration {
-	return max(0, until.Sub(v.At)).Round(100 * time.Millisecond)
+	}, nil
 }
 
 // join returns the watch of a lock, begun if need be.
@@ -236,9 +154,6 @@ func (b *Board) join(lock string) (*watch, error) {
 	}
 	w := b.watches[lock]
 	if w == nil {
-		if len(b.watches) >= maxWatched {
-			return nil, fmt.Errorf("%d locks are watched at this peer, and that is the limit", maxWatched)
-		}
 		w = &watch{board: b, lock: lock, answers: make(map[algo.PeerName]*answer), changed: make(chan struct{})}
 		w.ctx, w.cancel = context.WithCancel(b.ctx)
 		b.watches[lock] = w

@@ -81,11 +81,12 @@ func (f *fake) Changed(string) <-chan struct{} {
 func (f *fake) Steer(lock string, w node.Demand) (*node.HoldState, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.steered = append(f.steered, w)
-	if f.lost {
+	locks := f.reports[lock].Locks
+	if f.lost || len(locks) == 0 || locks[0].Hold == nil || locks[0].Hold.Token != w.Token {
 		return nil, nil
 	}
-	told := *f.reports[lock].Locks[0].Hold
+	f.steered = append(f.steered, w)
+	told := *locks[0].Hold
 	told.Lease /= 2 // it has changed since it was looked at
 	return &told, nil
 }
@@ -424,69 +425,6 @@ func TestPushed(t *testing.T) {
 		board.Close()
 		if err := board.Watch(t.Context(), "x", nil); err != node.ErrClosed {
 			t.Errorf("a closed board: %v", err)
-		}
-	})
-}
-
-// Steer finds the holder, and says for certain when nobody was told.
-func TestSteer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		all := fakes("a", "b")
-		board := New("a", all["a"], carrier{all["a"]})
-		defer board.Close()
-		want := node.Demand{By: "me", Reason: "because", End: true}
-		if _, err := board.Steer(t.Context(), "x", want); err != ErrNotHeld {
-			t.Errorf("nobody holds it: %v", err)
-		}
-		all["b"].say(held("x", 5, time.Second))
-		if h, err := board.Steer(t.Context(), "x", want); err != nil || h.Token != 5 || h.Peer != "b" || time.Until(h.Deadline) != time.Second/2 {
-			t.Errorf("%+v: %v", h, err)
-		}
-		want.Token = 4
-		if _, err := board.Steer(t.Context(), "x", want); !errors.Is(err, ErrOther) {
-			t.Errorf("another token: %v", err)
-		}
-		if len(all["b"].steered) != 1 || all["b"].steered[0].Token != 5 {
-			t.Errorf("b was told %+v", all["b"].steered)
-		}
-		all["a"].say(held("y", 6, 0))
-		if _, err := board.Steer(t.Context(), "y", node.Demand{By: "me"}); err != nil || len(all["a"].steered) != 1 {
-			t.Errorf("its own: %v", err)
-		}
-		all["b"].lost, want.Token = true, 0
-		if _, err := board.Steer(t.Context(), "x", want); !errors.Is(err, ErrNotHeld) {
-			t.Errorf("who has just left: %v", err)
-		}
-		go board.Watch(t.Context(), "x", func(view.View) error { return nil })
-		synctest.Wait()
-		all["b"].deaf = true // its process has been stopped, and nobody has noticed yet
-		began := time.Now()
-		_, err := board.Steer(t.Context(), "x", want)
-		if err == nil || !strings.Contains(err.Error(), "b, which holds it: no answer within 2s") || errors.Is(err, ErrSilent) || time.Since(began) != steerTime {
-			t.Errorf("who does not answer, after %s: %v", time.Since(began), err)
-		}
-	})
-}
-
-// The locks that are watched at a time are bounded.
-func TestManyWatches(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		all := fakes("a")
-		board := New("a", all["a"], carrier{all["a"]})
-		defer board.Close()
-		var looks sync.WaitGroup
-		defer looks.Wait()
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		for i := range maxWatched {
-			looks.Go(func() { board.Watch(ctx, fmt.Sprint(i), func(view.View) error { return nil }) })
-		}
-		synctest.Wait()
-		if _, err := board.Look(t.Context(), "one more"); err == nil {
-			t.Error("one more is watched")
-		}
-		if _, err := board.Look(t.Context(), "7"); err != nil {
-			t.Error(err)
 		}
 	})
 }

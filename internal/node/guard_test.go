@@ -125,7 +125,7 @@ func TestExtendedWhileItIsLeft(t *testing.T) {
 		wait(ttl / 2)
 		h := l.acquire("x")
 		wait(ttl*3/4 - margin) // the first one's time is over, this one's is not
-		if s := l.node.Status(); len(s.Locks) != 1 || !s.Locks[0].Held || h.Context().Err() != nil {
+		if s := l.node.Status(); len(s.Locks) != 1 || s.Locks[0].Hold == nil || h.Context().Err() != nil {
 			t.Errorf("held %v, the context's cause is %v", s.Locks, context.Cause(h.Context()))
 		}
 		if err := h.Release(); err != nil {

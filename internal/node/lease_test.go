@@ -405,8 +405,8 @@ func TestLeaseStatus(t *testing.T) {
 		wait(ttl / 4)
 		l.acquire("x")
 		s := l.node.Status()
-		if s.Abstains != ttl-ttl/4 || !s.Locks[0].Deadline.Equal(time.Now().Add(ttl)) {
-			t.Errorf("abstains for %v, deadline %v", s.Abstains, s.Locks[0].Deadline)
+		if s.Abstains != ttl-ttl/4 || s.Locks[0].Hold.Lease != ttl {
+			t.Errorf("abstains for %v, lease %v", s.Abstains, s.Locks[0].Hold.Lease)
 		}
 		wait(ttl)
 		if s := l.node.Status(); s.Abstains != 0 {

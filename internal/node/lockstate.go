@@ -12,13 +12,15 @@ import (
 // as durations up to now: they mean the same on every machine.
 type LockState struct {
 	Name    string
-	Hold    *HoldState // of the whole lock; nil if nobody here has it
-	Sharers []HoldState
+	Hold    *HoldState  // of the whole lock; nil if nobody here has it
+	Sharers []HoldState // all of them, so that each can be steered; the algorithm limits their number
 	Waiters []WaiterState
 	More    int // callers here that wait and are not listed
 	// Stamp is the Lamport time of the first waiter's request; 0 if none is open.
 	Stamp    algo.Time
-	WaitsFor []algo.PeerName // the open request: as LockStatus
+	WaitsFor []algo.PeerName // whose messages the open request needs, and who is down
+	// Requested is when the latest request was made. Other peers are not told.
+	Requested time.Time
 	// LentTo is to whom this peer has lent its vote, for LentFor yet; empty if to
 	// nobody. That is a candidate, a holder, or who was the last.
 	LentTo  algo.PeerName
@@ -32,6 +34,7 @@ type HoldState struct {
 	About
 	Token algo.Token
 	For   time.Duration // since it was entered
+	Since time.Time     // when it was entered; other peers are not told
 	Lease time.Duration // what is left of it, at least 1; 0 without one
 	Ended string        // why its caller was told that it has ended; empty if it was not
 }
@@ -47,7 +50,6 @@ const (
 	maxListed     = 1000 // locks
 	maxWaiters    = 100  // waiters of one of them
 	maxAllWaiters = 2000 // of all together
-	maxSharers    = 100  // holders of one lock
 )
 
 // maxWatchers bounds the locks that somebody wanted to hear of, and perhaps does not any
@@ -116,12 +118,12 @@ func (n *Node) lockState(name string, most int) LockState {
 	for _, w := range l.waiters[:min(len(l.waiters), most)] {
 		s.Waiters = append(s.Waiters, WaiterState{About: w.hold.about, For: n.at.Sub(w.hold.since)})
 	}
-	s.More = len(l.waiters) - len(s.Waiters)
+	s.More, s.Requested = len(l.waiters)-len(s.Waiters), l.requested
 	if l.hold != nil {
 		s.Hold = n.holdState(l.hold)
 		return s
 	}
-	for _, h := range l.sharers[:min(len(l.sharers), maxSharers)] {
+	for _, h := range l.sharers {
 		s.Sharers = append(s.Sharers, *n.holdState(h))
 	}
 	if l.open {
@@ -131,7 +133,7 @@ func (n *Node) lockState(name string, most int) LockState {
 }
 
 func (n *Node) holdState(h *Hold) *HoldState {
-	s := &HoldState{About: h.about, Token: h.token, For: n.at.Sub(h.since)}
+	s := &HoldState{About: h.about, Token: h.token, For: n.at.Sub(h.since), Since: h.since}
 	if deadline := n.guard.deadline(h); deadline != algo.Never {
 		s.Lease = time.Duration(max(1, deadline.Sub(n.now)))
 	}

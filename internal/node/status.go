@@ -14,7 +14,8 @@ import (
 // Status is what a node knows at one moment.
 type Status struct {
 	Peers []PeerStatus // the others, sorted by name
-	Locks []LockStatus // those held or wanted here, sorted by name
+	Locks []LockState  // those held or wanted here, sorted by name; waiters are only counted
+	At    time.Time    // the moment from which the durations in Locks count
 	// Abstains is for how long yet this peer grants nothing, because it may have
 	// forgotten what it had granted before it was started again.
 	Abstains time.Duration
@@ -37,19 +38,6 @@ type PeerStatus struct {
 	Suspected   string // why somebody holds it for dead or gone; empty if nobody does
 }
 
-// LockStatus is what a node knows of a lock that somebody here holds or wants.
-type LockStatus struct {
-	Name     string
-	Held     bool
-	Share    algo.Share      // if held: how much of it
-	Token    algo.Token      // if held
-	Label    string          // if held: what its caller says of it; may be empty
-	Since    time.Time       // when it was entered, or asked for
-	Deadline time.Time       // if held: when the lease ends, unless it is renewed; zero without one
-	Waiters  int             // callers here that wait
-	WaitsFor []algo.PeerName // of an open request: whose messages it needs, and who is down
-}
-
 // Status returns what the node knows now.
 func (n *Node) Status() Status {
 	n.mu.Lock()
@@ -57,18 +45,9 @@ func (n *Node) Status() Status {
 	n.endExpired()
 	s := n.standing()
 	for _, name := range slices.Sorted(maps.Keys(n.locks)) {
-		l := n.locks[name]
-		ls := LockStatus{Name: name, Since: l.requested, Waiters: len(l.waiters), WaitsFor: n.missing(l)}
-		for _, h := range l.holds() { // one entry each; the first one has those that wait
-			ls.Label, ls.Share = h.about.Label, h.about.Share
-			ls.Held, ls.Token, ls.Since, ls.Deadline = true, h.token, h.since, wall(n.guard.deadline(h), n.at, n.now)
-			s.Locks = append(s.Locks, ls)
-			ls.Waiters, ls.WaitsFor = 0, nil
-		}
-		if !ls.Held {
-			s.Locks = append(s.Locks, ls)
-		}
+		s.Locks = append(s.Locks, n.lockState(name, 0))
 	}
+	s.At = n.at
 	return s
 }
 

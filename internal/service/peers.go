@@ -19,7 +19,7 @@ import (
 type peers struct {
 	peer   *conch.Peer
 	access *access
-	done   <-chan struct{} // closed when the server ends
+	ctx    context.Context // ends when the server does
 }
 
 // Get implements conchv1connect.PeersHandler.
@@ -38,22 +38,24 @@ func (p *peers) Get(ctx context.Context, r *conchv1.GetPeersRequest) (*conchv1.G
 
 // Watch implements conchv1connect.PeersHandler.
 func (p *peers) Watch(ctx context.Context, _ *conchv1.WatchPeersRequest, stream conchv1connect.PeersWatchServerStream) error {
-	for {
+	ctx, cancel := untilClosed(ctx, p.ctx)
+	defer cancel()
+	return refuse(p.peer.WatchPeers(ctx, func(s conch.Status) error {
 		if err := p.access.checkNamed(ctx); err != nil {
 			return err
 		}
-		changed := p.peer.PeersChanged()
-		s := p.peer.Status()
-		if err := stream.Send(&conchv1.WatchPeersResponse{Roll: roll(&s, p.peer.Ready())}); err != nil {
-			return err
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-p.done:
-			return unavailable()
-		}
+		return stream.Send(&conchv1.WatchPeersResponse{Roll: roll(&s, p.peer.Ready())})
+	}))
+}
+
+// untilClosed returns a context that ends with the call, or with conch.ErrClosed when the
+// server ends.
+func untilClosed(call, server context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(call)
+	stop := context.AfterFunc(server, func() { cancel(conch.ErrClosed) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
 	}
 }
 

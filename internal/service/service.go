@@ -66,7 +66,7 @@ func New(peer *conch.Peer) *Server {
 	s := &Server{sessions: newSessions(peer)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	calls := connect.NewServer()
-	conchv1connect.RegisterPeersHandler(calls, &peers{peer: peer, access: &s.sessions.access, done: s.ctx.Done()})
+	conchv1connect.RegisterPeersHandler(calls, &peers{peer: peer, access: &s.sessions.access, ctx: s.ctx})
 	locks := &locks{sessions: s.sessions, done: s.ctx.Done()}
 	conchv1connect.RegisterLocksHandler(calls, locks)
 	conchv1connect.RegisterViewsHandler(calls, &views{peer: peer, sessions: s.sessions, ctx: s.ctx})

@@ -56,9 +56,8 @@ func (v *views) Watch(ctx context.Context, r *conchv1.WatchViewRequest, stream c
 	if err := v.sessions.access.checkLook(ctx, lock); err != nil { // even if there is nothing to tell yet
 		return err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(v.ctx, func() { cancel(conch.ErrClosed) })()
+	ctx, cancel := untilClosed(ctx, v.ctx)
+	defer cancel()
 	return refuse(v.peer.Watch(ctx, lock, func(seen view.View) error {
 		if err := v.sessions.access.checkLook(ctx, lock); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -18,8 +19,14 @@ import (
 	"github.com/conchlock/conch/internal/transport/wire"
 )
 
-// maxFollowers bounds the reports that a peer gives at a time.
-const maxFollowers = 1024
+const (
+	// maxFollowers bounds the calls of Watch that may last.
+	maxFollowers = 1024
+	// maxVisitors more are served for visitTime. That is enough for a single look, so
+	// watchers cannot hide a peer's locks from an operator.
+	maxVisitors = 1024
+	visitTime   = 2 * time.Second
+)
 
 // Views carries what peers tell each other about locks. It is at the address of the links,
 // but over connections of its own: nothing of it can hold up a lock. It implements
@@ -85,10 +92,21 @@ func (s viewsServer) Watch(r *wire.WatchRequest, stream wire.Views_WatchServer) 
 		return err
 	}
 	defer s.followers.Add(-1)
-	if s.followers.Add(1) > maxFollowers {
-		return status.Errorf(codes.ResourceExhausted, "%d look at its locks, and that is the limit", maxFollowers)
+	ctx := stream.Context()
+	var full error
+	if n := s.followers.Add(1); n > maxFollowers {
+		full = status.Errorf(codes.ResourceExhausted, "%d look at its locks, and that is the limit", maxFollowers)
+		if n > maxFollowers+maxVisitors {
+			return full
+		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, visitTime)
+		defer cancel()
 	}
-	err = board.Follow(stream.Context(), local, r.GetLock(), func(r board.Report) error { return stream.Send(encodeReport(&r)) })
+	err = board.Follow(ctx, local, r.GetLock(), func(r board.Report) error { return stream.Send(encodeReport(&r)) })
+	if full != nil {
+		return full
+	}
 	return status.FromContextError(err).Err()
 }
 

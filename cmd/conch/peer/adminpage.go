@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"context"
 	"net/http"
 
 	"github.com/conchlock/conch"
@@ -16,26 +15,6 @@ const pagePath = "/ui/"
 func pageHandler(peer *conch.Peer) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /", page.Handler(page.Config{Live: true}))
-	mux.Handle("GET /api/live", live.Handler(own{peer}))
+	mux.Handle("GET /api/live", live.Handler(peer))
 	return http.StripPrefix("/ui", mux)
-}
-
-// own is the peer in this process, as a client of it would be.
-type own struct{ *conch.Peer }
-
-// WatchPeers implements live.Source.
-func (p own) WatchPeers(ctx context.Context, tell func(conch.Status) error) error {
-	for {
-		changed := p.PeersChanged()
-		if err := tell(p.Status()); err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-p.Done():
-			return p.Err()
-		case <-changed:
-		}
-	}
 }

@@ -16,13 +16,8 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// Source gives mutexes.
-type Source interface {
-	Mutex(name string) *conch.Mutex
-	RWMutex(name string) *conch.RWMutex
-	Semaphore(name string, n int) *conch.Semaphore
-	Close() error
-}
+// Source is a peer or a client.
+type Source = conch.Locks
 
 // Suite runs over sources that make makes: so many, whose mutexes of one name are
 // one lock. They are closed with the test.
@@ -55,6 +50,8 @@ func suite(t *testing.T, make func(t *testing.T, n int) []Source, within func(*t
 		{"once", 3, once},
 		{"notes", 3, notes},
 		{"readers", 3, readers},
+		{"many readers", 2, manyReaders},
+		{"looks among waiters", 2, looksAmongWaiters},
 		{"semaphore", 2, semaphore},
 		{"waits for itself", 1, itself},
 	} {

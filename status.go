@@ -1,0 +1,137 @@
+package conch
+
+import (
+	"context"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/node"
+)
+
+// PeersChanged returns a channel that is closed as soon as the information about peers
+// in Status changes.
+func (p *Peer) PeersChanged() <-chan struct{} { return p.node.PeersChanged() }
+
+// Status is what a peer knows at one moment.
+type Status struct {
+	Name        string        `json:"name"`
+	Listen      string        `json:"listen"`           // the address it listens on
+	Addr        string        `json:"addr"`             // the address at which the others reach it
+	Gossip      string        `json:"gossip,omitempty"` // the address that it uses for discovery, if peers find each other
+	Voter       bool          `json:"voter"`            // its vote counts in quorums
+	Cluster     string        `json:"cluster"`
+	Algorithm   string        `json:"algorithm"`
+	TTL         time.Duration `json:"ttl"`         // as in Config, in nanoseconds
+	Incarnation uint64        `json:"incarnation"` // larger at each of its starts
+	Since       time.Time     `json:"since"`       // when it started
+	Peers       []PeerStatus  `json:"peers"`       // the others, sorted by name
+	Locks       []LockStatus  `json:"locks"`       // those held or waited for at this peer, sorted by name
+	// Abstains is how much longer this peer grants no votes, in nanoseconds. After a
+	// start that did not follow a Close, the peer may have forgotten which votes it had
+	// granted, so it waits until they have expired.
+	Abstains time.Duration `json:"abstains"`
+	// CertificateEnds is until when this peer's certificate is valid. It is zero without
+	// TLS.
+	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
+}
+
+// PeerStatus is what a peer knows about another peer.
+type PeerStatus struct {
+	Name        string    `json:"name"`
+	Addr        string    `json:"addr"`        // the address used to reach it; empty if not known yet
+	Voter       bool      `json:"voter"`       // its vote counts in quorums
+	Incarnation uint64    `json:"incarnation"` // larger at each of its starts; 0 before the first contact
+	Up          bool      `json:"up"`          // messages can be exchanged both ways
+	Since       time.Time `json:"since"`       // when Up last changed
+	Reason      string    `json:"reason"`      // why it is down
+	// RoundTrip is the most recently measured round-trip time, or 0 if it has not been
+	// measured.
+	RoundTrip time.Duration `json:"round_trip"`
+	// Suspected is why discovery considers the peer dead or gone. It is empty if
+	// discovery does not, or if there is none. It is only a hint: Up is what counts.
+	Suspected string `json:"suspected,omitempty"`
+	// CertificateEnds is until when the certificate is valid that the peer has shown. It is
+	// zero if the connection to it is not encrypted.
+	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
+}
+
+// LockStatus is what a peer knows about a lock that is held or waited for at this peer. If
+// several callers at this peer share the lock, each of them has a LockStatus.
+type LockStatus struct {
+	Name     string    `json:"name"`
+	Held     bool      `json:"held"`              // by a caller at this peer
+	Token    Token     `json:"token"`             // if held
+	Label    string    `json:"label,omitempty"`   // if held: the text given to WithLabel
+	Since    time.Time `json:"since"`             // when it was acquired or, if it is not held, requested
+	Deadline time.Time `json:"deadline,omitzero"` // if held: see Hold.Deadline
+	Waiters  int       `json:"waiters"`
+	WaitsFor []string  `json:"waits_for"` // peers that still have to answer, and peers that are down
+}
+
+func (p *Peer) voter(name string) bool { return p.identity.Votes(algo.PeerName(name)) > 0 }
+
+// Status returns what this peer knows now. It does not contact other peers.
+func (p *Peer) Status() Status { return p.status(p.node.Status()) }
+
+// WatchPeers calls tell with the Status of the peer, without its locks, and again
+// whenever the information about peers in it changes. It returns as Watch does.
+func (p *Peer) WatchPeers(ctx context.Context, tell func(Status) error) error {
+	for p.Err() == nil {
+		changed := p.PeersChanged()
+		if err := tell(p.status(p.node.Standing())); err != nil {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-p.Done():
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return p.Err()
+}
+
+// status adds the peer's configuration and connections to the status of its node.
+func (p *Peer) status(now node.Status) Status {
+	s := Status{Name: p.Name(), Listen: p.listen, Addr: p.advertise, Voter: p.voter(p.Name()), Cluster: p.identity.Cluster, Algorithm: p.identity.Algorithm, TTL: p.identity.TTL, Incarnation: uint64(p.incarnation), Since: p.since}
+	if p.search != nil {
+		s.Gossip = p.search.Addr()
+	}
+	s.Abstains, s.CertificateEnds = now.Abstains, p.links.OwnCertificateEnds()
+	for _, o := range now.Peers {
+		s.Peers = append(s.Peers, PeerStatus{
+			Name: string(o.Name), Addr: p.links.Located(o.Name), Voter: p.voter(string(o.Name)), Incarnation: uint64(o.Incarnation),
+			Up: o.Up, Since: o.Since, Reason: o.Reason, RoundTrip: p.links.RoundTrip(o.Name), Suspected: o.Suspected,
+			CertificateEnds: p.links.CertificateEnds(o.Name),
+		})
+	}
+	for i := range now.Locks {
+		s.Locks = append(s.Locks, lockStatuses(&now.Locks[i], now.At)...)
+	}
+	return s
+}
+
+// lockStatuses returns an entry for each holder of a lock, or a single entry if it has
+// none. The first entry describes the waiters.
+func lockStatuses(l *node.LockState, at time.Time) []LockStatus {
+	holds := l.Sharers
+	if l.Hold != nil {
+		holds = []node.HoldState{*l.Hold}
+	}
+	var list []LockStatus
+	for _, h := range holds {
+		s := LockStatus{Name: l.Name, Held: true, Token: Token(h.Token), Label: h.Label, Since: h.Since}
+		if h.Lease > 0 {
+			s.Deadline = at.Add(h.Lease)
+		}
+		list = append(list, s)
+	}
+	if list == nil {
+		list = []LockStatus{{Name: l.Name, Since: l.Requested}}
+	}
+	list[0].Waiters = len(l.Waiters) + l.More
+	for _, peer := range l.WaitsFor {
+		list[0].WaitsFor = append(list[0].WaitsFor, string(peer))
+	}
+	return list
+}
