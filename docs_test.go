@@ -130,3 +130,19 @@ func goTool(t *testing.T, verb, code string) (out string, err error) {
 	text, err := exec.Command("go", verb, "-overlay", overlay, "./internal/page").CombinedOutput()
 	return string(text), err
 }
+
+// The test in docs/testing.md is the one that runs in examples/testing.
+func TestTestingPage(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("docs/testing.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	example, err := os.ReadFile("examples/testing/reports_test.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if block := goBlock.FindStringSubmatch(string(page)); block == nil || !strings.Contains(string(example), block[1]) {
+		t.Error("the code in docs/testing.md differs from examples/testing/reports_test.go")
+	}
+}
