@@ -2,18 +2,24 @@ package relay
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/conchlock/conch/algo"
 )
 
-// candidate is this peer's part in asking.
+// candidate is this peer's part in asking (rules 8 to 10).
 type candidate struct {
+	*scope
 	own     algo.Stamp   // its open request; zero: none
+	wants   algo.Share   // how much own takes
+	joined  []joined     // the callers that wait with own
 	ballots []ballot     // for own, by peer; nil if none has come
+	sharers sharerList   // those that the votes for own have named
 	refresh algo.Instant // when to send own again
 	told    bool         // own has been sent
+	first   bool         // own brought the token here, and goes first
 	won     Term         // the last term it won
+	passed  algo.Instant // when this peer has passed the token on; 0: it has not, or has it again
+	heir    int          // to whom it has passed it
 }
 
 // ballot is a vote as its candidate sees it.
@@ -24,213 +30,193 @@ type ballot struct {
 	memo     *Recall
 }
 
-// acquire opens a request, or enters at once with a token that rests here
-// (rule 14).
-func (l *lock) acquire(share algo.Share) {
-	if l.inside || !l.own.IsZero() {
-		panic(fmt.Sprintf("relay: %s acquires %q twice", l.self, l.name))
-	}
-	if share != (algo.Share{}) {
-		l.sharing().wants = share
-	}
-	if l.owns && l.lowest() < 0 && !l.starves() && l.mayEnter() && l.fits() {
-		l.enter(whyRested)
-		return
-	}
-	l.ask(false)
+// joined is a caller of this peer that waits with the open request.
+type joined struct {
+	share algo.Share
+	stamp algo.Stamp // as if it had asked by itself
+}
+
+// passTime is for how long a token that was passed on is surely on its way, or with the peer that
+// it went to (rule 13).
+const passTime algo.Duration = 100_000 // ns
+
+// waits reports whether a request is open.
+func (c *candidate) waits() bool { return !c.own.IsZero() }
+
+// stamp returns the stamp of a request that is made now.
+func (c *candidate) stamp() algo.Stamp {
+	return algo.Stamp{Time: c.time, Peer: c.self, Incarnation: c.incarnation}
 }
 
 // ask opens a request with a new stamp and tells everybody.
-func (l *lock) ask(upkeep bool) {
-	l.own = algo.Stamp{Time: l.time, Peer: l.self, Incarnation: l.incarnation}
-	l.ballots, l.told = nil, false
-	l.callAgain("")
-	l.tellAll(upkeep)
+func (c *candidate) ask(upkeep bool) {
+	c.own, c.ballots, c.told = c.stamp(), nil, false
+	c.tellAll(upkeep)
+}
+
+// join lets another caller wait with the open request (rule 40).
+func (c *candidate) join(share algo.Share) {
+	if c.waits() {
+		c.joined = append(c.joined, joined{share, c.stamp()})
+	}
 }
 
 // tellAll sends the open request to every peer, itself included. A candidate that
 // cannot win keeps still, and is forgotten (rule 18).
-func (l *lock) tellAll(upkeep bool) {
-	l.refresh = l.now.Add(l.ttl / 4)
-	if !l.reachesMajority() {
+func (c *candidate) tellAll(upkeep bool) {
+	c.refresh = c.now.Add(c.ttl / 4)
+	if !c.canWin() {
 		return
 	}
-	l.told = true
-	var m algo.Message = Request{Stamp: l.own, Now: l.now, Share: l.wants()} // one piece of memory for all
-	passed := l.passed != 0 && l.now.Sub(l.passed) < passTime
-	for i := range l.names {
-		if l.peers[i].up || !upkeep { // what else is sent to a peer that is down would only pile up
-			l.post(i, algo.Output{Message: m, Upkeep: upkeep, Late: passed && i != l.heir, Why: whyAsks})
+	c.told = true
+	var m algo.Message = Request{Stamp: c.own, Now: c.now, Share: c.wants} // one piece of memory for all
+	passed := c.passed != 0 && c.now.Sub(c.passed) < passTime
+	for i := range c.names {
+		if c.reaches(i) || !upkeep { // what else is sent to a peer that is down would only pile up
+			c.post(i, algo.Output{Message: m, Upkeep: upkeep, Late: passed && i != c.heir, Why: whyAsks})
 		}
 	}
 }
 
-// reachesMajority says that links to a majority of voters are up.
-func (p *Process) reachesMajority() bool {
-	up := 0
-	for _, v := range p.voters {
-		if p.peers[v].up {
-			up++
-		}
-	}
-	return up >= p.quorum
-}
+// canWin reports whether the links to a majority of the voters are up.
+func (c *candidate) canWin() bool { return c.voters.majority(c.reaches) }
 
 // linked tells a peer whose link is new, or up again; or everybody, if there are
 // enough of them now.
-func (l *lock) linked(i int) {
+func (c *candidate) linked(i int) {
 	switch {
-	case l.own.IsZero():
-	case !l.told:
-		l.tellAll(false)
-	case l.reachesMajority():
-		l.sendAs(i, Request{Stamp: l.own, Now: l.now, Share: l.wants()}, true, whyRefresh)
+	case !c.waits():
+	case !c.told:
+		c.tellAll(false)
+	case c.canWin():
+		c.upkeep(i, Request{Stamp: c.own, Now: c.now, Share: c.wants}, whyRefresh)
 	}
 }
 
 // unlinked notes that a link is down: all shall hear the request again when it can
 // win again.
-func (l *lock) unlinked() {
-	if !l.reachesMajority() {
-		l.told = false
+func (c *candidate) unlinked() {
+	if !c.canWin() {
+		c.told = false
 	}
 }
 
-// lookCandidate refreshes the open request, for those who forget it after a TTL.
-func (l *lock) lookCandidate() {
-	if !l.own.IsZero() && l.refresh <= l.now {
-		l.tellAll(l.told)
+// repeat refreshes the open request when that is due, since peers forget it after a TTL.
+func (c *candidate) repeat() {
+	if c.waits() && c.refresh <= c.now {
+		c.tellAll(c.told)
 	}
 }
 
 // receiveVote counts a vote for the open request (rule 9).
-func (l *lock) receiveVote(from int, m Vote) {
-	switch {
-	case !l.mayAnswer(m.Term) || !slices.Contains(l.voters, from):
-		return
-	case m.Term != l.own:
-		l.send(from, Cancel{Stamp: m.Term}, whyEnded)
+func (c *candidate) receiveVote(from int, m Vote) {
+	if !c.accept(from, m.Term) {
 		return
 	}
-	if l.ballots == nil {
-		l.ballots = make([]ballot, len(l.names))
+	if c.ballots == nil {
+		c.ballots = make([]ballot, len(c.names))
 	}
-	l.ballots[from] = ballot{offer: m.Offer, ceiling: m.Ceiling, deadline: l.deadlineOf(m.Lease), memo: l.heard(from, m.Memo)}
-	if len(m.Inside) > 0 {
-		l.sharing().told = l.add(l.shares.told, m.Inside)
-	}
+	c.ballots[from] = ballot{offer: m.Offer, ceiling: m.Ceiling, deadline: c.deadlineOf(m.Lease), memo: c.heard(from, m.Memo)}
+	c.sharers.merge(c.Process, m.Inside...)
 }
 
 // receiveInquire gives a vote back (rule 9): first it stops counting.
-func (l *lock) receiveInquire(from int, m Inquire) {
-	switch {
-	case !l.mayAnswer(m.Term) || !slices.Contains(l.voters, from):
-		return
-	case m.Term != l.own:
-		l.send(from, Cancel{Stamp: m.Term}, whyEnded)
+func (c *candidate) receiveInquire(from int, m Inquire) {
+	if !c.accept(from, m.Term) {
 		return
 	}
-	if l.ballots != nil {
-		l.ballots[from] = ballot{}
+	if c.ballots != nil {
+		c.ballots[from] = ballot{}
 	}
-	l.send(from, Yield(m), whyYield)
+	c.send(from, Yield(m), whyYield)
+}
+
+// accept reports whether a voter's message is about the open request. For a request that
+// has ended, it answers CANCEL (rule 9).
+func (c *candidate) accept(from int, t Term) bool {
+	if !c.mayAnswer(t) || !c.voters.contains(from) {
+		return false
+	}
+	if t != c.own {
+		c.send(from, Cancel{Stamp: t}, whyEnded)
+	}
+	return t == c.own
 }
 
 // mayAnswer says that a request is this incarnation's, and above the last that
 // won: any other may be a term that lives on in other hands (rule 9).
-func (l *lock) mayAnswer(t Term) bool {
-	return t.Peer == l.self && t.Incarnation == l.incarnation && t.Compare(l.won) > 0
+func (c *candidate) mayAnswer(t Term) bool {
+	return t.Peer == c.self && t.Incarnation == c.incarnation && t.Compare(c.won) > 0
 }
 
-// win makes the token of a new term, if a majority supports it now (rule 8).
-func (l *lock) win() bool {
-	if l.own.IsZero() || l.owns || l.ballots == nil {
-		return false
-	}
-	ceilings, deadlines := make([]algo.Token, 0, few), make([]algo.Instant, 0, few)
-	var offer algo.Token
-	for _, b := range l.ballots {
-		if b.deadline > l.now {
-			ceilings, deadlines, offer = append(ceilings, b.ceiling), append(deadlines, b.deadline), max(offer, b.offer)
-		}
-	}
-	if len(deadlines) < l.quorum {
-		return false
-	}
-	l.won = l.own
-	l.take(l.own, offer-1, largest(ceilings, l.quorum), largest(deadlines, l.quorum))
-	for i, b := range l.ballots {
-		l.support[i] = support{ceiling: b.ceiling, deadline: b.deadline}
-	}
-	l.remember(l.ballots)
-	l.ballots = nil
-	if l.shares != nil {
-		l.admit(l.shares.told) // rule 31: of all votes, more than is needed
-		l.shares.told = nil
-	}
-	return true
+// hasVote reports whether the open request has a live vote of that voter.
+func (c *candidate) hasVote(voter int) bool {
+	return c.ballots != nil && c.ballots[voter].deadline > c.now
 }
 
-// end ends the open request because this peer has entered (rule 10): if another
+// live returns a voter's ballot if it still counts, and the zero ballot otherwise.
+func (c *candidate) live(voter int) ballot {
+	if !c.hasVote(voter) {
+		return ballot{}
+	}
+	return c.ballots[voter]
+}
+
+// entered ends the open request because this peer has entered (rule 10): if another
 // term's token served it, the voters whose votes it has get them back.
-func (l *lock) end() {
-	own := l.own
-	if own.IsZero() {
+func (c *candidate) entered() {
+	if !c.waits() {
 		return
 	}
-	l.close()
-	if own == l.won {
-		return
-	}
-	for i, b := range l.ballots {
+	own, ballots := c.own, c.ballots
+	c.close()
+	for i, b := range ballots { // A winner has none.
 		if b.deadline != 0 {
-			l.send(i, Cancel{Stamp: own}, whyServed)
+			c.send(i, Cancel{Stamp: own}, whyServed)
 		}
 	}
-	l.ballots = nil
 }
 
 // cancel gives the open request up (rule 10). If it has won, the token goes on
 // from here as from an owner that just left.
-func (l *lock) cancel() {
-	own := l.own
-	if own.IsZero() {
-		panic(fmt.Sprintf("relay: %s cancels %q, which it has not asked for", l.self, l.name))
+func (c *candidate) cancel() {
+	own := c.own
+	if !c.waits() {
+		panic(fmt.Sprintf("relay: %s cancels %q, which it has not asked for", c.self, c.name))
 	}
-	l.close()
-	l.ballots = nil
-	if own == l.won {
+	c.close()
+	if own == c.won {
 		return
 	}
-	for i := range l.names {
-		l.send(i, Cancel{Stamp: own}, whyCancel)
+	for i := range c.names {
+		c.send(i, Cancel{Stamp: own}, whyCancel)
+	}
+}
+
+// askAgain gives a winner that has lost its token a new stamp, so that no term is won
+// twice (rule 10).
+func (c *candidate) askAgain() {
+	if c.waits() && c.own == c.won {
+		c.close()
+		c.ask(true)
 	}
 }
 
 // close marks the open request as ended (rule 17).
-func (l *lock) close() {
-	l.serve(l.own)
-	l.own, l.first = algo.Stamp{}, false
+func (c *candidate) close() {
+	c.queue.serve(c.own)
+	c.own, c.ballots, c.first = algo.Stamp{}, nil, false
 }
 
-// waitsFor says who can bring the open request further: whoever has the token,
-// if this peer's voter knows; else the voters that have not voted for it.
-func (l *lock) waitsFor() []algo.PeerName {
-	if v := l.vote; !l.owns && !v.term.IsZero() && v.owner >= 0 && v.owner != l.me {
-		return []algo.PeerName{l.names[v.owner]}
+// tidy drops what belonged to a request that has ended.
+func (c *candidate) tidy() {
+	if !c.waits() {
+		c.sharers, c.joined, c.wants = nil, nil, algo.Share{}
 	}
-	if l.owns && l.shares != nil && !l.fits() {
-		return l.sharersInTheWay()
+}
+
+func (c *candidate) setAlarm(a *alarm) {
+	if c.waits() {
+		a.set(c.refresh)
 	}
-	var waits []algo.PeerName
-	for _, i := range l.voters {
-		voted := l.ballots != nil && l.ballots[i].deadline > l.now
-		if l.owns {
-			voted = l.support[i].deadline.Sub(l.now) >= l.ttl/2
-		}
-		if i != l.me && !voted {
-			waits = append(waits, l.names[i])
-		}
-	}
-	return slices.Clip(waits)
 }

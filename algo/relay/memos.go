@@ -115,27 +115,19 @@ func (p *Process) fetch() {
 		return
 	}
 	p.asks = true
-	wholes, blanks := 0, 0
 	for _, v := range p.voters {
-		o := &p.peers[v]
-		switch {
-		case v == p.me:
-			continue
-		case o.said == whole:
-			wholes++
-		case o.said == blank:
-			blanks++
-		}
-		if o.incarnation != 0 && !o.forgets && !o.asked {
+		if o := &p.peers[v]; v != p.me && o.incarnation != 0 && !o.forgets && !o.asked {
 			o.asked = true
 			p.tell(v, Fetch{}, whyFetches)
 		}
 	}
+	enough := p.voters.inEveryMajority(func(v int) bool { return p.peers[v].said == whole })
+	answered := p.voters.all(func(v int) bool { return v == p.me || p.peers[v].said != silent })
 	switch {
-	case wholes > len(p.voters)-p.quorum || wholes+blanks == len(p.voters)-1 && p.again:
+	case enough || answered && p.again:
 		p.ends = true
 		p.out = append(p.out, algo.Output{Kind: algo.Store})
-	case wholes+blanks == len(p.voters)-1:
+	case answered:
 		p.again = true
 		for _, v := range p.voters { // all those that were blank have to be so at one moment
 			if o := &p.peers[v]; o.said == blank {
@@ -160,7 +152,7 @@ func (p *Process) receiveFetch(from int, m Fetch) {
 // receiveMemos stores what another voter has.
 func (p *Process) receiveMemos(from int, m Memos) {
 	o := &p.peers[from]
-	if !p.blank || p.stopped || !slices.Contains(p.voters, from) {
+	if !p.blank || p.stopped || !p.voters.contains(from) {
 		return
 	}
 	for i := range m.List {

@@ -25,6 +25,18 @@ func (p *Process) index(name algo.PeerName) int {
 	return -1
 }
 
+// reaches reports whether the link to a peer is up.
+func (p *Process) reaches(i int) bool { return p.peers[i].up }
+
+// gone says that a request is an earlier incarnation's.
+func (p *Process) gone(s algo.Stamp) bool {
+	i := p.index(s.Peer)
+	if i < 0 {
+		return !p.open // else somebody whom only voters have found yet
+	}
+	return s.Incarnation < p.peers[i].incarnation
+}
+
 // link takes note of what happened to the link to a peer.
 func (p *Process) link(in algo.Input) {
 	i := p.index(in.From)
@@ -48,7 +60,9 @@ func (p *Process) link(in algo.Input) {
 		p.begin()
 	}
 	for _, l := range p.sorted() {
-		l.met, l.new = i, !again
+		if in.Kind == algo.Contact && !again {
+			l.dropOld(i) // before a vote or a claim of it is granted
+		}
 		l.step(in)
 	}
 }
@@ -61,7 +75,7 @@ func (p *Process) join(name algo.PeerName) int {
 		p.names = append(slices.Clip(p.names), "") // clones share it
 		p.peers = append(p.peers, peer{})
 		for _, l := range p.locks {
-			l.waiting = append(l.waiting, request{})
+			l.queue.waiting = append(l.queue.waiting, request{})
 		}
 	}
 	p.place(name, i)
@@ -72,12 +86,12 @@ func (p *Process) join(name algo.PeerName) int {
 // was lent ends by that (rule 19): the news may be false.
 func (p *Process) leave(in algo.Input) {
 	i := p.index(in.From)
-	if i < 0 || i == p.me || slices.Contains(p.voters, i) {
+	if i < 0 || i == p.me || p.voters.contains(i) {
 		return
 	}
 	p.peers[i] = peer{} // so that nothing is sent to it
 	for _, l := range p.sorted() {
-		l.met = i
+		l.dropOld(i)
 		l.step(in)
 	}
 	p.place("", i)

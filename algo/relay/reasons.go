@@ -17,6 +17,8 @@ var (
 	whyCancel       = algo.Reason{Text: "it gives up"}
 	whyRested       = algo.Reason{Text: "has the token since it was last inside, and nobody waits"}
 	whyTurn         = algo.Reason{Text: "has the token, with a lease that a majority stands for"}
+	whyTogether     = algo.Reason{Text: "waited with a request of its peer that has just entered, and there is room"}
+	whyStored       = algo.Reason{Text: "has the memo on disk"}
 	whyRenew        = algo.Reason{Text: "has the token and asks for a longer lease"}
 	whyRenewAgain   = algo.Reason{Text: "has the token, and asks whether its term still lasts: there is a new link"}
 	whyRenewed      = algo.Reason{Text: "supports the term for longer"}

@@ -6,9 +6,16 @@
 // lost, the lease ends and the next term begins, with higher numbers.
 //
 // docs/algorithms/relay.md is the specification; comments cite its rules by
-// number. Each peer plays up to three parts in a lock, a file each: voter (rules
-// 1 to 7), candidate (8 to 10) and owner of the token (11 to 16). What they share
-// is in lock.go (rule 17).
+// number. A lock (lock.go) gives each input to its parts, which have a type each:
+//
+//	queue      the requests that a peer knows (rule 17)
+//	voter      lends terms (rules 1 to 7); its ledger has the sharers that it lets stay
+//	candidate  asks for a term (rules 8 to 10)
+//	owner      has the token (rules 11 to 16), and with it the room of the sharers and
+//	           the register of the memo
+//	stays      the peer's own holds that share the lock (rule 30)
+//
+// Type quorum counts voters for all of them.
 package relay
 
 import (
@@ -50,8 +57,7 @@ type Process struct {
 	names       []algo.PeerName       // all peers; elsewhere peers are indices into this. Empty where one has left
 	places      map[algo.PeerName]int // where each is in names; never changed, but replaced
 	me          int
-	voters      []int         // sorted
-	quorum      int           // a majority of the voters
+	voters      quorum
 	votes       bool          // this peer is a voter
 	ttl, rests  algo.Duration // how long a token that nobody wants is kept
 	drift       int64
@@ -103,13 +109,14 @@ func New(s algo.Setup) algo.Process {
 		p.voters = append(p.voters, p.index(v))
 	}
 	slices.Sort(p.voters)
-	p.quorum = len(p.voters)/2 + 1
-	p.votes = slices.Contains(p.voters, p.me)
+	p.votes = p.voters.contains(p.me)
 	if !s.Kept {
 		p.abstains = s.Now.Add(max(s.Bound, p.ttl+p.slack(p.ttl))) // rule 7
 	}
 	for _, promise := range s.Promises {
-		p.restore(promise)
+		l := p.lock(promise.Lock)
+		l.voter.restore(promise)
+		l.schedule()
 	}
 	p.begin() // at once, if alone
 	return p
@@ -160,9 +167,7 @@ func (p *Process) receive(from int, in algo.Input) {
 	case Memos:
 		p.receiveMemos(from, m)
 	default:
-		l := p.lock(in.Lock)
-		l.from = from
-		l.step(in)
+		p.lock(in.Lock).step(in)
 	}
 }
 
@@ -183,56 +188,15 @@ func (p *Process) Promises() (list []algo.Promise, all bool) {
 		return nil, false
 	}
 	for _, l := range p.sorted() {
-		m := algo.Promise{Lock: l.name}
-		if v := l.vote; !v.term.IsZero() {
-			m.Term, m.Ballot, m.Ceiling, m.Expiry = v.term, v.ballot, v.ceiling, v.expiry
-		}
-		if l.promiseShares(&m); !m.Term.IsZero() || len(m.Sharers) > 0 {
+		if m := l.voter.promises(); !m.Term.IsZero() || len(m.Sharers) > 0 {
 			list = append(list, m)
 		}
 	}
 	return list, true
 }
 
-// restore takes over a promise of the last incarnation.
-func (p *Process) restore(m algo.Promise) {
-	p.ballot = max(p.ballot, m.Ballot)
-	l := p.lock(m.Lock)
-	if m.Expiry > p.now { // else its ceiling is not above the floor
-		l.vote = vote{term: m.Term, ballot: m.Ballot, ceiling: m.Ceiling, expiry: m.Expiry, owner: p.index(m.Term.Peer)}
-	}
-	l.restoreShares(m)
-	l.schedule()
-}
-
-// Abstains says until when this peer grants nothing.
-func (p *Process) Abstains() algo.Instant {
-	if !p.votes {
-		return 0
-	}
-	return p.abstains
-}
-
-// Lent says to whom this voter has lent its vote for a lock, a candidate or whoever had
-// the token last, and until when; empty if to nobody.
-func (p *Process) Lent(lock string) (algo.PeerName, algo.Instant) {
-	l := p.locks[lock]
-	if l == nil || l.vote.term.IsZero() || l.vote.owner < 0 {
-		return "", 0
-	}
-	return p.names[l.vote.owner], l.vote.expiry
-}
-
-// Lends lists the locks for which it has lent its vote, in no order.
-func (p *Process) Lends() []string {
-	var list []string
-	for name, l := range p.locks {
-		if !l.vote.term.IsZero() {
-			list = append(list, name)
-		}
-	}
-	return list
-}
+// grants reports whether this peer votes now (rule 7).
+func (p *Process) grants() bool { return p.votes && !p.stopped && p.now >= p.abstains }
 
 // Wake implements algo.Process.
 func (p *Process) Wake() algo.Instant {
@@ -246,28 +210,14 @@ func (p *Process) Wake() algo.Instant {
 	return at
 }
 
-// WaitsFor implements algo.Process.
-func (p *Process) WaitsFor(name string) []algo.PeerName {
-	l := p.locks[name]
-	if l == nil || l.own.IsZero() {
-		return nil
-	}
-	return l.waitsFor()
-}
-
 // lock returns the lock of that name, made if need be.
 func (p *Process) lock(name string) *lock {
 	l := p.locks[name]
 	if l == nil {
-		l = &lock{
-			Process: p,
-			name:    name,
-			voter:   voter{base: p.folded},
-			waiting: make([]request, len(p.names)),
-			place:   -1,
-			met:     -1,
-		}
-		l.won = algo.Stamp{Time: max(p.time, 1) - 1, Peer: p.self, Incarnation: p.incarnation} // section 6
+		l = &lock{scope: scope{name: name}, voter: voter{base: p.folded}, place: -1}
+		l.connect(p)
+		l.queue.waiting = make([]request, len(p.names))
+		l.candidate.won = algo.Stamp{Time: max(p.time, 1) - 1, Peer: p.self, Incarnation: p.incarnation} // section 6
 		p.locks[name] = l
 	}
 	return l
@@ -275,7 +225,7 @@ func (p *Process) lock(name string) *lock {
 
 // forget drops a lock and keeps what must not be forgotten (section 6).
 func (p *Process) forget(l *lock) {
-	p.folded = max(p.folded, l.base)
+	p.folded = max(p.folded, l.voter.base)
 	p.wakes.remove(l)
 	delete(p.locks, l.name)
 }

@@ -6,173 +6,111 @@ import (
 	"github.com/conchlock/conch/algo"
 )
 
-// All that share a lock are named in one message. So there are at most maxInside of them, and a
-// voter remembers at most maxKnown: with those that have left without a word.
-const (
-	maxInside = 1000
-	maxKnown  = 2000
-)
-
-// admit takes note of who may be inside, as the token or the votes that have won it say.
-// What has ended at this peer is struck out.
-func (l *lock) admit(list []sharer) {
-	if len(list) == 0 && l.shares == nil {
-		return
-	}
-	l.sharing().inside = slices.DeleteFunc(list, func(s sharer) bool {
-		return s.Peer == l.self && l.hasLeft(s.Number, s.Incarnation)
-	})
-}
-
-// fits reports whether there is room for the open request (rule 28).
-func (l *lock) fits() bool {
-	s := l.shares
-	if s == nil {
-		return true
-	}
-	s.inside = slices.DeleteFunc(s.inside, l.isOut)
-	if len(s.inside) == 0 {
-		return true
-	}
-	taken := uint64(s.wants.Take)
-	for i := range s.inside {
-		if s.inside[i].Share.Of != s.wants.Of {
-			return false
-		}
-		taken += uint64(s.inside[i].Share.Take)
-	}
-	return taken <= uint64(s.wants.Of) && len(s.inside) < maxInside // the zero Share has no room beside anybody
+// room is the owner's list of the sharers that may be inside (rules 28, 29 and 32). It
+// travels with the token.
+type room struct {
+	*scope
+	sharerList
 }
 
 // isOut reports that a sharer has no time left, and that a majority of voters has said so
 // since then: it may have renewed there. The word of a voter counts as long as its vote lasts,
 // since it may let the sharer stay again after that (rule 32).
-func (l *lock) isOut(s sharer) bool {
-	said := 0
-	for _, until := range s.denied {
-		if until > l.now {
-			said++
-		}
-	}
-	return s.Until <= l.now && said >= l.quorum
+func (r *room) isOut(s sharer) bool {
+	return s.Until <= r.now && r.voters.majority(func(v int) bool { return s.denied != nil && s.denied[v] > r.now })
 }
 
-// mustNotGet reports that a peer must not get the token now: its version does not know that
-// others may be inside (rule 37).
-func (l *lock) mustNotGet(i int) bool {
-	if l.shares == nil || !l.peers[i].forgets {
+// sweep forgets the sharers that are out.
+func (r *room) sweep() { r.sharerList = slices.DeleteFunc(r.sharerList, r.isOut) }
+
+func (r *room) empty() bool { return len(r.sharerList) == 0 }
+
+// taken returns the number of parts that the sharers take together.
+func (r *room) taken() (parts uint64) {
+	for i := range r.sharerList {
+		parts += uint64(r.sharerList[i].Share.Take)
+	}
+	return parts
+}
+
+// fits reports whether there is room for a share (rule 28). The whole lock fits only into
+// an empty room.
+func (r *room) fits(wants algo.Share) bool {
+	if r.empty() {
+		return true
+	}
+	if slices.ContainsFunc(r.sharerList, func(s sharer) bool { return s.Share.Of != wants.Of }) {
 		return false
 	}
-	l.shares.inside = slices.DeleteFunc(l.shares.inside, l.isOut)
-	return len(l.shares.inside) > 0
+	return r.taken()+uint64(wants.Take) <= uint64(wants.Of) && len(r.sharerList) < maxInside
 }
 
-// makeRoom waits until there is room. It asks each sharer once to say when it leaves, and
-// the voters about those that have no time left (rule 29).
-func (l *lock) makeRoom() bool {
-	sent, late, own := false, false, l.own
-	var wants algo.Share
-	if !own.IsZero() {
-		wants = l.shares.wants
+// call asks a sharer, once, to say when it leaves (rule 29). It reports whether it has.
+func (r *room) call(number algo.Token, wants algo.Share) bool {
+	s := r.find(number)
+	if s == nil || s.called {
+		return false
 	}
-	for _, s := range slices.Clone(l.shares.inside) { // what this peer tells itself changes them
-		late = late || s.Until <= l.now
-		to := l.index(s.Peer)
-		if s.called || to < 0 || !l.peers[to].up || l.peers[to].forgets {
-			continue
-		}
-		sent = true
-		if i, found := find(l.shares.inside, s.Number); found {
-			l.shares.inside[i].called = true
-		}
-		l.send(to, Wait{Number: s.Number, Incarnation: s.Incarnation, Share: wants}, whyWait)
-		if l.own != own {
-			return true // it does not agree with a hold of this peer
-		}
+	to := r.index(s.Peer)
+	if to < 0 || !r.reaches(to) || r.peers[to].forgets {
+		return false
 	}
-	return sent || (late || l.deadline.Sub(l.now) < l.ttl/2) && l.renew()
+	s.called = true
+	r.send(to, Wait{Number: s.Number, Incarnation: s.Incarnation, Share: wants}, whyWait)
+	return true
 }
 
-// callAgain lets makeRoom ask everybody once more, for another request; or only the sharers of
+// callAgain lets call ask everybody once more, for another request; or only the sharers of
 // one peer, over a new link: WAIT or LEFT may have been lost with the old one.
-func (l *lock) callAgain(only algo.PeerName) {
-	if l.shares == nil {
-		return
-	}
-	for i := range l.shares.inside {
-		if s := &l.shares.inside[i]; only == "" || s.Peer == only {
+func (r *room) callAgain(only algo.PeerName) {
+	for i := range r.sharerList {
+		if s := &r.sharerList[i]; only == "" || s.Peer == only {
 			s.called = false
 		}
 	}
 }
 
-// lendsTime returns until when sharers may rely on this term alone (rule 30).
-func (l *lock) lendsTime() (until algo.Instant) {
-	if l.shares != nil {
-		for i := range l.shares.inside {
-			until = max(until, l.shares.inside[i].Until)
-		}
+// reliesUntil returns until when sharers may rely on this term alone (rule 30).
+func (r *room) reliesUntil() (until algo.Instant) {
+	for i := range r.sharerList {
+		until = max(until, r.sharerList[i].Until)
 	}
 	return until
 }
 
-// late lists the sharers that have no time left, as far as this owner knows.
-func (l *lock) late() []algo.Token {
-	if l.shares == nil {
-		return nil
-	}
-	var list []algo.Token
-	for i := range l.shares.inside {
-		if s := &l.shares.inside[i]; s.Until <= l.now {
+// overdue lists the sharers that have no time left, as far as this owner knows.
+func (r *room) overdue() (list []algo.Token) {
+	for i := range r.sharerList {
+		if s := &r.sharerList[i]; s.Until <= r.now {
 			list = append(list, s.Number)
 		}
 	}
 	return list
 }
 
-// hearOf takes note of what a voter says about those sharers, asked at that instant. Its vote
-// lasts until the deadline.
-func (l *lock) hearOf(from int, said []Sharer, asked, deadline algo.Instant) {
-	if l.shares == nil {
-		return
-	}
-	for _, s := range said {
-		i, found := find(l.shares.inside, s.Number)
-		switch {
-		case !found:
-		case s.Left > 0:
-			l.shares.inside = l.add(l.shares.inside, []Sharer{s})
-		case asked >= l.shares.inside[i].Until:
-			denied := make([]algo.Instant, len(l.names))
-			copy(denied, l.shares.inside[i].denied)
-			denied[from] = deadline
-			l.shares.inside[i].denied = denied
+// hear takes note of what a voter says about overdue sharers.
+func (r *room) hear(from int, m *Renewed) {
+	for _, said := range m.Inside {
+		switch s := r.find(said.Number); {
+		case s == nil:
+		case said.Left > 0:
+			r.merge(r.Process, said)
+		case m.Lease.Asked >= s.Until:
+			denied := make([]algo.Instant, len(r.names))
+			copy(denied, s.denied)
+			denied[from] = r.deadlineOf(m.Lease)
+			s.denied = denied
 		}
 	}
 }
 
-// receiveLeft forgets a sharer that is inside no more.
-func (l *lock) receiveLeft(m Left) {
-	l.dropSharer(m.Number)
-}
-
-// receiveStays ends the open request if it takes the lock for one of another number of
-// parts than those that are inside (rule 36).
-func (l *lock) receiveStays(m Stays) {
-	if l.own.IsZero() || l.shares == nil || l.shares.wants.Agrees(m.Share) {
-		return
-	}
-	l.cancel()
-	l.out = append(l.out, algo.Output{Kind: algo.Differs, Lock: l.name, Share: m.Share, Why: whyDiffers})
-}
-
-// sharersInTheWay lists the peers whose holds leave no room, other than this one.
-func (l *lock) sharersInTheWay() (waits []algo.PeerName) {
-	for i := range l.shares.inside {
-		if p := l.shares.inside[i].Peer; p != l.self && !slices.Contains(waits, p) {
-			waits = append(waits, p)
+// others returns the other peers that have sharers, sorted by name.
+func (r *room) others() (list []algo.PeerName) {
+	for i := range r.sharerList {
+		if p := r.sharerList[i].Peer; p != r.self {
+			list = append(list, p)
 		}
 	}
-	slices.Sort(waits)
-	return waits
+	slices.Sort(list)
+	return slices.Compact(list)
 }

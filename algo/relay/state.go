@@ -2,7 +2,6 @@ package relay
 
 import (
 	"encoding/binary"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -17,20 +16,35 @@ func (p *Process) Clone() algo.Process {
 	c.wakes = make(wakes, len(p.wakes))
 	c.memos.list = slices.Clone(p.memos.list)
 	for name, l := range p.locks {
-		m := *l
-		m.Process = &c
-		m.waiting = slices.Clone(l.waiting)
-		m.ballots = slices.Clone(l.ballots)
-		m.support = slices.Clone(l.support)
-		m.memo = l.memo.clone()
-		m.shares = l.shares.clone()
-		c.locks[name] = &m
+		m := l.clone(&c)
+		c.locks[name] = m
 		if m.place >= 0 {
-			c.wakes[m.place] = &m
+			c.wakes[m.place] = m
 		}
 	}
 	return &c
 }
+
+// clone returns a copy for another process. What is replaced, but never changed, is shared.
+func (l *lock) clone(p *Process) *lock {
+	m := new(*l)
+	m.connect(p)
+	unshare(&m.queue.waiting)
+	unshare(&m.voter.ledger.sharerList)
+	unshare(&m.candidate.ballots)
+	unshare(&m.candidate.joined)
+	unshare(&m.candidate.sharers)
+	unshare(&m.owner.support)
+	unshare(&m.owner.room.sharerList)
+	unshare(&m.owner.memo.said)
+	unshare(&m.stays.list)
+	for i := range m.stays.list {
+		unshare(&m.stays.list[i].granted)
+	}
+	return m
+}
+
+func unshare[S ~[]E, E any](s *S) { *s = slices.Clone(*s) }
 
 // AppendState implements algo.Process.
 func (p *Process) AppendState(dst []byte) []byte {
@@ -63,29 +77,48 @@ func (p *Process) AppendState(dst []byte) []byte {
 
 // append encodes a lock.
 func (l *lock) append(e *encoder) {
-	for _, w := range l.waiting {
-		e.stamp(w.stamp)
-		e.numbers(int64(w.asked), int64(w.got))
+	l.queue.append(e)
+	l.voter.append(e)
+	l.candidate.append(e)
+	l.owner.append(e)
+	e.numbers(int64(len(l.stays.list)))
+	for i := range l.stays.list {
+		l.stays.list[i].append(e)
 	}
-	e.numbers(int64(len(l.served)))
-	for _, s := range l.served {
+}
+
+func (q *queue) append(e *encoder) {
+	for _, w := range q.waiting {
+		e.stamp(w.stamp)
+		e.numbers(int64(w.asked), int64(w.got), int64(w.share.Take), int64(w.share.Of))
+	}
+	e.numbers(int64(len(q.served)))
+	for _, s := range q.served {
 		e.stamp(s)
 	}
-	e.numbers(int64(l.keep))
+}
 
-	v, c := &l.vote, &l.claim
-	e.stamp(v.term)
-	e.numbers(int64(v.ballot), int64(v.ceiling), int64(v.expiry), int64(v.owner), int64(l.base))
-	e.flags(v.inquired, v.renewed)
-	e.stamp(l.latest.term)
-	e.numbers(int64(l.latest.number))
-	e.stamp(c.term)
-	e.numbers(int64(c.number), int64(c.from), int64(c.asked), int64(c.got))
+func (v *voter) append(e *encoder) {
+	e.stamp(v.vote.term)
+	e.numbers(int64(v.vote.ballot), int64(v.vote.ceiling), int64(v.vote.expiry), int64(v.vote.owner), int64(v.base))
+	e.flags(v.vote.inquired, v.vote.renewed, v.latest.alone)
+	e.stamp(v.latest.term)
+	e.stamp(v.claim.term)
+	e.numbers(int64(v.latest.number), int64(v.claim.number), int64(v.claim.from), int64(v.claim.asked), int64(v.claim.got))
+	v.ledger.append(e)
+	d := &v.ledger.denied
+	e.numbers(int64(d.ballot), int64(d.number), int64(len(d.sharers)))
+	for _, n := range d.sharers {
+		e.numbers(int64(n))
+	}
+}
 
-	e.stamp(l.own)
-	e.stamp(l.won)
-	e.numbers(int64(l.refresh), int64(len(l.ballots)))
-	for _, b := range l.ballots {
+func (c *candidate) append(e *encoder) {
+	e.stamp(c.own)
+	e.stamp(c.won)
+	e.flags(c.first, c.told)
+	e.numbers(int64(c.refresh), int64(c.wants.Take), int64(c.wants.Of), int64(len(c.ballots)), int64(len(c.joined)))
+	for _, b := range c.ballots {
 		e.numbers(int64(b.offer), int64(b.ceiling), int64(b.deadline))
 		if b.memo != nil {
 			e.numbers(int64(b.memo.Kind))
@@ -93,31 +126,33 @@ func (l *lock) append(e *encoder) {
 		}
 		e.flags()
 	}
+	for _, j := range c.joined {
+		e.stamp(j.stamp)
+		e.numbers(int64(j.share.Take), int64(j.share.Of))
+	}
+	c.sharers.append(e)
+}
 
-	l.shares.append(e)
-	e.flags(l.owns, l.inside, l.entered, l.first, l.told, l.alone)
-	e.numbers(int64(l.seen))
-	if !l.owns {
+func (o *owner) append(e *encoder) {
+	e.flags(o.owns, o.inside, o.entered)
+	e.numbers(int64(o.seen), int64(o.keep))
+	if !o.owns {
 		return
 	}
-	e.stamp(l.term)
-	e.numbers(int64(l.number), int64(l.ceiling), int64(l.deadline), int64(l.rest), int64(l.owner.asked))
-	for _, s := range l.support {
+	e.stamp(o.term)
+	e.numbers(int64(o.number), int64(o.ceiling), int64(o.deadline), int64(o.rest), int64(o.asked))
+	for _, s := range o.support {
 		e.numbers(int64(s.ceiling), int64(s.deadline), int64(s.asked), int64(s.got))
 		e.stamp(s.eldest)
 	}
-	l.memo.append(e)
+	o.room.append(e)
+	o.memo.append(e)
 }
 
-// append encodes what an owner knows of the memo.
 func (r *register) append(e *encoder) {
-	e.flags(r != nil)
-	if r == nil {
-		return
-	}
-	e.memo(r.Memo)
-	e.flags(r.known, r.confirmed, r.reads, r.writes, r.draft != nil)
-	e.numbers(int64(r.asked))
+	e.memo(r.value)
+	e.flags(r.reads, r.writes, r.draft != nil, r.last != nil)
+	e.numbers(int64(r.state), int64(r.asked))
 	if r.draft != nil {
 		e.text(*r.draft)
 	}
@@ -125,53 +160,22 @@ func (r *register) append(e *encoder) {
 		e.numbers(int64(s.Kind))
 		e.memo(s.Memo)
 	}
-	r.last.append(e)
+	if r.last != nil {
+		e.memo(r.last.value)
+		e.numbers(int64(r.last.state))
+	}
 }
 
-// clone returns a copy. Nobody changes what is in last.
-func (r *register) clone() *register {
-	if r == nil {
-		return nil
-	}
-	c := *r
-	c.said = slices.Clone(r.said)
-	return &c
-}
-
-// append encodes what is known of a shared lock.
-func (s *shares) append(e *encoder) {
-	e.flags(s != nil)
-	if s == nil {
-		return
-	}
-	e.numbers(int64(s.wants.Take), int64(s.wants.Of))
-	for _, list := range [...][]sharer{s.told, s.inside, s.known} {
-		e.numbers(int64(len(list)))
-		for i := range list {
-			o := &list[i]
-			e.numbers(int64(o.Number), int64(o.Incarnation), int64(o.Share.Take), int64(o.Share.Of), int64(o.Until), int64(len(o.denied)))
-			e.text(string(o.Peer))
-			e.flags(o.called)
-			for _, until := range o.denied {
-				e.numbers(int64(until))
-			}
+func (l sharerList) append(e *encoder) {
+	e.numbers(int64(len(l)))
+	for i := range l {
+		s := &l[i]
+		e.numbers(int64(s.Number), int64(s.Incarnation), int64(s.Share.Take), int64(s.Share.Of), int64(s.Until), int64(len(s.denied)))
+		e.text(string(s.Peer))
+		e.flags(s.called)
+		for _, until := range s.denied {
+			e.numbers(int64(until))
 		}
-	}
-	e.numbers(int64(len(s.joined)), int64(len(s.asked)))
-	for _, j := range s.joined {
-		e.stamp(j.stamp)
-		e.numbers(int64(j.share.Take), int64(j.share.Of))
-	}
-	for _, a := range s.asked {
-		e.numbers(int64(a.Take), int64(a.Of))
-	}
-	e.numbers(int64(s.denied.ballot), int64(s.denied.number), int64(len(s.denied.sharers)))
-	for _, n := range s.denied.sharers {
-		e.numbers(int64(n))
-	}
-	e.numbers(int64(len(s.own)))
-	for i := range s.own {
-		s.own[i].append(e)
 	}
 }
 
@@ -188,20 +192,6 @@ func (s *stay) append(e *encoder) {
 	if s.memo != nil {
 		e.memo(*s.memo)
 	}
-}
-
-// clone returns a copy. What is replaced, but never changed, is shared.
-func (s *shares) clone() *shares {
-	if s == nil {
-		return nil
-	}
-	c := *s
-	c.told, c.inside, c.known, c.own = slices.Clone(s.told), slices.Clone(s.inside), slices.Clone(s.known), slices.Clone(s.own)
-	c.joined, c.asked = slices.Clone(s.joined), slices.Clone(s.asked)
-	for i := range c.own {
-		c.own[i].granted = slices.Clone(c.own[i].granted)
-	}
-	return &c
 }
 
 // encoder appends to itself.
@@ -235,106 +225,4 @@ func (e *encoder) flags(list ...bool) {
 		}
 	}
 	*e = append(*e, b)
-}
-
-// Check implements algo.Process: it tests the invariants of Process.
-func (p *Process) Check() error {
-	for _, l := range p.sorted() {
-		if err := l.check(); err != nil {
-			return fmt.Errorf("%s, lock %q: %w", p.self, l.name, err)
-		}
-	}
-	return nil
-}
-
-func (l *lock) check() error {
-	switch {
-	case l.idle() && l.wake > l.now: // else it is about to be
-		return fmt.Errorf("invariant 1: it could be forgotten")
-	case l.vote.ceiling > l.floor:
-		return fmt.Errorf("invariant 2: it confirms %d above the floor %d", l.vote.ceiling, l.floor)
-	case l.inside && (!l.owns || l.number > l.ceiling):
-		return fmt.Errorf("invariant 3: inside with number %d, confirmed to %d, owner %t", l.number, l.ceiling, l.owns)
-	case !l.own.IsZero() && l.inside:
-		return fmt.Errorf("invariant 4: inside with the whole lock, and asking")
-	case l.inside && l.shares != nil && len(l.shares.own)+len(l.shares.inside) > 0:
-		return fmt.Errorf("invariant 6: inside with the whole lock, beside others")
-	case !l.own.IsZero() && !(l.mayAnswer(l.own) || l.own == l.won && l.owns && l.first):
-		return fmt.Errorf("invariant 4: asks with %v, after %v won", l.own, l.won)
-	}
-	for i, w := range l.waiting {
-		if s := w.stamp; !s.IsZero() && (s.Peer != l.names[i] || s.Incarnation != l.peers[i].incarnation || l.isServed(s)) {
-			return fmt.Errorf("invariant 5: %v is said to wait", s)
-		}
-	}
-	return nil
-}
-
-// Seen is a process at one moment of its own clock.
-type Seen = algo.Seen
-
-// CheckTogether tests what makes relay safe (docs/algorithms/relay.md, section
-// 7), over all peers at one moment: at most one of them believes in a token
-// (I2), and a majority of voters supports its term (I3) or abstains.
-func CheckTogether(peers []Seen, messages []algo.InFlight) error {
-	for i := range peers {
-		p := peers[i].Process.(*Process)
-		for name, l := range p.locks {
-			if err := l.checkListed(peers[i].Now, peers); err != nil {
-				return err
-			}
-			if !l.owns || peers[i].Now >= l.deadline {
-				continue
-			}
-			if err := l.checkAlone(i, name, peers); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// checkListed checks that whoever believes in a token knows of each hold of this peer that
-// shares the lock (I6).
-func (l *lock) checkListed(now algo.Instant, peers []Seen) error {
-	if l.shares == nil {
-		return nil
-	}
-	for i := range l.shares.own {
-		s := &l.shares.own[i]
-		if now >= s.deadline {
-			continue
-		}
-		for j := range peers {
-			o := peers[j].Process.(*Process).locks[l.name]
-			if o == nil || !o.owns || peers[j].Now >= o.deadline {
-				continue
-			}
-			if known := o.shares != nil; known {
-				if _, known = find(o.shares.inside, s.number); known {
-					continue
-				}
-			}
-			return fmt.Errorf("I6: %s is inside with token %d, and %s, which has the token of %v, does not know", l.self, s.number, o.self, o.term)
-		}
-	}
-	return nil
-}
-
-func (l *lock) checkAlone(self int, name string, peers []Seen) error {
-	support := 0
-	for j := range peers {
-		q, now := peers[j].Process.(*Process), peers[j].Now
-		o := q.locks[name]
-		if o != nil && j != self && o.owns && now < o.deadline {
-			return fmt.Errorf("I2: %s believes in a token of %v and %s in one of %v", l.self, l.term, o.self, o.term)
-		}
-		if q.votes && (now < q.abstains || o != nil && o.vote.term == l.term && now < o.vote.expiry) {
-			support++
-		}
-	}
-	if support < l.quorum {
-		return fmt.Errorf("I3: %s believes in its token of %v, and only %d of %d voters support it", l.self, l.term, support, len(l.voters))
-	}
-	return nil
 }

@@ -6,7 +6,13 @@ import (
 	"github.com/conchlock/conch/algo"
 )
 
-// stay is a hold of this peer that shares the lock. It does not need the token.
+// stays are this peer's holds that share the lock. They do not need the token (rule 30).
+type stays struct {
+	*scope
+	list []stay
+}
+
+// stay is one of these holds.
 type stay struct {
 	number   algo.Token
 	share    algo.Share
@@ -15,201 +21,155 @@ type stay struct {
 	asked    algo.Instant   // when it last asked for more time
 	granted  []algo.Instant // by peer: until when that voter lets it stay
 	callers  []int          // the peers that want to know when it leaves; never changed, but replaced
-	memo     *algo.Memo     // nil if it was not certain when this hold entered
+	memo     *algo.Memo     // nil until the memo is confirmed
 }
 
-// stayAt returns the place of a stay of this peer, or -1.
-func (l *lock) stayAt(number algo.Token) int {
-	if l.shares == nil {
-		return -1
+// find returns the stay with that number, or nil.
+func (h *stays) find(number algo.Token) *stay {
+	for i := range h.list {
+		if h.list[i].number == number {
+			return &h.list[i]
+		}
 	}
-	return slices.IndexFunc(l.shares.own, func(s stay) bool { return s.number == number })
+	return nil
 }
 
-// stayOn begins a stay in the present term (rule 28).
-func (l *lock) stayOn(number algo.Token, share algo.Share) {
-	s := l.sharing()
-	i, _ := find(s.inside, number)
-	s.inside = slices.Insert(s.inside, i, sharer{Sharer: algo.Sharer{
-		Number: number, Peer: l.self, Incarnation: l.incarnation, Share: share, Until: l.deadline,
-	}})
-	s.own = append(s.own, stay{
-		number: number, share: share, term: l.term, deadline: l.deadline,
-		asked: l.now.Add(-l.ttl), granted: make([]algo.Instant, len(l.names)),
+// add begins a stay whose first lease is that of a term.
+func (h *stays) add(number algo.Token, share algo.Share, term Term, deadline algo.Instant) {
+	h.list = append(h.list, stay{
+		number: number, share: share, term: term, deadline: deadline,
+		asked: h.now.Add(-h.ttl), granted: make([]algo.Instant, len(h.names)),
 	})
-	l.tellStays()
 }
 
-// downgrade lets others in beside a hold of the whole lock (rule 38).
-func (l *lock) downgrade(share algo.Share) {
-	if l.inside && !share.Whole() {
-		l.inside = false
-		l.stayOn(l.latest.number, share)
-	}
-}
-
-// lookStays ends the stays whose time has passed.
-func (l *lock) lookStays() {
-	if l.shares == nil {
-		return
-	}
-	for i := 0; i < len(l.shares.own); {
-		if s := l.shares.own[i]; s.deadline <= l.now {
-			l.loseStay(s.number)
+// expire ends the stays whose time has passed.
+func (h *stays) expire() {
+	for i := 0; i < len(h.list); {
+		if s := &h.list[i]; s.deadline <= h.now {
+			h.lose(s.number)
 		} else {
 			i++
 		}
 	}
 }
 
-func (l *lock) loseStay(number algo.Token) {
-	l.out = append(l.out, algo.Output{Kind: algo.Lost, Lock: l.name, Token: number, Why: whyLost})
-	l.leaveStay(number)
+func (h *stays) lose(number algo.Token) {
+	h.emit(algo.Output{Kind: algo.Lost, Token: number, Why: whyLost})
+	h.leave(number)
 }
 
-// leaveStay ends a stay, if it has not ended before, and tells those that want to know.
-func (l *lock) leaveStay(number algo.Token) {
-	i := l.stayAt(number)
-	if i < 0 {
+// leave ends a stay, if it has not ended before. It tells this peer's other parts, and the
+// peers that have asked.
+func (h *stays) leave(number algo.Token) {
+	s := h.find(number)
+	if s == nil {
 		return
 	}
-	callers := l.shares.own[i].callers
-	l.shares.own = slices.Delete(l.shares.own, i, i+1)
-	l.dropSharer(number)
+	callers := s.callers
+	h.list = slices.DeleteFunc(h.list, func(s stay) bool { return s.number == number })
+	var m algo.Message = Left{Number: number}
+	h.send(h.me, m, whyLeft)
 	for _, to := range callers {
-		l.send(to, Left{Number: number}, whyLeft)
+		h.send(to, m, whyLeft)
 	}
 }
 
 // hasLeft reports that a hold of this peer has ended for sure. One of an earlier incarnation
 // that has crashed may live on in a program (rule 33).
-func (l *lock) hasLeft(number algo.Token, incarnation algo.Incarnation) bool {
-	if incarnation == l.incarnation {
-		return l.stayAt(number) < 0
+func (h *stays) hasLeft(number algo.Token, incarnation algo.Incarnation) bool {
+	if incarnation == h.incarnation {
+		return h.find(number) == nil
 	}
-	return l.peers[l.me].stranger
+	return h.peers[h.me].stranger
 }
 
-// keepStays asks for more time for a stay that has less than half a TTL left (rule 30): as
-// the owner of the term, or every voter.
-func (l *lock) keepStays() bool {
-	if l.shares == nil {
-		return false
-	}
-	for i := range l.shares.own {
-		s := &l.shares.own[i]
-		switch {
-		case s.deadline.Sub(l.now) >= l.ttl/2:
-		case l.owns:
-			return l.renew()
-		case l.now >= s.asked.Add(l.ttl/6):
-			s.asked = l.now
-			l.askToStay(Stay{Term: s.term, Number: s.number, Share: s.share, Now: l.now})
-			return true
+// needTime reports whether a stay has less than half a TTL left.
+func (h *stays) needTime() bool {
+	return slices.ContainsFunc(h.list, func(s stay) bool { return s.deadline.Sub(h.now) < h.ttl/2 })
+}
+
+// renew asks the voters for more time for one such stay, and again every TTL/6. It reports
+// whether it has asked.
+func (h *stays) renew() bool {
+	for i := range h.list {
+		s := &h.list[i]
+		if s.deadline.Sub(h.now) >= h.ttl/2 || h.now < s.asked.Add(h.ttl/6) {
+			continue
 		}
+		s.asked = h.now
+		var m algo.Message = Stay{Term: s.term, Number: s.number, Share: s.share, Now: h.now}
+		for _, v := range h.voters {
+			if h.reaches(v) && !h.peers[v].forgets {
+				h.upkeep(v, m, whyStay)
+			}
+		}
+		return true
 	}
 	return false
 }
 
-func (l *lock) askToStay(m Stay) {
-	var message algo.Message = m
-	for _, v := range l.voters {
-		if l.peers[v].up && !l.peers[v].forgets {
-			l.sendAs(v, message, true, whyStay)
-		}
-	}
-}
-
-// extendStays lets the stays of an owner last as long as its term.
-func (l *lock) extendStays() {
-	if l.shares == nil {
-		return
-	}
-	for i := range l.shares.own {
-		s := &l.shares.own[i]
-		if s.deadline >= l.deadline {
-			continue
-		}
-		s.term = l.term
-		if k, found := find(l.shares.inside, s.number); found {
-			o := &l.shares.inside[k]
-			o.Until, o.denied = max(o.Until, l.deadline), nil
-		}
-		l.extendStay(s, l.deadline)
-	}
-}
-
-func (l *lock) extendStay(s *stay, deadline algo.Instant) {
+func (h *stays) extend(s *stay, deadline algo.Instant) {
 	s.deadline = deadline
-	l.out = append(l.out, algo.Output{Kind: algo.Extend, Lock: l.name, Token: s.number, Deadline: deadline, Why: whyExtend})
+	h.emit(algo.Output{Kind: algo.Extend, Token: s.number, Deadline: deadline, Why: whyExtend})
 }
 
 // receiveStayed adds a voter's word. What a majority grants counts.
-func (l *lock) receiveStayed(from int, m Stayed) {
-	i := l.stayAt(m.Number)
-	if i < 0 || !slices.Contains(l.voters, from) {
+func (h *stays) receiveStayed(from int, m Stayed) {
+	s := h.find(m.Number)
+	if s == nil || !h.voters.contains(from) {
 		return
 	}
 	if m.Lease.Length == 0 { // time has passed that this peer's clock did not count
-		l.loseStay(m.Number)
+		h.lose(m.Number)
 		return
 	}
-	s := &l.shares.own[i]
-	s.granted[from] = max(s.granted[from], l.deadlineOf(m.Lease))
-	deadlines := make([]algo.Instant, 0, few)
-	for _, v := range l.voters {
-		deadlines = append(deadlines, s.granted[v])
-	}
-	if d := largest(deadlines, l.quorum); d > s.deadline {
-		l.extendStay(s, d)
+	s.granted[from] = max(s.granted[from], h.deadlineOf(m.Lease))
+	if d := agreed(h.voters, func(v int) algo.Instant { return s.granted[v] }); d > s.deadline {
+		h.extend(s, d)
 	}
 }
 
 // receiveWait answers if the hold has ended, or when it does. If the asker takes the lock
 // for one of another number of parts, it is told so at once (rule 36).
-func (l *lock) receiveWait(from int, m Wait) {
-	i := l.stayAt(m.Number)
-	switch {
-	case i < 0 && l.hasLeft(m.Number, m.Incarnation):
-		l.send(from, Left{Number: m.Number}, whyLeft)
-	case i < 0: // a program may live on: its time will end
-	default:
-		s := &l.shares.own[i]
+func (h *stays) receiveWait(from int, m Wait) {
+	switch s := h.find(m.Number); {
+	case s != nil:
 		if !slices.Contains(s.callers, from) {
 			s.callers = append(slices.Clip(s.callers), from)
 		}
 		if !s.share.Agrees(m.Share) {
-			l.send(from, Stays{Number: m.Number, Share: s.share}, whyStays)
+			h.send(from, Stays{Number: m.Number, Share: s.share}, whyStays)
+		}
+	case h.hasLeft(m.Number, m.Incarnation):
+		h.send(from, Left{Number: m.Number}, whyLeft)
+	}
+}
+
+// inform gives the stays the confirmed memo. Nobody changes it as long as they last.
+func (h *stays) inform(m algo.Memo) {
+	for i := range h.list {
+		if s := &h.list[i]; s.memo == nil {
+			s.memo = new(m)
 		}
 	}
 }
 
-// tellStays tells the stays of an owner the memo, if it is certain. Nobody changes it as long
-// as they last.
-func (l *lock) tellStays() {
-	if l.shares == nil || l.memo != nil && !(l.memo.known && l.memo.confirmed) {
-		return
-	}
-	var m algo.Memo
-	if l.memo != nil {
-		m = l.memo.Memo
-	}
-	for i := range l.shares.own {
-		if s := &l.shares.own[i]; s.memo == nil {
-			s.memo = &m
-		}
+// read answers the Read of a stay, unless it was lost just now.
+func (h *stays) read(number algo.Token) {
+	switch s := h.find(number); {
+	case s == nil:
+	case s.memo == nil:
+		h.emit(algo.Output{Kind: algo.Unsure, Token: number})
+	default:
+		h.emit(algo.Output{Kind: algo.Shown, Token: number, Memo: s.memo})
 	}
 }
 
-// readStay answers the Read of a hold that shares the lock.
-func (l *lock) readStay(number algo.Token) {
-	i := l.stayAt(number)
-	if i < 0 {
-		return // lost just now
+func (h *stays) setAlarm(a *alarm) {
+	for i := range h.list {
+		s := &h.list[i]
+		a.set(s.deadline)
+		a.set(s.deadline.Add(-h.ttl/2) + 1)
+		a.set(s.asked.Add(h.ttl / 6))
 	}
-	o := algo.Output{Kind: algo.Unsure, Lock: l.name, Token: number}
-	if m := l.shares.own[i].memo; m != nil {
-		o.Kind, o.Memo = algo.Shown, m
-	}
-	l.out = append(l.out, o)
 }

@@ -2,12 +2,14 @@ package relay
 
 import "github.com/conchlock/conch/algo"
 
-// voter is this peer's part in lending terms.
+// voter is this peer's part in lending terms (rules 1 to 7).
 type voter struct {
+	*scope
 	vote   vote
 	base   algo.Token // highest number that may have been used
 	claim  claim
 	latest entry // this peer's own
+	ledger ledger
 }
 
 // entry is an entry with a token. Its number was confirmed by a majority, so all numbers
@@ -15,6 +17,7 @@ type voter struct {
 type entry struct {
 	term   Term
 	number algo.Token
+	alone  bool // it took the whole lock
 }
 
 // after says that it came after a term in which number was the last one used.
@@ -31,7 +34,7 @@ type vote struct {
 	expiry   algo.Instant
 	inquired bool
 	renewed  bool // it has won: its owner renews it
-	owner    int  // who had the token last, as far as this voter knows
+	owner    int  // the peer that had the token last, as far as this voter knows
 }
 
 // claim is a renewal that has to wait for another term's vote to end.
@@ -39,147 +42,219 @@ type claim struct {
 	term   Term // zero: none
 	number algo.Token
 	from   int
-	request
+	receipt
 }
 
-// lookVoter ends what the clock says has ended.
-func (l *lock) lookVoter() {
-	if v := l.vote; !v.term.IsZero() && v.expiry <= l.now {
-		l.base = max(l.base, v.ceiling) // rule 1: its numbers may have been used
-		if i := l.index(v.term.Peer); i >= 0 && l.waiting[i].stamp == v.term {
-			l.waiting[i] = request{} // rule 6: until its next refresh
+// expire ends what the clock says has ended.
+func (v *voter) expire() {
+	if old := &v.vote; !old.term.IsZero() && old.expiry <= v.now {
+		v.base = max(v.base, old.ceiling) // rule 1: its numbers may have been used
+		if i := v.index(old.term.Peer); i >= 0 && v.queue.waiting[i].stamp == old.term {
+			v.queue.remove(i) // rule 6: until its next refresh
 		}
-		l.vote = vote{}
-		l.elect() // before that refresh, should it be what has just come
+		v.vote = vote{}
+		v.elect() // before that refresh, should it be what has just come
 	}
-	if !l.claim.term.IsZero() && l.claim.got.Add(l.ttl) <= l.now {
-		l.claim = claim{} // rule 4
+	if !v.claim.term.IsZero() && v.claim.got.Add(v.ttl) <= v.now {
+		v.claim = claim{} // rule 4
 	}
 }
 
 // elect grants what a free voter can grant, and asks for its vote back where
 // somebody else goes first.
-func (l *lock) elect() bool {
-	switch first := l.lowest(); {
-	case !l.votes || l.stopped || l.now < l.abstains: // rule 7
+func (v *voter) elect() bool {
+	switch first := v.queue.lowest(); {
+	case !v.grants(): // rule 7
 		return false
-	case !l.vote.term.IsZero(): // rule 2: it keeps a live vote
-		return l.inquire(first)
-	case !l.claim.term.IsZero(): // rule 4: before anybody's request
-		c := l.claim
-		l.claim = claim{}
-		l.renewVote(c, Renew{}) // its owner repeats what it says of the memo and of sharers
+	case !v.vote.term.IsZero(): // rule 2: it keeps a live vote
+		return v.inquire(first)
+	case !v.claim.term.IsZero(): // rule 4: before anybody's request
+		c := v.claim
+		v.claim = claim{}
+		v.renewVote(c, Renew{}) // its owner repeats what it says of the memo and of sharers
 		return true
-	case first >= 0 && !l.keepsOut(first):
-		l.voteFor(first)
+	case first >= 0 && !v.ledger.keepsOut(first):
+		v.voteFor(first)
 		return true
 	}
 	return false
 }
 
 // voteFor votes for a peer's request (rule 1).
-func (l *lock) voteFor(i int) {
-	l.ballot++
-	l.vote = vote{term: l.waiting[i].stamp, ballot: l.ballot, ceiling: l.base + 1 + block, expiry: l.now.Add(l.ttl), owner: i}
-	l.promise(l.vote.ceiling)
-	l.sendVote(i, false, whyVote)
+func (v *voter) voteFor(i int) {
+	v.ballot++
+	v.vote = vote{term: v.queue.waiting[i].stamp, ballot: v.ballot, ceiling: v.base + 1 + block, expiry: v.now.Add(v.ttl), owner: i}
+	v.promise(v.vote.ceiling)
+	v.send(i, v.message(i), whyVote)
 }
 
-// voteAgain repeats a vote whose candidate asks again (rule 3): a lease counts from the
-// request, and the one that the vote answered may have been on its way for long. The
-// vote lasts no longer by that. Once it was asked for back, it may have been given back.
-func (l *lock) voteAgain(i int) {
-	if v := &l.vote; v.term == l.waiting[i].stamp && !v.inquired && !v.renewed {
-		l.sendVote(i, true, whyVoteAgain)
+// message returns the VOTE for the request of peer i.
+func (v *voter) message(i int) Vote {
+	return Vote{
+		Term: v.vote.term, Ballot: v.vote.ballot, Offer: v.base + 1, Ceiling: v.vote.ceiling,
+		Lease: v.queue.waiting[i].lease(v.vote.expiry), Memo: v.recall(), Inside: v.ledger.report(v.now),
 	}
 }
 
-func (l *lock) sendVote(i int, upkeep bool, why algo.Reason) {
-	v, w := &l.vote, l.waiting[i]
-	l.sendAs(i, Vote{Term: v.term, Ballot: v.ballot, Offer: l.base + 1, Ceiling: v.ceiling, Lease: lease(w, v.expiry), Memo: l.recall(), Inside: l.tellKnown()}, upkeep, why)
+// receiveRequest queues a request, and repeats a vote whose candidate asks again (rule 3).
+// A lease counts from the request, and the one that the vote answered may have been on its
+// way for long. A vote that was asked back is not repeated, since it may have been yielded.
+func (v *voter) receiveRequest(from int, m Request) {
+	if v.queue.add(from, m) && v.vote.term == m.Stamp && !v.vote.inquired && !v.vote.renewed {
+		v.upkeep(from, v.message(from), whyVoteAgain)
+	}
 }
 
 // inquire asks for the vote back, once per ballot, while a lower stamp or a
 // claim waits (rule 3). A term that is renewed has won and would not answer.
-func (l *lock) inquire(first int) bool {
-	v := &l.vote
-	if v.inquired || v.renewed || l.claim.term.IsZero() && (first < 0 || l.waiting[first].stamp.Compare(v.term) >= 0) {
+func (v *voter) inquire(first int) bool {
+	contested := !v.claim.term.IsZero() || first >= 0 && v.queue.waiting[first].stamp.Compare(v.vote.term) < 0
+	if v.vote.inquired || v.vote.renewed || !contested {
 		return false
 	}
-	v.inquired = true
-	l.send(l.index(v.term.Peer), Inquire{Term: v.term, Ballot: v.ballot}, whyInquire)
+	v.vote.inquired = true
+	v.send(v.index(v.vote.term.Peer), Inquire{Term: v.vote.term, Ballot: v.vote.ballot}, whyInquire)
 	return true
 }
 
 // inquireAgain asks for the vote back of a candidate with which there is a new link:
 // VOTE, YIELD or CANCEL may have been lost with the old one (rule 3).
-func (l *lock) inquireAgain(i int) {
-	if v := &l.vote; v.term.Peer == l.names[i] && v.term.Incarnation == l.peers[i].incarnation && !v.renewed {
-		v.inquired = true
-		l.sendAs(i, Inquire{Term: v.term, Ballot: v.ballot}, true, whyInquireAgain)
+func (v *voter) inquireAgain(i int) {
+	if t := v.vote.term; t.Peer == v.names[i] && t.Incarnation == v.peers[i].incarnation && !v.vote.renewed {
+		v.vote.inquired = true
+		v.upkeep(i, Inquire{Term: t, Ballot: v.vote.ballot}, whyInquireAgain)
 	}
 }
 
 // receiveYield ends the vote of exactly that term and ballot: a late one must
 // not end the next vote for the same request (rule 3). It ends no vote that has been
 // renewed, since a later owner of the term counts on that renewal.
-func (l *lock) receiveYield(from int, m Yield) {
-	if m.Term.Peer == l.names[from] && m.Term == l.vote.term && m.Ballot == l.vote.ballot && !l.vote.renewed {
-		l.vote = vote{}
+func (v *voter) receiveYield(from int, m Yield) {
+	if m.Term.Peer == v.names[from] && m.Term == v.vote.term && m.Ballot == v.vote.ballot && !v.vote.renewed {
+		v.vote = vote{}
 	}
 }
 
-// endVote ends a vote for a request that has ended without winning (rule 3), or
-// for a term that its owner has ended (rule 5).
-func (l *lock) endVote(term Term) {
-	if l.vote.term == term {
-		l.vote = vote{}
+// receiveCancel ends the support for a request that has ended without winning (rule 3).
+func (v *voter) receiveCancel(from int, m Cancel) {
+	if m.Stamp.Peer == v.names[from] {
+		v.queue.serve(m.Stamp)
+		v.endVote(m.Stamp)
 	}
-	if l.claim.term == term {
-		l.claim = claim{}
+}
+
+// receiveRelease takes note that a term has ended (rule 5).
+func (v *voter) receiveRelease(m Release) {
+	v.base = max(v.base, m.Number)
+	v.queue.serve(m.Served...)
+	v.endVote(m.Term)
+}
+
+func (v *voter) endVote(term Term) {
+	if v.vote.term == term {
+		v.vote = vote{}
+	}
+	if v.claim.term == term {
+		v.claim = claim{}
 	}
 }
 
 // receiveRenew supports a term for longer, or remembers that it should (rule 4). An
 // owner whose clock stood still with its machine is told that its term is over.
-func (l *lock) receiveRenew(from int, m Renew) {
-	c := claim{term: m.Term, number: m.Number, from: from, request: request{asked: m.Now, got: l.now}}
+func (v *voter) receiveRenew(from int, m Renew) {
+	c := claim{term: m.Term, number: m.Number, from: from, receipt: receipt{asked: m.Now, got: v.now}}
 	switch {
-	case !l.votes || l.stopped:
-	case l.latest.after(m.Term, m.Number):
-		l.sendAs(from, Renewed{Term: m.Term, Lease: Lease{Asked: m.Now}, Now: l.now}, true, whyOver)
-	case l.now >= l.abstains && (l.vote.term.IsZero() || l.vote.term == m.Term): // rules 4 and 7
-		l.renewVote(c, m)
-	case l.claim.term.IsZero() || m.Number >= l.claim.number:
-		l.claim = c
+	case !v.votes || v.stopped:
+	case v.latest.after(m.Term, m.Number):
+		v.upkeep(from, Renewed{Term: m.Term, Lease: Lease{Asked: m.Now}, Now: v.now}, whyOver)
+	case v.grants() && (v.vote.term.IsZero() || v.vote.term == m.Term): // rules 4 and 7
+		v.renewVote(c, m)
+	case v.claim.term.IsZero() || m.Number >= v.claim.number:
+		v.claim = c
 	}
 }
 
 // renewVote accepts a renewal, even below base (rule 4).
-func (l *lock) renewVote(c claim, m Renew) {
-	if l.vote.term != c.term {
-		l.ballot++
-		l.vote = vote{term: c.term, ballot: l.ballot}
+func (v *voter) renewVote(c claim, m Renew) {
+	if v.vote.term != c.term {
+		v.ballot++
+		v.vote = vote{term: c.term, ballot: v.ballot}
 	}
-	v := &l.vote
-	v.expiry, v.ceiling = l.now.Add(l.ttl), max(v.ceiling, c.number+block)
-	v.renewed, v.owner = true, c.from
-	l.promise(v.ceiling)
-	l.sendAs(c.from, Renewed{Term: c.term, Ceiling: v.ceiling, Lease: lease(c.request, v.expiry), Eldest: l.eldest(c.from), Now: l.now, Memo: l.store(m.Memo), Inside: l.answer(c.number, m.Gone)}, true, whyRenewed)
+	v.vote.expiry, v.vote.ceiling = v.now.Add(v.ttl), max(v.vote.ceiling, c.number+block)
+	v.vote.renewed, v.vote.owner = true, c.from
+	v.promise(v.vote.ceiling)
+	v.upkeep(c.from, Renewed{
+		Term: c.term, Ceiling: v.vote.ceiling, Lease: c.lease(v.vote.expiry), Eldest: v.eldest(c.from), Now: v.now,
+		Memo: v.store(m.Memo), Inside: v.ledger.answer(v.vote.ballot, c.number, m.Gone),
+	}, whyRenewed)
 }
 
 // eldest names the request that has waited longest, as far as this voter knows. The
 // owner's own is none: if it is not served, the owner knows best.
-func (l *lock) eldest(owner int) algo.Stamp {
-	if i := l.lowestBut(owner); i >= 0 {
-		return l.waiting[i].stamp
+func (v *voter) eldest(owner int) algo.Stamp {
+	if i := v.queue.lowestBut(owner); i >= 0 {
+		return v.queue.waiting[i].stamp
 	}
 	return algo.Stamp{}
 }
 
-// receiveRelease takes note that a term has ended (rule 5).
-func (l *lock) receiveRelease(m Release) {
-	l.base = max(l.base, m.Number)
-	l.merge(m.Served)
-	l.endVote(m.Term)
+// receiveStay lets a sharer stay for longer (rule 30). A sharer whose clock stood still
+// with its machine is told that its hold is over.
+func (v *voter) receiveStay(from int, m Stay) {
+	switch {
+	case !v.grants(): // rule 33
+	case v.latest.alone && m.Number < v.latest.number:
+		v.upkeep(from, Stayed{Number: m.Number, Lease: Lease{Asked: m.Now}}, whyOver)
+	default:
+		v.ledger.grant(from, m, &v.vote)
+	}
+}
+
+// departed forgets that a peer had the token, since its index will be used again. The
+// vote goes on (rule 19).
+func (v *voter) departed(i int) {
+	if v.vote.owner == i {
+		v.vote.owner = -1
+	}
+}
+
+// promises returns what binds the next incarnation (rules 7 and 33).
+func (v *voter) promises() algo.Promise {
+	m := algo.Promise{Lock: v.name, Term: v.vote.term, Ballot: v.vote.ballot, Ceiling: v.vote.ceiling, Expiry: v.vote.expiry}
+	v.ledger.save(&m)
+	return m
+}
+
+// restore takes over a promise of the last incarnation.
+func (v *voter) restore(m algo.Promise) {
+	v.ballot = max(v.ballot, m.Ballot)
+	if m.Expiry > v.now { // else its ceiling is not above the floor
+		v.vote = vote{term: m.Term, ballot: m.Ballot, ceiling: m.Ceiling, expiry: m.Expiry, owner: v.index(m.Term.Peer)}
+	}
+	v.ledger.restore(m)
+	v.tidy()
+}
+
+// tidy drops the denial of a vote that has ended.
+func (v *voter) tidy() {
+	if v.ledger.denied.ballot != v.vote.ballot {
+		v.ledger.denied = denial{}
+	}
+}
+
+func (v *voter) idle() bool {
+	return v.vote.term.IsZero() && v.claim.term.IsZero() && len(v.ledger.sharerList) == 0
+}
+
+func (v *voter) setAlarm(a *alarm) {
+	if !v.vote.term.IsZero() {
+		a.set(v.vote.expiry)
+	}
+	if !v.claim.term.IsZero() {
+		a.set(v.claim.got.Add(v.ttl))
+	}
+	if v.votes && v.now < v.abstains && (!v.claim.term.IsZero() || !v.queue.empty()) {
+		a.set(v.abstains)
+	}
+	v.ledger.setAlarm(a)
 }

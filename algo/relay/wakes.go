@@ -62,65 +62,11 @@ func (l *lock) schedule() {
 	}
 }
 
-// nextWake returns the next instant at which the clock changes anything. All
-// that was due is done.
-func (l *lock) nextWake() algo.Instant {
-	at := algo.Never
-	early := func(t algo.Instant) {
-		if t > l.now {
-			at = min(at, t)
-		}
-	}
-	waits := false
-	for i := range l.waiting {
-		if w := &l.waiting[i]; !w.stamp.IsZero() {
-			waits = true
-			early(w.got.Add(l.ttl))
-		}
-	}
-	if !l.vote.term.IsZero() {
-		early(l.vote.expiry)
-	}
-	if !l.claim.term.IsZero() {
-		waits = true
-		early(l.claim.got.Add(l.ttl))
-	}
-	if waits && l.votes {
-		early(l.abstains)
-	}
-	if !l.own.IsZero() {
-		early(l.refresh)
-	}
-	early(l.keep)
-	if l.shares != nil {
-		l.shares.eachWake(l.ttl, early)
-	}
-	if l.owns {
-		early(l.deadline)
-		early(l.asked.Add(l.ttl / 6))
-		early(l.rest)
-		if l.inside || l.shares != nil && len(l.shares.inside) > 0 {
-			early(l.deadline.Add(-l.ttl/2) + 1)
-		}
-		if l.memo.waits() {
-			early(l.memo.asked.Add(l.ttl / 6))
-		}
-	}
-	return at
-}
+// alarm finds the earliest of the instants that are still to come.
+type alarm struct{ now, at algo.Instant }
 
-// eachWake names the instants at which time changes something about sharers.
-func (s *shares) eachWake(ttl algo.Duration, at func(algo.Instant)) {
-	for i := range s.known {
-		at(s.known[i].Until)
-	}
-	for i := range s.inside {
-		at(s.inside[i].Until)
-	}
-	for i := range s.own {
-		o := &s.own[i]
-		at(o.deadline)
-		at(o.deadline.Add(-ttl/2) + 1)
-		at(o.asked.Add(ttl / 6))
+func (a *alarm) set(t algo.Instant) {
+	if t > a.now {
+		a.at = min(a.at, t)
 	}
 }

@@ -1,0 +1,41 @@
+package relay
+
+import (
+	"errors"
+	"fmt"
+)
+
+// Check implements algo.Process: it tests the invariants of Process.
+func (p *Process) Check() error {
+	for _, l := range p.sorted() {
+		if err := l.check(); err != nil {
+			return fmt.Errorf("%s, lock %q: %w", p.self, l.name, err)
+		}
+	}
+	return nil
+}
+
+func (l *lock) check() error {
+	o, c := &l.owner, &l.candidate
+	winner := c.own == c.won && o.owns && c.first
+	switch {
+	case l.idle() && l.wake > l.now: // else it is about to be
+		return errors.New("invariant 1: it could be forgotten")
+	case l.voter.vote.ceiling > l.floor:
+		return fmt.Errorf("invariant 2: it confirms %d above the floor %d", l.voter.vote.ceiling, l.floor)
+	case o.inside && (!o.owns || o.number > o.ceiling):
+		return fmt.Errorf("invariant 3: inside with number %d, confirmed to %d, owner %t", o.number, o.ceiling, o.owns)
+	case o.inside && c.waits():
+		return errors.New("invariant 4: inside with the whole lock, and asking")
+	case o.inside && (len(l.stays.list) > 0 || !o.room.empty()):
+		return errors.New("invariant 6: inside with the whole lock, beside others")
+	case c.waits() && !c.mayAnswer(c.own) && !winner:
+		return fmt.Errorf("invariant 4: asks with %v, after %v won", c.own, c.won)
+	}
+	for i, w := range l.queue.waiting {
+		if s := w.stamp; !s.IsZero() && (s.Peer != l.names[i] || s.Incarnation != l.peers[i].incarnation || l.queue.isServed(s)) {
+			return fmt.Errorf("invariant 5: %v is said to wait", s)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,147 @@
+package relay
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// mayEnter says that there is enough time left, and a number (rule 11).
+func (o *owner) mayEnter() bool {
+	return o.deadline.Sub(o.now) >= o.ttl/4 && o.number+1 <= o.ceiling
+}
+
+// findRoom forgets the sharers that are out, and reports whether a share fits then.
+func (o *owner) findRoom(wants algo.Share) bool {
+	o.room.sweep()
+	return o.room.fits(wants)
+}
+
+// enterAgain enters without a request if the token rests here and no other peer waits
+// (rule 14). It reports whether it has.
+func (o *owner) enterAgain() bool {
+	if !o.owns || o.queue.lowest() >= 0 || o.starves() || !o.mayEnter() || !o.findRoom(o.candidate.wants) {
+		return false
+	}
+	o.enter(o.candidate.wants, whyRested)
+	return true
+}
+
+// takeTurn serves this peer's open request, or gets the time, the number and the room for it.
+func (o *owner) takeTurn() bool {
+	c := o.candidate
+	switch {
+	case !o.mayEnter():
+		return o.renew()
+	case !o.findRoom(c.wants):
+		return o.makeRoom()
+	}
+	o.enter(c.wants, whyTurn)
+	c.entered()
+	for _, j := range c.joined { // rule 40
+		if o.inside || !o.mayEnter() || !o.findRoom(j.share) || o.wouldDelay(j) {
+			break
+		}
+		o.enter(j.share, whyTogether)
+	}
+	return true
+}
+
+// wouldDelay reports that another peer has asked before a caller that has joined, and that
+// there may be no room for it beside that caller.
+func (o *owner) wouldDelay(j joined) bool {
+	taken := o.room.taken() + uint64(j.share.Take)
+	for i, w := range o.queue.waiting {
+		if w.stamp.IsZero() || i == o.me || w.stamp.Compare(j.stamp) > 0 {
+			continue
+		}
+		if w.share.Of != j.share.Of {
+			return true
+		}
+		taken += uint64(w.share.Take)
+	}
+	return taken > uint64(j.share.Of)
+}
+
+// enter begins a hold with the next number (rule 11).
+func (o *owner) enter(share algo.Share, why algo.Reason) {
+	o.number++
+	o.seen, o.entered, o.rest, o.inside = o.number, true, 0, share.Whole()
+	o.voter.latest = entry{o.term, o.number, o.inside}
+	lowest := o.number
+	if !o.inside {
+		o.beginStay(o.number, share)
+		lowest = o.room.sharerList[0].Number // rule 35
+	}
+	o.emit(algo.Output{Kind: algo.Enter, Token: o.number, Lowest: lowest, Deadline: o.deadline, Why: why})
+}
+
+// beginStay begins a stay in the present term (rule 28).
+func (o *owner) beginStay(number algo.Token, share algo.Share) {
+	o.room.put(algo.Sharer{Number: number, Peer: o.self, Incarnation: o.incarnation, Share: share, Until: o.deadline})
+	o.stays.add(number, share, o.term, o.deadline)
+	o.informStays()
+}
+
+// downgrade lets others in beside a hold of the whole lock (rule 38).
+func (o *owner) downgrade(share algo.Share) {
+	if o.inside && !share.Whole() {
+		o.leave()
+		o.beginStay(o.voter.latest.number, share)
+	}
+}
+
+// leave ends the hold of the whole lock, if there is one.
+func (o *owner) leave() {
+	o.inside = false
+	o.memo.abandon()
+}
+
+// makeRoom waits until there is room. It asks each sharer once to say when it leaves, and
+// the voters about those that have no time left (rule 29).
+func (o *owner) makeRoom() bool {
+	c := o.candidate
+	c.tidy()
+	sent, late, own := false, false, c.own
+	for _, s := range slices.Clone(o.room.sharerList) { // This peer's own answers change the list.
+		late = late || s.Until <= o.now
+		sent = o.room.call(s.Number, c.wants) || sent
+		if c.own != own {
+			return true // A hold of this peer has another limit.
+		}
+	}
+	return sent || (late || o.deadline.Sub(o.now) < o.ttl/2) && o.renew()
+}
+
+// receiveStays ends the open request if it takes the lock for one of another number of
+// parts than those that are inside (rule 36).
+func (o *owner) receiveStays(m Stays) {
+	if c := o.candidate; c.waits() && !c.wants.Agrees(m.Share) {
+		c.cancel()
+		o.emit(algo.Output{Kind: algo.Differs, Share: m.Share, Why: whyDiffers})
+	}
+}
+
+// write sets the memo, unless the hold was lost just now.
+func (o *owner) write(text string) {
+	if o.inside {
+		o.memo.write(text)
+		o.numberMemo()
+	}
+}
+
+// numberMemo gives the memo that is to be written the next number, once that is confirmed.
+// All later holders and their memos have higher ones (rule 22).
+func (o *owner) numberMemo() {
+	if o.memo.draft != nil && o.number < o.ceiling {
+		o.number++
+		o.memo.propose(o.number)
+	}
+}
+
+// informStays gives this peer's sharers the memo once it is confirmed (rule 39).
+func (o *owner) informStays() {
+	if o.memo.state == confirmed {
+		o.stays.inform(o.memo.value)
+	}
+}

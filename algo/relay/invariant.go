@@ -1,0 +1,196 @@
+package relay
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// Seen is a process at one moment of its own clock.
+type Seen = algo.Seen
+
+// CheckTogether is an algo.Invariant. It checks the inductive invariants of the proof
+// (directory proof, and section 7 of docs/algorithms/relay.md) on the real state of all
+// peers and the messages in flight. One of them breaks as soon as a promise does, which is
+// long before two holders meet.
+func CheckTogether(peers []Seen, messages []algo.InFlight) error {
+	s := snapshot{peers: peers, messages: messages, voters: make(quorum, 0, len(peers))}
+	locks := make([]string, 0, 16)
+	for i := range peers {
+		p := peers[i].Process.(*Process)
+		if p.votes {
+			s.voters = append(s.voters, i)
+		}
+		for name := range p.locks {
+			locks = append(locks, name)
+		}
+	}
+	slices.Sort(locks)
+	for _, name := range slices.Compact(locks) {
+		s.focus(name)
+		if err := s.check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *snapshot) check() (err error) {
+	for i := range s.tokens {
+		err = cmp.Or(err, s.checkUnique(i), s.checkToken(&s.tokens[i]))
+	}
+	for i := range s.peers {
+		p := s.site(i)
+		if p.lock == nil {
+			continue
+		}
+		for _, v := range s.voters {
+			err = cmp.Or(err, checkCounted(p, s.site(v)))
+		}
+		for k := range p.lock.stays.list {
+			err = cmp.Or(err, s.checkStay(p, &p.lock.stays.list[k]))
+		}
+	}
+	for i := range s.messages {
+		if f := &s.messages[i]; f.Lock == s.name {
+			err = cmp.Or(err, s.checkGrant(f), s.checkEnd(f))
+		}
+	}
+	return err
+}
+
+// checkUnique checks that a term has one token, and that one token has time left (I2).
+func (s *snapshot) checkUnique(i int) error {
+	t := &s.tokens[i]
+	for j := range i {
+		if u := &s.tokens[j]; u.term == t.term || u.left > 0 && t.left > 0 {
+			return fmt.Errorf("I2: there is %v, and also %v", u, t)
+		}
+	}
+	return nil
+}
+
+// checkToken checks that a majority stands for the time (I3) and for the numbers (I4) of a
+// token, and that no peer has used a higher number.
+func (s *snapshot) checkToken(t *token) error {
+	if t.left <= 0 {
+		return nil
+	}
+	if !s.majority(func(v site) bool { return v.bound(t.term, t.left) }) {
+		return fmt.Errorf("I3: no majority supports %v until its deadline", t)
+	}
+	if !s.majority(func(v site) bool { return v.covers(t.term) >= t.ceiling }) {
+		return fmt.Errorf("I4: no majority keeps the numbers up to %d for %v", t.ceiling, t)
+	}
+	for i := range s.peers {
+		if p := s.site(i); p.lock != nil && p.lock.voter.latest.number > t.number {
+			return fmt.Errorf("I4: %s has entered with %d, and %v is at %d", p.self, p.lock.voter.latest.number, t, t.number)
+		}
+	}
+	return nil
+}
+
+// checkCounted checks that voter v keeps every promise that peer p counts (I1, I6).
+func checkCounted(p, v site) error {
+	c, o := &p.lock.candidate, &p.lock.owner
+	if c.ballots == nil && !o.owns && len(p.lock.stays.list) == 0 {
+		return nil
+	}
+	i := p.index(v.self)
+	if c.ballots != nil && !v.bound(c.own, p.until(c.ballots[i].deadline)) {
+		return fmt.Errorf("I1: %s counts a vote for %v that does not bind %s", p.self, c.own, v.self)
+	}
+	if o.owns && !v.bound(o.term, p.until(o.support[i].deadline)) {
+		return fmt.Errorf("I1: %s counts support for %v that does not bind %s", p.self, o.term, v.self)
+	}
+	for _, s := range o.room.sharerList {
+		if s.denied != nil && !v.denies(s.Number, p.until(s.denied[i])) {
+			return fmt.Errorf("I6: %s counts on %s to keep sharer %d out, and it may let it stay", p.self, v.self, s.Number)
+		}
+	}
+	for _, s := range p.lock.stays.list {
+		if s.deadline > p.now && !v.lists(s.number, p.until(s.granted[i])) {
+			return fmt.Errorf("I6: %s counts on %s to name sharer %d, and it does not", p.self, v.self, s.number)
+		}
+	}
+	return nil
+}
+
+// checkStay checks that every token that has time left names a sharer, and that every later
+// winner will hear of it, or comes after its end (I6).
+func (s *snapshot) checkStay(p site, h *stay) error {
+	left := p.until(h.deadline)
+	if left <= 0 {
+		return nil
+	}
+	for i := range s.tokens {
+		t := &s.tokens[i]
+		if _, named := t.sharer(h.number); !named && t.left > 0 {
+			return fmt.Errorf("I6: %s is inside with %d, and %v does not name it", p.self, h.number, t)
+		}
+	}
+	if s.majority(func(v site) bool { return v.lists(h.number, left) }) {
+		return nil
+	}
+	if !s.majority(func(v site) bool { return v.bound(h.term, left) }) {
+		return fmt.Errorf("I6: %s is inside with %d, and no majority names it or supports its term", p.self, h.number)
+	}
+	if t := s.token(h.term); t != nil {
+		if named, _ := t.sharer(h.number); named.Left < left {
+			return fmt.Errorf("I6: sharer %d of %s relies on %v for longer than that says", h.number, p.self, t)
+		}
+	}
+	return nil
+}
+
+// checkGrant checks that a promise in flight binds its voter if it can still be counted.
+func (s *snapshot) checkGrant(f *algo.InFlight) error {
+	switch m := f.Message.(type) {
+	case Vote:
+		if v, p := s.site(f.From), s.site(f.To); p.asks(m.Term) && !v.bound(m.Term, p.worth(m.Lease)) {
+			return fmt.Errorf("I1: a VOTE for %v is on its way, and does not bind %s", m.Term, v.self)
+		}
+	case Renewed:
+		if v, p := s.site(f.From), s.site(f.To); s.token(m.Term) != nil && !v.bound(m.Term, p.worth(m.Lease)) {
+			return fmt.Errorf("I1: a RENEWED for %v is on its way to %s, and does not bind %s", m.Term, p.self, v.self)
+		}
+	case Stayed:
+		if v, p := s.site(f.From), s.site(f.To); p.stay(m.Number) != nil && !v.lists(m.Number, p.worth(m.Lease)) {
+			return fmt.Errorf("I6: a STAYED for %d is on its way, and %s does not name that sharer", m.Number, v.self)
+		}
+	}
+	return nil
+}
+
+// checkEnd checks that a message in flight ends nothing that a peer relies on.
+func (s *snapshot) checkEnd(f *algo.InFlight) error {
+	switch m := f.Message.(type) {
+	case Yield:
+		if p, v := s.site(f.From), s.site(f.To); counts(p, v, m) {
+			return fmt.Errorf("I1: %s counts the vote of %s for %v, and its YIELD is on its way", p.self, v.self, m.Term)
+		}
+	case Cancel:
+		if s.token(m.Stamp) != nil || s.site(f.From).asks(m.Stamp) {
+			return fmt.Errorf("I1: a CANCEL is on its way for %v, which has won or can win", m.Stamp)
+		}
+	case Release:
+		if t := s.token(m.Term); t != nil {
+			return fmt.Errorf("I2: a RELEASE is on its way, and there is still %v", t)
+		}
+	case Left:
+		if p := s.site(f.From); p.stay(m.Number) != nil {
+			return fmt.Errorf("I6: a LEFT is on its way, and %s is still inside with %d", p.self, m.Number)
+		}
+	}
+	return nil
+}
+
+// counts reports whether candidate p counts the vote of v that a YIELD gives back.
+func counts(p, v site, m Yield) bool {
+	if !p.asks(m.Term) || p.lock.candidate.ballots == nil || v.lock == nil || v.lock.voter.vote.ballot != m.Ballot {
+		return false
+	}
+	return p.lock.candidate.ballots[p.index(v.self)].deadline > p.now
+}

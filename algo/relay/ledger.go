@@ -1,0 +1,92 @@
+package relay
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// ledger is a voter's record of the sharers that it lets stay, and of those that it has
+// called out (rules 30 to 33).
+type ledger struct {
+	*scope
+	sharerList
+	denied denial
+}
+
+// denial is what a voter has answered about sharers that are out. It binds the voter as long
+// as that vote lasts (rule 32).
+type denial struct {
+	ballot  uint64     // 0: none
+	number  algo.Token // the last one that the owner had used
+	sharers []algo.Token
+}
+
+// expire forgets the sharers that have no time left.
+func (g *ledger) expire() {
+	g.sharerList = slices.DeleteFunc(g.sharerList, func(s sharer) bool { return s.Until <= g.now })
+}
+
+// keepsOut reports that a peer must not win a term now: its version does not know that
+// others may be inside (rule 37).
+func (g *ledger) keepsOut(i int) bool { return g.peers[i].forgets && len(g.sharerList) > 0 }
+
+// grant gives a sharer another TTL, unless the voter has told a candidate or an owner that
+// this sharer is not inside (rules 31 and 32).
+func (g *ledger) grant(from int, m Stay, v *vote) {
+	if g.find(m.Number) == nil && (v.seals(m.Term) || g.denies(v.ballot, m.Number) || len(g.sharerList) >= maxKnown) {
+		return
+	}
+	g.put(algo.Sharer{Number: m.Number, Peer: g.names[from], Incarnation: g.peers[from].incarnation, Share: m.Share, Until: g.now.Add(g.ttl)})
+	g.upkeep(from, Stayed{Number: m.Number, Lease: Lease{Asked: m.Now, Length: g.ttl}}, whyStayed)
+}
+
+// seals reports whether the vote closes the ledger to sharers of a term. The VOTE has named
+// the sharers, so until its candidate is known to have won, only those of its term are added.
+func (v *vote) seals(term Term) bool {
+	return !v.term.IsZero() && !v.renewed && v.term != term
+}
+
+// denies reports whether the voter has called a sharer out during the vote with that ballot.
+func (g *ledger) denies(ballot uint64, number algo.Token) bool {
+	return g.denied.ballot == ballot && slices.Contains(g.denied.sharers, number)
+}
+
+// answer says which of the sharers that an owner takes for gone are still inside, and
+// denies the others from now on (rule 32). What an earlier owner asks late changes nothing.
+func (g *ledger) answer(ballot uint64, number algo.Token, gone []algo.Token) (said []Sharer) {
+	if g.denied.ballot == ballot && number < g.denied.number {
+		return nil
+	}
+	g.denied = denial{}
+	if len(gone) > 0 {
+		g.denied = denial{ballot: ballot, number: number, sharers: gone}
+	}
+	for _, n := range gone {
+		if s := g.find(n); s != nil {
+			said = append(said, s.report(g.now))
+		} else {
+			said = append(said, Sharer{Number: n})
+		}
+	}
+	return said
+}
+
+// save adds the ledger to the promise that a clean stop keeps (rule 33).
+func (g *ledger) save(m *algo.Promise) {
+	for i := range g.sharerList {
+		m.Sharers = append(m.Sharers, g.sharerList[i].Sharer)
+	}
+	m.Denied, m.Asked = g.denied.sharers, g.denied.number
+}
+
+// restore undoes save.
+func (g *ledger) restore(m algo.Promise) {
+	for _, s := range m.Sharers {
+		g.put(s)
+	}
+	g.expire()
+	if len(m.Denied) > 0 {
+		g.denied = denial{ballot: m.Ballot, number: m.Asked, sharers: m.Denied}
+	}
+}

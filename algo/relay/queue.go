@@ -1,0 +1,121 @@
+package relay
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// queue is what a peer knows about the requests for one lock (rule 17).
+type queue struct {
+	*Process
+	waiting []request // each peer's latest, by peer; this peer's own among them
+	served  Served
+}
+
+// request is a REQUEST as it arrived.
+type request struct {
+	stamp algo.Stamp // zero: none
+	share algo.Share
+	receipt
+}
+
+// add queues a request, or refreshes it. It reports false if the request is not the
+// sender's own, or has ended.
+func (q *queue) add(from int, m Request) bool {
+	if m.Stamp.Peer != q.names[from] || m.Stamp.Incarnation != q.peers[from].incarnation || q.isServed(m.Stamp) {
+		return false
+	}
+	q.waiting[from] = request{m.Stamp, m.Share, receipt{asked: m.Now, got: q.now}}
+	return true
+}
+
+// remove forgets a peer's request until its next refresh.
+func (q *queue) remove(i int) { q.waiting[i] = request{} }
+
+// expire forgets the requests that were not refreshed for a TTL.
+func (q *queue) expire() {
+	for i := range q.waiting {
+		if w := &q.waiting[i]; !w.stamp.IsZero() && w.got.Add(q.ttl) <= q.now {
+			q.remove(i)
+		}
+	}
+}
+
+func (q *queue) empty() bool {
+	return !slices.ContainsFunc(q.waiting, func(w request) bool { return !w.stamp.IsZero() })
+}
+
+// lowest returns the peer whose request is first, or -1. A request counts only while an
+// answer would reach its peer.
+func (q *queue) lowest() int { return q.lowestBut(-1) }
+
+// lowestBut leaves one peer out.
+func (q *queue) lowestBut(one int) int {
+	first := -1
+	for i := range q.waiting {
+		if w := &q.waiting[i]; !w.stamp.IsZero() && q.reaches(i) && i != one && q.precedes(w.stamp, first) {
+			first = i
+		}
+	}
+	return first
+}
+
+// precedes reports whether a stamp is lower than the request of peer i. Every stamp is if
+// i is -1.
+func (q *queue) precedes(s algo.Stamp, i int) bool {
+	return i < 0 || s.Compare(q.waiting[i].stamp) < 0
+}
+
+// later says that s is a later request than t of the same peer (section 3).
+func later(s, t algo.Stamp) bool {
+	return s.Incarnation > t.Incarnation || s.Incarnation == t.Incarnation && s.Time > t.Time
+}
+
+func (q *queue) isServed(s algo.Stamp) bool {
+	i, found := q.servedAt(s.Peer)
+	return found && !later(s, q.served[i])
+}
+
+func (q *queue) servedAt(name algo.PeerName) (int, bool) {
+	return slices.BinarySearchFunc(q.served, name, func(s algo.Stamp, n algo.PeerName) int { return cmp.Compare(s.Peer, n) })
+}
+
+// serve marks requests as ended, and forgets them.
+func (q *queue) serve(ended ...algo.Stamp) {
+	copied := false
+	for _, s := range ended {
+		peer := q.index(s.Peer)
+		if peer < 0 || q.isServed(s) {
+			continue
+		}
+		if !copied {
+			q.served, copied = slices.Clone(q.served), true // Messages share it.
+		}
+		if i, found := q.servedAt(s.Peer); found {
+			q.served[i] = s
+		} else {
+			q.served = slices.Insert(q.served, i, s)
+		}
+		if !later(q.waiting[peer].stamp, s) {
+			q.remove(peer)
+		}
+	}
+}
+
+// dropServed forgets which request of a departed peer has ended. If the peer comes back,
+// its link brings its next one.
+func (q *queue) dropServed(name algo.PeerName) {
+	if i, found := q.servedAt(name); found {
+		q.served = slices.Delete(slices.Clone(q.served), i, i+1) // Messages share it.
+	}
+}
+
+func (q *queue) setAlarm(a *alarm) {
+	for i := range q.waiting {
+		if w := &q.waiting[i]; !w.stamp.IsZero() {
+			a.set(w.got.Add(q.ttl))
+		}
+	}
+}

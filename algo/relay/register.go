@@ -1,0 +1,203 @@
+package relay
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// register is what an owner knows about the memo of its lock (rules 21 to 23). Apart from
+// its scope, it is zero for a lock that is known to have no memo.
+type register struct {
+	*scope
+	version
+	said   []Recall     // what the voters have said, by peer; nil while the memo is confirmed
+	asked  algo.Instant // when the voters were last asked because somebody waits
+	reads  bool         // a Read waits
+	writes bool         // a Write waits
+	draft  *string      // what it writes, as long as there is no number for it
+	last   *version     // what a Write that fails leaves; never changed, but replaced
+}
+
+// version is a memo, and how certain it is.
+type version struct {
+	value algo.Memo
+	state certainty
+}
+
+type certainty uint8
+
+const (
+	confirmed   certainty = iota // A majority has it on disk, and no newer one is confirmed.
+	unconfirmed                  // No newer one is confirmed.
+	unknown                      // A newer one may be confirmed.
+)
+
+// set replaces the memo, and forgets what the voters have said.
+func (r *register) set(v version) {
+	r.version, r.said = v, nil
+	if v.state != confirmed {
+		r.said = make([]Recall, len(r.names))
+	}
+}
+
+// waits reports whether a Read or Write needs answers from voters.
+func (r *register) waits() bool {
+	return (r.reads || r.writes) && (r.state != confirmed || r.draft != nil)
+}
+
+// needs reports whether the answer of a voter is missing.
+func (r *register) needs(voter int) bool {
+	switch r.state {
+	case unknown:
+		return r.said[voter].Kind != Newest
+	case unconfirmed:
+		return r.said[voter].Kind == 0 || r.said[voter].Number < r.value.Number
+	}
+	return r.draft != nil
+}
+
+// recover takes the newest memo from the votes that have won (rule 23).
+func (r *register) recover(ballots []ballot, support []support) {
+	live := func(b ballot) bool { return b.deadline > r.now }
+	if !slices.ContainsFunc(ballots, func(b ballot) bool { return live(b) && b.memo != nil }) {
+		return // A majority knows that there is none.
+	}
+	r.set(version{state: unknown})
+	for i, b := range ballots {
+		switch {
+		case !live(b):
+		case b.memo == nil:
+			r.said[i] = Recall{Kind: Newest}
+		default:
+			r.said[i] = *b.memo
+		}
+	}
+	r.settle(support)
+}
+
+// inherit takes over what a TOKEN says (rule 23).
+func (r *register) inherit(m *Recall) {
+	switch {
+	case m == nil:
+	case m.Kind == Unknown:
+		r.set(version{state: unknown})
+	case m.Kind == Confirmed:
+		r.set(version{m.Memo, confirmed})
+	default:
+		r.set(version{m.Memo, unconfirmed})
+	}
+}
+
+// bequeath returns what a TOKEN says about the memo.
+func (r *register) bequeath() *Recall {
+	switch {
+	case r.state == unknown:
+		return &Recall{Kind: Unknown}
+	case r.state == unconfirmed:
+		return &Recall{Kind: Newest, Memo: r.value}
+	case r.value.Number > 0:
+		return &Recall{Kind: Confirmed, Memo: r.value}
+	}
+	return nil
+}
+
+// question returns what a RENEW says about the memo: all of it until a majority has it.
+func (r *register) question() *Recall {
+	switch {
+	case r.state == confirmed:
+	case r.state == unconfirmed && r.last == nil:
+		return &Recall{Kind: Found, Memo: r.value}
+	case r.state == unconfirmed:
+		return &Recall{Kind: Newest, Memo: r.value}
+	case r.reads:
+		return &Recall{Kind: Unknown}
+	}
+	return nil
+}
+
+// read asks for the memo. The answer waits until a majority has it (rule 22).
+func (r *register) read(support []support) {
+	r.reads = true
+	r.settle(support)
+}
+
+// write keeps a text until propose gives it a number.
+func (r *register) write(text string) { r.draft, r.writes = &text, true }
+
+// propose makes the draft the newest memo.
+func (r *register) propose(number algo.Token) {
+	if r.last == nil {
+		r.last = new(r.version)
+	}
+	r.set(version{algo.Memo{Number: number, Text: *r.draft}, unconfirmed})
+	r.draft, r.asked = nil, r.now.Add(-r.ttl)
+}
+
+// abandon forgets the Read and the Write of a holder that has left.
+func (r *register) abandon() { r.reads, r.writes, r.draft = false, false, nil }
+
+// hear adds what a voter says about the memo.
+func (r *register) hear(from int, m *Recall, support []support) {
+	if m == nil || r.state == confirmed || r.state == unknown && m.Kind == Kept {
+		return
+	}
+	r.said[from] = *m
+	r.settle(support)
+}
+
+// settle draws conclusions from what the voters have said, and answers Reads and Writes.
+func (r *register) settle(support []support) {
+	if r.state == unknown {
+		r.learn()
+	}
+	if r.state == unconfirmed {
+		r.confirm(support)
+	}
+	if r.state != confirmed {
+		return
+	}
+	if r.writes && r.draft == nil {
+		r.writes = false
+		r.emit(algo.Output{Kind: algo.Written, Memo: new(r.value)})
+	}
+	if r.reads {
+		r.reads = false
+		r.emit(algo.Output{Kind: algo.Shown, Memo: new(r.value)})
+	}
+}
+
+// learn finds the newest memo once so many voters that know theirs have answered that one
+// of them has every memo that was ever confirmed (rule 23).
+func (r *register) learn() {
+	knows := func(v int) bool { return r.said[v].Kind == Newest }
+	if !r.voters.inEveryMajority(knows) {
+		return
+	}
+	r.version = version{state: unconfirmed}
+	for _, v := range r.voters {
+		if knows(v) && r.said[v].Number > r.value.Number {
+			r.value = r.said[v].Memo
+		}
+	}
+}
+
+// confirm counts the voters that have the memo, or a newer one, on disk (rule 21). One whose
+// support has ended may have lost its disk since it said so.
+func (r *register) confirm(support []support) {
+	full := func(v int) bool { return r.said[v].Kind == Full }
+	has := func(v int) bool {
+		s := &r.said[v]
+		return (s.Kind == Newest || s.Kind == Kept) && s.Number >= r.value.Number && support[v].deadline > r.now
+	}
+	switch {
+	case r.value.Number == 0 || r.voters.majority(has):
+		r.state, r.said, r.last = confirmed, nil, nil
+	case r.last != nil && r.voters.inEveryMajority(full): // rule 27
+		if r.writes {
+			r.emit(algo.Output{Kind: algo.Refused})
+		}
+		r.set(*r.last)
+		r.last, r.writes, r.draft, r.asked = nil, false, nil, 0
+	}
+}

@@ -1,0 +1,131 @@
+package relay
+
+import "github.com/conchlock/conch/algo"
+
+// support is what a voter has promised to the owner of a term.
+type support struct {
+	ceiling  algo.Token
+	deadline algo.Instant
+	eldest   algo.Stamp
+	receipt  // of its latest RENEWED
+}
+
+// renew asks every voter for more time and numbers, again every TTL/6 until
+// there are enough answers (rule 12).
+func (o *owner) renew() bool {
+	if o.now < o.asked.Add(o.ttl/6) {
+		return false
+	}
+	o.askVoters()
+	return true
+}
+
+// seek asks the voters because a Read or Write waits, again every TTL/6.
+func (o *owner) seek() bool {
+	if !o.memo.waits() || o.now < o.memo.asked.Add(o.ttl/6) {
+		return false
+	}
+	o.memo.asked = o.now
+	o.askVoters()
+	return true
+}
+
+func (o *owner) askVoters() {
+	o.asked = o.now
+	var m algo.Message = o.renewal()
+	for _, v := range o.voters {
+		if o.reaches(v) {
+			o.upkeep(v, m, whyRenew)
+		}
+	}
+}
+
+// renewAgain lets an owner ask at once when a voter is within reach again: it may need
+// the renewal, or have been away for longer than its clock says (rule 12).
+func (o *owner) renewAgain(i int) {
+	if o.owns && o.voters.contains(i) {
+		o.asked = o.now.Add(-o.ttl)
+		o.upkeep(i, o.renewal(), whyRenewAgain)
+	}
+}
+
+// renewal returns what an owner asks the voters. Where it may ask about sharers, no earlier
+// owner of the term has given the same number: so a voter knows which question is the later
+// one (rule 32).
+func (o *owner) renewal() Renew {
+	m := Renew{Term: o.term, Number: o.number, Now: o.now, Memo: o.memo.question(), Gone: o.room.overdue()}
+	if !o.room.empty() {
+		m.Number = o.lastNumber()
+	}
+	return m
+}
+
+// receiveRenewed adds a voter's support. The deadline is the one that a
+// majority stands for, or the inherited one if later; the ceiling likewise
+// (rule 12).
+func (o *owner) receiveRenewed(from int, m Renewed) {
+	if !o.owns || m.Term != o.term || !o.voters.contains(from) {
+		return
+	}
+	if m.Ceiling == 0 { // time has passed that this peer's clock did not count
+		o.lose()
+		return
+	}
+	s := &o.support[from]
+	s.ceiling, s.deadline = max(s.ceiling, m.Ceiling), max(s.deadline, o.deadlineOf(m.Lease))
+	s.eldest, s.receipt = m.Eldest, receipt{asked: m.Now, got: o.now}
+	if ceiling := agreed(o.voters, func(v int) algo.Token { return o.support[v].ceiling }); ceiling > o.ceiling {
+		o.ceiling = ceiling
+		o.asked = o.now.Add(-o.ttl) // answered: it may ask again at any time
+		o.numberMemo()
+	}
+	if deadline := agreed(o.voters, func(v int) algo.Instant { return o.support[v].deadline }); deadline > o.deadline {
+		o.deadline = deadline
+		if o.inside {
+			o.emit(algo.Output{Kind: algo.Extend, Token: o.voter.latest.number, Deadline: deadline, Why: whyExtend})
+		}
+	}
+	o.extendStays()
+	o.room.hear(from, &m)
+	o.memo.hear(from, m.Memo, o.support)
+	o.informStays()
+}
+
+// extendStays lets this peer's sharers stay as long as the term lasts (rule 30).
+func (o *owner) extendStays() {
+	for i := range o.stays.list {
+		s := &o.stays.list[i]
+		if s.deadline >= o.deadline {
+			continue
+		}
+		s.term = o.term
+		if listed := o.room.find(s.number); listed != nil {
+			listed.Until, listed.denied = max(listed.Until, o.deadline), nil
+		}
+		o.stays.extend(s, o.deadline)
+	}
+}
+
+// starves says that a majority of voters, the owner's own taken for one of them,
+// know of a waiter that the owner would never hear (rule 13).
+func (o *owner) starves() bool {
+	return o.voters.count(o.knowsElder) > 0 && o.voters.majority(func(v int) bool { return v == o.me || o.knowsElder(v) })
+}
+
+// knowsElder reports whether another voter has named a waiter that goes before all that the
+// owner knows.
+func (o *owner) knowsElder(voter int) bool {
+	e := o.support[voter].eldest
+	return voter != o.me && !e.IsZero() && !o.queue.isServed(e) && !o.gone(e) && o.queue.precedes(e, o.queue.lowest())
+}
+
+// closest returns the voter within reach that has named the eldest, or -1.
+func (o *owner) closest() int {
+	closest := -1
+	for _, v := range o.voters {
+		if o.reaches(v) && o.knowsElder(v) && (closest < 0 || o.support[v].eldest.Compare(o.support[closest].eldest) < 0) {
+			closest = v
+		}
+	}
+	return closest
+}

@@ -1,0 +1,153 @@
+package relay
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// snapshot is one lock at all peers at one moment, with the messages in flight.
+//
+// The proof compares instants in real time. The peers have different clocks, so a snapshot
+// compares the times that are left. By section 2, an asker never has more left than its granter.
+type snapshot struct {
+	name     string
+	peers    []Seen
+	messages []algo.InFlight // of all locks
+	voters   quorum          // as indices into peers
+	tokens   []token
+}
+
+// site is one peer in a snapshot.
+type site struct {
+	*Process
+	lock *lock // nil if the peer has forgotten the lock
+	now  algo.Instant
+}
+
+// token is relay's token at a peer, or on its way there.
+type token struct {
+	at              site
+	term            Term
+	number, ceiling algo.Token
+	left            algo.Duration // not positive if nobody can rely on it
+	sharers         []Sharer
+	travels         bool
+}
+
+func (t *token) String() string {
+	if t.travels {
+		return fmt.Sprintf("the token of %v on its way to %s", t.term, t.at.self)
+	}
+	return fmt.Sprintf("the token of %v at %s", t.term, t.at.self)
+}
+
+// sharer returns what the token says about a sharer.
+func (t *token) sharer(number algo.Token) (Sharer, bool) {
+	if i := slices.IndexFunc(t.sharers, func(s Sharer) bool { return s.Number == number }); i >= 0 {
+		return t.sharers[i], true
+	}
+	return Sharer{}, false
+}
+
+// focus turns the snapshot to a lock, and finds its tokens.
+func (s *snapshot) focus(name string) {
+	s.name, s.tokens = name, s.tokens[:0]
+	for i := range s.peers {
+		if p := s.site(i); p.lock != nil && p.lock.owner.owns {
+			o := &p.lock.owner
+			s.tokens = append(s.tokens, token{p, o.term, o.number, o.ceiling, p.until(o.deadline), o.room.report(p.now), false})
+		}
+	}
+	for i := range s.messages {
+		f := &s.messages[i]
+		if m, ok := f.Message.(Token); ok && f.Lock == name {
+			p := s.site(f.To)
+			s.tokens = append(s.tokens, token{p, m.Term, m.Number, m.Ceiling, p.worth(m.Lease), m.Inside, true})
+		}
+	}
+}
+
+func (s *snapshot) site(i int) site {
+	p := s.peers[i].Process.(*Process)
+	return site{p, p.locks[s.name], s.peers[i].Now}
+}
+
+// token returns the token of a term, or nil.
+func (s *snapshot) token(term Term) *token {
+	for i := range s.tokens {
+		if s.tokens[i].term == term {
+			return &s.tokens[i]
+		}
+	}
+	return nil
+}
+
+// majority reports whether a condition holds at a majority of the voters.
+func (s *snapshot) majority(is func(site) bool) bool {
+	return 2*s.voters.count(func(v int) bool { return is(s.site(v)) }) > len(s.voters)
+}
+
+// until returns the time that is left until an instant of this peer's clock.
+func (p site) until(t algo.Instant) algo.Duration { return t.Sub(p.now) }
+
+// worth returns the time that would be left of a lease if it arrived here now.
+func (p site) worth(m Lease) algo.Duration {
+	if m.Asked > p.now {
+		return 0
+	}
+	return p.until(m.Asked.Add(m.Length - p.slack(m.Length)))
+}
+
+// silent reports whether the voter grants nothing for the time d. That keeps any promise.
+func (p site) silent(d algo.Duration) bool { return d <= 0 || p.until(p.abstains) >= d }
+
+// bound reports whether the voter supports no other term for the time d.
+func (p site) bound(term Term, d algo.Duration) bool {
+	return p.silent(d) || p.lock != nil && p.lock.voter.vote.term == term && p.until(p.lock.voter.vote.expiry) >= d
+}
+
+// lists reports whether the voter names a sharer in all its answers for the time d.
+func (p site) lists(number algo.Token, d algo.Duration) bool {
+	if p.silent(d) || p.lock == nil {
+		return p.silent(d)
+	}
+	s := p.lock.voter.ledger.find(number)
+	return s != nil && p.until(s.Until) >= d
+}
+
+// denies reports whether the voter gives a sharer no more time for the time d.
+func (p site) denies(number algo.Token, d algo.Duration) bool {
+	if p.silent(d) || p.lock == nil {
+		return p.silent(d)
+	}
+	v := &p.lock.voter
+	return v.ledger.find(number) == nil && v.ledger.denies(v.vote.ballot, number)
+}
+
+// covers returns the highest number that the voter will not offer to another term.
+func (p site) covers(term Term) algo.Token {
+	switch {
+	case p.lock == nil:
+		return p.folded
+	case p.lock.voter.vote.term == term:
+		return max(p.lock.voter.base, p.lock.voter.vote.ceiling)
+	}
+	return p.lock.voter.base
+}
+
+// asks reports whether the term is this peer's open request, and can still win.
+func (p site) asks(term Term) bool {
+	return p.lock != nil && p.lock.candidate.own == term && p.lock.candidate.won != term
+}
+
+// stay returns a hold of this peer that shares the lock and has time left, or nil.
+func (p site) stay(number algo.Token) *stay {
+	if p.lock != nil {
+		if s := p.lock.stays.find(number); s != nil && s.deadline > p.now {
+			return s
+		}
+	}
+	return nil
+}

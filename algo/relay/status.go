@@ -1,0 +1,71 @@
+package relay
+
+import "github.com/conchlock/conch/algo"
+
+// The methods in this file answer questions. They change no state.
+
+// Abstains says until when this peer grants nothing.
+func (p *Process) Abstains() algo.Instant {
+	if !p.votes {
+		return 0
+	}
+	return p.abstains
+}
+
+// Lent says to whom this voter has lent its vote for a lock, a candidate or whoever had
+// the token last, and until when; empty if to nobody.
+func (p *Process) Lent(lock string) (algo.PeerName, algo.Instant) {
+	l := p.locks[lock]
+	if l == nil || l.voter.vote.term.IsZero() || l.voter.vote.owner < 0 {
+		return "", 0
+	}
+	return p.names[l.voter.vote.owner], l.voter.vote.expiry
+}
+
+// Lends lists the locks for which it has lent its vote, in no order.
+func (p *Process) Lends() []string {
+	var list []string
+	for name, l := range p.locks {
+		if !l.voter.vote.term.IsZero() {
+			list = append(list, name)
+		}
+	}
+	return list
+}
+
+// WaitsFor implements algo.Process.
+func (p *Process) WaitsFor(name string) []algo.PeerName {
+	l := p.locks[name]
+	if l == nil || !l.candidate.waits() {
+		return nil
+	}
+	return l.waitsFor()
+}
+
+// Memo implements algo.Rememberer.
+func (p *Process) Memo(name string) algo.Memo {
+	m := p.memos.get(name)
+	if l := p.locks[name]; l != nil && l.owner.memo.value.Number > m.Number {
+		return l.owner.memo.value
+	}
+	return m
+}
+
+// MemoWaitsFor implements algo.Rememberer.
+func (p *Process) MemoWaitsFor(name string) []algo.PeerName {
+	l := p.locks[name]
+	if l == nil || !l.owner.memo.waits() {
+		return nil
+	}
+	return p.otherVoters(l.owner.memo.needs)
+}
+
+// otherVoters returns the voters, other than this peer, for which a condition holds.
+func (p *Process) otherVoters(is func(voter int) bool) (list []algo.PeerName) {
+	for _, v := range p.voters {
+		if v != p.me && is(v) {
+			list = append(list, p.names[v])
+		}
+	}
+	return list
+}
