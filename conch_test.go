@@ -11,14 +11,17 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/virtual"
 )
 
 // addresses returns free loopback addresses for peers a, b, c, ...
@@ -38,19 +41,32 @@ func addresses(t testing.TB, n int) conch.Peers {
 // long is a TTL for tests in which no lease is to end: a busy machine may renew it late.
 const long = time.Minute
 
-// cluster joins n peers over gRPC.
+// cluster starts n peers in memory.
 func cluster(t testing.TB, n int, algorithm string) []*conch.Peer {
 	t.Helper()
-	return clusterOf(t, n, algorithm, long)
+	return conchtest.New(t, n, func(cfg *conch.Config) { cfg.Algorithm = algorithm }).Peers()
 }
 
-func clusterOf(t testing.TB, n int, algorithm string, ttl time.Duration) []*conch.Peer {
+// joinIn starts one of n peers in memory, for tests of clusters that are not complete.
+func joinIn(t *testing.T, world *virtual.World, n int, cfg conch.Config) *conch.Peer {
+	t.Helper()
+	cfg.Peers = virtual.Peers(n)
+	peer, err := world.Join(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { peer.Close() })
+	return peer
+}
+
+// socketCluster joins n peers over gRPC.
+func socketCluster(t testing.TB, n int, algorithm string) []*conch.Peer {
 	t.Helper()
 	addrs := addresses(t, n)
 	var peers []*conch.Peer
 	for i := range n {
 		name := string(rune('a' + i))
-		peer, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: addrs, Algorithm: algorithm, TTL: ttl})
+		peer, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: addrs, Algorithm: algorithm, TTL: long})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +86,7 @@ func TestMutualExclusion(t *testing.T) {
 	for _, algorithm := range roster.Names() {
 		for _, n := range []int{1, 2, 3, 5} {
 			t.Run(fmt.Sprintf("%s/%d", algorithm, n), func(t *testing.T) {
-				peers := cluster(t, n, algorithm)
+				peers := socketCluster(t, n, algorithm)
 				var inside atomic.Int32
 				var last conch.Token
 				var wg sync.WaitGroup
@@ -105,92 +121,98 @@ func TestMutualExclusion(t *testing.T) {
 // A call that ends without the lock says so, and for whom it waited.
 func TestLockGivesUp(t *testing.T) {
 	t.Parallel()
-	peers := cluster(t, 2, "")
-	hold, err := peers[0].Mutex("x").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if _, err := peers[1].Mutex("x").Lock(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), `lock "x"`) || !strings.Contains(err.Error(), "waits for a") {
-		t.Errorf("Lock: %v", err)
-	}
-	if _, err := peers[1].Mutex("x").TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
-		t.Errorf("TryLock: %v", err)
-	}
-	if _, err := peers[0].Mutex("x").TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
-		t.Errorf("TryLock where it is held: %v", err)
-	}
-	if err := hold.Unlock(); err != nil {
-		t.Error(err)
-	}
-	if err := hold.Unlock(); !errors.Is(err, conch.ErrUnlocked) {
-		t.Errorf("a second Unlock: %v", err)
-	}
-	if cause := context.Cause(hold.Context()); !errors.Is(cause, context.Canceled) {
-		t.Errorf("the hold's context ended with %v", cause)
-	}
-	hold, err = peers[1].Mutex("x").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := peers[1].Close(); err != nil {
-		t.Error(err)
-	}
-	if cause := context.Cause(hold.Context()); !errors.Is(cause, conch.ErrClosed) {
-		t.Errorf("the hold's context ended with %v", cause)
-	}
-	if err := hold.Unlock(); !errors.Is(err, conch.ErrClosed) {
-		t.Errorf("Unlock after Close: %v", err)
-	}
-	if _, err := peers[1].Mutex("x").Lock(t.Context()); !errors.Is(err, conch.ErrClosed) {
-		t.Errorf("Lock after Close: %v", err)
-	}
-	if err := peers[1].Err(); !errors.Is(err, conch.ErrClosed) {
-		t.Errorf("Err after Close: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		peers := cluster(t, 2, "")
+		hold, err := peers[0].Mutex("x").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if _, err := peers[1].Mutex("x").Lock(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), `lock "x"`) || !strings.Contains(err.Error(), "waits for a") {
+			t.Errorf("Lock: %v", err)
+		}
+		if _, err := peers[1].Mutex("x").TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
+			t.Errorf("TryLock: %v", err)
+		}
+		if _, err := peers[0].Mutex("x").TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
+			t.Errorf("TryLock where it is held: %v", err)
+		}
+		if err := hold.Unlock(); err != nil {
+			t.Error(err)
+		}
+		if err := hold.Unlock(); !errors.Is(err, conch.ErrUnlocked) {
+			t.Errorf("a second Unlock: %v", err)
+		}
+		if cause := context.Cause(hold.Context()); !errors.Is(cause, context.Canceled) {
+			t.Errorf("the hold's context ended with %v", cause)
+		}
+		hold, err = peers[1].Mutex("x").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := peers[1].Close(); err != nil {
+			t.Error(err)
+		}
+		if cause := context.Cause(hold.Context()); !errors.Is(cause, conch.ErrClosed) {
+			t.Errorf("the hold's context ended with %v", cause)
+		}
+		if err := hold.Unlock(); !errors.Is(err, conch.ErrClosed) {
+			t.Errorf("Unlock after Close: %v", err)
+		}
+		if _, err := peers[1].Mutex("x").Lock(t.Context()); !errors.Is(err, conch.ErrClosed) {
+			t.Errorf("Lock after Close: %v", err)
+		}
+		if err := peers[1].Err(); !errors.Is(err, conch.ErrClosed) {
+			t.Errorf("Err after Close: %v", err)
+		}
+	})
 }
 
 // Do passes on what its function returns, unlocks when it panics, and ends its
 // context when the hold ends.
 func TestDo(t *testing.T) {
 	t.Parallel()
-	peer := cluster(t, 1, "")[0]
-	mutex := peer.Mutex("x")
-	if mutex.Name() != "x" {
-		t.Errorf("the lock is called %q", mutex.Name())
-	}
-	mine := errors.New("mine")
-	if err := mutex.Do(t.Context(), func(context.Context, conch.Token) error { return mine }); !errors.Is(err, mine) {
-		t.Errorf("got %v", err)
-	}
-	func() {
-		defer func() { recover() }()
-		mutex.Do(t.Context(), func(context.Context, conch.Token) error { panic("mine") })
-	}()
-	err := mutex.Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
-		go peer.Close()
-		<-ctx.Done()
-		return context.Cause(ctx)
+	synctest.Test(t, func(t *testing.T) {
+		peer := cluster(t, 1, "")[0]
+		mutex := peer.Mutex("x")
+		if mutex.Name() != "x" {
+			t.Errorf("the lock is called %q", mutex.Name())
+		}
+		mine := errors.New("mine")
+		if err := mutex.Do(t.Context(), func(context.Context, conch.Token) error { return mine }); !errors.Is(err, mine) {
+			t.Errorf("got %v", err)
+		}
+		func() {
+			defer func() { recover() }()
+			mutex.Do(t.Context(), func(context.Context, conch.Token) error { panic("mine") })
+		}()
+		err := mutex.Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
+			go peer.Close()
+			<-ctx.Done()
+			return context.Cause(ctx)
+		})
+		if !errors.Is(err, conch.ErrClosed) {
+			t.Errorf("after Close: %v", err)
+		}
 	})
-	if !errors.Is(err, conch.ErrClosed) {
-		t.Errorf("after Close: %v", err)
-	}
 }
 
 func TestBadLockName(t *testing.T) {
 	t.Parallel()
-	peer := cluster(t, 1, "")[0]
-	for name, want := range map[string]string{
-		"":                       "a lock needs a name",
-		strings.Repeat("x", 201): "at most 200",
-		"a\nb":                   "cannot be printed",
-		"a\xff":                  "not valid UTF-8",
-	} {
-		if _, err := peer.Mutex(name).Lock(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("lock %q: %v, want %q", name, err, want)
+	synctest.Test(t, func(t *testing.T) {
+		peer := cluster(t, 1, "")[0]
+		for name, want := range map[string]string{
+			"":                       "a lock needs a name",
+			strings.Repeat("x", 201): "at most 200",
+			"a\nb":                   "cannot be printed",
+			"a\xff":                  "not valid UTF-8",
+		} {
+			if _, err := peer.Mutex(name).Lock(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("lock %q: %v, want %q", name, err, want)
+			}
 		}
-	}
+	})
 }
 
 func TestJoinRefuses(t *testing.T) {
@@ -262,33 +284,20 @@ func TestJoinRefuses(t *testing.T) {
 // Peers whose trees have different shapes refuse each other, and say so to who waits.
 func TestOtherTree(t *testing.T) {
 	t.Parallel()
-	addrs := addresses(t, 2)
-	join := func(name, algorithm string) *conch.Peer {
-		peer, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: addrs, Algorithm: algorithm})
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		world := virtual.NewWorld()
+		a := joinIn(t, world, 2, conch.Config{Name: "a", Algorithm: "raymond"})
+		joinIn(t, world, 2, conch.Config{Name: "b", Algorithm: "raymond:star"})
+		told := func(err error) bool { // by whichever refused first
+			text := strings.ReplaceAll(err.Error(), `"`, "")
+			return strings.Contains(text, "b runs") && strings.Contains(text, "raymond:star") && strings.Contains(text, "start all peers with the same one")
 		}
-		t.Cleanup(func() { peer.Close() })
-		return peer
-	}
-	a := join("a", "raymond")
-	join("b", "raymond:star")
-	told := func(err error) bool { // by whichever refused first
-		text := strings.ReplaceAll(err.Error(), `"`, "")
-		return strings.Contains(text, "b runs") && strings.Contains(text, "raymond:star") && strings.Contains(text, "start all peers with the same one")
-	}
-	var err error
-	for t.Context().Err() == nil { // once, unless this machine is very busy
-		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
-		_, err = a.Mutex("x").Lock(ctx)
-		cancel()
-		if err == nil || told(err) {
-			break
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := a.Mutex("x").Lock(ctx); err == nil || !told(err) {
+			t.Errorf("got %v", err)
 		}
-	}
-	if err == nil || !told(err) {
-		t.Errorf("got %v", err)
-	}
+	})
 }
 
 // Two processes that were started from copies of one directory are the same

@@ -5,40 +5,41 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/lab/mutextest"
 	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/view"
 )
 
 // The old forms of AskHolder and EndHold do what they did: with token 0, End ends whichever
 // hold there is.
 func TestAskAndEnd(t *testing.T) {
 	t.Parallel()
-	p := cluster(t, 1, "")[0]
-	for _, any := range []bool{false, true} {
-		hold, err := p.Mutex("x").Lock(t.Context())
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		p := cluster(t, 1, "")[0]
+		for _, any := range []bool{false, true} {
+			hold, err := p.Mutex("x").Lock(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := p.Ask(t.Context(), "x", "me", "please"); err != nil {
+				t.Error(err)
+			}
+			if by, reason := hold.AskedBy(); by != "me" || reason != "please" {
+				t.Errorf("asked by %q, %q", by, reason)
+			}
+			token := hold.Token()
+			if any {
+				token = 0
+			}
+			if _, err := p.End(t.Context(), "x", token, "me", "now"); err != nil {
+				t.Error(err)
+			}
+			if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) || !strings.Contains(err.Error(), "me has ended it: now") {
+				t.Errorf("token %d: %v", token, err)
+			}
 		}
-		if _, err := mutextest.Answered(func() (view.Holder, error) { return p.Ask(t.Context(), "x", "me", "please") }); err != nil {
-			t.Error(err)
-		}
-		if by, reason := hold.AskedBy(); by != "me" || reason != "please" {
-			t.Errorf("asked by %q, %q", by, reason)
-		}
-		token := hold.Token()
-		if any {
-			token = 0
-		}
-		if _, err := mutextest.Answered(func() (view.Holder, error) { return p.End(t.Context(), "x", token, "me", "now") }); err != nil {
-			t.Error(err)
-		}
-		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) || !strings.Contains(err.Error(), "me has ended it: now") {
-			t.Errorf("token %d: %v", token, err)
-		}
-	}
+	})
 }
 
 // busy is a Locker whose locks are all in use.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/lab/mutextest"
 	"github.com/conchlock/conch/view"
 )
 
@@ -96,54 +95,58 @@ func TestLeadPanics(t *testing.T) {
 // A hundred candidates lead one after the other.
 func TestManyCandidates(t *testing.T) {
 	t.Parallel()
-	peers := cluster(t, 3, "")
-	var candidates sync.WaitGroup
-	var leaders, times atomic.Int32
-	for i := range 100 {
-		candidates.Go(func() {
-			err := peers[i%3].Lead(t.Context(), "x", func(context.Context, *conch.Hold) error {
-				if n := leaders.Add(1); n != 1 {
-					t.Errorf("%d lead", n)
+	synctest.Test(t, func(t *testing.T) {
+		peers := cluster(t, 3, "")
+		var candidates sync.WaitGroup
+		var leaders, times atomic.Int32
+		for i := range 100 {
+			candidates.Go(func() {
+				err := peers[i%3].Lead(t.Context(), "x", func(context.Context, *conch.Hold) error {
+					if n := leaders.Add(1); n != 1 {
+						t.Errorf("%d lead", n)
+					}
+					times.Add(1)
+					leaders.Add(-1)
+					return nil
+				})
+				if err != nil {
+					t.Error(err)
 				}
-				times.Add(1)
-				leaders.Add(-1)
-				return nil
 			})
-			if err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	if candidates.Wait(); times.Load() != 100 {
-		t.Errorf("%d of 100 have led", times.Load())
-	}
+		}
+		if candidates.Wait(); times.Load() != 100 {
+			t.Errorf("%d of 100 have led", times.Load())
+		}
+	})
 }
 
 // Every peer knows who leads, and hears of the next leader.
 func TestLeader(t *testing.T) {
 	t.Parallel()
-	peers := cluster(t, 2, "")
-	if _, err := mutextest.Answered(func() (view.Holder, error) { return peers[1].Leader(t.Context(), "x") }); !errors.Is(err, conch.ErrNotHeld) {
-		t.Errorf("the leader while nobody leads: %v", err)
-	}
-	if _, err := peers[1].Leader(t.Context(), ""); err == nil {
-		t.Error("no name leads")
-	}
-	found := errors.New("found")
-	err := peers[0].Lead(t.Context(), "x", func(context.Context, *conch.Hold) error {
-		err := peers[1].WatchLeader(t.Context(), "x", func(h view.Holder) error {
-			if h.Peer == "a" && h.Label == "the first" {
-				return found
-			}
-			return nil
-		})
-		h, lead := mutextest.Answered(func() (view.Holder, error) { return peers[1].Leader(t.Context(), "x") })
-		if lead != nil || h.Peer != "a" {
-			t.Errorf("the leader is %+v, %v", h, lead)
+	synctest.Test(t, func(t *testing.T) {
+		peers := cluster(t, 2, "")
+		if _, err := peers[1].Leader(t.Context(), "x"); !errors.Is(err, conch.ErrNotHeld) {
+			t.Errorf("the leader while nobody leads: %v", err)
 		}
-		return err
-	}, conch.WithLabel("the first"))
-	if !errors.Is(err, found) {
-		t.Error(err)
-	}
+		if _, err := peers[1].Leader(t.Context(), ""); err == nil {
+			t.Error("no name leads")
+		}
+		found := errors.New("found")
+		err := peers[0].Lead(t.Context(), "x", func(context.Context, *conch.Hold) error {
+			err := peers[1].WatchLeader(t.Context(), "x", func(h view.Holder) error {
+				if h.Peer == "a" && h.Label == "the first" {
+					return found
+				}
+				return nil
+			})
+			h, lead := peers[1].Leader(t.Context(), "x")
+			if lead != nil || h.Peer != "a" {
+				t.Errorf("the leader is %+v, %v", h, lead)
+			}
+			return err
+		}, conch.WithLabel("the first"))
+		if !errors.Is(err, found) {
+			t.Error(err)
+		}
+	})
 }

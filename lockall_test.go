@@ -19,78 +19,82 @@ import (
 // Callers that want each other's locks, named in any order, all get in.
 func TestLockAll(t *testing.T) {
 	t.Parallel()
-	peers := cluster(t, 3, "relay")
-	inside := map[string]*atomic.Int32{"x": {}, "y": {}, "z": {}}
-	var wg sync.WaitGroup
-	for i, names := range [][]string{{"x", "y"}, {"y", "z"}, {"z", "x", "z"}} {
-		wg.Go(func() {
-			var list []*conch.Mutex
-			for _, name := range names {
-				list = append(list, peers[i].Mutex(name))
-			}
-			for range 10 {
-				holds, err := conch.LockAll(t.Context(), list...)
-				if err != nil {
-					t.Error(err)
-					return
+	synctest.Test(t, func(t *testing.T) {
+		peers := cluster(t, 3, "relay")
+		inside := map[string]*atomic.Int32{"x": {}, "y": {}, "z": {}}
+		var wg sync.WaitGroup
+		for i, names := range [][]string{{"x", "y"}, {"y", "z"}, {"z", "x", "z"}} {
+			wg.Go(func() {
+				var list []*conch.Mutex
+				for _, name := range names {
+					list = append(list, peers[i].Mutex(name))
 				}
-				for _, m := range list[:2] {
-					if n := inside[m.Name()].Add(1); n != 1 || holds.Hold(m).Token() == 0 {
-						t.Errorf("%d inside %s, token %d", n, m.Name(), holds.Hold(m).Token())
+				for range 10 {
+					holds, err := conch.LockAll(t.Context(), list...)
+					if err != nil {
+						t.Error(err)
+						return
+					}
+					for _, m := range list[:2] {
+						if n := inside[m.Name()].Add(1); n != 1 || holds.Hold(m).Token() == 0 {
+							t.Errorf("%d inside %s, token %d", n, m.Name(), holds.Hold(m).Token())
+						}
+					}
+					for _, m := range list[:2] {
+						inside[m.Name()].Add(-1)
+					}
+					if err := holds.Unlock(); err != nil || holds.Context().Err() == nil {
+						t.Errorf("Unlock: %v, and the context says %v", err, holds.Context().Err())
 					}
 				}
-				for _, m := range list[:2] {
-					inside[m.Name()].Add(-1)
-				}
-				if err := holds.Unlock(); err != nil || holds.Context().Err() == nil {
-					t.Errorf("Unlock: %v, and the context says %v", err, holds.Context().Err())
-				}
-			}
-		})
-	}
-	wg.Wait()
+			})
+		}
+		wg.Wait()
+	})
 }
 
 // A caller that does not get all locks keeps none.
 func TestLockAllGivesUp(t *testing.T) {
 	t.Parallel()
-	peer := cluster(t, 1, "relay")[0]
-	x, y := peer.Mutex("x"), peer.Mutex("y")
-	other, err := y.Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancelCause(t.Context())
-	enough := errors.New("enough")
-	waiting := make(chan error)
-	go func() {
-		_, err := conch.LockAll(ctx, y, x)
-		waiting <- err
-	}()
-	holds(t, peer, "x")
-	cancel(enough)
-	if err := <-waiting; !errors.Is(err, enough) {
-		t.Errorf("LockAll: %v", err)
-	}
-	if hold, err := x.Lock(t.Context()); err != nil {
-		t.Errorf("x is not free: %v", err)
-	} else {
-		hold.Unlock()
-	}
+	synctest.Test(t, func(t *testing.T) {
+		peer := cluster(t, 1, "relay")[0]
+		x, y := peer.Mutex("x"), peer.Mutex("y")
+		other, err := y.Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancelCause(t.Context())
+		enough := errors.New("enough")
+		waiting := make(chan error)
+		go func() {
+			_, err := conch.LockAll(ctx, y, x)
+			waiting <- err
+		}()
+		holds(t, peer, "x")
+		cancel(enough)
+		if err := <-waiting; !errors.Is(err, enough) {
+			t.Errorf("LockAll: %v", err)
+		}
+		if hold, err := x.Lock(t.Context()); err != nil {
+			t.Errorf("x is not free: %v", err)
+		} else {
+			hold.Unlock()
+		}
 
-	go func() {
-		_, err := conch.LockAll(t.Context(), x, y)
-		waiting <- err
-	}()
-	if _, err := peer.EndHold(t.Context(), "x", holds(t, peer, "x"), conch.Request{By: "t", Reason: "r"}); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-waiting; !errors.Is(err, conch.ErrLost) || !strings.Contains(err.Error(), `lock "x"`) {
-		t.Errorf("LockAll without x: %v", err)
-	}
-	if err := other.Unlock(); err != nil {
-		t.Error(err)
-	}
+		go func() {
+			_, err := conch.LockAll(t.Context(), x, y)
+			waiting <- err
+		}()
+		if _, err := peer.EndHold(t.Context(), "x", holds(t, peer, "x"), conch.Request{By: "t", Reason: "r"}); err != nil {
+			t.Fatal(err)
+		}
+		if err := <-waiting; !errors.Is(err, conch.ErrLost) || !strings.Contains(err.Error(), `lock "x"`) {
+			t.Errorf("LockAll without x: %v", err)
+		}
+		if err := other.Unlock(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // holds waits until somebody holds a lock, and returns the token.
@@ -113,27 +117,29 @@ func holds(t *testing.T, peer *conch.Peer, lock string) (token conch.Token) {
 // Holds end together when one is lost, and the others are given back.
 func TestLockAllLost(t *testing.T) {
 	t.Parallel()
-	peer := cluster(t, 1, "relay")[0]
-	x, y := peer.Mutex("x"), peer.Mutex("y")
-	both, err := conch.LockAll(t.Context(), x, y)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := peer.EndHold(t.Context(), "y", both.Hold(y).Token(), conch.Request{By: "t", Reason: "r"}); err != nil {
-		t.Fatal(err)
-	}
-	<-both.Context().Done()
-	if err := context.Cause(both.Context()); !errors.Is(err, conch.ErrLost) || !strings.Contains(err.Error(), `lock "y"`) {
-		t.Errorf("the context ends with %v", err)
-	}
-	if err := both.Unlock(); !errors.Is(err, conch.ErrLost) {
-		t.Errorf("Unlock: %v", err)
-	}
-	if hold, err := x.Lock(t.Context()); err != nil {
-		t.Errorf("x is not free: %v", err)
-	} else {
-		hold.Unlock()
-	}
+	synctest.Test(t, func(t *testing.T) {
+		peer := cluster(t, 1, "relay")[0]
+		x, y := peer.Mutex("x"), peer.Mutex("y")
+		both, err := conch.LockAll(t.Context(), x, y)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := peer.EndHold(t.Context(), "y", both.Hold(y).Token(), conch.Request{By: "t", Reason: "r"}); err != nil {
+			t.Fatal(err)
+		}
+		<-both.Context().Done()
+		if err := context.Cause(both.Context()); !errors.Is(err, conch.ErrLost) || !strings.Contains(err.Error(), `lock "y"`) {
+			t.Errorf("the context ends with %v", err)
+		}
+		if err := both.Unlock(); !errors.Is(err, conch.ErrLost) {
+			t.Errorf("Unlock: %v", err)
+		}
+		if hold, err := x.Lock(t.Context()); err != nil {
+			t.Errorf("x is not free: %v", err)
+		} else {
+			hold.Unlock()
+		}
+	})
 }
 
 // sized notes how much of its lock each caller takes.

@@ -15,7 +15,7 @@ import (
 func TestManyNotes(t *testing.T) {
 	t.Parallel()
 	longtest.Skip(t)
-	peers := cluster(t, 3, "")
+	peers := socketCluster(t, 3, "")
 	note := bytes.Repeat([]byte("n"), conch.MaxNote)
 	all := func(p *conch.Peer, do func(*conch.Hold) error) {
 		t.Helper()

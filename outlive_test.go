@@ -5,62 +5,60 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/clock"
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/virtual"
 )
 
 // All peers start again, and one of them had crashed while it served programs. They may
 // still believe that they hold locks: so nobody gets one for a TTL, whatever the
 // algorithm, and whether the peer knows of the crash by its directory or is told.
 func TestProgramsOutliveTheirPeer(t *testing.T) {
-	longtest.Skip(t)
 	t.Parallel()
 	const ttl = 300 * time.Millisecond
-	algorithms := roster.Names()
-	if testing.Short() {
-		algorithms = algorithms[:2] // one with leases, one without
-	}
-	for _, algorithm := range algorithms {
+	for _, algorithm := range roster.Names() {
 		for _, n := range []int{1, 3} {
 			for _, told := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s/%d/told %v", algorithm, n, told), func(t *testing.T) {
 					t.Parallel()
-					addrs, dir := addresses(t, n), ""
-					if !told {
-						dir = crashed(t, "a")
-					}
-					began := clock.Now()
-					var starting sync.WaitGroup
-					for name := range addrs {
-						cfg := conch.Config{Name: name, Peers: addrs, Algorithm: algorithm, TTL: ttl}
-						if name == "a" {
-							cfg.Dir, cfg.Crashed = dir, told
+					synctest.Test(t, func(t *testing.T) {
+						world, addrs, dir := virtual.NewWorld(), virtual.Peers(n), ""
+						if !told {
+							dir = crashed(t, "a")
 						}
-						starting.Go(func() {
-							peer, err := conch.Join(t.Context(), cfg)
-							if err != nil {
-								t.Error(err)
-								return
+						began := time.Now()
+						var starting sync.WaitGroup
+						for name := range addrs {
+							cfg := conch.Config{Name: name, Peers: addrs, Algorithm: algorithm, TTL: ttl}
+							if name == "a" {
+								cfg.Dir, cfg.Crashed = dir, told
 							}
-							t.Cleanup(func() { peer.Close() })
-							hold, err := peer.Mutex("x").Lock(t.Context())
-							if err != nil {
-								t.Error(err)
-								return
-							}
-							if after := time.Duration(clock.Now().Sub(began)); after < ttl {
-								t.Errorf("%s has the lock after %v; a program may believe for %v that it has it", name, after, ttl)
-							}
-							hold.Unlock()
-						})
-					}
-					starting.Wait()
+							starting.Go(func() {
+								peer, err := world.Join(t.Context(), cfg)
+								if err != nil {
+									t.Error(err)
+									return
+								}
+								t.Cleanup(func() { peer.Close() })
+								hold, err := peer.Mutex("x").Lock(t.Context())
+								if err != nil {
+									t.Error(err)
+									return
+								}
+								if after := time.Since(began); after < ttl {
+									t.Errorf("%s has the lock after %v; a program may believe for %v that it has it", name, after, ttl)
+								}
+								hold.Unlock()
+							})
+						}
+						starting.Wait()
+					})
 				})
 			}
 		}

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/virtual"
 )
 
 // awaitDown waits until one peer knows that another is down.
@@ -53,35 +55,32 @@ func TestReady(t *testing.T) {
 		{"lamport", []string{"1 of 3 peers are up, and this algorithm needs all; missing: b (", "), c ("}, []string{"2 of 3 peers are up", "missing: c ("}},
 	} {
 		t.Run(tt.algorithm, func(t *testing.T) {
-			addrs := addresses(t, 3)
-			join := func(name string) *conch.Peer {
-				// So long a peer abstains that has not met all others: c knows best whether it is new.
-				p, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: addrs, Algorithm: tt.algorithm, TTL: time.Minute})
-				if err != nil {
-					t.Fatal(err)
+			synctest.Test(t, func(t *testing.T) {
+				world := virtual.NewWorld()
+				join := func(name string) *conch.Peer {
+					// So long a peer abstains that has not met all others: c knows best whether it is new.
+					return joinIn(t, world, 3, conch.Config{Name: name, Algorithm: tt.algorithm, TTL: time.Minute})
 				}
-				t.Cleanup(func() { p.Close() })
-				return p
-			}
-			a := join("a")
-			awaitReady(t, a, tt.one...)
-			b := join("b")
-			awaitReady(t, a, tt.two...)
-			c := join("c")
-			awaitReady(t, a)
-			c.Close()
-			if tt.algorithm == "relay" {
-				awaitDown(t, a, "c")
-				awaitReady(t, a)
-			} else {
+				a := join("a")
+				awaitReady(t, a, tt.one...)
+				b := join("b")
 				awaitReady(t, a, tt.two...)
-			}
-			b.Close()
-			awaitReady(t, a, tt.one...)
-			a.Close()
-			if err := a.Ready(); !errors.Is(err, conch.ErrClosed) {
-				t.Errorf("closed, it is ready: %v", err)
-			}
+				c := join("c")
+				awaitReady(t, a)
+				c.Close()
+				if tt.algorithm == "relay" {
+					awaitDown(t, a, "c")
+					awaitReady(t, a)
+				} else {
+					awaitReady(t, a, tt.two...)
+				}
+				b.Close()
+				awaitReady(t, a, tt.one...)
+				a.Close()
+				if err := a.Ready(); !errors.Is(err, conch.ErrClosed) {
+					t.Errorf("closed, it is ready: %v", err)
+				}
+			})
 		})
 	}
 }
@@ -89,13 +88,15 @@ func TestReady(t *testing.T) {
 // Peers without a vote are not needed, and need a majority themselves.
 func TestReadyWithoutVote(t *testing.T) {
 	t.Parallel()
-	addrs := addresses(t, 3)
-	peers := joinVoters(t, addrs, []string{"a", "b"}, "a", "c")
-	awaitReady(t, peers["c"], "1 of 2 voters are up, and 2 are needed; missing: b (")
-	awaitReady(t, peers["a"], "1 of 2 voters are up, and 2 are needed; missing: b (")
-	joinVoters(t, addrs, []string{"a", "b"}, "b")
-	awaitReady(t, peers["c"])
-	awaitReady(t, peers["a"])
-	peers["c"].Close()
-	awaitReady(t, peers["a"])
+	synctest.Test(t, func(t *testing.T) {
+		world := virtual.NewWorld()
+		peers := joinVoters(t, world, 3, []string{"a", "b"}, "a", "c")
+		awaitReady(t, peers["c"], "1 of 2 voters are up, and 2 are needed; missing: b (")
+		awaitReady(t, peers["a"], "1 of 2 voters are up, and 2 are needed; missing: b (")
+		joinVoters(t, world, 3, []string{"a", "b"}, "b")
+		awaitReady(t, peers["c"])
+		awaitReady(t, peers["a"])
+		peers["c"].Close()
+		awaitReady(t, peers["a"])
+	})
 }

@@ -63,12 +63,8 @@ func New(t testing.TB, n int, configure ...func(*conch.Config)) *Cluster {
 		t: t, world: virtual.NewWorld(), configs: make(map[string]conch.Config),
 		processes: make(map[string]*process), clients: make(map[*client.Client]*connSet),
 	}
-	addrs := make(conch.Peers)
-	for i := range n {
-		name := string(rune('a' + i))
-		c.names = append(c.names, name)
-		addrs[name] = virtual.Addr(name)
-	}
+	addrs := virtual.Peers(n)
+	c.names = slices.Sorted(maps.Keys(addrs))
 	t.Cleanup(c.close)
 	for _, name := range c.names {
 		cfg := conch.Config{Name: name, Peers: maps.Clone(addrs)}

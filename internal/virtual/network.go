@@ -33,8 +33,8 @@ func (w *World) listen(cfg transport.Config) (env.Network, error) {
 	return &endpoint{t, w, cfg.Self}, nil
 }
 
-func (e *endpoint) Addr() string                          { return Addr(string(e.self)) }
-func (*endpoint) Located(peer algo.PeerName) string       { return Addr(string(peer)) }
+func (e *endpoint) Addr() string                          { return addr(string(e.self)) }
+func (*endpoint) Located(peer algo.PeerName) string       { return addr(string(peer)) }
 func (*endpoint) RoundTrip(algo.PeerName) time.Duration   { return 0 }
 func (*endpoint) CertificateEnds(algo.PeerName) time.Time { return time.Time{} }
 func (*endpoint) OwnCertificateEnds() time.Time           { return time.Time{} }

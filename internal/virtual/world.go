@@ -45,8 +45,18 @@ func NewWorld() *World {
 	}
 }
 
-// Addr returns the address of a peer, for its Config. No real host has such a name.
-func Addr(name string) string { return name + ".invalid:7400" }
+// Peers returns n peers named a, b, c and so on, for a Config.
+func Peers(n int) conch.Peers {
+	peers := make(conch.Peers, n)
+	for i := range n {
+		name := string(rune('a' + i))
+		peers[name] = addr(name)
+	}
+	return peers
+}
+
+// addr returns the address that is shown for a peer. No real host has such a name.
+func addr(name string) string { return name + ".invalid:7400" }
 
 // Now reads the clock that all peers share. It follows package time.
 func (w *World) Now() algo.Instant { return algo.Instant(time.Since(w.epoch)) }
