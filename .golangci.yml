@@ -31,7 +31,7 @@ linters:
           files:
             - "!$test"
             - "${base-path}/algo/**"
-            - "${base-path}/internal/lockname/**"
+            - "${base-path}/internal/{lockname,words}/**"
             - "!${base-path}/algo/algotest/**"
           deny:
             - pkg: context
@@ -63,7 +63,7 @@ linters:
         roster-only-lists:
           list-mode: strict
           files: ["!$test", "${base-path}/algo/roster/**"]
-          allow: [$gostd, github.com/conchlock/conch/algo]
+          allow: [$gostd, github.com/conchlock/conch/algo, github.com/conchlock/conch/internal/words]
         # A verdict, a simulation or a picture rests on events, not on how an algorithm works.
         judges-know-no-algorithm:
           list-mode: lax
@@ -110,9 +110,9 @@ linters:
             - github.com/conchlock/conch/internal/rules
             - github.com/conchlock/conch/internal/service
             - github.com/conchlock/conch/internal/state
-            - github.com/conchlock/conch/internal/text
             - github.com/conchlock/conch/internal/tomlfile
             - github.com/conchlock/conch/internal/trace
+            - github.com/conchlock/conch/internal/words
         # Subcommands share only exit and show. The exceptions are under "exclusions".
         subcommands-stand-alone:
           list-mode: lax
@@ -173,6 +173,7 @@ linters:
       - {text: "codeberg.org/go-pdf/fpdf.*'homes'", path: ^internal/lab/report/document/}
       - {text: "connectrpc.com/connect.*'homes'", path: ^(internal/service|internal/local|client|proto)/}
       - {text: "connectrpc.com/grpcreflect.*'homes'", path: ^internal/service/}
+      - {text: "github.com/agnivade/levenshtein.*'homes'", path: ^internal/words/}
       - {text: "github.com/anishathalye/porcupine.*'homes'", path: ^internal/lab/chaos/}
       - {text: "github.com/cockroachdb/datadriven.*'homes'", path: ^algo/algotest/}
       - {text: "github.com/hashicorp/memberlist.*'homes'", path: ^discovery/serf/}

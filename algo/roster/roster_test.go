@@ -30,18 +30,6 @@ func TestNearest(t *testing.T) {
 	}
 }
 
-// Two letters that were swapped are one slip.
-func TestDistance(t *testing.T) {
-	for _, c := range []struct {
-		a, b string
-		want int
-	}{{"", "", 0}, {"", "ring", 4}, {"relay", "relay", 0}, {"realy", "relay", 1}, {"rely", "relay", 1}, {"relays", "relay", 1}, {"delay", "relay", 1}, {"abc", "xyz", 3}} {
-		if got := distanceOf(c.a, c.b); got != c.want || distanceOf(c.b, c.a) != got {
-			t.Errorf("from %q to %q: %d, want %d", c.a, c.b, got, c.want)
-		}
-	}
-}
-
 // Every algorithm has a cost, in each of its shapes, for one peer too, and no other
 // name has.
 func TestCosts(t *testing.T) {

@@ -16,6 +16,7 @@ require (
 
 require (
 	connectrpc.com/connect/v2 v2.0.2 // indirect
+	github.com/agnivade/levenshtein v1.2.2 // indirect
 	go.opentelemetry.io/otel/log v1.47.0 // indirect
 	golang.org/x/sys v0.50.0 // indirect
 )

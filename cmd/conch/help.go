@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/words"
 )
 
 func init() { // cobra has them for all commands of a process
@@ -56,33 +57,29 @@ func fit(text string, width int) string {
 	if width == 0 {
 		return text
 	}
-	var out strings.Builder
-	column := 0
-	for line := range strings.Lines(text) {
-		if strings.TrimSpace(line) == "" || line[0] == ' ' {
-			if column > 0 {
-				out.WriteByte('\n')
-			}
-			out.WriteString(line)
-			column = 0
-			continue
-		}
-		for word := range strings.FieldsSeq(line) {
-			switch {
-			case column == 0:
-			case column+1+len(word) > width:
-				out.WriteByte('\n')
-				column = 0
-			default:
-				out.WriteByte(' ')
-				column++
-			}
-			out.WriteString(word)
-			column += len(word)
+	all := blocks(text)
+	for i, block := range all {
+		if !indented(block) {
+			all[i] = words.Wrap(strings.Join(strings.Fields(block), " "), width)
 		}
 	}
-	return out.String()
+	return strings.Join(all, "\n")
 }
+
+// blocks splits a help text into paragraphs, runs of indented lines, and empty lines.
+func blocks(text string) (all []string) {
+	for line := range strings.Lines(text) {
+		line = strings.TrimSuffix(line, "\n")
+		if last := len(all) - 1; last >= 0 && line != "" && all[last] != "" && indented(line) == indented(all[last]) {
+			all[last] += "\n" + line
+		} else {
+			all = append(all, line)
+		}
+	}
+	return all
+}
+
+func indented(text string) bool { return strings.HasPrefix(text, " ") || strings.HasPrefix(text, "\t") }
 
 // helpCommand is cobra's, but for a name that is no command's: that is bad usage.
 func helpCommand() *cobra.Command {

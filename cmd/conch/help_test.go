@@ -46,11 +46,3 @@ func TestHelpDefaults(t *testing.T) {
 		}
 	})
 }
-
-// walk visits a command and all commands below it.
-func walk(cmd *cobra.Command, visit func(*cobra.Command)) {
-	visit(cmd)
-	for _, below := range cmd.Commands() {
-		walk(below, visit)
-	}
-}

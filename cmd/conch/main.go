@@ -46,7 +46,7 @@ func rootCommand() *cobra.Command {
 	add("run", peer.Command(), ask.Lock(), ask.Lead(), peer.ConfigCommand(), secure.TLS(), secure.Rules(), secure.Keyring())
 	add("steer", ask.Status(), ask.Locks(), ask.Why(), ask.Leader(), ask.Peers(), ask.Ask(), ask.Unlock(), ask.UI())
 	add("judge", study.Check(), study.Explain(), study.Diagram(), study.Report(), study.Trace())
-	add("", versionCommand())
+	add("", versionCommand(), manualCommand())
 	setHelp(root)
 	root.Version = version()
 	root.SetVersionTemplate("conch {{.Version}}\n")

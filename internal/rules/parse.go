@@ -12,6 +12,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lockname"
 	"github.com/conchlock/conch/internal/tomlfile"
+	"github.com/conchlock/conch/internal/words"
 )
 
 // The keys of a rule, and the table that has them.
@@ -94,7 +95,7 @@ func (p *parser) expression(e *unstable.Node) {
 		p.report(line, "%s: write [[%s]] before each rule", name, table)
 	case p.open == nil: // that has been said
 	case !plain || !slices.Contains(keys, name):
-		if near := tomlfile.Nearest(name, keys); near != "" {
+		if near := words.Nearest(name, keys); near != "" {
 			p.report(line, "%s: there is no such key; did you mean %s?", name, near)
 			p.seen = append(p.seen, near)
 			return
@@ -157,7 +158,7 @@ func (p *parser) value(key string, line int, value *unstable.Node) {
 
 // unknownWord says which words there are.
 func unknownWord(text string) error {
-	if near := tomlfile.Nearest(text, Words[:]); near != "" {
+	if near := words.Nearest(text, Words[:]); near != "" {
 		return fmt.Errorf("there is no word %q; did you mean %q?", text, near)
 	}
 	return fmt.Errorf("there is no word %q; use see, take, ask and end", text)

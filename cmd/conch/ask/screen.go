@@ -8,6 +8,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -28,7 +29,7 @@ func (s *screen) show(key, text string) {
 		fmt.Fprint(s.out, "\x1b[2J")
 		fallthrough
 	case s.terminal: // each line up to its end, then what is below
-		text = show.Wrap(text, show.Columns(s.out))
+		text = words.Wrap(text, show.Columns(s.out))
 		fmt.Fprint(s.out, "\x1b[H", strings.ReplaceAll(text, "\n", "\x1b[K\n"), "\x1b[J")
 	case key == s.last:
 		return

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/words"
 )
 
 // ConfigCommand returns conch config.
@@ -122,15 +123,9 @@ func printConfig(out io.Writer, flags *pflag.FlagSet) error {
 
 // comment writes a comment of lines that are not too long.
 func comment(out *strings.Builder, text string) {
-	line := "#"
-	for _, word := range strings.Fields(text) {
-		if len(line)+1+len(word) > 90 && line != "#" {
-			fmt.Fprintln(out, line)
-			line = "#"
-		}
-		line += " " + word
+	for line := range strings.SplitSeq(words.Wrap(text, 88), "\n") {
+		fmt.Fprintln(out, "#", line)
 	}
-	fmt.Fprintln(out, line)
 }
 
 // stated finds a default that only the help of a flag tells.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/tomlfile"
+	"github.com/conchlock/conch/internal/words"
 )
 
 // peersTable is the one key that is no flag's name: a table of the peers, for which
@@ -217,7 +218,7 @@ func unknownKey(key string, flags *pflag.FlagSet) error {
 			names = append(names, flag.Name)
 		}
 	})
-	nearest := tomlfile.Nearest(key, names)
+	nearest := words.Nearest(key, names)
 	if nearest == "" {
 		return errors.New("there is no such key; conch config print shows all")
 	}

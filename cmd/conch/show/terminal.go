@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"io"
 	"os"
-	"strings"
 
 	"golang.org/x/term"
+
+	"github.com/conchlock/conch/internal/words"
 )
 
 // Columns is how many columns the terminal has to which is written; 0: it is none, or that is
@@ -52,52 +53,10 @@ type fitted struct {
 func (f *fitted) Write(p []byte) (int, error) {
 	f.line = append(f.line, p...)
 	end := bytes.LastIndexByte(f.line, '\n') + 1
-	text := Wrap(string(f.line[:end]), f.width)
+	text := words.Wrap(string(f.line[:end]), f.width)
 	f.line = f.line[end:]
 	if _, err := io.WriteString(f.out, text); err != nil {
 		return 0, err
 	}
 	return len(p), nil
-}
-
-// Wrap breaks the lines that are longer than width at words. A line goes on below its last
-// column, if that leaves it half of the width; 0 leaves all as it is.
-func Wrap(text string, width int) string {
-	if width <= 0 {
-		return text
-	}
-	var out strings.Builder
-	for line := range strings.Lines(text) {
-		indent := strings.Repeat(" ", hang([]rune(line), width))
-		for rest := []rune(line); ; {
-			most := len(rest)
-			if most > 0 && rest[most-1] == '\n' {
-				most--
-			}
-			at := 0
-			for i := max(len(indent), 1); most > width && i <= width; i++ {
-				if rest[i] == ' ' && rest[i-1] != ' ' {
-					at = i
-				}
-			}
-			if at == 0 { // it fits, or is one long word
-				out.WriteString(string(rest))
-				break
-			}
-			out.WriteString(string(rest[:at]) + "\n")
-			rest = []rune(indent + strings.TrimLeft(string(rest[at:]), " "))
-		}
-	}
-	return out.String()
-}
-
-// hang is how far a line's next ones are indented.
-func hang(line []rune, width int) int {
-	at := 0
-	for i := 2; i < min(len(line), width/2+1); i++ {
-		if line[i] != ' ' && line[i-1] == ' ' && line[i-2] == ' ' {
-			at = i
-		}
-	}
-	return at
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/internal/words"
 )
 
 // legend says what the signs mean that are used.
@@ -101,7 +102,8 @@ func (l *legend) place(s *sheet) {
 	}
 	var lines []string
 	for _, line := range l.lines {
-		lines = append(lines, wrap(line, int((s.width-2*margin)/drawing.TextWidth("x", legendSize)))...)
+		line = words.Wrap(line, int((s.width-2*margin)/drawing.TextWidth("x", legendSize)))
+		lines = append(lines, strings.Split(line, "\n")...)
 	}
 	l.lines = lines
 	l.height = float64(rows+len(l.lines))*legendLine + 6
@@ -123,20 +125,6 @@ func (l *legend) draw(p *page, y float64) {
 		y += legendLine
 		p.d.Add(drawing.Text{X: margin, Y: y + 3, Size: legendSize, Ink: drawing.Ink2, Text: line})
 	}
-}
-
-// wrap breaks a text into lines of so many characters, at spaces.
-func wrap(text string, most int) []string {
-	var lines []string
-	for len(text) > most && most > 0 {
-		cut := strings.LastIndexByte(text[:most+1], ' ')
-		if cut <= 0 {
-			break
-		}
-		lines = append(lines, text[:cut])
-		text = text[cut+1:]
-	}
-	return append(lines, text)
 }
 
 // fitName shortens a name to a width, in its middle: names of peers often differ

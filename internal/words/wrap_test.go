@@ -1,10 +1,6 @@
-package main
+package words
 
-import (
-	"testing"
-
-	"github.com/conchlock/conch/cmd/conch/show"
-)
+import "testing"
 
 func TestWrap(t *testing.T) {
 	for _, tt := range []struct {
@@ -16,14 +12,14 @@ func TestWrap(t *testing.T) {
 		{"words", "one two three four\n", "one two\nthree\nfour\n", 9},
 		{"last column", "  lease  another 4s, renewed while it answers\nnext\n", "  lease  another 4s,\n         renewed while\n         it answers\nnext\n", 22},
 		{"narrow", "NAME      FOR       one two three\n", "NAME      FOR\none two three\n", 16},
-		{"long word", "see https://example.org/a/b then\n", "see\nhttps://example.org/a/b then\n", 10},
+		{"long word", "see https://example.org/a/b then\n", "see\nhttps://example.org/a/b\nthen\n", 10},
 		{"no end", "één twee drie", "één twee\ndrie", 8},
 		{"blank", "\n\n", "\n\n", 1},
 		{"begins with a blank", " one two\n", " one\ntwo\n", 5},
 		{"one column", "a b\n", "a\nb\n", 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := show.Wrap(tt.text, tt.width); got != tt.want {
+			if got := Wrap(tt.text, tt.width); got != tt.want {
 				t.Errorf("%d columns:\n%s\nwant:\n%s", tt.width, got, tt.want)
 			}
 		})
