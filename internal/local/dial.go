@@ -14,9 +14,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"connectrpc.com/connect/v2"
-	"connectrpc.com/connect/v2/connecthttp"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/conchlock/conch/discovery"
@@ -30,7 +30,9 @@ type Wire struct {
 	certs   *certs.Source         // nil: without TLS
 	refused atomic.Pointer[error] // why the last connection was of no use; nil if it was
 	direct  *direct
-	calls   connect.Transport
+	route   atomic.Pointer[route]
+	probed  time.Time // when negotiate last probed in vain; only one call negotiates at a time
+	dial    func(ctx context.Context, protocol string) (net.Conn, error)
 	http    *http.Transport
 }
 
@@ -52,31 +54,35 @@ func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, er
 		return nil, fmt.Errorf("%w, or unix:PATH", err)
 	}
 	w := &Wire{addr: addr, certs: source}
-	dial := func(ctx context.Context, protocol string) (net.Conn, error) {
+	w.dial = func(ctx context.Context, protocol string) (net.Conn, error) {
 		conn, err := open(ctx, network, target)
 		switch {
 		case err != nil:
-			return nil, err
+			return nil, unsent{err}
 		case source == nil && network == "tcp" && protocol == "h2":
 			return &first{Conn: conn, wire: w}, nil
 		case source == nil:
 			return conn, nil
 		}
-		secure := tls.Client(conn, source.Client("", protocol))
+		secure := tls.Client(conn, source.ClientAt(addr, "", protocol))
 		if err := secure.HandshakeContext(ctx); err != nil {
 			conn.Close()
 			return nil, source.Explain(err)
 		}
 		return &first{Conn: secure, wire: w}, nil
 	}
-	w.direct, w.http = &direct{dial: dial}, &http.Transport{
+	w.direct, w.http = &direct{negotiate: w.negotiate}, &http.Transport{
 		// Connections are encrypted here, so to net/http they are plain ones.
-		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx, "h2") },
+		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return w.dial(ctx, "h2") },
 		Protocols:          new(http.Protocols),
 		DisableCompression: true,
 	}
 	w.http.Protocols.SetUnencryptedHTTP2(true)
-	w.calls = connecthttp.NewTransport(&http.Client{Transport: w.http}, "http://localhost", connecthttp.WithGRPC())
+	if network == "unix" {
+		w.setHost("localhost", false)
+	} else {
+		w.setHost(addr, source == nil && !isLoopback(addr))
+	}
 	return w, nil
 }
 
@@ -128,7 +134,7 @@ func (w *Wire) NewClientStream(ctx context.Context, spec connect.Spec) (connect.
 	if client := w.direct.current(); client != nil {
 		client.Settle(ctx) // so that who looks sees what this program has done
 	}
-	return w.calls.NewClientStream(ctx, spec)
+	return w.standard(ctx).NewClientStream(ctx, spec)
 }
 
 // Tell makes a unary call of Locks for whose answer nobody waits, if there is a connection for

@@ -1,16 +1,12 @@
 package local
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"strings"
 	"sync"
-	"time"
 
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/proto"
@@ -22,12 +18,12 @@ import (
 // direct is the short way to a peer's Locks: one connection, upgraded from HTTP/1.1,
 // with all unary calls on it. See package mux.
 type direct struct {
-	dial func(ctx context.Context, protocol string) (net.Conn, error)
+	negotiate func(context.Context) (*mux.Client, error) // see Wire.negotiate
 
 	mu      sync.Mutex
 	client  *mux.Client // nil: none yet
 	dialing *attempt    // nil without one
-	unknown bool        // the peer does not know it: it is older
+	unknown bool        // the peer, or a proxy before it, does not know the upgrade
 	closed  bool
 }
 
@@ -37,9 +33,6 @@ type attempt struct {
 	done chan struct{}
 	err  error // to be shared
 }
-
-// upgradeTime is how long a peer may take to answer the first request.
-const upgradeTime = 10 * time.Second
 
 // takes says that a call can go this way.
 func (d *direct) takes(spec connect.Spec) bool {
@@ -80,7 +73,7 @@ func (d *direct) connected(ctx context.Context) (*mux.Client, error) {
 
 // connect makes a connection.
 func (d *direct) connect(ctx context.Context) (*mux.Client, error) {
-	client, unknown, err := d.upgrade(ctx)
+	client, err := d.negotiate(ctx)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if ctx.Err() == nil {
@@ -91,7 +84,7 @@ func (d *direct) connect(ctx context.Context) (*mux.Client, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case unknown:
+	case client == nil:
 		d.unknown = true
 		return nil, nil
 	case d.closed:
@@ -101,47 +94,6 @@ func (d *direct) connect(ctx context.Context) (*mux.Client, error) {
 	d.client = client
 	return client, nil
 }
-
-// upgrade asks for the short way. Whatever answers, but not with it, is asked the long
-// way, which finds out what it is.
-func (d *direct) upgrade(ctx context.Context) (client *mux.Client, unknown bool, err error) {
-	conn, err := d.dial(ctx, "http/1.1")
-	if err != nil {
-		return nil, false, err
-	}
-	conn.SetDeadline(time.Now().Add(upgradeTime))
-	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
-	in := bufio.NewReader(conn)
-	unknown, err = ask(conn, in)
-	if !stop() {
-		err = ctx.Err()
-	}
-	if err != nil || unknown {
-		conn.Close()
-		return nil, unknown, err
-	}
-	conn.SetDeadline(time.Time{})
-	return mux.NewClient(conn, in), false, nil
-}
-
-// ask sends the request, and reads the answer.
-func ask(conn net.Conn, in *bufio.Reader) (unknown bool, err error) {
-	_, err = io.WriteString(conn, "POST "+mux.Path+" HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\nConnection: Upgrade\r\nUpgrade: "+mux.Protocol+"\r\n\r\n")
-	if err != nil {
-		return false, err
-	}
-	answer, err := http.ReadResponse(in, nil)
-	if err != nil {
-		return false, fmt.Errorf("the answer to the first request: %w", err)
-	}
-	if answer.StatusCode == http.StatusUpgradeRequired && strings.HasPrefix(answer.Header.Get("Upgrade"), "TLS/") {
-		return false, errNeedsTLS
-	}
-	return answer.StatusCode != http.StatusSwitchingProtocols || !strings.EqualFold(answer.Header.Get("Upgrade"), mux.Protocol), nil
-}
-
-// errNeedsTLS says that a peer lets nobody in who does not prove who it is.
-var errNeedsTLS = errors.New("it insists on TLS: give this side a certificate, too (--tls-cert, $CONCH_TLS_CERT, or client.Config.TLS)")
 
 // current returns the connection; nil if there is none.
 func (d *direct) current() *mux.Client {

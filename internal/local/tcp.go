@@ -10,11 +10,11 @@ import (
 // nobody is asked who they are, so it must be one of this machine alone: whoever reaches a
 // peer can take its locks.
 func CheckTCP(addr string, secure bool) error {
-	host, port, err := net.SplitHostPort(addr)
+	_, port, err := net.SplitHostPort(addr)
 	if err != nil || port == "" {
 		return fmt.Errorf("address %q: write HOST:PORT, as in 127.0.0.1:7420", addr)
 	}
-	if secure || host == "localhost" || net.ParseIP(host).IsLoopback() {
+	if secure || isLoopback(addr) {
 		return nil
 	}
 	return fmt.Errorf("address %q can be reached from other machines: anyone there could take locks, because this peer has no certificate by which programs could trust it, and it them; "+
