@@ -157,7 +157,11 @@ func TestStoresWaiting(t *testing.T) {
 			waiting := &watched{Context: ctx, left: c.places, waits: make(chan struct{})}
 			ended := make(chan error)
 			go func() { ended <- c.store.Do(waiting, lock, 2, func() error { t.Error("written"); return nil }) }()
-			<-waiting.waits
+			select {
+			case <-waiting.waits:
+			case err := <-ended:
+				t.Fatalf("Do returned %v without waiting for the write in progress", err)
+			}
 			cancel(impatient)
 			if err := <-ended; !errors.Is(err, impatient) || !strings.Contains(err.Error(), lock) {
 				t.Errorf("%v", err)

@@ -8,63 +8,63 @@ import (
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
 
-// mistakes are the rules of the fence, each broken on purpose.
-var mistakes = []struct{ what, file, old, new string }{
-	{"an equal token is refused", "fence.go", "if h.token < highest {", "if h.token <= highest {"},
-	{"a larger token is refused", "fence.go", "if h.token < highest {", "if h.token > highest {"},
-	{"nothing is refused", "fence.go", "if h.token < highest {", "if false {"},
-	{"0 is a token", "fence.go", "if t == 0 || t > MaxToken {", "if t > MaxToken {"},
-	{"2^53 is a token", "fence.go", "if t == 0 || t > MaxToken {", "if t == 0 || t > MaxToken+1 {"},
-	{"leading zeros are read", "fence.go", " && t.String() == text {", " {"},
+// mistakes are the rules of the fence, each broken on purpose, and the test that must notice.
+var mistakes = []struct{ what, test, file, old, new string }{
+	{"an equal token is refused", "Stores", "fence.go", "if h.token < highest {", "if h.token <= highest {"},
+	{"a larger token is refused", "Stores", "fence.go", "if h.token < highest {", "if h.token > highest {"},
+	{"nothing is refused", "Stores", "fence.go", "if h.token < highest {", "if false {"},
+	{"0 is a token", "Stores", "fence.go", "if t == 0 || t > MaxToken {", "if t > MaxToken {"},
+	{"2^53 is a token", "Stores", "fence.go", "if t == 0 || t > MaxToken {", "if t == 0 || t > MaxToken+1 {"},
+	{"leading zeros are read", "ParseToken", "fence.go", " && t.String() == text {", " {"},
 
-	{"who shares a lock is refused when a later holder has written", "fence.go", "max(highest, h.lowest)", "h.token"},
-	{"who shares a lock lets in again whom a later holder has kept out", "fence.go", "max(highest, h.lowest)", "h.lowest"},
-	{"a lowest token above the hold's own is taken", "fence.go", "h.lowest == 0 || h.lowest > token", "h.lowest == 0"},
-	{"0 is taken for a lowest token", "fence.go", "h.lowest == 0 || h.lowest > token", "h.lowest > token"},
-	{"a context has the lowest token of other holds, too", "fence.go", "ok && h.token == token && ", "ok && "},
-	{"a hold is taken for one of the whole lock", "with.go", "h.lowest = shared.Lowest()", "_ = shared"},
-	{"text is not checked for a lowest token above the hold's own", "with.go", "err != nil || h.lowest > own", "err != nil"},
+	{"who shares a lock is refused when a later holder has written", "Shared", "fence.go", "max(highest, h.lowest)", "h.token"},
+	{"who shares a lock lets in again whom a later holder has kept out", "Shared", "fence.go", "max(highest, h.lowest)", "h.lowest"},
+	{"a lowest token above the hold's own is taken", "Shared", "fence.go", "h.lowest == 0 || h.lowest > token", "h.lowest == 0"},
+	{"0 is taken for a lowest token", "Shared", "fence.go", "h.lowest == 0 || h.lowest > token", "h.lowest > token"},
+	{"a context has the lowest token of other holds, too", "SharedGoesAlong", "fence.go", "ok && h.token == token && ", "ok && "},
+	{"a hold is taken for one of the whole lock", "Shared", "with.go", "h.lowest = shared.Lowest()", "_ = shared"},
+	{"text is not checked for a lowest token above the hold's own", "HTTP", "with.go", "err != nil || h.lowest > own", "err != nil"},
 
-	{"memory: the turn ends before the write", "memory.go", "\tdefer leave()\n\tif err := m.raise", "\tleave()\n\tif err := m.raise"},
-	{"memory: the check comes after the write", "memory.go", "if err := m.raise(h); err != nil {\n\t\treturn err\n\t}\n\treturn write()", "if err := write(); err != nil {\n\t\tm.raise(h)\n\t\treturn err\n\t}\n\treturn m.raise(h)"},
-	{"memory: the check comes before the turn", "memory.go", "\tleave, err := m.turns.enter(ctx, h.lock)", "\tif err := m.raise(h); err != nil {\n\t\treturn err\n\t}\n\tleave, err := m.turns.enter(ctx, h.lock)"},
-	{"a turn is forgotten while others wait", "memory.go", "k.users--; k.users == 0", "k.users--; k.users <= 1"},
-	{"who gives up keeps its place", "memory.go", "\t\tt.forget(key, k)\n\t\treturn nil", "\t\treturn nil"},
+	{"memory: the turn ends before the write", "StoresWaiting", "memory.go", "\tdefer leave()\n\tif err := m.raise", "\tleave()\n\tif err := m.raise"},
+	{"memory: the check comes after the write", "Stores", "memory.go", "if err := m.raise(h); err != nil {\n\t\treturn err\n\t}\n\treturn write()", "if err := write(); err != nil {\n\t\tm.raise(h)\n\t\treturn err\n\t}\n\treturn m.raise(h)"},
+	{"memory: the check comes before the turn", "StoresWaiting", "memory.go", "\tleave, err := m.turns.enter(ctx, h.lock)", "\tif err := m.raise(h); err != nil {\n\t\treturn err\n\t}\n\tleave, err := m.turns.enter(ctx, h.lock)"},
+	{"a turn is forgotten while others wait", "StoresWaiting", "memory.go", "k.users--; k.users == 0", "k.users--; k.users <= 1"},
+	{"who gives up keeps its place", "TurnsForget", "memory.go", "\t\tt.forget(key, k)\n\t\treturn nil", "\t\treturn nil"},
 
-	{"files: the lock is let go of before the write", "file.go", "\tdefer leave()\n\tif err := k.raise", "\tleave()\n\tif err := k.raise"},
-	{"files: only this process is kept out", "flock_unix.go", "how := syscall.LOCK_EX", "how := syscall.LOCK_SH"},
-	{"files: what is locked is open for reading only", "disk.go", "open(path, os.O_RDWR, 0)", "open(path, os.O_RDONLY, 0)"},
-	{"files: the check comes after the write", "file.go", "\tif err := k.raise(path, h); err != nil {\n\t\treturn err\n\t}\n\tfor i", "\tdefer k.raise(path, h)\n\tfor i"},
-	{"files: the token is read before the lock", "file.go", "\tleave, err := k.enter(ctx, path, h.lock)\n", "\tif err := k.raise(path, h); err != nil {\n\t\treturn err\n\t}\n\tleave, err := k.enter(ctx, path, h.lock)\n"},
-	{"files: who gave up enters all the same", "file.go", "if o := <-entered; o.err == nil {", "if o := <-entered; o.err != nil {"},
-	{"files: the write begins before its token is kept", "file.go", "\t} else {\n\t\terr = replace(", "\t} else {\n\t\tdefer replace("},
-	{"files: no sync before the rename", "disk.go", "err = f.Sync()", "err = nil"},
-	{"files: no sync of the directory after the rename", "disk.go", "return d.syncDir(filepath.Dir(path))", "_ = filepath.Dir(path)\n\treturn nil"},
-	{"files: a token that is there is taken to be on the disk", "file.go", "err = k.disk.syncDir(filepath.Dir(path))", "err = nil"},
-	{"files: the sidecar is written in place", "disk.go", "d.create(temp, path, perm)", "d.create(path, path, perm)"},
-	{"files: a failed write of the token is no matter", "disk.go", "\tif err != nil {\n\t\td.remove(temp)\n\t\treturn err", "\tif err != nil {\n\t\td.remove(temp)\n\t\treturn nil"},
-	{"files: damage begins anew", "file.go", "return nil, damaged(path, err)", "return make(map[string]Token), nil"},
-	{"files: lines in any order are no damage", "sidecar.go", "if !bytes.Equal(formatSidecar(highest), text) {", "if false {"},
+	{"files: the lock is let go of before the write", "StoresWaiting", "file.go", "\tdefer leave()\n\tif err := k.raise", "\tleave()\n\tif err := k.raise"},
+	{"files: only this process is kept out", "StoresWaiting", "flock_unix.go", "how := syscall.LOCK_EX", "how := syscall.LOCK_SH"},
+	{"files: what is locked is open for reading only", "LockOnNFS", "disk.go", "open(path, os.O_RDWR, 0)", "open(path, os.O_RDONLY, 0)"},
+	{"files: the check comes after the write", "Stores", "file.go", "\tif err := k.raise(path, h); err != nil {\n\t\treturn err\n\t}\n\tfor i", "\tdefer k.raise(path, h)\n\tfor i"},
+	{"files: the token is read before the lock", "StoresWaiting", "file.go", "\tleave, err := k.enter(ctx, path, h.lock)\n", "\tif err := k.raise(path, h); err != nil {\n\t\treturn err\n\t}\n\tleave, err := k.enter(ctx, path, h.lock)\n"},
+	{"files: who gave up enters all the same", "LateLockIsReleased", "file.go", "if o := <-entered; o.err == nil {", "if o := <-entered; o.err != nil {"},
+	{"files: the write begins before its token is kept", "DiskFull", "file.go", "\t} else {\n\t\terr = replace(", "\t} else {\n\t\tdefer replace("},
+	{"files: no sync before the rename", "PowerCuts", "disk.go", "err = f.Sync()", "err = nil"},
+	{"files: no sync of the directory after the rename", "PowerCuts", "disk.go", "return d.syncDir(filepath.Dir(path))", "_ = filepath.Dir(path)\n\treturn nil"},
+	{"files: a token that is there is taken to be on the disk", "PowerCuts", "file.go", "err = k.disk.syncDir(filepath.Dir(path))", "err = nil"},
+	{"files: the sidecar is written in place", "PowerCuts", "disk.go", "d.create(temp, path, perm)", "d.create(path, path, perm)"},
+	{"files: a failed write of the token is no matter", "DiskFull", "disk.go", "\tif err != nil {\n\t\td.remove(temp)\n\t\treturn err", "\tif err != nil {\n\t\td.remove(temp)\n\t\treturn nil"},
+	{"files: damage begins anew", "SidecarDamage", "file.go", "return nil, damaged(path, err)", "return make(map[string]Token), nil"},
+	{"files: lines in any order are no damage", "SidecarDamage", "sidecar.go", "if !bytes.Equal(formatSidecar(highest), text) {", "if false {"},
 
-	{"memory: a name is another lock's when it is typed differently", "memory.go", "h, err := check(ctx, lock, token)", "h, err := check(ctx, lock, token)\n\th.lock = lock"},
-	{"files: tokens kept for a name as it was typed are forgotten", "file.go", "h.admit(highest(known, h.lock))", "h.admit(known[h.lock])"},
-	{"files: who takes names as they are typed sees no newer token", "file.go", "raised[name] = token", "raised[h.lock] = token"},
-	{"files: sidecars of other spellings are not looked at", "file.go", "write, d.others(lock)...)", "write)"},
-	{"files: what is mounted by itself has a fence", "file.go", "err = checkMount(path)", "checkMount(path)"},
+	{"memory: a name is another lock's when it is typed differently", "NamesThatLookAlike", "memory.go", "h, err := check(ctx, lock, token)", "h, err := check(ctx, lock, token)\n\th.lock = lock"},
+	{"files: tokens kept for a name as it was typed are forgotten", "TypedNames", "file.go", "h.admit(highest(known, h.lock))", "h.admit(known[h.lock])"},
+	{"files: who takes names as they are typed sees no newer token", "TypedNames", "file.go", "raised[name] = token", "raised[h.lock] = token"},
+	{"files: sidecars of other spellings are not looked at", "TypedNames", "file.go", "write, d.others(lock)...)", "write)"},
+	{"files: what is mounted by itself has a fence", "MountedByItself", "file.go", "err = checkMount(path)", "checkMount(path)"},
 
-	{"HTTP: the client's word is taken for the lock", "http.go", "err != nil || lockname.Normal(name) != lockname.Normal(lock) {", "err != nil || name == \"\" {"},
-	{"HTTP: of several tokens the first counts", "http.go", "case len(tokens) > 1 || len(lowest) > 1 || len(locks) > 1:", "case len(lowest) > 1 || len(locks) > 1:"},
-	{"HTTP: headers keep the lowest token of another hold", "http.go", "h.Del(LowestHeader)", ""},
-	{"HTTP: the lowest token is not read", "http.go", "strings.Join(lowest, \"\")", "strings.Join(nil, \"\")"},
-	{"HTTP: the handler runs after the Store's turn", "http.go", "\t\tf.next.ServeHTTP(w, r)\n\t\treturn nil\n\t})", "\t\treturn nil\n\t})\n\tif begun {\n\t\tf.next.ServeHTTP(w, r)\n\t}"},
-	{"HTTP: no end to those who wait", "http.go", "f.inside.Add(1) > int64(f.Limit)", "f.inside.Add(1) < 0"},
-	{"HTTP: places are not given back", "http.go", "defer f.inside.Add(-1)", "defer f.inside.Add(0)"},
+	{"HTTP: the client's word is taken for the lock", "HTTP", "http.go", "err != nil || lockname.Normal(name) != lockname.Normal(lock) {", "err != nil || name == \"\" {"},
+	{"HTTP: of several tokens the first counts", "HTTP", "http.go", "case len(tokens) > 1 || len(lowest) > 1 || len(locks) > 1:", "case len(lowest) > 1 || len(locks) > 1:"},
+	{"HTTP: headers keep the lowest token of another hold", "SharedGoesAlong", "http.go", "h.Del(LowestHeader)", ""},
+	{"HTTP: the lowest token is not read", "HTTP", "http.go", "strings.Join(lowest, \"\")", "strings.Join(nil, \"\")"},
+	{"HTTP: the handler runs after the Store's turn", "HTTPBusy", "http.go", "\t\tf.next.ServeHTTP(w, r)\n\t\treturn nil\n\t})", "\t\treturn nil\n\t})\n\tif begun {\n\t\tf.next.ServeHTTP(w, r)\n\t}"},
+	{"HTTP: no end to those who wait", "HTTPBusy", "http.go", "f.inside.Add(1) > int64(f.Limit)", "f.inside.Add(1) < 0"},
+	{"HTTP: places are not given back", "HTTPBusy", "http.go", "defer f.inside.Add(-1)", "defer f.inside.Add(0)"},
 
-	{"gRPC: the client's word is taken for the lock", "fencegrpc/server.go", "err != nil || lockname.Normal(name) != lockname.Normal(lock) {", "err != nil || lockname.Normal(name) == \"\" {"},
-	{"gRPC: a call keeps the lowest token of another hold", "fencegrpc/fencegrpc.go", "md.Delete(LowestKey)", ""},
-	{"gRPC: the lowest token is not read", "fencegrpc/server.go", "strings.Join(lowest, \"\")", "strings.Join(nil, \"\")"},
-	{"gRPC: the handler runs after the Store's turn", "fencegrpc/server.go", "\t\treturn handle(ctx)\n\t})\n\tswitch", "\t\treturn nil\n\t})\n\tif begun {\n\t\terr = handle(ctx)\n\t}\n\tswitch"},
-	{"gRPC: what the caller was called with is sent, not its own hold", "fencegrpc/fencegrpc.go", "md.Set(TokenKey, token.String())", "md.Append(TokenKey, token.String())"},
+	{"gRPC: the client's word is taken for the lock", "Unary", "fencegrpc/server.go", "err != nil || lockname.Normal(name) != lockname.Normal(lock) {", "err != nil || lockname.Normal(name) == \"\" {"},
+	{"gRPC: a call keeps the lowest token of another hold", "Shared", "fencegrpc/fencegrpc.go", "md.Delete(LowestKey)", ""},
+	{"gRPC: the lowest token is not read", "Shared", "fencegrpc/server.go", "strings.Join(lowest, \"\")", "strings.Join(nil, \"\")"},
+	{"gRPC: the handler runs after the Store's turn", "Busy", "fencegrpc/server.go", "\t\treturn handle(ctx)\n\t})\n\tswitch", "\t\treturn nil\n\t})\n\tif begun {\n\t\terr = handle(ctx)\n\t}\n\tswitch"},
+	{"gRPC: what the caller was called with is sent, not its own hold", "Unary", "fencegrpc/fencegrpc.go", "md.Set(TokenKey, token.String())", "md.Append(TokenKey, token.String())"},
 }
 
 // TestMistakes makes every mistake and demands that a test catches it:
@@ -72,6 +72,6 @@ var mistakes = []struct{ what, file, old, new string }{
 //	CONCH_TESTS=deep go test ./fence -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, ".", "1m", "./"+filepath.Dir(m.file))
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, "^Test"+m.test+"$", "1m", "./"+filepath.Dir(m.file))
 	}
 }

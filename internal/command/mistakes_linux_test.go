@@ -10,11 +10,11 @@ import (
 // mistakes are rules of this package, each broken on purpose, and the tests that
 // must notice.
 var mistakes = []struct{ what, tests, file, old, new string }{
-	{"SIGTERM is all", "LeaseEnds|HoldEnds", "end_unix.go", "if r.forfeited || o == kill {", "if r.forfeited {"},
+	{"SIGTERM is all", "HoldEnds", "end_unix.go", "if r.forfeited || o == kill {", "if r.forfeited {"},
 	{"SIGKILL comes when the lease ends", "Watch", "watch.go", "last := deadline.Add(-w.margin())", "last := deadline"},
-	{"only the command is ended, not its group", "HoldEnds|LeftBehind|Signals", "run_unix.go", "unix.Kill(-r.group, sig)", "unix.Kill(r.group, sig)"},
-	{"orphans are not adopted", "Daemons|LeftBehind", "tree_linux.go", "unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == nil", "true"},
-	{"who left the group is not killed", "Daemons|LeftBehind", "end_unix.go", "unix.Kill(pid, unix.SIGKILL)", "_ = pid"},
+	{"only the command is ended, not its group", "Signals$", "run_unix.go", "unix.Kill(-r.group, sig)", "unix.Kill(r.group, sig)"},
+	{"orphans are not adopted", "Daemons", "tree_linux.go", "unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == nil", "true"},
+	{"who left the group is not killed", "Daemons", "end_unix.go", "unix.Kill(pid, unix.SIGKILL)", "_ = pid"},
 	{"a renewal comes too late after SIGTERM", "Watch", "watch.go", "!ended && (!leased || now.Before(begin))", "w.asked.IsZero() && !ended && (!leased || now.Before(begin))"},
 	{"a stopped command goes on whatever has become of the hold", "StoppedTooLong", "job_unix.go", "	if !r.lasts() {\n		r.forfeited", "	if false {\n		r.forfeited"},
 	{"who left the group goes on while we are stopped", "StoppedTooLong", "job_unix.go", "if !r.freeze() {", "if r.send(unix.SIGSTOP); false {"},
@@ -61,6 +61,6 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 //	CONCH_TESTS=deep go test ./internal/command -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "1m")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "5m")
 	}
 }

@@ -54,7 +54,7 @@ func startShell(t *testing.T, env ...string) *session {
 	cmd := exec.Command(bash, "--norc", "--noprofile", "--noediting", "-i")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	cmd.Env = append(os.Environ(), "PS1=% ", "COMMAND_ROLE=run", "HISTFILE=", "run="+executablePath(t))
+	cmd.Env = append(os.Environ(), "PS1=% ", "COMMAND_ROLE=run", "HISTFILE=", "run="+executablePath(t), mark(t))
 	cmd.Env = append(cmd.Env, env...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

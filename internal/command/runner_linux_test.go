@@ -52,7 +52,7 @@ func startFrom(t *testing.T, cmd *exec.Cmd, env []string) *run {
 	reports, reportsIn := pipe(t)
 	out, outIn := pipe(t)
 	r := &run{Cmd: cmd, t: t, orders: orders, reports: json.NewDecoder(reports), out: bufio.NewReader(out), outFile: out}
-	r.Env = append(os.Environ(), "COMMAND_FD=yes")
+	r.Env = append(os.Environ(), "COMMAND_FD=yes", mark(t))
 	r.Env = append(r.Env, env...)
 	r.ExtraFiles = []*os.File{ordersOut, reportsIn}
 	r.Stdout, r.Stderr = outIn, os.Stderr
@@ -73,6 +73,24 @@ func startFrom(t *testing.T, cmd *exec.Cmd, env []string) *run {
 		}
 	})
 	return r
+}
+
+// mark returns an entry for the environment of a process. If the test fails, every process that
+// has inherited the entry is killed, because the code under test may have let it escape.
+func mark(t *testing.T) string {
+	entry := "COMMAND_TEST=" + t.TempDir()
+	t.Cleanup(func() {
+		if !t.Failed() {
+			return
+		}
+		for _, p := range processes() {
+			env, _ := os.ReadFile("/proc/" + strconv.Itoa(p.pid) + "/environ")
+			if strings.Contains(string(env), entry+"\x00") {
+				_ = unix.Kill(p.pid, unix.SIGKILL) // It may have ended meanwhile.
+			}
+		}
+	})
+	return entry
 }
 
 func pipe(t *testing.T) (r, w *os.File) {

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/conchlock/conch/internal/lab/longtest"
 )
@@ -60,6 +61,7 @@ func Test(edits []Edit, args ...string) (string, error) {
 	}
 	cmd := exec.Command("go", append([]string{"test", "-vet=off", "-count=1", "-overlay", overlay}, args...)...)
 	cmd.Env = append(os.Environ(), longtest.All)
+	cmd.WaitDelay = 5 * time.Second // Broken code may leave processes behind that keep the output open.
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
