@@ -2,15 +2,18 @@
 """Proves that a model of relay is safe, and checks the proof itself. See README.md."""
 
 import argparse
+import shutil
 import sys
 from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
+from replay import replay
+from runs import COUNTEREXAMPLES, EXAMPLES
 from solver import SolverError, satisfiable
 from translate import Assertion, Model, ModelError, Script, apply
 
-# Each set of invariants may rely on the sets before it.
+# These are the files in invariants/. Each set may rely on the sets before it.
 SETS = ("exclusion", "tokens", "sharers")
 
 # A check has a title, and a function that returns what it has shown.
@@ -21,19 +24,16 @@ class CheckError(Exception):
     """A check has failed."""
 
 
-def small(model: Model) -> dict[str, int]:
-    """Return the sizes among which examples are looked for. The proof has no such bound."""
-    return dict.fromkeys(model.sorts, 2)
+def load(root: Path) -> Model:
+    model = Model([*sorted(root.glob("model/*.py")), *sorted(root.glob("invariants/*.py"))])
+    if unchecked := model.claims.keys() - {*SETS, "clocks"}:
+        raise CheckError(f"nothing proves the claims in {sorted(unchecked)}; add them to SETS")
+    return model
 
 
-def begin(model: Model, sizes: dict[str, int] | None = None, without: str = "") -> Script:
-    script = Script(model, sizes, without)
-    script.take("assumptions")
-    return script
-
-
-def assertions(script: Script, *files: str) -> list[Assertion]:
-    return [a for file in files for c in script.model.claims[file] for a in script.assertions(c)]
+def assertions(script: Script, *files: str, prefix: str = "") -> list[Assertion]:
+    claims = [c for file in files for c in script.model.claims[file] if c.startswith(prefix)]
+    return [a for c in claims for a in script.assertions(c)]
 
 
 def violated(script: Script, goals: list[Assertion]) -> list[str]:
@@ -46,69 +46,109 @@ def prove(script: Script, goals: list[Assertion]) -> str:
     return f"{len(goals)} assertions hold"
 
 
-def after_step(script: Script, step: str, *sets: str) -> list[Assertion]:
-    """Assume the sets and take the step. Return what it may have broken of the last set."""
+def refute(script: Script, goals: list[Assertion]) -> str:
+    if broken := violated(script, goals):
+        return "breaks " + ", ".join(broken)
+    raise CheckError("there is no counterexample")
+
+
+def holds_at_start(model: Model) -> str:
+    script = Script(model)
+    script.take("assumptions")
+    script.start()
+    return prove(script, assertions(script, *SETS))
+
+
+def is_kept(model: Model, step: str, *sets: str) -> str:
+    """If all these sets hold before the step, the last one holds after it."""
+    script = Script(model)
+    script.take("assumptions")
     before = assertions(script, *sets)
     for a in before:
         script.assume(a.holds)
     script.take(step)
-    return [a for a in assertions(script, sets[-1]) if a not in before]
+    # An assertion that reads nothing that the step writes is still the same formula.
+    return prove(script, [a for a in assertions(script, sets[-1]) if a not in before])
+
+
+def is_needed(model: Model, rule: str) -> str:
+    """The rule's run breaks a theorem without the rule, and none with it."""
+    if rule not in COUNTEREXAMPLES:
+        raise CheckError("add a run for this rule to runs.py")
+    control = replay(model, COUNTEREXAMPLES[rule])
+    prove(control, assertions(control, *SETS, prefix="theorem_"))
+    script = replay(model, COUNTEREXAMPLES[rule], without=rule)
+    return refute(script, assertions(script, *SETS, prefix="theorem_"))
+
+
+def all_steps_happen(model: Model) -> str:
+    for title, run in EXAMPLES.items():
+        if not satisfiable(replay(model, run), [(title, "true")]):
+            raise CheckError(f'the run "{title}" is impossible')
+    taken = {word.partition(":")[0] for run in EXAMPLES.values() for word in run.split()}
+    if missing := [step for step in model.steps if step not in taken]:
+        raise CheckError("no example in runs.py takes " + ", ".join(missing))
+    return f"{len(model.steps)} steps"
+
+
+def all_assertions_apply(model: Model) -> str:
+    names = {a.name for a in assertions(Script(model), *SETS)}
+    missing = set(names)
+    for run in EXAMPLES.values():
+        script = replay(model, run)
+        cases = [(a.name, a.applies) for a in assertions(script, *SETS) if a.name in missing]
+        missing -= set(satisfiable(script, cases))
+    if missing:
+        raise CheckError("no example in runs.py reaches " + ", ".join(sorted(missing)))
+    return f"{len(names)} assertions"
 
 
 def induction(model: Model) -> Iterator[Check]:
-    """the invariants hold at the start, and every step keeps them"""
-
-    def at_start(file: str) -> str:
-        script = begin(model)
-        script.start()
-        return prove(script, assertions(script, file))
-
-    def kept(step: str, *sets: str) -> str:
-        script = begin(model)
-        return prove(script, after_step(script, step, *sets))
-
+    yield "the initial state", partial(holds_at_start, model)
     for i, name in enumerate(SETS):
-        yield f"{name} at the start", partial(at_start, name)
         for step in model.steps:
-            yield f"{name} after {step}", partial(kept, step, *SETS[: i + 1])
+            yield f"{name} after {step}", partial(is_kept, model, step, *SETS[: i + 1])
 
 
 def clocks(model: Model) -> Iterator[Check]:
-    """the margins make up for the rates of clocks, and are needed"""
-
-    def needed(rule: str) -> str:
-        script = Script(model, without=rule)
-        if broken := violated(script, assertions(script, "clocks")):
-            return f"breaks {broken[0]}"
-        raise CheckError("there is no counterexample")
-
     script = Script(model)
     yield "clocks", partial(prove, script, assertions(script, "clocks"))
     for rule in sorted(script.rules):
-        yield f'without "{rule}"', partial(needed, rule)
+        broken = Script(model, without=rule)
+        yield f'without "{rule}"', partial(refute, broken, assertions(broken, "clocks"))
 
 
 def rules(model: Model) -> Iterator[Check]:
-    """without any one rule, a step breaks an invariant"""
-
-    def needed(rule: str, steps: list[str]) -> str:
-        for i in range(len(SETS)):
-            for step in steps:
-                script = begin(model, small(model), rule)
-                for a in assertions(script, *SETS[i + 1 :]):
-                    script.assume(a.holds)
-                if broken := violated(script, after_step(script, step, *SETS[: i + 1])):
-                    return f"{step} breaks {broken[0]}"
-        raise CheckError("there is no counterexample")
-
-    users: dict[str, list[str]] = {}
+    script = Script(model)
     for step in model.steps:
-        script = Script(model)
         script.take(step)
-        for rule in sorted(script.rules):
-            users.setdefault(rule, []).append(step)
-    for rule, steps in users.items():
-        yield f'without "{rule}"', partial(needed, rule, steps)
+    for rule in [*COUNTEREXAMPLES, *sorted(script.rules - COUNTEREXAMPLES.keys())]:
+        yield f'without "{rule}"', partial(is_needed, model, rule)
+
+
+def vacuity(model: Model) -> Iterator[Check]:
+    yield "every step happens", partial(all_steps_happen, model)
+    yield "every assertion applies", partial(all_assertions_apply, model)
+
+
+GROUPS = {
+    "the invariants hold at the start, and every step keeps them": induction,
+    "the margins make up for the rates of clocks": clocks,
+    "without any one rule, a run breaks a theorem": rules,
+    "no step and no invariant is vacuous": vacuity,
+}
+
+
+def passes(check: Check, verbose: bool) -> bool:
+    title, function = check
+    try:
+        shown = function()
+    except (CheckError, SolverError) as error:
+        print(f"FAIL {title}: {error}", flush=True)
+        return False
+    if verbose:
+        print(f"     {title}: {shown}", flush=True)
+    return True
 
 
 def main() -> int:
@@ -116,36 +156,23 @@ def main() -> int:
     parser.add_argument("-v", "--verbose", action="store_true", help="print every check")
     parser.add_argument("only", nargs="?", default="", help="run the checks with this in the title")
     options = parser.parse_args()
-    root = Path(__file__).parent
-    model = Model([*sorted(root.glob("model/*.py")), *sorted(root.glob("invariants/*.py"))])
+    if not shutil.which("z3"):
+        raise CheckError("z3 is not in PATH; on Debian, run `apt install z3`")
+    model = load(Path(__file__).parent)
     passed: list[bool] = []
-    for group in (induction, clocks, rules):
-        results = [run(c, options.verbose) for c in group(model) if options.only in c[0]]
+    for summary, group in GROUPS.items():
+        results = [passes(c, options.verbose) for c in group(model) if options.only in c[0]]
         if results:
             verdict = "ok  " if all(results) else "FAIL"
-            print(f"{verdict} {group.__doc__} ({sum(results)} of {len(results)})", flush=True)
+            print(f"{verdict} {summary} ({sum(results)} of {len(results)} checks)", flush=True)
         passed += results
     if not passed:
-        parser.error(f"no check has {options.only!r} in its title; -v lists them")
+        parser.error(f"no check has {options.only!r} in its title; -v alone lists them")
     return 0 if all(passed) else 1
-
-
-def run(check: Check, verbose: bool) -> bool:
-    title, function = check
-    try:
-        shown = function()
-    except CheckError as error:
-        print(f"FAIL {title}: {error}", flush=True)
-        return False
-    except SolverError as error:
-        raise SolverError(f"{title}: {error}") from None
-    if verbose:
-        print(f"     {title}: {shown}", flush=True)
-    return True
 
 
 if __name__ == "__main__":
     try:
         sys.exit(main())
-    except (ModelError, SolverError) as problem:
+    except (CheckError, ModelError) as problem:
         sys.exit(f"FAIL {problem}")

@@ -19,10 +19,7 @@ def satisfiable(script: Script, formulas: list[tuple[str, str]]) -> list[str]:
         return []
     check = f"(set-option :rlimit {RLIMIT}) (check-sat) (set-option :rlimit 0)"
     text = "\n".join(script.lines + [f"(push) (assert {f}) {check} (pop)" for _, f in formulas])
-    try:
-        z3 = subprocess.run(["z3", "-in"], input=text, text=True, capture_output=True, check=False)
-    except FileNotFoundError:
-        raise SolverError("z3 is not in PATH; install it, as with `apt install z3`") from None
+    z3 = subprocess.run(["z3", "-in"], input=text, text=True, capture_output=True, check=False)
     answers = z3.stdout.splitlines()
     if z3.returncode != 0 or len(answers) != len(formulas):
         raise SolverError(f"z3 ended with status {z3.returncode}: {z3.stdout}{z3.stderr}")

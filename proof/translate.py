@@ -179,19 +179,15 @@ class Script:
         for name, initial in self.model.initial.items():
             self.define(name, self.value(initial, Scope()))
 
-    def arguments(self, function: str) -> Scope:
-        """Return arbitrary arguments for a function."""
-        return Scope(
-            {
-                a.arg: self.declare(typed(f"{a.arg}!{len(self.lines)}", a.annotation))
-                for a in self.model.functions[function].args.args
-            }
-        )
-
-    def take(self, step: str) -> None:
-        """Take a step with any arguments that it allows."""
-        node = self.model.functions[step]
-        if self.block(node.body, self.arguments(step)):
+    def take(self, step: str, **given: str) -> None:
+        """Take a step. The arguments that are not given are any that it allows."""
+        node, scope = self.model.functions[step], Scope()
+        for a in node.args.args:
+            if a.arg in given:
+                scope.names[a.arg] = typed(given[a.arg], a.annotation)
+            else:
+                scope.names[a.arg] = self.declare(typed(f"{a.arg}!{len(self.lines)}", a.annotation))
+        if self.block(node.body, scope):
             raise ModelError(node, f"move the assertions of {step} into a claim")
 
     def assertions(self, claim: str) -> list[Assertion]:
@@ -209,7 +205,9 @@ class Script:
             return str(body)
         if not self.elements:
             return apply("forall", binders(variables), body)
-        cases = itertools.product(*([f"({v} {e})" for e in self.elements[v.sort]] for v in variables))
+        cases = itertools.product(
+            *([f"({v} {e})" for e in self.elements[v.sort]] for v in variables)
+        )
         return conjunction(f"(let ({' '.join(case)}) {body})" for case in cases)
 
     def closed(self, scope: Scope, body: object) -> str:
@@ -258,7 +256,9 @@ class Script:
             raise ModelError(target, "use each loop variable as a key")
         keys = self.keys(name)
         here = [apply("=", k, a) for k, a in zip(keys, place.arguments, strict=True)]
-        new = apply("ite", conjunction([*here, *scope.conditions]), value, self.state[name].at(*keys))
+        new = apply(
+            "ite", conjunction([*here, *scope.conditions]), value, self.state[name].at(*keys)
+        )
         for variable in scope.variables:
             new = f"(let (({variable} {keys[place.arguments.index(variable)]})) {new})"
         self.define(name, new)
@@ -268,13 +268,19 @@ class Script:
 
     def define(self, name: str, body: object) -> None:
         new = self.state[name] = replace(self.state[name], head=f"{name}!{len(self.lines)}")
-        self.lines.append(apply("define-fun", new, binders(self.keys(name)), new.sort, body))
+        keys = self.keys(name)
+        if self.elements:  # z3 would take too long to expand the definitions of a whole run.
+            self.assume(self.forall(tuple(keys), apply("=", self.declare(new).at(*keys), body)))
+        else:
+            self.lines.append(apply("define-fun", new, binders(keys), new.sort, body))
 
     def inline(self, call: ast.Call, scope: Scope) -> tuple[list[ast.stmt], Scope]:
         node = self.model.functions.get(ast.unparse(call.func))
         if not node or call.keywords or len(call.args) != len(node.args.args):
             raise ModelError(call, "call a function of the model, with positional arguments")
-        names = {p.arg: self.value(a, scope) for p, a in zip(node.args.args, call.args, strict=True)}
+        names = {
+            p.arg: self.value(a, scope) for p, a in zip(node.args.args, call.args, strict=True)
+        }
         return node.body, replace(scope, names=names)
 
     def value(self, node: ast.expr, scope: Scope) -> Value:

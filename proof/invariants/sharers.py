@@ -1,11 +1,12 @@
 """I6: an owner knows every sharer. This builds on exclusion.py and tokens.py."""
 
-from invariants.exclusion import alive, believed, exists
-from invariants.tokens import pending
 from model.owner import last_number
 from model.state import Hold, Renew, Token, Vote, Voter, World
 from model.voter import knows
 from notation import claim
+
+from .exclusion import alive, believed, exists
+from .tokens import pending
 
 
 def same_term(r: Renew, k: Token) -> bool:
@@ -18,7 +19,7 @@ def open_question(r: Renew, k: Token, h: Hold) -> bool:
 
 
 @claim
-def theorem_the_token_lists_every_sharer(k: Token, h: Hold) -> None:
+def i6_the_token_lists_every_sharer(k: Token, h: Hold) -> None:
     if exists(k) and alive(k.term) and believed(h) and h.shares:
         assert k.lists[h]
 
@@ -30,7 +31,7 @@ def theorem_a_writer_is_alone(h: Hold, other: Hold) -> None:
 
 
 @claim
-def theorem_no_live_stay_is_called_over(h: Hold, latest: Hold) -> None:
+def i6_no_live_stay_is_called_over(h: Hold, latest: Hold) -> None:
     """A STAYED that says that a stay is over ends no hold, so it needs no step."""
     if h.begun and latest.begun and latest.whole and h.number < latest.number:
         assert not believed(h)

@@ -1,8 +1,9 @@
 """I4: fencing tokens grow with real time. This builds on exclusion.py."""
 
-from invariants.exclusion import alive, exists, firm
 from model.state import Hold, Renew, Term, Token, Vote, Voter, World
 from notation import claim
+
+from .exclusion import alive, exists, firm
 
 
 def covers(base: int, t: Term, ceiling: int) -> bool:
@@ -31,7 +32,7 @@ def theorem_tokens_grow(h: Hold, earlier: Hold) -> None:
 
 
 @claim
-def theorem_no_live_term_is_called_over(r: Renew, latest: Hold) -> None:
+def i4_no_live_term_is_called_over(r: Renew, latest: Hold) -> None:
     """The answer of rule 4 that a term is over ends no hold, so it needs no step."""
     if r.sent and latest.begun and latest.origin != r.term and r.number < latest.number:
         assert not alive(r.term)

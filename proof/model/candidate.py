@@ -1,8 +1,9 @@
-"""Rules 8 to 10: the candidate, as in candidate.go."""
+"""Rules 8 to 10: the candidate."""
 
-from model.owner import counted, make_token, set_deadline
-from model.state import Ballot, Hold, Majority, Peer, Term, Token, Vote, Voter, World, meet
 from notation import every, obeys, require, step
+
+from .owner import counted, make_token, set_deadline
+from .state import Ballot, Hold, Majority, Peer, Term, Token, Vote, Voter, World, meet
 
 
 @step
@@ -23,7 +24,7 @@ def win(
     """
     require(not t.won, "rule 10: no term is won twice")
     require(not t.cancelled, "rule 9: votes count only for an open request")
-    require(deadline > World.now, "rule 8: the deadlines of the votes are in the future")
+    require(deadline > World.now)
     for v in every(Voter):
         if q.has[v]:
             m = votes[v]

@@ -1,7 +1,8 @@
-"""Rules 11 to 16: the owner of the token, as in owner.go."""
+"""Rules 11 to 16: the owner of the token."""
 
-from model.state import Hold, Majority, Peer, Renew, Term, Token, Vote, Voter, World
 from notation import every, obeys, require, step
+
+from .state import Hold, Majority, Peer, Renew, Term, Token, Vote, Voter, World
 
 
 @step

@@ -1,12 +1,13 @@
-"""Rules 28 to 34 and 38: shared locks, as in room.go, stay.go and shares.go.
+"""Rules 28 to 34 and 38: shared locks.
 
 What VOTE, TOKEN and RENEW say about sharers is part of the steps that send them.
 """
 
-from model.owner import begin_hold
-from model.state import Hold, Majority, Peer, Renew, Term, Token, Voter, World, meet
-from model.voter import knows
 from notation import every, obeys, require, step
+
+from .owner import begin_hold
+from .state import Hold, Majority, Peer, Renew, Term, Token, Voter, World, meet
+from .voter import knows
 
 
 @step

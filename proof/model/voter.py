@@ -1,7 +1,8 @@
-"""Rules 1 to 7 and section 6: the voter, as in voter.go."""
+"""Rules 1 to 7 and section 6: the voter."""
 
-from model.state import Ballot, Hold, Renew, Term, Vote, Voter, World
 from notation import every, obeys, require, step
+
+from .state import Ballot, Hold, Renew, Term, Vote, Voter, World
 
 
 @step

@@ -1,0 +1,190 @@
+"""Runs of the model from its initial state. They check the proof, and are no part of it.
+
+A run is a list of steps, and z3 finds their arguments. It has one voter, or the voters
+a, b and c if its steps name them, as in `vote:a`.
+"""
+
+ENTER = "win confirm enter"
+WRITER = f"vote {ENTER}"
+READER = "vote win confirm enter_shared"
+EXPIRE = "time_passes expire"
+YIELD = "inquire receive_inquire receive_yield"
+RENEW = "renew receive_renew extend"
+PASS = "pass_token receive_token"
+RELEASE = "release receive_release"
+STAY = "time_passes receive_stay receive_stayed"
+
+READER_AB = "vote:a vote:b win confirm enter_shared"
+ENTER_AC = "win renew receive_renew:a receive_renew:c confirm enter"
+RENEW_AB = "time_passes renew receive_renew:a receive_renew:b extend"
+STAY_AB = "time_passes receive_stay:a receive_stay:b receive_stayed"
+STAY_BC = "receive_stay:b receive_stay:c receive_stayed"
+
+
+def late_yield(meanwhile: str = "") -> str:
+    """A term wins without the vote of a, which renews it and then gets the old YIELD."""
+    return f"""vote:a inquire:a receive_inquire vote:b vote:c {ENTER} {RENEW_AB} {meanwhile}
+        receive_yield:a time_passes expire:c vote:a vote:c {ENTER_AC}"""
+
+
+def broken_denial(meanwhile: str = "", handoff: str = "") -> str:
+    """Voter c calls a reader out, but then lets it stay. Later a calls it out, too."""
+    return f"""{READER_AB} {STAY_AB} {handoff} {RENEW_AB} {handoff}
+        time_passes renew receive_renew:c {meanwhile} {STAY_BC}
+        time_passes renew receive_renew:a call_out enter"""
+
+
+# Without the rule, the run ends with two holders or with a token that has not grown.
+COUNTEREXAMPLES = {
+    "section 1: no clock goes back": f"{WRITER} {EXPIRE} {WRITER} time_passes",
+    "section 1: the RENEWs of one owner arrive in order": broken_denial("receive_renew:c"),
+    "section 1: YIELD reaches no later incarnation": late_yield("stop_cleanly:a"),
+    "section 2: a lease does not grow on its way": (
+        f"vote win confirm {PASS} enter {EXPIRE} {WRITER}"
+    ),
+    # The voter.
+    "rule 1: each vote has a new ballot": f"vote {YIELD} {WRITER} receive_yield {WRITER}",
+    "rule 1: the offer is above base": f"{WRITER} leave {RELEASE} {WRITER}",
+    "rule 1: a vote lasts until its expiry": f"{WRITER} expire {WRITER}",
+    "rule 1: base rises to the ceiling of a vote that expires": f"{WRITER} {EXPIRE} {WRITER}",
+    "rule 2: only a free voter votes": f"{WRITER} {WRITER}",
+    "rule 3: YIELD ends only the ballot that it names": (
+        f"vote {YIELD} {WRITER} receive_yield {WRITER}"
+    ),
+    "rule 3: YIELD ends no vote that has been renewed": late_yield(),
+    "rule 3: CANCEL ends only a vote for its stamp": f"{WRITER} cancel receive_cancel {WRITER}",
+    "rule 3: no VOTE is repeated after INQUIRE": (
+        f"vote inquire receive_inquire vote_again {ENTER} receive_yield {WRITER}"
+    ),
+    "rule 4: RENEW needs a free voter or its own term": (
+        f"vote win renew {RELEASE} {WRITER} receive_renew receive_release {WRITER}"
+    ),
+    "rule 4: a claim waits until the voter is free": (
+        f"vote win renew {RELEASE} {WRITER} grant_claim receive_release {WRITER}"
+    ),
+    "rule 5: RELEASE raises base": f"{WRITER} leave {RELEASE} {WRITER}",
+    "rule 5: RELEASE ends only a vote for its term": (
+        f"vote win release {EXPIRE} {WRITER} receive_release {WRITER}"
+    ),
+    "rule 7: a voter abstains for a TTL after a crash": f"{WRITER} crash {WRITER}",
+    "rule 7: a voter that abstains sends no VOTE": f"{WRITER} crash {WRITER}",
+    "rule 7: a voter that abstains sends no RENEWED": (
+        f"vote:a vote:b {ENTER} time_passes serve_other_locks:c vote:c crash:c renew "
+        f"receive_renew:b receive_renew:c extend time_passes expire:a vote:a {ENTER}"
+    ),
+    "rule 7: a clean shutdown keeps the vote": f"{WRITER} stop_cleanly {WRITER}",
+    "rule 7: a stop while abstaining counts as a crash": f"{WRITER} crash stop_cleanly {WRITER}",
+    # The candidate.
+    "rule 8: a majority has voted": f"vote {EXPIRE} {WRITER} {ENTER}",
+    "rule 8: the first number is the highest offer": f"{WRITER} {EXPIRE} {WRITER}",
+    "rule 9: votes count only for an open request": f"vote cancel receive_cancel {WRITER} {ENTER}",
+    "rule 9: a candidate stops counting a vote that it yields": f"vote {YIELD} {WRITER} {ENTER}",
+    "rule 9: a request that has won sends no YIELD": f"{WRITER} {YIELD} {WRITER}",
+    "rule 10: a request that has won sends no CANCEL": f"{WRITER} cancel receive_cancel {WRITER}",
+    "rule 10: no term is won twice": f"{WRITER} {ENTER}",
+    # The owner.
+    "rule 11: an owner enters only with time left": f"vote win confirm {EXPIRE} {WRITER} enter",
+    "rule 11: only confirmed numbers are used": (
+        f"{WRITER} write_memo leave enter {EXPIRE} {WRITER}"
+    ),
+    "rule 11: every entry takes the next number": f"{WRITER} leave enter",
+    "rule 11: an owner without an entry skips one": broken_denial("receive_renew:c", PASS),
+    "rule 12: a majority grants the time": f"{WRITER} extend {EXPIRE} {WRITER}",
+    "rule 12: a majority confirms numbers": f"{WRITER} write_memo leave enter {EXPIRE} {WRITER}",
+    "rule 13: the token stays while its owner has the whole lock": f"{WRITER} {PASS} enter",
+    "rule 13: the sender of TOKEN gives the token up": f"vote win confirm {PASS} enter enter",
+    "rule 14: RELEASE destroys the token": f"vote win confirm {RELEASE} {WRITER} enter",
+    "rule 15: the hold ends before RELEASE": f"{WRITER} {RELEASE} {WRITER}",
+    "rule 15: a deadline that has passed is not extended": (
+        f"{WRITER} {EXPIRE} {WRITER} {EXPIRE} {RENEW}"
+    ),
+    "rule 16: a TOKEN is accepted once": (
+        f"vote win confirm {PASS} {PASS} enter receive_token enter"
+    ),
+    # Sharers.
+    "rule 28: the whole lock has no room beside a sharer": f"{READER} enter",
+    "rule 28: there is no room beside the whole lock": f"{WRITER} enter_shared",
+    "rule 28: a sharer adds itself to the list": f"{READER} enter",
+    "rule 28: TOKEN names sharers without time, too": (
+        f"{READER} {STAY} {RENEW} time_passes {PASS} enter"
+    ),
+    "rule 29: LEFT waits until the sharer has left": (
+        f"{READER} send_wait send_left owner_hears_left enter"
+    ),
+    "rule 30: no RELEASE while a sharer has time": f"{READER} {RELEASE} {WRITER}",
+    "rule 30: the list shows the time that the term gives a sharer": (
+        f"{READER} time_passes {RENEW} extend_stay time_passes {RELEASE} {WRITER}"
+    ),
+    "rule 30: a sharer stays as long as a majority allows": (
+        f"{READER} receive_stayed {EXPIRE} {WRITER}"
+    ),
+    "rule 30: a stay that has ended is not extended": (
+        f"{READER} {EXPIRE} {WRITER} renew receive_renew {STAY}"
+    ),
+    "rule 31: VOTE names the known sharers": f"{READER} {STAY} {EXPIRE} {WRITER}",
+    "rule 31: the winner takes over all sharers": f"{READER} {STAY} {EXPIRE} {WRITER}",
+    "rule 31: after VOTE a voter adds only sharers of that term": (
+        f"{READER_AB} {STAY_AB} time_passes vote:c {STAY_BC} time_passes expire:a vote:a {ENTER_AC}"
+    ),
+    "rule 32: every RENEW names the sharers without time": broken_denial("renew receive_renew:c"),
+    "rule 32: a voter calls out no sharer that it knows": (
+        f"{READER} {STAY} {RENEW} time_passes {RENEW} call_out enter"
+    ),
+    "rule 32: a voter adds no sharer that it has called out": broken_denial(),
+    "rule 32: an answer never shortens the time of a sharer": (
+        f"{READER} hear_of_time {RELEASE} {WRITER}"
+    ),
+    "rule 32: a majority says that the sharer is out": (
+        f"{READER} {STAY} {RENEW} time_passes {RENEW} call_out enter"
+    ),
+    "rule 32: it was asked after the time had ended": broken_denial(
+        "hear_of_time renew receive_renew:c"
+    ),
+    "rule 32: none of its votes has ended since": broken_denial(
+        f"{STAY_AB} {RENEW_AB} time_passes expire:c"
+    ),
+    "rule 32: each owner asks with a number of its own": broken_denial("receive_renew:c", PASS),
+    "rule 32: a voter ignores an earlier owner's question": broken_denial("receive_renew:c", PASS),
+    "rule 33: a voter that abstains lets no sharer stay": broken_denial("crash:c"),
+    "rule 33: a clean shutdown keeps the known sharers": (
+        f"{READER} {STAY} stop_cleanly {EXPIRE} {WRITER}"
+    ),
+    "rule 33: a clean shutdown keeps the denied sharers": broken_denial("stop_cleanly:c"),
+    "rule 33: a peer vouches only for holds of its own incarnation": (
+        f"{READER} {PASS} send_wait send_left owner_hears_left enter"
+    ),
+    "rule 34: the time of a sharer does not end early": f"{READER} {PASS} {RELEASE} {WRITER}",
+    "rule 38: a downgraded hold goes on the list": f"{WRITER} downgrade enter",
+    # Numbers.
+    "section 6: the floor covers a ceiling before it is sent": (
+        f"{WRITER} crash time_passes {WRITER}"
+    ),
+    "section 6: the floor does not go back, even on an empty disk": (
+        f"{WRITER} crash time_passes {WRITER}"
+    ),
+    "section 6: base starts at the floor": f"{WRITER} crash time_passes {WRITER}",
+    "section 6: the base of a forgotten lock is kept": (
+        f"{WRITER} {EXPIRE} serve_other_locks {WRITER}"
+    ),
+}
+
+# These runs keep all rules. Together they take every step, and every assertion applies to
+# the end of one of them.
+EXAMPLES = {
+    "votes that are given back": f"vote vote_again {YIELD} vote cancel receive_cancel",
+    "two terms": f"{WRITER} write_memo renew leave {RELEASE} {WRITER}",
+    "restarts": (
+        f"{WRITER} renew lose_token stop_cleanly crash time_passes serve_other_locks grant_claim"
+    ),
+    "a writer that becomes a reader": (
+        f"{WRITER} downgrade time_passes {RENEW} extend_stay pass_token"
+    ),
+    "a reader that outlives its term": f"{READER} {STAY} {EXPIRE} vote",
+    "a reader that leaves": (
+        f"{READER} {PASS} send_wait leave_stay send_left owner_hears_left voter_hears_left enter"
+    ),
+    "a reader that is denied": f"{READER} time_passes {RENEW} hear_of_time time_passes {RENEW}",
+    "a reader that is called out": (
+        f"{READER} time_passes {RENEW} time_passes {RENEW} call_out enter"
+    ),
+}
