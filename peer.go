@@ -19,7 +19,6 @@ import (
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/node"
-	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/trace"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
@@ -61,10 +60,8 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	if !p.leases && (cfg.Crashed || kept.Crashed()) {
-		if err := p.outlast(ctx, time.Duration(max(promised(cfg), kept.Bound())), logger); err != nil {
-			return err
-		}
+	if err := p.holdBack(ctx, cfg, kept, logger); err != nil {
+		return err
 	}
 	process, err := roster.New(cfg.Algorithm)
 	if err != nil {
@@ -192,45 +189,6 @@ func (p *Peer) watch(outdated <-chan algo.Incarnation) {
 			"the wall clock was set back, or the state directory is an old copy; "+
 			"wait until the wall clock is correct, or remove the directory", known))
 	}
-}
-
-// promised is for how long a promise of this incarnation binds the next one: a
-// lease, by a clock that is as fast as may be.
-func promised(cfg Config) algo.Duration {
-	ttl := algo.Duration(cfg.TTL)
-	return ttl + algo.Duration(float64(ttl)*2*float64(cfg.Tuning.Drift)/1e6) + 1
-}
-
-// outlast waits until no program believes any more that it holds a lock because the
-// last run of this peer, which has crashed, said so. An algorithm without leases knows
-// nothing of such programs, so the peer must not take part before.
-func (p *Peer) outlast(ctx context.Context, d time.Duration, logger *slog.Logger) error {
-	logger.Warn("the last run crashed: this one waits until no program can still believe that it holds a lock through it", "wait", d)
-	for until := p.env.Clock().Add(algo.Duration(d)); ; {
-		left := time.Duration(until.Sub(p.env.Clock()))
-		if left <= 0 {
-			return nil
-		}
-		select {
-		case <-time.After(left):
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-}
-
-// openState begins the peer's next incarnation.
-func (p *Peer) openState(cfg Config) (env.State, error) {
-	at := state.Moment{Wall: time.Now(), Now: p.env.Clock(), Boot: p.env.Boot, Bound: promised(cfg)}
-	if cfg.Dir == "" {
-		return p.env.State(at), nil
-	}
-	s, err := state.Open(cfg.Dir, p.name, at)
-	if err != nil {
-		return nil, &ConfigError{"Dir", err}
-	}
-	p.release = append(p.release, s.Close)
-	return s, nil
 }
 
 // openTrace returns who takes the peer's events: the trace, the log, the observer,

@@ -66,6 +66,13 @@ type Keeper interface {
 	Promises() (list []Promise, all bool)
 }
 
+// Lender is a Process that lends tokens below a floor on disk.
+type Lender interface {
+	// Highest returns a token that is at least every token that may be used on this peer's
+	// word. After a Stop, it can serve as the floor of the next incarnation.
+	Highest() Token
+}
+
 // InputKind is the kind of an Input.
 type InputKind uint8
 
@@ -196,8 +203,8 @@ const (
 	Refused
 	// Shown answers a Read with Memo. A majority has it on disk.
 	Shown
-	// Unsure answers the Read of a hold that shares the lock: when it entered, it was not
-	// certain what the newest memo was.
+	// Unsure answers the Read of a hold that shares the lock: the voters could not confirm
+	// the newest memo while its peer had the token.
 	Unsure
 	// Differs means that the open request has ended, because others share the lock in
 	// another number of parts, Share.

@@ -157,8 +157,8 @@ var shareMistakes = []mistake{
 	{
 		what: "m99 a peer that has crashed answers for the programs that it served",
 		file: "relay/stay.go",
-		old:  "return h.peers[h.me].stranger",
-		new:  "return true",
+		old:  "incarnation == h.incarnation && ",
+		new:  "",
 		by:   "shares", stories: "relay-shares",
 	},
 	{
@@ -216,5 +216,30 @@ var shareMistakes = []mistake{
 		old:  "l.owner.room.callAgain(in.From)",
 		new:  "",
 		by:   "scenario", stories: "relay-shares",
+	},
+	{
+		what: "m120 another incarnation is asked about a sharer",
+		file: "relay/room.go", old: " || r.peers[to].incarnation != s.Incarnation", new: "",
+		by: "unit",
+	},
+	{
+		what: "m121 a peer vouches for a sharer that it has let go",
+		file: "relay/stay.go", old: " && number > h.doubt", new: "",
+		by: "unit",
+	},
+	{
+		what: "m122 a late STAYS ends a later request",
+		file: "relay/enter.go", old: " && o.room.find(m.Number) != nil", new: "",
+		by: "unit",
+	},
+	{
+		what: "m123 a sharer's time grows with each handoff",
+		file: "relay/sharers.go", old: "s.Left), p.ttl)", new: "s.Left), 4*p.ttl)",
+		by: "unit",
+	},
+	{
+		what: "m124 a term that ends early is released under its holder",
+		file: "relay/owner.go", old: "if o.inside && o.deadline > o.now {", new: "if false {",
+		by: "unit",
 	},
 }

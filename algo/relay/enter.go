@@ -81,6 +81,9 @@ func (o *owner) beginStay(number algo.Token, share algo.Share) {
 	o.room.put(algo.Sharer{Number: number, Peer: o.self, Incarnation: o.incarnation, Share: share, Until: o.deadline})
 	o.stays.add(number, share, o.term, o.deadline)
 	o.informStays()
+	if o.patience == 0 && o.needsMemo() {
+		o.patience = o.now.Add(o.ttl / 2)
+	}
 }
 
 // downgrade lets others in beside a hold of the whole lock (rule 38).
@@ -114,9 +117,10 @@ func (o *owner) makeRoom() bool {
 }
 
 // receiveStays ends the open request if it takes the lock for one of another number of
-// parts than those that are inside (rule 36).
+// parts than those that are inside (rule 36). A late answer of a sharer that is gone ends
+// nothing.
 func (o *owner) receiveStays(m Stays) {
-	if c := o.candidate; c.waits() && !c.wants.Agrees(m.Share) {
+	if c := o.candidate; c.waits() && !c.wants.Agrees(m.Share) && o.room.find(m.Number) != nil {
 		c.cancel()
 		o.emit(algo.Output{Kind: algo.Differs, Share: m.Share, Why: whyDiffers})
 	}
@@ -137,6 +141,17 @@ func (o *owner) numberMemo() {
 		o.number++
 		o.memo.propose(o.number)
 	}
+}
+
+// needsMemo reports whether a hold of this peer waits for what the voters say about the memo.
+func (o *owner) needsMemo() bool {
+	return o.memo.waits() || o.memo.state != confirmed && o.stays.uninformed()
+}
+
+// awaitsMemo reports whether the token has to stay until this peer's sharers have the memo.
+// It waits for two round trips at most, and only if the voters can answer (rule 39).
+func (o *owner) awaitsMemo() bool {
+	return o.now < o.patience && o.needsMemo() && o.memo.canSettle()
 }
 
 // informStays gives this peer's sharers the memo once it is confirmed (rule 39).

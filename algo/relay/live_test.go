@@ -143,6 +143,7 @@ func TestLive(t *testing.T) {
 			"voters restart in turn":    restartInTurn,
 			"only voters hear":          onlyVotersHear,
 			"two hear only the third":   pairCut,
+			"one voter in common":       bridged,
 			"a token is lost":           tokenLost,
 			"a link comes up late":      upLate,
 			"a majority comes back":     majorityBack,
@@ -263,6 +264,20 @@ func pairCut(t *testing.T) {
 	if len(r.entries) < 2000 || r.lost > 0 {
 		t.Errorf("%d entries, %d lost", len(r.entries), r.lost)
 	}
+}
+
+// Peers a and b cannot reach d and e, and c reaches all. Only c can tell the owner that e
+// waits (rule 13).
+func bridged(t *testing.T) {
+	r := newRun(t, 5, ttl/200)
+	r.hot[0] = true
+	r.until(0, ttl)
+	for _, k := range [][2]int{{0, 3}, {0, 4}, {1, 3}, {1, 4}, {3, 0}, {4, 0}, {3, 1}, {4, 1}} {
+		r.blocked[k] = true
+		r.do(sim.Step{Op: sim.Down, Peer: uint8(k[0]), Other: uint8(k[1])})
+	}
+	r.request(4)
+	r.until(4, ttl)
 }
 
 // A token is lost on its way. Who was to get it still waits (rule 17).

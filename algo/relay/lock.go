@@ -42,6 +42,7 @@ func (l *lock) step(in algo.Input) {
 	l.handle(&in)
 	for l.voter.elect() || l.owner.win() || l.owner.act() || l.keepStays() {
 	}
+	l.stays.answer(l.owner.owns)
 	l.voter.tidy()
 	l.candidate.tidy()
 	l.schedule()

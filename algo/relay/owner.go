@@ -33,6 +33,7 @@ type tenure struct {
 	entered  bool         // since it got the token
 	rest     algo.Instant // while nobody waits: when to give the token up; 0: not yet known
 	asked    algo.Instant // when it last asked for a renewal
+	patience algo.Instant // until when it keeps the token for sharers that lack the memo; 0: none has
 }
 
 // take makes this peer the owner of a term. Its own holds that have ended are struck from
@@ -88,6 +89,7 @@ func (o *owner) receiveToken(from int, m Token) {
 		o.destroy(whyLapsedToken)
 		return
 	}
+	o.informStays()
 	if i := o.index(m.Next.Stamp.Peer); i >= 0 && i != o.me && later(m.Next.Stamp, o.queue.waiting[i].stamp) {
 		o.voter.receiveRequest(i, m.Next)
 	}
@@ -100,12 +102,17 @@ func (o *owner) expire() {
 	}
 }
 
-// lose ends a term that this peer owns, and the hold of the whole lock with it.
+// lose ends the hold of the whole lock, and the term. If a voter has ended it before its
+// deadline, the program may still be inside, so the votes are left to the clock (rule 12).
 func (o *owner) lose() {
 	if o.inside {
 		o.emit(algo.Output{Kind: algo.Lost, Token: o.voter.latest.number, Why: whyLost})
 	}
-	o.destroy(whyLapsed)
+	if o.inside && o.deadline > o.now {
+		o.drop()
+	} else {
+		o.destroy(whyLapsed)
+	}
 	o.candidate.askAgain()
 }
 
@@ -114,8 +121,12 @@ func (o *owner) act() bool {
 	switch {
 	case !o.owns:
 		return false
+	case o.seek():
+		return true
 	case o.inside:
-		return o.seek() || (o.deadline.Sub(o.now) < o.ttl/2 || o.ceiling-o.number < block/2) && o.renew() // rule 12
+		return (o.deadline.Sub(o.now) < o.ttl/2 || o.ceiling-o.number < block/2) && o.renew() // rule 12
+	case o.awaitsMemo() && (o.next() != o.me || o.starves()):
+		return false
 	case !o.candidate.first && o.starves(): // rule 13
 		return o.turnTo(o.closest())
 	}
@@ -272,7 +283,8 @@ func (o *owner) setAlarm(a *alarm) {
 	if o.inside || !o.room.empty() {
 		a.set(o.deadline.Add(-o.ttl/2) + 1)
 	}
-	if o.memo.waits() {
+	if o.needsMemo() {
+		a.set(o.patience)
 		a.set(o.memo.asked.Add(o.ttl / 6))
 	}
 	o.room.setAlarm(a)

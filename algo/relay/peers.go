@@ -153,7 +153,7 @@ func (p *Process) begin() {
 			return
 		}
 	}
-	p.abstains = p.now
+	p.abstains, p.unknown = p.now, 0
 	for _, l := range p.sorted() {
 		l.step(algo.Input{})
 	}

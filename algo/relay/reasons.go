@@ -26,7 +26,7 @@ var (
 	whyExtend       = algo.Reason{Text: "a majority has renewed its lease"}
 	whyLost         = algo.Reason{Text: "its lease has ended"}
 	whyLapsed       = algo.Reason{Text: "its lease has ended, and it destroys the token"}
-	whyStarves      = algo.Reason{Text: "ends the term: a majority knows of somebody who has waited longer than all it knows of"}
+	whyStarves      = algo.Reason{Text: "ends the term: a voter knows a request that is older than all it knows"}
 	whyRests        = algo.Reason{Text: "ends the term: nobody has wanted the token for a while"}
 	whyLends        = algo.Reason{Text: "lets the term end by the clock: somebody may be inside who relies on it"}
 	whyStops        = algo.Reason{Text: "ends the term, since it is about to stop"}

@@ -57,6 +57,14 @@ func (r *register) needs(voter int) bool {
 	return r.draft != nil
 }
 
+// canSettle reports whether the voters within reach can confirm the memo. A blank voter
+// soon knows its memos if all voters are there (rule 25).
+func (r *register) canSettle() bool {
+	answers := func(v int) bool { return r.reaches(v) && !r.peers[v].forgets }
+	knows := func(v int) bool { return answers(v) && r.said[v].Kind != Unknown }
+	return r.voters.majority(answers) && (r.state != unknown || r.voters.all(answers) || r.voters.inEveryMajority(knows))
+}
+
 // recover takes the newest memo from the votes that have won (rule 23).
 func (r *register) recover(ballots []ballot, support []support) {
 	live := func(b ballot) bool { return b.deadline > r.now }
@@ -103,14 +111,15 @@ func (r *register) bequeath() *Recall {
 }
 
 // question returns what a RENEW says about the memo: all of it until a majority has it.
-func (r *register) question() *Recall {
+// An unknown memo is asked for only if it is needed.
+func (r *register) question(needed bool) *Recall {
 	switch {
 	case r.state == confirmed:
 	case r.state == unconfirmed && r.last == nil:
 		return &Recall{Kind: Found, Memo: r.value}
 	case r.state == unconfirmed:
 		return &Recall{Kind: Newest, Memo: r.value}
-	case r.reads:
+	case needed:
 		return &Recall{Kind: Unknown}
 	}
 	return nil

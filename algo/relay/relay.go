@@ -67,6 +67,8 @@ type Process struct {
 	stopped  bool
 	floor    algo.Token // on disk, or about to be
 	folded   algo.Token // base of all locks that were forgotten, in one
+	doubted  algo.Token // likewise, the doubt of their stays
+	unknown  algo.Token // an incarnation whose disk is lost may have lent numbers up to this
 	ballot   uint64     // counts votes, over all locks
 	locks    map[string]*lock
 	wakes    wakes
@@ -112,6 +114,9 @@ func New(s algo.Setup) algo.Process {
 	p.votes = p.voters.contains(p.me)
 	if !s.Kept {
 		p.abstains = s.Now.Add(max(s.Bound, p.ttl+p.slack(p.ttl))) // rule 7
+		if s.Blank {
+			p.unknown = s.Floor + 1 + block // section 6
+		}
 	}
 	for _, promise := range s.Promises {
 		l := p.lock(promise.Lock)
@@ -195,6 +200,15 @@ func (p *Process) Promises() (list []algo.Promise, all bool) {
 	return list, true
 }
 
+// Highest implements algo.Lender.
+func (p *Process) Highest() algo.Token {
+	highest := max(p.folded, p.unknown)
+	for _, l := range p.locks {
+		highest = max(highest, l.voter.base, l.voter.vote.ceiling)
+	}
+	return highest
+}
+
 // grants reports whether this peer votes now (rule 7).
 func (p *Process) grants() bool { return p.votes && !p.stopped && p.now >= p.abstains }
 
@@ -214,7 +228,7 @@ func (p *Process) Wake() algo.Instant {
 func (p *Process) lock(name string) *lock {
 	l := p.locks[name]
 	if l == nil {
-		l = &lock{scope: scope{name: name}, voter: voter{base: p.folded}, place: -1}
+		l = &lock{scope: scope{name: name}, voter: voter{base: p.folded}, stays: stays{doubt: p.doubted}, place: -1}
 		l.connect(p)
 		l.queue.waiting = make([]request, len(p.names))
 		l.candidate.won = algo.Stamp{Time: max(p.time, 1) - 1, Peer: p.self, Incarnation: p.incarnation} // section 6
@@ -226,6 +240,7 @@ func (p *Process) lock(name string) *lock {
 // forget drops a lock and keeps what must not be forgotten (section 6).
 func (p *Process) forget(l *lock) {
 	p.folded = max(p.folded, l.voter.base)
+	p.doubted = max(p.doubted, l.stays.doubt)
 	p.wakes.remove(l)
 	delete(p.locks, l.name)
 }

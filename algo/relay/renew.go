@@ -20,9 +20,9 @@ func (o *owner) renew() bool {
 	return true
 }
 
-// seek asks the voters because a Read or Write waits, again every TTL/6.
+// seek asks the voters while a hold needs the memo, again every TTL/6.
 func (o *owner) seek() bool {
-	if !o.memo.waits() || o.now < o.memo.asked.Add(o.ttl/6) {
+	if !o.needsMemo() || o.now < o.memo.asked.Add(o.ttl/6) {
 		return false
 	}
 	o.memo.asked = o.now
@@ -53,7 +53,7 @@ func (o *owner) renewAgain(i int) {
 // owner of the term has given the same number: so a voter knows which question is the later
 // one (rule 32).
 func (o *owner) renewal() Renew {
-	m := Renew{Term: o.term, Number: o.number, Now: o.now, Memo: o.memo.question(), Gone: o.room.overdue()}
+	m := Renew{Term: o.term, Number: o.number, Now: o.now, Memo: o.memo.question(o.needsMemo()), Gone: o.room.overdue()}
 	if !o.room.empty() {
 		m.Number = o.lastNumber()
 	}
@@ -106,11 +106,9 @@ func (o *owner) extendStays() {
 	}
 }
 
-// starves says that a majority of voters, the owner's own taken for one of them,
-// know of a waiter that the owner would never hear (rule 13).
-func (o *owner) starves() bool {
-	return o.voters.count(o.knowsElder) > 0 && o.voters.majority(func(v int) bool { return v == o.me || o.knowsElder(v) })
-}
+// starves reports whether a voter knows a waiter that the owner may never hear (rule 13).
+// One is enough: the majorities of the two may have only that voter in common.
+func (o *owner) starves() bool { return o.voters.count(o.knowsElder) > 0 }
 
 // knowsElder reports whether another voter has named a waiter that goes before all that the
 // owner knows.

@@ -46,13 +46,14 @@ func (r *room) fits(wants algo.Share) bool {
 }
 
 // call asks a sharer, once, to say when it leaves (rule 29). It reports whether it has.
+// Another incarnation of its peer is not asked, since older versions would vouch for it.
 func (r *room) call(number algo.Token, wants algo.Share) bool {
 	s := r.find(number)
 	if s == nil || s.called {
 		return false
 	}
 	to := r.index(s.Peer)
-	if to < 0 || !r.reaches(to) || r.peers[to].forgets {
+	if to < 0 || !r.reaches(to) || r.peers[to].forgets || r.peers[to].incarnation != s.Incarnation {
 		return false
 	}
 	s.called = true

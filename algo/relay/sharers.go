@@ -60,10 +60,11 @@ func (l *sharerList) remove(number algo.Token) {
 }
 
 // merge adds the sharers of a message. The time that they have left is counted from now,
-// by a clock that may be slow: so it ends late, but never early (rule 34).
+// by a clock that may be slow: so it ends late, but never early (rule 34). No lease is longer
+// than a TTL, so quick handoffs do not add these allowances up.
 func (l *sharerList) merge(p *Process, said ...Sharer) {
 	for _, s := range said {
-		left := min(max(0, s.Left), 4*p.ttl)
+		left := min(max(0, s.Left), p.ttl)
 		until := p.now.Add(left + p.slack(left))
 		l.put(algo.Sharer{Number: s.Number, Peer: s.Peer, Incarnation: s.Incarnation, Share: s.Share, Until: until})
 	}

@@ -130,11 +130,11 @@ func (p site) denies(number algo.Token, d algo.Duration) bool {
 func (p site) covers(term Term) algo.Token {
 	switch {
 	case p.lock == nil:
-		return p.folded
+		return max(p.unknown, p.folded)
 	case p.lock.voter.vote.term == term:
-		return max(p.lock.voter.base, p.lock.voter.vote.ceiling)
+		return max(p.unknown, p.lock.voter.base, p.lock.voter.vote.ceiling)
 	}
-	return p.lock.voter.base
+	return max(p.unknown, p.lock.voter.base)
 }
 
 // asks reports whether the term is this peer's open request, and can still win.

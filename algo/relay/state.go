@@ -49,7 +49,7 @@ func unshare[S ~[]E, E any](s *S) { *s = slices.Clone(*s) }
 // AppendState implements algo.Process.
 func (p *Process) AppendState(dst []byte) []byte {
 	e := encoder(dst)
-	e.numbers(int64(p.incarnation), int64(p.abstains), int64(p.floor), int64(p.folded), int64(p.ballot))
+	e.numbers(int64(p.incarnation), int64(p.abstains), int64(p.floor), int64(p.folded), int64(p.ballot), int64(p.doubted), int64(p.unknown))
 	e.flags(p.stopped, p.blank, p.asks, p.again, p.ends)
 	for _, m := range p.memos.list {
 		e.text(m.Lock)
@@ -81,7 +81,7 @@ func (l *lock) append(e *encoder) {
 	l.voter.append(e)
 	l.candidate.append(e)
 	l.owner.append(e)
-	e.numbers(int64(len(l.stays.list)))
+	e.numbers(int64(l.stays.doubt), int64(len(l.stays.list)))
 	for i := range l.stays.list {
 		l.stays.list[i].append(e)
 	}
@@ -140,7 +140,7 @@ func (o *owner) append(e *encoder) {
 		return
 	}
 	e.stamp(o.term)
-	e.numbers(int64(o.number), int64(o.ceiling), int64(o.deadline), int64(o.rest), int64(o.asked))
+	e.numbers(int64(o.number), int64(o.ceiling), int64(o.deadline), int64(o.rest), int64(o.asked), int64(o.patience))
 	for _, s := range o.support {
 		e.numbers(int64(s.ceiling), int64(s.deadline), int64(s.asked), int64(s.got))
 		e.stamp(s.eldest)
@@ -188,7 +188,7 @@ func (s *stay) append(e *encoder) {
 	for _, g := range s.granted {
 		e.numbers(int64(g))
 	}
-	e.flags(s.memo != nil)
+	e.flags(s.memo != nil, s.reads)
 	if s.memo != nil {
 		e.memo(*s.memo)
 	}

@@ -54,7 +54,7 @@ func (p *Process) Memo(name string) algo.Memo {
 // MemoWaitsFor implements algo.Rememberer.
 func (p *Process) MemoWaitsFor(name string) []algo.PeerName {
 	l := p.locks[name]
-	if l == nil || !l.owner.memo.waits() {
+	if l == nil || !l.owner.needsMemo() {
 		return nil
 	}
 	return p.otherVoters(l.owner.memo.needs)

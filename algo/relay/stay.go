@@ -9,7 +9,8 @@ import (
 // stays are this peer's holds that share the lock. They do not need the token (rule 30).
 type stays struct {
 	*scope
-	list []stay
+	list  []stay
+	doubt algo.Token // this peer vouches for no sharer up to this number
 }
 
 // stay is one of these holds.
@@ -22,6 +23,7 @@ type stay struct {
 	granted  []algo.Instant // by peer: until when that voter lets it stay
 	callers  []int          // the peers that want to know when it leaves; never changed, but replaced
 	memo     *algo.Memo     // nil until the memo is confirmed
+	reads    bool           // a Read waits
 }
 
 // find returns the stay with that number, or nil.
@@ -36,6 +38,7 @@ func (h *stays) find(number algo.Token) *stay {
 
 // add begins a stay whose first lease is that of a term.
 func (h *stays) add(number algo.Token, share algo.Share, term Term, deadline algo.Instant) {
+	h.doubt = min(h.doubt, number-1) // A higher doubt is about another lock.
 	h.list = append(h.list, stay{
 		number: number, share: share, term: term, deadline: deadline,
 		asked: h.now.Add(-h.ttl), granted: make([]algo.Instant, len(h.names)),
@@ -46,16 +49,12 @@ func (h *stays) add(number algo.Token, share algo.Share, term Term, deadline alg
 func (h *stays) expire() {
 	for i := 0; i < len(h.list); {
 		if s := &h.list[i]; s.deadline <= h.now {
-			h.lose(s.number)
+			h.emit(algo.Output{Kind: algo.Lost, Token: s.number, Why: whyLost})
+			h.leave(s.number)
 		} else {
 			i++
 		}
 	}
-}
-
-func (h *stays) lose(number algo.Token) {
-	h.emit(algo.Output{Kind: algo.Lost, Token: number, Why: whyLost})
-	h.leave(number)
 }
 
 // leave ends a stay, if it has not ended before. It tells this peer's other parts, and the
@@ -66,7 +65,7 @@ func (h *stays) leave(number algo.Token) {
 		return
 	}
 	callers := s.callers
-	h.list = slices.DeleteFunc(h.list, func(s stay) bool { return s.number == number })
+	h.remove(number)
 	var m algo.Message = Left{Number: number}
 	h.send(h.me, m, whyLeft)
 	for _, to := range callers {
@@ -74,13 +73,21 @@ func (h *stays) leave(number algo.Token) {
 	}
 }
 
-// hasLeft reports that a hold of this peer has ended for sure. One of an earlier incarnation
-// that has crashed may live on in a program (rule 33).
+// letGo forgets a stay whose program may still be inside. It tells nobody, and does not
+// vouch for that sharer any more.
+func (h *stays) letGo(number algo.Token) {
+	h.remove(number)
+	h.doubt = max(h.doubt, number)
+}
+
+func (h *stays) remove(number algo.Token) {
+	h.list = slices.DeleteFunc(h.list, func(s stay) bool { return s.number == number })
+}
+
+// hasLeft reports that a hold of this peer has ended for sure. A peer vouches only for its
+// own incarnation: an earlier one, or its program, may still be running (rule 33).
 func (h *stays) hasLeft(number algo.Token, incarnation algo.Incarnation) bool {
-	if incarnation == h.incarnation {
-		return h.find(number) == nil
-	}
-	return h.peers[h.me].stranger
+	return incarnation == h.incarnation && number > h.doubt && h.find(number) == nil
 }
 
 // needTime reports whether a stay has less than half a TTL left.
@@ -120,7 +127,8 @@ func (h *stays) receiveStayed(from int, m Stayed) {
 		return
 	}
 	if m.Lease.Length == 0 { // time has passed that this peer's clock did not count
-		h.lose(m.Number)
+		h.emit(algo.Output{Kind: algo.Lost, Token: m.Number, Why: whyLost})
+		h.letGo(m.Number)
 		return
 	}
 	s.granted[from] = max(s.granted[from], h.deadlineOf(m.Lease))
@@ -145,6 +153,11 @@ func (h *stays) receiveWait(from int, m Wait) {
 	}
 }
 
+// uninformed reports whether a stay does not know the memo yet.
+func (h *stays) uninformed() bool {
+	return slices.ContainsFunc(h.list, func(s stay) bool { return s.memo == nil })
+}
+
 // inform gives the stays the confirmed memo. Nobody changes it as long as they last.
 func (h *stays) inform(m algo.Memo) {
 	for i := range h.list {
@@ -154,14 +167,26 @@ func (h *stays) inform(m algo.Memo) {
 	}
 }
 
-// read answers the Read of a stay, unless it was lost just now.
+// read notes the Read of a stay, unless it was lost just now.
 func (h *stays) read(number algo.Token) {
-	switch s := h.find(number); {
-	case s == nil:
-	case s.memo == nil:
-		h.emit(algo.Output{Kind: algo.Unsure, Token: number})
-	default:
-		h.emit(algo.Output{Kind: algo.Shown, Token: number, Memo: s.memo})
+	if s := h.find(number); s != nil {
+		s.reads = true
+	}
+}
+
+// answer answers the Reads that wait. Only an owner can find out the memo, so a Read without
+// one waits only as long as the token is here (rule 39).
+func (h *stays) answer(owns bool) {
+	for i := range h.list {
+		switch s := &h.list[i]; {
+		case !s.reads:
+		case s.memo != nil:
+			s.reads = false
+			h.emit(algo.Output{Kind: algo.Shown, Token: s.number, Memo: s.memo})
+		case !owns:
+			s.reads = false
+			h.emit(algo.Output{Kind: algo.Unsure, Token: s.number})
+		}
 	}
 }
 

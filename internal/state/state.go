@@ -210,6 +210,26 @@ func (s *State) RaiseFloor(t algo.Token) error {
 	})
 }
 
+// Trim sets ceiling and floor to what an incarnation that has stopped has really used. The
+// next one would skip the rest, and quick restarts would outrun the wall clock.
+func (s *State) Trim(clock algo.Time, floor algo.Token) error {
+	return s.file.update(func(tx *bbolt.Tx) error {
+		b := tx.Bucket(bucket)
+		return errors.Join(put(b, keyCeiling, uint64(clock)), put(b, keyFloor, uint64(floor)))
+	})
+}
+
+// Lead returns how long the wall clock needs to reach the number from which a start counts
+// its tokens. If the peer waits that long, a new directory starts above all its tokens.
+// A restart skips about one step, so a much larger lead comes from a wrong clock. That is
+// not waited for.
+func Lead(number uint64, wall time.Time) time.Duration {
+	if lead := int64(number) - wall.UnixMicro(); 0 < lead && lead <= 2*step {
+		return time.Duration(lead) * time.Microsecond
+	}
+	return 0
+}
+
 // Close lets go of the directory. An incarnation that has never raised its ceiling
 // has taken no step: the next one starts as if it had not been there. So a start that
 // fails, since the port is taken for instance, is no crash.

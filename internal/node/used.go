@@ -1,0 +1,14 @@
+package node
+
+import "github.com/conchlock/conch/algo"
+
+// Used returns the lowest Lamport time and the lowest floor from which the next incarnation
+// may start. Call it after Close.
+func (n *Node) Used() (algo.Time, algo.Token) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if lender, ok := n.process.(algo.Lender); ok {
+		return n.clock.Now(), lender.Highest()
+	}
+	return n.clock.Now(), n.floor
+}

@@ -1,0 +1,66 @@
+package conch
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/state"
+)
+
+// promised is for how long a promise of this incarnation binds the next one: a
+// lease, by a clock that is as fast as may be.
+func promised(cfg Config) algo.Duration {
+	ttl := algo.Duration(cfg.TTL)
+	return ttl + algo.Duration(float64(ttl)*2*float64(cfg.Tuning.Drift)/1e6) + 1
+}
+
+// openState begins the peer's next incarnation.
+func (p *Peer) openState(cfg Config) (env.State, error) {
+	at := state.Moment{Wall: time.Now(), Now: p.env.Clock(), Boot: p.env.Boot, Bound: promised(cfg)}
+	if cfg.Dir == "" {
+		return p.env.State(at), nil
+	}
+	s, err := state.Open(cfg.Dir, p.name, at)
+	if err != nil {
+		return nil, &ConfigError{"Dir", err}
+	}
+	p.release = append(p.release, func() error {
+		if p.node != nil && p.node.Err() == ErrClosed { //nolint:errorlint // A failure wraps ErrClosed.
+			_ = s.Trim(p.node.Used()) // If this fails, the next start waits for a moment.
+		}
+		return s.Close()
+	})
+	return s, nil
+}
+
+// holdBack waits until the new incarnation may take part.
+//
+// Its tokens must not be ahead of the wall clock, from which it starts if its directory is
+// lost. And an algorithm without leases knows nothing of programs that have outlived a crash.
+func (p *Peer) holdBack(ctx context.Context, cfg Config, kept env.State, logger *slog.Logger) error {
+	var wait time.Duration
+	switch {
+	case cfg.Dir == "":
+	case !p.leases:
+		wait = state.Lead(uint64(kept.Start()), time.Now())
+	case kept.Crashed():
+		wait = state.Lead(uint64(kept.Floor()), time.Now()) - cfg.TTL/3 // It abstains for longer than that.
+	default:
+		wait = state.Lead(uint64(kept.Floor()), time.Now())
+	}
+	if !p.leases && (cfg.Crashed || kept.Crashed()) {
+		wait = max(wait, time.Duration(max(promised(cfg), kept.Bound())))
+		logger.Warn("the last run crashed: this one waits until no program can still believe that it holds a lock through it", "wait", wait)
+	}
+	for until := p.env.Clock().Add(algo.Duration(wait)); p.env.Clock() < until; {
+		select {
+		case <-time.After(time.Duration(until.Sub(p.env.Clock()))):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
