@@ -285,7 +285,7 @@ func (o *owner) setAlarm(a *alarm) {
 	}
 	if o.needsMemo() {
 		a.set(o.patience)
-		a.set(o.memo.asked.Add(o.ttl / 6))
+		a.set(o.memo.due)
 	}
 	o.room.setAlarm(a)
 }

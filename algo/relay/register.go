@@ -12,7 +12,7 @@ type register struct {
 	*scope
 	version
 	said   []Recall     // what the voters have said, by peer; nil while the memo is confirmed
-	asked  algo.Instant // when the voters were last asked because somebody waits
+	due    algo.Instant // when the voters may be asked again; 0: at once
 	reads  bool         // a Read waits
 	writes bool         // a Write waits
 	draft  *string      // what it writes, as long as there is no number for it
@@ -44,6 +44,16 @@ func (r *register) set(v version) {
 // waits reports whether a Read or Write needs answers from voters.
 func (r *register) waits() bool {
 	return (r.reads || r.writes) && (r.state != confirmed || r.draft != nil)
+}
+
+// mayAsk reports whether the voters may be asked about the memo now. If so, the next time is
+// TTL/6 later.
+func (r *register) mayAsk() bool {
+	if r.now < r.due {
+		return false
+	}
+	r.due = r.now.Add(r.ttl / 6)
+	return true
 }
 
 // needs reports whether the answer of a voter is missing.
@@ -140,7 +150,7 @@ func (r *register) propose(number algo.Token) {
 		r.last = new(r.version)
 	}
 	r.set(version{algo.Memo{Number: number, Text: *r.draft}, unconfirmed})
-	r.draft, r.asked = nil, r.now.Add(-r.ttl)
+	r.draft, r.due = nil, 0
 }
 
 // abandon forgets the Read and the Write of a holder that has left.
@@ -183,7 +193,7 @@ func (r *register) learn() {
 	if !r.voters.inEveryMajority(knows) {
 		return
 	}
-	r.version = version{state: unconfirmed}
+	r.version, r.due = version{state: unconfirmed}, 0
 	for _, v := range r.voters {
 		if knows(v) && r.said[v].Number > r.value.Number {
 			r.value = r.said[v].Memo
@@ -207,6 +217,6 @@ func (r *register) confirm(support []support) {
 			r.emit(algo.Output{Kind: algo.Refused})
 		}
 		r.set(*r.last)
-		r.last, r.writes, r.draft, r.asked = nil, false, nil, 0
+		r.last, r.writes, r.draft, r.due = nil, false, nil, 0
 	}
 }

@@ -22,10 +22,9 @@ func (o *owner) renew() bool {
 
 // seek asks the voters while a hold needs the memo, again every TTL/6.
 func (o *owner) seek() bool {
-	if !o.needsMemo() || o.now < o.memo.asked.Add(o.ttl/6) {
+	if !o.needsMemo() || !o.memo.mayAsk() {
 		return false
 	}
-	o.memo.asked = o.now
 	o.askVoters()
 	return true
 }

@@ -152,7 +152,7 @@ func (o *owner) append(e *encoder) {
 func (r *register) append(e *encoder) {
 	e.memo(r.value)
 	e.flags(r.reads, r.writes, r.draft != nil, r.last != nil)
-	e.numbers(int64(r.state), int64(r.asked))
+	e.numbers(int64(r.state), int64(r.due))
 	if r.draft != nil {
 		e.text(*r.draft)
 	}
