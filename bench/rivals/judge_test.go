@@ -47,3 +47,16 @@ func TestRewrite(t *testing.T) {
 		}
 	}
 }
+
+// Conch is compared with the best of the other services, and never with itself.
+func TestLead(t *testing.T) {
+	measured := func(name string, took ...float64) result {
+		return result{system: system{name: name}, figures: map[string][]float64{handMicro: took}}
+	}
+	b := bench{results: []result{measured("Conch here", 1), measured("Conch there", 9, 2, 4), measured("slow", 50), measured("quick", 12)}}
+	for i, want := range []string{"12", "3.00", "", ""} {
+		if got := b.lead(&b.results[i], handMicro, func(took float64) float64 { return 1 / took }); got != want {
+			t.Errorf("%s: %q, want %q", b.results[i].name, got, want)
+		}
+	}
+}

@@ -153,6 +153,7 @@ func (b *bench) round(r *result, workers []*worker, name string, unit, rested fl
 	}
 	r.add(handOver, float64(quantile(times, 0.5))/unit)
 	r.add(handRested, float64(quantile(times, 0.5))/rested)
+	r.add(handMicro, micro(quantile(times, 0.5)))
 	loops, err := b.many(workers, task{Lock: "contended" + name}, contend)
 	if err != nil {
 		return err

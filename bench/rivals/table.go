@@ -15,6 +15,7 @@ const (
 	lockAgain   = "`Lock` and `Unlock` of the same free lock, in round trips"
 	handOver    = "hand-over to a client that has waited for 10 to 20 ms, in round trips"
 	handRested  = "the same, in round trips after such a rest"
+	handMicro   = "the same, in µs"
 	handOvers   = "10 clients, one lock: hand-overs a second"
 	fairness    = "the same: Jain's fairness index"
 	longestWait = "the same: longest wait, in ms"
@@ -44,9 +45,11 @@ func (b *bench) table() string {
 	fmt.Fprintf(&t, "|---|%s\n", strings.Repeat("---|", len(b.results)))
 	line("a round trip in the same run, in µs", func(r *result) string { return spread(r.floor) })
 	line("the same after a rest of 10 to 20 ms", func(r *result) string { return spread(r.rested) })
-	for _, figure := range []string{firstLock, lockAgain, handOver, handRested, handOvers, fairness, longestWait, ownLocks, randomLocks, crashed} {
+	for _, figure := range []string{firstLock, lockAgain, handOver, handRested, handMicro, handOvers, fairness, longestWait, ownLocks, randomLocks, crashed} {
 		line(figure, func(r *result) string { return spread(r.figures[figure]) })
 	}
+	line("**times the hand-overs a second of the best other service**", func(r *result) string { return b.lead(r, handOvers, func(rate float64) float64 { return rate }) })
+	line("**times as fast as the best other service after a rest**", func(r *result) string { return b.lead(r, handMicro, func(took float64) float64 { return 1 / took }) })
 	fmt.Fprintf(&t, "\nMedians with their range (%d rounds), on %s with %d cores, %s. What each one promises, and how it was set up:\n\n", b.rounds, runtime.GOOS, runtime.NumCPU(), runtime.Version())
 	for _, r := range b.results {
 		fmt.Fprintf(&t, "- **%s**: %s.\n", r.name, r.promise)
@@ -54,14 +57,32 @@ func (b *bench) table() string {
 	return t.String()
 }
 
+// lead says how many times as fast Conch is as the best other service, by the medians of a figure.
+// It is empty for the other services, and if none was measured.
+func (b *bench) lead(r *result, figure string, speed func(float64) float64) string {
+	best := 0.0
+	for _, other := range b.results {
+		if !other.isConch() {
+			best = max(best, speed(median(other.figures[figure])))
+		}
+	}
+	if !r.isConch() || best == 0 {
+		return ""
+	}
+	return number(speed(median(r.figures[figure])) / best)
+}
+
+func (s system) isConch() bool { return strings.HasPrefix(s.name, "Conch") }
+
+func median(list []float64) float64 { return slices.Sorted(slices.Values(list))[len(list)/2] }
+
 // spread writes the median and the range.
 func spread(list []float64) string {
-	list = slices.Sorted(slices.Values(list))
-	least, median, most := number(list[0]), number(list[len(list)/2]), number(list[len(list)-1])
+	least, most := number(slices.Min(list)), number(slices.Max(list))
 	if least == most {
-		return median
+		return least
 	}
-	return fmt.Sprintf("%s (%s to %s)", median, least, most)
+	return fmt.Sprintf("%s (%s to %s)", number(median(list)), least, most)
 }
 
 // number writes what matters of a number.
