@@ -153,6 +153,9 @@ COUNTEREXAMPLES = {
     "rule 33: a peer vouches only for holds of its own incarnation": (
         f"{READER} {PASS} send_wait send_left owner_hears_left enter"
     ),
+    "rule 33: a peer does not vouch for a hold that it let go": (
+        f"{READER} let_go send_wait send_left owner_hears_left enter"
+    ),
     "rule 34: the time of a sharer does not end early": f"{READER} {PASS} {RELEASE} {WRITER}",
     "rule 38: a downgraded hold goes on the list": f"{WRITER} downgrade enter",
     # Numbers.
@@ -161,6 +164,9 @@ COUNTEREXAMPLES = {
     ),
     "section 6: the floor does not go back, even on an empty disk": (
         f"{WRITER} crash time_passes {WRITER}"
+    ),
+    "section 6: a clean shutdown gives back only unused numbers": (
+        f"{WRITER} {EXPIRE} stop_cleanly {WRITER}"
     ),
     "section 6: base starts at the floor": f"{WRITER} crash time_passes {WRITER}",
     "section 6: the base of a forgotten lock is kept": (
@@ -183,6 +189,7 @@ EXAMPLES = {
     "a reader that leaves": (
         f"{READER} {PASS} send_wait leave_stay send_left owner_hears_left voter_hears_left enter"
     ),
+    "a reader that is let go": f"{READER} let_go doubt_more",
     "a reader that is denied": f"{READER} time_passes {RENEW} hear_of_time time_passes {RENEW}",
     "a reader that is called out": (
         f"{READER} time_passes {RENEW} time_passes {RENEW} call_out enter"

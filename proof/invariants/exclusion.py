@@ -134,7 +134,8 @@ def i3_a_hold_lies_within_its_term(h: Hold) -> None:
 
 @claim
 def i3_only_sharers_stay(p: Peer, h: Hold) -> None:
-    assert p.stays[h] == (h.shares and not h.ended and h.peer == p)
+    if p.stays[h]:
+        assert h.shares and not h.ended and h.peer == p
 
 
 @claim

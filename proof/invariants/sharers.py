@@ -32,7 +32,7 @@ def theorem_a_writer_is_alone(h: Hold, other: Hold) -> None:
 
 @claim
 def i6_no_live_stay_is_called_over(h: Hold, latest: Hold) -> None:
-    """A STAYED that says that a stay is over ends no hold, so it needs no step."""
+    """While clocks run, a voter that says that a stay is over is right."""
     if h.begun and latest.begun and latest.whole and h.number < latest.number:
         assert not believed(h)
 
@@ -43,6 +43,8 @@ def i6_left_is_true(h: Hold) -> None:
         assert h.shares
     if h.left:
         assert h.ended
+    if h.shares and not h.ended and not h.peer.stays[h]:
+        assert h.number <= h.peer.doubt
 
 
 @claim

@@ -18,7 +18,7 @@ def pending(m: Vote) -> bool:
 
 def remembers(v: Voter, t: Term, ceiling: int, lasts: bool) -> None:
     """The voter offers no other term a number that t uses up to the ceiling."""
-    assert v.floor >= ceiling
+    assert covers(v.floor, t, ceiling)
     if not covers(v.base, t, ceiling):
         assert v.votes and v.term == t and v.ceiling >= ceiling and lasts
     if (v.votes or v.expiry > World.now) and v.term != t:
@@ -33,14 +33,16 @@ def theorem_tokens_grow(h: Hold, earlier: Hold) -> None:
 
 @claim
 def i4_no_live_term_is_called_over(r: Renew, latest: Hold) -> None:
-    """The answer of rule 4 that a term is over ends no hold, so it needs no step."""
+    """Rule 4. While clocks run, a voter that says that a term is over is right."""
     if r.sent and latest.begun and latest.origin != r.term and r.number < latest.number:
         assert not alive(r.term)
 
 
 @claim
 def i4_the_floor_covers_a_vote(v: Voter) -> None:
-    assert v.base >= 0 and v.offer >= 1 and v.floor >= v.ceiling >= 0
+    assert v.base >= 0 and v.offer >= 1 and v.floor >= 0
+    if v.votes:
+        assert v.floor >= v.ceiling
     if v.votes and not v.term.won:
         assert v.offer <= min(v.base + 1, v.ceiling)
 

@@ -126,7 +126,11 @@ def release(k: Token) -> None:
 
 @step
 def lose_token(k: Token) -> None:
-    """The owner crashes or lets the votes end (rule 30), or TOKEN is lost. Programs live on."""
+    """The token vanishes without RELEASE, and programs live on.
+
+    TOKEN is lost, or the owner crashes, hears that its term is over (rule 12), or lets the
+    votes end by the clock (rule 30).
+    """
     require(k.owned or k.travels)
     k.owned = False
     k.travels = False

@@ -30,10 +30,25 @@ def downgrade(k: Token) -> None:
 
 @step
 def leave_stay(h: Hold) -> None:
-    """The program unlocks, or its lease has ended."""
+    """Rule 29: the program unlocks, or its lease has ended. The peer sends LEFT."""
     require(h.peer.stays[h])
     h.ended = True
+    h.left = True
     h.peer.stays[h] = False
+
+
+@step
+def let_go(h: Hold) -> None:
+    """Rule 33: a voter says that the stay is over, rightly or not. The program lives on."""
+    require(h.peer.stays[h])
+    h.peer.stays[h] = False
+    h.peer.doubt = max(h.peer.doubt, h.number)
+
+
+@step
+def doubt_more(p: Peer, doubt: int) -> None:
+    """Section 6. All forgotten locks share one doubt."""
+    p.doubt = max(p.doubt, doubt)
 
 
 @step
@@ -46,9 +61,10 @@ def send_wait(k: Token, h: Hold) -> None:
 @step
 def send_left(p: Peer, h: Hold) -> None:
     """Rules 29 and 33. WAIT may reach any incarnation, such as one with an empty disk."""
-    require(h.called or h.ended)
+    require(h.called)
     require(not p.stays[h], "rule 29: LEFT waits until the sharer has left")
     require(p == h.peer, "rule 33: a peer vouches only for holds of its own incarnation")
+    require(h.number > p.doubt, "rule 33: a peer does not vouch for a hold that it let go")
     h.left = True
 
 
@@ -128,6 +144,7 @@ def call_out(k: Token, h: Hold, q: Majority, questions: dict[Voter, Renew]) -> N
 def begin_stay(k: Token, h: Hold) -> None:
     h.shares = True
     k.peer.stays[h] = True
+    k.peer.doubt = min(k.peer.doubt, h.number - 1)
     k.until[h] = k.deadline
 
 

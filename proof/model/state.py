@@ -53,6 +53,7 @@ class Peer:
     """One incarnation of a peer. The next one is another Peer, which remembers nothing."""
 
     stays: dict[Hold, bool] = each(False)  # These are its own holds that share the lock.
+    doubt: int = 0  # It vouches for no sharer up to this number.
 
 
 class Term:

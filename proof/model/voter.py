@@ -99,13 +99,16 @@ def crash(v: Voter, floor: int) -> None:
 
 
 @step
-def stop_cleanly(v: Voter, renewed: bool) -> None:
+def stop_cleanly(v: Voter, renewed: bool, floor: int) -> None:
     """Rules 7 and 33: the voter starts again with its promises.
 
     It need not remember that its vote was renewed. It repeats no VOTE after INQUIRE,
     since it sends INQUIRE again over the new link before a REQUEST can arrive.
     """
     require(World.now >= v.abstains, "rule 7: a stop while abstaining counts as a crash")
+    lent = max(v.base, v.ceiling) if v.votes else v.base
+    require(floor >= lent, "section 6: a clean shutdown gives back only unused numbers")
+    v.floor = floor
     restart(v)
     v.abstains = World.now
     v.renewed = v.renewed and renewed
