@@ -128,6 +128,17 @@ const (
 	Join
 	// Disband means that nobody has joined the open request any more.
 	Disband
+	// Issue asks for a ticket with Ticket.Key for the hold with Token. Unless this step answers
+	// Rejected, the hold is carried from now on (see Carrier), and Issued follows.
+	Issue
+	// Resume asks this peer to carry the hold of Ticket. Resumed or Rejected follows within
+	// half a TTL.
+	Resume
+	// LetGo means that this peer no longer carries the hold with Token, which may go on elsewhere.
+	LetGo
+	// Revoke means that the carried hold with Token was ended by force. No peer renews it again.
+	// It still ends by Release, LetGo or Lost.
+	Revoke
 )
 
 var inputNames = [...]string{
@@ -147,6 +158,10 @@ var inputNames = [...]string{
 	Downgrade: "downgrade",
 	Join:      "join",
 	Disband:   "disband",
+	Issue:     "issue",
+	Resume:    "resume",
+	LetGo:     "let go",
+	Revoke:    "revoke",
 }
 
 // String returns the kind as a lower-case word.
@@ -169,9 +184,11 @@ type Input struct {
 	Incarnation Incarnation // Contact
 	KnewMe      bool        // Contact: From knew an earlier incarnation of this peer
 	Forgets     bool        // Contact: From runs a version that keeps no memos and shares no locks
+	NoTickets   bool        // Contact: From runs a version without tickets
+	Ticket      *Ticket     // Issue, Resume
 	Memo        *Memo       // Write, without a number; Stored
 	Share       Share       // Acquire, Downgrade, Join
-	Token       Token       // Release, Read: of a hold that shares the lock; 0 for the whole lock
+	Token       Token       // of a hold that shares the lock or is carried; may be 0 for any other
 }
 
 // OutputKind is the kind of an Output.
@@ -209,6 +226,12 @@ const (
 	// Differs means that the open request has ended, because others share the lock in
 	// another number of parts, Share.
 	Differs
+	// Issued answers an Issue with Ticket. A majority of the voters knows it.
+	Issued
+	// Resumed means that this peer now carries the hold of Ticket, until Deadline at the latest.
+	Resumed
+	// Rejected answers the Issue or Resume of Ticket with Verdict.
+	Rejected
 )
 
 // Output is one result of an input. Why explains it to people. Traces record it, so
@@ -221,7 +244,9 @@ type Output struct {
 	Message Message  // Send
 	Late    bool     // Send: it is not urgent, and may wait for a moment to travel with others
 	Upkeep  bool     // Send: no entry needs it; it keeps a lease or a request alive, or ends one
-	Token   Token    // Enter, Extend, Lost, Floor; Shown, Unsure: of a hold that shares the lock, else 0
+	Verdict Verdict  // Rejected; Lost, of a carried hold
+	Ticket  *Ticket  // Issued, Resumed, Rejected
+	Token   Token    // Enter, Extend, Lost, Floor; answers to a hold that shares the lock or is carried
 	// Lowest is the lowest token of a hold that may still be inside. A resource that several
 	// holders use at a time refuses what is below the highest Lowest. It is set for Enter.
 	Lowest Token

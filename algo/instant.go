@@ -65,4 +65,6 @@ type Promise struct {
 	Sharers []Sharer // who may be inside
 	Denied  []Token  // who is not, as this peer has told an owner
 	Asked   Token    // the last number that this owner had used
+
+	Stubs []Stub // of the holds that have tickets
 }

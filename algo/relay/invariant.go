@@ -49,6 +49,9 @@ func (s *snapshot) check() (err error) {
 		for _, v := range s.voters {
 			err = cmp.Or(err, checkCounted(p, s.site(v)))
 		}
+		for _, h := range p.lock.carrier.list {
+			err = cmp.Or(err, s.checkCarried(p, h))
+		}
 		for k := range p.lock.stays.list {
 			err = cmp.Or(err, s.checkStay(p, &p.lock.stays.list[k]))
 		}
@@ -140,6 +143,25 @@ func (s *snapshot) checkStay(p site, h *stay) error {
 	if t := s.token(h.term); t != nil {
 		if named, _ := t.sharer(h.number); named.Left < left {
 			return fmt.Errorf("I6: sharer %d of %s relies on %v for longer than that says", h.number, p.self, t)
+		}
+	}
+	return nil
+}
+
+// checkCarried checks that a carried hold of the whole lock is the last of its term (I7), and
+// that the voters keep the promises that its carrier counts (I1, I6).
+func (s *snapshot) checkCarried(p site, h *carried) error {
+	if t := s.token(h.ticket.Term); t != nil && h.hasTerm && h.phase > checking {
+		return fmt.Errorf("I7: %s carries hold %d, and there is still %v", p.self, h.ticket.Number, t)
+	}
+	for _, k := range s.voters {
+		v := s.site(k)
+		switch i := p.index(v.self); {
+		case v.excused(h.ticket):
+		case h.ticket.Share.Whole() && !v.bound(h.ticket.Term, p.until(h.support[i].deadline)):
+			return fmt.Errorf("I1: %s counts support for hold %d that does not bind %s", p.self, h.ticket.Number, v.self)
+		case !v.lists(h.ticket.Number, p.until(h.granted[i])):
+			return fmt.Errorf("I6: %s counts on %s to name sharer %d, and it does not", p.self, v.self, h.ticket.Number)
 		}
 	}
 	return nil

@@ -14,6 +14,7 @@ type lock struct {
 	candidate candidate
 	owner     owner
 	stays     stays
+	carrier   carrier
 
 	wake  algo.Instant // when this lock needs to look at the clock
 	place int          // in wakes, or -1
@@ -26,11 +27,16 @@ func (l *lock) connect(p *Process) {
 	l.voter.scope, l.voter.ledger.scope, l.candidate.scope, l.stays.scope = s, s, s, s
 	o.scope, o.room.scope, o.memo.scope = s, s, s
 	o.voter, o.candidate, o.stays = &l.voter, &l.candidate, &l.stays
+	l.carrier.scope, l.voter.stubs.scope = s, s
+	l.carrier.owner, l.carrier.stays, l.stays.carrier = o, &l.stays, &l.carrier
 }
 
 // step takes one input. It does what the clock says is due (rule 15), then handles the
 // input, and then does what follows.
 func (l *lock) step(in algo.Input) {
+	if l.carrier.handle(&in) {
+		in = algo.Input{}
+	}
 	if in.Kind == algo.Release {
 		l.stays.expire()
 		l.owner.expire()
@@ -40,7 +46,7 @@ func (l *lock) step(in algo.Input) {
 	}
 	l.expire()
 	l.handle(&in)
-	for l.voter.elect() || l.owner.win() || l.owner.act() || l.keepStays() {
+	for l.voter.elect() || l.owner.win() || l.owner.act() || l.keepStays() || l.carrier.act() {
 	}
 	l.stays.answer(l.owner.owns)
 	l.voter.tidy()
@@ -50,6 +56,8 @@ func (l *lock) step(in algo.Input) {
 
 func (l *lock) expire() {
 	l.stays.expire()
+	l.carrier.each((*carried).expire)
+	l.voter.stubs.expire()
 	l.voter.ledger.expire()
 	l.owner.expire()
 	l.voter.expire()
@@ -79,6 +87,12 @@ func (l *lock) handle(in *algo.Input) {
 		l.candidate.joined = nil
 	case algo.Downgrade:
 		l.owner.downgrade(in.Share)
+	case algo.Issue:
+		l.carrier.issue(in.Token, in.Ticket.Key)
+	case algo.Resume:
+		l.carrier.resume(*in.Ticket)
+	case algo.Stop:
+		l.carrier.each((*carried).letGo)
 	case algo.Receive:
 		l.receive(l.index(in.From), in.Message)
 	case algo.Contact:
@@ -86,11 +100,13 @@ func (l *lock) handle(in *algo.Input) {
 		l.candidate.linked(i)
 		l.voter.inquireAgain(i)
 		l.owner.renewAgain(i)
+		l.carrier.linked(i)
 		l.owner.room.callAgain(in.From)
 	case algo.Up:
 		i := l.index(in.From)
 		l.candidate.linked(i)
 		l.owner.renewAgain(i)
+		l.carrier.linked(i)
 	case algo.Down:
 		l.candidate.unlinked()
 	case algo.Leave:
@@ -101,6 +117,7 @@ func (l *lock) handle(in *algo.Input) {
 
 // receive handles a message.
 func (l *lock) receive(from int, m algo.Message) {
+	l.carrier.receive(from, m)
 	switch m := m.(type) {
 	case Request:
 		l.voter.receiveRequest(from, m)
@@ -117,7 +134,7 @@ func (l *lock) receive(from int, m algo.Message) {
 	case Renewed:
 		l.owner.receiveRenewed(from, m)
 	case Release:
-		l.voter.receiveRelease(m)
+		l.voter.receiveRelease(from, m)
 	case Token:
 		l.owner.receiveToken(from, m)
 	case Stay:
@@ -129,6 +146,8 @@ func (l *lock) receive(from int, m algo.Message) {
 	case Left:
 		l.owner.room.remove(m.Number)
 		l.voter.ledger.remove(m.Number)
+	case Check:
+		l.voter.receiveCheck(from, m)
 	case Stays:
 		l.owner.receiveStays(m)
 	}
@@ -184,7 +203,7 @@ func (l *lock) waitsFor() []algo.PeerName {
 
 // idle says that nothing is lost if the lock is forgotten.
 func (l *lock) idle() bool {
-	return l.owner.idle() && l.voter.idle() && !l.candidate.waits() && len(l.stays.list) == 0 && l.queue.empty()
+	return l.owner.idle() && l.voter.idle() && !l.candidate.waits() && len(l.stays.list)+len(l.carrier.list) == 0 && l.queue.empty()
 }
 
 // nextWake returns the next instant at which the clock changes anything.
@@ -195,5 +214,6 @@ func (l *lock) nextWake() algo.Instant {
 	l.candidate.setAlarm(&a)
 	l.owner.setAlarm(&a)
 	l.stays.setAlarm(&a)
+	l.carrier.setAlarm(&a)
 	return a.at
 }

@@ -59,6 +59,7 @@ type Renew struct {
 	Now    algo.Instant // the sender's clock
 	Memo   *Recall
 	Gone   []algo.Token // sharers that have no time left, as far as the owner knows
+	Ticket *algo.Ticket // of a carried hold, whose carrier has no token
 }
 
 // Renewed does so; or it says, with a ceiling of 0, that the term is over.
@@ -77,6 +78,7 @@ type Release struct {
 	Term   Term
 	Number algo.Token // last used
 	Served Served
+	Ticket *algo.Ticket // of the carried hold that was the last of the term, if any
 }
 
 // Token makes its receiver the owner of the term.

@@ -19,6 +19,7 @@ type Stay struct {
 	Number algo.Token
 	Share  algo.Share
 	Now    algo.Instant // the sender's clock
+	Ticket *algo.Ticket // of a carried hold
 }
 
 // Stayed does so; or it says, with a lease of no length, that the stay is over.

@@ -13,6 +13,7 @@ type peer struct {
 	up          bool
 	stranger    bool   // it knew no earlier incarnation of this peer; of itself: its last one did not crash
 	forgets     bool   // its version keeps no memos
+	noTickets   bool   // its version has no tickets
 	newborn     []Life // to whom it has said to be newborn (rule 7); nil: to nobody
 	source
 }
@@ -54,7 +55,7 @@ func (p *Process) link(in algo.Input) {
 			who.newborn = nil
 		}
 		who.incarnation, who.stranger = in.Incarnation, !in.KnewMe
-		who.forgets, who.source = in.Forgets, source{}
+		who.forgets, who.noTickets, who.source = in.Forgets, in.Forgets || in.NoTickets, source{}
 		p.again = false // what it says now may be news to the others
 		p.tellNewborn(i, again)
 		p.begin()

@@ -6,11 +6,12 @@ import (
 	"github.com/conchlock/conch/algo"
 )
 
-// register is what an owner knows about the memo of its lock (rules 21 to 23). Apart from
+// register is what an owner or a carrier knows about the memo of its lock (rules 21 to 23). Apart from
 // its scope, it is zero for a lock that is known to have no memo.
 type register struct {
 	*scope
 	version
+	holder algo.Token   // the carried hold that it answers; 0 for the owner's
 	said   []Recall     // what the voters have said, by peer; nil while the memo is confirmed
 	due    algo.Instant // when the voters may be asked again; 0: at once
 	reads  bool         // a Read waits
@@ -178,11 +179,11 @@ func (r *register) settle(support []support) {
 	}
 	if r.writes && r.draft == nil {
 		r.writes = false
-		r.emit(algo.Output{Kind: algo.Written, Memo: new(r.value)})
+		r.emit(algo.Output{Kind: algo.Written, Token: r.holder, Memo: new(r.value)})
 	}
 	if r.reads {
 		r.reads = false
-		r.emit(algo.Output{Kind: algo.Shown, Memo: new(r.value)})
+		r.emit(algo.Output{Kind: algo.Shown, Token: r.holder, Memo: new(r.value)})
 	}
 }
 
@@ -214,7 +215,7 @@ func (r *register) confirm(support []support) {
 		r.state, r.said, r.last = confirmed, nil, nil
 	case r.last != nil && r.voters.inEveryMajority(full): // rule 27
 		if r.writes {
-			r.emit(algo.Output{Kind: algo.Refused})
+			r.emit(algo.Output{Kind: algo.Refused, Token: r.holder})
 		}
 		r.set(*r.last)
 		r.last, r.writes, r.draft, r.due = nil, false, nil, 0

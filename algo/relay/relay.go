@@ -14,6 +14,7 @@
 //	owner      has the token (rules 11 to 16), and with it the room of the sharers and
 //	           the register of the memo
 //	stays      the peer's own holds that share the lock (rule 30)
+//	carrier    renews the holds that have tickets; the voter keeps their stubs (rules 41 to 47)
 //
 // Type quorum counts voters for all of them.
 package relay
@@ -64,6 +65,7 @@ type Process struct {
 
 	peers    []peer       // by index; the one at me is up
 	abstains algo.Instant // no vote and no renewal before (rule 7)
+	outlived algo.Instant // until when programs may rely on holds that this peer has let go (rule 47)
 	stopped  bool
 	floor    algo.Token // on disk, or about to be
 	folded   algo.Token // base of all locks that were forgotten, in one
@@ -117,6 +119,9 @@ func New(s algo.Setup) algo.Process {
 		if s.Blank {
 			p.unknown = s.Floor + 1 + block // section 6
 		}
+	}
+	if s.Crashed {
+		p.outlived = s.Now.Add(max(s.Bound, p.ttl+p.slack(p.ttl)))
 	}
 	for _, promise := range s.Promises {
 		l := p.lock(promise.Lock)
@@ -193,7 +198,7 @@ func (p *Process) Promises() (list []algo.Promise, all bool) {
 		return nil, false
 	}
 	for _, l := range p.sorted() {
-		if m := l.voter.promises(); !m.Term.IsZero() || len(m.Sharers) > 0 {
+		if m := l.voter.promises(); !m.Term.IsZero() || len(m.Sharers)+len(m.Stubs) > 0 {
 			list = append(list, m)
 		}
 	}

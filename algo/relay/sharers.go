@@ -43,13 +43,15 @@ func (l sharerList) find(number algo.Token) *sharer {
 	return nil
 }
 
-// put adds a sharer, or extends its time. Denials from before an extension are void.
+// put adds a sharer, or extends its time and notes the peer that has it now. Denials from
+// before an extension are void.
 func (l *sharerList) put(s algo.Sharer) {
 	i, found := l.search(s.Number)
 	if !found {
 		*l = slices.Insert(*l, i, sharer{Sharer: s})
 	} else if old := &(*l)[i]; s.Until > old.Until {
-		old.Until, old.denied = s.Until, nil
+		old.called = old.called && old.Peer == s.Peer && old.Incarnation == s.Incarnation
+		old.Peer, old.Incarnation, old.Until, old.denied = s.Peer, s.Incarnation, s.Until, nil
 	}
 }
 

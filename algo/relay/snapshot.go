@@ -128,13 +128,20 @@ func (p site) denies(number algo.Token, d algo.Duration) bool {
 
 // covers returns the highest number that the voter will not offer to another term.
 func (p site) covers(term Term) algo.Token {
-	switch {
-	case p.lock == nil:
+	if p.lock == nil {
 		return max(p.unknown, p.folded)
-	case p.lock.voter.vote.term == term:
-		return max(p.unknown, p.lock.voter.base, p.lock.voter.vote.ceiling)
 	}
-	return max(p.unknown, p.lock.voter.base)
+	return p.lock.voter.lent(term)
+}
+
+// excused reports whether the voter has heard that the hold of a ticket has ended, or has been
+// downgraded. What it has promised to an earlier carrier no longer binds it then.
+func (p site) excused(t algo.Ticket) bool {
+	if p.lock == nil {
+		return false
+	}
+	stub := p.lock.voter.stubs.find(t)
+	return stub != nil && (stub.Void || stub.Share != t.Share)
 }
 
 // asks reports whether the term is this peer's open request, and can still win.

@@ -41,6 +41,17 @@ func (l *lock) clone(p *Process) *lock {
 	for i := range m.stays.list {
 		unshare(&m.stays.list[i].granted)
 	}
+	unshare(&m.voter.stubs.list)
+	m.carrier.list = nil
+	for _, old := range l.carrier.list {
+		h := new(*old)
+		h.carrier, h.memo.scope = &m.carrier, &m.scope
+		unshare(&h.checked)
+		unshare(&h.granted)
+		unshare(&h.support)
+		unshare(&h.memo.said)
+		m.carrier.list = append(m.carrier.list, h)
+	}
 	return m
 }
 
@@ -49,7 +60,7 @@ func unshare[S ~[]E, E any](s *S) { *s = slices.Clone(*s) }
 // AppendState implements algo.Process.
 func (p *Process) AppendState(dst []byte) []byte {
 	e := encoder(dst)
-	e.numbers(int64(p.incarnation), int64(p.abstains), int64(p.floor), int64(p.folded), int64(p.ballot), int64(p.doubted), int64(p.unknown))
+	e.numbers(int64(p.incarnation), int64(p.abstains), int64(p.floor), int64(p.folded), int64(p.ballot), int64(p.doubted), int64(p.unknown), int64(p.outlived))
 	e.flags(p.stopped, p.blank, p.asks, p.again, p.ends)
 	for _, m := range p.memos.list {
 		e.text(m.Lock)
@@ -61,7 +72,7 @@ func (p *Process) AppendState(dst []byte) []byte {
 			e.text(string(p.names[i]))
 		}
 		e.numbers(int64(o.incarnation))
-		e.flags(o.up, o.stranger, o.forgets, o.asked, o.owed)
+		e.flags(o.up, o.stranger, o.forgets, o.asked, o.owed, o.noTickets)
 		e.numbers(int64(o.said))
 		for _, life := range o.newborn {
 			e.text(string(life.Peer))
@@ -85,6 +96,26 @@ func (l *lock) append(e *encoder) {
 	for i := range l.stays.list {
 		l.stays.list[i].append(e)
 	}
+	e.numbers(int64(len(l.carrier.list)), int64(len(l.voter.stubs.list)))
+	for _, h := range l.carrier.list {
+		h.append(e)
+	}
+	for _, s := range l.voter.stubs.list {
+		e.ticket(s.Ticket)
+		e.text(string(s.Carrier))
+		e.numbers(int64(s.Incarnation), int64(s.Until))
+		e.flags(s.Void)
+	}
+}
+
+func (h *carried) append(e *encoder) {
+	e.ticket(h.ticket)
+	e.flags(h.revoked, h.hasTerm)
+	e.numbers(int64(h.phase), int64(h.since), int64(h.deadline), int64(h.due), int64(h.number), int64(h.ceiling))
+	for _, v := range h.voters {
+		e.numbers(int64(h.checked[v]), int64(h.granted[v]), int64(h.support[v].ceiling), int64(h.support[v].deadline))
+	}
+	h.memo.append(e)
 }
 
 func (q *queue) append(e *encoder) {
@@ -206,6 +237,11 @@ func (e *encoder) numbers(list ...int64) {
 func (e *encoder) memo(m algo.Memo) {
 	e.numbers(int64(m.Number))
 	e.text(m.Text)
+}
+
+func (e *encoder) ticket(t algo.Ticket) {
+	e.stamp(t.Term)
+	e.numbers(int64(t.Number), int64(t.Share.Take), int64(t.Share.Of), int64(t.Key), int64(t.Move))
 }
 
 func (e *encoder) text(s string) {

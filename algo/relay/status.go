@@ -42,22 +42,35 @@ func (p *Process) WaitsFor(name string) []algo.PeerName {
 	return l.waitsFor()
 }
 
+// register returns the register of the hold that has the whole lock here, or the owner's.
+func (l *lock) register() (r *register, needed bool) {
+	for _, h := range l.carrier.list {
+		if h.hasTerm && h.phase >= issuing {
+			return &h.memo, h.needsMemo()
+		}
+	}
+	return &l.owner.memo, l.owner.needsMemo()
+}
+
 // Memo implements algo.Rememberer.
 func (p *Process) Memo(name string) algo.Memo {
 	m := p.memos.get(name)
-	if l := p.locks[name]; l != nil && l.owner.memo.value.Number > m.Number {
-		return l.owner.memo.value
+	if l := p.locks[name]; l != nil {
+		if r, _ := l.register(); r.value.Number > m.Number {
+			return r.value
+		}
 	}
 	return m
 }
 
 // MemoWaitsFor implements algo.Rememberer.
 func (p *Process) MemoWaitsFor(name string) []algo.PeerName {
-	l := p.locks[name]
-	if l == nil || !l.owner.needsMemo() {
-		return nil
+	if l := p.locks[name]; l != nil {
+		if r, needed := l.register(); needed {
+			return p.otherVoters(r.needs)
+		}
 	}
-	return p.otherVoters(l.owner.memo.needs)
+	return nil
 }
 
 // otherVoters returns the voters, other than this peer, for which a condition holds.

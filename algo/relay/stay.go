@@ -9,8 +9,9 @@ import (
 // stays are this peer's holds that share the lock. They do not need the token (rule 30).
 type stays struct {
 	*scope
-	list  []stay
-	doubt algo.Token // this peer vouches for no sharer up to this number
+	carrier *carrier
+	list    []stay
+	doubt   algo.Token // this peer vouches for no sharer up to this number
 }
 
 // stay is one of these holds.
@@ -87,7 +88,7 @@ func (h *stays) remove(number algo.Token) {
 // hasLeft reports that a hold of this peer has ended for sure. A peer vouches only for its
 // own incarnation: an earlier one, or its program, may still be running (rule 33).
 func (h *stays) hasLeft(number algo.Token, incarnation algo.Incarnation) bool {
-	return incarnation == h.incarnation && number > h.doubt && h.find(number) == nil
+	return incarnation == h.incarnation && number > h.doubt && h.find(number) == nil && !h.carrier.carries(number)
 }
 
 // needTime reports whether a stay has less than half a TTL left.

@@ -1,6 +1,10 @@
 package relay
 
-import "github.com/conchlock/conch/algo"
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
 
 // voter is this peer's part in lending terms (rules 1 to 7).
 type voter struct {
@@ -10,6 +14,7 @@ type voter struct {
 	claim  claim
 	latest entry // this peer's own
 	ledger ledger
+	stubs  stubs
 }
 
 // entry is an entry with a token. Its number was confirmed by a majority, so all numbers
@@ -145,10 +150,12 @@ func (v *voter) receiveCancel(from int, m Cancel) {
 }
 
 // receiveRelease takes note that a term has ended (rule 5).
-func (v *voter) receiveRelease(m Release) {
+func (v *voter) receiveRelease(from int, m Release) {
 	v.base = max(v.base, m.Number)
 	v.queue.serve(m.Served...)
-	v.endVote(m.Term)
+	if v.stubs.release(from, m.Ticket) {
+		v.endVote(m.Term)
+	}
 }
 
 func (v *voter) endVote(term Term) {
@@ -166,6 +173,7 @@ func (v *voter) receiveRenew(from int, m Renew) {
 	c := claim{term: m.Term, number: m.Number, from: from, receipt: receipt{asked: m.Now, got: v.now}}
 	switch {
 	case !v.votes || v.stopped:
+	case !v.stubs.admit(from, m.Ticket):
 	case v.latest.after(m.Term, m.Number):
 		v.upkeep(from, Renewed{Term: m.Term, Lease: Lease{Asked: m.Now}, Now: v.now}, whyOver)
 	case v.grants() && (v.vote.term.IsZero() || v.vote.term == m.Term): // rules 4 and 7
@@ -204,6 +212,7 @@ func (v *voter) eldest(owner int) algo.Stamp {
 func (v *voter) receiveStay(from int, m Stay) {
 	switch {
 	case !v.grants(): // rule 33
+	case !v.stubs.admit(from, m.Ticket):
 	case v.latest.alone && m.Number < v.latest.number:
 		v.upkeep(from, Stayed{Number: m.Number, Lease: Lease{Asked: m.Now}}, whyOver)
 	default:
@@ -223,6 +232,7 @@ func (v *voter) departed(i int) {
 func (v *voter) promises() algo.Promise {
 	m := algo.Promise{Lock: v.name, Term: v.vote.term, Ballot: v.vote.ballot, Ceiling: v.vote.ceiling, Expiry: v.vote.expiry}
 	v.ledger.save(&m)
+	m.Stubs = slices.Clone(v.stubs.list)
 	return m
 }
 
@@ -233,6 +243,8 @@ func (v *voter) restore(m algo.Promise) {
 		v.vote = vote{term: m.Term, ballot: m.Ballot, ceiling: m.Ceiling, expiry: m.Expiry, owner: v.index(m.Term.Peer)}
 	}
 	v.ledger.restore(m)
+	v.stubs.list = slices.Clone(m.Stubs)
+	v.stubs.expire()
 	v.tidy()
 }
 
@@ -244,7 +256,7 @@ func (v *voter) tidy() {
 }
 
 func (v *voter) idle() bool {
-	return v.vote.term.IsZero() && v.claim.term.IsZero() && len(v.ledger.sharerList) == 0
+	return v.vote.term.IsZero() && v.claim.term.IsZero() && len(v.ledger.sharerList) == 0 && len(v.stubs.list) == 0
 }
 
 func (v *voter) setAlarm(a *alarm) {
@@ -258,4 +270,5 @@ func (v *voter) setAlarm(a *alarm) {
 		a.set(v.abstains)
 	}
 	v.ledger.setAlarm(a)
+	v.stubs.setAlarm(a)
 }

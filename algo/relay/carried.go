@@ -1,0 +1,266 @@
+package relay
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// carried is a hold with a ticket, at the peer that renews it.
+type carried struct {
+	*carrier
+	ticket   algo.Ticket
+	phase    phase
+	since    algo.Instant   // when it came here, or was downgraded
+	deadline algo.Instant   // of the lease; before the first one, of the attempt to resume
+	due      algo.Instant   // when to ask the voters again; 0: at once
+	revoked  bool           // it is not renewed any more
+	checked  []algo.Verdict // by peer
+	granted  []algo.Instant // by peer: until when that voter lets it stay as a sharer
+	memo     register
+
+	hasTerm bool       // it relies on its term: it has the whole lock, or was downgraded just now
+	number  algo.Token // no carrier has used a higher one
+	ceiling algo.Token
+	support []support // of the term, by peer
+}
+
+// phase is how far a carried hold has come. A resumed hold goes from checking through
+// resuming to held, and one that has entered here from issuing to held.
+type phase uint8
+
+const (
+	dropped  phase = iota
+	checking       // The ticket may be made up.
+	resuming       // The ticket is valid, and there is no lease yet.
+	issuing        // There is a lease, and no majority knows the ticket yet.
+	held
+)
+
+// act does what is due, and reports whether there was anything.
+func (h *carried) act() bool {
+	switch {
+	case h.memo.draft != nil && h.number < h.ceiling: // rule 22
+		h.number++
+		h.memo.propose(h.number)
+	case h.memo.reads && !h.hasTerm: // rule 39
+		h.memo.abandon()
+		h.emit(algo.Output{Kind: algo.Unsure, Token: h.ticket.Number})
+	case h.downgraded():
+		h.endTerm()
+	case h.needsMemo() && h.memo.mayAsk() || h.now >= h.due:
+		h.ask()
+	default:
+		return false
+	}
+	return true
+}
+
+// needsMemo reports whether a Read or Write waits, or a downgrade does.
+func (h *carried) needsMemo() bool {
+	return h.hasTerm && (h.memo.waits() || !h.ticket.Share.Whole() && h.memo.state != confirmed)
+}
+
+// ask sends the voters what the hold needs from them, and again every TTL/6 (rule 44).
+func (h *carried) ask() {
+	h.due = h.now.Add(h.ttl / 6)
+	if h.revoked {
+		h.revoke()
+		return
+	}
+	t, valid := h.ticket, h.phase > checking
+	for _, v := range h.voters {
+		if !h.reaches(v) || h.peers[v].noTickets || h.phase == dropped {
+			continue
+		}
+		if !h.hasChecked(v) {
+			h.upkeep(v, Check{Ticket: t}, whyChecks)
+		}
+		if valid && !t.Share.Whole() {
+			h.upkeep(v, Stay{Term: t.Term, Number: t.Number, Share: t.Share, Now: h.now, Ticket: &t}, whyCarries)
+		}
+		if valid && (t.Share.Whole() || h.needsMemo()) {
+			h.upkeep(v, Renew{Term: t.Term, Number: h.number, Now: h.now, Memo: h.memo.question(h.needsMemo()), Ticket: &t}, whyCarries)
+		}
+	}
+}
+
+// hasChecked reports whether a voter's answers count. Links keep their order, so those that
+// follow its CHECKED are not meant for an earlier move.
+func (h *carried) hasChecked(voter int) bool {
+	return h.voters.contains(voter) && (h.ticket.Move == 0 || h.checked[voter] != algo.Unanswered)
+}
+
+// receiveChecked counts a verdict. A hold that still has a lease is known in every majority,
+// and so are the numbers that its earlier carriers could use (rule 43).
+func (h *carried) receiveChecked(from int, m Checked) {
+	if !m.Ticket.SameHold(h.ticket) || m.Ticket.Move != h.ticket.Move || !h.voters.contains(from) || h.revoked {
+		return
+	}
+	if m.Verdict == algo.Superseded || m.Verdict == algo.Void {
+		h.lose(m.Verdict)
+		return
+	}
+	if h.checked[from] = m.Verdict; h.phase != checking {
+		return
+	}
+	h.number = max(h.number, m.Highest)
+	switch {
+	case !h.voters.majority(h.hasChecked):
+	case !slices.Contains(h.checked, algo.Valid):
+		h.lose(algo.Unknown)
+	default:
+		h.phase, h.due = resuming, 0
+		h.each(func(old *carried) {
+			if old.ticket.SameHold(h.ticket) && old.ticket.Move < h.ticket.Move {
+				old.lose(algo.Superseded)
+			}
+		})
+	}
+}
+
+// receiveRenewed adds a voter's support for the term.
+func (h *carried) receiveRenewed(from int, m Renewed) {
+	if !h.hasTerm || m.Term != h.ticket.Term || h.phase == checking || !h.hasChecked(from) {
+		return
+	}
+	if m.Ceiling == 0 {
+		h.lose(algo.Void)
+		return
+	}
+	if s := &h.support[from]; m.Lease.Asked >= h.since {
+		s.ceiling, s.deadline = max(s.ceiling, m.Ceiling), max(s.deadline, h.deadlineOf(m.Lease))
+	}
+	h.ceiling = max(h.ceiling, agreed(h.voters, func(v int) algo.Token { return h.support[v].ceiling }))
+	// The program learns of a move only when the next carrier would find this one's numbers.
+	if h.ticket.Share.Whole() && (h.phase != resuming || h.ceiling >= h.number+block) {
+		h.extend(agreed(h.voters, func(v int) algo.Instant { return h.support[v].deadline }))
+	}
+	h.memo.hear(from, m.Memo, h.support)
+}
+
+// receiveStayed adds a voter's lease for a sharer.
+func (h *carried) receiveStayed(from int, m Stayed) {
+	switch {
+	case m.Number != h.ticket.Number || h.ticket.Share.Whole() || h.phase == checking || !h.hasChecked(from):
+	case m.Lease.Length == 0:
+		h.lose(algo.Void)
+	case m.Lease.Asked >= h.since:
+		h.granted[from] = max(h.granted[from], h.deadlineOf(m.Lease))
+		h.extend(h.staysUntil())
+	}
+}
+
+func (h *carried) staysUntil() algo.Instant {
+	return agreed(h.voters, func(v int) algo.Instant { return h.granted[v] })
+}
+
+// extend announces what a majority has granted.
+func (h *carried) extend(deadline algo.Instant) {
+	if deadline <= h.now || h.revoked {
+		return
+	}
+	switch number := h.ticket.Number; {
+	case h.phase == resuming:
+		h.deadline = deadline
+		h.emit(algo.Output{Kind: algo.Resumed, Token: number, Ticket: new(h.ticket), Deadline: deadline, Why: whyResumed})
+	case deadline > h.deadline:
+		h.deadline = deadline
+		h.emit(algo.Output{Kind: algo.Extend, Token: number, Deadline: deadline, Why: whyExtend})
+	}
+	if h.phase == issuing {
+		h.emit(algo.Output{Kind: algo.Issued, Token: h.ticket.Number, Ticket: new(h.ticket)})
+	}
+	h.phase = held
+}
+
+// downgrade makes a sharer of a hold of the whole lock (rule 46).
+func (h *carried) downgrade(share algo.Share) {
+	if h.ticket.Share.Whole() && !share.Whole() {
+		h.ticket.Share, h.since, h.due = share, h.now, 0
+		h.memo.abandon()
+	}
+}
+
+// downgraded reports whether a sharer can do without its term: a majority lets it stay, and it
+// has the memo or cannot get it.
+func (h *carried) downgraded() bool {
+	if !h.hasTerm || h.ticket.Share.Whole() || h.staysUntil() <= h.now {
+		return false
+	}
+	return !h.needsMemo() || !h.memo.canSettle() || h.now >= h.since.Add(h.ttl/2)
+}
+
+// endTerm frees the voters. No other hold can rely on this term (rule 41).
+func (h *carried) endTerm() {
+	h.hasTerm = false
+	var m algo.Message = Release{Term: h.ticket.Term, Number: h.number, Served: h.queue.served, Ticket: new(h.ticket)}
+	for _, v := range h.voters {
+		h.send(v, m, whyLastHolder)
+	}
+}
+
+// revoke tells the voters that the ticket is void.
+func (h *carried) revoke() {
+	for _, v := range h.voters {
+		if !h.peers[v].noTickets {
+			h.upkeep(v, Check{Ticket: h.ticket, Revoke: true}, whyRevokes)
+		}
+	}
+}
+
+// unlock ends the hold because its program is out (rule 45). An owner may have asked an
+// earlier carrier about a sharer, so LEFT goes to every peer.
+func (h *carried) unlock() {
+	h.drop()
+	if !h.ticket.Share.Whole() {
+		h.revoke()
+		for i := range h.peers {
+			if h.reaches(i) && !h.peers[i].forgets {
+				h.send(i, Left{Number: h.ticket.Number}, whyLeft)
+			}
+		}
+	}
+	if h.hasTerm {
+		h.endTerm()
+	}
+}
+
+func (h *carried) expire() {
+	if h.deadline <= h.now {
+		h.lose(algo.Unanswered)
+	}
+}
+
+// lose reports that this peer cannot carry the hold, and lets it go.
+func (h *carried) lose(verdict algo.Verdict) {
+	why := whyLost
+	switch verdict {
+	case algo.Superseded:
+		why = whyMoved
+	case algo.Void:
+		why = whyVoid
+	}
+	if h.phase < issuing {
+		h.reject(h.ticket, verdict)
+	} else {
+		h.emit(algo.Output{Kind: algo.Lost, Token: h.ticket.Number, Verdict: verdict, Why: why})
+	}
+	h.letGo()
+}
+
+// letGo forgets a hold that may go on at another peer, and tells nobody (rule 47).
+func (h *carried) letGo() {
+	if h.phase >= issuing {
+		h.outlived = max(h.outlived, h.deadline)
+	}
+	if h.phase > checking && !h.ticket.Share.Whole() {
+		h.stays.letGo(h.ticket.Number)
+	}
+	h.drop()
+}
+
+func (h *carried) drop() {
+	h.phase = dropped
+	h.list = slices.DeleteFunc(h.list, func(other *carried) bool { return other == h })
+}

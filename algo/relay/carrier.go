@@ -1,0 +1,172 @@
+package relay
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// carrier is this peer's part in holds that have tickets (rules 41 to 47). It renews them
+// without relay's token, so any peer can take over.
+type carrier struct {
+	*scope
+	owner *owner
+	stays *stays
+	list  []*carried
+}
+
+// find returns the hold with that number, or nil. A ticket that is still being resumed is no
+// hold yet.
+func (c *carrier) find(number algo.Token) *carried {
+	for _, h := range c.list {
+		if h.ticket.Number == number && h.phase >= issuing {
+			return h
+		}
+	}
+	return nil
+}
+
+// carries reports whether this peer may be renewing the hold with that number.
+func (c *carrier) carries(number algo.Token) bool {
+	return slices.ContainsFunc(c.list, func(h *carried) bool { return h.ticket.Number == number && h.phase > checking })
+}
+
+// each calls f for every hold. A hold may be dropped meanwhile.
+func (c *carrier) each(f func(*carried)) {
+	for i := 0; i < len(c.list); {
+		h := c.list[i]
+		if f(h); i < len(c.list) && c.list[i] == h {
+			i++
+		}
+	}
+}
+
+func (c *carrier) add(t algo.Ticket, p phase, deadline algo.Instant) *carried {
+	h := &carried{
+		carrier: c, ticket: t, phase: p, since: c.now, deadline: deadline, hasTerm: t.Share.Whole(),
+		checked: make([]algo.Verdict, len(c.names)), support: make([]support, len(c.names)), granted: make([]algo.Instant, len(c.names)),
+		memo: register{scope: c.scope, holder: t.Number},
+	}
+	h.memo.set(version{state: unknown})
+	c.list = append(c.list, h)
+	return h
+}
+
+func (c *carrier) reject(t algo.Ticket, verdict algo.Verdict) {
+	c.emit(algo.Output{Kind: algo.Rejected, Token: t.Number, Ticket: &t, Verdict: verdict})
+}
+
+// issue gives a hold of this peer a ticket (rule 41). A hold of the whole lock is the last
+// one of its term from then on, so the token is destroyed.
+func (c *carrier) issue(number algo.Token, key uint64) {
+	o, t := c.owner, algo.Ticket{Number: number, Key: key}
+	switch s := c.stays.find(number); {
+	case !c.voters.all(func(v int) bool { return !c.peers[v].noTickets }):
+		c.reject(t, algo.Unsupported)
+	case s != nil && (s.memo != nil || !s.reads && !o.awaitsMemo()):
+		t.Term, t.Share = s.term, s.share
+		if h := c.add(t, issuing, s.deadline); s.memo != nil {
+			h.memo.set(version{*s.memo, confirmed})
+		}
+		c.stays.remove(number)
+	case o.inside && o.voter.latest.number == number && o.ceiling-o.number >= block/4:
+		t.Term = o.term
+		h := c.add(t, issuing, o.deadline)
+		h.number, h.ceiling, h.memo = o.number, o.ceiling, o.memo
+		h.memo.holder = number
+		o.drop()
+	default: // The voters' answers about the memo or the numbers are still to come.
+		c.reject(t, algo.Unanswered)
+	}
+}
+
+// resume begins to check a ticket (rule 43). It gives the voters two round trips.
+func (c *carrier) resume(t algo.Ticket) {
+	if t.Share.Whole() {
+		t.Share = algo.Share{}
+	}
+	if t.Move == 0 || slices.ContainsFunc(c.list, func(h *carried) bool { return h.ticket.SameHold(t) && h.ticket.Move >= t.Move }) {
+		c.reject(t, algo.Superseded)
+		return
+	}
+	c.add(t, checking, c.now.Add(c.ttl/2))
+}
+
+// handle takes an input if it is about a carried hold, and reports whether it is.
+func (c *carrier) handle(in *algo.Input) bool {
+	h := c.find(in.Token)
+	if h == nil || in.Kind == algo.Issue {
+		return false
+	}
+	if h.expire(); h.phase == dropped {
+		return true
+	}
+	switch in.Kind {
+	case algo.Release:
+		h.unlock()
+	case algo.LetGo:
+		h.letGo()
+	case algo.Revoke:
+		h.revoked, h.due = true, 0
+	case algo.Downgrade:
+		h.downgrade(in.Share)
+	case algo.Read:
+		h.memo.read(h.support)
+	case algo.Write:
+		h.memo.write(in.Memo.Text)
+	}
+	return true
+}
+
+// act lets every hold do what is due, and reports whether one has done anything.
+func (c *carrier) act() (acted bool) {
+	c.each(func(h *carried) { acted = h.act() || acted })
+	return acted
+}
+
+// linked lets the holds ask at once when a voter is within reach again.
+func (c *carrier) linked(i int) {
+	if c.voters.contains(i) {
+		c.each(func(h *carried) { h.due = 0 })
+	}
+}
+
+// receive gives a message to the holds that it is about.
+func (c *carrier) receive(from int, m algo.Message) {
+	c.each(func(h *carried) {
+		switch m := m.(type) {
+		case Checked:
+			h.receiveChecked(from, m)
+		case Renewed:
+			h.receiveRenewed(from, m)
+		case Stayed:
+			h.receiveStayed(from, m)
+		case Wait:
+			if m.Number == h.ticket.Number && h.phase > checking && !h.ticket.Share.Agrees(m.Share) { // rule 36
+				c.send(from, Stays{Number: m.Number, Share: h.ticket.Share}, whyStays)
+			}
+		}
+	})
+}
+
+func (c *carrier) setAlarm(a *alarm) {
+	for _, h := range c.list {
+		a.set(h.deadline)
+		a.set(h.due)
+	}
+}
+
+// Outlived implements algo.Carrier.
+func (p *Process) Outlived() bool { return p.now < p.outlived }
+
+var (
+	whyChecks     = algo.Reason{Text: "a program has brought a ticket, and it asks whether that is valid"}
+	whyChecked    = algo.Reason{Text: "says what it knows of the ticket"}
+	whyRefuses    = algo.Reason{Text: "refuses the ticket: the hold has moved on or has ended"}
+	whyRevokes    = algo.Reason{Text: "the hold has ended, so its ticket is void"}
+	whyCarries    = algo.Reason{Text: "asks for a longer lease for a hold that has a ticket"}
+	whyResumed    = algo.Reason{Text: "a majority has accepted the ticket"}
+	whyMoved      = algo.Reason{Text: "its program has resumed the hold elsewhere"}
+	whyVoid       = algo.Reason{Text: "a voter says that the hold has ended"}
+	whyLastHolder = algo.Reason{Text: "ends the term: its last holder no longer needs it"}
+)

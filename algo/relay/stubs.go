@@ -1,0 +1,161 @@
+package relay
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// Check asks a voter whether a ticket is valid (rule 43), or tells it that it is void.
+type Check struct {
+	Ticket algo.Ticket
+	Revoke bool // There is no answer then.
+}
+
+// Checked answers a CHECK. It also refuses a RENEW or STAY because of its ticket.
+type Checked struct {
+	Ticket  algo.Ticket // as it was shown
+	Verdict algo.Verdict
+	Highest algo.Token // the highest number that the voter may have lent to the term
+}
+
+// Kind implements algo.Message.
+func (Check) Kind() string { return "check" }
+
+// Kind implements algo.Message.
+func (Checked) Kind() string { return "checked" }
+
+// AppendFields implements algo.Message. The key is a secret, and is left out.
+func (m Check) AppendFields(dst []algo.Field) []algo.Field {
+	return number(number(dst, "number", uint64(m.Ticket.Number)), "move", m.Ticket.Move)
+}
+
+// AppendFields implements algo.Message.
+func (m Checked) AppendFields(dst []algo.Field) []algo.Field {
+	return append(Check{Ticket: m.Ticket}.AppendFields(dst), algo.Field{Key: "ticket", Value: m.Verdict.String()})
+}
+
+// stubs is a voter's record of the tickets of one lock (rule 42).
+type stubs struct {
+	*scope
+	list []algo.Stub
+}
+
+// find returns the stub of the ticket's hold, or nil.
+func (s *stubs) find(t algo.Ticket) *algo.Stub {
+	for i := range s.list {
+		if s.list[i].SameHold(t) {
+			return &s.list[i]
+		}
+	}
+	return nil
+}
+
+// superseded reports whether the hold has moved on from the peer that shows this ticket, or
+// has been downgraded since.
+func (s *stubs) superseded(from int, t algo.Ticket) bool {
+	stub := s.find(t)
+	if stub == nil {
+		return false
+	}
+	other := stub.Carrier != s.names[from] || stub.Incarnation != s.peers[from].incarnation
+	return t.Move < stub.Move || t.Move == stub.Move && other || !stub.Share.Whole() && t.Share != stub.Share
+}
+
+// judge compares a ticket with its stub.
+func (s *stubs) judge(from int, t algo.Ticket) algo.Verdict {
+	switch stub := s.find(t); {
+	case stub == nil:
+		return algo.Unknown
+	case stub.Void:
+		return algo.Void
+	case s.superseded(from, t):
+		return algo.Superseded
+	}
+	return algo.Valid
+}
+
+// record notes a ticket and its carrier, unless a later move is known, and returns the stub.
+// A stub lasts for two TTLs, since a renewal may wait as a claim for one of them.
+func (s *stubs) record(from int, t algo.Ticket) *algo.Stub {
+	current, stub := !s.superseded(from, t), s.find(t)
+	if stub == nil {
+		s.list = append(s.list, algo.Stub{})
+		stub = &s.list[len(s.list)-1]
+	}
+	if current {
+		stub.Ticket, stub.Carrier, stub.Incarnation = t, s.names[from], s.peers[from].incarnation
+	}
+	stub.Until = s.now.Add(2 * s.ttl)
+	return stub
+}
+
+// admit reports whether a RENEW or STAY with this ticket, which may be nil, can be granted.
+// If not, it tells the sender why. An unknown ticket is recorded: its carrier has checked it.
+func (s *stubs) admit(from int, t *algo.Ticket) bool {
+	if t == nil {
+		return true
+	}
+	if verdict := s.judge(from, *t); verdict == algo.Void || verdict == algo.Superseded {
+		s.upkeep(from, Checked{Ticket: *t, Verdict: verdict}, whyRefuses)
+		return false
+	}
+	s.record(from, *t)
+	return true
+}
+
+// release reports whether a RELEASE with this ticket, which may be nil, ends the vote. That of
+// an earlier carrier does not, since a later one has used higher numbers (rule 45).
+func (s *stubs) release(from int, t *algo.Ticket) bool {
+	if t == nil {
+		return true
+	}
+	current := !s.superseded(from, *t)
+	if stub := s.record(from, *t); t.Share.Whole() {
+		stub.Void = true
+	}
+	return current
+}
+
+func (s *stubs) expire() {
+	s.list = slices.DeleteFunc(s.list, func(stub algo.Stub) bool { return stub.Until <= s.now })
+}
+
+func (s *stubs) setAlarm(a *alarm) {
+	for i := range s.list {
+		a.set(s.list[i].Until)
+	}
+}
+
+// receiveCheck answers whether this voter still supports the hold of a ticket. The question
+// changes nothing, since the ticket may be made up (rule 43).
+func (v *voter) receiveCheck(from int, m Check) {
+	t := m.Ticket
+	if m.Revoke && v.votes {
+		v.stubs.record(from, t).Void = true
+	}
+	if m.Revoke || !v.grants() {
+		return
+	}
+	verdict := v.stubs.judge(from, t)
+	if verdict == algo.Valid && !v.supports(v.stubs.find(t).Ticket) {
+		verdict = algo.Unknown
+	}
+	v.upkeep(from, Checked{Ticket: t, Verdict: verdict, Highest: v.lent(t.Term)}, whyChecked)
+}
+
+// supports reports whether a lease that this voter has granted to a hold is still running.
+func (v *voter) supports(t algo.Ticket) bool {
+	if t.Share.Whole() {
+		return v.vote.term == t.Term
+	}
+	return v.ledger.find(t.Number) != nil
+}
+
+// lent returns the highest number that this voter may have lent to a term.
+func (v *voter) lent(term Term) algo.Token {
+	if v.vote.term == term {
+		return max(v.unknown, v.base, v.vote.ceiling)
+	}
+	return max(v.unknown, v.base)
+}
