@@ -8,11 +8,15 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // A call that is given up while it reads the answer to another one leaves the rest of that to
 // whoever reads next.
-func TestGivenUpWithinAnswer(t *testing.T) {
+func TestGivenUpWithinAnswer(t *testing.T) { synctest.Test(t, givenUpWithinAnswer) }
+
+func givenUpWithinAnswer(t *testing.T) {
 	near, far := net.Pipe() // a Write returns when all has been read
 	defer far.Close()
 	c := NewClient(near, bufio.NewReader(near))
@@ -44,6 +48,37 @@ func TestGivenUpWithinAnswer(t *testing.T) {
 			t.Fatalf("the next call: %q, %v", a, err)
 		}
 	}
+}
+
+// When the call that reads is answered, another goroutine takes over at once for those that wait.
+func TestReadingIsHandedOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		_, w := start(t, far)
+		c := NewClient(near, bufio.NewReader(near))
+		defer c.Close()
+		call := func(method string) {
+			if _, err := c.Call(t.Context(), method, nil); err != nil {
+				t.Error(err)
+			}
+		}
+		synctest.Wait()
+		call("echo") // After this, watch rests.
+		var calls sync.WaitGroup
+		var held []*Call
+		for range 2 {
+			calls.Go(func() { call("hold") })
+			held = append(held, <-w.held)
+			synctest.Wait()
+		}
+		began := time.Now()
+		for _, h := range held {
+			h.Answer(nil)
+		}
+		if calls.Wait(); time.Since(began) > 0 {
+			t.Errorf("nobody has read for %v", time.Since(began))
+		}
+	})
 }
 
 // Calls of several goroutines are answered, whoever reads.

@@ -10,7 +10,7 @@ import (
 // mistakes lose answers, or what a server was told.
 var mistakes = []struct{ what, tests, file, old, new string }{
 	{"half an answer is thrown away", "GivenUpWithinAnswer", "frame.go", "			return frame{}, torn(err, lengthSize)\n", "			r.left = nil\n			return frame{}, torn(err, lengthSize)\n"},
-	{"nobody reads for the others", "CallsTogether", "client.go", "	if others {", "	if others && c.busy == nil {"},
+	{"nobody reads for the others", "ReadingIsHandedOn", "client.go", "	if others {", "	if others && c.busy == nil {"},
 	{"the deadline of who gave up stays", "GivenUpWithinAnswer", "client.go", "conn.SetReadDeadline(time.Time{})", "_ = conn"},
 	{"an earlier answer confirms what was told", "Tell", "client.go", "c.told[heard].last < id", "c.told[heard].last < id+2"},
 	{"nothing confirms it", "Tell", "client.go", "slices.Delete(c.told, 0, heard)", "slices.Delete(c.told, 0, 0)"},
