@@ -26,6 +26,6 @@ func (p *Peer) End(ctx context.Context, lock string, token Token, by, reason str
 // MutexOf returns the named mutex of a client.Client.
 //
 // Deprecated: Use Client.Mutex of package client, or [Peer.Mutex].
-func MutexOf(from locker.Locker, name string) *Mutex {
-	return (*Mutex)(locker.NewMutex(from, name))
+func MutexOf(from locker.Source, name string) *Mutex {
+	return locks{from}.Mutex(name)
 }

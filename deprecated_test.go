@@ -42,10 +42,12 @@ func TestAskAndEnd(t *testing.T) {
 	})
 }
 
-// busy is a Locker whose locks are all in use.
-type busy struct{ locker.Locker }
+// busy is a Source whose locks are all in use.
+type busy struct{}
 
-func (busy) Busy(context.Context, string) (bool, error) { return true, nil }
+func (busy) Acquire(context.Context, string, locker.Request) (locker.Hold, error) {
+	return nil, conch.ErrNotAcquired
+}
 
 func TestMutexOf(t *testing.T) {
 	t.Parallel()

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/locker"
 )
 
 // This function opens private parts of the package to the rest of the module, without
@@ -11,5 +12,7 @@ import (
 func init() {
 	env.Join = func(ctx context.Context, cfg any, on env.Peer) (any, error) { return join(ctx, cfg.(Config), on) }
 	env.Of = func(peer any) env.Peer { return peer.(*Peer).env }
+	env.Queue = func(peer any) locker.Queue { return (*own)(peer.(*Peer)) }
+	env.Locks = func(from locker.Source) any { return locks{from} }
 	env.Crash = func(peer any, cause error) { peer.(*Peer).node.Fail(cause) }
 }

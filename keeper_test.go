@@ -3,10 +3,11 @@ package conch_test
 import (
 	"context"
 	"sync"
-	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/memo"
 )
@@ -25,9 +26,9 @@ type keeper struct {
 func newKeeper() *keeper { return &keeper{turn: make(chan struct{}, 1)} }
 
 // mutex returns the lock as programs see it.
-func (k *keeper) mutex() *conch.Mutex { return (*conch.Mutex)(locker.NewMutex(k, "x")) }
+func (k *keeper) mutex() *conch.Mutex { return conch.LocksOf(k).Mutex("x") }
 
-func (k *keeper) Acquire(ctx context.Context, _ string, _ locker.Options) (locker.Hold, error) {
+func (k *keeper) Acquire(ctx context.Context, _ string, _ locker.Request) (locker.Hold, error) {
 	select {
 	case k.turn <- struct{}{}:
 	case <-ctx.Done():
@@ -37,17 +38,15 @@ func (k *keeper) Acquire(ctx context.Context, _ string, _ locker.Options) (locke
 	defer k.mu.Unlock()
 	k.token++
 	k.held = &kept{keeper: k, token: k.token}
-	k.held.ctx, k.held.end = context.WithCancelCause(context.Background())
+	lease.NewGuard(clock.Now, nil).Init(&k.held.Lease, nil, nil)
 	return k.held, nil
 }
-
-func (k *keeper) Busy(context.Context, string) (bool, error) { return len(k.turn) > 0, nil }
 
 // lose takes the lock away from its holder.
 func (k *keeper) lose() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.held.end(conch.ErrLost)
+	k.held.End(conch.ErrLost)
 }
 
 // fail has the lock remember nothing the next times, for these reasons.
@@ -68,22 +67,17 @@ func (k *keeper) failure() (err error) {
 // kept is a hold of that lock.
 type kept struct {
 	*keeper
+	lease.Lease
 	token algo.Token
-	ctx   context.Context
-	end   context.CancelCauseFunc
 	once  sync.Once
 }
 
-func (h *kept) Token() algo.Token            { return h.token }
-func (h *kept) Lowest() algo.Token           { return h.token }
-func (h *kept) Downgrade(algo.Share) error   { return nil }
-func (h *kept) Deadline() time.Time          { return time.Time{} }
-func (h *kept) Context() context.Context     { return h.ctx }
-func (h *kept) Asked() <-chan struct{}       { return nil }
-func (h *kept) AskedBy() (by, reason string) { return "", "" }
+func (h *kept) Token() algo.Token          { return h.token }
+func (h *kept) Lowest() algo.Token         { return h.token }
+func (h *kept) Downgrade(algo.Share) error { return nil }
+func (h *kept) Share() algo.Share          { return algo.Share{} }
 func (h *kept) Release() error {
-	why := context.Cause(h.ctx)
-	h.end(nil)
+	why := h.Drop(context.Canceled)
 	h.once.Do(func() { <-h.turn })
 	return why
 }

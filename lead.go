@@ -30,9 +30,9 @@ func (m *Mutex) Lead(ctx context.Context, f func(ctx context.Context, hold *Hold
 		if err != nil {
 			return err
 		}
-		err = hold.do(ctx, func(ctx context.Context) error { return f(ctx, hold) })
-		if !errors.Is(context.Cause(hold.Context()), ErrLost) {
-			return err
+		ran, unlocked := hold.do(ctx, f)
+		if !errors.Is(unlocked, ErrLost) {
+			return errors.Join(ran, unlocked)
 		}
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/conchlock/conch/internal/locker"
 )
 
 // Holds is several locks that are held together. Its methods are safe for concurrent use.
@@ -15,7 +13,6 @@ type Holds struct {
 	list   []*Hold // by name
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	unbind []func() bool
 }
 
 // LockAll waits until the caller holds all these locks. It acquires them in the order of
@@ -33,8 +30,10 @@ func LockAll(ctx context.Context, mutexes ...*Mutex) (*Holds, error) {
 	}
 	h := new(Holds)
 	h.ctx, h.cancel = context.WithCancelCause(context.Background())
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	for _, m := range mutexes {
-		if err := h.add(ctx, m); err != nil {
+		if err := h.add(ctx, stop, m); err != nil {
 			return nil, errors.Join(err, h.giveBack())
 		}
 	}
@@ -45,7 +44,7 @@ func LockAll(ctx context.Context, mutexes ...*Mutex) (*Holds, error) {
 // one of them.
 func byName(mutexes []*Mutex) (list []*Mutex, err error) {
 	for _, m := range slices.SortedStableFunc(slices.Values(mutexes), func(a, b *Mutex) int { return strings.Compare(a.Name(), b.Name()) }) {
-		if _, err := m.inner().Name(); err != nil {
+		if err := m.wrong; err != nil {
 			return nil, fmt.Errorf("conch: %w", err)
 		}
 		last := len(list) - 1
@@ -64,19 +63,22 @@ func byName(mutexes []*Mutex) (list []*Mutex, err error) {
 	return list, nil
 }
 
-// add acquires one more lock, unless one that is held is lost meanwhile.
-func (h *Holds) add(ctx context.Context, m *Mutex) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	defer context.AfterFunc(h.ctx, func() { stop(context.Cause(h.ctx)) })()
+// add acquires one more lock, and ties both the context of h and the wait for further locks
+// to it. It fails if any of the holds has ended.
+func (h *Holds) add(ctx context.Context, stop context.CancelCauseFunc, m *Mutex) error {
 	hold, err := m.Lock(ctx)
 	if err != nil {
 		return err
 	}
 	h.list = append(h.list, hold)
-	h.unbind = append(h.unbind, context.AfterFunc(hold.Context(), func() {
-		h.cancel(fmt.Errorf("lock %q: %w", hold.Lock(), context.Cause(hold.Context())))
-	}))
+	hold.inner.Tie(func(cause error) {
+		cause = fmt.Errorf("lock %q: %w", hold.Lock(), cause)
+		h.cancel(cause)
+		stop(cause)
+	})
+	if cause := context.Cause(h.Context()); cause != nil {
+		return fmt.Errorf("conch: %w", cause)
+	}
 	return nil
 }
 
@@ -97,7 +99,8 @@ func (h *Holds) giveBack() error {
 func (h *Holds) Context() context.Context {
 	ctx := h.ctx
 	for _, hold := range h.list {
-		ctx = (*locker.Held)(hold).Within(ctx)
+		_ = hold.inner.Err() // It ends h.ctx if the lease is over and its timer is late.
+		ctx = hold.within(ctx)
 	}
 	return ctx
 }
@@ -119,9 +122,6 @@ func (h *Holds) Hold(m *Mutex) *Hold {
 // Unlock ends all holds. It returns the errors of those that ended earlier, as Hold.Unlock
 // does.
 func (h *Holds) Unlock() error {
-	for _, unbind := range h.unbind {
-		unbind()
-	}
 	h.cancel(nil)
 	var errs []error
 	for _, hold := range slices.Backward(h.list) {

@@ -148,7 +148,7 @@ type sized struct {
 	share algo.Share // of the last one
 }
 
-func (s *sized) Acquire(ctx context.Context, lock string, o locker.Options) (locker.Hold, error) {
+func (s *sized) Acquire(ctx context.Context, lock string, o locker.Request) (locker.Hold, error) {
 	s.share = o.Share
 	return s.keeper.Acquire(ctx, lock, o)
 }
@@ -157,9 +157,9 @@ func (s *sized) Acquire(ctx context.Context, lock string, o locker.Options) (loc
 func TestLockAllNamedTwice(t *testing.T) {
 	t.Parallel()
 	s := &sized{keeper: newKeeper()}
-	lock := func() *locker.Mutex { return locker.NewMutex(s, "x") }
-	whole, reader := (*conch.Mutex)(lock()), (*conch.RWMutex)(lock()).RLocker()
-	slots := func(k, n int) *conch.Mutex { return (*conch.Semaphore)(locker.NewSemaphore(lock(), n)).Locker(k) }
+	locks := conch.LocksOf(s)
+	whole, reader := locks.Mutex("x"), locks.RWMutex("x").RLocker()
+	slots := func(k, n int) *conch.Mutex { return locks.Semaphore("x", n).Locker(k) }
 	for _, c := range []struct {
 		a, b *conch.Mutex
 		want algo.Share

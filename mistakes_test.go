@@ -1,6 +1,7 @@
 package conch_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/conchlock/conch/internal/lab/longtest"
@@ -10,17 +11,19 @@ import (
 // mistakes are rules of runs that are done once, and of leaders, each broken on purpose, and
 // the tests that must notice.
 var mistakes = []struct{ what, tests, file, old, new string }{
-	{"a run that has failed counts as done", "OnceMore", "mutex.go", "if err == nil && h.isRun()", "if h.isRun()"},
 	{"nobody looks whether it is done", "Every|OnceMore", "once.go", "if r.Key == key {", "if false {"},
 	{"it runs if that is not known", "OnceMore", "once.go", `return fmt.Errorf("whether %q is done is not known: %w", key, err)`, "return nil"},
 	{"a loss while looking ends the wait", "OnceMore", "once.go", "errors.Is(err, ErrLost) && ctx.Err() == nil", "errors.Is(err, ErrLost) && ctx.Err() != nil"},
 	{"periods begin with the zone of the caller", "Period", "once.go", "t.UTC().Add(-at)", "t.Add(-at)"},
 	{"periods begin where they like", "Period", "once.go", ".Truncate(every).Add(at)", ".Truncate(every)"},
-	{"the lead is given up too early", "LeadEndsWithContext", "mutex.go", "	err := f(within)\n", "	h.Unlock()\n	err := f(within)\n"},
-	{"a lost lead is lost for ever", "LeadAfterLoss", "lead.go", "!errors.Is(context.Cause(hold.Context()), ErrLost)", "!errors.Is(context.Cause(hold.Context()), ErrClosed)"},
-	{"a leader hears nothing of a loss", "LeadAfterLoss", "mutex.go", "cancel(context.Cause(h.Context()))", "_ = 0"},
-	{"a leader waits for itself", "LeadInsideLead", "mutex.go", "m.inner().Holds(ctx)", "false"},
-	{"a panic keeps the lead", "LeadPanics", "mutex.go", "if !unlocked {", "if unlocked {"},
+	{"a run that has failed counts as done", "OnceMore", "hold.go", "if err == nil && h.run != nil", "if h.run != nil"},
+	{"the lead is given up too early", "LeadEndsWithContext", "hold.go", "\terr := f(ctx)\n", "\th.Unlock()\n\terr := f(ctx)\n"},
+	{"a lost lead is lost for ever", "TestSuite/leads_again", "lead.go", "errors.Is(unlocked, ErrLost)", "errors.Is(unlocked, ErrClosed)"},
+	{"the context of Run outlives the hold", "TestSuite/contexts_end", "hold.go", "defer h.inner.Tie(cancel)()", ""},
+	{"the context of LockAll outlives a hold", "TestSuite/contexts_end", "lockall.go", "h.cancel(cause)", ""},
+	{"Run works under a lost hold", "TestSuite/run_after", "hold.go", "err := h.inner.Err(); err != nil", "err := h.inner.Err(); false"},
+	{"a leader waits for itself", "LeadInsideLead", "mutex.go", "m.heldWithin(ctx)", "false"},
+	{"a panic keeps the lead", "LeadPanics", "hold.go", "defer func() { unlocked = h.Unlock() }()", ""},
 }
 
 // TestMistakes makes every mistake and demands that a test notices:

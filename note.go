@@ -16,7 +16,7 @@ const MaxNote = memo.MaxNote
 // Note waits until a majority of the voters has confirmed the note, which usually is the
 // case already. If ctx ends first, the error names the peers that it was waiting for.
 func (h *Hold) Note(ctx context.Context) ([]byte, error) {
-	m, err := h.inner().Recall(ctx)
+	m, err := h.inner.Recall(ctx)
 	if err != nil {
 		return nil, h.noteError("read", err)
 	}
@@ -32,7 +32,7 @@ func (h *Hold) Note(ctx context.Context) ([]byte, error) {
 // hold has ended, if a voter runs a version of Conch without notes, and if all notes
 // together take more than 64 MiB.
 func (h *Hold) SetNote(ctx context.Context, note []byte) error {
-	err := h.inner().Remember(ctx, func(m *memo.Memo) error { return m.SetNote(note, h.inner().Token()) })
+	err := h.inner.Remember(ctx, func(m *memo.Memo) error { return m.SetNote(note, h.inner.Token()) })
 	if err != nil {
 		return h.noteError("set", err)
 	}
@@ -40,7 +40,7 @@ func (h *Hold) SetNote(ctx context.Context, note []byte) error {
 }
 
 func (h *Hold) noteError(does string, err error) error {
-	if context.Cause(h.Context()) == context.Canceled {
+	if h.inner.Err() == context.Canceled {
 		err = ErrUnlocked
 	}
 	return fmt.Errorf("conch: %s the note of lock %q: %w", does, h.Lock(), err)

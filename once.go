@@ -34,7 +34,7 @@ var ErrDone = errors.New("done already")
 // The key is 1 to 128 bytes of printable UTF-8. A lock remembers its last 100 keys. This
 // needs an algorithm with leases; see Config.Algorithm.
 func Once(key string) Option {
-	return func(o *locker.Options) { o.Key, o.Wrong = key, CheckKey(key) }
+	return func(o *settings) { o.key, o.wrong = key, CheckKey(key) }
 }
 
 // CheckKey returns an error that says what is wrong with a key for Once, or nil.
@@ -46,7 +46,7 @@ func CheckKey(key string) error { return memo.CheckKey(key) }
 //
 //	err := peer.Mutex("nightly-report").Do(ctx, report, conch.Every(24*time.Hour, 0))
 func Every(every, at time.Duration) Option {
-	return func(o *locker.Options) { o.Key, o.Wrong = Period(time.Now(), every, at) }
+	return func(o *settings) { o.key, o.wrong = Period(time.Now(), every, at) }
 }
 
 // Limits of a period. Clocks differ by more than the shortest, if nobody sets them.
@@ -86,28 +86,27 @@ func brief(d time.Duration) string {
 	return text
 }
 
-// run is the hold of somebody who does what is to be done once.
+// run is the work for which a lock was acquired with Once or Every.
 type run struct {
-	locker.Hold
 	key, by string
 	began   time.Time
 }
 
 // begin acquires a lock for a run that is still to be done.
-func (m *Mutex) begin(ctx context.Context, lock string, o locker.Options) (locker.Hold, error) {
+func (m *Mutex) begin(ctx context.Context, o settings) (*Hold, error) {
 	for {
-		h, err := m.inner().From().Acquire(ctx, lock, o)
+		h, err := m.from.Acquire(ctx, m.name, o.Request)
 		if err != nil {
 			return nil, err
 		}
 		known := o.Progress.Report(func(context.Context) {
-			o.Progress(0, view.Lock{Name: lock, Holder: &view.Holder{Token: uint64(h.Token()), Label: o.Label}})
+			o.Progress(0, view.Lock{Name: m.name, Holder: &view.Holder{Token: uint64(h.Token()), Label: o.Label}})
 		})
-		err = undone(ctx, h, o.Key)
+		err = undone(ctx, h, o.key)
 		known()
 		switch {
 		case err == nil:
-			return &run{h, o.Key, cmp.Or(o.Label, processName()), time.Now()}, nil
+			return &Hold{m, h, &run{o.key, cmp.Or(o.Label, processName()), time.Now()}}, nil
 		case errors.Is(err, ErrLost) && ctx.Err() == nil:
 			h.Release() // the majority was gone for a while: wait again
 		default:
@@ -118,8 +117,8 @@ func (m *Mutex) begin(ctx context.Context, lock string, o locker.Options) (locke
 }
 
 // undone returns nil if no run with the key has succeeded.
-func undone(ctx context.Context, memory locker.Memory, key string) error {
-	m, err := memory.Recall(ctx)
+func undone(ctx context.Context, h locker.Hold, key string) error {
+	m, err := h.Recall(ctx)
 	if err != nil {
 		return fmt.Errorf("whether %q is done is not known: %w", key, err)
 	}
@@ -140,22 +139,17 @@ func processName() string {
 	return fmt.Sprintf("%s, process %d", host, os.Getpid())
 }
 
-func (h *Hold) isRun() bool {
-	_, ok := h.inner().(*run)
-	return ok
-}
-
 // Complete records that the run for which the lock was acquired, with Once or Every, has
 // succeeded. Call it before Unlock. Later callers with the same key then get ErrDone.
 //
 // After an error, the next caller with this key may run again. Complete waits for a
 // majority of the voters until ctx ends or the hold is lost.
 func (h *Hold) Complete(ctx context.Context) error {
-	r, ok := h.inner().(*run)
-	if !ok {
+	r := h.run
+	if r == nil {
 		return fmt.Errorf("conch: lock %q was acquired without Once and Every: there is no run to complete", h.Lock())
 	}
-	err := r.Remember(ctx, func(m *memo.Memo) error {
+	err := h.inner.Remember(ctx, func(m *memo.Memo) error {
 		return m.Add(memo.Run{Key: r.key, By: r.by, At: r.began, Took: time.Since(r.began)})
 	})
 	if err != nil {

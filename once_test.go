@@ -132,7 +132,7 @@ func TestOnceBadInput(t *testing.T) {
 			t.Errorf("With: got %v, want %q", err, want)
 		}
 	}
-	if _, err := (*conch.RWMutex)(newKeeper().mutex()).RLock(t.Context(), conch.Once("k")); err == nil || !strings.Contains(err.Error(), "whole lock") {
+	if _, err := conch.LocksOf(newKeeper()).RWMutex("x").RLock(t.Context(), conch.Once("k")); err == nil || !strings.Contains(err.Error(), "whole lock") {
 		t.Errorf("several run at a time: %v", err)
 	}
 	hold, err := k.mutex().Lock(t.Context())

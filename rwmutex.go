@@ -1,12 +1,11 @@
 package conch
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/locker"
 )
 
 // RWMutex is a named lock of the cluster that is held either by one writer or by any number
@@ -19,24 +18,22 @@ import (
 //
 // Only the algorithm relay has shared locks. With another one, or while a voter runs a
 // version of Conch without them, RLock returns an error that wraps ErrNotShared.
-type RWMutex locker.Mutex
+type RWMutex struct{ whole *Mutex }
 
 // RWMutex returns the lock with the given name. See Peer.Mutex for names.
-func (p *Peer) RWMutex(name string) *RWMutex { return (*RWMutex)(p.Mutex(name)) }
-
-func (m *RWMutex) whole() *Mutex { return (*Mutex)(m) }
+func (p *Peer) RWMutex(name string) *RWMutex { return &RWMutex{p.Mutex(name)} }
 
 // Name returns the lock's name in its normalized spelling.
-func (m *RWMutex) Name() string { return m.whole().Name() }
+func (m *RWMutex) Name() string { return m.whole.Name() }
 
 // Lock waits until the caller holds the lock alone. See Mutex.Lock.
 func (m *RWMutex) Lock(ctx context.Context, options ...Option) (*Hold, error) {
-	return m.whole().Lock(ctx, options...)
+	return m.whole.Lock(ctx, options...)
 }
 
 // TryLock tries to get the lock alone, and gives up soon. See Mutex.TryLock.
 func (m *RWMutex) TryLock(ctx context.Context, options ...Option) (*Hold, error) {
-	return m.whole().TryLock(ctx, options...)
+	return m.whole.TryLock(ctx, options...)
 }
 
 // RLock waits until the caller holds the lock as a reader, possibly together with others.
@@ -53,25 +50,24 @@ func (m *RWMutex) TryRLock(ctx context.Context, options ...Option) (*Hold, error
 
 // RLocker returns a Mutex whose Lock and TryLock are RLock and TryRLock, for LockAll and for
 // Mutex.Do.
-func (m *RWMutex) RLocker() *Mutex { return sharing(m.whole(), reading, nil) }
+func (m *RWMutex) RLocker() *Mutex { return sharing(m.whole, reading, nil) }
 
 // reading is what a reader takes of a lock.
 var reading = algo.Share{Take: 1, Of: algo.Many}
 
 // sharing returns the same lock for callers that take only a share of it.
 func sharing(m *Mutex, s algo.Share, wrong error) *Mutex {
-	return (*Mutex)(m.inner().With(wrong, func(o *locker.Options) { o.Share = s }))
+	m = m.With(func(o *settings) { o.Share = s })
+	m.wrong = cmp.Or(m.wrong, wrong)
+	return m
 }
 
 // Downgrade makes a writer a reader without releasing the lock in between. Other readers get
 // in, and the next writer waits for this hold, too. The token stays the same.
 func (h *Hold) Downgrade() error {
-	err := h.inner().Downgrade(reading)
+	err := h.inner.Downgrade(reading)
 	if err == nil {
 		return nil
 	}
-	if errors.Is(err, context.Canceled) {
-		err = ErrUnlocked
-	}
-	return fmt.Errorf("conch: downgrade lock %q: %w", h.Lock(), err)
+	return fmt.Errorf("conch: downgrade lock %q: %w", h.Lock(), publicCause(err))
 }

@@ -6,7 +6,6 @@ import (
 	"math"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 )
 
@@ -26,16 +25,19 @@ var (
 // Everybody who uses the semaphore at the same time must give the same size; see ErrLimit.
 // Callers get in in the order in which they asked, as far as the algorithm knows it: small
 // requests do not overtake a large one.
-type Semaphore locker.Semaphore
+type Semaphore struct {
+	whole *Mutex
+	size  int
+}
 
 // Semaphore returns the semaphore with the given name, which has room for n. See Peer.Mutex for
 // names, and RWMutex for clusters that cannot share locks.
 func (p *Peer) Semaphore(name string, n int) *Semaphore {
-	return (*Semaphore)(locker.NewSemaphore(p.Mutex(name).inner(), n))
+	return &Semaphore{p.Mutex(name), n}
 }
 
 // Name returns the semaphore's name in its normalized spelling.
-func (s *Semaphore) Name() string { return s.mutex().Name() }
+func (s *Semaphore) Name() string { return s.whole.Name() }
 
 // Acquire waits until there is room for k, 1 to the size of the semaphore, and takes it. Unlock
 // the hold to give it back. Otherwise it is like Mutex.Lock.
@@ -51,7 +53,7 @@ func (s *Semaphore) TryAcquire(ctx context.Context, k int, options ...Option) (*
 
 // Locker returns a Mutex whose Lock and TryLock acquire k, for LockAll and for Mutex.Do.
 func (s *Semaphore) Locker(k int) *Mutex {
-	n := (*locker.Semaphore)(s).Size()
+	n := s.size
 	var wrong error
 	switch {
 	case n < 1 || uint64(n) >= math.MaxUint32:
@@ -59,12 +61,10 @@ func (s *Semaphore) Locker(k int) *Mutex {
 	case k < 1 || k > n:
 		wrong = fmt.Errorf("semaphore %q has room for %d, so a caller can take 1 to %d, not %d", s.Name(), n, n, k)
 	}
-	return sharing(s.mutex(), algo.Share{Take: uint32(k), Of: uint32(n)}, wrong)
+	return sharing(s.whole, algo.Share{Take: uint32(k), Of: uint32(n)}, wrong)
 }
-
-func (s *Semaphore) mutex() *Mutex { return (*Mutex)((*locker.Semaphore)(s).Mutex()) }
 
 // Lowest returns the lowest token of the holds that may have been inside when this one
 // entered, itself among them. For a hold of the whole lock that is its own Token. Package fence
 // uses it, so that a resource does not refuse an older holder that is still inside.
-func (h *Hold) Lowest() Token { return Token(h.inner().Lowest()) }
+func (h *Hold) Lowest() Token { return Token(h.inner.Lowest()) }

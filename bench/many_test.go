@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay"
 	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/transport"
@@ -91,7 +92,7 @@ func acquire(b *testing.B, n *node.Node, locks, callers int, prefix string, leav
 	for range callers {
 		all.Go(func() {
 			for i := next.Add(1) - 1; i < int64(locks); i = next.Add(1) - 1 {
-				h, err := n.Acquire(b.Context(), fmt.Sprint(prefix, i), node.About{})
+				h, err := n.Acquire(b.Context(), fmt.Sprint(prefix, i), locker.Request{})
 				if err != nil {
 					b.Error(err)
 					return

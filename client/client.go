@@ -23,9 +23,9 @@
 // broken. All its holds end with it.
 //
 // The context of a hold ends before that. A program that is paused cannot notice, but
-// the resource can, by the token. If a connection breaks and is restored within the
-// TTL, the program keeps its holds and its places in the queue. When the peer restarts,
-// its sessions and their holds end.
+// the resource can, by the token. If a connection breaks and is restored before a lease
+// ends, the program keeps that hold. It keeps its places in the queue, too, unless its turn
+// comes and goes meanwhile. When the peer restarts, its sessions and their holds end.
 package client
 
 import (
@@ -41,6 +41,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/local"
@@ -71,9 +72,9 @@ type Config struct {
 	// certificate for. At a Unix socket, TLS is not used.
 	TLS conch.TLS
 	// TTL is how long the peer keeps this program's holds and requests without hearing
-	// from it. If the program is paused, others may have to wait this long. The default
-	// is 15 s, the minimum 1 s, the maximum 1 h. The client contacts the peer three
-	// times per TTL.
+	// from it. If the program is paused, others wait this long or for the TTL of the peers,
+	// whichever is shorter. The default is 15 s, the minimum 1 s, the maximum 1 h. The client
+	// contacts the peer three times per TTL.
 	//
 	// A hold also ends if the peer itself cannot renew its lease, even if the session
 	// goes on. If this program dies, others may wait less; see Alone.
@@ -113,7 +114,14 @@ type Client struct {
 	closing sync.Once
 }
 
-var _ locker.Locker = (*Client)(nil)
+// locks makes the mutexes of a client. Package conch implements it.
+type locks interface {
+	Mutex(name string) *conch.Mutex
+	RWMutex(name string) *conch.RWMutex
+	Semaphore(name string, n int) *conch.Semaphore
+}
+
+func (c *Client) locks() locks { return env.Locks(c).(locks) }
 
 // New returns a client without contacting the peer, which need not be running yet. The
 // client contacts it when a method needs it. The first call of Lock opens a session,
@@ -159,7 +167,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 }
 
 // Mutex returns the lock with the given name. See conch.Peer.Mutex.
-func (c *Client) Mutex(name string) *conch.Mutex { return (*conch.Mutex)(locker.NewMutex(c, name)) }
+func (c *Client) Mutex(name string) *conch.Mutex { return c.locks().Mutex(name) }
 
 // Lead makes the caller a candidate for the lead, and calls f when it leads. See
 // conch.Peer.Lead.
@@ -225,7 +233,7 @@ func (c *Client) live(ctx context.Context) (*session, error) {
 
 // open opens a session.
 func (c *Client) open(ctx context.Context) (*session, error) {
-	r := &conchv1.OpenRequest{Label: c.cfg.Label, Process: local.Process(), Alone: c.cfg.Alone}
+	r := &conchv1.OpenRequest{Label: c.cfg.Label, Process: local.Process(), Alone: c.cfg.Alone, Punctual: true}
 	if c.cfg.TTL != 0 {
 		r.Ttl = durationpb.New(c.cfg.TTL)
 	}
@@ -267,13 +275,13 @@ func (c *Client) start(f func()) {
 // Acquire implements Mutex.Lock. It retries when connections break or sessions end.
 //
 // Deprecated: Use Client.Mutex.
-func (c *Client) Acquire(ctx context.Context, lock string, o locker.Options) (locker.Hold, error) {
+func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (locker.Hold, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
 	ctx, cancel := c.during(ctx)
 	defer cancel()
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+	for retry := newBackoff(); ; {
 		h, err := c.attempt(ctx, lock, o)
 		switch {
 		case err == nil:
@@ -288,7 +296,7 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Options) (lo
 		case !temporary(err):
 			return nil, c.explainShare(lock, err)
 		}
-		if !sleep(ctx, pause) {
+		if !retry.Wait(ctx) {
 			return nil, cause(ctx, c.wire.Explain(err))
 		}
 	}
@@ -318,10 +326,10 @@ func limited(ctx context.Context) bool {
 // Deprecated: Use Client.Look.
 func (c *Client) Busy(context.Context, string) (bool, error) { return false, nil }
 
-const (
-	retryMin = 20 * time.Millisecond
-	retryMax = time.Second
-)
+// newBackoff returns the pauses between attempts to reach the peer.
+func newBackoff() backoff.Backoff {
+	return backoff.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
+}
 
 // cause says why a call gave up, and what stood in its way, if anything.
 func cause(ctx context.Context, err error) error {
@@ -333,7 +341,7 @@ func cause(ctx context.Context, err error) error {
 }
 
 // attempt wants a lock in the present session.
-func (c *Client) attempt(ctx context.Context, lock string, o locker.Options) (*hold, error) {
+func (c *Client) attempt(ctx context.Context, lock string, o locker.Request) (*hold, error) {
 	s, err := c.live(ctx)
 	if err != nil {
 		return nil, err
@@ -341,19 +349,15 @@ func (c *Client) attempt(ctx context.Context, lock string, o locker.Options) (*h
 	w := &conchv1.AcquireRequest{Session: s.id, RequestId: s.wish(), Lock: lock, Try: o.Try, Label: o.Label, Trace: o.Trace, Share: shareOf(o.Share)}
 	defer o.Progress.Report(func(ctx context.Context) { c.progress(ctx, w, o.Progress) })()
 	again := false // the peer may have heard of it before
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+	for retry := newBackoff(); ; {
 		w.AskedNs = int64(c.clock())
 		answer, err := c.calls.Acquire(ctx, w)
 		if err == nil {
-			h, err := s.take(ctx, w.RequestId, again, answer.GetLease())
-			if err == nil {
-				h.shares.Store(!o.Share.Whole())
-			}
-			return h, err
+			return s.take(ctx, w.RequestId, again, o.Share, answer.GetLease())
 		}
 		s.notice(err)
 		again = again || !local.Unsent(err)
-		if !temporary(err) || s.ctx.Err() != nil || !sleep(ctx, pause) { // else the same wish, in its place
+		if !temporary(err) || s.ctx.Err() != nil || !retry.Wait(ctx) { // else the same wish, in its place
 			if again {
 				s.giveUp(w.RequestId)
 			}
@@ -364,29 +368,19 @@ func (c *Client) attempt(ctx context.Context, lock string, o locker.Options) (*h
 
 // progress tells what a wish waits for, as long as the peer says so.
 func (c *Client) progress(ctx context.Context, w *conchv1.AcquireRequest, tell locker.Progress) {
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+	for retry := newBackoff(); ; {
 		stream, err := c.views.Watch(ctx, &conchv1.WatchViewRequest{Lock: w.Lock, Session: w.Session, RequestId: w.RequestId})
 		for err == nil {
 			var answer *conchv1.WatchViewResponse
 			if answer, err = stream.Receive(); err == nil {
-				pause = retryMin
+				retry.Reset()
 				v := viewcodec.Decode(answer.GetView())
 				tell(int(answer.GetPlace()), v.Lock(w.Lock))
 			}
 		}
-		if !temporary(err) || !sleep(ctx, pause) {
+		if !temporary(err) || !retry.Wait(ctx) {
 			return
 		}
-	}
-}
-
-// sleep waits, and says whether ctx let it.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,33 +11,29 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lease"
+	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
-	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
 // hold is one lock that is held. It implements locker.Hold.
 type hold struct {
+	lease.Lease
 	s     *session
-	wish  string // its id
-	again bool   // the wish was asked for more than once: a call about it may come late
+	wish  string // It is the id of the request.
+	again bool   // The request was sent more than once, so a copy may arrive late.
 	lock  string
 	token algo.Token
-	low   algo.Token   // of those inside; 0 if that is token
-	since algo.Instant // when it was told
+	low   algo.Token // It is the result of Lowest, or 0 if that is token.
+	since algo.Instant
 
-	shares atomic.Bool // it leaves room for others
+	sequence atomic.Uint64 // It numbers the calls that change the note or the share.
+	heard    atomic.Int64  // It is the instant at which the peer last reported the lease.
+	term     atomic.Int64  // It is the longest duration that was ever left of the lease.
 
-	// Guarded by s.mu.
-	ctx      context.Context // nil until somebody asks for it
-	end      context.CancelCauseFunc
-	deadline algo.Instant
-	term     algo.Duration // the most that was ever left
-	due      algo.Instant  // when to ask for more
-	why      error         // why it has ended; nil while it lasts
-	asked    chan struct{} // closed when by is set; nil until somebody asks for it
-	by       string        // who has asked it to give way, last
-	reason   string
-	changing chan struct{} // see turn; nil until somebody asks for it
+	// The session's mutex protects the rest.
+	share algo.Share
+	due   algo.Instant // The next keep-alive is due then.
 }
 
 // errSession says that a session has ended.
@@ -46,37 +43,60 @@ var errSession = errors.New("the session with the peer has ended")
 // processes on one machine are one, but nothing is the same everywhere.
 func slack(d algo.Duration) algo.Duration { return d / 500 }
 
-// margin is the time before the end of a lease in which its holder is to stop.
-func margin(ttl time.Duration) time.Duration { return min(ttl/16, 100*time.Millisecond) }
-
-// take takes over a lease that was granted to a wish.
-func (s *session) take(ctx context.Context, wish string, again bool, l *conchv1.Lease) (*hold, error) {
-	h := &hold{s: s, wish: wish, again: again, lock: l.GetLock(), token: algo.Token(l.GetToken()), low: algo.Token(l.GetLowest()), since: s.c.clock()}
-	s.mu.Lock()
-	if s.ended {
-		s.mu.Unlock()
-		return nil, errSession
+// take makes a hold of the lease that a request was granted.
+func (s *session) take(ctx context.Context, wish string, again bool, share algo.Share, l *conchv1.Lease) (*hold, error) {
+	h := &hold{
+		s: s, wish: wish, again: again, share: share, since: s.c.clock(),
+		lock: l.GetLock(), token: algo.Token(l.GetToken()), low: algo.Token(l.GetLowest()),
 	}
-	s.holds[h] = true
-	h.extend(l, h.since)
-	soon := h.due < s.wakes
-	long := h.since.Sub(algo.Instant(l.GetAskedNs())) > 10*h.term
-	s.mu.Unlock()
-	if soon {
-		s.hurry()
+	s.guard.Init(&h.Lease, h, nil)
+	deadline := until(l)
+	if waited := h.since.Sub(algo.Instant(l.GetAskedNs())); waited > 10*deadline.Sub(h.since) {
+		// After a long wait the slack takes much of the lease, so ask for a fresh one.
+		answer, _ := s.ping(ctx)
+		if fresh := leasesOf(answer)[h.id()]; fresh != nil {
+			deadline = max(deadline, until(fresh))
+		}
 	}
-	if long { // and what counts from the beginning of the wait is inexact
-		s.refresh(ctx)
-	}
-	switch err := h.cause(); {
-	case ctx.Err() != nil:
-		h.drop(false)
-		return nil, context.Cause(ctx)
-	case err != nil:
-		h.drop(false) // nobody has seen it
-		return nil, errSession
+	if ctx.Err() != nil || !s.add(h, deadline) {
+		s.giveUp(wish)
+		return nil, cmp.Or(context.Cause(ctx), errSession)
 	}
 	return h, nil
+}
+
+// add starts the lease of a new hold. It returns false if that or the session is already over.
+func (s *session) add(h *hold, deadline algo.Instant) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h.extend(deadline, s.c.clock())
+	if s.ended || h.Cause() != nil {
+		h.Drop(errSession)
+		return false
+	}
+	s.holds[h] = true
+	if h.due < s.wakes {
+		s.hurry()
+	}
+	s.listenSoon()
+	return true
+}
+
+// holdID is how the peer names a hold.
+type holdID struct {
+	lock  string
+	token algo.Token
+}
+
+func (h *hold) id() holdID { return holdID{h.lock, h.token} }
+
+// leasesOf indexes the leases in an answer, which may be nil.
+func leasesOf(answer *conchv1.KeepAliveResponse) map[holdID]*conchv1.Lease {
+	leases := make(map[holdID]*conchv1.Lease, len(answer.GetLeases()))
+	for _, l := range answer.GetLeases() {
+		leases[holdID{l.GetLock(), algo.Token(l.GetToken())}] = l
+	}
+	return leases
 }
 
 // until is when a lease ends, by this program's clock.
@@ -85,70 +105,24 @@ func until(l *conchv1.Lease) algo.Instant {
 	return algo.Instant(l.GetAskedNs()).Add(length - slack(length))
 }
 
-// extend lets it last for as long as a lease says. s.mu is held.
-func (h *hold) extend(l *conchv1.Lease, now algo.Instant) {
-	h.deadline = max(h.deadline, until(l))
-	left := h.deadline.Sub(now)
-	h.term = max(h.term, left)
-	h.due = now.Add(left / 3)
+// extend moves the deadline, unless the hold has ended. The caller holds s.mu.
+func (h *hold) extend(deadline, now algo.Instant) {
+	left := deadline.Sub(now)
+	term := max(algo.Duration(h.term.Load()), left)
+	if h.Extend(deadline, lease.Margin(min(algo.Duration(h.s.ttl), term)), now) {
+		h.term.Store(int64(term))
+		h.heard.Store(int64(now))
+		h.due = now.Add(left / 3)
+	}
 }
 
 // Token implements locker.Hold.
 func (h *hold) Token() algo.Token { return h.token }
 
-// Deadline implements locker.Hold.
-func (h *hold) Deadline() time.Time {
-	at, now := time.Now(), h.s.c.clock()
-	h.s.mu.Lock()
-	defer h.s.mu.Unlock()
-	return at.Add(time.Duration(h.deadline.Sub(now)))
-}
-
-// Context implements locker.Hold.
-func (h *hold) Context() context.Context {
-	h.s.mu.Lock()
-	defer h.s.mu.Unlock()
-	h.look(h.s.c.clock())
-	if h.ctx == nil {
-		h.ctx, h.end = context.WithCancelCause(context.Background())
-		if h.why != nil {
-			h.end(h.why)
-		}
-	}
-	return h.ctx
-}
-
-// listenAfter is how long a hold lasts before its session listens for news of it: most do
-// not, and cost no call.
-const listenAfter = algo.Duration(50 * time.Millisecond)
-
-// look ends the hold a margin before its lease does, and its wish when the lease has ended:
-// so long its holder may take to stop. It sees to it that it is called again. s.mu is held.
-func (h *hold) look(now algo.Instant) {
-	s := h.s
-	if !s.holds[h] {
-		return // it was given back
-	}
-	left := time.Duration(h.deadline.Sub(now))
-	if h.why == nil {
-		left -= margin(min(s.ttl, time.Duration(h.term)))
-	}
-	switch {
-	case left > 0:
-	case h.why == nil:
-		h.finish(fmt.Errorf("%w: its lease ends, and %s", conch.ErrLost, notRenewed(now.Sub(s.shown), h.term)))
-		left = time.Duration(h.deadline.Sub(now))
-	default:
-		delete(s.holds, h)
-		s.tellLater(h.wish, true)
-		return
-	}
-	if young := listenAfter - now.Sub(h.since); young > 0 {
-		left = min(left, time.Duration(young))
-	} else {
-		s.listen()
-	}
-	s.arm(now, left)
+// NotRenewed implements lease.Hold.
+func (h *hold) NotRenewed(now algo.Instant) error {
+	silent := now.Sub(algo.Instant(h.heard.Load()))
+	return fmt.Errorf("%w: its lease ends, and %s", conch.ErrLost, notRenewed(silent, algo.Duration(h.term.Load())))
 }
 
 // notRenewed says why a lease of a term was not renewed, by how long ago the peer was asked
@@ -161,93 +135,72 @@ func notRenewed(silent, term algo.Duration) string {
 	return "the peer on this machine cannot renew it: conch peers shows which others it cannot reach"
 }
 
-// finish ends it for its caller. Only the first cause counts. s.mu is held.
-func (h *hold) finish(why error) {
-	if h.why == nil {
-		h.why = why
-		if h.end != nil {
-			h.end(why)
-		}
-	}
-}
+// errLostThere is the cause of a hold that the peer has ended without giving a reason.
+var errLostThere = fmt.Errorf("%w: the peer has lost it", conch.ErrLost)
 
-// cause returns why it has ended; nil if it has not.
-func (h *hold) cause() error {
-	h.s.mu.Lock()
-	defer h.s.mu.Unlock()
-	h.look(h.s.c.clock())
-	return h.why
-}
-
-// lost takes note of why the peer says that a hold has ended. s.mu is held.
-func (h *hold) lost(ended []*conchv1.Ended) error {
+// lose ends a hold that the peer no longer lists, with the reason that the peer gives.
+func (h *hold) lose(ended []*conchv1.Ended) {
 	for _, e := range ended {
 		if algo.Token(e.GetToken()) == h.token && e.GetLock() == h.lock {
-			h.ask(e.GetAskedBy(), e.GetAskedReason())
-			return fmt.Errorf("%w%s", conch.ErrLost, strings.TrimPrefix(e.GetReason(), conch.ErrLost.Error()))
+			cause := fmt.Errorf("%w%s", conch.ErrLost, strings.TrimPrefix(e.GetReason(), conch.ErrLost.Error()))
+			h.report(e.GetAskedBy(), e.GetAskedReason(), cause)
+			return
 		}
 	}
-	return fmt.Errorf("%w: the peer has lost it", conch.ErrLost)
+	h.End(errLostThere)
 }
 
-// drop gives it back to the peer, and returns true if the peer says that it had lost it.
-func (h *hold) drop(lost bool) (there bool) {
-	s := h.s
-	ctx, cancel := context.WithTimeout(s.c.ctx, tellTime)
-	defer cancel()
-	answer, err := s.c.calls.Release(ctx, &conchv1.ReleaseRequest{Session: s.id, Lock: h.lock, Token: uint64(h.token), Lost: lost})
-	s.notice(err)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.holds, h)
-	if err != nil || h.again {
-		s.tellLater(h.wish, lost)
+// report passes on who has asked for the lock and why the hold has ended, if either happened.
+func (h *hold) report(by, reason string, cause error) {
+	if by != "" || reason != "" {
+		h.Ask(by, reason, cause)
+	} else if cause != nil {
+		h.End(cause)
 	}
-	return answer.GetLost()
 }
 
-// tellTime is how long a caller waits until the peer has heard.
-const tellTime = 250 * time.Millisecond
-
-// hasty is how soon after another one a hold is given back without waiting for the peer to say
-// that it has heard. The program has many to give back, and the peer hears of them in order.
-const hasty = algo.Duration(10 * time.Millisecond)
-
-// tell gives the hold back without waiting for the peer. It returns false if that cannot be done.
-func (h *hold) tell() bool {
-	s := h.s
-	r := &conchv1.ReleaseRequest{Session: s.id, Lock: h.lock, Token: uint64(h.token), NoAnswer: true}
-	if !s.c.wire.Tell(conchv1connect.LocksReleaseProcedure, r, func() { s.unheard(h.wish) }) {
-		return false
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.holds, h)
-	return true
-}
-
-// Release implements locker.Hold. If the peer does not answer, or does not know the session
-// any more, the hold has lasted until now all the same, if its lease has: nobody else gets in
-// before that has ended.
+// Release implements locker.Hold. If the peer does not answer, or no longer knows the
+// session, the hold has still lasted as long as its lease: nobody else enters before that ends.
 func (h *hold) Release() error {
 	s := h.s
 	s.mu.Lock()
-	now := h.s.c.clock()
-	h.look(now)
-	before, held := h.why, s.holds[h]
-	h.finish(context.Canceled)
-	soon := now.Sub(s.freed) < hasty
-	s.freed = now
+	s.expire()
+	earlier, held := h.Drop(context.Canceled), s.holds[h]
+	delete(s.holds, h)
 	s.mu.Unlock()
-	if !held || errors.Is(before, context.Canceled) {
-		return before
+	// A lost hold is given back, too, because others and a stopping peer wait for it.
+	if held && h.giveBack(earlier != nil) {
+		return cmp.Or(earlier, errLostThere)
 	}
-	if soon && before == nil && !h.again && h.tell() {
-		return nil
+	return earlier
+}
+
+const (
+	// tellTime is the least time that the peer gets to confirm the end of a request.
+	tellTime = 250 * time.Millisecond
+	// releaseAttempts gets a Release past a broken connection, without waiting for a dead peer.
+	releaseAttempts = 3
+)
+
+// giveBack tells the peer that the hold is over, and waits for the answer while the lease
+// lasts. It reports whether the hold had been lost at the peer.
+func (h *hold) giveBack(lost bool) bool {
+	s := h.s
+	ctx, cancel := context.WithTimeout(s.c.ctx, max(time.Duration(h.Until().Sub(s.c.clock())), tellTime))
+	defer cancel()
+	var answer *conchv1.ReleaseResponse
+	for i := 0; i < releaseAttempts && ctx.Err() == nil; i++ {
+		var err error
+		answer, err = s.c.calls.Release(ctx, &conchv1.ReleaseRequest{Session: s.id, Lock: h.lock, Token: uint64(h.token), Lost: lost})
+		s.notice(err)
+		if code, _ := local.Answer(err); err == nil || code != 0 || local.Unsent(err) {
+			break
+		}
 	}
-	lost := h.drop(before != nil) // also if it is lost: then others get in the sooner
-	if lost && before == nil {
-		return fmt.Errorf("%w: the peer has lost it", conch.ErrLost)
+	if answer == nil || h.again { // An older peer takes a late Acquire for a new request.
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.tellLater(h.wish, lost)
 	}
-	return before
+	return answer.GetLost()
 }

@@ -58,9 +58,8 @@ func TestUnlockIsTold(t *testing.T) {
 	enters(t, theirs, "x")
 }
 
-// The same holds for an Unlock that does not wait for the peer, since another one came just
-// before.
-func TestHastyUnlockIsTold(t *testing.T) {
+// The same holds for an Unlock whose connection breaks under it.
+func TestBrokenUnlockIsTold(t *testing.T) {
 	t.Parallel()
 	_, addrs := peersOf(t, 1, time.Hour)
 	p, through := newProxy(t, addrs[0])

@@ -29,24 +29,16 @@ func (h *hold) Recall(ctx context.Context) (m *memo.Memo, err error) {
 
 // Remember implements locker.Hold.
 func (h *hold) Remember(ctx context.Context, change func(*memo.Memo) error) error {
-	return memo.Access{Recall: h.Recall, Keep: h.keep, Turn: h.turn()}.Change(ctx, change)
+	return memo.Access{Recall: h.Recall, Keep: h.keep, Turn: h.Turn()}.Change(ctx, change)
 }
 
 func (h *hold) keep(ctx context.Context, m *memo.Memo) error {
 	return h.call(ctx, func(ctx context.Context) error {
-		_, err := h.s.c.calls.Remember(ctx, &conchv1.RememberRequest{Session: h.s.id, Lock: h.lock, Token: uint64(h.token), Memo: m.Message(), Wait: waits(ctx)})
+		_, err := h.s.c.calls.Remember(ctx, &conchv1.RememberRequest{
+			Session: h.s.id, Lock: h.lock, Token: uint64(h.token), Memo: m.Message(), Wait: waits(ctx), Sequence: h.sequence.Add(1),
+		})
 		return err
 	})
-}
-
-// turn returns what has room for the caller that changes the memo.
-func (h *hold) turn() chan struct{} {
-	h.s.mu.Lock()
-	defer h.s.mu.Unlock()
-	if h.changing == nil {
-		h.changing = make(chan struct{}, 1)
-	}
-	return h.changing
 }
 
 // waits returns how long the peer may take: a little less than ctx allows, so that it can say
@@ -62,26 +54,32 @@ func waits(ctx context.Context) *durationpb.Duration {
 func (h *hold) call(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(h.Context(), func() { cancel(context.Cause(h.Context())) })()
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+	defer h.Tie(cancel)()
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	for retry := newBackoff(); ; {
 		err := do(ctx)
 		if err == nil {
 			return nil
 		}
 		h.s.notice(err)
 		switch code, text := local.Answer(err); {
-		case h.cause() != nil:
-			return h.cause()
+		case h.Err() != nil:
+			return h.Err()
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case code == connect.CodeDeadlineExceeded:
 			return fmt.Errorf("%w%s", context.DeadlineExceeded, strings.TrimPrefix(text, context.DeadlineExceeded.Error()))
 		case code == connect.CodeFailedPrecondition:
-			return fmt.Errorf("%w: %s", conch.ErrLost, text)
+			_ = h.s.refresh(ctx) // If it succeeds, the hold also learns who has ended it.
+			h.End(fmt.Errorf("%w: %s", conch.ErrLost, text))
+			return h.Err()
+		case code == connect.CodeAborted: // A later call has overtaken it, so it needs a new number.
 		case !temporary(err):
 			return h.s.c.wire.Explain(err)
 		}
-		if !sleep(ctx, pause) {
+		if !retry.Wait(ctx) {
 			return cause(ctx, h.s.c.wire.Explain(err))
 		}
 	}

@@ -1,26 +1,48 @@
 package client
 
 import (
+	"time"
+
 	"connectrpc.com/connect/v2"
 
+	"github.com/conchlock/conch/algo"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
-// listen begins to hear of news of the session's holds. s.mu is held.
-func (s *session) listen() {
-	if !s.listening {
+// listenAfter is how long a hold lasts before its session listens for news. Most holds are
+// shorter, and cost no such call.
+const listenAfter = 50 * time.Millisecond
+
+// listenSoon makes the session listen once a hold is old enough. The caller holds s.mu.
+func (s *session) listenSoon() {
+	if !s.listening && !s.ended && len(s.holds) > 0 {
 		s.listening = true
-		s.c.start(s.hear)
+		time.AfterFunc(listenAfter, s.listen)
 	}
+}
+
+// listen starts listening if a hold is old enough, and otherwise tries again later.
+func (s *session) listen() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.c.clock()
+	for h := range s.holds {
+		if now.Sub(h.since) >= algo.Duration(listenAfter) {
+			s.c.start(s.hear)
+			return
+		}
+	}
+	s.listening = false
+	s.listenSoon()
 }
 
 // hear shows a sign of life whenever there is news: the answer has it.
 func (s *session) hear() {
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+	for retry := newBackoff(); ; {
 		stream, err := s.c.calls.Watch(s.ctx, &conchv1.WatchSessionRequest{Session: s.id})
 		for err == nil {
 			if _, err = stream.Receive(); err == nil {
-				pause = retryMin
+				retry.Reset()
 				s.refresh(s.ctx) // if it fails, keepAlive goes on
 			}
 		}
@@ -28,39 +50,8 @@ func (s *session) hear() {
 			return // an older peer; the signs of life bring the news, too
 		}
 		s.refresh(s.ctx) // it may be about to end
-		if !sleep(s.ctx, pause) {
+		if !retry.Wait(s.ctx) {
 			return
 		}
 	}
-}
-
-// ask tells the holder that somebody has asked it to give way. s.mu is held.
-func (h *hold) ask(by, reason string) {
-	if by == "" && reason == "" {
-		return
-	}
-	if h.asked != nil && h.by == "" && h.reason == "" {
-		close(h.asked)
-	}
-	h.by, h.reason = by, reason
-}
-
-// Asked implements locker.Hold.
-func (h *hold) Asked() <-chan struct{} {
-	h.s.mu.Lock()
-	defer h.s.mu.Unlock()
-	if h.asked == nil {
-		h.asked = make(chan struct{})
-		if h.by != "" || h.reason != "" {
-			close(h.asked)
-		}
-	}
-	return h.asked
-}
-
-// AskedBy implements locker.Hold.
-func (h *hold) AskedBy() (by, reason string) {
-	h.s.mu.Lock()
-	defer h.s.mu.Unlock()
-	return h.by, h.reason
 }

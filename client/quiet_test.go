@@ -13,7 +13,10 @@ import (
 func TestLostHoldIsQuiet(t *testing.T) {
 	t.Parallel()
 	s := newSession(&Client{ctx: t.Context(), clock: clock.Now}, "s", time.Minute)
-	s.holds[&hold{s: s, due: clock.Now(), why: conch.ErrLost}] = true
+	h := &hold{s: s, due: clock.Now()}
+	s.guard.Init(&h.Lease, h, nil)
+	h.End(conch.ErrLost)
+	s.holds[h] = true
 	if next := s.next(); next < s.ttl/4 {
 		t.Errorf("the next sign of life is due in %v, and the session lasts for %v", next, s.ttl)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/lease"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -27,12 +28,13 @@ import (
 // of life has told it, or the session has ended. The call for that is Cancel: it is the last
 // word on a wish, whatever the peer knows of it by then, and whatever comes late.
 type session struct {
-	c    *Client
-	id   string
-	ttl  time.Duration
-	ctx  context.Context // ends with it, or with the client
-	stop context.CancelFunc
-	news chan struct{} // tells keepAlive that a sign of life may be due earlier
+	c     *Client
+	id    string
+	ttl   time.Duration
+	ctx   context.Context // ends with it, or with the client
+	stop  context.CancelFunc
+	news  chan struct{} // tells keepAlive that a sign of life may be due earlier
+	guard *lease.Guard
 
 	mu        sync.Mutex
 	lastWish  uint64          // the id of the latest wish
@@ -41,43 +43,27 @@ type session struct {
 	shown     algo.Instant    // when the last sign of life was sent that was answered
 	retry     algo.Instant    // none is sent before
 	wakes     algo.Instant    // when the next is due
-	alarm     *time.Timer     // calls look
-	armed     algo.Instant    // by when it does, or earlier; Never if it is not set
-	freed     algo.Instant    // when a hold was given back, last
 	ended     bool
-	listening bool // for news of its holds
+	listening bool // It listens for news of its holds, or a timer will decide whether to.
 }
 
 func newSession(c *Client, id string, ttl time.Duration) *session {
 	s := &session{
 		c: c, id: id, ttl: ttl, news: make(chan struct{}, 1),
-		holds: make(map[*hold]bool), over: make(map[string]bool), shown: c.clock(), armed: algo.Never,
+		holds: make(map[*hold]bool), over: make(map[string]bool), shown: c.clock(),
 	}
 	s.ctx, s.stop = context.WithCancel(c.ctx)
-	s.alarm = time.AfterFunc(time.Hour, s.look)
-	s.alarm.Stop()
+	s.guard = lease.NewGuard(c.clock, s.news)
 	return s
 }
 
-// look looks after all holds: one timer for all costs less than one for each, since a hold
-// that is young seldom sets it.
-func (s *session) look() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.armed = algo.Never
-	now := s.c.clock()
-	for h := range s.holds {
-		h.look(now)
-	}
-}
-
-// arm has look called when so much time has passed, or a second: timers stand still while the
-// machine sleeps, and the clock does not. s.mu is held.
-func (s *session) arm(now algo.Instant, left time.Duration) {
-	left = min(left, time.Second)
-	if at := now.Add(algo.Duration(left)); at < s.armed {
-		s.armed = at
-		s.alarm.Reset(max(clock.Timer(left), tick))
+// expire gives back the holds whose deadlines have passed. The caller holds s.mu.
+func (s *session) expire() {
+	for _, expired := range s.guard.Expired(s.c.clock()) {
+		if h := expired.(*hold); s.holds[h] {
+			delete(s.holds, h)
+			s.tellLater(h.wish, true)
+		}
 	}
 }
 
@@ -102,7 +88,7 @@ const (
 func (s *session) keepAlive() {
 	timer := time.NewTimer(clock.Timer(s.next()))
 	defer timer.Stop()
-	pause := retryMin // before the next attempt, while nobody answers
+	retry := newBackoff()
 	for {
 		select {
 		case <-timer.C:
@@ -112,12 +98,11 @@ func (s *session) keepAlive() {
 		}
 		if s.next() < tick {
 			if err := s.refresh(s.c.ctx); err == nil {
-				pause = retryMin
+				retry.Reset()
 			} else {
 				s.mu.Lock()
-				s.retry = s.c.clock().Add(algo.Duration(pause))
+				s.retry = s.c.clock().Add(algo.Duration(retry.Next()))
 				s.mu.Unlock()
-				pause = min(2*pause, retryMax)
 			}
 		}
 		timer.Reset(max(clock.Timer(s.next()), tick))
@@ -129,9 +114,10 @@ func (s *session) keepAlive() {
 func (s *session) next() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.expire()
 	s.wakes = s.shown.Add(algo.Duration(s.ttl / 3))
 	for h := range s.holds {
-		if h.why == nil {
+		if h.Cause() == nil {
 			s.wakes = min(s.wakes, h.due)
 		}
 	}
@@ -156,6 +142,7 @@ func (s *session) refresh(ctx context.Context) error {
 	defer cancel()
 	s.mu.Lock()
 	over := maps.Clone(s.over)
+	holds := maps.Clone(s.holds) // The answer may not know of later ones.
 	s.mu.Unlock()
 	for id, lost := range over {
 		if err := s.cancel(ctx, id, lost); err != nil {
@@ -163,34 +150,33 @@ func (s *session) refresh(ctx context.Context) error {
 		}
 	}
 	asked := s.c.clock()
-	answer, err := s.c.calls.KeepAlive(ctx, &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(asked)})
+	answer, err := s.ping(ctx)
 	if err != nil {
-		s.notice(err)
 		return err
 	}
-	type held struct {
-		lock  string
-		token algo.Token
-	}
-	leases := make(map[held]*conchv1.Lease, len(answer.GetLeases()))
-	for _, l := range answer.GetLeases() {
-		leases[held{l.GetLock(), algo.Token(l.GetToken())}] = l
-	}
+	leases := leasesOf(answer)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.shown = max(s.shown, asked)
 	now := s.c.clock()
-	for h := range s.holds {
-		switch l := leases[held{h.lock, h.token}]; {
-		case h.why != nil: // what is lost stays lost
-		case l != nil:
-			h.extend(l, now)
-			h.ask(l.GetAskedBy(), l.GetAskedReason())
-		case h.since < asked: // else the peer may have answered before it was granted
-			h.finish(h.lost(answer.GetEnded()))
+	for h := range holds {
+		if l := leases[h.id()]; l != nil {
+			h.extend(max(h.Until(), until(l)), now)
+			h.report(l.GetAskedBy(), l.GetAskedReason(), nil)
+		} else {
+			h.lose(answer.GetEnded())
 		}
 	}
 	return nil
+}
+
+// ping makes one call of KeepAlive.
+func (s *session) ping(ctx context.Context) (*conchv1.KeepAliveResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.ttl/3)
+	defer cancel()
+	answer, err := s.c.calls.KeepAlive(ctx, &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(s.c.clock())})
+	s.notice(err)
+	return answer, err
 }
 
 // cancel tells the peer that a wish is over.
@@ -213,13 +199,6 @@ func (s *session) tellLater(id string, lost bool) {
 		s.over[id] = lost
 		s.hurry()
 	}
-}
-
-// unheard tells the peer again that a wish is over.
-func (s *session) unheard(id string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.tellLater(id, false)
 }
 
 // giveUp tells the peer at once that a wish is over.
@@ -260,8 +239,7 @@ func (s *session) lose(why error) {
 	s.ended = true
 	s.stop()
 	for h := range s.holds {
-		h.finish(why)
+		h.End(why)
 	}
-	s.holds, s.over = nil, nil
-	s.alarm.Stop()
+	s.over = nil
 }

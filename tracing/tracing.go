@@ -143,6 +143,11 @@ func end(span trace.Span, outcome string, err error) {
 // carries the span. The status of the spans is about the lock only. They do not record
 // the error of f.
 func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, token conch.Token) error, options ...conch.Option) error {
+	return m.DoHold(ctx, func(ctx context.Context, hold *Hold) error { return f(ctx, hold.Token()) }, options...)
+}
+
+// DoHold is like Do, but passes the hold to f. See [conch.Mutex.DoHold].
+func (m *Mutex) DoHold(ctx context.Context, f func(ctx context.Context, hold *Hold) error, options ...conch.Option) error {
 	hold, err := m.Lock(ctx, options...)
 	if err != nil {
 		return err
@@ -153,7 +158,7 @@ func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, token conch.
 			hold.Unlock()
 		}
 	}()
-	err = hold.Run(ctx, func(ctx context.Context) error { return f(ctx, hold.Token()) })
+	err = hold.Run(ctx, func(ctx context.Context) error { return f(ctx, hold) })
 	unlocked = true
 	return errors.Join(err, hold.Unlock())
 }

@@ -21,6 +21,9 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/tracing"
 	"github.com/conchlock/conch/view"
@@ -31,48 +34,45 @@ type scripted struct {
 	tell   func(locker.Progress)
 	err    error
 	busy   bool
-	wished locker.Options // the last wish
+	wished locker.Request // the last wish
 	hold   *scriptedHold  // the last
 }
 
-func (s *scripted) Busy(context.Context, string) (bool, error) { return s.busy, nil }
-
-func (s *scripted) Acquire(_ context.Context, _ string, o locker.Options) (locker.Hold, error) {
+func (s *scripted) Acquire(_ context.Context, _ string, o locker.Request) (locker.Hold, error) {
 	s.wished = o
+	if s.busy {
+		return nil, conch.ErrNotAcquired
+	}
 	if s.tell != nil && o.Progress != nil {
 		s.tell(o.Progress)
 	}
 	if s.err != nil {
 		return nil, s.err
 	}
-	s.hold = &scriptedHold{asked: make(chan struct{})}
-	s.hold.ctx, s.hold.end = context.WithCancelCause(context.Background())
+	s.hold = new(scriptedHold)
+	lease.NewGuard(clock.Now, nil).Init(&s.hold.Lease, nil, nil)
 	return s.hold, nil
 }
 
 // mutex is the lock x, as package client makes one.
-func mutex(from locker.Locker) *conch.Mutex { return (*conch.Mutex)(locker.NewMutex(from, "x")) }
+func mutex(from locker.Source) *conch.Mutex {
+	return env.Locks(from).(interface{ Mutex(string) *conch.Mutex }).Mutex("x")
+}
 
 // scriptedHold has token 100.
 type scriptedHold struct {
-	locker.Memory
-
-	ctx   context.Context
-	end   context.CancelCauseFunc
-	asked chan struct{}
+	lease.Lease
+	unscripted
 }
 
-func (h *scriptedHold) Token() algo.Token            { return 100 }
-func (h *scriptedHold) Lowest() algo.Token           { return h.Token() }
-func (h *scriptedHold) Downgrade(algo.Share) error   { return nil }
-func (h *scriptedHold) Deadline() time.Time          { return time.Time{} }
-func (h *scriptedHold) Context() context.Context     { return h.ctx }
-func (h *scriptedHold) Asked() <-chan struct{}       { return h.asked }
-func (h *scriptedHold) AskedBy() (by, reason string) { return "root@c", "the disk is needed" }
+// unscripted has the methods that tracing does not call.
+type unscripted struct{ locker.Hold }
+
+func (h *scriptedHold) Token() algo.Token          { return 100 }
+func (h *scriptedHold) Lowest() algo.Token         { return h.Token() }
+func (h *scriptedHold) Downgrade(algo.Share) error { return nil }
 func (h *scriptedHold) Release() error {
-	before := context.Cause(h.ctx)
-	h.end(context.Canceled)
-	return before
+	return h.Drop(context.Canceled)
 }
 
 // recorded returns a provider, and what it has recorded.
@@ -191,10 +191,10 @@ func TestEnds(t *testing.T) {
 			t.Fatalf("%d spans have ended, not the wait alone", got)
 		}
 		if tt.asked {
-			close(from.hold.asked)
+			from.hold.Ask("root@c", "the disk is needed", nil)
 		}
 		if tt.cause != nil {
-			from.hold.end(tt.cause)
+			from.hold.End(tt.cause)
 		}
 		if err := hold.Unlock(); !errors.Is(err, tt.cause) {
 			t.Error(err)
@@ -319,7 +319,7 @@ func TestDo(t *testing.T) {
 	bounded, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	err := m.Do(bounded, func(ctx context.Context, _ conch.Token) error {
-		from.hold.end(conch.ErrLost)
+		from.hold.End(conch.ErrLost)
 		<-ctx.Done()
 		if cause := context.Cause(ctx); cause != conch.ErrLost {
 			t.Errorf("its context ends with %v", cause)

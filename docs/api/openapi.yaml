@@ -85,7 +85,7 @@ paths:
     post:
       operationId: Locks.Acquire
       tags: [conch.v1.Locks]
-      description: "Acquire waits for a lock. With the request_id of a wish that is open, or was\ngranted, it is that wish: so it can be called again after a broken connection.\nWhile it is under way the session does not end. NOT_FOUND: the session has\nended. DEADLINE_EXCEEDED: the lock was not to be had in that time; the wish is given up."
+      description: "Acquire waits for a lock. With the request_id of a wish that is open, or was\ngranted, it is that wish: so it can be called again after a broken connection.\nWhile it is under way the session does not end. NOT_FOUND: the session has\nended. DEADLINE_EXCEEDED: the lock was not to be had in that time; the wish is given up.\nUNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,\nand its asked_ns is not new."
       requestBody:
         required: true
         content:
@@ -401,6 +401,9 @@ components:
         alone:
           description: "Nothing that the process does under a lock outlives it, such as a process that it has\nstarted. Then what it holds is given back at once, too."
           type: boolean
+        punctual:
+          description: "The program sends a fresh asked_ns with every Acquire and KeepAlive, calls KeepAlive\neven while it waits, and never uses a hold beyond the last lease that it was told.\nThe peer then gives a hold back when that lease ends, instead of waiting for the end\nof the session. It skips the program in a queue after two missed calls of KeepAlive;\nthat Acquire fails with UNAVAILABLE, and may be repeated."
+          type: boolean
     OpenResponse:
       type: object
       properties:
@@ -554,7 +557,7 @@ components:
           description: "The program had lost the hold before, since its lease was about to end, or had ended:\nso it is counted, and recorded, as a loss."
           type: boolean
         noAnswer:
-          description: "The program does not wait for an answer, and gets none over an upgraded connection, as\npackage client has one."
+          description: "The program does not wait for an answer, and gets none over an upgraded connection.\nOnly older versions of package client set it."
           type: boolean
     ReleaseResponse:
       type: object
@@ -607,6 +610,10 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        sequence:
+          description: "It numbers the calls of SetNote, Remember and Downgrade for one hold, from 1. A call\nthat arrives after one with a higher number fails with ABORTED and has no effect.\nWithout a number, a call that arrives late may undo a later one."
+          type: string
+          format: uint64
     SetNoteResponse:
       type: object
     CompleteRequest:
@@ -650,6 +657,10 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        sequence:
+          description: "See SetNoteRequest."
+          type: string
+          format: uint64
     RememberResponse:
       type: object
     DowngradeRequest:
@@ -665,6 +676,10 @@ components:
         share:
           description: "what to keep; one of any number if absent"
           $ref: "#/components/schemas/Share"
+        sequence:
+          description: "See SetNoteRequest. A call that was refused needs a new number."
+          type: string
+          format: uint64
     DowngradeResponse:
       type: object
     GetPeersRequest:

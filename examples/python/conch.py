@@ -25,7 +25,18 @@ class Conch:
         self.open(None); threading.Thread(target=self.keep_alive, daemon=True).start()
     def open(self, ended):  # a new session, unless another thread has opened one
         with self.opening:
-            if self.session == ended: self.session = self.call("Open", ttl=f"{self.ttl}s", label=self.label, process=process())["session"]
+            if self.session != ended:
+                return
+            fields = {"ttl": f"{self.ttl}s", "label": self.label, "process": process()}
+            self.session = self.call_newer("Open", 5.0, {"punctual": True}, fields)["session"]
+    def call_newer(self, name: str, timeout: float, newer: dict[str, object], fields: dict[str, object]) -> dict[str, object]:
+        """Makes a call, without the newer fields if the peer is too old to know them."""
+        try:
+            return self.call(name, timeout, **newer, **fields)
+        except ConchError as e:
+            if e.code != "invalid_argument":
+                raise
+        return self.call(name, timeout, **fields)
     def call(self, name, timeout=5.0, **fields):  # over a connection of its own
         unix = self.addr.startswith("unix:")
         conn = http.client.HTTPConnection("localhost" if unix else self.addr, timeout=timeout)
@@ -63,7 +74,12 @@ class Conch:
             if wait is not None: wish["wait"] = f"{max(0, until - time.monotonic()):.3f}s"
             try:
                 self.open(ended); session = self.session
-                return Hold(self, self.call("Acquire", None if wait is None else wait + 5, session=session, askedNs=now_ns(), **wish)["lease"], wish["requestId"])
+                hold = Hold(self, self.call("Acquire", None if wait is None else wait + 5, session=session, askedNs=now_ns(), **wish)["lease"], wish["requestId"])
+                if hold.end_ns > now_ns():
+                    return hold
+                with contextlib.suppress(Lost):  # This program was paused during its turn, so it asks again.
+                    hold.release()
+                wish["requestId"] = uuid.uuid4().hex
             except BaseException as e:
                 code = e.code if isinstance(e, ConchError) and not self.closed else "none"
                 if code == "not_found": ended = session; continue  # the peer was started again
@@ -75,6 +91,7 @@ class Conch:
 class Hold:
     def __init__(self, conch, lease, wish):
         self.lowest = int(lease.get("lowest", lease["token"])); self.conch, self.lock, self.token, self.end_ns, self.wish, self.pid = conch, lease["lock"], int(lease["token"]), 0, wish, os.getpid()
+        self.sequence, self.noting = 0, threading.Lock()
         self.renew(lease); conch.holds[lease["lock"], lease["token"]] = self; conch.news.set()
     def renew(self, lease):  # None: the peer does not hold it any more
         self.end_ns = int(lease["askedNs"]) + int(float(lease["length"][:-1]) * 0.998e9) if lease else 0
@@ -84,7 +101,13 @@ class Hold:
         if self.left() == 0: raise Lost(f"lock {self.lock!r} is lost")
     def ask(self, name, wait, **fields): return self.conch.call(name, wait + 5, session=self.conch.session, lock=self.lock, token=str(self.token), wait=f"{wait:.3f}s", **fields)
     def note(self, wait: float = 30) -> bytes: return base64.b64decode(self.ask("Recall", wait)["memo"].get("note", ""))  # that a holder left last; b"" if there is none
-    def set_note(self, note: bytes, wait: float = 30) -> None: self.ask("SetNote", wait, note=base64.b64encode(note).decode())  # for later holders
+    def set_note(self, note: bytes, wait: float = 30) -> None:
+        """Leaves a note for later holders. Its number keeps a late call from undoing a later one."""
+        hold = {"session": self.conch.session, "lock": self.lock, "token": str(self.token)}
+        fields = {**hold, "wait": f"{wait:.3f}s", "note": base64.b64encode(note).decode()}
+        with self.noting:
+            self.sequence += 1
+            self.conch.call_newer("SetNote", wait + 5, {"sequence": self.sequence}, fields)
     def done(self, key: str, wait: float = 30) -> bool: return any(run["key"] == key for run in self.ask("Recall", wait)["memo"].get("runs", []))
     def complete(self, key: str, wait: float = 30) -> None: self.ask("Complete", wait, run={"key": key})  # so that nobody does it again
     def release(self) -> None:  # if lost, too: others get in the sooner

@@ -1,6 +1,10 @@
 package env
 
-import "context"
+import (
+	"context"
+
+	"github.com/conchlock/conch/internal/locker"
+)
 
 // These functions give the rest of the module what packages conch and client do not
 // export. Each is set once, by an init function in hooks.go of its package. Both import
@@ -14,6 +18,11 @@ var (
 	// Crash stops a *conch.Peer without letting it release or save anything. The peer
 	// must still be closed.
 	Crash func(peer any, cause error)
+	// Queue returns the source of a *conch.Peer's locks.
+	Queue func(peer any) locker.Queue
+	// Locks returns a value whose methods Mutex, RWMutex and Semaphore are those of a
+	// *conch.Peer, for the locks of another source.
+	Locks func(from locker.Source) any
 	// NewClient is client.New in a given environment. It takes a client.Config and
 	// returns a *client.Client.
 	NewClient func(cfg any, on Client) (any, error)

@@ -11,36 +11,43 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// Locker gives locks. Its methods are safe for concurrent use.
-type Locker interface {
-	// Acquire waits until the caller holds the lock, whose name has been checked.
-	// When ctx ends first, the error wraps its cause, says for whom it waited if
-	// that is known, and the caller certainly does not hold the lock.
-	Acquire(ctx context.Context, lock string, o Options) (Hold, error)
-	// Busy says that somebody who asks here holds or wants the lock.
-	Busy(ctx context.Context, lock string) (bool, error)
+// Source grants locks. Its methods are safe for concurrent use.
+type Source interface {
+	// Acquire waits until the caller holds the lock, whose name has been checked. If ctx
+	// ends first, the caller does not hold the lock. The error then wraps the cause of ctx,
+	// and names the peers that the call waited for if they are known.
+	Acquire(ctx context.Context, lock string, r Request) (Hold, error)
 }
 
-// Options are what a caller may say of its wish.
-type Options struct {
-	Share algo.Share // how much of the lock it takes; zero for all of it
-	Label string     // shown to people who ask who holds it
-	Trace string     // likewise: the span in which it waits, as in a traceparent header
-	Try   bool       // the caller will not wait for long: a peer elsewhere may say so at once
-	ID    uint64     // tells the caller apart in views, from NewID; 0 if nobody needs to
-	// Lost is set before the hold is released if whom the caller has got it for had lost it
-	// by then, which the peer does not see; nil if that is the caller itself.
-	Lost *atomic.Bool
-	// News is called when the holder has been asked to give way, or has lost the hold. It must
-	// not wait, nor call back. Nil tells nobody.
-	News func()
-	// Progress is told what the caller waits for; nil tells nobody.
-	Progress Progress
-	// Key is that of the run for which the caller wants the lock, empty if it may run
-	// however often. Wrong is what is wrong with it. Both are for conch.Mutex alone.
-	Key   string
-	Wrong error
+// Queue is the Source of a peer in this process. It can queue a request without blocking.
+type Queue interface {
+	Source
+	// Begin returns a hold or an error if the request is decided at once. Otherwise it
+	// returns a function that waits as Acquire does, and that the caller must call.
+	Begin(lock string, r Request) (Hold, func(context.Context) (Hold, error), error)
 }
+
+// Request says how a caller wants a lock.
+type Request struct {
+	// Share is how much of the lock the caller takes. The zero value is all of it.
+	Share algo.Share
+	// Label and Trace describe the caller and its span in views.
+	Label, Trace string
+	// ID identifies the caller in views. It comes from NewID, or is 0.
+	ID uint64
+	// Try makes the source give up after TryFor, or at once if another caller at the same
+	// peer is in the way.
+	Try bool
+	// News, if not nil, is called when the holder is asked for the lock or loses it. It
+	// must not block or call back.
+	News func()
+	// Progress, if not nil, is told what Acquire waits for.
+	Progress Progress
+}
+
+// TryFor is how long a try waits. A peer that keeps a lock does not say so, so a try has
+// to time out. This is many round trips of any network in which locks make sense.
+const TryFor = 500 * time.Millisecond
 
 // Progress is told the caller's place in the queue, 0 if it is not known, and what is known
 // of the lock.
@@ -75,29 +82,4 @@ func (p Progress) Report(watch func(ctx context.Context)) (end func()) {
 		cancel()
 		<-done
 	}
-}
-
-// Hold is a lock that is held, until it ends.
-type Hold interface {
-	Memory
-	Token() algo.Token
-	// Lowest is the lowest token of the holds that may have been inside when this one
-	// entered.
-	Lowest() algo.Token
-	// Downgrade keeps only a share of the lock, and lets others in beside it.
-	Downgrade(share algo.Share) error
-	// Deadline is when the lease ends, as far as it is renewed by now; the zero
-	// time without one.
-	Deadline() time.Time
-	// Context ends when the hold does, with the cause that Release returns; a margin
-	// before its lease can.
-	Context() context.Context
-	// Asked is closed when somebody has asked the holder to give way; AskedBy says
-	// who, last, and why.
-	Asked() <-chan struct{}
-	AskedBy() (by, reason string)
-	// Release gives the lock back. If the hold has ended before, it returns the
-	// cause: context.Canceled for an earlier Release, conch.ErrClosed or
-	// conch.ErrLost.
-	Release() error
 }

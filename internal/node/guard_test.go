@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/transport/memory"
 )
@@ -38,7 +39,7 @@ func TestHangingDisk(t *testing.T) {
 			})
 			entered := make(chan error, 1)
 			go func() {
-				h, err := l.node.Acquire(t.Context(), "z", node.About{})
+				h, err := l.node.Acquire(t.Context(), "z", locker.Request{})
 				if err == nil {
 					err = context.Cause(h.Context())
 				}

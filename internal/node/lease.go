@@ -6,6 +6,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -21,19 +22,10 @@ import (
 // first that it is Lost, it ends with that.
 //
 // One timer serves the process's ticks (Wake), another one all contexts, which so
-// end in time whatever the node is busy with: see guard. Timers may run slower than
+// end in time whatever the node is busy with: see package lease. Timers may run slower than
 // this peer's clock, and stand still while a machine sleeps. So they are set for less than
 // is left, and again when they fire (clock.Timer); whatever comes in looks at the clock
 // first, and both timers' owners look once a second in any case.
-
-// margin is the time by which the context of a hold ends before its lease can.
-// It has to cover a timer that is late and a caller that looks up from its work
-// between two steps. Algorithms renew a lease long before it is so near its end,
-// so a sixteenth costs nothing; and nobody who needs more than a tenth of a second
-// to stop will be content with a little more.
-func margin(ttl algo.Duration) algo.Duration {
-	return min(ttl/16, algo.Duration(100*time.Millisecond))
-}
 
 var (
 	errEnding = fmt.Errorf("%w: its lease ends, and was not renewed in time", ErrLost)
@@ -53,8 +45,8 @@ func (n *Node) readClock() {
 // does this first, so that nobody finds a hold that is lost already. n.mu is held.
 func (n *Node) endExpired() {
 	n.readClock()
-	for _, h := range n.guard.take(n.now) {
-		if n.failure == nil && h.inside() {
+	for _, expired := range n.guard.Expired(n.now) {
+		if h := expired.(*Hold); n.failure == nil && h.inside() {
 			n.leave(h, errEnded, trace.Event{Kind: trace.Lost, Reason: "its lease has ended"})
 		}
 	}
@@ -96,8 +88,8 @@ func (n *Node) wake() {
 // extend lets a hold last longer. One whose context has ended is lost already.
 func (n *Node) extend(o *algo.Output) {
 	h := n.holder(o, "extends")
-	left := n.left(n.guard.deadline(h))
-	if n.guard.watch(h, o.Deadline, n.now) {
+	left := n.left(h.Until())
+	if h.Extend(o.Deadline, lease.Margin(n.cfg.Setup.TTL), n.now) {
 		n.record(trace.Event{Kind: trace.Extend, Lock: o.Lock, Token: h.token, Lease: n.left(o.Deadline), Took: left, Reason: n.reason(o.Why)})
 	}
 }
@@ -116,7 +108,7 @@ func (n *Node) left(deadline algo.Instant) time.Duration {
 func (n *Node) lose(o *algo.Output) {
 	h := n.holder(o, "loses")
 	n.record(trace.Event{Kind: trace.Lost, Lock: o.Lock, Token: h.token, Took: n.at.Sub(h.since), Reason: n.reason(o.Why)})
-	n.guard.finish(h, errEnded)
+	h.Drop(errEnded)
 	delete(n.memos.asking, h)
 	h.vacate()
 	n.vacant = append(n.vacant, h.lock)

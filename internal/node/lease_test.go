@@ -13,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/trace"
 	"github.com/conchlock/conch/internal/transport/memory"
@@ -227,7 +228,7 @@ func TestManyLeases(t *testing.T) {
 			h := l.acquire(fmt.Sprint(i))
 			entered := time.Now()
 			if i%3 == 0 {
-				wg.Go(func() { l.node.Acquire(t.Context(), fmt.Sprint(i), node.About{}) })
+				wg.Go(func() { l.node.Acquire(t.Context(), fmt.Sprint(i), locker.Request{}) })
 			}
 			if i%7 == 0 {
 				if err := h.Release(); err != nil {
@@ -265,7 +266,7 @@ func TestFloor(t *testing.T) {
 		}
 		full := errors.New("disk full")
 		l.disk.breakDown(full)
-		if _, err := l.node.Acquire(t.Context(), "y", node.About{}); !errors.Is(err, full) || !errors.Is(err, node.ErrClosed) {
+		if _, err := l.node.Acquire(t.Context(), "y", locker.Request{}); !errors.Is(err, full) || !errors.Is(err, node.ErrClosed) {
 			t.Errorf("acquire: %v", err)
 		}
 		l.wantKinds("y", trace.Request)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/ricartagrawala"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/trace"
 	"github.com/conchlock/conch/internal/transport/memory"
@@ -145,7 +146,7 @@ func alone(t *testing.T) *leased { return lease(t, memory.NewNetwork(1, "a"), "a
 
 func (l *leased) acquire(lock string) *node.Hold {
 	l.t.Helper()
-	h, err := l.node.Acquire(l.t.Context(), lock, node.About{})
+	h, err := l.node.Acquire(l.t.Context(), lock, locker.Request{})
 	if err != nil {
 		l.t.Fatal(err)
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lease"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -46,11 +48,11 @@ type waiter struct {
 // Acquire waits until this caller is inside the lock. When ctx ends first, the
 // error wraps its cause, says for whom this peer waited, and the caller
 // certainly is not inside.
-func (n *Node) Acquire(ctx context.Context, name string, about About) (*Hold, error) {
+func (n *Node) Acquire(ctx context.Context, name string, r locker.Request) (*Hold, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	h, wait, err := n.Begin(name, about)
+	h, wait, err := n.Begin(name, r)
 	if wait != nil {
 		return wait(ctx)
 	}
@@ -59,27 +61,33 @@ func (n *Node) Acquire(ctx context.Context, name string, about About) (*Hold, er
 
 // Begin is Acquire for who has no goroutine to wait in: if this caller has to wait, the
 // function does the rest, and has to be called.
-func (n *Node) Begin(name string, about About) (*Hold, func(context.Context) (*Hold, error), error) {
-	if !about.Share.Whole() {
+func (n *Node) Begin(name string, r locker.Request) (*Hold, func(context.Context) (*Hold, error), error) {
+	if !r.Share.Whole() {
 		if err := n.mayShare(); err != nil {
 			return nil, nil, err
 		}
 	}
-	w := &waiter{hold: Hold{node: n, name: name, about: about}}
-	err := n.enqueue(w)
+	w := &waiter{hold: Hold{node: n, name: name, about: About{Share: r.Share, Label: r.Label, Trace: r.Trace, ID: r.ID}}}
+	n.guard.Init(&w.hold.Lease, &w.hold, r.News)
+	err := n.enqueue(w, r.Try)
 	switch {
 	case err != nil || w.granted == nil && w.refused != nil:
 		return nil, nil, cmp.Or(err, w.refused)
-	case w.granted == nil && !errors.Is(n.guard.cause(&w.hold), ErrLost):
+	case w.granted == nil && !errors.Is(w.hold.Cause(), ErrLost):
 		return &w.hold, nil, nil
 	}
 	return nil, func(ctx context.Context) (*Hold, error) {
+		if r.Try {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeoutCause(ctx, locker.TryFor, ErrNotAcquired)
+			defer cancel()
+		}
 		if err := n.await(ctx, w); err != nil {
 			return nil, err
 		}
-		if errors.Is(n.guard.cause(&w.hold), ErrLost) {
+		if errors.Is(w.hold.Cause(), ErrLost) {
 			w.hold.Release() // a disk that hung has cost it its lease: nobody has seen it
-			return n.Acquire(ctx, name, about)
+			return n.Acquire(ctx, name, r)
 		}
 		return &w.hold, nil
 	}, nil
@@ -102,7 +110,7 @@ func (n *Node) await(ctx context.Context, w *waiter) error {
 }
 
 // enqueue puts a waiter in line.
-func (n *Node) enqueue(w *waiter) error {
+func (n *Node) enqueue(w *waiter, try bool) error {
 	n.mu.Lock()
 	defer n.unlock()
 	n.endExpired()
@@ -110,6 +118,9 @@ func (n *Node) enqueue(w *waiter) error {
 		return n.err()
 	}
 	l := n.locks[w.hold.name]
+	if l != nil && try && w.hold.about.Share.Whole() { // A sharer may fit in beside the others.
+		return ErrBusy
+	}
 	if l == nil {
 		if len(n.locks) >= maxLocks {
 			return fmt.Errorf("%d locks are held or waited for at this peer, and that is the limit: unlock some first", maxLocks)
@@ -169,7 +180,7 @@ func (n *Node) grant(o *algo.Output) {
 		l.sharers = append(l.sharers, h)
 		n.vacant = append(n.vacant, l) // the next one may fit in beside it
 	}
-	n.guard.watch(h, o.Deadline, n.now)
+	h.Extend(o.Deadline, lease.Margin(n.cfg.Setup.TTL), n.now)
 	if w.granted != nil {
 		close(w.granted)
 	}
@@ -290,7 +301,7 @@ func (n *Node) fail(err error) {
 	n.cfg.Logger.Error("this peer can take no more steps", "error", err)
 	for _, l := range n.locks {
 		for _, h := range l.holds() {
-			n.guard.finish(h, fmt.Errorf("%w: %w", ErrLost, err))
+			h.Drop(fmt.Errorf("%w: %w", ErrLost, err))
 		}
 	}
 }

@@ -134,10 +134,10 @@ func (n *Node) lockState(name string, most int) LockState {
 
 func (n *Node) holdState(h *Hold) *HoldState {
 	s := &HoldState{About: h.about, Token: h.token, For: n.at.Sub(h.since), Since: h.since}
-	if deadline := n.guard.deadline(h); deadline != algo.Never {
+	if deadline := h.Until(); deadline != algo.Never {
 		s.Lease = time.Duration(max(1, deadline.Sub(n.now)))
 	}
-	if cause := n.guard.cause(h); cause != nil {
+	if cause := h.Cause(); cause != nil {
 		s.Ended = cause.Error()
 	}
 	return s

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 )
 
@@ -17,7 +18,7 @@ func TestHeldIsListed(t *testing.T) {
 		defer closeAll(t, nodes)
 		var holds []*node.Hold
 		for i := range 1500 {
-			h, err := nodes[0].Acquire(t.Context(), fmt.Sprintf("a%d", i), node.About{})
+			h, err := nodes[0].Acquire(t.Context(), fmt.Sprintf("a%d", i), locker.Request{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -29,7 +30,7 @@ func TestHeldIsListed(t *testing.T) {
 		for _, h := range holds {
 			h.Release()
 		}
-		if _, err := nodes[0].Acquire(t.Context(), "z", node.About{}); err != nil {
+		if _, err := nodes[0].Acquire(t.Context(), "z", locker.Request{}); err != nil {
 			t.Fatal(err)
 		}
 		list, more := nodes[0].LookAll()

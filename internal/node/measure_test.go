@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/trace"
 	"github.com/conchlock/conch/internal/transport/memory"
@@ -85,7 +86,7 @@ func TestWordless(t *testing.T) {
 				c := &counter{wordless: wordless}
 				nodes := counted(t, algorithm, c, "a", "b")
 				for _, n := range nodes {
-					h, err := n.Acquire(t.Context(), "x", node.About{})
+					h, err := n.Acquire(t.Context(), "x", locker.Request{})
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -120,7 +121,7 @@ func TestMeasuresHolds(t *testing.T) {
 		defer closeAll(t, nodes)
 		const stayed = 500 * time.Millisecond
 		stay := func(n *node.Node, d time.Duration) {
-			h, err := n.Acquire(t.Context(), "x", node.About{})
+			h, err := n.Acquire(t.Context(), "x", locker.Request{})
 			if err != nil {
 				t.Error(err)
 				return
@@ -160,13 +161,13 @@ func TestMeasuresLocalHandoff(t *testing.T) {
 		c := &counter{wordless: true}
 		nodes := counted(t, "relay", c, "a")
 		defer closeAll(t, nodes)
-		h, err := nodes[0].Acquire(t.Context(), "x", node.About{})
+		h, err := nodes[0].Acquire(t.Context(), "x", locker.Request{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			if h, err := nodes[0].Acquire(t.Context(), "x", node.About{}); err == nil {
+			if h, err := nodes[0].Acquire(t.Context(), "x", locker.Request{}); err == nil {
 				h.Release()
 			}
 		})
@@ -195,7 +196,7 @@ func TestMeasuresLeases(t *testing.T) {
 		}
 		defer closeAll(t, []*node.Node{n})
 		l.renews.Store(true)
-		if _, err := n.Acquire(t.Context(), "x", node.About{}); err != nil {
+		if _, err := n.Acquire(t.Context(), "x", locker.Request{}); err != nil {
 			t.Fatal(err)
 		}
 		wait(ttl + ttl/4)

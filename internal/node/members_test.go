@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 )
 
@@ -39,7 +40,7 @@ func TestTakenForGone(t *testing.T) {
 		bubble(t, "", func(t *testing.T) {
 			c := openCluster(t)
 			defer c.close()
-			hold, err := c.nodes["d"].Acquire(t.Context(), "x", node.About{})
+			hold, err := c.nodes["d"].Acquire(t.Context(), "x", locker.Request{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -52,7 +53,7 @@ func TestTakenForGone(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			h, err := c.nodes["e"].Acquire(ctx, "x", node.About{})
+			h, err := c.nodes["e"].Acquire(ctx, "x", locker.Request{})
 			switch {
 			case back && err == nil:
 				t.Errorf("e is inside with token %d, and so is d", h.Token())
@@ -74,7 +75,7 @@ func TestComingAndGoing(t *testing.T) {
 		c := openCluster(t)
 		defer c.close()
 		for range 3 {
-			hold, err := c.nodes["d"].Acquire(t.Context(), "x", node.About{})
+			hold, err := c.nodes["d"].Acquire(t.Context(), "x", locker.Request{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -25,9 +25,8 @@ type memos struct {
 
 // asking is what the caller of a hold wants to know about the memo.
 type asking struct {
-	turn  chan struct{} // see memo.Access
-	read  *reply        // what a Read waits for; nil for nothing
-	write *reply        // likewise
+	read  *reply // what a Read waits for; nil for nothing
+	write *reply // likewise
 }
 
 // reply is the answer to a Read or Write.
@@ -56,11 +55,10 @@ func (h *Hold) Recall(ctx context.Context) (*memo.Memo, error) {
 // on disk. If it returns an error that is not that of change, the lock may remember either.
 // One caller at a time changes the memo.
 func (h *Hold) Remember(ctx context.Context, change func(*memo.Memo) error) error {
-	turn, err := h.turn()
-	if err != nil {
+	if err := h.mayWrite(); err != nil {
 		return err
 	}
-	return memo.Access{Recall: h.Recall, Keep: h.keep, Turn: turn}.Change(ctx, change)
+	return memo.Access{Recall: h.Recall, Keep: h.keep, Turn: h.Turn()}.Change(ctx, change)
 }
 
 // keep replaces the memo.
@@ -76,18 +74,18 @@ func (h *Hold) keep(ctx context.Context, m *memo.Memo) error {
 	return err
 }
 
-// turn returns what has room for the caller that changes the memo.
-func (h *Hold) turn() (chan struct{}, error) {
+// mayWrite returns why the hold cannot change the memo, or nil.
+func (h *Hold) mayWrite() error {
 	n := h.node
 	n.mu.Lock()
 	defer n.unlock()
 	if err := n.mayAsk(h); err != nil {
-		return nil, err
+		return err
 	}
 	if old, _ := n.forgetful(); old != "" {
-		return nil, tooOld(old)
+		return tooOld(old)
 	}
-	return n.asking(h).turn, nil
+	return nil
 }
 
 // ask gives the process a Read or Write, and waits for the answer.
@@ -145,7 +143,7 @@ func (n *Node) mayAsk(h *Hold) error {
 	if _, ok := n.process.(algo.Rememberer); !ok {
 		return fmt.Errorf("%w with the algorithm %s: start all peers with relay", memo.ErrUnsupported, n.cfg.Algorithm)
 	}
-	if cause := n.guard.cause(h); cause != nil {
+	if cause := h.Cause(); cause != nil {
 		return cause
 	}
 	return n.err()
@@ -158,7 +156,7 @@ func (n *Node) asking(h *Hold) *asking {
 		if n.memos.asking == nil {
 			n.memos.asking = make(map[*Hold]*asking)
 		}
-		q = &asking{turn: make(chan struct{}, 1)}
+		q = new(asking)
 		n.memos.asking[h] = q
 	}
 	return q

@@ -9,17 +9,17 @@ import (
 
 // mistakes are rules of steering and of time, each broken on purpose, and the tests that must notice.
 var mistakes = []struct{ what, tests, file, old, new string }{
-	{"a hold that was ended is left at once", "ForcedHold", "steer.go", "h.alarm = h.deadline\n", "h.alarm = now\n"},
-	{"a hold that was ended is renewed", "ForcedHold", "guard.go", "	if h.cause != nil {\n		return false\n	}\n	h.deadline", "	h.deadline"},
-	{"nothing ends it when its lease does", "ForcedHold", "steer.go", "h.alarm = h.deadline\n", "h.alarm = algo.Never\n"},
-	{"its caller is not told", "ForcedHold", "steer.go", "	h.finish(cause)\n	if", "	if"},
 	{"any hold of the lock is meant", "SteerMeans", "steer.go", "if l.hold != nil && l.hold.token == token {", "if l.hold != nil {"},
 	{"nobody hears that it was asked", "Changed", "steer.go", "	n.notify(name)\n", ""},
 	{"nobody hears that another one waits", "Changed", "locks.go", "		n.together(l)\n		n.notify(l.name)\n	}\n	if w", "		n.together(l)\n	}\n	if w"},
 	{"nobody hears that somebody gives up", "Changed", "locks.go", "	n.notify(l.name)\n	if i == 0", "	if i == 0"},
-	{"a context ends by a slow timer", "SlowTimers", "guard.go", "tickMin)))) // now", "tickMin)*10/9))) // now"},
 	{"the process is ticked by a slow timer", "SlowTimers", "lease.go", "tickMin))))", "tickMin)*10/9)))"},
 	{"nobody hears of steps", "Changed", "step.go", "	n.notify(in.Lock)\n", ""},
+	{"a hold that was ended is left at once", "ForcedHold", "../lease/lease.go", "schedule(l, l.deadline)", "schedule(l, 0)"},
+	{"a hold that was ended is renewed", "ForcedHold", "../lease/lease.go", "\tif l.cause != nil {\n\t\treturn false\n\t}\n", ""},
+	{"nothing ends it when its lease does", "ForcedHold", "../lease/lease.go", "schedule(l, l.deadline)", "remove(l)"},
+	{"its caller is not told", "ForcedHold", "steer.go", "h.Ask(w.By, w.Reason, cause)", "_ = cause"},
+	{"a context ends by a slow timer", "SlowTimers", "../lease/guard.go", "clock.Timer(time.Duration(wait))", "clock.Timer(time.Duration(wait*10/9))"},
 }
 
 // TestMistakes makes every mistake and demands that a test notices:

@@ -11,7 +11,7 @@
 //
 // Where holds have leases, everything that comes in looks at the clock first:
 // see lease.go. Contexts of holds end by time even while a step hangs: see
-// guard.go.
+// package lease.
 package node
 
 import (
@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -31,6 +32,10 @@ var (
 	ErrClosed = errors.New("the peer is closed")
 	// ErrLost is the cause with which a hold ends that nobody released.
 	ErrLost = errors.New("the hold is lost")
+	// ErrNotAcquired is returned by a try that did not get the lock.
+	ErrNotAcquired = errors.New("lock not acquired")
+	// ErrBusy is returned by a try that another caller at this peer keeps out of the queue.
+	ErrBusy = fmt.Errorf("it is in use at this peer: %w", ErrNotAcquired)
 )
 
 // Config says what a node consists of.
@@ -80,7 +85,7 @@ type Node struct {
 	idle  chan struct{} // closed when the watch has ended
 	timer *time.Timer   // wakes the watch, for the process
 	over  chan struct{} // likewise, for holds to leave
-	guard *guard        // of the holds that have a lease
+	guard *lease.Guard  // of the holds that have a lease
 
 	mu      sync.Mutex
 	process algo.Process
@@ -147,7 +152,7 @@ func Start(cfg Config) (*Node, error) {
 		armed:   algo.Never,
 	}
 	n.timer.Stop()
-	n.guard = newGuard(cfg.Clock, margin(cfg.Setup.TTL), n.over)
+	n.guard = lease.NewGuard(cfg.Clock, n.over)
 	setup := cfg.Setup
 	setup.Now = n.now
 	n.process = cfg.New(setup)

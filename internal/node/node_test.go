@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/trace"
 	"github.com/conchlock/conch/internal/transport/memory"
@@ -39,7 +40,7 @@ func wait(d time.Duration) { <-time.After(d) }
 
 func (c *cluster) acquire(name algo.PeerName, lock string) *node.Hold {
 	c.t.Helper()
-	h, err := c.nodes[name].Acquire(c.t.Context(), lock, node.About{})
+	h, err := c.nodes[name].Acquire(c.t.Context(), lock, locker.Request{})
 	if err != nil {
 		c.t.Fatalf("%s: %v", name, err)
 	}
@@ -67,7 +68,7 @@ func TestMutualExclusion(t *testing.T) {
 				for range 20 {
 					lock := []string{"x", "y"}[random.IntN(2)]
 					ctx, cancel := context.WithTimeout(t.Context(), time.Duration(random.IntN(200))*time.Millisecond)
-					h, err := at.Acquire(ctx, lock, node.About{})
+					h, err := at.Acquire(ctx, lock, locker.Request{})
 					cancel()
 					if errors.Is(err, context.DeadlineExceeded) {
 						continue
@@ -156,7 +157,7 @@ func TestGiveUp(t *testing.T) {
 		h := c.acquire("b", "x")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := c.nodes["a"].Acquire(ctx, "x", node.About{}); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "waits for b") {
+		if _, err := c.nodes["a"].Acquire(ctx, "x", locker.Request{}); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "waits for b") {
 			t.Errorf("got %v, want a deadline exceeded that says: waits for b", err)
 		}
 		// The release's message takes 1 to 2 ms, so over these delays the grant
@@ -165,7 +166,7 @@ func TestGiveUp(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), d)
 			var wg sync.WaitGroup
 			wg.Go(func() {
-				if h, err := c.nodes["a"].Acquire(ctx, "x", node.About{}); err == nil {
+				if h, err := c.nodes["a"].Acquire(ctx, "x", locker.Request{}); err == nil {
 					c.release(h)
 				}
 			})
@@ -190,7 +191,7 @@ func TestCloseAndRestart(t *testing.T) {
 		h := c.acquire("b", "x")
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			if _, err := c.nodes["b"].Acquire(t.Context(), "x", node.About{}); !errors.Is(err, node.ErrClosed) {
+			if _, err := c.nodes["b"].Acquire(t.Context(), "x", locker.Request{}); !errors.Is(err, node.ErrClosed) {
 				t.Errorf("a caller that waits at a closed peer gets %v", err)
 			}
 		})
@@ -205,7 +206,7 @@ func TestCloseAndRestart(t *testing.T) {
 		if err := h.Release(); !errors.Is(err, node.ErrClosed) {
 			t.Errorf("release after close: %v", err)
 		}
-		if _, err := c.nodes["b"].Acquire(t.Context(), "x", node.About{}); !errors.Is(err, node.ErrClosed) {
+		if _, err := c.nodes["b"].Acquire(t.Context(), "x", locker.Request{}); !errors.Is(err, node.ErrClosed) {
 			t.Errorf("acquire after close: %v", err)
 		}
 		c.comeBack("b")
@@ -302,7 +303,7 @@ func TestCeilingCannotBeKept(t *testing.T) {
 		var err error
 		for i := 0; err == nil && i < 3000; i++ {
 			var other *node.Hold
-			if other, err = c.nodes["a"].Acquire(t.Context(), fmt.Sprint("y", i), node.About{}); err == nil {
+			if other, err = c.nodes["a"].Acquire(t.Context(), fmt.Sprint("y", i), locker.Request{}); err == nil {
 				err = other.Release()
 			}
 		}
@@ -353,7 +354,7 @@ func TestCloseDuringGrant(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.node = n
-			h, err := n.Acquire(t.Context(), "x", node.About{})
+			h, err := n.Acquire(t.Context(), "x", locker.Request{})
 			if err == nil {
 				err = h.Release()
 			}
@@ -372,7 +373,7 @@ func TestTooManyLocks(t *testing.T) {
 		var err error
 		for i := 0; err == nil; i++ {
 			var h *node.Hold
-			if h, err = c.nodes["a"].Acquire(t.Context(), fmt.Sprint("x", i), node.About{}); err == nil {
+			if h, err = c.nodes["a"].Acquire(t.Context(), fmt.Sprint("x", i), locker.Request{}); err == nil {
 				holds = append(holds, h)
 			}
 		}
@@ -413,7 +414,7 @@ func TestFailedPeerIsDown(t *testing.T) {
 		wait(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := c.nodes["b"].Acquire(ctx, "x", node.About{}); err == nil || !strings.Contains(err.Error(), "a, which is down") {
+		if _, err := c.nodes["b"].Acquire(ctx, "x", locker.Request{}); err == nil || !strings.Contains(err.Error(), "a, which is down") {
 			t.Errorf("b waits: %v", err)
 		}
 	})
@@ -445,13 +446,13 @@ func TestEntryIsRecordedFirst(t *testing.T) {
 		c := newCluster(t, "relay", 2)
 		defer c.close()
 		wait(time.Second)
-		hold, err := c.nodes["a"].Acquire(t.Context(), "x", node.About{})
+		hold, err := c.nodes["a"].Acquire(t.Context(), "x", locker.Request{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		entered, handed := make(chan error, 1), make(chan struct{})
 		go func() {
-			h, err := c.nodes["b"].Acquire(t.Context(), "x", node.About{})
+			h, err := c.nodes["b"].Acquire(t.Context(), "x", locker.Request{})
 			entered <- err
 			if <-handed; err == nil {
 				h.Release()

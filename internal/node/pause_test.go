@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/trace"
 	"github.com/conchlock/conch/internal/transport/memory"
@@ -60,7 +61,7 @@ func TestPauseAfterTheClockWasRead(t *testing.T) {
 	}
 	defer n.Close()
 
-	h, err := n.Acquire(t.Context(), "x", node.About{})
+	h, err := n.Acquire(t.Context(), "x", locker.Request{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo/roster"
-	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/locker"
 )
 
 // Voters are restarted one after the other while somebody is inside and others
@@ -27,7 +27,7 @@ func TestRollingRestarts(t *testing.T) {
 			c := newCluster(t, "relay", 3)
 			defer c.close()
 			wait(time.Second)
-			hold, err := c.nodes["a"].Acquire(t.Context(), "x", node.About{})
+			hold, err := c.nodes["a"].Acquire(t.Context(), "x", locker.Request{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -42,7 +42,7 @@ func TestRollingRestarts(t *testing.T) {
 					wait(way.pause)
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-				if h, err := c.nodes["b"].Acquire(ctx, "x", node.About{}); err == nil {
+				if h, err := c.nodes["b"].Acquire(ctx, "x", locker.Request{}); err == nil {
 					t.Errorf("b is inside with token %d, and so is a", h.Token())
 				}
 				cancel()

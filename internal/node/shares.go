@@ -111,7 +111,7 @@ func (h *Hold) Downgrade(share algo.Share) error {
 	n.mu.Lock()
 	defer n.unlock()
 	n.endExpired()
-	if cause := n.guard.cause(h); cause != nil {
+	if cause := h.Cause(); cause != nil {
 		return cause
 	}
 	if err := n.err(); err != nil {
@@ -126,7 +126,7 @@ func (h *Hold) Downgrade(share algo.Share) error {
 	l := h.lock
 	h.about.Share = share
 	l.hold, l.sharers = nil, []*Hold{h}
-	e := trace.Event{Kind: trace.Extend, Token: h.token, Lease: n.left(n.guard.deadline(h)), Share: share, Reason: "it lets others in beside it"}
+	e := trace.Event{Kind: trace.Extend, Token: h.token, Lease: n.left(h.Until()), Share: share, Reason: "it lets others in beside it"}
 	n.step(algo.Input{Kind: algo.Downgrade, Lock: h.name, Share: share}, e)
 	n.openNext(l)
 	return nil

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 )
 
@@ -18,7 +19,7 @@ var reader = algo.Share{Take: 1, Of: algo.Many}
 
 func (c *cluster) share(name algo.PeerName, lock string, share algo.Share) *node.Hold {
 	c.t.Helper()
-	h, err := c.nodes[name].Acquire(c.t.Context(), lock, node.About{Share: share})
+	h, err := c.nodes[name].Acquire(c.t.Context(), lock, locker.Request{Share: share})
 	if err != nil {
 		c.t.Fatalf("%s: %v", name, err)
 	}
@@ -36,7 +37,7 @@ func (c *cluster) call(ctx context.Context, name algo.PeerName, lock string, sha
 	a := &call{done: make(chan struct{})}
 	go func() {
 		defer close(a.done)
-		a.hold, a.err = c.nodes[name].Acquire(ctx, lock, node.About{Share: share})
+		a.hold, a.err = c.nodes[name].Acquire(ctx, lock, locker.Request{Share: share})
 	}()
 	wait(time.Millisecond)
 	return a
@@ -128,7 +129,7 @@ func TestShares(t *testing.T) {
 				for range 20 {
 					s := []algo.Share{{}, {Take: 1, Of: 4}, {Take: 1, Of: 4}, {Take: 2, Of: 4}}[random.IntN(4)]
 					ctx, cancel := context.WithTimeout(t.Context(), time.Duration(random.IntN(300))*time.Millisecond)
-					h, err := at.Acquire(ctx, "x", node.About{Share: s})
+					h, err := at.Acquire(ctx, "x", locker.Request{Share: s})
 					cancel()
 					if errors.Is(err, context.DeadlineExceeded) {
 						continue
@@ -236,12 +237,12 @@ func TestOtherNumberOfParts(t *testing.T) {
 		three, five := algo.Share{Take: 1, Of: 3}, algo.Share{Take: 1, Of: 5}
 		h := c.share("a", "x", three)
 		for _, name := range c.names {
-			_, err := c.nodes[name].Acquire(t.Context(), "x", node.About{Share: five})
+			_, err := c.nodes[name].Acquire(t.Context(), "x", locker.Request{Share: five})
 			var differs *node.DiffersError
 			if !errors.As(err, &differs) || !strings.Contains(err.Error(), "3") || !strings.Contains(err.Error(), "5") {
 				t.Errorf("%s: %v", name, err)
 			}
-			_, err = c.nodes[name].Acquire(t.Context(), "x", node.About{Share: reader})
+			_, err = c.nodes[name].Acquire(t.Context(), "x", locker.Request{Share: reader})
 			if !errors.As(err, &differs) || !strings.Contains(err.Error(), "3") || !strings.Contains(err.Error(), "no limit") {
 				t.Errorf("%s: %v", name, err)
 			}
@@ -327,7 +328,7 @@ func TestSharesOlderVoter(t *testing.T) {
 		c.wrap = func(t node.Transport) node.Transport { return older{t, "c"} }
 		c.restart()
 		wait(time.Minute)
-		_, err := c.nodes["a"].Acquire(t.Context(), "x", node.About{Share: reader})
+		_, err := c.nodes["a"].Acquire(t.Context(), "x", locker.Request{Share: reader})
 		if !errors.Is(err, node.ErrNotShared) || !strings.Contains(err.Error(), "voter c") {
 			t.Errorf("shared in spite of an older voter: %v", err)
 		}
@@ -339,7 +340,7 @@ func TestSharesOfOtherAlgorithms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "ricart-agrawala", 2)
 		defer c.close()
-		_, err := c.nodes["a"].Acquire(t.Context(), "x", node.About{Share: reader})
+		_, err := c.nodes["a"].Acquire(t.Context(), "x", locker.Request{Share: reader})
 		if !errors.Is(err, node.ErrNotShared) || !strings.Contains(err.Error(), "relay") {
 			t.Errorf("got %v", err)
 		}
@@ -359,7 +360,7 @@ func TestHundredReaders(t *testing.T) {
 				calls = append(calls, a)
 				go func() {
 					defer close(a.done)
-					a.hold, a.err = c.nodes[c.names[i%peers]].Acquire(t.Context(), "x", node.About{Share: reader})
+					a.hold, a.err = c.nodes[c.names[i%peers]].Acquire(t.Context(), "x", locker.Request{Share: reader})
 				}()
 			}
 			for _, a := range calls {

@@ -73,14 +73,6 @@ func (n *Node) standing() (s Status) {
 	return s
 }
 
-// Busy says that somebody here holds or wants the lock.
-func (n *Node) Busy(name string) bool {
-	n.mu.Lock()
-	defer n.unlock()
-	n.endExpired()
-	return n.locks[name] != nil
-}
-
 // wall says when an instant is by the wall clock, which read at when this peer's
 // clock read now; the zero time if it is never.
 func wall(i algo.Instant, at time.Time, now algo.Instant) time.Time {

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"container/heap"
 	"fmt"
 
 	"github.com/conchlock/conch/algo"
@@ -27,12 +26,6 @@ type Demand struct {
 type forced struct{ by, reason string }
 
 func (f *forced) Error() string { return fmt.Sprintf("%s has ended it: %s", f.by, f.reason) }
-
-// asked is what somebody has asked of a holder.
-type asked struct {
-	told       chan struct{} // closed when by is set
-	by, reason string        // of the last one; by is empty if nobody has
-}
 
 // insider returns who is inside a lock here with that token, or nil. n.mu is held.
 func (n *Node) insider(name string, token algo.Token) *Hold {
@@ -69,66 +62,11 @@ func (n *Node) Steer(name string, w Demand) *HoldState {
 		does = "is told to leave by"
 	}
 	n.record(trace.Event{Kind: trace.Note, Lock: name, Token: w.Token, Reason: fmt.Sprintf("%s %s: %s", does, w.By, w.Reason)})
-	n.guard.ask(h, w)
+	var cause error
 	if w.End {
-		n.guard.force(h, fmt.Errorf("%w: %w", ErrLost, &forced{w.By, w.Reason}), n.now)
+		cause = fmt.Errorf("%w: %w", ErrLost, &forced{w.By, w.Reason})
 	}
+	h.Ask(w.By, w.Reason, cause)
 	n.notify(name)
 	return n.holdState(h)
-}
-
-// Asked returns a channel that is closed when somebody has asked the holder to give way.
-func (h *Hold) Asked() <-chan struct{} {
-	g := h.node.guard
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return h.asking().told
-}
-
-// AskedBy says who has asked last, and why.
-func (h *Hold) AskedBy() (by, reason string) {
-	g := h.node.guard
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if h.asked == nil {
-		return "", ""
-	}
-	return h.asked.by, h.asked.reason
-}
-
-// asking returns where it is kept who has asked. guard.mu is held.
-func (h *Hold) asking() *asked {
-	if h.asked == nil {
-		h.asked = &asked{told: make(chan struct{})}
-	}
-	return h.asked
-}
-
-// ask tells a hold's caller what somebody wants.
-func (g *guard) ask(h *Hold, w Demand) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	a := h.asking()
-	a.by, a.reason = w.By, w.Reason
-	select {
-	case <-a.told:
-	default:
-		close(a.told)
-	}
-	if !w.End { // else the end is the news
-		h.about.news()
-	}
-}
-
-// force ends a hold for its caller. The lock is left for it at the deadline, which
-// nothing moves any more, unless the caller does it before.
-func (g *guard) force(h *Hold, cause error, now algo.Instant) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	h.finish(cause)
-	if h.place > 0 {
-		h.alarm = h.deadline
-		heap.Fix(&g.alarms, h.place-1)
-		g.arm(now)
-	}
 }

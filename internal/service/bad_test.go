@@ -160,10 +160,11 @@ func TestLimits(t *testing.T) {
 	if connect.CodeOf(err) != connect.CodeResourceExhausted {
 		t.Errorf("one wish more: %v", err)
 	}
+	const maxRefused = 2 * generation
 	for i := range 2 * maxRefused {
 		s.cancelWish(fmt.Sprint("never", i), false)
 	}
-	if n := len(s.refused); n > maxRefused {
+	if n := len(s.past.recent) + len(s.past.older); n > maxRefused {
 		t.Errorf("%d wishes that never came are remembered", n)
 	}
 	if _, err := s.want(ask{id: fmt.Sprint("never", 2*maxRefused-maxRefused/2), lock: "x"}); !errors.Is(err, errGivenUp) {

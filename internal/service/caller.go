@@ -16,6 +16,7 @@ import (
 type conn struct {
 	net.Conn
 	lasting atomic.Int32 // calls under way that may last, over HTTP
+	upgrade uint64       // It numbers the upgraded connections in order, and is 0 for others.
 
 	asked sync.Once
 	who   rules.Identity // see identity
@@ -101,12 +102,11 @@ func (s *session) die() {
 			continue
 		}
 		delete(s.wishes, id)
-		w.lost.Store(w.told != 0)
 		over = append(over, w)
 	}
 	s.all.mu.Unlock()
 	for _, w := range over {
-		s.giveBack(w, errEnded)
+		s.giveBack(w, errEnded, true)
 	}
 	s.expire()
 }

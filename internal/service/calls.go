@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -33,13 +34,16 @@ func (s *session) detach(w *wish, late bool, now algo.Instant) {
 	w.calls--
 	s.attached--
 	s.live(now)
+	w.left = now
 	last := late && w.calls == 0 && w.told == 0 && s.wishes[w.id] == w
 	if last {
-		delete(s.wishes, w.id)
+		s.remove(w)
+	} else if w.hold != nil {
+		s.arm(s.lapses(w), now)
 	}
 	s.all.mu.Unlock()
 	if last {
-		s.giveBack(w, errGivenUp)
+		s.giveBack(w, errGivenUp, false)
 	}
 }
 
@@ -94,9 +98,17 @@ func (c *call) finish(why error) {
 		case c.s.all.isClosed():
 			why = conch.ErrClosed
 		default:
-			why = errGivenUp
+			why = c.s.whyGone(c.w)
 		}
 	}
 	c.s.detach(c.w, errors.Is(why, conch.ErrNotAcquired), now) // after what is told of it
 	c.answer(answer, refuse(why))
+}
+
+// whyGone returns the error for a call whose hold was given back before it could be told. Unless
+// the program has cancelled the request, it may ask again.
+func (s *session) whyGone(w *wish) error {
+	s.all.mu.Lock()
+	defer s.all.mu.Unlock()
+	return cmp.Or(s.past.check(w.id, w.asked, s.punctual), errGivenUp)
 }

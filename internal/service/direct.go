@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect/v2"
@@ -27,6 +28,8 @@ type direct struct {
 	locks *locks
 	unary map[string]handler
 	waits map[string]handler // may wait for other peers
+
+	upgrades atomic.Uint64
 }
 
 // handler answers a call.
@@ -61,13 +64,15 @@ func (d *direct) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
+	ctx := WithConn(context.Background(), conn)
+	connOf(ctx).upgrade = d.upgrades.Add(1) // The client opens its next one only after the answer.
 	conn.SetDeadline(time.Now().Add(arriveTime))
 	_, err = io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+mux.Protocol+"\r\n\r\n")
 	if err != nil {
 		conn.Close()
 		return
 	}
-	d.Serve(WithConn(context.Background(), conn), conn, buffered.Reader)
+	d.Serve(ctx, conn, buffered.Reader)
 }
 
 // call is the mux.Handler. Acquire is the only call that may wait for long, and does

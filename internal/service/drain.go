@@ -66,20 +66,28 @@ func (a *sessions) awaited(left time.Duration) string {
 // maxAwaited is how many holds are named at a time.
 const maxAwaited = 5
 
-// turnAway ends the calls that wait.
+// turnAway ends the calls that wait, and all requests whose programs know of no hold.
 func (a *sessions) turnAway() {
 	a.mu.Lock()
 	a.closed = true
 	var calls []*call
+	untold := make(map[*wish]*session)
 	for _, s := range a.byID {
 		for _, w := range s.wishes {
 			calls = append(calls, w.waiting...)
 			w.waiting = nil
+			if w.told == 0 {
+				s.remove(w)
+				untold[w] = s
+			}
 		}
 	}
 	a.mu.Unlock()
 	for _, c := range calls {
 		c.finish(conch.ErrClosed)
+	}
+	for w, s := range untold {
+		s.giveBack(w, conch.ErrClosed, false)
 	}
 }
 

@@ -34,8 +34,8 @@ var errorCodes = []struct {
 }{
 	{connect.CodeNotFound, []error{errNoSession, errEnded}},
 	{connect.CodeDeadlineExceeded, []error{conch.ErrNotAcquired}},
-	{connect.CodeUnavailable, []error{conch.ErrClosed, conch.ErrSilent}},
-	{connect.CodeAborted, []error{errWatched}},
+	{connect.CodeUnavailable, []error{conch.ErrClosed, conch.ErrSilent, errSkipped, errLateCopy}},
+	{connect.CodeAborted, []error{errWatched, errOvertaken}},
 	{connect.CodeCanceled, []error{errGivenUp, context.Canceled}},
 	{connect.CodeDeadlineExceeded, []error{context.DeadlineExceeded}},
 	{connect.CodeResourceExhausted, []error{errManyWishes, errManyWaits, errManyCalls, errManyOpen, memo.ErrFull}},
@@ -99,6 +99,11 @@ func (l *locks) Open(ctx context.Context, r *conchv1.OpenRequest) (*conchv1.Open
 	if err != nil {
 		return nil, refuse(err)
 	}
+	l.sessions.mu.Lock()
+	// Older versions of package client are punctual without saying so. Nothing else names its
+	// process over an upgraded connection.
+	s.punctual = r.GetPunctual() || connOf(ctx).upgrade != 0 && r.GetProcess() != ""
+	l.sessions.mu.Unlock()
 	s.bind(connOf(ctx).Conn, r.GetProcess(), r.GetAlone())
 	return &conchv1.OpenResponse{Session: s.id, Ttl: durationpb.New(s.ttl)}, nil
 }
@@ -173,8 +178,8 @@ func (l *locks) wish(ctx context.Context, r *conchv1.AcquireRequest) (*call, err
 	}
 	label := cmp.Or(printable(r.GetLabel()), s.label)
 	w, err := s.want(ask{
-		r.GetRequestId(), lock, r.GetLock(), !l.sessions.access.allows(s.owner, rules.Take, lock),
-		locker.Options{Share: share, Label: label, Trace: r.GetTrace(), Try: r.GetTry() || noWait(r)},
+		r.GetRequestId(), lock, r.GetLock(), !l.sessions.access.allows(s.owner, rules.Take, lock), r.GetAskedNs(),
+		locker.Request{Share: share, Label: label, Trace: r.GetTrace(), Try: r.GetTry() || noWait(r)},
 	})
 	switch {
 	case errors.Is(err, errDenied):
@@ -229,14 +234,6 @@ func (l *locks) Release(ctx context.Context, r *conchv1.ReleaseRequest) (*conchv
 	if err != nil {
 		return &conchv1.ReleaseResponse{Ended: true}, nil // nobody can have it
 	}
-	found, err := s.release(lock, conch.Token(r.GetToken()), r.GetLost())
-	switch {
-	case !found:
-		return &conchv1.ReleaseResponse{Ended: true}, nil
-	case errors.Is(err, conch.ErrLost) || errors.Is(err, conch.ErrClosed):
-		return &conchv1.ReleaseResponse{Ended: true, Lost: true}, nil
-	case err != nil:
-		return nil, refuse(err)
-	}
-	return &conchv1.ReleaseResponse{}, nil
+	found, lost := s.release(lock, algo.Token(r.GetToken()), r.GetLost())
+	return &conchv1.ReleaseResponse{Ended: !found || lost, Lost: lost}, nil
 }

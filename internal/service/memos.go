@@ -10,9 +10,7 @@ import (
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/mux"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -31,7 +29,7 @@ type waitingRequest interface{ GetWait() *durationpb.Duration }
 
 // withHold calls f for a hold of a session, with its wish. If that fails because the hold has
 // ended, the error says so.
-func (l *locks) withHold(ctx context.Context, r aboutHold, f func(ctx context.Context, h locker.Hold, w *wish) error) error {
+func (l *locks) withHold(ctx context.Context, r aboutHold, f func(ctx context.Context, w *wish) error) error {
 	if w, waits := r.(waitingRequest); waits && w.GetWait() != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, w.GetWait().AsDuration())
@@ -46,25 +44,38 @@ func (l *locks) withHold(ctx context.Context, r aboutHold, f func(ctx context.Co
 		return invalid("%v", err)
 	}
 	s.all.mu.Lock()
-	w := s.wishOf(lock, conch.Token(r.GetToken()))
+	w := s.wishOf(lock, algo.Token(r.GetToken()))
 	s.all.mu.Unlock()
 	if w == nil {
 		return notHeld(fmt.Sprintf("the session does not hold lock %q with token %d, or not any more", lock, r.GetToken()))
 	}
-	err = f(ctx, (*locker.Held)(w.hold).Hold(), w)
-	if err != nil && w.hold.Context().Err() != nil {
-		return notHeld(fmt.Sprintf("lock %q is not held any more: %v", lock, context.Cause(w.hold.Context())))
+	err = f(ctx, w)
+	if err != nil && w.hold.Err() != nil {
+		return notHeld(fmt.Sprintf("lock %q is not held any more: %v", lock, w.hold.Err()))
 	}
 	return refuse(err)
 }
 
 func notHeld(text string) error { return connect.NewError(connect.CodeFailedPrecondition, text) }
 
+// remember changes what the lock remembers, unless the call comes too late. It checks that
+// during the caller's turn, so no other change can come between the check and the write.
+func (w *wish) remember(ctx context.Context, sequence uint64, change func(*memo.Memo) error) error {
+	return w.hold.Remember(ctx, func(m *memo.Memo) error {
+		w.order.Lock()
+		defer w.order.Unlock()
+		if err := w.order.admit(ctx, sequence); err != nil {
+			return err
+		}
+		return change(m)
+	})
+}
+
 // Recall implements conchv1connect.LocksHandler.
 func (l *locks) Recall(ctx context.Context, r *conchv1.RecallRequest) (*conchv1.RecallResponse, error) {
 	answer := &conchv1.RecallResponse{}
-	err := l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, _ *wish) error {
-		m, err := h.Recall(ctx)
+	err := l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
+		m, err := w.hold.Recall(ctx)
 		if err == nil {
 			answer.Memo = m.Message()
 		}
@@ -78,8 +89,8 @@ func (l *locks) SetNote(ctx context.Context, r *conchv1.SetNoteRequest) (*conchv
 	if err := memo.CheckNote(r.GetNote()); err != nil {
 		return nil, invalid("%v", err)
 	}
-	err := l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, _ *wish) error {
-		return h.Remember(ctx, func(m *memo.Memo) error { return m.SetNote(r.GetNote(), h.Token()) })
+	err := l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
+		return w.remember(ctx, r.GetSequence(), func(m *memo.Memo) error { return m.SetNote(r.GetNote(), w.hold.Token()) })
 	})
 	return &conchv1.SetNoteResponse{}, err
 }
@@ -94,9 +105,9 @@ func (l *locks) Complete(ctx context.Context, r *conchv1.CompleteRequest) (*conc
 	if r.GetRun().GetAt() == nil {
 		run.At = time.Now()
 	}
-	err = l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, w *wish) error {
+	err = l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
 		run.By = cmp.Or(run.By, w.options.Label)
-		return h.Remember(ctx, func(m *memo.Memo) error { return m.Add(run) })
+		return w.hold.Remember(ctx, func(m *memo.Memo) error { return m.Add(run) })
 	})
 	return &conchv1.CompleteResponse{}, err
 }
@@ -107,8 +118,8 @@ func (l *locks) Remember(ctx context.Context, r *conchv1.RememberRequest) (*conc
 	if err != nil {
 		return nil, invalid("%v", err)
 	}
-	err = l.withHold(ctx, r, func(ctx context.Context, h locker.Hold, _ *wish) error {
-		return h.Remember(ctx, func(m *memo.Memo) error {
+	err = l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
+		return w.remember(ctx, r.GetSequence(), func(m *memo.Memo) error {
 			m.Replace(next)
 			return nil
 		})

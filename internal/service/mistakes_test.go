@@ -7,7 +7,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/overlay"
 )
 
-// mistakes let programs do what no rule allows, and the tests that must notice.
+// mistakes let programs do what no rule allows or mistreat silent ones, and the tests that must notice.
 var mistakes = []struct{ what, tests, file, old, new string }{
 	{"a session is anybody's", "OthersSession", "sessions.go", "!s.owner.Same(who)", "!s.owner.Same(who) && s.ended"},
 	{"a session has no owner", "OthersSession", "sessions.go", "owner: a.access.who(ctx), ", ""},
@@ -22,6 +22,10 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 	{"who watches goes on for ever", "UserAtSocket", "views.go", "		if err := v.sessions.access.checkLook(ctx, lock); err != nil {\n			return err\n		}\n		v.", "		v."},
 	{"a certificate says nothing", "CertifiedProgram", "caller.go", "c.who = certified(&state)", "_ = certified(&state)"},
 	{"a peer passes for a program", "CertifiedProgram", "caller.go", "return rules.Peer(id.Name)", "return rules.Program(id.Name)"},
+	{"a hold lapses before its lease ends", "TestSilentHolder", "silent.go", "return w.told\n", "return w.told - 1e6\n"},
+	{"the hold of any program lapses", "TestSilentWaiters", "silent.go", "w.told != 0 && s.punctual", "w.told != 0"},
+	{"a silent waiter gets its turn", "TestSilentWaiters", "wishes.go", "case s.skips(w, now):", "case false:"},
+	{"a stopping peer forgets its holders", "TestStopKeepsHolders", "sessions.go", "len(s.wishes) == 0", "true"},
 }
 
 // TestMistakes makes every mistake and demands that a test notices:

@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/rules"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
@@ -30,13 +31,12 @@ const (
 	maxWishes    = 1 << 10 // open, or granted and not given back, of one session
 	maxWaits     = 1 << 16 // wishes that are open, of all sessions: each takes some 6 KB
 	maxRequestID = 64      // bytes
-	maxRefused   = 1 << 10 // request ids of one session that were given up, and are remembered
 	maxSilent    = 1 << 8  // sessions that have ended in silence, and are remembered
 )
 
 // sessions are what clients hold and want at this peer.
 type sessions struct {
-	peer   *conch.Peer
+	queue  locker.Queue
 	clock  func() algo.Instant
 	access access
 	ttl    algo.Duration // no lease is told for longer: so long a peer waits after a crash
@@ -65,15 +65,21 @@ type session struct {
 	come  chan struct{} // has room for a signal for the call that watches: there is news of a hold
 	hears func()        // tell, for the holds
 
+	releasing sync.Mutex // It is held during release, and taken before all.mu.
+
 	// Guarded by all.mu.
 	wishes   map[string]*wish // by request id
-	refused  []string         // the last ids that were given up: calls may overtake each other, and come late
-	process  *local.Caller    // the client's process, if its end can be noticed; else nil
-	alone    bool             // nothing that this does under a lock outlives it
-	dead     bool             // it has ended
-	attached int              // calls of Acquire under way: as long as there are any, it lives
-	expires  algo.Instant     // by this machine's clock
+	past     history
+	punctual bool          // See OpenRequest.
+	heard    algo.Instant  // The latest call arrived then.
+	lapsed   bool          // A hold has lapsed since that call.
+	process  *local.Caller // the client's process, if its end can be noticed; else nil
+	alone    bool          // nothing that this does under a lock outlives it
+	dead     bool          // it has ended
+	attached int           // calls of Acquire under way: as long as there are any, it lives
+	expires  algo.Instant  // by this machine's clock
 	timer    *time.Timer
+	armed    algo.Instant // The timer fires by then.
 	asked    int64        // the client's clock, at its last request that said so
 	got      algo.Instant // when that came in
 	unwatch  context.CancelCauseFunc
@@ -83,6 +89,7 @@ type session struct {
 var (
 	errNoSession  = &noSession{}
 	errEnded      = errors.New("the session has ended")
+	errStopping   = fmt.Errorf("%w: the peer is being stopped", conch.ErrLost)
 	errDenied     = errors.New("the rules are against it")
 	errWatched    = errors.New("another call watches the session now")
 	errGivenUp    = errors.New("the wish was given up")
@@ -93,7 +100,7 @@ var (
 )
 
 func newSessions(peer *conch.Peer) *sessions {
-	return &sessions{peer: peer, clock: env.Of(peer).Clock, run: rand.Text()[:8], ttl: algo.Duration(peer.Status().TTL), byID: make(map[string]*session), released: make(chan struct{}, 1), warn: func(string) {}}
+	return &sessions{queue: env.Queue(peer), clock: env.Of(peer).Clock, run: rand.Text()[:8], ttl: algo.Duration(peer.Status().TTL), byID: make(map[string]*session), released: make(chan struct{}, 1), warn: func(string) {}}
 }
 
 // open begins a session.
@@ -110,17 +117,23 @@ func (a *sessions) open(ctx context.Context, ttl time.Duration, label string) (*
 	}
 	a.byID[s.id] = s
 	s.timer = time.AfterFunc(clock.Timer(ttl), s.expire)
-	s.live(a.clock())
+	s.heard = a.clock()
+	s.live(s.heard)
+	s.armed = s.expires
 	return s, nil
 }
 
-// find returns a session, which has shown a sign of life. While the service is about
-// to close, clients hear that theirs has ended.
+// find returns a session, which has shown a sign of life. While the service is stopping, a
+// session counts as ended once it holds nothing. Until then it must stay known, because a
+// program gives nothing back to a session that has ended.
 func (a *sessions) find(ctx context.Context, id string, asked int64) (*session, error) {
-	if a.isClosed() {
+	s, err := a.lookup(ctx, id, asked)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.closed && (err != nil || len(s.wishes) == 0) {
 		return nil, &noSession{", since the peer is being stopped"}
 	}
-	return a.lookup(ctx, id, asked)
+	return s, err
 }
 
 // lookup is find, also while the service is about to close: who gives something back is heard
@@ -137,7 +150,9 @@ func (a *sessions) lookup(ctx context.Context, id string, asked int64) (*session
 	over := s == nil || s.over(now)
 	if !over {
 		s.live(now)
-		if asked != 0 {
+		s.heard, s.lapsed = now, false
+		// The reading of a late call would shorten the leases that count from it.
+		if late := s.punctual && s.asked != 0 && asked <= s.asked; asked != 0 && !late {
 			s.asked, s.got = asked, now
 		}
 	}
@@ -173,24 +188,6 @@ func (s *session) over(now algo.Instant) bool {
 	return s.ended || (s.attached == 0 || s.dead) && s.expires <= now
 }
 
-// expire ends the session if it has shown no sign of life for its TTL.
-func (s *session) expire() {
-	s.all.mu.Lock()
-	now := s.all.clock()
-	over := s.over(now)
-	if !over {
-		left := time.Duration(s.expires.Sub(now))
-		if s.attached > 0 && !s.dead {
-			left = s.ttl // it lives at least as long once the last call has left
-		}
-		s.timer.Reset(max(time.Millisecond, clock.Timer(left)))
-	}
-	s.all.mu.Unlock()
-	if over {
-		s.end(true)
-	}
-}
-
 // end gives everything back. What the client was told that it holds may be lost to it.
 func (s *session) end(lost bool) {
 	s.all.mu.Lock()
@@ -211,8 +208,7 @@ func (s *session) end(lost bool) {
 	s.wishes = nil
 	s.all.mu.Unlock()
 	for _, w := range wishes {
-		w.lost.Store(lost && w.told != 0)
-		s.giveBack(w, errEnded)
+		s.giveBack(w, errEnded, lost)
 	}
 	s.all.signal()
 }
@@ -240,15 +236,20 @@ func (s *session) leases() (list []*conchv1.Lease, ended []*conchv1.Ended) {
 	}
 	s.all.mu.Unlock()
 	for _, w := range holds {
-		if w.hold.Context().Err() == nil {
+		cause := w.hold.Err()
+		if cause == nil {
 			if l := s.lease(w, s.all.clock()); l != nil {
 				list = append(list, l)
+				continue
 			}
-			continue
+			if !s.all.isClosed() {
+				continue // It was given back just now.
+			}
+			cause = errStopping
 		}
 		by, reason := w.hold.AskedBy()
 		ended = append(ended, &conchv1.Ended{
-			Lock: w.typed, Token: uint64(w.hold.Token()), Reason: context.Cause(w.hold.Context()).Error(), AskedBy: by, AskedReason: reason,
+			Lock: w.typed, Token: uint64(w.hold.Token()), Reason: cause.Error(), AskedBy: by, AskedReason: reason,
 		})
 		if deadline := w.hold.Deadline(); !deadline.IsZero() && deadline.Before(time.Now()) {
 			s.release(w.lock, w.hold.Token(), false)
@@ -280,6 +281,7 @@ func (s *session) lease(w *wish, now algo.Instant) *conchv1.Lease {
 		got = now
 	}
 	w.told = max(w.told, until)
+	s.arm(s.lapses(w), now)
 	by, reason := w.hold.AskedBy()
 	l := &conchv1.Lease{Lock: w.typed, Token: uint64(w.hold.Token()), AskedNs: asked, Length: durationpb.New(time.Duration(until.Sub(got))), AskedBy: by, AskedReason: reason}
 	if lowest := uint64(w.hold.Lowest()); lowest != l.Token {

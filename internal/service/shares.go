@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/locker"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -31,18 +30,21 @@ func (l *locks) Downgrade(ctx context.Context, r *conchv1.DowngradeRequest) (*co
 	if share.Whole() {
 		return nil, invalid("share: %d of %d parts is the whole lock, which the session has already", share.Take, share.Of)
 	}
-	err = l.withHold(ctx, r, func(_ context.Context, h locker.Hold, w *wish) error {
-		switch now := w.shares.Load(); {
-		case now != nil && *now == share:
-			return nil // the call is repeated
-		case now != nil || !w.options.Share.Whole():
+	err = l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
+		w.order.Lock()
+		defer w.order.Unlock()
+		switch now := w.hold.Share(); {
+		case now == share && w.options.Share.Whole():
+			return w.hold.Err() // The call is repeated.
+		case !now.Whole():
 			return notHeld(fmt.Sprintf("the session shares lock %q already, and does not hold it alone", w.lock))
 		}
-		err := h.Downgrade(share)
-		if err == nil {
-			w.shares.Store(&share)
+		if err := w.order.admit(ctx, r.GetSequence()); err != nil {
+			return err
 		}
-		return err
+		// A program that is refused goes on as a writer, so no copy of this call may succeed.
+		w.order.sequence = max(w.order.sequence, r.GetSequence()+1)
+		return w.hold.Downgrade(share)
 	})
 	return &conchv1.DowngradeResponse{}, err
 }

@@ -45,8 +45,8 @@ func TestNoNews(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-w.done
-	if found, err := s.release("x", w.hold.Token(), false); !found || err != nil {
-		t.Errorf("%t, %v", found, err)
+	if found, lost := s.release("x", w.hold.Token(), false); !found || lost {
+		t.Errorf("%t, %v", found, lost)
 	}
 	if len(s.come) != 0 {
 		t.Error("it is told of its own Release")

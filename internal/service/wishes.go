@@ -2,8 +2,8 @@ package service
 
 import (
 	"context"
+	"errors"
 	"slices"
-	"sync/atomic"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
@@ -17,7 +17,8 @@ type ask struct {
 	lock    string // its one name
 	typed   string // as the client has written it
 	denied  bool   // the rules are against it, unless it is a wish already
-	options locker.Options
+	asked   int64  // It is the latest reading of the program's clock in a call for it.
+	options locker.Request
 }
 
 // wish is a lock that is wanted or held.
@@ -25,13 +26,13 @@ type wish struct {
 	ask
 	cancel  context.CancelCauseFunc // gives it up
 	done    chan struct{}           // closed when hold or err is set
-	hold    *conch.Hold
+	hold    locker.Hold
 	err     error
-	told    algo.Instant               // until when the client believes in the hold, at most
-	shares  atomic.Pointer[algo.Share] // what the hold was downgraded to; nil if it was not
-	lost    atomic.Bool                // the client had lost the hold when it was given back
-	calls   int                        // of Acquire that are about it, now
-	waiting []*call                    // those of them that wait until it is granted
+	told    algo.Instant // until when the client believes in the hold, at most
+	left    algo.Instant // The latest call of Acquire ended then.
+	order   order
+	calls   int     // of Acquire that are about it, now
+	waiting []*call // those of them that wait until it is granted
 }
 
 // want opens a wish, or finds the one that has this id, and attaches the call to it.
@@ -52,8 +53,8 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 	if s.dead || s.over(s.all.clock()) { // since it was found; expire may have seen that, and be about to end it
 		return nil, nil, errNoSession
 	}
-	if slices.Contains(s.refused, r.id) {
-		return nil, nil, errGivenUp
+	if a.closed {
+		return nil, nil, conch.ErrClosed
 	}
 	if w := s.wishes[r.id]; w != nil {
 		if w.lock != r.lock {
@@ -62,8 +63,12 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 		if w.options.Share != r.options.Share {
 			return nil, nil, invalid("request_id %q is that of a wish for another share of lock %q: take a new one for each", r.id, w.lock)
 		}
+		w.asked = max(w.asked, r.asked)
 		s.attach(w)
 		return w, nil, nil
+	}
+	if err := s.past.check(r.id, r.asked, s.punctual); err != nil {
+		return nil, nil, err
 	}
 	switch {
 	case r.denied:
@@ -75,7 +80,7 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
 	w := &wish{ask: r, cancel: cancel, done: make(chan struct{})}
-	w.options.ID, w.options.Lost, w.options.News = locker.NewID(), &w.lost, s.hears
+	w.options.ID, w.options.News = locker.NewID(), s.hears
 	s.wishes[r.id] = w
 	s.attach(w)
 	a.waits++
@@ -83,63 +88,49 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 	return w, ctx, nil
 }
 
-// beginner is what a peer's mutexes are made of.
-type beginner interface {
-	Begin(lock string, o locker.Options) (locker.Hold, func(context.Context) (locker.Hold, error), error)
-}
-
 // begin asks for the lock of a wish. Only if that takes time, it does so in a goroutine.
 func (s *session) begin(ctx context.Context, w *wish) {
-	mutex := s.all.peer.Mutex(w.lock)
-	if w.options.Try {
-		go func() {
-			hold, err := mutex.With(func(o *locker.Options) { *o = w.options }).TryLock(ctx)
-			s.answer(ctx, w, hold, err)
-		}()
-		return
-	}
-	inner := (*locker.Mutex)(mutex)
-	done := func(h locker.Hold, err error) {
-		var hold *conch.Hold
-		if err == nil {
-			hold = (*conch.Hold)(inner.NewHeld(h))
-		}
-		s.answer(ctx, w, hold, err)
-	}
-	hold, wait, err := inner.From().(beginner).Begin(w.lock, w.options)
+	hold, wait, err := s.all.queue.Begin(w.lock, w.options)
 	if wait == nil {
-		done(hold, err)
+		s.answer(ctx, w, hold, err)
 		return
 	}
-	go func() { done(wait(ctx)) }()
+	go func() {
+		hold, err := wait(ctx)
+		s.answer(ctx, w, hold, err)
+	}()
 }
 
 // answer takes note of what has become of a wish, and answers the calls that wait for it.
-func (s *session) answer(ctx context.Context, w *wish, hold *conch.Hold, err error) {
+func (s *session) answer(ctx context.Context, w *wish, hold locker.Hold, err error) {
 	defer s.all.work.Done()
 	if err == nil && !s.all.access.allows(s.owner, rules.Take, w.lock) { // the rules have changed while it waited
-		hold.Unlock()
-		hold, err = nil, s.all.access.refused(s.owner, rules.Take, w.lock)
+		err = s.all.access.refused(s.owner, rules.Take, w.lock)
 	}
 	s.all.mu.Lock()
 	s.all.waits--
-	w.hold, w.err = hold, err
-	if err != nil && s.wishes[w.id] == w {
-		delete(s.wishes, w.id) // the same id may be tried again
+	switch now := s.all.clock(); {
+	case err != nil:
+	case ctx.Err() != nil: // It was given up at the very moment.
+		err = context.Cause(ctx)
+	case s.skips(w, now):
+		err = errSkipped
+	default:
+		w.hold = hold
+		s.arm(s.lapses(w), now)
 	}
-	late := err == nil && ctx.Err() != nil
-	if late {
-		w.hold, w.err = nil, context.Cause(ctx) // nobody may be told of it
+	if w.err = err; err != nil {
+		s.remove(w)
 	}
 	close(w.done)
 	calls := w.waiting
 	w.waiting = nil
 	s.all.mu.Unlock()
-	for _, c := range calls {
-		c.finish(w.err)
+	if hold != nil && err != nil {
+		_ = hold.Release() // Nobody has been told of it.
 	}
-	if late {
-		hold.Unlock() // it was given up at the very moment
+	for _, c := range calls {
+		c.finish(err)
 	}
 }
 
@@ -153,68 +144,78 @@ func (s *session) caller(id string) uint64 {
 	return 0
 }
 
-// giveBack ends a wish, or the hold it was granted. One of two unlocks a hold that is
-// granted at this very moment: all.mu says which came first.
-func (s *session) giveBack(w *wish, why error) {
-	s.all.mu.Lock()
-	w.cancel(why)
-	hold := w.hold
-	s.all.mu.Unlock()
-	if hold != nil { // else wait sees to it
-		hold.Unlock()
+// remove takes a request out of the session, if it is still there. The caller holds all.mu.
+func (s *session) remove(w *wish) {
+	if s.wishes[w.id] != w {
+		return
+	}
+	delete(s.wishes, w.id)
+	// A program that is not punctual may try again with the very same call.
+	if w.asked != 0 && (s.punctual || w.told != 0) {
+		s.past.add(w.id, w.asked, s.asked)
 	}
 }
 
-// cancelWish gives a wish up, for good, or back what it was granted, if it was not lost.
+// giveBack cancels a request that was removed, or releases its hold. If it is granted at
+// this very moment, all.mu decides whether giveBack or answer releases it.
+//
+// The argument lost says that the program has lost the hold, and the result that the peer
+// has. A hold that ends because the peer is stopping does not count as a loss.
+func (s *session) giveBack(w *wish, why error, lost bool) bool {
+	defer s.all.signal()
+	s.all.mu.Lock()
+	w.cancel(why)
+	hold := w.hold
+	lost = lost && w.told != 0 && !s.all.closed
+	s.all.mu.Unlock()
+	if hold == nil {
+		return false
+	}
+	if lost {
+		hold.End(locker.ErrLostByProgram)
+	}
+	err := hold.Release()
+	return errors.Is(err, conch.ErrLost) || errors.Is(err, conch.ErrClosed)
+}
+
+// cancelWish ends a request for good, even one that has not arrived yet.
 func (s *session) cancelWish(id string, lost bool) {
 	s.all.mu.Lock()
 	w := s.wishes[id]
 	delete(s.wishes, id)
-	s.refuse(id)
+	s.past.add(id, forGood, s.asked)
 	s.all.mu.Unlock()
 	if w != nil {
-		w.lost.Store(lost && !s.all.isClosed())
-		s.giveBack(w, errGivenUp)
-		s.all.signal()
+		s.giveBack(w, errGivenUp, lost)
 	}
 }
 
-// refuse sees to it that a call which comes after its wish was given up opens none, which
-// would be granted to nobody. all.mu is held.
-func (s *session) refuse(id string) {
-	if len(s.refused) == maxRefused {
-		s.refused = slices.Delete(s.refused, 0, maxRefused/2)
-	}
-	s.refused = append(s.refused, id)
-}
-
-// release gives back the hold of a lock with a token, and no other. It is no loss that a
-// client has none any more because the peer is about to end, and has told it so.
-func (s *session) release(lock string, token conch.Token, lost bool) (found bool, err error) {
-	w := s.held(lock, token)
+// release gives back the hold of a lock with a token, and no other. It reports whether the
+// session still had the hold, and whether it was lost at the peer. A copy of the call waits
+// for the first one, and learns of the loss, too.
+func (s *session) release(lock string, token algo.Token, lost bool) (found, lostHere bool) {
+	s.releasing.Lock()
+	defer s.releasing.Unlock()
+	id := holdID{lock, token}
+	s.all.mu.Lock()
+	w := s.wishOf(lock, token)
 	if w == nil {
-		return false, nil
+		defer s.all.mu.Unlock()
+		return false, slices.Contains(s.past.lost, id)
 	}
-	w.lost.Store(lost && !s.all.isClosed())
-	err = w.hold.Unlock()
-	w.cancel(errGivenUp)
-	s.all.signal()
-	return true, err
-}
-
-// held takes the wish with that lock and token out.
-func (s *session) held(lock string, token conch.Token) *wish {
+	s.remove(w)
+	s.all.mu.Unlock()
+	if !s.giveBack(w, errGivenUp, lost) {
+		return true, false
+	}
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()
-	w := s.wishOf(lock, token)
-	if w != nil {
-		delete(s.wishes, w.id)
-	}
-	return w
+	s.past.addLost(id)
+	return true, true
 }
 
 // wishOf returns the wish with that lock and token, or nil. all.mu is held.
-func (s *session) wishOf(lock string, token conch.Token) *wish {
+func (s *session) wishOf(lock string, token algo.Token) *wish {
 	for _, w := range s.wishes {
 		if w.lock == lock && w.hold != nil && w.hold.Token() == token {
 			return w

@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/transport/memory"
@@ -173,7 +174,7 @@ func (v *village) use(peer int, n *node.Node, random *rand.Rand) {
 		}
 		call := v.notes.now()
 		ctx, cancel := context.WithTimeout(v.t.Context(), patience)
-		hold, err := n.Acquire(ctx, "x", node.About{})
+		hold, err := n.Acquire(ctx, "x", locker.Request{})
 		cancel()
 		if errors.Is(err, node.ErrClosed) {
 			return

@@ -54,6 +54,12 @@ func suite(t *testing.T, make func(t *testing.T, n int) []Source, within func(*t
 		{"looks among waiters", 2, looksAmongWaiters},
 		{"semaphore", 2, semaphore},
 		{"waits for itself", 1, itself},
+		{"detached work", 1, detachedWork},
+		{"run after the end", 1, runAfterEnd},
+		{"contexts end together", 1, contextsEndTogether},
+		{"unlock after the end", 1, unlockAfterEnd},
+		{"leads again", 1, leadsAgain},
+		{"does with hold", 1, doesWithHold},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			within(t, func(t *testing.T) { c.run(t, make(t, c.sources)) })

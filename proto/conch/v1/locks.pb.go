@@ -92,7 +92,13 @@ type OpenRequest struct {
 	Process string `protobuf:"bytes,3,opt,name=process,proto3" json:"process,omitempty"`
 	// Nothing that the process does under a lock outlives it, such as a process that it has
 	// started. Then what it holds is given back at once, too.
-	Alone         bool `protobuf:"varint,4,opt,name=alone,proto3" json:"alone,omitempty"`
+	Alone bool `protobuf:"varint,4,opt,name=alone,proto3" json:"alone,omitempty"`
+	// The program sends a fresh asked_ns with every Acquire and KeepAlive, calls KeepAlive
+	// even while it waits, and never uses a hold beyond the last lease that it was told.
+	// The peer then gives a hold back when that lease ends, instead of waiting for the end
+	// of the session. It skips the program in a queue after two missed calls of KeepAlive;
+	// that Acquire fails with UNAVAILABLE, and may be repeated.
+	Punctual      bool `protobuf:"varint,5,opt,name=punctual,proto3" json:"punctual,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -151,6 +157,13 @@ func (x *OpenRequest) GetProcess() string {
 func (x *OpenRequest) GetAlone() bool {
 	if x != nil {
 		return x.Alone
+	}
+	return false
+}
+
+func (x *OpenRequest) GetPunctual() bool {
+	if x != nil {
+		return x.Punctual
 	}
 	return false
 }
@@ -902,8 +915,8 @@ type ReleaseRequest struct {
 	// The program had lost the hold before, since its lease was about to end, or had ended:
 	// so it is counted, and recorded, as a loss.
 	Lost bool `protobuf:"varint,4,opt,name=lost,proto3" json:"lost,omitempty"`
-	// The program does not wait for an answer, and gets none over an upgraded connection, as
-	// package client has one.
+	// The program does not wait for an answer, and gets none over an upgraded connection.
+	// Only older versions of package client set it.
 	NoAnswer      bool `protobuf:"varint,5,opt,name=no_answer,json=noAnswer,proto3" json:"no_answer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1141,12 +1154,16 @@ func (x *RecallResponse) GetMemo() *Memo {
 }
 
 type SetNoteRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Session       string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
-	Lock          string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
-	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"` // of the hold
-	Note          []byte                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`    // at most 4096 bytes; an empty one removes the note
-	Wait          *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`    // as in RecallRequest
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Session string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Lock    string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
+	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"` // of the hold
+	Note    []byte                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`    // at most 4096 bytes; an empty one removes the note
+	Wait    *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`    // as in RecallRequest
+	// It numbers the calls of SetNote, Remember and Downgrade for one hold, from 1. A call
+	// that arrives after one with a higher number fails with ABORTED and has no effect.
+	// Without a number, a call that arrives late may undo a later one.
+	Sequence      uint64 `protobuf:"varint,6,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1214,6 +1231,13 @@ func (x *SetNoteRequest) GetWait() *durationpb.Duration {
 		return x.Wait
 	}
 	return nil
+}
+
+func (x *SetNoteRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
 }
 
 type SetNoteResponse struct {
@@ -1370,7 +1394,8 @@ type RememberRequest struct {
 	Lock          string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
 	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"` // of the hold
 	Memo          *Memo                  `protobuf:"bytes,4,opt,name=memo,proto3" json:"memo,omitempty"`
-	Wait          *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"` // as in RecallRequest
+	Wait          *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`          // as in RecallRequest
+	Sequence      uint64                 `protobuf:"varint,6,opt,name=sequence,proto3" json:"sequence,omitempty"` // See SetNoteRequest.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1440,6 +1465,13 @@ func (x *RememberRequest) GetWait() *durationpb.Duration {
 	return nil
 }
 
+func (x *RememberRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
 type RememberResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1481,7 +1513,8 @@ type DowngradeRequest struct {
 	Session       string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
 	Lock          string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
 	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
-	Share         *Share                 `protobuf:"bytes,4,opt,name=share,proto3" json:"share,omitempty"` // what to keep; one of any number if absent
+	Share         *Share                 `protobuf:"bytes,4,opt,name=share,proto3" json:"share,omitempty"`        // what to keep; one of any number if absent
+	Sequence      uint64                 `protobuf:"varint,5,opt,name=sequence,proto3" json:"sequence,omitempty"` // See SetNoteRequest. A call that was refused needs a new number.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1544,6 +1577,13 @@ func (x *DowngradeRequest) GetShare() *Share {
 	return nil
 }
 
+func (x *DowngradeRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
 type DowngradeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1587,12 +1627,13 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x14conch/v1/locks.proto\x12\bconch.v1\x1a\x13conch/v1/memo.proto\x1a\x1egoogle/protobuf/duration.proto\"+\n" +
 	"\x05Share\x12\x12\n" +
 	"\x04take\x18\x01 \x01(\rR\x04take\x12\x0e\n" +
-	"\x02of\x18\x02 \x01(\rR\x02of\"\x80\x01\n" +
+	"\x02of\x18\x02 \x01(\rR\x02of\"\x9c\x01\n" +
 	"\vOpenRequest\x12+\n" +
 	"\x03ttl\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x18\n" +
 	"\aprocess\x18\x03 \x01(\tR\aprocess\x12\x14\n" +
-	"\x05alone\x18\x04 \x01(\bR\x05alone\"U\n" +
+	"\x05alone\x18\x04 \x01(\bR\x05alone\x12\x1a\n" +
+	"\bpunctual\x18\x05 \x01(\bR\bpunctual\"U\n" +
 	"\fOpenResponse\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"G\n" +
@@ -1656,13 +1697,14 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12-\n" +
 	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"4\n" +
 	"\x0eRecallResponse\x12\"\n" +
-	"\x04memo\x18\x01 \x01(\v2\x0e.conch.v1.MemoR\x04memo\"\x97\x01\n" +
+	"\x04memo\x18\x01 \x01(\v2\x0e.conch.v1.MemoR\x04memo\"\xb3\x01\n" +
 	"\x0eSetNoteRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x12\n" +
 	"\x04note\x18\x04 \x01(\fR\x04note\x12-\n" +
-	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\x11\n" +
+	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n" +
+	"\bsequence\x18\x06 \x01(\x04R\bsequence\"\x11\n" +
 	"\x0fSetNoteResponse\"\xa5\x01\n" +
 	"\x0fCompleteRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
@@ -1670,19 +1712,21 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x1f\n" +
 	"\x03run\x18\x04 \x01(\v2\r.conch.v1.RunR\x03run\x12-\n" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\x12\n" +
-	"\x10CompleteResponse\"\xa8\x01\n" +
+	"\x10CompleteResponse\"\xc4\x01\n" +
 	"\x0fRememberRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\"\n" +
 	"\x04memo\x18\x04 \x01(\v2\x0e.conch.v1.MemoR\x04memo\x12-\n" +
-	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\x12\n" +
-	"\x10RememberResponse\"}\n" +
+	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n" +
+	"\bsequence\x18\x06 \x01(\x04R\bsequence\"\x12\n" +
+	"\x10RememberResponse\"\x99\x01\n" +
 	"\x10DowngradeRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12%\n" +
-	"\x05share\x18\x04 \x01(\v2\x0f.conch.v1.ShareR\x05share\"\x13\n" +
+	"\x05share\x18\x04 \x01(\v2\x0f.conch.v1.ShareR\x05share\x12\x1a\n" +
+	"\bsequence\x18\x05 \x01(\x04R\bsequence\"\x13\n" +
 	"\x11DowngradeResponse2\x8e\x06\n" +
 	"\x05Locks\x125\n" +
 	"\x04Open\x12\x15.conch.v1.OpenRequest\x1a\x16.conch.v1.OpenResponse\x12D\n" +

@@ -156,6 +156,8 @@ type LocksClient interface {
 	// granted, it is that wish: so it can be called again after a broken connection.
 	// While it is under way the session does not end. NOT_FOUND: the session has
 	// ended. DEADLINE_EXCEEDED: the lock was not to be had in that time; the wish is given up.
+	// UNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,
+	// and its asked_ns is not new.
 	Acquire(context.Context, *v1.AcquireRequest) (*v1.AcquireResponse, error)
 	// Cancel gives a wish up, or gives back what it was granted. It may be repeated. A call
 	// of Acquire with this request_id that comes later opens none.
@@ -229,6 +231,8 @@ type LocksHandler interface {
 	// granted, it is that wish: so it can be called again after a broken connection.
 	// While it is under way the session does not end. NOT_FOUND: the session has
 	// ended. DEADLINE_EXCEEDED: the lock was not to be had in that time; the wish is given up.
+	// UNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,
+	// and its asked_ns is not new.
 	Acquire(context.Context, *v1.AcquireRequest) (*v1.AcquireResponse, error)
 	// Cancel gives a wish up, or gives back what it was granted. It may be repeated. A call
 	// of Acquire with this request_id that comes later opens none.

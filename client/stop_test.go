@@ -1,0 +1,64 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/conchtest"
+)
+
+// A peer that is stopped waits for its holder, and not for the rest of the lease.
+func TestStopEndsWithHolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 3, func(c *conch.Config) { c.TTL = time.Minute })
+		err := cluster.Client("a").Mutex("x").Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
+			go cluster.Stop("a")
+			<-ctx.Done()
+			if _, err := cluster.Peer("b").Mutex("x").TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
+				t.Errorf("while the holder winds down, TryLock returns %v", err)
+			}
+			return nil
+		})
+		if !errors.Is(err, conch.ErrLost) {
+			t.Errorf("Do returns %v, want ErrLost", err)
+		}
+		if _, err := cluster.Peer("b").Mutex("x").TryLock(t.Context()); err != nil {
+			t.Errorf("after the holder has left: %v", err)
+		}
+	})
+}
+
+// When Unlock returns, the lock is free, however soon it follows another Unlock.
+func TestFreeAfterUnlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 1)
+		c := cluster.Client("a")
+		for range 200 {
+			enters(t, c, "x")
+			if locks := cluster.Peer("a").Status().Locks; len(locks) > 0 {
+				t.Fatalf("after Unlock, the peer has %+v", locks)
+			}
+		}
+	})
+}
+
+// An Unlock that does not reach the peer is sent again when the connection is back.
+func TestUnheardUnlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 1)
+		c := cluster.Client("a")
+		err := c.Mutex("x").Do(t.Context(), func(context.Context, conch.Token) error {
+			cluster.CutClient(c)
+			return nil
+		})
+		cluster.HealClient(c)
+		<-time.After(time.Second)
+		if locks := cluster.Peer("a").Status().Locks; err != nil || len(locks) > 0 {
+			t.Errorf("Do returns %v, and the peer has %+v", err, locks)
+		}
+	})
+}

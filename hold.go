@@ -1,0 +1,138 @@
+package conch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/conchlock/conch/internal/locker"
+)
+
+// Hold is a lock that is held. Its methods are safe for concurrent use.
+type Hold struct {
+	mutex *Mutex
+	inner locker.Hold
+	run   *run // It is nil without Once and Every.
+}
+
+// Lock returns the name of the lock.
+func (h *Hold) Lock() string { return h.mutex.name }
+
+// Token returns the hold's fencing token.
+func (h *Hold) Token() Token { return Token(h.inner.Token()) }
+
+// Deadline returns when the lease of the hold ends, or the zero time if it has no
+// lease. The peer renews the lease as long as the hold lasts and enough other peers can
+// be reached, so later calls return later times. The context of the hold ends slightly
+// before the deadline, by a sixteenth of the TTL but at most 100 ms, to leave time to
+// stop.
+func (h *Hold) Deadline() time.Time { return h.inner.Deadline() }
+
+// Context returns a context that ends when the hold does. Its cause is context.Canceled
+// after Unlock, ErrClosed if the peer was closed, and ErrLost if the hold was lost. A
+// lost hold's context ends shortly before the lease can end.
+//
+// If the whole process or machine was paused, the context ends at most one second after
+// the program runs again. Until then the program cannot tell that it has lost the lock,
+// but the resource can, by the token.
+//
+// A call that asks for the same lock with this context would wait for itself, so it fails.
+// With a context that context.WithoutCancel has detached from this one, it waits its turn.
+func (h *Hold) Context() context.Context { return h.within(h.inner.Context()) }
+
+// Asked returns a channel that is closed when someone asks the holder to release the
+// lock (Peer.AskHolder, conch ask) or ends the hold (Peer.EndHold). A request alone has
+// no effect on the hold. A holder that can stop early should watch this channel.
+func (h *Hold) Asked() <-chan struct{} { return h.inner.Asked() }
+
+// AskedBy returns who made the latest such request, and why. Both are empty if there
+// was none.
+func (h *Hold) AskedBy() (by, reason string) { return h.inner.AskedBy() }
+
+// Unlock ends the hold and passes the lock to the next waiter. It returns ErrUnlocked
+// if the hold was already unlocked, and ErrClosed or ErrLost if it ended earlier for
+// that reason.
+//
+// Call Unlock even if the hold was lost. The lock is then free at once, and not only
+// when the lease ends.
+//
+// With package client, Unlock waits for the peer's answer, at most until the deadline. If
+// the peer cannot be reached, the result says whether the lease lasted until the call.
+func (h *Hold) Unlock() error { return publicCause(h.inner.Release()) }
+
+// publicCause replaces the cause of an unlocked hold by the error that callers test for.
+func publicCause(cause error) error {
+	if errors.Is(cause, context.Canceled) {
+		return ErrUnlocked
+	}
+	return cause
+}
+
+// Run calls f as Mutex.Do does, but does not unlock. The context of f ends with ctx or the
+// hold. With Once or Every, Run records the run if f returns nil.
+//
+// If the hold has already ended, Run does not call f, and returns the error of Unlock.
+func (h *Hold) Run(ctx context.Context, f func(ctx context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(h.within(ctx))
+	defer cancel(nil)
+	defer h.inner.Tie(cancel)()
+	if err := h.inner.Err(); err != nil {
+		return publicCause(err)
+	}
+	err := f(ctx)
+	if err == nil && h.run != nil {
+		err = h.Complete(h.Context())
+	}
+	return err
+}
+
+// do returns the errors of Run and Unlock. It unlocks even if f panics.
+func (h *Hold) do(ctx context.Context, f func(context.Context, *Hold) error) (ran, unlocked error) {
+	defer func() { unlocked = h.Unlock() }()
+	return h.Run(ctx, func(ctx context.Context) error { return f(ctx, h) }), nil
+}
+
+// scope marks the context of work under a hold. Scopes nest through their parents.
+type scope struct {
+	hold   *Hold
+	parent context.Context
+}
+
+type scopeKey struct{}
+
+// within returns a context for work under the hold.
+func (h *Hold) within(ctx context.Context) context.Context {
+	return context.WithValue(ctx, scopeKey{}, &scope{h, ctx})
+}
+
+// scopeOf returns the innermost scope of ctx, or nil.
+func scopeOf(ctx context.Context) *scope {
+	s, _ := ctx.Value(scopeKey{}).(*scope)
+	return s
+}
+
+// heldWithin reports whether ctx belongs to work under a hold of m that still lasts.
+// Detached work does not count, because it may outlive the hold.
+func (m *Mutex) heldWithin(ctx context.Context) bool {
+	if ctx.Done() == nil {
+		return false
+	}
+	for s := scopeOf(ctx); s != nil; s = scopeOf(s.parent) {
+		if held := s.hold.mutex; held.from == m.from && held.name == m.name && s.hold.inner.Err() == nil {
+			return detachments(ctx) <= detachments(s.parent)
+		}
+	}
+	return false
+}
+
+// detachments counts the calls of context.WithoutCancel that led to ctx. Package context
+// shows them only in a context's name. A context without a name hides those before it.
+func detachments(ctx context.Context) int {
+	name, ok := ctx.(fmt.Stringer)
+	if !ok {
+		return 0
+	}
+	return strings.Count(name.String(), ".WithoutCancel")
+}

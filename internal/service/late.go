@@ -1,0 +1,117 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// A call may arrive late or twice: a program repeats it when a connection breaks, and the
+// first copy may still be on its way. Release, Cancel, Close and Complete name what they
+// end or record, so a copy does no harm. This file has the rules for the other calls.
+
+var (
+	errLateCopy  = errors.New("this looks like a late copy of a request that is over: send it with a new request_id and asked_ns")
+	errOvertaken = errors.New("a later call for this hold has overtaken this one: to repeat it, use a new sequence number")
+)
+
+// history remembers the requests of a session that are over, so that a late Acquire does not
+// take a lock for nobody. It tells a copy from a new request with the same id by the
+// program's clock, which the call carries as asked_ns.
+type history struct {
+	// Each generation maps request ids to their latest clock readings. When recent is full,
+	// it replaces older.
+	recent, older map[string]int64
+	// Every forgotten request was sent by the reading floor. The next floor is taken half a
+	// generation early, so that it does not catch calls that merely overtake each other.
+	floor, nextFloor int64
+	// These are the latest holds that were lost, for a Release that comes again.
+	lost []holdID
+}
+
+// holdID is how a program names a hold.
+type holdID struct {
+	lock  string
+	token algo.Token
+}
+
+const (
+	// generation is how many ended requests and lost holds a session remembers at least.
+	generation = 512
+	// forGood is the reading of a cancelled request, whose id cannot be used again.
+	forGood = math.MaxInt64
+)
+
+// add records that a request is over. It was last sent at asked, and the latest reading of
+// the session is now.
+func (h *history) add(id string, asked, now int64) {
+	switch len(h.recent) {
+	case generation / 2:
+		h.nextFloor = now
+	case generation:
+		if h.older != nil {
+			h.floor = h.nextFloor
+		}
+		h.recent, h.older = nil, h.recent
+	}
+	if h.recent == nil {
+		h.recent = make(map[string]int64)
+	}
+	h.recent[id] = asked
+}
+
+// check returns why a call must not open a new request, or nil. Only a punctual program
+// promises readings that can be compared between requests.
+func (h *history) check(id string, asked int64, punctual bool) error {
+	last, known := h.recent[id]
+	if !known {
+		last, known = h.older[id]
+	}
+	switch {
+	case last == forGood:
+		return errGivenUp
+	case asked == 0:
+		return nil
+	case known && asked <= last, punctual && h.floor != 0 && asked < h.floor:
+		return errLateCopy
+	}
+	return nil
+}
+
+// addLost records that a hold was lost.
+func (h *history) addLost(id holdID) {
+	h.lost = append(h.lost[max(0, len(h.lost)-generation):], id)
+}
+
+// order keeps the changes to one hold in the order in which its program sent them.
+type order struct {
+	// Its holder checks a change and makes it in one step.
+	sync.Mutex
+	sequence uint64 // No call with a lower number is admitted.
+	upgrade  uint64 // No call without a number is admitted from an earlier connection.
+}
+
+// admit returns an error if a change comes too late. The caller holds the mutex.
+//
+// Older versions of package client send no sequence numbers. But they use one upgraded
+// connection at a time, and cancel a call before they send the next, which gives the order.
+func (o *order) admit(ctx context.Context, sequence uint64) error {
+	switch upgrade := connOf(ctx).upgrade; {
+	case errors.Is(ctx.Err(), context.Canceled):
+		return ctx.Err()
+	case sequence != 0:
+		if sequence < o.sequence {
+			return errOvertaken
+		}
+		o.sequence = sequence
+	case upgrade != 0:
+		if upgrade < o.upgrade {
+			return errOvertaken
+		}
+		o.upgrade = upgrade
+	}
+	return nil
+}

@@ -1,0 +1,82 @@
+package service
+
+import (
+	"errors"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/clock"
+)
+
+// A session may outlast the peers' TTL by far. This file keeps a silent program from
+// blocking a lock for that long.
+
+var errSkipped = errors.New("the program was silent when its turn came, so others went first: ask again")
+
+// lapses returns when a granted request is given back unless its program is heard from. No
+// program believes in the hold after that. The caller holds all.mu.
+func (s *session) lapses(w *wish) algo.Instant {
+	switch {
+	case w.told != 0 && s.punctual:
+		return w.told
+	case w.told == 0 && w.calls == 0: // The program does not know of the hold, and is not asking.
+		return max(w.left, s.heard).Add(s.all.ttl)
+	}
+	return algo.Never
+}
+
+// skips reports whether the program is known to be silent when the turn of its request
+// comes. The caller holds all.mu.
+func (s *session) skips(w *wish, now algo.Instant) bool {
+	missedTwo := s.punctual && now.Sub(s.heard) > algo.Duration(s.ttl*2/3)
+	return missedTwo || s.lapsed || s.lapses(w) <= now
+}
+
+// takeLapsed removes the holds that have lapsed, for the caller to give back, and sets the
+// timer for the others. The caller holds all.mu.
+func (s *session) takeLapsed(now algo.Instant) (lapsed []*wish) {
+	for _, w := range s.wishes {
+		switch at := s.lapses(w); {
+		case w.hold == nil:
+		case at > now:
+			s.arm(at, now)
+		default:
+			s.remove(w)
+			s.past.addLost(holdID{w.lock, w.hold.Token()})
+			s.lapsed = s.lapsed || s.punctual && w.hold.Err() == nil // Otherwise it could not be renewed.
+			lapsed = append(lapsed, w)
+		}
+	}
+	return lapsed
+}
+
+// arm makes the timer call expire by the given instant. The caller holds all.mu.
+func (s *session) arm(at, now algo.Instant) {
+	if at < s.armed && !s.ended {
+		s.armed = at
+		s.timer.Reset(max(time.Millisecond, clock.Timer(time.Duration(at.Sub(now)))))
+	}
+}
+
+// expire ends the session if it has shown no sign of life for its TTL, and otherwise the
+// holds that have lapsed.
+func (s *session) expire() {
+	s.all.mu.Lock()
+	now := s.all.clock()
+	if s.over(now) {
+		s.all.mu.Unlock()
+		s.end(true)
+		return
+	}
+	s.armed = algo.Never
+	if s.attached > 0 && !s.dead {
+		s.arm(now.Add(algo.Duration(s.ttl)), now) // It lives that long after its last call ends.
+	} else {
+		s.arm(s.expires, now)
+	}
+	lapsed := s.takeLapsed(now)
+	s.all.mu.Unlock()
+	for _, w := range lapsed {
+		s.giveBack(w, errSkipped, true)
+	}
+}
