@@ -89,10 +89,9 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 			},
 			Seed: uint64(kept.Incarnation()),
 		},
-		Listen:    cfg.Listen,
-		Peers:     p.places(),
-		Certs:     source,
-		Dedicated: cfg.Tuning.Dedicated,
+		Listen: cfg.Listen,
+		Peers:  p.places(),
+		Certs:  source,
 	})
 	if err != nil {
 		return &ConfigError{"Listen", err}

@@ -48,7 +48,6 @@ type Config struct {
 	Listen      string                   // address to listen on, HOST:PORT
 	Peers       map[algo.PeerName]string // where each peer is reached, as far as that is known (Self may be left out); read from Start on
 	Certs       *certs.Source            // nil: connections are not encrypted
-	Dedicated   bool                     // has no effect
 }
 
 // Transport is a node.Transport over gRPC.
