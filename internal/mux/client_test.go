@@ -43,7 +43,11 @@ func givenUpWithinAnswer(t *testing.T) {
 			t.Fatalf("given up: %v", err)
 		}
 		next() // that it is
-		go func() { far.Write(appendFrame(late[len(late)-2:], answer, next(), []byte("second"))) }()
+		go func() {
+			if f, err := requests.next(); err == nil {
+				_, _ = far.Write(appendFrame(late[len(late)-2:], answer, f.id, []byte("second")))
+			}
+		}()
 		if a, err := c.Call(t.Context(), "second", nil); err != nil || string(a) != "second" {
 			t.Fatalf("the next call: %q, %v", a, err)
 		}

@@ -235,7 +235,20 @@ func TestGone(t *testing.T) {
 		link := p.link
 		p.mu.Unlock()
 		link.Send(node.Packet{Number: 1})
+		waiting := stream(tr, "g")
+		if err := p.greet(waiting); err != nil {
+			t.Fatal(err)
+		}
 		tr.Remove("g")
+		if waiting.ctx.Err() == nil {
+			t.Error("a stream still waits for a peer that is gone")
+		}
+		p.mu.Lock()
+		p.updateLocked("late news")
+		p.mu.Unlock()
+		if handler.why() == "late news" {
+			t.Error("a peer that is gone is reported down")
+		}
 		if handler.dropped != 1 {
 			t.Error("what waited was not told to be dropped")
 		}
@@ -286,6 +299,9 @@ func TestFloor(t *testing.T) {
 		tr.Add("g")
 		p = tr.peer("g")
 		want(10)
+		if floor := p.hello().Floor; floor != 9 {
+			t.Errorf("the hello says that sessions begin above %d, want 9", floor)
+		}
 		meet(1, 0)
 		want(10)
 		if err := meet(2, maxSession); err == nil {
