@@ -11,13 +11,34 @@ servers:
   - url: http://localhost
     description: at the peer's unix socket, or at the address given as --serve
 tags:
-  - name: conch.v1.Locks
-    description: "Locks gives locks to programs.\n\nA program opens a session, which keeps what it holds and wants. A session whose\nprogram has said nothing for its TTL ends, and gives everything back. A broken\nconnection ends nothing: whoever knows the session's name goes on with it, in\nits place in the queue.\n\nTime. Leases are told as durations, never as a time of day. A request carries\nasked_ns, the reading of a clock of the program's own choosing that does not go\nback and counts time asleep, taken before the request is sent. An answer carries\nthe asked_ns of a request of this session, and how long the lease lasts, counted\nfrom when that request came in: so asked_ns + length, by the program's own clock,\nis never later than the end of the lease. Stop a little before. (A program that\nsends no asked_ns counts from when it sent the request.)"
   - name: conch.v1.Peers
     description: "Peers tells who is there, as the peer that is asked sees it."
+  - name: conch.v1.Locks
+    description: "Locks gives locks to programs.\n\nA program opens a session, which keeps what it holds and wants. A session whose\nprogram has said nothing for its TTL ends, and gives everything back. A broken\nconnection ends nothing: whoever knows the session's name goes on with it, in\nits place in the queue.\n\nTime. Leases are told as durations, never as a time of day. A request carries\nasked_ns, the reading of a clock of the program's own choosing that does not go\nback and counts time asleep, taken before the request is sent. An answer carries\nthe asked_ns of a request of this session, and how long the lease lasts, counted\nfrom when that request came in: so asked_ns + length, by the program's own clock,\nis never later than the end of the lease. Stop a little before. (A program that\nsends no asked_ns counts from when it sent the request.)"
   - name: conch.v1.Views
     description: "Views shows the locks of the whole cluster. Each peer knows what is held and wanted at\nitself; the peer that is asked asks the others, for as long as somebody looks. So a\nview is of no single moment, and nothing decides by it."
 paths:
+  /conch.v1.Peers/Get:
+    post:
+      operationId: Peers.Get
+      tags: [conch.v1.Peers]
+      description: "Get tells it now."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/GetPeersRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/GetPeersResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
   /conch.v1.Locks/Open:
     post:
       operationId: Locks.Open
@@ -249,22 +270,43 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Error"}
-  /conch.v1.Peers/Get:
+  /conch.v1.Locks/Ticket:
     post:
-      operationId: Peers.Get
-      tags: [conch.v1.Peers]
-      description: "Get tells it now."
+      operationId: Locks.Ticket
+      tags: [conch.v1.Locks]
+      description: "Ticket returns a ticket, with which a hold can go on at another peer or after a restart\nof this one. It may be repeated, and works while the peer is stopping. From this call on,\nonly Release and Cancel free the lock at once. If the session ends, the peer stops, or\nthe program is silent for half of roll.ttl, the peer lets the hold go: it stops renewing,\nand the program has until the end of its lease to call Resume.\nUNAVAILABLE: try again. UNIMPLEMENTED: holds cannot move in this cluster.\nFAILED_PRECONDITION: as for Recall."
       requestBody:
         required: true
         content:
           application/json:
-            schema: {$ref: "#/components/schemas/GetPeersRequest"}
+            schema: {$ref: "#/components/schemas/TicketRequest"}
       responses:
         "200":
           description: It was done.
           content:
             application/json:
-              schema: {$ref: "#/components/schemas/GetPeersResponse"}
+              schema: {$ref: "#/components/schemas/TicketResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Locks/Resume:
+    post:
+      operationId: Locks.Resume
+      tags: [conch.v1.Locks]
+      description: "Resume takes a hold into this session, with the same token. It answers within half of\nroll.ttl, and may be repeated in the same session. Accept its lease only while the one\nbefore still runs. Once it is sent, accept no lease from an earlier move.\nUNAVAILABLE: try again with a higher move, here or elsewhere. ABORTED: the ticket was used\nfor this move or a later one. FAILED_PRECONDITION: the hold is over, or the voters do not\nknow it. INVALID_ARGUMENT: the ticket is damaged, or of another lock or cluster."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ResumeRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/ResumeResponse"}
         default:
           description: It failed.
           content:
@@ -371,317 +413,6 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
-    Share:
-      type: object
-      description: "Share is how much of a lock a hold takes. Those that have it at the same time must name the\nsame number of parts."
-      properties:
-        take:
-          description: "so many of its parts; 1 if absent"
-          type: integer
-          format: uint32
-        of:
-          description: "0: of any number, as readers do"
-          type: integer
-          format: uint32
-    OpenRequest:
-      type: object
-      properties:
-        ttl:
-          description: "How long the session lasts after a sign of life, 1 s to 1 h; 15 s if absent."
-          type: string
-          format: duration-in-seconds
-          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
-          examples: ["1.5s"]
-        label:
-          description: "who this is, for people: at most 200 bytes"
-          type: string
-        process:
-          description: "The process whose session this is. If it has ended, nobody has to wait for the TTL:\nwhat the session waits for is given up at once, and what it holds is given back when\nthe leases that it was told end. It is named by /proc/sys/kernel/random/boot_id,\n/proc/self/ns/pid as a link, and its number, with blanks between them. The peer tells\non Linux, at a unix socket that this very process has connected to, in the peer's own\nPID namespace. Anywhere else, and without a name, the session lasts for its TTL."
-          type: string
-        alone:
-          description: "Nothing that the process does under a lock outlives it, such as a process that it has\nstarted. Then what it holds is given back at once, too."
-          type: boolean
-        punctual:
-          description: "The program sends a fresh asked_ns with every Acquire and KeepAlive, calls KeepAlive\neven while it waits, and never uses a hold beyond the last lease that it was told.\nThe peer then gives a hold back when that lease ends, instead of waiting for the end\nof the session. It skips the program in a queue after two missed calls of KeepAlive;\nthat Acquire fails with UNAVAILABLE, and may be repeated."
-          type: boolean
-    OpenResponse:
-      type: object
-      properties:
-        session:
-          description: "a secret: whoever knows it can use the session"
-          type: string
-        ttl:
-          type: string
-          format: duration-in-seconds
-          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
-          examples: ["1.5s"]
-    KeepAliveRequest:
-      type: object
-      properties:
-        session:
-          type: string
-        askedNs:
-          type: string
-          format: int64
-    KeepAliveResponse:
-      type: object
-      properties:
-        leases:
-          description: "What the session holds. A lock that is not among them is not held any more."
-          type: array
-          items:
-            $ref: "#/components/schemas/Lease"
-        ended:
-          description: "those that have ended and were not given back yet, for a while"
-          type: array
-          items:
-            $ref: "#/components/schemas/Ended"
-    Ended:
-      type: object
-      description: "Ended says why a hold has ended."
-      properties:
-        lock:
-          type: string
-        token:
-          type: string
-          format: uint64
-        reason:
-          type: string
-        askedBy:
-          description: "who has asked its holder to give way, or ended it, last, if somebody has"
-          type: string
-        askedReason:
-          type: string
-    Lease:
-      type: object
-      description: "Lease says how long a hold lasts, unless it is renewed."
-      properties:
-        lock:
-          description: "as the program has written it"
-          type: string
-        token:
-          description: "the fencing token"
-          type: string
-          format: uint64
-        askedNs:
-          description: "of the request from which length counts"
-          type: string
-          format: int64
-        length:
-          type: string
-          format: duration-in-seconds
-          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
-          examples: ["1.5s"]
-        askedBy:
-          description: "who has asked the holder to give way, last, if somebody has"
-          type: string
-        askedReason:
-          type: string
-        lowest:
-          description: "The lowest token of the holds that may have been inside when this one entered; absent if\nthat is its own. A resource that several use at a time refuses only tokens below it."
-          type: string
-          format: uint64
-    WatchSessionRequest:
-      type: object
-      properties:
-        session:
-          type: string
-    WatchSessionResponse:
-      type: object
-    CloseRequest:
-      type: object
-      properties:
-        session:
-          type: string
-    CloseResponse:
-      type: object
-    AcquireRequest:
-      type: object
-      properties:
-        session:
-          type: string
-        requestId:
-          description: "chosen by the program, new for each wish: at most 64 bytes"
-          type: string
-        lock:
-          type: string
-        wait:
-          description: "at most so long; for ever if absent"
-          type: string
-          format: duration-in-seconds
-          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
-          examples: ["1.5s"]
-        try:
-          description: "only if it is to be had soon: as TryLock of the library"
-          type: boolean
-        label:
-          description: "who wants it and what for, for people: at most 200 bytes"
-          type: string
-        askedNs:
-          type: string
-          format: int64
-        trace:
-          description: "the span in which it waits and holds, as in a traceparent header: at most 200 bytes"
-          type: string
-        share:
-          description: "How much of the lock; all of it if absent. FAILED_PRECONDITION: others have it in another\nnumber of parts. UNIMPLEMENTED: this cluster cannot share locks."
-          $ref: "#/components/schemas/Share"
-    AcquireResponse:
-      type: object
-      properties:
-        lease:
-          $ref: "#/components/schemas/Lease"
-    CancelRequest:
-      type: object
-      properties:
-        session:
-          type: string
-        requestId:
-          type: string
-        lost:
-          description: "the program had lost the hold that it gives back: as in ReleaseRequest"
-          type: boolean
-    CancelResponse:
-      type: object
-    ReleaseRequest:
-      type: object
-      properties:
-        session:
-          type: string
-        lock:
-          type: string
-        token:
-          type: string
-          format: uint64
-        lost:
-          description: "The program had lost the hold before, since its lease was about to end, or had ended:\nso it is counted, and recorded, as a loss."
-          type: boolean
-        noAnswer:
-          description: "The program does not wait for an answer, and gets none over an upgraded connection.\nOnly older versions of package client set it."
-          type: boolean
-    ReleaseResponse:
-      type: object
-      properties:
-        ended:
-          description: "The hold had ended before this call: because of an earlier one, or because it\nwas lost."
-          type: boolean
-        lost:
-          type: boolean
-    RecallRequest:
-      type: object
-      properties:
-        session:
-          type: string
-        lock:
-          type: string
-        token:
-          description: "of the hold"
-          type: string
-          format: uint64
-        wait:
-          description: "at most so long; as long as the hold lasts if absent"
-          type: string
-          format: duration-in-seconds
-          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
-          examples: ["1.5s"]
-    RecallResponse:
-      type: object
-      properties:
-        memo:
-          $ref: "#/components/schemas/Memo"
-    SetNoteRequest:
-      type: object
-      properties:
-        session:
-          type: string
-        lock:
-          type: string
-        token:
-          description: "of the hold"
-          type: string
-          format: uint64
-        note:
-          description: "at most 4096 bytes; an empty one removes the note"
-          type: string
-          contentEncoding: base64
-        wait:
-          description: "as in RecallRequest"
-          type: string
-          format: duration-in-seconds
-          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
-          examples: ["1.5s"]
-        sequence:
-          description: "It numbers the calls of SetNote, Remember and Downgrade for one hold, from 1. A call\nthat arrives after one with a higher number fails with ABORTED and has no effect.\nWithout a number, a call that arrives late may undo a later one."
-          type: string
-          format: uint64
-    SetNoteResponse:
-      type: object
-    CompleteRequest:
-      type: object
-      properties:
-        session:
-          type: string
-        lock:
-          type: string
-        token:
-          description: "of the hold"
-          type: string
-          format: uint64
-        run:
-          description: "its key is required; by is the label of the hold if absent, and at is now"
-          $ref: "#/components/schemas/Run"
-        wait:
-          description: "as in RecallRequest"
-          type: string
-          format: duration-in-seconds
-          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
-          examples: ["1.5s"]
-    CompleteResponse:
-      type: object
-    RememberRequest:
-      type: object
-      properties:
-        session:
-          type: string
-        lock:
-          type: string
-        token:
-          description: "of the hold"
-          type: string
-          format: uint64
-        memo:
-          $ref: "#/components/schemas/Memo"
-        wait:
-          description: "as in RecallRequest"
-          type: string
-          format: duration-in-seconds
-          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
-          examples: ["1.5s"]
-        sequence:
-          description: "See SetNoteRequest."
-          type: string
-          format: uint64
-    RememberResponse:
-      type: object
-    DowngradeRequest:
-      type: object
-      properties:
-        session:
-          type: string
-        lock:
-          type: string
-        token:
-          type: string
-          format: uint64
-        share:
-          description: "what to keep; one of any number if absent"
-          $ref: "#/components/schemas/Share"
-        sequence:
-          description: "See SetNoteRequest. A call that was refused needs a new number."
-          type: string
-          format: uint64
-    DowngradeResponse:
-      type: object
     GetPeersRequest:
       type: object
       properties:
@@ -817,6 +548,393 @@ components:
           type: array
           items:
             type: string
+    Share:
+      type: object
+      description: "Share is how much of a lock a hold takes. Those that have it at the same time must name the\nsame number of parts."
+      properties:
+        take:
+          description: "so many of its parts; 1 if absent"
+          type: integer
+          format: uint32
+        of:
+          description: "0: of any number, as readers do"
+          type: integer
+          format: uint32
+    OpenRequest:
+      type: object
+      properties:
+        ttl:
+          description: "How long the session lasts after a sign of life, 1 s to 1 h; 15 s if absent."
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        label:
+          description: "who this is, for people: at most 200 bytes"
+          type: string
+        process:
+          description: "The process whose session this is. If it has ended, nobody has to wait for the TTL:\nwhat the session waits for is given up at once, and what it holds is given back when\nthe leases that it was told end. It is named by /proc/sys/kernel/random/boot_id,\n/proc/self/ns/pid as a link, and its number, with blanks between them. The peer tells\non Linux, at a unix socket that this very process has connected to, in the peer's own\nPID namespace. Anywhere else, and without a name, the session lasts for its TTL."
+          type: string
+        alone:
+          description: "Nothing that the process does under a lock outlives it, such as a process that it has\nstarted. Then what it holds is given back at once, too."
+          type: boolean
+        punctual:
+          description: "The program sends a fresh asked_ns with every Acquire and KeepAlive, calls KeepAlive\neven while it waits, and never uses a hold beyond the last lease that it was told.\nThe peer then gives a hold back when that lease ends, instead of waiting for the end\nof the session. It skips the program in a queue after two missed calls of KeepAlive;\nthat Acquire fails with UNAVAILABLE, and may be repeated."
+          type: boolean
+        moves:
+          description: "The program can move its holds. A peer that is stopping then does not end a hold without\na ticket, but waits for the program to call Ticket."
+          type: boolean
+    OpenResponse:
+      type: object
+      properties:
+        session:
+          description: "a secret: whoever knows it can use the session"
+          type: string
+        ttl:
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        roll:
+          description: "The peer and the voters of its cluster, if the request has set moves. Older peers send none."
+          $ref: "#/components/schemas/Roll"
+    KeepAliveRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        askedNs:
+          type: string
+          format: int64
+        wait:
+          description: "The peer holds its answer back for at most this long, until there is news since its last\nanswer: a hold with a ticket has a longer lease, a holder was asked, a hold has ended or\nwas let go, or the peer is stopping. It waits for no more than a quarter of roll.ttl and\nof the session's ttl. After a call that has failed, ask once without waiting."
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+    KeepAliveResponse:
+      type: object
+      properties:
+        leases:
+          description: "What the session holds. A lock that is not among them is not held any more."
+          type: array
+          items:
+            $ref: "#/components/schemas/Lease"
+        ended:
+          description: "those that have ended and were not given back yet, for a while"
+          type: array
+          items:
+            $ref: "#/components/schemas/Ended"
+        stopping:
+          description: "The peer is stopping. Get a ticket for each hold in leases, and resume it."
+          type: boolean
+    Ended:
+      type: object
+      description: "Ended says why a hold has ended."
+      properties:
+        lock:
+          type: string
+        token:
+          type: string
+          format: uint64
+        reason:
+          type: string
+        askedBy:
+          description: "who has asked its holder to give way, or ended it, last, if somebody has"
+          type: string
+        askedReason:
+          type: string
+        letGo:
+          description: "Only this peer's part has ended. Resume the hold before its lease ends."
+          type: boolean
+    Lease:
+      type: object
+      description: "Lease says how long a hold lasts, unless it is renewed."
+      properties:
+        lock:
+          description: "as the program has written it"
+          type: string
+        token:
+          description: "the fencing token"
+          type: string
+          format: uint64
+        askedNs:
+          description: "of the request from which length counts"
+          type: string
+          format: int64
+        length:
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        askedBy:
+          description: "who has asked the holder to give way, last, if somebody has"
+          type: string
+        askedReason:
+          type: string
+        lowest:
+          description: "The lowest token of the holds that may have been inside when this one entered; absent if\nthat is its own. A resource that several use at a time refuses only tokens below it."
+          type: string
+          format: uint64
+    WatchSessionRequest:
+      type: object
+      properties:
+        session:
+          type: string
+    WatchSessionResponse:
+      type: object
+    CloseRequest:
+      type: object
+      properties:
+        session:
+          type: string
+    CloseResponse:
+      type: object
+    AcquireRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        requestId:
+          description: "chosen by the program, new for each wish: at most 64 bytes"
+          type: string
+        lock:
+          type: string
+        wait:
+          description: "at most so long; for ever if absent"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        try:
+          description: "only if it is to be had soon: as TryLock of the library"
+          type: boolean
+        label:
+          description: "who wants it and what for, for people: at most 200 bytes"
+          type: string
+        askedNs:
+          type: string
+          format: int64
+        trace:
+          description: "the span in which it waits and holds, as in a traceparent header: at most 200 bytes"
+          type: string
+        share:
+          description: "How much of the lock; all of it if absent. FAILED_PRECONDITION: others have it in another\nnumber of parts. UNIMPLEMENTED: this cluster cannot share locks."
+          $ref: "#/components/schemas/Share"
+    AcquireResponse:
+      type: object
+      properties:
+        lease:
+          $ref: "#/components/schemas/Lease"
+    CancelRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        requestId:
+          type: string
+        lost:
+          description: "the program had lost the hold that it gives back: as in ReleaseRequest"
+          type: boolean
+    CancelResponse:
+      type: object
+    ReleaseRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        lock:
+          type: string
+        token:
+          type: string
+          format: uint64
+        lost:
+          description: "The program had lost the hold before, since its lease was about to end, or had ended:\nso it is counted, and recorded, as a loss."
+          type: boolean
+        noAnswer:
+          description: "The program does not wait for an answer, and gets none over an upgraded connection.\nOnly older versions of package client set it."
+          type: boolean
+    ReleaseResponse:
+      type: object
+      properties:
+        ended:
+          description: "The hold had ended before this call: because of an earlier one, or because it\nwas lost."
+          type: boolean
+        lost:
+          type: boolean
+        letGo:
+          description: "The peer had let the hold go, so the lock stays taken until the lease ends. To free it\nsooner, resume the hold and release it again. In this session, that Resume frees\nthe lock by itself, and fails with FAILED_PRECONDITION."
+          type: boolean
+    RecallRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        lock:
+          type: string
+        token:
+          description: "of the hold"
+          type: string
+          format: uint64
+        wait:
+          description: "at most so long; as long as the hold lasts if absent"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+    RecallResponse:
+      type: object
+      properties:
+        memo:
+          $ref: "#/components/schemas/Memo"
+    SetNoteRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        lock:
+          type: string
+        token:
+          description: "of the hold"
+          type: string
+          format: uint64
+        note:
+          description: "at most 4096 bytes; an empty one removes the note"
+          type: string
+          contentEncoding: base64
+        wait:
+          description: "as in RecallRequest"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        sequence:
+          description: "It numbers the calls of SetNote, Remember and Downgrade for one hold, from 1. A call\nthat arrives after one with a higher number fails with ABORTED and has no effect.\nWithout a number, a call that arrives late may undo a later one."
+          type: string
+          format: uint64
+    SetNoteResponse:
+      type: object
+    CompleteRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        lock:
+          type: string
+        token:
+          description: "of the hold"
+          type: string
+          format: uint64
+        run:
+          description: "its key is required; by is the label of the hold if absent, and at is now"
+          $ref: "#/components/schemas/Run"
+        wait:
+          description: "as in RecallRequest"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+    CompleteResponse:
+      type: object
+    RememberRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        lock:
+          type: string
+        token:
+          description: "of the hold"
+          type: string
+          format: uint64
+        memo:
+          $ref: "#/components/schemas/Memo"
+        wait:
+          description: "as in RecallRequest"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        sequence:
+          description: "See SetNoteRequest."
+          type: string
+          format: uint64
+    RememberResponse:
+      type: object
+    DowngradeRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        lock:
+          type: string
+        token:
+          type: string
+          format: uint64
+        share:
+          description: "what to keep; one of any number if absent"
+          $ref: "#/components/schemas/Share"
+        sequence:
+          description: "See SetNoteRequest. A call that was refused needs a new number."
+          type: string
+          format: uint64
+    DowngradeResponse:
+      type: object
+    TicketRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        lock:
+          type: string
+        token:
+          type: string
+          format: uint64
+        askedNs:
+          type: string
+          format: int64
+    TicketResponse:
+      type: object
+      properties:
+        ticket:
+          description: "It is opaque and secret, and stays the same for the life of the hold."
+          type: string
+        lease:
+          $ref: "#/components/schemas/Lease"
+    ResumeRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        lock:
+          type: string
+        ticket:
+          type: string
+        move:
+          description: "It numbers the attempts to resume one hold, from 1, whether they were answered or not."
+          type: string
+          format: uint64
+        share:
+          description: "What the hold has kept, if the program has sent Downgrade, even without an answer."
+          $ref: "#/components/schemas/Share"
+        askedNs:
+          type: string
+          format: int64
+        label:
+          description: "See AcquireRequest."
+          type: string
+        trace:
+          description: "See AcquireRequest."
+          type: string
+        sequence:
+          description: "The highest sequence that the program has sent for this hold. Calls up to it are refused."
+          type: string
+          format: uint64
+    ResumeResponse:
+      type: object
+      properties:
+        lease:
+          $ref: "#/components/schemas/Lease"
     GetViewRequest:
       type: object
       properties:

@@ -19,10 +19,12 @@ import (
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/rules"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
 // locks gives locks to clients. It implements conchv1connect.LocksHandler.
 type locks struct {
+	conchv1connect.UnimplementedLocksHandler
 	sessions *sessions
 	done     <-chan struct{} // closed when the server ends
 }

@@ -98,7 +98,10 @@ type OpenRequest struct {
 	// The peer then gives a hold back when that lease ends, instead of waiting for the end
 	// of the session. It skips the program in a queue after two missed calls of KeepAlive;
 	// that Acquire fails with UNAVAILABLE, and may be repeated.
-	Punctual      bool `protobuf:"varint,5,opt,name=punctual,proto3" json:"punctual,omitempty"`
+	Punctual bool `protobuf:"varint,5,opt,name=punctual,proto3" json:"punctual,omitempty"`
+	// The program can move its holds. A peer that is stopping then does not end a hold without
+	// a ticket, but waits for the program to call Ticket.
+	Moves         bool `protobuf:"varint,6,opt,name=moves,proto3" json:"moves,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -168,10 +171,19 @@ func (x *OpenRequest) GetPunctual() bool {
 	return false
 }
 
+func (x *OpenRequest) GetMoves() bool {
+	if x != nil {
+		return x.Moves
+	}
+	return false
+}
+
 type OpenResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Session       string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"` // a secret: whoever knows it can use the session
-	Ttl           *durationpb.Duration   `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Session string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"` // a secret: whoever knows it can use the session
+	Ttl     *durationpb.Duration   `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	// The peer and the voters of its cluster, if the request has set moves. Older peers send none.
+	Roll          *Roll `protobuf:"bytes,3,opt,name=roll,proto3" json:"roll,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -220,10 +232,22 @@ func (x *OpenResponse) GetTtl() *durationpb.Duration {
 	return nil
 }
 
+func (x *OpenResponse) GetRoll() *Roll {
+	if x != nil {
+		return x.Roll
+	}
+	return nil
+}
+
 type KeepAliveRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Session       string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
-	AskedNs       int64                  `protobuf:"varint,2,opt,name=asked_ns,json=askedNs,proto3" json:"asked_ns,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Session string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	AskedNs int64                  `protobuf:"varint,2,opt,name=asked_ns,json=askedNs,proto3" json:"asked_ns,omitempty"`
+	// The peer holds its answer back for at most this long, until there is news since its last
+	// answer: a hold with a ticket has a longer lease, a holder was asked, a hold has ended or
+	// was let go, or the peer is stopping. It waits for no more than a quarter of roll.ttl and
+	// of the session's ttl. After a call that has failed, ask once without waiting.
+	Wait          *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -272,11 +296,20 @@ func (x *KeepAliveRequest) GetAskedNs() int64 {
 	return 0
 }
 
+func (x *KeepAliveRequest) GetWait() *durationpb.Duration {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
 type KeepAliveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What the session holds. A lock that is not among them is not held any more.
-	Leases        []*Lease `protobuf:"bytes,1,rep,name=leases,proto3" json:"leases,omitempty"`
-	Ended         []*Ended `protobuf:"bytes,2,rep,name=ended,proto3" json:"ended,omitempty"` // those that have ended and were not given back yet, for a while
+	Leases []*Lease `protobuf:"bytes,1,rep,name=leases,proto3" json:"leases,omitempty"`
+	Ended  []*Ended `protobuf:"bytes,2,rep,name=ended,proto3" json:"ended,omitempty"` // those that have ended and were not given back yet, for a while
+	// The peer is stopping. Get a ticket for each hold in leases, and resume it.
+	Stopping      bool `protobuf:"varint,3,opt,name=stopping,proto3" json:"stopping,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -325,14 +358,23 @@ func (x *KeepAliveResponse) GetEnded() []*Ended {
 	return nil
 }
 
+func (x *KeepAliveResponse) GetStopping() bool {
+	if x != nil {
+		return x.Stopping
+	}
+	return false
+}
+
 // Ended says why a hold has ended.
 type Ended struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
-	Token         uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
-	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	AskedBy       string                 `protobuf:"bytes,4,opt,name=asked_by,json=askedBy,proto3" json:"asked_by,omitempty"` // who has asked its holder to give way, or ended it, last, if somebody has
-	AskedReason   string                 `protobuf:"bytes,5,opt,name=asked_reason,json=askedReason,proto3" json:"asked_reason,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Lock        string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
+	Token       uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
+	Reason      string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	AskedBy     string                 `protobuf:"bytes,4,opt,name=asked_by,json=askedBy,proto3" json:"asked_by,omitempty"` // who has asked its holder to give way, or ended it, last, if somebody has
+	AskedReason string                 `protobuf:"bytes,5,opt,name=asked_reason,json=askedReason,proto3" json:"asked_reason,omitempty"`
+	// Only this peer's part has ended. Resume the hold before its lease ends.
+	LetGo         bool `protobuf:"varint,6,opt,name=let_go,json=letGo,proto3" json:"let_go,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -400,6 +442,13 @@ func (x *Ended) GetAskedReason() string {
 		return x.AskedReason
 	}
 	return ""
+}
+
+func (x *Ended) GetLetGo() bool {
+	if x != nil {
+		return x.LetGo
+	}
+	return false
 }
 
 // Lease says how long a hold lasts, unless it is renewed.
@@ -991,8 +1040,12 @@ type ReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The hold had ended before this call: because of an earlier one, or because it
 	// was lost.
-	Ended         bool `protobuf:"varint,1,opt,name=ended,proto3" json:"ended,omitempty"`
-	Lost          bool `protobuf:"varint,2,opt,name=lost,proto3" json:"lost,omitempty"`
+	Ended bool `protobuf:"varint,1,opt,name=ended,proto3" json:"ended,omitempty"`
+	Lost  bool `protobuf:"varint,2,opt,name=lost,proto3" json:"lost,omitempty"`
+	// The peer had let the hold go, so the lock stays taken until the lease ends. To free it
+	// sooner, resume the hold and release it again. In this session, that Resume frees
+	// the lock by itself, and fails with FAILED_PRECONDITION.
+	LetGo         bool `protobuf:"varint,3,opt,name=let_go,json=letGo,proto3" json:"let_go,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1037,6 +1090,13 @@ func (x *ReleaseResponse) GetEnded() bool {
 func (x *ReleaseResponse) GetLost() bool {
 	if x != nil {
 		return x.Lost
+	}
+	return false
+}
+
+func (x *ReleaseResponse) GetLetGo() bool {
+	if x != nil {
+		return x.LetGo
 	}
 	return false
 }
@@ -1620,35 +1680,316 @@ func (*DowngradeResponse) Descriptor() ([]byte, []int) {
 	return file_conch_v1_locks_proto_rawDescGZIP(), []int{26}
 }
 
+type TicketRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Session       string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Lock          string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
+	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	AskedNs       int64                  `protobuf:"varint,4,opt,name=asked_ns,json=askedNs,proto3" json:"asked_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TicketRequest) Reset() {
+	*x = TicketRequest{}
+	mi := &file_conch_v1_locks_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TicketRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TicketRequest) ProtoMessage() {}
+
+func (x *TicketRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TicketRequest.ProtoReflect.Descriptor instead.
+func (*TicketRequest) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *TicketRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *TicketRequest) GetLock() string {
+	if x != nil {
+		return x.Lock
+	}
+	return ""
+}
+
+func (x *TicketRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *TicketRequest) GetAskedNs() int64 {
+	if x != nil {
+		return x.AskedNs
+	}
+	return 0
+}
+
+type TicketResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It is opaque and secret, and stays the same for the life of the hold.
+	Ticket        string `protobuf:"bytes,1,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	Lease         *Lease `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TicketResponse) Reset() {
+	*x = TicketResponse{}
+	mi := &file_conch_v1_locks_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TicketResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TicketResponse) ProtoMessage() {}
+
+func (x *TicketResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TicketResponse.ProtoReflect.Descriptor instead.
+func (*TicketResponse) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *TicketResponse) GetTicket() string {
+	if x != nil {
+		return x.Ticket
+	}
+	return ""
+}
+
+func (x *TicketResponse) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+type ResumeRequest struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Session string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Lock    string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
+	Ticket  string                 `protobuf:"bytes,3,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	// It numbers the attempts to resume one hold, from 1, whether they were answered or not.
+	Move uint64 `protobuf:"varint,4,opt,name=move,proto3" json:"move,omitempty"`
+	// What the hold has kept, if the program has sent Downgrade, even without an answer.
+	Share   *Share `protobuf:"bytes,5,opt,name=share,proto3" json:"share,omitempty"`
+	AskedNs int64  `protobuf:"varint,6,opt,name=asked_ns,json=askedNs,proto3" json:"asked_ns,omitempty"`
+	Label   string `protobuf:"bytes,7,opt,name=label,proto3" json:"label,omitempty"` // See AcquireRequest.
+	Trace   string `protobuf:"bytes,8,opt,name=trace,proto3" json:"trace,omitempty"` // See AcquireRequest.
+	// The highest sequence that the program has sent for this hold. Calls up to it are refused.
+	Sequence      uint64 `protobuf:"varint,9,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeRequest) Reset() {
+	*x = ResumeRequest{}
+	mi := &file_conch_v1_locks_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeRequest) ProtoMessage() {}
+
+func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
+func (*ResumeRequest) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *ResumeRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *ResumeRequest) GetLock() string {
+	if x != nil {
+		return x.Lock
+	}
+	return ""
+}
+
+func (x *ResumeRequest) GetTicket() string {
+	if x != nil {
+		return x.Ticket
+	}
+	return ""
+}
+
+func (x *ResumeRequest) GetMove() uint64 {
+	if x != nil {
+		return x.Move
+	}
+	return 0
+}
+
+func (x *ResumeRequest) GetShare() *Share {
+	if x != nil {
+		return x.Share
+	}
+	return nil
+}
+
+func (x *ResumeRequest) GetAskedNs() int64 {
+	if x != nil {
+		return x.AskedNs
+	}
+	return 0
+}
+
+func (x *ResumeRequest) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *ResumeRequest) GetTrace() string {
+	if x != nil {
+		return x.Trace
+	}
+	return ""
+}
+
+func (x *ResumeRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+type ResumeResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Lease         *Lease                 `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeResponse) Reset() {
+	*x = ResumeResponse{}
+	mi := &file_conch_v1_locks_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeResponse) ProtoMessage() {}
+
+func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
+func (*ResumeResponse) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *ResumeResponse) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
 var File_conch_v1_locks_proto protoreflect.FileDescriptor
 
 const file_conch_v1_locks_proto_rawDesc = "" +
 	"\n" +
-	"\x14conch/v1/locks.proto\x12\bconch.v1\x1a\x13conch/v1/memo.proto\x1a\x1egoogle/protobuf/duration.proto\"+\n" +
+	"\x14conch/v1/locks.proto\x12\bconch.v1\x1a\x13conch/v1/memo.proto\x1a\x14conch/v1/peers.proto\x1a\x1egoogle/protobuf/duration.proto\"+\n" +
 	"\x05Share\x12\x12\n" +
 	"\x04take\x18\x01 \x01(\rR\x04take\x12\x0e\n" +
-	"\x02of\x18\x02 \x01(\rR\x02of\"\x9c\x01\n" +
+	"\x02of\x18\x02 \x01(\rR\x02of\"\xb2\x01\n" +
 	"\vOpenRequest\x12+\n" +
 	"\x03ttl\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x18\n" +
 	"\aprocess\x18\x03 \x01(\tR\aprocess\x12\x14\n" +
 	"\x05alone\x18\x04 \x01(\bR\x05alone\x12\x1a\n" +
-	"\bpunctual\x18\x05 \x01(\bR\bpunctual\"U\n" +
+	"\bpunctual\x18\x05 \x01(\bR\bpunctual\x12\x14\n" +
+	"\x05moves\x18\x06 \x01(\bR\x05moves\"y\n" +
 	"\fOpenResponse\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12+\n" +
-	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"G\n" +
+	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\"\n" +
+	"\x04roll\x18\x03 \x01(\v2\x0e.conch.v1.RollR\x04roll\"v\n" +
 	"\x10KeepAliveRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x19\n" +
-	"\basked_ns\x18\x02 \x01(\x03R\aaskedNs\"c\n" +
+	"\basked_ns\x18\x02 \x01(\x03R\aaskedNs\x12-\n" +
+	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\x7f\n" +
 	"\x11KeepAliveResponse\x12'\n" +
 	"\x06leases\x18\x01 \x03(\v2\x0f.conch.v1.LeaseR\x06leases\x12%\n" +
-	"\x05ended\x18\x02 \x03(\v2\x0f.conch.v1.EndedR\x05ended\"\x87\x01\n" +
+	"\x05ended\x18\x02 \x03(\v2\x0f.conch.v1.EndedR\x05ended\x12\x1a\n" +
+	"\bstopping\x18\x03 \x01(\bR\bstopping\"\x9e\x01\n" +
 	"\x05Ended\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x19\n" +
 	"\basked_by\x18\x04 \x01(\tR\aaskedBy\x12!\n" +
-	"\fasked_reason\x18\x05 \x01(\tR\vaskedReason\"\xd5\x01\n" +
+	"\fasked_reason\x18\x05 \x01(\tR\vaskedReason\x12\x15\n" +
+	"\x06let_go\x18\x06 \x01(\bR\x05letGo\"\xd5\x01\n" +
 	"\x05Lease\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x19\n" +
@@ -1687,10 +2028,11 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x12\n" +
 	"\x04lost\x18\x04 \x01(\bR\x04lost\x12\x1b\n" +
-	"\tno_answer\x18\x05 \x01(\bR\bnoAnswer\";\n" +
+	"\tno_answer\x18\x05 \x01(\bR\bnoAnswer\"R\n" +
 	"\x0fReleaseResponse\x12\x14\n" +
 	"\x05ended\x18\x01 \x01(\bR\x05ended\x12\x12\n" +
-	"\x04lost\x18\x02 \x01(\bR\x04lost\"\x82\x01\n" +
+	"\x04lost\x18\x02 \x01(\bR\x04lost\x12\x15\n" +
+	"\x06let_go\x18\x03 \x01(\bR\x05letGo\"\x82\x01\n" +
 	"\rRecallRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
@@ -1727,7 +2069,27 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12%\n" +
 	"\x05share\x18\x04 \x01(\v2\x0f.conch.v1.ShareR\x05share\x12\x1a\n" +
 	"\bsequence\x18\x05 \x01(\x04R\bsequence\"\x13\n" +
-	"\x11DowngradeResponse2\x8e\x06\n" +
+	"\x11DowngradeResponse\"n\n" +
+	"\rTicketRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
+	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x19\n" +
+	"\basked_ns\x18\x04 \x01(\x03R\aaskedNs\"O\n" +
+	"\x0eTicketResponse\x12\x16\n" +
+	"\x06ticket\x18\x01 \x01(\tR\x06ticket\x12%\n" +
+	"\x05lease\x18\x02 \x01(\v2\x0f.conch.v1.LeaseR\x05lease\"\xf3\x01\n" +
+	"\rResumeRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
+	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x16\n" +
+	"\x06ticket\x18\x03 \x01(\tR\x06ticket\x12\x12\n" +
+	"\x04move\x18\x04 \x01(\x04R\x04move\x12%\n" +
+	"\x05share\x18\x05 \x01(\v2\x0f.conch.v1.ShareR\x05share\x12\x19\n" +
+	"\basked_ns\x18\x06 \x01(\x03R\aaskedNs\x12\x14\n" +
+	"\x05label\x18\a \x01(\tR\x05label\x12\x14\n" +
+	"\x05trace\x18\b \x01(\tR\x05trace\x12\x1a\n" +
+	"\bsequence\x18\t \x01(\x04R\bsequence\"7\n" +
+	"\x0eResumeResponse\x12%\n" +
+	"\x05lease\x18\x01 \x01(\v2\x0f.conch.v1.LeaseR\x05lease2\x88\a\n" +
 	"\x05Locks\x125\n" +
 	"\x04Open\x12\x15.conch.v1.OpenRequest\x1a\x16.conch.v1.OpenResponse\x12D\n" +
 	"\tKeepAlive\x12\x1a.conch.v1.KeepAliveRequest\x1a\x1b.conch.v1.KeepAliveResponse\x12H\n" +
@@ -1740,7 +2102,9 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\aSetNote\x12\x18.conch.v1.SetNoteRequest\x1a\x19.conch.v1.SetNoteResponse\x12A\n" +
 	"\bComplete\x12\x19.conch.v1.CompleteRequest\x1a\x1a.conch.v1.CompleteResponse\x12A\n" +
 	"\bRemember\x12\x19.conch.v1.RememberRequest\x1a\x1a.conch.v1.RememberResponse\x12D\n" +
-	"\tDowngrade\x12\x1a.conch.v1.DowngradeRequest\x1a\x1b.conch.v1.DowngradeResponseB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
+	"\tDowngrade\x12\x1a.conch.v1.DowngradeRequest\x1a\x1b.conch.v1.DowngradeResponse\x12;\n" +
+	"\x06Ticket\x12\x17.conch.v1.TicketRequest\x1a\x18.conch.v1.TicketResponse\x12;\n" +
+	"\x06Resume\x12\x17.conch.v1.ResumeRequest\x1a\x18.conch.v1.ResumeResponseB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
 
 var (
 	file_conch_v1_locks_proto_rawDescOnce sync.Once
@@ -1754,7 +2118,7 @@ func file_conch_v1_locks_proto_rawDescGZIP() []byte {
 	return file_conch_v1_locks_proto_rawDescData
 }
 
-var file_conch_v1_locks_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_conch_v1_locks_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_conch_v1_locks_proto_goTypes = []any{
 	(*Share)(nil),                // 0: conch.v1.Share
 	(*OpenRequest)(nil),          // 1: conch.v1.OpenRequest
@@ -1783,56 +2147,70 @@ var file_conch_v1_locks_proto_goTypes = []any{
 	(*RememberResponse)(nil),     // 24: conch.v1.RememberResponse
 	(*DowngradeRequest)(nil),     // 25: conch.v1.DowngradeRequest
 	(*DowngradeResponse)(nil),    // 26: conch.v1.DowngradeResponse
-	(*durationpb.Duration)(nil),  // 27: google.protobuf.Duration
-	(*Memo)(nil),                 // 28: conch.v1.Memo
-	(*Run)(nil),                  // 29: conch.v1.Run
+	(*TicketRequest)(nil),        // 27: conch.v1.TicketRequest
+	(*TicketResponse)(nil),       // 28: conch.v1.TicketResponse
+	(*ResumeRequest)(nil),        // 29: conch.v1.ResumeRequest
+	(*ResumeResponse)(nil),       // 30: conch.v1.ResumeResponse
+	(*durationpb.Duration)(nil),  // 31: google.protobuf.Duration
+	(*Roll)(nil),                 // 32: conch.v1.Roll
+	(*Memo)(nil),                 // 33: conch.v1.Memo
+	(*Run)(nil),                  // 34: conch.v1.Run
 }
 var file_conch_v1_locks_proto_depIdxs = []int32{
-	27, // 0: conch.v1.OpenRequest.ttl:type_name -> google.protobuf.Duration
-	27, // 1: conch.v1.OpenResponse.ttl:type_name -> google.protobuf.Duration
-	6,  // 2: conch.v1.KeepAliveResponse.leases:type_name -> conch.v1.Lease
-	5,  // 3: conch.v1.KeepAliveResponse.ended:type_name -> conch.v1.Ended
-	27, // 4: conch.v1.Lease.length:type_name -> google.protobuf.Duration
-	27, // 5: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 6: conch.v1.AcquireRequest.share:type_name -> conch.v1.Share
-	6,  // 7: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
-	27, // 8: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
-	28, // 9: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
-	27, // 10: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
-	29, // 11: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
-	27, // 12: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
-	28, // 13: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
-	27, // 14: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 15: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
-	1,  // 16: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
-	3,  // 17: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
-	7,  // 18: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
-	9,  // 19: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
-	11, // 20: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
-	13, // 21: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
-	15, // 22: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
-	17, // 23: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
-	19, // 24: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
-	21, // 25: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
-	23, // 26: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
-	25, // 27: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
-	2,  // 28: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
-	4,  // 29: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
-	8,  // 30: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
-	10, // 31: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
-	12, // 32: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
-	14, // 33: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
-	16, // 34: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
-	18, // 35: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
-	20, // 36: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
-	22, // 37: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
-	24, // 38: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
-	26, // 39: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
-	28, // [28:40] is the sub-list for method output_type
-	16, // [16:28] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	31, // 0: conch.v1.OpenRequest.ttl:type_name -> google.protobuf.Duration
+	31, // 1: conch.v1.OpenResponse.ttl:type_name -> google.protobuf.Duration
+	32, // 2: conch.v1.OpenResponse.roll:type_name -> conch.v1.Roll
+	31, // 3: conch.v1.KeepAliveRequest.wait:type_name -> google.protobuf.Duration
+	6,  // 4: conch.v1.KeepAliveResponse.leases:type_name -> conch.v1.Lease
+	5,  // 5: conch.v1.KeepAliveResponse.ended:type_name -> conch.v1.Ended
+	31, // 6: conch.v1.Lease.length:type_name -> google.protobuf.Duration
+	31, // 7: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	0,  // 8: conch.v1.AcquireRequest.share:type_name -> conch.v1.Share
+	6,  // 9: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
+	31, // 10: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
+	33, // 11: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
+	31, // 12: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
+	34, // 13: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
+	31, // 14: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
+	33, // 15: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
+	31, // 16: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
+	0,  // 17: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
+	6,  // 18: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
+	0,  // 19: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
+	6,  // 20: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
+	1,  // 21: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
+	3,  // 22: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
+	7,  // 23: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
+	9,  // 24: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
+	11, // 25: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
+	13, // 26: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
+	15, // 27: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
+	17, // 28: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
+	19, // 29: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
+	21, // 30: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
+	23, // 31: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
+	25, // 32: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
+	27, // 33: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
+	29, // 34: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
+	2,  // 35: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
+	4,  // 36: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
+	8,  // 37: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
+	10, // 38: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
+	12, // 39: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
+	14, // 40: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
+	16, // 41: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
+	18, // 42: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
+	20, // 43: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
+	22, // 44: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
+	24, // 45: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
+	26, // 46: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
+	28, // 47: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
+	30, // 48: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
+	35, // [35:49] is the sub-list for method output_type
+	21, // [21:35] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_locks_proto_init() }
@@ -1841,13 +2219,14 @@ func file_conch_v1_locks_proto_init() {
 		return
 	}
 	file_conch_v1_memo_proto_init()
+	file_conch_v1_peers_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_locks_proto_rawDesc), len(file_conch_v1_locks_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -50,6 +50,10 @@ const (
 	LocksRememberProcedure = "/conch.v1.Locks/Remember"
 	// LocksDowngradeProcedure is the procedure name of the Locks's Downgrade RPC.
 	LocksDowngradeProcedure = "/conch.v1.Locks/Downgrade"
+	// LocksTicketProcedure is the procedure name of the Locks's Ticket RPC.
+	LocksTicketProcedure = "/conch.v1.Locks/Ticket"
+	// LocksResumeProcedure is the procedure name of the Locks's Resume RPC.
+	LocksResumeProcedure = "/conch.v1.Locks/Resume"
 )
 
 var (
@@ -137,6 +141,20 @@ var (
 			Procedure:  LocksDowngradeProcedure,
 		}
 	})
+	locksTicketSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     v1.File_conch_v1_locks_proto.Services().ByName("Locks").Methods().ByName("Ticket"),
+			Procedure:  LocksTicketProcedure,
+		}
+	})
+	locksResumeSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     v1.File_conch_v1_locks_proto.Services().ByName("Locks").Methods().ByName("Resume"),
+			Procedure:  LocksResumeProcedure,
+		}
+	})
 )
 
 // LocksClient is a client for the conch.v1.Locks service.
@@ -186,6 +204,21 @@ type LocksClient interface {
 	// beside it. The token stays the same. FAILED_PRECONDITION: the session does not hold the
 	// lock, or not alone.
 	Downgrade(context.Context, *v1.DowngradeRequest) (*v1.DowngradeResponse, error)
+	// Ticket returns a ticket, with which a hold can go on at another peer or after a restart
+	// of this one. It may be repeated, and works while the peer is stopping. From this call on,
+	// only Release and Cancel free the lock at once. If the session ends, the peer stops, or
+	// the program is silent for half of roll.ttl, the peer lets the hold go: it stops renewing,
+	// and the program has until the end of its lease to call Resume.
+	// UNAVAILABLE: try again. UNIMPLEMENTED: holds cannot move in this cluster.
+	// FAILED_PRECONDITION: as for Recall.
+	Ticket(context.Context, *v1.TicketRequest) (*v1.TicketResponse, error)
+	// Resume takes a hold into this session, with the same token. It answers within half of
+	// roll.ttl, and may be repeated in the same session. Accept its lease only while the one
+	// before still runs. Once it is sent, accept no lease from an earlier move.
+	// UNAVAILABLE: try again with a higher move, here or elsewhere. ABORTED: the ticket was used
+	// for this move or a later one. FAILED_PRECONDITION: the hold is over, or the voters do not
+	// know it. INVALID_ARGUMENT: the ticket is damaged, or of another lock or cluster.
+	Resume(context.Context, *v1.ResumeRequest) (*v1.ResumeResponse, error)
 }
 
 // NewLocksClient constructs a client for the conch.v1.Locks service. Multiple service clients may
@@ -261,6 +294,21 @@ type LocksHandler interface {
 	// beside it. The token stays the same. FAILED_PRECONDITION: the session does not hold the
 	// lock, or not alone.
 	Downgrade(context.Context, *v1.DowngradeRequest) (*v1.DowngradeResponse, error)
+	// Ticket returns a ticket, with which a hold can go on at another peer or after a restart
+	// of this one. It may be repeated, and works while the peer is stopping. From this call on,
+	// only Release and Cancel free the lock at once. If the session ends, the peer stops, or
+	// the program is silent for half of roll.ttl, the peer lets the hold go: it stops renewing,
+	// and the program has until the end of its lease to call Resume.
+	// UNAVAILABLE: try again. UNIMPLEMENTED: holds cannot move in this cluster.
+	// FAILED_PRECONDITION: as for Recall.
+	Ticket(context.Context, *v1.TicketRequest) (*v1.TicketResponse, error)
+	// Resume takes a hold into this session, with the same token. It answers within half of
+	// roll.ttl, and may be repeated in the same session. Accept its lease only while the one
+	// before still runs. Once it is sent, accept no lease from an earlier move.
+	// UNAVAILABLE: try again with a higher move, here or elsewhere. ABORTED: the ticket was used
+	// for this move or a later one. FAILED_PRECONDITION: the hold is over, or the voters do not
+	// know it. INVALID_ARGUMENT: the ticket is damaged, or of another lock or cluster.
+	Resume(context.Context, *v1.ResumeRequest) (*v1.ResumeResponse, error)
 }
 
 // RegisterLocksHandler registers svc as the conch.v1.Locks implementation on server.
@@ -279,6 +327,8 @@ func RegisterLocksHandler(server *connect.Server, svc LocksHandler) {
 		connect.Method{Spec: locksCompleteSpec(), Handler: adapter.complete},
 		connect.Method{Spec: locksRememberSpec(), Handler: adapter.remember},
 		connect.Method{Spec: locksDowngradeSpec(), Handler: adapter.downgrade},
+		connect.Method{Spec: locksTicketSpec(), Handler: adapter.ticket},
+		connect.Method{Spec: locksResumeSpec(), Handler: adapter.resume},
 	)
 }
 
@@ -346,6 +396,14 @@ func (UnimplementedLocksHandler) Remember(context.Context, *v1.RememberRequest) 
 
 func (UnimplementedLocksHandler) Downgrade(context.Context, *v1.DowngradeRequest) (*v1.DowngradeResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Locks.Downgrade is not implemented")
+}
+
+func (UnimplementedLocksHandler) Ticket(context.Context, *v1.TicketRequest) (*v1.TicketResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Locks.Ticket is not implemented")
+}
+
+func (UnimplementedLocksHandler) Resume(context.Context, *v1.ResumeRequest) (*v1.ResumeResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Locks.Resume is not implemented")
 }
 
 type locksClient struct {
@@ -443,6 +501,22 @@ func (c *locksClient) Remember(ctx context.Context, req *v1.RememberRequest) (*v
 func (c *locksClient) Downgrade(ctx context.Context, req *v1.DowngradeRequest) (*v1.DowngradeResponse, error) {
 	var res v1.DowngradeResponse
 	if err := c.client.CallUnary(ctx, locksDowngradeSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *locksClient) Ticket(ctx context.Context, req *v1.TicketRequest) (*v1.TicketResponse, error) {
+	var res v1.TicketResponse
+	if err := c.client.CallUnary(ctx, locksTicketSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *locksClient) Resume(ctx context.Context, req *v1.ResumeRequest) (*v1.ResumeResponse, error) {
+	var res v1.ResumeResponse
+	if err := c.client.CallUnary(ctx, locksResumeSpec(), req, &res); err != nil {
 		return nil, err
 	}
 	return &res, nil
@@ -584,6 +658,30 @@ func (h locksHandler) downgrade(ctx context.Context, _ connect.Spec, stream conn
 		return err
 	}
 	res, err := h.svc.Downgrade(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h locksHandler) ticket(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req v1.TicketRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Ticket(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h locksHandler) resume(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req v1.ResumeRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Resume(ctx, &req)
 	if err != nil {
 		return err
 	}
