@@ -65,6 +65,7 @@ type Contact struct {
 	Clock       algo.Time        // where the Lamport clock of that incarnation started
 	KnewMe      bool             // it has known an earlier incarnation of this peer, and has not removed it since
 	Forgets     bool             // its version keeps no memos
+	NoTickets   bool             // its version has no tickets
 	Link        Link
 }
 

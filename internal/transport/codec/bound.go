@@ -23,11 +23,15 @@ func Bound(m algo.Message) int {
 	case relay.Vote:
 		n += numberSize + len(m.Inside)*plainSize + recallSize(m.Memo)
 	case relay.Renew:
-		n += len(m.Gone)*numberSize + recallSize(m.Memo)
+		n += len(m.Gone)*numberSize + recallSize(m.Memo) + ticketSize(m.Ticket)
 	case relay.Renewed:
 		n += stampSize + len(m.Inside)*plainSize + recallSize(m.Memo)
 	case relay.Release:
-		n += len(m.Served) * stampSize
+		n += len(m.Served)*stampSize + ticketSize(m.Ticket)
+	case relay.Stay:
+		n += ticketSize(m.Ticket)
+	case relay.Check, relay.Checked:
+		n += 2 * numberSize
 	case relay.Newborn:
 		n += len(m.To) * stampSize
 	case relay.Fetch:
@@ -54,4 +58,11 @@ func recallSize(r *relay.Recall) int {
 		return 0
 	}
 	return 3*numberSize + len(r.Text)
+}
+
+func ticketSize(t *algo.Ticket) int {
+	if t == nil {
+		return 0
+	}
+	return plainSize
 }

@@ -37,6 +37,8 @@ func relayKinds() []*kind {
 		message(28, "relay", wait),
 		message(29, "relay", left),
 		message(33, "relay", stays),
+		message(34, "relay", check),
+		message(35, "relay", checkAnswer),
 	}
 }
 
@@ -74,6 +76,7 @@ func renew(c *Coder, m relay.Renew) relay.Renew {
 		required(c, 5, "gone", &m.Gone, packed)
 	}
 	sorted(c, "gone", m.Gone, itself)
+	optional(c, 6, "ticket", &m.Ticket, ticketPointer)
 	return m
 }
 
@@ -92,6 +95,7 @@ func release(c *Coder, m relay.Release) relay.Release {
 	required(c, 1, "term", &m.Term, stamp)
 	number(c, 2, "number", &m.Number)
 	served(c, 3, &m.Served)
+	optional(c, 4, "ticket", &m.Ticket, ticketPointer)
 	return m
 }
 
@@ -187,6 +191,7 @@ func stay(c *Coder, m relay.Stay) relay.Stay {
 	number(c, 2, "number", &m.Number)
 	required(c, 3, "share", &m.Share, part)
 	instant(c, 4, "now", &m.Now)
+	optional(c, 5, "ticket", &m.Ticket, ticketPointer)
 	return m
 }
 
@@ -261,4 +266,41 @@ func packed(c *Coder, list []algo.Token) []algo.Token {
 		list, b = append(list, algo.Token(t)), b[n:]
 	}
 	return list
+}
+
+// Holds that move.
+
+func check(c *Coder, m relay.Check) relay.Check {
+	required(c, 1, "ticket", &m.Ticket, ticket)
+	boolean(c, 2, &m.Revoke)
+	return m
+}
+
+func checkAnswer(c *Coder, m relay.Checked) relay.Checked {
+	required(c, 1, "ticket", &m.Ticket, ticket)
+	verdict := int64(m.Verdict)
+	if integer(c, 2, &verdict); verdict < int64(algo.Valid) || verdict > int64(algo.Void) {
+		c.refuse("%d is not a known verdict", verdict)
+	}
+	m.Verdict = algo.Verdict(verdict)
+	number(c, 3, "highest", &m.Highest)
+	return m
+}
+
+func ticket(c *Coder, t algo.Ticket) algo.Ticket {
+	required(c, 1, "term", &t.Term, stamp)
+	number(c, 2, "number", &t.Number)
+	optional(c, 3, "share", &t.Share, part)
+	integer(c, 4, &t.Key)
+	integer(c, 5, &t.Move)
+	return t
+}
+
+// ticketPointer never writes to t, since several links may be encoding it.
+func ticketPointer(c *Coder, t *algo.Ticket) *algo.Ticket {
+	if c.decodes {
+		return new(ticket(c, algo.Ticket{}))
+	}
+	ticket(c, *t)
+	return t
 }

@@ -10,12 +10,14 @@ import (
 )
 
 // Version is the version of the protocol; VersionMin is the oldest that is
-// still spoken, always the one before. (There is none before the first.)
+// still spoken.
 const (
-	Version    = 2
+	Version    = 3
 	VersionMin = 1
 	// versionMemos is the first version whose peers keep memos.
 	versionMemos = 2
+	// versionTickets is the first version whose peers know tickets.
+	versionTickets = 3
 )
 
 const (

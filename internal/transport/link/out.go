@@ -320,7 +320,7 @@ func (p *peer) welcome(o *outgoing, h *Hello) error {
 		p.largest = max(p.largest, p.session)
 		p.known, p.process, p.session = h.Incarnation, h.Process, max(p.floor, h.Floor)+1
 	}
-	p.knewMe, p.clock, p.forgets = h.KnewEarlier, h.Clock, h.Version < versionMemos
+	p.knewMe, p.clock, p.version = h.KnewEarlier, h.Clock, h.Version
 	p.stray = 0
 	p.reached = o.addr
 	o.welcomed = true

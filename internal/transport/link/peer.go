@@ -49,7 +49,7 @@ type peer struct {
 	met      algo.Incarnation // first that Handler had contact with, 0 for none
 	stray    algo.Incarnation // claimed in a Hello, and not found at the address
 	knewMe   bool             // as the last Welcome said
-	forgets  bool             // likewise: its version keeps no memos
+	version  uint32           // likewise: the newest version of the protocol that it speaks
 	clock    algo.Time        // likewise: where the clock of known started
 	session  uint64           // of the link between this incarnation and known, or of the next one
 	largest  uint64           // session with those known before
@@ -157,7 +157,10 @@ func (p *peer) newLinkLocked(session uint64) {
 		p.met = p.known
 	}
 	p.reason = "" // Contact sounds like up: if it stays down, that is news
-	p.t.handler.Contact(node.Contact{Peer: p.name, Incarnation: p.known, Clock: p.clock, KnewMe: p.knewMe, Forgets: p.forgets, Link: l})
+	p.t.handler.Contact(node.Contact{
+		Peer: p.name, Incarnation: p.known, Clock: p.clock, KnewMe: p.knewMe, Link: l,
+		Forgets: p.version < versionMemos, NoTickets: p.version < versionTickets,
+	})
 }
 
 // loseLinkLocked ends a session that can no longer be kept.

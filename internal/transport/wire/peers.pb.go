@@ -100,6 +100,61 @@ func (Refused_Cause) EnumDescriptor() ([]byte, []int) {
 	return file_peers_proto_rawDescGZIP(), []int{4, 0}
 }
 
+type RelayChecked_Verdict int32
+
+const (
+	RelayChecked_VERDICT_UNSPECIFIED RelayChecked_Verdict = 0
+	RelayChecked_VERDICT_VALID       RelayChecked_Verdict = 1
+	RelayChecked_VERDICT_UNKNOWN     RelayChecked_Verdict = 2
+	RelayChecked_VERDICT_SUPERSEDED  RelayChecked_Verdict = 3
+	RelayChecked_VERDICT_VOID        RelayChecked_Verdict = 4
+)
+
+// Enum value maps for RelayChecked_Verdict.
+var (
+	RelayChecked_Verdict_name = map[int32]string{
+		0: "VERDICT_UNSPECIFIED",
+		1: "VERDICT_VALID",
+		2: "VERDICT_UNKNOWN",
+		3: "VERDICT_SUPERSEDED",
+		4: "VERDICT_VOID",
+	}
+	RelayChecked_Verdict_value = map[string]int32{
+		"VERDICT_UNSPECIFIED": 0,
+		"VERDICT_VALID":       1,
+		"VERDICT_UNKNOWN":     2,
+		"VERDICT_SUPERSEDED":  3,
+		"VERDICT_VOID":        4,
+	}
+)
+
+func (x RelayChecked_Verdict) Enum() *RelayChecked_Verdict {
+	p := new(RelayChecked_Verdict)
+	*p = x
+	return p
+}
+
+func (x RelayChecked_Verdict) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RelayChecked_Verdict) Descriptor() protoreflect.EnumDescriptor {
+	return file_peers_proto_enumTypes[1].Descriptor()
+}
+
+func (RelayChecked_Verdict) Type() protoreflect.EnumType {
+	return &file_peers_proto_enumTypes[1]
+}
+
+func (x RelayChecked_Verdict) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RelayChecked_Verdict.Descriptor instead.
+func (RelayChecked_Verdict) EnumDescriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{45, 0}
+}
+
 type RelayRecall_Kind int32
 
 const (
@@ -145,11 +200,11 @@ func (x RelayRecall_Kind) String() string {
 }
 
 func (RelayRecall_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_peers_proto_enumTypes[1].Descriptor()
+	return file_peers_proto_enumTypes[2].Descriptor()
 }
 
 func (RelayRecall_Kind) Type() protoreflect.EnumType {
-	return &file_peers_proto_enumTypes[1]
+	return &file_peers_proto_enumTypes[2]
 }
 
 func (x RelayRecall_Kind) Number() protoreflect.EnumNumber {
@@ -158,7 +213,7 @@ func (x RelayRecall_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayRecall_Kind.Descriptor instead.
 func (RelayRecall_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{43, 0}
+	return file_peers_proto_rawDescGZIP(), []int{46, 0}
 }
 
 // Frame is what the caller sends: one hello, then the others.
@@ -889,6 +944,8 @@ type Packet struct {
 	//	*Packet_RelayWait
 	//	*Packet_RelayLeft
 	//	*Packet_RelayStays
+	//	*Packet_RelayCheck
+	//	*Packet_RelayChecked
 	//	*Packet_LamportRequest
 	//	*Packet_LamportAck
 	//	*Packet_LamportRelease
@@ -1181,6 +1238,24 @@ func (x *Packet) GetRelayStays() *RelayStays {
 	return nil
 }
 
+func (x *Packet) GetRelayCheck() *RelayCheck {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayCheck); ok {
+			return x.RelayCheck
+		}
+	}
+	return nil
+}
+
+func (x *Packet) GetRelayChecked() *RelayChecked {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayChecked); ok {
+			return x.RelayChecked
+		}
+	}
+	return nil
+}
+
 func (x *Packet) GetLamportRequest() *LamportRequest {
 	if x != nil {
 		if x, ok := x.Message.(*Packet_LamportRequest); ok {
@@ -1412,6 +1487,14 @@ type Packet_RelayStays struct {
 	RelayStays *RelayStays `protobuf:"bytes,33,opt,name=relay_stays,json=relayStays,proto3,oneof"`
 }
 
+type Packet_RelayCheck struct {
+	RelayCheck *RelayCheck `protobuf:"bytes,34,opt,name=relay_check,json=relayCheck,proto3,oneof"`
+}
+
+type Packet_RelayChecked struct {
+	RelayChecked *RelayChecked `protobuf:"bytes,35,opt,name=relay_checked,json=relayChecked,proto3,oneof"`
+}
+
 type Packet_LamportRequest struct {
 	LamportRequest *LamportRequest `protobuf:"bytes,30,opt,name=lamport_request,json=lamportRequest,proto3,oneof"`
 }
@@ -1517,6 +1600,10 @@ func (*Packet_RelayWait) isPacket_Message() {}
 func (*Packet_RelayLeft) isPacket_Message() {}
 
 func (*Packet_RelayStays) isPacket_Message() {}
+
+func (*Packet_RelayCheck) isPacket_Message() {}
+
+func (*Packet_RelayChecked) isPacket_Message() {}
 
 func (*Packet_LamportRequest) isPacket_Message() {}
 
@@ -2653,6 +2740,7 @@ type RelayRenew struct {
 	NowNs         int64                  `protobuf:"varint,3,opt,name=now_ns,json=nowNs,proto3" json:"now_ns,omitempty"` // the sender's clock
 	Memo          *RelayRecall           `protobuf:"bytes,4,opt,name=memo,proto3" json:"memo,omitempty"`                 // left out if nothing is said about it
 	Gone          []uint64               `protobuf:"varint,5,rep,packed,name=gone,proto3" json:"gone,omitempty"`         // numbers, sorted
+	Ticket        *RelayTicket           `protobuf:"bytes,6,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2718,6 +2806,13 @@ func (x *RelayRenew) GetMemo() *RelayRecall {
 func (x *RelayRenew) GetGone() []uint64 {
 	if x != nil {
 		return x.Gone
+	}
+	return nil
+}
+
+func (x *RelayRenew) GetTicket() *RelayTicket {
+	if x != nil {
+		return x.Ticket
 	}
 	return nil
 }
@@ -2819,6 +2914,7 @@ type RelayRelease struct {
 	Term          *Stamp                 `protobuf:"bytes,1,opt,name=term,proto3" json:"term,omitempty"`
 	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	Served        []*Stamp               `protobuf:"bytes,3,rep,name=served,proto3" json:"served,omitempty"` // sorted by peer
+	Ticket        *RelayTicket           `protobuf:"bytes,4,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2870,6 +2966,13 @@ func (x *RelayRelease) GetNumber() uint64 {
 func (x *RelayRelease) GetServed() []*Stamp {
 	if x != nil {
 		return x.Served
+	}
+	return nil
+}
+
+func (x *RelayRelease) GetTicket() *RelayTicket {
+	if x != nil {
+		return x.Ticket
 	}
 	return nil
 }
@@ -3109,6 +3212,7 @@ type RelayStay struct {
 	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	Share         *RelayShare            `protobuf:"bytes,3,opt,name=share,proto3" json:"share,omitempty"`
 	NowNs         int64                  `protobuf:"varint,4,opt,name=now_ns,json=nowNs,proto3" json:"now_ns,omitempty"` // the sender's clock
+	Ticket        *RelayTicket           `protobuf:"bytes,5,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3169,6 +3273,13 @@ func (x *RelayStay) GetNowNs() int64 {
 		return x.NowNs
 	}
 	return 0
+}
+
+func (x *RelayStay) GetTicket() *RelayTicket {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
 }
 
 type RelayStayed struct {
@@ -3379,6 +3490,196 @@ func (x *RelayStays) GetShare() *RelayShare {
 	return nil
 }
 
+// RelayTicket names a hold that can move between peers. Other holds leave it out.
+type RelayTicket struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Term          *Stamp                 `protobuf:"bytes,1,opt,name=term,proto3" json:"term,omitempty"`
+	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	Share         *RelayShare            `protobuf:"bytes,3,opt,name=share,proto3" json:"share,omitempty"`
+	Key           uint64                 `protobuf:"varint,4,opt,name=key,proto3" json:"key,omitempty"`
+	Move          uint64                 `protobuf:"varint,5,opt,name=move,proto3" json:"move,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayTicket) Reset() {
+	*x = RelayTicket{}
+	mi := &file_peers_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayTicket) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayTicket) ProtoMessage() {}
+
+func (x *RelayTicket) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayTicket.ProtoReflect.Descriptor instead.
+func (*RelayTicket) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *RelayTicket) GetTerm() *Stamp {
+	if x != nil {
+		return x.Term
+	}
+	return nil
+}
+
+func (x *RelayTicket) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *RelayTicket) GetShare() *RelayShare {
+	if x != nil {
+		return x.Share
+	}
+	return nil
+}
+
+func (x *RelayTicket) GetKey() uint64 {
+	if x != nil {
+		return x.Key
+	}
+	return 0
+}
+
+func (x *RelayTicket) GetMove() uint64 {
+	if x != nil {
+		return x.Move
+	}
+	return 0
+}
+
+// RelayCheck and RelayChecked go only to peers that speak version 3 or later.
+type RelayCheck struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ticket        *RelayTicket           `protobuf:"bytes,1,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	Revoke        bool                   `protobuf:"varint,2,opt,name=revoke,proto3" json:"revoke,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayCheck) Reset() {
+	*x = RelayCheck{}
+	mi := &file_peers_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayCheck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayCheck) ProtoMessage() {}
+
+func (x *RelayCheck) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayCheck.ProtoReflect.Descriptor instead.
+func (*RelayCheck) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *RelayCheck) GetTicket() *RelayTicket {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
+}
+
+func (x *RelayCheck) GetRevoke() bool {
+	if x != nil {
+		return x.Revoke
+	}
+	return false
+}
+
+type RelayChecked struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ticket        *RelayTicket           `protobuf:"bytes,1,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	Verdict       RelayChecked_Verdict   `protobuf:"varint,2,opt,name=verdict,proto3,enum=conch.peers.v1.RelayChecked_Verdict" json:"verdict,omitempty"`
+	Highest       uint64                 `protobuf:"varint,3,opt,name=highest,proto3" json:"highest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayChecked) Reset() {
+	*x = RelayChecked{}
+	mi := &file_peers_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayChecked) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayChecked) ProtoMessage() {}
+
+func (x *RelayChecked) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayChecked.ProtoReflect.Descriptor instead.
+func (*RelayChecked) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *RelayChecked) GetTicket() *RelayTicket {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
+}
+
+func (x *RelayChecked) GetVerdict() RelayChecked_Verdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return RelayChecked_VERDICT_UNSPECIFIED
+}
+
+func (x *RelayChecked) GetHighest() uint64 {
+	if x != nil {
+		return x.Highest
+	}
+	return 0
+}
+
 // RelayRecall says something about what a lock remembers.
 type RelayRecall struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3391,7 +3692,7 @@ type RelayRecall struct {
 
 func (x *RelayRecall) Reset() {
 	*x = RelayRecall{}
-	mi := &file_peers_proto_msgTypes[43]
+	mi := &file_peers_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3403,7 +3704,7 @@ func (x *RelayRecall) String() string {
 func (*RelayRecall) ProtoMessage() {}
 
 func (x *RelayRecall) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[43]
+	mi := &file_peers_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3416,7 +3717,7 @@ func (x *RelayRecall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRecall.ProtoReflect.Descriptor instead.
 func (*RelayRecall) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{43}
+	return file_peers_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RelayRecall) GetKind() RelayRecall_Kind {
@@ -3449,7 +3750,7 @@ type RelayFetch struct {
 
 func (x *RelayFetch) Reset() {
 	*x = RelayFetch{}
-	mi := &file_peers_proto_msgTypes[44]
+	mi := &file_peers_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3461,7 +3762,7 @@ func (x *RelayFetch) String() string {
 func (*RelayFetch) ProtoMessage() {}
 
 func (x *RelayFetch) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[44]
+	mi := &file_peers_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3474,7 +3775,7 @@ func (x *RelayFetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayFetch.ProtoReflect.Descriptor instead.
 func (*RelayFetch) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{44}
+	return file_peers_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RelayFetch) GetAfter() string {
@@ -3495,7 +3796,7 @@ type RelayMemos struct {
 
 func (x *RelayMemos) Reset() {
 	*x = RelayMemos{}
-	mi := &file_peers_proto_msgTypes[45]
+	mi := &file_peers_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3507,7 +3808,7 @@ func (x *RelayMemos) String() string {
 func (*RelayMemos) ProtoMessage() {}
 
 func (x *RelayMemos) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[45]
+	mi := &file_peers_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3520,7 +3821,7 @@ func (x *RelayMemos) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemos.ProtoReflect.Descriptor instead.
 func (*RelayMemos) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{45}
+	return file_peers_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RelayMemos) GetMemos() []*RelayMemo {
@@ -3555,7 +3856,7 @@ type RelayMemo struct {
 
 func (x *RelayMemo) Reset() {
 	*x = RelayMemo{}
-	mi := &file_peers_proto_msgTypes[46]
+	mi := &file_peers_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3567,7 +3868,7 @@ func (x *RelayMemo) String() string {
 func (*RelayMemo) ProtoMessage() {}
 
 func (x *RelayMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[46]
+	mi := &file_peers_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3580,7 +3881,7 @@ func (x *RelayMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemo.ProtoReflect.Descriptor instead.
 func (*RelayMemo) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{46}
+	return file_peers_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RelayMemo) GetLock() string {
@@ -3612,7 +3913,7 @@ type RaymondRequest struct {
 
 func (x *RaymondRequest) Reset() {
 	*x = RaymondRequest{}
-	mi := &file_peers_proto_msgTypes[47]
+	mi := &file_peers_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3624,7 +3925,7 @@ func (x *RaymondRequest) String() string {
 func (*RaymondRequest) ProtoMessage() {}
 
 func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[47]
+	mi := &file_peers_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3637,7 +3938,7 @@ func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondRequest.ProtoReflect.Descriptor instead.
 func (*RaymondRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{47}
+	return file_peers_proto_rawDescGZIP(), []int{50}
 }
 
 type RaymondPrivilege struct {
@@ -3648,7 +3949,7 @@ type RaymondPrivilege struct {
 
 func (x *RaymondPrivilege) Reset() {
 	*x = RaymondPrivilege{}
-	mi := &file_peers_proto_msgTypes[48]
+	mi := &file_peers_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3660,7 +3961,7 @@ func (x *RaymondPrivilege) String() string {
 func (*RaymondPrivilege) ProtoMessage() {}
 
 func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[48]
+	mi := &file_peers_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3673,7 +3974,7 @@ func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondPrivilege.ProtoReflect.Descriptor instead.
 func (*RaymondPrivilege) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{48}
+	return file_peers_proto_rawDescGZIP(), []int{51}
 }
 
 type NaimiTrehelRequest struct {
@@ -3685,7 +3986,7 @@ type NaimiTrehelRequest struct {
 
 func (x *NaimiTrehelRequest) Reset() {
 	*x = NaimiTrehelRequest{}
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3697,7 +3998,7 @@ func (x *NaimiTrehelRequest) String() string {
 func (*NaimiTrehelRequest) ProtoMessage() {}
 
 func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3710,7 +4011,7 @@ func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelRequest.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{49}
+	return file_peers_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *NaimiTrehelRequest) GetPeer() string {
@@ -3728,7 +4029,7 @@ type NaimiTrehelToken struct {
 
 func (x *NaimiTrehelToken) Reset() {
 	*x = NaimiTrehelToken{}
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3740,7 +4041,7 @@ func (x *NaimiTrehelToken) String() string {
 func (*NaimiTrehelToken) ProtoMessage() {}
 
 func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3753,7 +4054,7 @@ func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelToken.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{50}
+	return file_peers_proto_rawDescGZIP(), []int{53}
 }
 
 type MaekawaRequest struct {
@@ -3765,7 +4066,7 @@ type MaekawaRequest struct {
 
 func (x *MaekawaRequest) Reset() {
 	*x = MaekawaRequest{}
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3777,7 +4078,7 @@ func (x *MaekawaRequest) String() string {
 func (*MaekawaRequest) ProtoMessage() {}
 
 func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3790,7 +4091,7 @@ func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRequest.ProtoReflect.Descriptor instead.
 func (*MaekawaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{51}
+	return file_peers_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *MaekawaRequest) GetStamp() *Stamp {
@@ -3809,7 +4110,7 @@ type MaekawaLocked struct {
 
 func (x *MaekawaLocked) Reset() {
 	*x = MaekawaLocked{}
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3821,7 +4122,7 @@ func (x *MaekawaLocked) String() string {
 func (*MaekawaLocked) ProtoMessage() {}
 
 func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3834,7 +4135,7 @@ func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaLocked.ProtoReflect.Descriptor instead.
 func (*MaekawaLocked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{52}
+	return file_peers_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *MaekawaLocked) GetStamp() *Stamp {
@@ -3853,7 +4154,7 @@ type MaekawaInquire struct {
 
 func (x *MaekawaInquire) Reset() {
 	*x = MaekawaInquire{}
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3865,7 +4166,7 @@ func (x *MaekawaInquire) String() string {
 func (*MaekawaInquire) ProtoMessage() {}
 
 func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3878,7 +4179,7 @@ func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaInquire.ProtoReflect.Descriptor instead.
 func (*MaekawaInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{53}
+	return file_peers_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *MaekawaInquire) GetStamp() *Stamp {
@@ -3897,7 +4198,7 @@ type MaekawaFailed struct {
 
 func (x *MaekawaFailed) Reset() {
 	*x = MaekawaFailed{}
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3909,7 +4210,7 @@ func (x *MaekawaFailed) String() string {
 func (*MaekawaFailed) ProtoMessage() {}
 
 func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3922,7 +4223,7 @@ func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaFailed.ProtoReflect.Descriptor instead.
 func (*MaekawaFailed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{54}
+	return file_peers_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *MaekawaFailed) GetStamp() *Stamp {
@@ -3941,7 +4242,7 @@ type MaekawaRelinquish struct {
 
 func (x *MaekawaRelinquish) Reset() {
 	*x = MaekawaRelinquish{}
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3953,7 +4254,7 @@ func (x *MaekawaRelinquish) String() string {
 func (*MaekawaRelinquish) ProtoMessage() {}
 
 func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3966,7 +4267,7 @@ func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelinquish.ProtoReflect.Descriptor instead.
 func (*MaekawaRelinquish) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{55}
+	return file_peers_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *MaekawaRelinquish) GetStamp() *Stamp {
@@ -3985,7 +4286,7 @@ type MaekawaRelease struct {
 
 func (x *MaekawaRelease) Reset() {
 	*x = MaekawaRelease{}
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3997,7 +4298,7 @@ func (x *MaekawaRelease) String() string {
 func (*MaekawaRelease) ProtoMessage() {}
 
 func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4010,7 +4311,7 @@ func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelease.ProtoReflect.Descriptor instead.
 func (*MaekawaRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{56}
+	return file_peers_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MaekawaRelease) GetStamp() *Stamp {
@@ -4088,7 +4389,7 @@ const file_peers_proto_rawDesc = "" +
 	"\aleaving\x18\x02 \x01(\bR\aleaving\x12\x1a\n" +
 	"\brenewing\x18\x03 \x01(\bR\brenewing\"9\n" +
 	"\x05Batch\x120\n" +
-	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xeb\x15\n" +
+	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xef\x16\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x12\n" +
@@ -4130,7 +4431,10 @@ const file_peers_proto_rawDesc = "" +
 	"\n" +
 	"relay_left\x18\x1d \x01(\v2\x19.conch.peers.v1.RelayLeftH\x00R\trelayLeft\x12=\n" +
 	"\vrelay_stays\x18! \x01(\v2\x1a.conch.peers.v1.RelayStaysH\x00R\n" +
-	"relayStays\x12I\n" +
+	"relayStays\x12=\n" +
+	"\vrelay_check\x18\" \x01(\v2\x1a.conch.peers.v1.RelayCheckH\x00R\n" +
+	"relayCheck\x12C\n" +
+	"\rrelay_checked\x18# \x01(\v2\x1c.conch.peers.v1.RelayCheckedH\x00R\frelayChecked\x12I\n" +
 	"\x0flamport_request\x18\x1e \x01(\v2\x1e.conch.peers.v1.LamportRequestH\x00R\x0elamportRequest\x12=\n" +
 	"\vlamport_ack\x18\x1f \x01(\v2\x1a.conch.peers.v1.LamportAckH\x00R\n" +
 	"lamportAck\x12I\n" +
@@ -4210,14 +4514,15 @@ const file_peers_proto_rawDesc = "" +
 	"\n" +
 	"RelayYield\x12)\n" +
 	"\x04term\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x04term\x12\x16\n" +
-	"\x06ballot\x18\x02 \x01(\x04R\x06ballot\"\xab\x01\n" +
+	"\x06ballot\x18\x02 \x01(\x04R\x06ballot\"\xe0\x01\n" +
 	"\n" +
 	"RelayRenew\x12)\n" +
 	"\x04term\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x04term\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x15\n" +
 	"\x06now_ns\x18\x03 \x01(\x03R\x05nowNs\x12/\n" +
 	"\x04memo\x18\x04 \x01(\v2\x1b.conch.peers.v1.RelayRecallR\x04memo\x12\x12\n" +
-	"\x04gone\x18\x05 \x03(\x04R\x04gone\"\xac\x02\n" +
+	"\x04gone\x18\x05 \x03(\x04R\x04gone\x123\n" +
+	"\x06ticket\x18\x06 \x01(\v2\x1b.conch.peers.v1.RelayTicketR\x06ticket\"\xac\x02\n" +
 	"\fRelayRenewed\x12)\n" +
 	"\x04term\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x04term\x12\x18\n" +
 	"\aceiling\x18\x02 \x01(\x04R\aceiling\x12+\n" +
@@ -4225,11 +4530,12 @@ const file_peers_proto_rawDesc = "" +
 	"\x06eldest\x18\x04 \x01(\v2\x15.conch.peers.v1.StampR\x06eldest\x12\x15\n" +
 	"\x06now_ns\x18\x05 \x01(\x03R\x05nowNs\x12/\n" +
 	"\x04memo\x18\x06 \x01(\v2\x1b.conch.peers.v1.RelayRecallR\x04memo\x123\n" +
-	"\x06inside\x18\a \x03(\v2\x1b.conch.peers.v1.RelaySharerR\x06inside\"\x80\x01\n" +
+	"\x06inside\x18\a \x03(\v2\x1b.conch.peers.v1.RelaySharerR\x06inside\"\xb5\x01\n" +
 	"\fRelayRelease\x12)\n" +
 	"\x04term\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x04term\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12-\n" +
-	"\x06served\x18\x03 \x03(\v2\x15.conch.peers.v1.StampR\x06served\"\xdd\x02\n" +
+	"\x06served\x18\x03 \x03(\v2\x15.conch.peers.v1.StampR\x06served\x123\n" +
+	"\x06ticket\x18\x04 \x01(\v2\x1b.conch.peers.v1.RelayTicketR\x06ticket\"\xdd\x02\n" +
 	"\n" +
 	"RelayToken\x12)\n" +
 	"\x04term\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x04term\x12\x16\n" +
@@ -4249,12 +4555,13 @@ const file_peers_proto_rawDesc = "" +
 	"\x04peer\x18\x02 \x01(\tR\x04peer\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x120\n" +
 	"\x05share\x18\x04 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\x12\x17\n" +
-	"\aleft_ns\x18\x05 \x01(\x03R\x06leftNs\"\x97\x01\n" +
+	"\aleft_ns\x18\x05 \x01(\x03R\x06leftNs\"\xcc\x01\n" +
 	"\tRelayStay\x12)\n" +
 	"\x04term\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x04term\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x120\n" +
 	"\x05share\x18\x03 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\x12\x15\n" +
-	"\x06now_ns\x18\x04 \x01(\x03R\x05nowNs\"R\n" +
+	"\x06now_ns\x18\x04 \x01(\x03R\x05nowNs\x123\n" +
+	"\x06ticket\x18\x05 \x01(\v2\x1b.conch.peers.v1.RelayTicketR\x06ticket\"R\n" +
 	"\vRelayStayed\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12+\n" +
 	"\x05lease\x18\x02 \x01(\v2\x15.conch.peers.v1.LeaseR\x05lease\"w\n" +
@@ -4267,7 +4574,27 @@ const file_peers_proto_rawDesc = "" +
 	"\n" +
 	"RelayStays\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
-	"\x05share\x18\x02 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\"\xf3\x01\n" +
+	"\x05share\x18\x02 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\"\xa8\x01\n" +
+	"\vRelayTicket\x12)\n" +
+	"\x04term\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x04term\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\x120\n" +
+	"\x05share\x18\x03 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\x12\x10\n" +
+	"\x03key\x18\x04 \x01(\x04R\x03key\x12\x12\n" +
+	"\x04move\x18\x05 \x01(\x04R\x04move\"Y\n" +
+	"\n" +
+	"RelayCheck\x123\n" +
+	"\x06ticket\x18\x01 \x01(\v2\x1b.conch.peers.v1.RelayTicketR\x06ticket\x12\x16\n" +
+	"\x06revoke\x18\x02 \x01(\bR\x06revoke\"\x93\x02\n" +
+	"\fRelayChecked\x123\n" +
+	"\x06ticket\x18\x01 \x01(\v2\x1b.conch.peers.v1.RelayTicketR\x06ticket\x12>\n" +
+	"\averdict\x18\x02 \x01(\x0e2$.conch.peers.v1.RelayChecked.VerdictR\averdict\x12\x18\n" +
+	"\ahighest\x18\x03 \x01(\x04R\ahighest\"t\n" +
+	"\aVerdict\x12\x17\n" +
+	"\x13VERDICT_UNSPECIFIED\x10\x00\x12\x11\n" +
+	"\rVERDICT_VALID\x10\x01\x12\x13\n" +
+	"\x0fVERDICT_UNKNOWN\x10\x02\x12\x16\n" +
+	"\x12VERDICT_SUPERSEDED\x10\x03\x12\x10\n" +
+	"\fVERDICT_VOID\x10\x04\"\xf3\x01\n" +
 	"\vRelayRecall\x124\n" +
 	"\x04kind\x18\x01 \x01(\x0e2 .conch.peers.v1.RelayRecall.KindR\x04kind\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x12\n" +
@@ -4325,169 +4652,183 @@ func file_peers_proto_rawDescGZIP() []byte {
 	return file_peers_proto_rawDescData
 }
 
-var file_peers_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_peers_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_peers_proto_goTypes = []any{
 	(Refused_Cause)(0),            // 0: conch.peers.v1.Refused.Cause
-	(RelayRecall_Kind)(0),         // 1: conch.peers.v1.RelayRecall.Kind
-	(*Frame)(nil),                 // 2: conch.peers.v1.Frame
-	(*Answer)(nil),                // 3: conch.peers.v1.Answer
-	(*Hello)(nil),                 // 4: conch.peers.v1.Hello
-	(*Member)(nil),                // 5: conch.peers.v1.Member
-	(*Refused)(nil),               // 6: conch.peers.v1.Refused
-	(*Ready)(nil),                 // 7: conch.peers.v1.Ready
-	(*Ack)(nil),                   // 8: conch.peers.v1.Ack
-	(*Beat)(nil),                  // 9: conch.peers.v1.Beat
-	(*Batch)(nil),                 // 10: conch.peers.v1.Batch
-	(*Packet)(nil),                // 11: conch.peers.v1.Packet
-	(*Stamp)(nil),                 // 12: conch.peers.v1.Stamp
-	(*EpochJoin)(nil),             // 13: conch.peers.v1.EpochJoin
-	(*EpochMember)(nil),           // 14: conch.peers.v1.EpochMember
-	(*EpochLeft)(nil),             // 15: conch.peers.v1.EpochLeft
-	(*RicartAgrawalaRequest)(nil), // 16: conch.peers.v1.RicartAgrawalaRequest
-	(*RicartAgrawalaReply)(nil),   // 17: conch.peers.v1.RicartAgrawalaReply
-	(*RingWant)(nil),              // 18: conch.peers.v1.RingWant
-	(*RingToken)(nil),             // 19: conch.peers.v1.RingToken
-	(*LamportRequest)(nil),        // 20: conch.peers.v1.LamportRequest
-	(*LamportAck)(nil),            // 21: conch.peers.v1.LamportAck
-	(*LamportRelease)(nil),        // 22: conch.peers.v1.LamportRelease
-	(*SuzukiKasamiRequest)(nil),   // 23: conch.peers.v1.SuzukiKasamiRequest
-	(*SuzukiKasamiToken)(nil),     // 24: conch.peers.v1.SuzukiKasamiToken
-	(*SuzukiKasamiServed)(nil),    // 25: conch.peers.v1.SuzukiKasamiServed
-	(*Lease)(nil),                 // 26: conch.peers.v1.Lease
-	(*RelayNewborn)(nil),          // 27: conch.peers.v1.RelayNewborn
-	(*RelayLife)(nil),             // 28: conch.peers.v1.RelayLife
-	(*RelayRequest)(nil),          // 29: conch.peers.v1.RelayRequest
-	(*RelayCancel)(nil),           // 30: conch.peers.v1.RelayCancel
-	(*RelayVote)(nil),             // 31: conch.peers.v1.RelayVote
-	(*RelayInquire)(nil),          // 32: conch.peers.v1.RelayInquire
-	(*RelayYield)(nil),            // 33: conch.peers.v1.RelayYield
-	(*RelayRenew)(nil),            // 34: conch.peers.v1.RelayRenew
-	(*RelayRenewed)(nil),          // 35: conch.peers.v1.RelayRenewed
-	(*RelayRelease)(nil),          // 36: conch.peers.v1.RelayRelease
-	(*RelayToken)(nil),            // 37: conch.peers.v1.RelayToken
-	(*RelayShare)(nil),            // 38: conch.peers.v1.RelayShare
-	(*RelaySharer)(nil),           // 39: conch.peers.v1.RelaySharer
-	(*RelayStay)(nil),             // 40: conch.peers.v1.RelayStay
-	(*RelayStayed)(nil),           // 41: conch.peers.v1.RelayStayed
-	(*RelayWait)(nil),             // 42: conch.peers.v1.RelayWait
-	(*RelayLeft)(nil),             // 43: conch.peers.v1.RelayLeft
-	(*RelayStays)(nil),            // 44: conch.peers.v1.RelayStays
-	(*RelayRecall)(nil),           // 45: conch.peers.v1.RelayRecall
-	(*RelayFetch)(nil),            // 46: conch.peers.v1.RelayFetch
-	(*RelayMemos)(nil),            // 47: conch.peers.v1.RelayMemos
-	(*RelayMemo)(nil),             // 48: conch.peers.v1.RelayMemo
-	(*RaymondRequest)(nil),        // 49: conch.peers.v1.RaymondRequest
-	(*RaymondPrivilege)(nil),      // 50: conch.peers.v1.RaymondPrivilege
-	(*NaimiTrehelRequest)(nil),    // 51: conch.peers.v1.NaimiTrehelRequest
-	(*NaimiTrehelToken)(nil),      // 52: conch.peers.v1.NaimiTrehelToken
-	(*MaekawaRequest)(nil),        // 53: conch.peers.v1.MaekawaRequest
-	(*MaekawaLocked)(nil),         // 54: conch.peers.v1.MaekawaLocked
-	(*MaekawaInquire)(nil),        // 55: conch.peers.v1.MaekawaInquire
-	(*MaekawaFailed)(nil),         // 56: conch.peers.v1.MaekawaFailed
-	(*MaekawaRelinquish)(nil),     // 57: conch.peers.v1.MaekawaRelinquish
-	(*MaekawaRelease)(nil),        // 58: conch.peers.v1.MaekawaRelease
+	(RelayChecked_Verdict)(0),     // 1: conch.peers.v1.RelayChecked.Verdict
+	(RelayRecall_Kind)(0),         // 2: conch.peers.v1.RelayRecall.Kind
+	(*Frame)(nil),                 // 3: conch.peers.v1.Frame
+	(*Answer)(nil),                // 4: conch.peers.v1.Answer
+	(*Hello)(nil),                 // 5: conch.peers.v1.Hello
+	(*Member)(nil),                // 6: conch.peers.v1.Member
+	(*Refused)(nil),               // 7: conch.peers.v1.Refused
+	(*Ready)(nil),                 // 8: conch.peers.v1.Ready
+	(*Ack)(nil),                   // 9: conch.peers.v1.Ack
+	(*Beat)(nil),                  // 10: conch.peers.v1.Beat
+	(*Batch)(nil),                 // 11: conch.peers.v1.Batch
+	(*Packet)(nil),                // 12: conch.peers.v1.Packet
+	(*Stamp)(nil),                 // 13: conch.peers.v1.Stamp
+	(*EpochJoin)(nil),             // 14: conch.peers.v1.EpochJoin
+	(*EpochMember)(nil),           // 15: conch.peers.v1.EpochMember
+	(*EpochLeft)(nil),             // 16: conch.peers.v1.EpochLeft
+	(*RicartAgrawalaRequest)(nil), // 17: conch.peers.v1.RicartAgrawalaRequest
+	(*RicartAgrawalaReply)(nil),   // 18: conch.peers.v1.RicartAgrawalaReply
+	(*RingWant)(nil),              // 19: conch.peers.v1.RingWant
+	(*RingToken)(nil),             // 20: conch.peers.v1.RingToken
+	(*LamportRequest)(nil),        // 21: conch.peers.v1.LamportRequest
+	(*LamportAck)(nil),            // 22: conch.peers.v1.LamportAck
+	(*LamportRelease)(nil),        // 23: conch.peers.v1.LamportRelease
+	(*SuzukiKasamiRequest)(nil),   // 24: conch.peers.v1.SuzukiKasamiRequest
+	(*SuzukiKasamiToken)(nil),     // 25: conch.peers.v1.SuzukiKasamiToken
+	(*SuzukiKasamiServed)(nil),    // 26: conch.peers.v1.SuzukiKasamiServed
+	(*Lease)(nil),                 // 27: conch.peers.v1.Lease
+	(*RelayNewborn)(nil),          // 28: conch.peers.v1.RelayNewborn
+	(*RelayLife)(nil),             // 29: conch.peers.v1.RelayLife
+	(*RelayRequest)(nil),          // 30: conch.peers.v1.RelayRequest
+	(*RelayCancel)(nil),           // 31: conch.peers.v1.RelayCancel
+	(*RelayVote)(nil),             // 32: conch.peers.v1.RelayVote
+	(*RelayInquire)(nil),          // 33: conch.peers.v1.RelayInquire
+	(*RelayYield)(nil),            // 34: conch.peers.v1.RelayYield
+	(*RelayRenew)(nil),            // 35: conch.peers.v1.RelayRenew
+	(*RelayRenewed)(nil),          // 36: conch.peers.v1.RelayRenewed
+	(*RelayRelease)(nil),          // 37: conch.peers.v1.RelayRelease
+	(*RelayToken)(nil),            // 38: conch.peers.v1.RelayToken
+	(*RelayShare)(nil),            // 39: conch.peers.v1.RelayShare
+	(*RelaySharer)(nil),           // 40: conch.peers.v1.RelaySharer
+	(*RelayStay)(nil),             // 41: conch.peers.v1.RelayStay
+	(*RelayStayed)(nil),           // 42: conch.peers.v1.RelayStayed
+	(*RelayWait)(nil),             // 43: conch.peers.v1.RelayWait
+	(*RelayLeft)(nil),             // 44: conch.peers.v1.RelayLeft
+	(*RelayStays)(nil),            // 45: conch.peers.v1.RelayStays
+	(*RelayTicket)(nil),           // 46: conch.peers.v1.RelayTicket
+	(*RelayCheck)(nil),            // 47: conch.peers.v1.RelayCheck
+	(*RelayChecked)(nil),          // 48: conch.peers.v1.RelayChecked
+	(*RelayRecall)(nil),           // 49: conch.peers.v1.RelayRecall
+	(*RelayFetch)(nil),            // 50: conch.peers.v1.RelayFetch
+	(*RelayMemos)(nil),            // 51: conch.peers.v1.RelayMemos
+	(*RelayMemo)(nil),             // 52: conch.peers.v1.RelayMemo
+	(*RaymondRequest)(nil),        // 53: conch.peers.v1.RaymondRequest
+	(*RaymondPrivilege)(nil),      // 54: conch.peers.v1.RaymondPrivilege
+	(*NaimiTrehelRequest)(nil),    // 55: conch.peers.v1.NaimiTrehelRequest
+	(*NaimiTrehelToken)(nil),      // 56: conch.peers.v1.NaimiTrehelToken
+	(*MaekawaRequest)(nil),        // 57: conch.peers.v1.MaekawaRequest
+	(*MaekawaLocked)(nil),         // 58: conch.peers.v1.MaekawaLocked
+	(*MaekawaInquire)(nil),        // 59: conch.peers.v1.MaekawaInquire
+	(*MaekawaFailed)(nil),         // 60: conch.peers.v1.MaekawaFailed
+	(*MaekawaRelinquish)(nil),     // 61: conch.peers.v1.MaekawaRelinquish
+	(*MaekawaRelease)(nil),        // 62: conch.peers.v1.MaekawaRelease
 }
 var file_peers_proto_depIdxs = []int32{
-	4,  // 0: conch.peers.v1.Frame.hello:type_name -> conch.peers.v1.Hello
-	10, // 1: conch.peers.v1.Frame.batch:type_name -> conch.peers.v1.Batch
-	9,  // 2: conch.peers.v1.Frame.beat:type_name -> conch.peers.v1.Beat
-	4,  // 3: conch.peers.v1.Answer.welcome:type_name -> conch.peers.v1.Hello
-	6,  // 4: conch.peers.v1.Answer.refused:type_name -> conch.peers.v1.Refused
-	7,  // 5: conch.peers.v1.Answer.ready:type_name -> conch.peers.v1.Ready
-	8,  // 6: conch.peers.v1.Answer.ack:type_name -> conch.peers.v1.Ack
-	5,  // 7: conch.peers.v1.Hello.members:type_name -> conch.peers.v1.Member
-	0,  // 8: conch.peers.v1.Refused.cause:type_name -> conch.peers.v1.Refused.Cause
-	11, // 9: conch.peers.v1.Batch.packets:type_name -> conch.peers.v1.Packet
-	13, // 10: conch.peers.v1.Packet.epoch_join:type_name -> conch.peers.v1.EpochJoin
-	15, // 11: conch.peers.v1.Packet.epoch_left:type_name -> conch.peers.v1.EpochLeft
-	16, // 12: conch.peers.v1.Packet.ricart_agrawala_request:type_name -> conch.peers.v1.RicartAgrawalaRequest
-	17, // 13: conch.peers.v1.Packet.ricart_agrawala_reply:type_name -> conch.peers.v1.RicartAgrawalaReply
-	18, // 14: conch.peers.v1.Packet.ring_want:type_name -> conch.peers.v1.RingWant
-	19, // 15: conch.peers.v1.Packet.ring_token:type_name -> conch.peers.v1.RingToken
-	29, // 16: conch.peers.v1.Packet.relay_request:type_name -> conch.peers.v1.RelayRequest
-	30, // 17: conch.peers.v1.Packet.relay_cancel:type_name -> conch.peers.v1.RelayCancel
-	31, // 18: conch.peers.v1.Packet.relay_vote:type_name -> conch.peers.v1.RelayVote
-	32, // 19: conch.peers.v1.Packet.relay_inquire:type_name -> conch.peers.v1.RelayInquire
-	33, // 20: conch.peers.v1.Packet.relay_yield:type_name -> conch.peers.v1.RelayYield
-	34, // 21: conch.peers.v1.Packet.relay_renew:type_name -> conch.peers.v1.RelayRenew
-	35, // 22: conch.peers.v1.Packet.relay_renewed:type_name -> conch.peers.v1.RelayRenewed
-	36, // 23: conch.peers.v1.Packet.relay_release:type_name -> conch.peers.v1.RelayRelease
-	37, // 24: conch.peers.v1.Packet.relay_token:type_name -> conch.peers.v1.RelayToken
-	27, // 25: conch.peers.v1.Packet.relay_newborn:type_name -> conch.peers.v1.RelayNewborn
-	46, // 26: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
-	47, // 27: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
-	40, // 28: conch.peers.v1.Packet.relay_stay:type_name -> conch.peers.v1.RelayStay
-	41, // 29: conch.peers.v1.Packet.relay_stayed:type_name -> conch.peers.v1.RelayStayed
-	42, // 30: conch.peers.v1.Packet.relay_wait:type_name -> conch.peers.v1.RelayWait
-	43, // 31: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
-	44, // 32: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
-	20, // 33: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
-	21, // 34: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
-	22, // 35: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
-	23, // 36: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
-	24, // 37: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
-	49, // 38: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
-	50, // 39: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
-	51, // 40: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
-	52, // 41: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
-	53, // 42: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
-	54, // 43: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
-	55, // 44: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
-	56, // 45: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
-	57, // 46: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
-	58, // 47: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
-	14, // 48: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
-	12, // 49: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	12, // 50: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
-	12, // 51: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
-	25, // 52: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
-	28, // 53: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
-	12, // 54: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
-	38, // 55: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
-	12, // 56: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
-	12, // 57: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
-	26, // 58: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
-	45, // 59: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
-	39, // 60: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
-	12, // 61: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
-	12, // 62: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
-	12, // 63: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
-	45, // 64: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
-	12, // 65: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
-	26, // 66: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
-	12, // 67: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
-	45, // 68: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
-	39, // 69: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
-	12, // 70: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
-	12, // 71: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
-	12, // 72: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
-	26, // 73: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
-	12, // 74: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
-	45, // 75: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
-	39, // 76: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
-	29, // 77: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
-	38, // 78: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
-	12, // 79: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
-	38, // 80: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
-	26, // 81: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
-	38, // 82: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
-	38, // 83: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
-	1,  // 84: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
-	48, // 85: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
-	12, // 86: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	12, // 87: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
-	12, // 88: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
-	12, // 89: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
-	12, // 90: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
-	12, // 91: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
-	2,  // 92: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
-	3,  // 93: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
-	93, // [93:94] is the sub-list for method output_type
-	92, // [92:93] is the sub-list for method input_type
-	92, // [92:92] is the sub-list for extension type_name
-	92, // [92:92] is the sub-list for extension extendee
-	0,  // [0:92] is the sub-list for field type_name
+	5,   // 0: conch.peers.v1.Frame.hello:type_name -> conch.peers.v1.Hello
+	11,  // 1: conch.peers.v1.Frame.batch:type_name -> conch.peers.v1.Batch
+	10,  // 2: conch.peers.v1.Frame.beat:type_name -> conch.peers.v1.Beat
+	5,   // 3: conch.peers.v1.Answer.welcome:type_name -> conch.peers.v1.Hello
+	7,   // 4: conch.peers.v1.Answer.refused:type_name -> conch.peers.v1.Refused
+	8,   // 5: conch.peers.v1.Answer.ready:type_name -> conch.peers.v1.Ready
+	9,   // 6: conch.peers.v1.Answer.ack:type_name -> conch.peers.v1.Ack
+	6,   // 7: conch.peers.v1.Hello.members:type_name -> conch.peers.v1.Member
+	0,   // 8: conch.peers.v1.Refused.cause:type_name -> conch.peers.v1.Refused.Cause
+	12,  // 9: conch.peers.v1.Batch.packets:type_name -> conch.peers.v1.Packet
+	14,  // 10: conch.peers.v1.Packet.epoch_join:type_name -> conch.peers.v1.EpochJoin
+	16,  // 11: conch.peers.v1.Packet.epoch_left:type_name -> conch.peers.v1.EpochLeft
+	17,  // 12: conch.peers.v1.Packet.ricart_agrawala_request:type_name -> conch.peers.v1.RicartAgrawalaRequest
+	18,  // 13: conch.peers.v1.Packet.ricart_agrawala_reply:type_name -> conch.peers.v1.RicartAgrawalaReply
+	19,  // 14: conch.peers.v1.Packet.ring_want:type_name -> conch.peers.v1.RingWant
+	20,  // 15: conch.peers.v1.Packet.ring_token:type_name -> conch.peers.v1.RingToken
+	30,  // 16: conch.peers.v1.Packet.relay_request:type_name -> conch.peers.v1.RelayRequest
+	31,  // 17: conch.peers.v1.Packet.relay_cancel:type_name -> conch.peers.v1.RelayCancel
+	32,  // 18: conch.peers.v1.Packet.relay_vote:type_name -> conch.peers.v1.RelayVote
+	33,  // 19: conch.peers.v1.Packet.relay_inquire:type_name -> conch.peers.v1.RelayInquire
+	34,  // 20: conch.peers.v1.Packet.relay_yield:type_name -> conch.peers.v1.RelayYield
+	35,  // 21: conch.peers.v1.Packet.relay_renew:type_name -> conch.peers.v1.RelayRenew
+	36,  // 22: conch.peers.v1.Packet.relay_renewed:type_name -> conch.peers.v1.RelayRenewed
+	37,  // 23: conch.peers.v1.Packet.relay_release:type_name -> conch.peers.v1.RelayRelease
+	38,  // 24: conch.peers.v1.Packet.relay_token:type_name -> conch.peers.v1.RelayToken
+	28,  // 25: conch.peers.v1.Packet.relay_newborn:type_name -> conch.peers.v1.RelayNewborn
+	50,  // 26: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
+	51,  // 27: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
+	41,  // 28: conch.peers.v1.Packet.relay_stay:type_name -> conch.peers.v1.RelayStay
+	42,  // 29: conch.peers.v1.Packet.relay_stayed:type_name -> conch.peers.v1.RelayStayed
+	43,  // 30: conch.peers.v1.Packet.relay_wait:type_name -> conch.peers.v1.RelayWait
+	44,  // 31: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
+	45,  // 32: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
+	47,  // 33: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
+	48,  // 34: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
+	21,  // 35: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
+	22,  // 36: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
+	23,  // 37: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
+	24,  // 38: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
+	25,  // 39: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
+	53,  // 40: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
+	54,  // 41: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
+	55,  // 42: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
+	56,  // 43: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
+	57,  // 44: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
+	58,  // 45: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
+	59,  // 46: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
+	60,  // 47: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
+	61,  // 48: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
+	62,  // 49: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
+	15,  // 50: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
+	13,  // 51: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 52: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 53: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
+	26,  // 54: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
+	29,  // 55: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
+	13,  // 56: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
+	39,  // 57: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 58: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 59: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
+	27,  // 60: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
+	49,  // 61: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 62: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
+	13,  // 63: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
+	13,  // 64: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
+	13,  // 65: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
+	49,  // 66: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
+	46,  // 67: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
+	13,  // 68: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
+	27,  // 69: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
+	13,  // 70: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
+	49,  // 71: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 72: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
+	13,  // 73: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
+	13,  // 74: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
+	46,  // 75: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
+	13,  // 76: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
+	27,  // 77: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
+	13,  // 78: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
+	49,  // 79: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 80: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
+	30,  // 81: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
+	39,  // 82: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 83: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
+	39,  // 84: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
+	46,  // 85: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
+	27,  // 86: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
+	39,  // 87: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
+	39,  // 88: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 89: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
+	39,  // 90: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
+	46,  // 91: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
+	46,  // 92: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
+	1,   // 93: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
+	2,   // 94: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
+	52,  // 95: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
+	13,  // 96: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 97: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 98: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 99: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 100: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 101: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
+	3,   // 102: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
+	4,   // 103: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
+	103, // [103:104] is the sub-list for method output_type
+	102, // [102:103] is the sub-list for method input_type
+	102, // [102:102] is the sub-list for extension type_name
+	102, // [102:102] is the sub-list for extension extendee
+	0,   // [0:102] is the sub-list for field type_name
 }
 
 func init() { file_peers_proto_init() }
@@ -4530,6 +4871,8 @@ func file_peers_proto_init() {
 		(*Packet_RelayWait)(nil),
 		(*Packet_RelayLeft)(nil),
 		(*Packet_RelayStays)(nil),
+		(*Packet_RelayCheck)(nil),
+		(*Packet_RelayChecked)(nil),
 		(*Packet_LamportRequest)(nil),
 		(*Packet_LamportAck)(nil),
 		(*Packet_LamportRelease)(nil),
@@ -4551,8 +4894,8 @@ func file_peers_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peers_proto_rawDesc), len(file_peers_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   57,
+			NumEnums:      3,
+			NumMessages:   60,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
