@@ -61,7 +61,13 @@ func (l lock) Unlock(ctx context.Context) error {
 }
 
 // elector implements gocron.Elector.
-type elector struct{ leads atomic.Bool }
+type elector struct{ latest atomic.Pointer[lead] }
+
+// lead is one term as the leader.
+type lead struct {
+	ctx  context.Context
+	hold *conch.Hold
+}
 
 // errFollower means that another scheduler leads.
 var errFollower = errors.New("another scheduler leads")
@@ -71,9 +77,8 @@ var errFollower = errors.New("another scheduler leads")
 // leader may start it again.
 func NewElector(ctx context.Context, peer Peer, name string) gocron.Elector {
 	e := new(elector)
-	go peer.Mutex(name).Lead(ctx, func(ctx context.Context, _ *conch.Hold) error {
-		e.leads.Store(true)
-		defer e.leads.Store(false)
+	go peer.Mutex(name).Lead(ctx, func(ctx context.Context, hold *conch.Hold) error {
+		e.latest.Store(&lead{ctx, hold})
 		<-ctx.Done()
 		return context.Cause(ctx)
 	})
@@ -82,7 +87,8 @@ func NewElector(ctx context.Context, peer Peer, name string) gocron.Elector {
 
 // IsLeader implements gocron.Elector.
 func (e *elector) IsLeader(context.Context) error {
-	if !e.leads.Load() {
+	// Hold.Context reads the clock, so a process that was paused knows of its loss at once.
+	if l := e.latest.Load(); l == nil || l.hold.Context().Err() != nil || l.ctx.Err() != nil {
 		return errFollower
 	}
 	return nil

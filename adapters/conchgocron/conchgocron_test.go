@@ -78,6 +78,9 @@ func TestElector(t *testing.T) {
 		t.Errorf("the other one's job: %s", status)
 	}
 	resign()
+	if first.IsLeader(t.Context()) == nil {
+		t.Error("the elector still leads after its context has ended")
+	}
 	await(second)
 }
 
