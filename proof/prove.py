@@ -13,8 +13,13 @@ from runs import COUNTEREXAMPLES, EXAMPLES
 from solver import SolverError, satisfiable
 from translate import Assertion, Model, ModelError, Script, apply
 
-# These are the files in invariants/. Each set may rely on the sets before it.
-SETS = ("exclusion", "tokens", "sharers")
+# These are the files in invariants/. Each set of claims relies on the sets that it lists.
+SETS = {
+    "exclusion": (),
+    "tokens": ("exclusion",),
+    "sharers": ("exclusion", "tokens"),
+    "memos": ("exclusion", "tokens"),
+}
 
 # A check has a title, and a function that returns what it has shown.
 Check = tuple[str, Callable[[], str]]
@@ -105,9 +110,9 @@ def all_assertions_apply(model: Model) -> str:
 
 def induction(model: Model) -> Iterator[Check]:
     yield "the initial state", partial(holds_at_start, model)
-    for i, name in enumerate(SETS):
+    for name, others in SETS.items():
         for step in model.steps:
-            yield f"{name} after {step}", partial(is_kept, model, step, *SETS[: i + 1])
+            yield f"{name} after {step}", partial(is_kept, model, step, *others, name)
 
 
 def clocks(model: Model) -> Iterator[Check]:

@@ -19,6 +19,9 @@ MAKES = {
     "renew": {"r": "Renew"},
     "enter": {"h": "Hold"},
     "enter_shared": {"h": "Hold"},
+    "issue": {"c": "Carrier"},
+    "move": {"c": "Carrier"},
+    "renew_carried": {"b": "Ballot"},
 }
 
 # A run may use these twice, so z3 picks them. The others are handed out in order, which

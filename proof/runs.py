@@ -14,6 +14,14 @@ PASS = "pass_token receive_token"
 RELEASE = "release receive_release"
 STAY = "time_passes receive_stay receive_stayed"
 
+TICKET = f"{WRITER} issue"
+MOVE = "move receive_check resume"
+CARRY = "time_passes renew_carried take_lease"
+WRITE = "renew_carried ask_writes write_carried"
+UNLOCK = "unlock release_unlocked receive_carried_release"
+DOWNGRADE = "ask_downgrade downgrade_carried receive_stay"
+END_TERM = "release_downgraded receive_carried_release"
+
 READER_AB = "vote:a vote:b win confirm enter_shared"
 ENTER_AC = "win renew receive_renew:a receive_renew:c confirm enter"
 RENEW_AB = "time_passes renew receive_renew:a receive_renew:b extend"
@@ -34,7 +42,7 @@ def broken_denial(meanwhile: str = "", handoff: str = "") -> str:
         time_passes renew receive_renew:a call_out enter"""
 
 
-# Without the rule, the run ends with two holders or with a token that has not grown.
+# Without the rule, the run ends with two holders or with a number that has not grown.
 COUNTEREXAMPLES = {
     "section 1: no clock goes back": f"{WRITER} {EXPIRE} {WRITER} time_passes",
     "section 1: the RENEWs of one owner arrive in order": broken_denial("receive_renew:c"),
@@ -158,6 +166,57 @@ COUNTEREXAMPLES = {
     ),
     "rule 34: the time of a sharer does not end early": f"{READER} {PASS} {RELEASE} {WRITER}",
     "rule 38: a downgraded hold goes on the list": f"{WRITER} downgrade enter",
+    # Holds that move.
+    "rule 41: a ticket for the whole lock destroys the token": (
+        f"{TICKET} leave enter release_unlocked receive_carried_release {WRITER}"
+    ),
+    "rule 43: a majority answers CHECK": f"{TICKET} move resume {UNLOCK} {WRITER}",
+    "rule 43: CHECKED covers the vote's ceiling": f"{TICKET} {MOVE} {UNLOCK} {WRITER}",
+    "rule 43: CHECKED covers base": (
+        f"vote:a vote:b {ENTER} issue crash:a move receive_check:a receive_check:c resume unlock "
+        f"release_unlocked receive_carried_release:b vote:b vote:c {ENTER}"
+    ),
+    "rule 43: numbers begin above all that were lent": f"{TICKET} {MOVE} {UNLOCK} {WRITER}",
+    "rule 43: an answer to an earlier move does not count": (
+        f"{TICKET} write_carried {MOVE} {WRITE} {UNLOCK} {WRITER}"
+    ),
+    "rule 44: a majority grants the time": f"{TICKET} take_lease {EXPIRE} {WRITER}",
+    "rule 44: numbers are confirmed ahead of writes": (
+        f"{TICKET} {MOVE} ask_writes {MOVE} renew_carried write_carried {WRITE}"
+    ),
+    "rule 45: the RELEASE of an earlier move ends no vote": (
+        f"{TICKET} {MOVE} {WRITE} {UNLOCK} {WRITER}"
+    ),
+    "rule 45: a vote keeps the latest move that has renewed it": (
+        f"{TICKET} {MOVE} {WRITE} renew_carried {UNLOCK} {WRITER}"
+    ),
+    "rule 46: the term extends no hold that has been downgraded": (
+        f"{TICKET} {DOWNGRADE} {CARRY} {END_TERM} time_passes {WRITER}"
+    ),
+    "rule 46: RELEASE waits until a majority lets the hold stay": (
+        f"{TICKET} ask_downgrade downgrade_carried {END_TERM} {WRITER}"
+    ),
+    "rule 47: a carrier that lets go sends no RELEASE": (
+        f"{TICKET} release_unlocked receive_carried_release {WRITER}"
+    ),
+    "rule 47: a carrier that lets go sends no LEFT": (
+        f"{READER} move_shared let_go owner_hears_left enter"
+    ),
+    "rule 48: a program takes a lease only while it has one": (
+        f"{TICKET} {EXPIRE} {WRITER} {EXPIRE} {MOVE} {CARRY}"
+    ),
+    "rule 48: a program writes only while it has a lease": (
+        f"{TICKET} {MOVE} {EXPIRE} {WRITER} {EXPIRE} {WRITE}"
+    ),
+    "rule 48: a program takes no lease from an earlier carrier": (
+        f"{TICKET} {MOVE} {DOWNGRADE} {CARRY} {END_TERM} time_passes {WRITER}"
+    ),
+    "rule 48: a program sends no write to an earlier carrier": (
+        f"{TICKET} {MOVE} {MOVE} {WRITE} {WRITE}"
+    ),
+    "rule 48: a program that has asked for a downgrade moves as a sharer": (
+        f"{TICKET} {DOWNGRADE} {MOVE} {CARRY} {END_TERM} time_passes {WRITER}"
+    ),
     # Numbers.
     "section 6: the floor covers a ceiling before it is sent": (
         f"{WRITER} crash time_passes {WRITER}"
@@ -194,4 +253,8 @@ EXAMPLES = {
     "a reader that is called out": (
         f"{READER} time_passes {RENEW} time_passes {RENEW} call_out enter"
     ),
+    "a writer that moves": f"{TICKET} {MOVE} {CARRY} {WRITE}",
+    "a writer that moves and unlocks": f"{TICKET} {MOVE} {UNLOCK} {WRITER}",
+    "a downgrade at a carrier": f"{TICKET} {MOVE} {DOWNGRADE}",
+    "a reader that moves": f"{TICKET} {DOWNGRADE} {END_TERM} move_shared let_go {STAY} {READER}",
 }

@@ -1,6 +1,18 @@
-"""I1 to I3: no hold begins while a program believes that it has the whole lock."""
+"""I1 to I3 and I7: no hold begins while a program believes that it has the whole lock."""
 
-from model.state import Ballot, Hold, Peer, Renew, Term, Token, Vote, Voter, World
+from model.carrier import current
+from model.state import (
+    Ballot,
+    Carrier,
+    Hold,
+    Peer,
+    Renew,
+    Term,
+    Token,
+    Vote,
+    Voter,
+    World,
+)
 from notation import claim
 
 
@@ -24,6 +36,10 @@ def supports(v: Voter, t: Term, until: float) -> bool:
 def firm(v: Voter) -> bool:
     """No YIELD that is on its way can end the vote."""
     return v.renewed or not v.ballot.yielded
+
+
+def same_hold(c: Carrier, other: Carrier) -> bool:
+    return c.made and other.made and c.hold == other.hold
 
 
 @claim
@@ -73,7 +89,7 @@ def i1_a_winner_is_not_cancelled(t: Term) -> None:
     if t.won:
         assert not t.cancelled and t.deadline <= World.now + World.ttl
     else:
-        assert not t.released and t.deadline == 0.0
+        assert not t.released and not t.carried and t.deadline == 0.0
 
 
 @claim
@@ -107,7 +123,7 @@ def i2_an_owner_knows_its_hold(k: Token) -> None:
     if k.owned and k.inside:
         h = k.hold
         assert h.begun and not h.ended and not h.shares
-        assert h.term == k.term and h.peer == k.peer and h.lease == k.deadline
+        assert h.term == k.term and h.lease == k.deadline
 
 
 @claim
@@ -134,10 +150,55 @@ def i3_a_hold_lies_within_its_term(h: Hold) -> None:
 
 @claim
 def i3_only_sharers_stay(p: Peer, h: Hold) -> None:
-    if p.stays[h]:
-        assert h.shares and not h.ended and h.peer == p
+    if p.stays[h] or p.named[h] or h.stayed:
+        assert h.shares
 
 
 @claim
 def i3_entries_have_an_order(h: Hold, other: Hold) -> None:
     assert (h.follows[other] or other.follows[h]) == (h.begun and other.begun and h != other)
+
+
+@claim
+def i7_a_carried_term_has_no_token(k: Token) -> None:
+    if exists(k):
+        assert not k.term.carried
+
+
+@claim
+def i7_a_carried_term_has_one_writer(h: Hold) -> None:
+    if believed(h) and not h.shares and h.term.carried:
+        assert h.term.holder == h
+    if h.move != 0:
+        assert h.move > 0 and h.begun and (h.shares or h.term.carried)
+
+
+@claim
+def i7_a_carrier_has_the_last_hold_of_its_term(c: Carrier) -> None:
+    h = c.hold
+    if c.made:
+        assert c.term.carried and c.term.holder == h and h.begun and 0 <= c.move <= h.move
+        assert h.shares or h.term == c.term
+    if c.checked:
+        assert c.made
+    if c.asked or c.downgraded:
+        assert c.checked and c.asked and h.shares
+    if c.released:
+        assert c.checked and c.term.released
+
+
+@claim
+def i7_each_move_has_one_carrier(c: Carrier, other: Carrier) -> None:
+    if same_hold(c, other):
+        assert c.term == other.term and (c.move != other.move or c == other)
+        if c.asked:
+            assert other.move <= c.move
+
+
+@claim
+def i7_a_hold_needs_its_term_until_the_downgrade(c: Carrier, p: Peer) -> None:
+    h = c.hold
+    if current(c) and not c.downgraded:
+        assert not p.stays[h] and not h.stayed and h.term == c.term
+        if believed(h):
+            assert alive(c.term) and h.lease <= c.term.deadline

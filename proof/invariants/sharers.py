@@ -1,7 +1,7 @@
 """I6: an owner knows every sharer. This builds on exclusion.py and tokens.py."""
 
 from model.owner import last_number
-from model.state import Hold, Renew, Token, Vote, Voter, World
+from model.state import Carrier, Hold, Peer, Renew, Token, Vote, Voter, World
 from model.voter import knows
 from notation import claim
 
@@ -38,13 +38,13 @@ def i6_no_live_stay_is_called_over(h: Hold, latest: Hold) -> None:
 
 
 @claim
-def i6_left_is_true(h: Hold) -> None:
-    if h.called or h.stayed:
+def i6_left_is_true(p: Peer, h: Hold) -> None:
+    if h.called:
         assert h.shares
     if h.left:
         assert h.ended
-    if h.shares and not h.ended and not h.peer.stays[h]:
-        assert h.number <= h.peer.doubt
+    if p.named[h] and not h.ended and not p.stays[h]:
+        assert h.number <= p.doubt
 
 
 @claim
@@ -124,3 +124,16 @@ def i6_a_denial_binds_its_voter(r: Renew, k: Token, v: Voter, h: Hold) -> None:
         assert not knows(v, h) and (h.ended or v.allowed[h] <= World.now)
         if v.votes:
             assert v.denied[h] and v.asker >= r.number
+
+
+@claim
+def i7_no_other_hold_relies_on_a_carried_term(h: Hold) -> None:
+    if believed(h) and not h.stayed and h.term.carried:
+        assert h.term.holder == h
+
+
+@claim
+def i7_a_term_gives_no_time_after_the_downgrade(c: Carrier) -> None:
+    h = c.hold
+    if c.downgraded and believed(h) and not h.stayed and h.term == c.term:
+        assert h.lease <= c.since + World.ttl

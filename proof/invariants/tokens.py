@@ -1,6 +1,6 @@
 """I4: fencing tokens grow with real time. This builds on exclusion.py."""
 
-from model.state import Hold, Renew, Term, Token, Vote, Voter, World
+from model.state import Carrier, Hold, Renew, Term, Token, Vote, Voter, World
 from notation import claim
 
 from .exclusion import alive, exists, firm
@@ -79,6 +79,8 @@ def i4_used_numbers_are_confirmed(t: Term) -> None:
 def i4_the_token_has_the_last_number(k: Token) -> None:
     if exists(k):
         assert k.number >= max(k.term.start, k.term.used) and k.ceiling <= k.term.ceiling
+        if k.inside:
+            assert k.term.used == k.number <= k.ceiling
 
 
 @claim
@@ -97,3 +99,14 @@ def i4_an_entry_uses_its_number(h: Hold) -> None:
 def i4_renew_has_a_number_of_its_term(r: Renew) -> None:
     if r.sent:
         assert r.number >= r.term.start
+
+
+@claim
+def i4_a_carrier_is_above_all_entries_of_its_term(c: Carrier, v: Voter) -> None:
+    t = c.term
+    if c.made:
+        assert t.last == t.used
+    if c.answered[v]:
+        assert c.made and (c.highest[v] >= t.used or not t.confirmers.has[v])
+    if c.checked:
+        assert c.number >= t.used

@@ -3,7 +3,19 @@
 from notation import every, obeys, require, step
 
 from .owner import counted, make_token, set_deadline
-from .state import Ballot, Hold, Majority, Peer, Term, Token, Vote, Voter, World, meet
+from .state import (
+    Ballot,
+    Carrier,
+    Hold,
+    Majority,
+    Peer,
+    Term,
+    Token,
+    Vote,
+    Voter,
+    World,
+    meet,
+)
 
 
 @step
@@ -37,6 +49,8 @@ def win(
         meet(q, other.confirmers)
     for h in every(Hold):
         meet(q, h.backers)
+    for c in every(Carrier):
+        meet(q, c.confirmers)
     t.won = True
     t.start = first - 1
     make_token(k, p, t, first - 1, 0)

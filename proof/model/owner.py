@@ -149,9 +149,13 @@ def make_token(k: Token, p: Peer, t: Term, number: int, ceiling: int) -> None:
 
 def set_deadline(k: Token, q: Majority, deadline: float) -> None:
     k.deadline = deadline
-    if deadline > k.term.deadline:
-        k.term.deadline = deadline
-        k.term.backers = q
+    back(k.term, q, deadline)
+
+
+def back(t: Term, q: Majority, deadline: float) -> None:
+    if deadline > t.deadline:
+        t.deadline = deadline
+        t.backers = q
 
 
 def begin_hold(k: Token, h: Hold) -> None:
@@ -163,7 +167,6 @@ def begin_hold(k: Token, h: Hold) -> None:
     for other in every(Hold):
         h.follows[other] = other.begun
     h.begun = True
-    h.peer = k.peer
     h.term = k.term
     h.origin = k.term
     h.number = k.number

@@ -29,20 +29,22 @@ def downgrade(k: Token) -> None:
 
 
 @step
-def leave_stay(h: Hold) -> None:
-    """Rule 29: the program unlocks, or its lease has ended. The peer sends LEFT."""
-    require(h.peer.stays[h])
+def leave_stay(p: Peer, h: Hold) -> None:
+    """Rules 29 and 45: the program is out, and the peer sends LEFT."""
+    require(p.stays[h])
     h.ended = True
     h.left = True
-    h.peer.stays[h] = False
+    p.stays[h] = False
 
 
 @step
-def let_go(h: Hold) -> None:
-    """Rule 33: a voter says that the stay is over, rightly or not. The program lives on."""
-    require(h.peer.stays[h])
-    h.peer.stays[h] = False
-    h.peer.doubt = max(h.peer.doubt, h.number)
+def let_go(p: Peer, h: Hold) -> None:
+    """Rules 33 and 47: the peer stops renewing, for any reason. The program lives on."""
+    require(p.stays[h])
+    p.stays[h] = False
+    p.doubt = max(p.doubt, h.number)
+    if not obeys("rule 47: a carrier that lets go sends no LEFT"):
+        h.left = True
 
 
 @step
@@ -63,7 +65,7 @@ def send_left(p: Peer, h: Hold) -> None:
     """Rules 29 and 33. WAIT may reach any incarnation, such as one with an empty disk."""
     require(h.called)
     require(not p.stays[h], "rule 29: LEFT waits until the sharer has left")
-    require(p == h.peer, "rule 33: a peer vouches only for holds of its own incarnation")
+    require(p.named[h], "rule 33: a peer vouches only for holds of its own incarnation")
     require(h.number > p.doubt, "rule 33: a peer does not vouch for a hold that it let go")
     h.left = True
 
@@ -107,9 +109,9 @@ def receive_stay(v: Voter, h: Hold, t: Term) -> None:
 
 
 @step
-def receive_stayed(h: Hold, q: Majority, lease: float) -> None:
-    """Rule 30."""
-    require(h.peer.stays[h])
+def receive_stayed(p: Peer, h: Hold, q: Majority, lease: float) -> None:
+    """Rules 30, 44 and 48. A STAYED for any carrier of the hold counts."""
+    require(p.stays[h])
     for v in every(Voter):
         if q.has[v]:
             require(v.allowed[h] >= lease, "rule 30: a sharer stays as long as a majority allows")
@@ -143,9 +145,14 @@ def call_out(k: Token, h: Hold, q: Majority, questions: dict[Voter, Renew]) -> N
 
 def begin_stay(k: Token, h: Hold) -> None:
     h.shares = True
-    k.peer.stays[h] = True
+    adopt(k.peer, h)
     k.peer.doubt = min(k.peer.doubt, h.number - 1)
     k.until[h] = k.deadline
+
+
+def adopt(p: Peer, h: Hold) -> None:
+    p.stays[h] = True
+    p.named[h] = True
 
 
 def lengthen(h: Hold, lease: float) -> None:

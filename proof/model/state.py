@@ -28,12 +28,13 @@ class Majority:
 class Voter:
     """A voter, through all its incarnations."""
 
-    votes: bool = False  # It has a vote, which the next five fields describe.
+    votes: bool = False  # It has a vote, which the next six fields describe.
     term: Term  # The term, ballot and expiry outlive a crash, as ghosts.
     ballot: Ballot
     expiry: float = 0.0
     ceiling: int = 0
     renewed: bool = False
+    move: int = 0  # The latest move that has renewed the vote.
     offer: int = 1  # Ghost: the offer of the ballot's first VOTE.
     base: int = 0
     floor: int = 0
@@ -52,7 +53,8 @@ class Voter:
 class Peer:
     """One incarnation of a peer. The next one is another Peer, which remembers nothing."""
 
-    stays: dict[Hold, bool] = each(False)  # These are its own holds that share the lock.
+    stays: dict[Hold, bool] = each(False)  # It renews these sharers, or carries them.
+    named: dict[Hold, bool] = each(False)  # A list may name it as the peer of these.
     doubt: int = 0  # It vouches for no sharer up to this number.
 
 
@@ -62,7 +64,8 @@ class Term:
     won: bool = False
     cancelled: bool = False  # CANCEL was sent.
     released: bool = False  # RELEASE was sent.
-    last: int = 0  # The number in RELEASE.
+    last: int = 0  # The number in its owner's RELEASE, or in the token that a ticket ended.
+    carried: bool = False  # Its last hold has a ticket, so only carriers send RELEASE.
 
     # The rest are ghosts.
     deadline: float = 0.0  # The latest deadline of any of its owners.
@@ -70,7 +73,8 @@ class Term:
     ceiling: int = 0  # The highest ceiling of any of its owners.
     confirmers: Majority  # They confirmed that ceiling.
     start: int = 0  # All its numbers are above this one.
-    used: int = 0  # The highest number that an entry or a memo has taken.
+    used: int = 0  # The highest number that an owner's entry or memo has taken.
+    holder: Hold  # The last hold, if the term is carried.
 
 
 class Ballot:
@@ -135,7 +139,7 @@ class Hold:
     begun: bool = False
     ended: bool = False
     shares: bool = False
-    peer: Peer
+    move: int = 0  # The program has asked for this many moves.
     term: Term  # It entered in this term, or this term has extended it last.
     number: int
     lease: float
@@ -148,6 +152,31 @@ class Hold:
     origin: Term  # It entered in this term.
     stayed: bool = False  # Its lease comes from STAYED, not from its term.
     backers: Majority  # They sent that STAYED.
+
+
+class Carrier:
+    """One move of a hold of the whole lock, at the peer that is shown the ticket."""
+
+    made: bool = False
+    peer: Peer
+    hold: Hold
+    term: Term
+    move: int
+    answered: dict[Voter, bool] = each(False)  # The voter has sent CHECKED.
+    highest: dict[Voter, int]  # The number in that CHECKED.
+    checked: bool = False  # It has issued the ticket, or a majority has answered.
+    number: int
+    inherited: int = 0  # The ceiling of the token, at the first carrier.
+    confirmed: dict[Voter, int] = each(0)  # The highest ceiling in a RENEWED for this move.
+    limit: int = 0  # The writes that the program has sent here take no higher number.
+    asked: bool = False  # The program has asked it for a downgrade.
+    downgraded: bool = False
+    since: float  # The instant of the downgrade.
+    released: bool = False  # It has sent RELEASE, with its number.
+
+    # The rest are ghosts.
+    confirmers: Majority  # They confirmed the limit.
+    wrote: int = 0  # The last number that an entry or a memo has taken here.
 
 
 def assumptions() -> None:

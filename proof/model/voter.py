@@ -60,10 +60,11 @@ def receive_cancel(v: Voter, t: Term) -> None:
 @step
 def receive_renew(v: Voter, r: Renew, b: Ballot) -> None:
     """Rules 4 and 32."""
+    require(r.sent)
     require(r.order > v.heard[r.sender], "section 1: the RENEWs of one owner arrive in order")
     require(not v.votes or v.term == r.term, "rule 4: RENEW needs a free voter or its own term")
     v.heard[r.sender] = r.order
-    renew_vote(v, r, b)
+    renew_vote(v, r.term, r.number, b)
     if r.number >= v.asker or not obeys("rule 32: a voter ignores an earlier owner's question"):
         answer(v, r)
 
@@ -71,14 +72,15 @@ def receive_renew(v: Voter, r: Renew, b: Ballot) -> None:
 @step
 def grant_claim(v: Voter, r: Renew, b: Ballot) -> None:
     """Rule 4. Any RENEW may have become the claim. It gets no answer about sharers."""
+    require(r.sent)
     require(not v.votes, "rule 4: a claim waits until the voter is free")
-    renew_vote(v, r, b)
+    renew_vote(v, r.term, r.number, b)
 
 
 @step
 def receive_release(v: Voter, t: Term) -> None:
     """Rule 5."""
-    require(t.released)
+    require(t.released and not t.carried)
     if obeys("rule 5: RELEASE raises base"):
         v.base = max(v.base, t.last)
     if v.votes and (v.term == t or not obeys("rule 5: RELEASE ends only a vote for its term")):
@@ -112,6 +114,7 @@ def stop_cleanly(v: Voter, renewed: bool, floor: int) -> None:
     restart(v)
     v.abstains = World.now
     v.renewed = v.renewed and renewed
+    v.move = 0
     if not obeys("rule 7: a clean shutdown keeps the vote"):
         end_vote(v)
     if not obeys("rule 33: a clean shutdown keeps the known sharers"):
@@ -138,6 +141,7 @@ def begin_vote(v: Voter, t: Term, b: Ballot) -> None:
     v.ballot = b
     v.ceiling = 0
     v.renewed = False
+    v.move = 0
     v.offer = v.base + 1
 
 
@@ -161,15 +165,14 @@ def send_vote(v: Voter, m: Vote) -> None:
         m.names[h] = knows(v, h) and obeys("rule 31: VOTE names the known sharers")
 
 
-def renew_vote(v: Voter, r: Renew, b: Ballot) -> None:
-    require(r.sent)
+def renew_vote(v: Voter, t: Term, number: int, b: Ballot) -> None:
     require(World.now >= v.abstains, "rule 7: a voter that abstains sends no RENEWED")
-    if not v.votes or v.term != r.term:
-        begin_vote(v, r.term, b)
-    promise(v, r.number + World.block)
+    if not v.votes or v.term != t:
+        begin_vote(v, t, b)
+    promise(v, number + World.block)
     v.renewed = True
-    v.granted[r.term] = max(v.granted[r.term], v.expiry)
-    v.confirmed[r.term] = max(v.confirmed[r.term], v.ceiling)
+    v.granted[t] = max(v.granted[t], v.expiry)
+    v.confirmed[t] = max(v.confirmed[t], v.ceiling)
 
 
 def answer(v: Voter, r: Renew) -> None:
