@@ -420,6 +420,20 @@ var relayMistakes = []mistake{
 		by:   "unit",
 	},
 	{
+		what: "a vote forgets its move when an earlier move renews it",
+		file: "relay/voter.go",
+		old:  "max(v.vote.move, c.move)",
+		new:  "c.move",
+		by:   "unit",
+	},
+	{
+		what: "a carrier counts the answers to an earlier move at its peer",
+		file: "relay/carried.go",
+		old:  "h.since = h.now // An earlier move",
+		new:  "// An earlier move",
+		by:   "unit",
+	},
+	{
 		what: "m108 TOKEN does not say who is next",
 		file: "relay/owner.go",
 		old:  "Next: o.newest(to), ",

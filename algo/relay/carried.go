@@ -11,7 +11,7 @@ type carried struct {
 	*carrier
 	ticket   algo.Ticket
 	phase    phase
-	since    algo.Instant   // when it came here, or was downgraded
+	since    algo.Instant   // when it was issued, checked or downgraded
 	deadline algo.Instant   // of the lease; before the first one, of the attempt to resume
 	due      algo.Instant   // when to ask the voters again; 0: at once
 	revoked  bool           // it is not renewed any more
@@ -86,7 +86,7 @@ func (h *carried) ask() {
 }
 
 // hasChecked reports whether a voter's answers count. Links keep their order, so those that
-// follow its CHECKED are not meant for an earlier move.
+// follow its CHECKED do not answer what was asked before the CHECK.
 func (h *carried) hasChecked(voter int) bool {
 	return h.voters.contains(voter) && (h.ticket.Move == 0 || h.checked[voter] != algo.Unanswered)
 }
@@ -111,6 +111,7 @@ func (h *carried) receiveChecked(from int, m Checked) {
 		h.lose(algo.Unknown)
 	default:
 		h.phase, h.due = resuming, 0
+		h.since = h.now // An earlier move at this peer may have asked until now.
 		h.each(func(old *carried) {
 			if old.ticket.SameHold(h.ticket) && old.ticket.Move < h.ticket.Move {
 				old.lose(algo.Superseded)

@@ -136,6 +136,7 @@ func (v *voter) append(e *encoder) {
 	e.stamp(v.latest.term)
 	e.stamp(v.claim.term)
 	e.numbers(int64(v.latest.number), int64(v.claim.number), int64(v.claim.from), int64(v.claim.asked), int64(v.claim.got))
+	e.numbers(int64(v.vote.move), int64(v.claim.move))
 	v.ledger.append(e)
 	d := &v.ledger.denied
 	e.numbers(int64(d.ballot), int64(d.number), int64(len(d.sharers)))

@@ -38,14 +38,16 @@ type vote struct {
 	ceiling  algo.Token
 	expiry   algo.Instant
 	inquired bool
-	renewed  bool // it has won: its owner renews it
-	owner    int  // the peer that had the token last, as far as this voter knows
+	renewed  bool   // it has won: its owner renews it
+	owner    int    // the peer that had the token last, as far as this voter knows
+	move     uint64 // the latest move of a carried hold that has renewed it
 }
 
 // claim is a renewal that has to wait for another term's vote to end.
 type claim struct {
 	term   Term // zero: none
 	number algo.Token
+	move   uint64
 	from   int
 	receipt
 }
@@ -149,13 +151,23 @@ func (v *voter) receiveCancel(from int, m Cancel) {
 	}
 }
 
-// receiveRelease takes note that a term has ended (rule 5).
+// receiveRelease takes note that a term has ended (rule 5). A later carrier than the sender
+// may have used higher numbers. The vote itself remembers that, since late RENEWs without
+// the ticket can make it outlast the stub (rule 45).
 func (v *voter) receiveRelease(from int, m Release) {
 	v.base = max(v.base, m.Number)
 	v.queue.serve(m.Served...)
-	if v.stubs.release(from, m.Ticket) {
+	if v.stubs.release(from, m.Ticket) && (v.vote.term != m.Term || moveOf(m.Ticket) >= v.vote.move) {
 		v.endVote(m.Term)
 	}
+}
+
+// moveOf returns the move of a ticket, or 0 if there is none.
+func moveOf(t *algo.Ticket) uint64 {
+	if t == nil {
+		return 0
+	}
+	return t.Move
 }
 
 func (v *voter) endVote(term Term) {
@@ -170,7 +182,7 @@ func (v *voter) endVote(term Term) {
 // receiveRenew supports a term for longer, or remembers that it should (rule 4). An
 // owner whose clock stood still with its machine is told that its term is over.
 func (v *voter) receiveRenew(from int, m Renew) {
-	c := claim{term: m.Term, number: m.Number, from: from, receipt: receipt{asked: m.Now, got: v.now}}
+	c := claim{term: m.Term, number: m.Number, move: moveOf(m.Ticket), from: from, receipt: receipt{asked: m.Now, got: v.now}}
 	switch {
 	case !v.votes || v.stopped:
 	case !v.stubs.admit(from, m.Ticket):
@@ -191,6 +203,7 @@ func (v *voter) renewVote(c claim, m Renew) {
 	}
 	v.vote.expiry, v.vote.ceiling = v.now.Add(v.ttl), max(v.vote.ceiling, c.number+block)
 	v.vote.renewed, v.vote.owner = true, c.from
+	v.vote.move = max(v.vote.move, c.move)
 	v.promise(v.vote.ceiling)
 	v.upkeep(c.from, Renewed{
 		Term: c.term, Ceiling: v.vote.ceiling, Lease: c.lease(v.vote.expiry), Eldest: v.eldest(c.from), Now: v.now,
