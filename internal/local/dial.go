@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"connectrpc.com/connect/v2"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/certs"
@@ -131,21 +130,7 @@ func (w *Wire) NewClientStream(ctx context.Context, spec connect.Spec) (connect.
 			return &unary{ctx: ctx, client: client, procedure: spec.Procedure}, nil
 		}
 	}
-	if client := w.direct.current(); client != nil {
-		client.Settle(ctx) // so that who looks sees what this program has done
-	}
 	return w.standard(ctx).NewClientStream(ctx, spec)
-}
-
-// Tell makes a unary call of Locks for whose answer nobody waits, if there is a connection for
-// that. If the peer may not have heard of it in the end, lost is called.
-func (w *Wire) Tell(procedure string, request proto.Message, lost func()) bool {
-	client := w.direct.current()
-	if client == nil {
-		return false
-	}
-	body, err := proto.Marshal(request)
-	return err == nil && client.Tell(procedure, body, lost) == nil
 }
 
 // unsent is why there is no connection for a call.

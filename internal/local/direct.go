@@ -95,13 +95,6 @@ func (d *direct) connect(ctx context.Context) (*mux.Client, error) {
 	return client, nil
 }
 
-// current returns the connection; nil if there is none.
-func (d *direct) current() *mux.Client {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.client
-}
-
 // close ends the connection, and the calls under way.
 func (d *direct) close() {
 	d.mu.Lock()

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"slices"
 	"sync"
 	"time"
 )
@@ -44,15 +43,7 @@ type Client struct {
 	mu    sync.Mutex
 	last  uint64
 	waits map[uint64]chan reply // nil when the connection has ended
-	told  []told                // not known to have been heard
 	err   error                 // why it has ended
-}
-
-// told is a call for whose answer nobody waits. The server takes calls up in their order, so it
-// has heard of this one when it answers one that was made later.
-type told struct {
-	last uint64 // call that was made by then
-	lost func()
 }
 
 type reply struct {
@@ -118,34 +109,6 @@ func (c *Client) Call(ctx context.Context, method string, request []byte) ([]byt
 	}
 	r := <-wait // it may have come just now
 	return r.body, r.err
-}
-
-// Tell makes a call for whose answer nobody waits: the server may give none. If it may not
-// have heard of it when the connection ends, lost is called.
-func (c *Client) Tell(method string, request []byte, lost func()) error {
-	c.mu.Lock()
-	c.last++
-	id := c.last
-	c.mu.Unlock()
-	if err := c.out.write(call, id, append([]byte{byte(len(method))}, method...), request); err != nil {
-		c.end(err)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.err == nil {
-		c.told = append(c.told, told{c.last, lost})
-	}
-	return c.err
-}
-
-// Settle returns when the server has heard of all that it was told.
-func (c *Client) Settle(ctx context.Context) {
-	c.mu.Lock()
-	settled := len(c.told) == 0
-	c.mu.Unlock()
-	if !settled {
-		c.Call(ctx, "", nil) // there is no such call, and it is answered, too
-	}
 }
 
 // readFor reads until who waits has an answer, or ctx ends.
@@ -214,22 +177,6 @@ func (c *Client) watch() {
 func (c *Client) take(id uint64) chan reply {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.remove(id)
-}
-
-// answered does so when the answer has come.
-func (c *Client) answered(id uint64) chan reply {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	heard := 0
-	for heard < len(c.told) && c.told[heard].last < id {
-		heard++
-	}
-	c.told = slices.Delete(c.told, 0, heard)
-	return c.remove(id)
-}
-
-func (c *Client) remove(id uint64) chan reply {
 	wait := c.waits[id]
 	delete(c.waits, id)
 	return wait
@@ -260,7 +207,7 @@ func (c *Client) read() error {
 	default:
 		return fmt.Errorf("a frame has the kind %d, which no server sends", f.kind)
 	}
-	if wait := c.answered(f.id); wait != nil {
+	if wait := c.take(f.id); wait != nil {
 		wait <- r
 	}
 	return nil
@@ -276,14 +223,11 @@ func (c *Client) end(why error) {
 		}
 		c.err = fmt.Errorf("%w: %w", ErrBroken, why)
 	}
-	waits, told := c.waits, c.told
-	c.waits, c.told = nil, nil
+	waits := c.waits
+	c.waits = nil
 	c.mu.Unlock()
 	for _, wait := range waits {
 		wait <- reply{err: c.err}
-	}
-	for _, t := range told {
-		t.lost()
 	}
 	if first {
 		close(c.done)

@@ -109,39 +109,3 @@ func TestCallsTogether(t *testing.T) {
 	}
 	callers.Wait()
 }
-
-// Who tells the server something hears of it if the connection ends before the server has
-// answered a later call.
-func TestTell(t *testing.T) {
-	near, far := sockets(t)
-	_, w := start(t, far)
-	c := NewClient(near, bufio.NewReader(near))
-	lost := make(chan string, 2)
-	tell := func(what string) {
-		t.Helper()
-		if err := c.Tell("hold", nil, func() { lost <- what }); err != nil {
-			t.Fatal(err)
-		}
-		(<-w.held).Drop()
-	}
-	tell("heard")
-	c.Settle(t.Context())
-	earlier := make(chan error, 1)
-	go func() {
-		_, err := c.Call(t.Context(), "hold", nil)
-		earlier <- err
-	}()
-	call := <-w.held
-	tell("perhaps not heard")
-	call.Answer(nil)
-	if err := <-earlier; err != nil {
-		t.Error(err)
-	}
-	c.Close()
-	if what := <-lost; what != "perhaps not heard" || len(lost) > 0 {
-		t.Errorf("lost: %s", what)
-	}
-	if err := c.Tell("hold", nil, func() { t.Error("lost, though it was refused") }); !errors.Is(err, ErrBroken) {
-		t.Errorf("after the end: %v", err)
-	}
-}
