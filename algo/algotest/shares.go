@@ -43,6 +43,7 @@ func (s Suite) timedShares(seed uint64) sim.Timed {
 // shareExplorers lists what is explored of shared locks: what can happen next in clusters in
 // which some are inside already. In those of four, three vote.
 func (s Suite) shareExplorers() (list []sim.Explorer) {
+	callers := sim.Config{Locks: []string{"x", "x+"}} // the second one can join the request of the first
 	for _, x := range []struct {
 		peers  int
 		prefix string
@@ -58,13 +59,15 @@ func (s Suite) shareExplorers() (list []sim.Explorer) {
 		{3, "request a 1/2\nrun 9s", sim.Explorer{Requests: 1, Losses: 1, Passes: 2}},
 		{3, "request a 1/2\nrun\nrequest b 1/2\nrun 1s\nrestart b\nrun 8s", sim.Explorer{Requests: 1, Passes: 2}},
 		{3, "request a 1/2\nrun\nrequest b 1/2\nrun 1s\nrestart b\nrun 13s", sim.Explorer{Requests: 1, Replaces: 1, Passes: 1}},
+		{3, "request a 1/2\nrun\nrequest b\nrun", sim.Explorer{Wipes: 1, Passes: 2}},
+		{2, "request a x 1/2", sim.Explorer{Config: callers, Requests: 1, Cancels: 1, Passes: 1}},
 		{4, "request d 1/2\nrun\nrequest c\nrun 5s", sim.Explorer{Passes: 3}},
 		{4, "request d 1/2\nrun\nrequest c\nrun 5s\nrestart d", sim.Explorer{Passes: 3}},
 	} {
 		for _, tick := range []algo.Duration{4, 13} {
 			e := x.Explorer
 			e.Config = s.timedConfig(x.peers, tick)
-			e.Prefix, e.Met, e.Parts = x.prefix, true, 2
+			e.Prefix, e.Met, e.Parts, e.Locks = x.prefix, true, 2, x.Locks
 			if x.peers == 4 {
 				e.Voters = e.Peers[:3]
 			}

@@ -46,6 +46,7 @@ func (s Suite) Run(t *testing.T) {
 	part("explore", func(t *testing.T) { explore(t, "explorer", s.explorers()) })
 	if s.TTL > 0 {
 		part("open", s.open)
+		part("swarm", s.swarm)
 	}
 	if s.Older != nil {
 		part("memos", s.memos)

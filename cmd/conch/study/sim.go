@@ -46,10 +46,12 @@ func Sim() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sim",
 		Short: "Simulate a cluster with faults, determined by a seed",
-		Long: "Simulate a cluster in virtual time, with slow, broken and lossy links, peers that crash,\n" +
-			"pause or lose their disk, and clocks that run at different rates. Two peers must never\n" +
-			"be inside at the same time, or with --shares no more than there is room for. Then all\n" +
-			"faults are repaired, and every waiter must get in within a stated time.\n\n" +
+		Long: "Simulate a cluster in virtual time, with slow, stalled, broken and lossy links, peers that\n" +
+			"join late, crash, pause or lose their disk, and clocks that run at different rates. Each\n" +
+			"seed turns on some of these faults. Two peers must never be inside at the same time, or\n" +
+			"with --shares no more than there is room for. Then the faults are repaired, and every\n" +
+			"waiter must get in within a stated time. With relay a partition may remain at first, and\n" +
+			"every waiter that is connected to a majority of the voters must get in while it lasts.\n\n" +
 			"The same flags always give the same output; real times are only printed to stderr. The\n" +
 			"simulation stops at the first run that fails, shortens it as far as it can, and prints\n" +
 			"it as a scenario. The exit code is 0 if every run was sound, and 1 if one was not.",

@@ -1,9 +1,6 @@
 package sim
 
 import (
-	"fmt"
-	"time"
-
 	"github.com/conchlock/conch/algo"
 )
 
@@ -18,28 +15,23 @@ func (d *driver) act(c int) {
 	s := Step{Peer: uint8(i), Lock: uint8(l)}
 	switch a.phase {
 	case idle:
-		s.Op = Request
-		if list := d.net.shares(); len(list) > 0 && d.rng.IntN(3) > 0 {
-			s.Share = list[d.rng.IntN(len(list))]
-		}
-		if d.net.refuseShare(s) != "" { // the others at this peer first
+		s.Op, s.Share = Request, d.drawShare()
+		if !d.net.Possible(s) { // the others at this peer first
 			d.agenda.set(d.calling(c), d.net.passed+1+d.delay.draw(d.rng))
 			return
 		}
 		a.since = d.net.passed
 	case waiting:
-		if d.plan == nil && d.out != nil && d.out[i] {
-			d.call(c)
-			return
-		}
 		if d.plan == nil {
-			d.net.broken = fmt.Errorf("for %v nothing has gone wrong, and %s has waited for the last %v, at most %v are allowed; %s",
-				time.Duration(d.net.passed-d.begun), d.net.names[i], time.Duration(d.net.passed-a.since), time.Duration(a.bound), d.net.waiters())
+			d.overdue(c)
 			return
 		}
 		s.Op = Cancel
 	case inside:
-		if d.plan != nil && (d.net.Memos || d.net.Parts > 0) { // in the second act nobody stays for longer
+		if d.awaitsMemo(c) {
+			return
+		}
+		if d.plan != nil && (d.net.Memos || d.net.Parts > 0) {
 			if other := d.drawOther(s); d.net.refuse(other) == "" {
 				if d.do(other); a.phase == inside {
 					d.call(c)
@@ -47,9 +39,23 @@ func (d *driver) act(c int) {
 				return
 			}
 		}
+		// A write just before the release leaves the next holder a memo that is not confirmed.
+		if s.Op = Write; a.owed && d.net.Possible(s) && d.rng.IntN(4) == 0 {
+			if d.do(s); a.phase != inside {
+				return
+			}
+		}
 		s.Op = Release
 	}
 	d.do(s)
+}
+
+// drawShare draws how much of a lock a caller asks for.
+func (d *driver) drawShare() algo.Share {
+	if list := d.net.shares(); len(list) > 0 && d.rng.IntN(3) > 0 {
+		return list[d.rng.IntN(len(list))]
+	}
+	return algo.Share{}
 }
 
 // drawOther draws what a holder may do besides leaving. It need not be possible.
@@ -69,9 +75,10 @@ func (d *driver) drawOther(s Step) Step {
 func (d *driver) note(i, l int) {
 	a := &d.callers[i*len(d.net.locks)+l]
 	before := a.phase
-	a.phase = d.net.peers[i].phase[l]
+	a.phase, a.read = d.net.peers[i].phase[l], false
 	switch {
 	case a.phase == inside:
+		a.owed = d.mustGetMemo(i)
 		d.noteEntry(i, l, a)
 	case before == waiting && d.stats != nil:
 		d.stats.Cancels++ // or its peer died
@@ -83,7 +90,7 @@ func (d *driver) note(i, l int) {
 
 func (d *driver) noteEntry(i, l int, a *caller) {
 	wait := d.net.passed - a.since
-	if d.out == nil || !d.out[i] {
+	if d.plan == nil && d.hasMajority(i) {
 		d.longest = max(d.longest, wait)
 	}
 	last := &d.exits[l]
@@ -106,11 +113,14 @@ func (d *driver) call(c int) {
 	var after algo.Duration
 	switch a.phase {
 	case idle:
-		if d.silent {
+		if d.silent || d.peers[c/len(d.net.locks)].idle {
 			return
 		}
 		if !a.hot {
 			after = d.load.Think.draw(d.rng)
+		}
+		if period := d.load.Period; period > 0 {
+			after += period - (d.net.passed+after)%period + d.delay.draw(d.rng)
 		}
 	case waiting:
 		switch {

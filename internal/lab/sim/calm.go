@@ -13,14 +13,18 @@ import (
 // Calm is a second act that takes time: whatever state a network is in, from now
 // on nothing fails, links carry what they hold within the delay of any message,
 // and callers go on. Everybody who waits has to get in within Bound. After that
-// callers stop, and everything has to come to rest. With leases, by seed, a
-// minority of the voters comes back later than the others, who must get in
-// without them, within a lease more for each peer.
+// callers stop, and everything has to come to rest. Where locks have memos, every
+// holder reads the memo, and has to get it.
+//
+// With leases the act may begin with a lasting partition: the links in cut carry nothing
+// or, by seed, a minority of the voters is out of reach. Every peer that is connected to a
+// majority must get in while that lasts, within a lease more for each peer.
 type Calm struct {
 	Seed   uint64
 	Leases bool // the algorithm lives by leases
 	Delay  Span
 	Load   Load
+	cut    links
 	loose  bool // nobody has said whether it does: the bound is one that holds either way
 	limit  int  // if not 0, so many steps are enough, and judge nothing
 }
@@ -50,14 +54,16 @@ func (c *Calm) play(n *Network, stats *Stats) {
 	d.limit = c.limit
 	bound := c.Bound(len(n.peers), n.TTL)
 	d.begun, d.bound = n.passed, bound
-	var core *core // the part of the act in which not all are back yet, if there is one
-	if c.Leases && d.rng.IntN(2) == 0 {
-		core = drawCore(n, d.rng)
+	var p *partition
+	if len(c.cut) > 0 {
+		p = &partition{cut: c.cut}
+	} else if c.Leases && d.rng.IntN(2) == 0 {
+		p = drawMinority(n, d.rng)
 	}
-	if core == nil {
+	if p == nil {
 		d.adopt()
 	} else {
-		core.play(d)
+		p.play(d)
 		d.begun, d.bound = n.passed, bound
 	}
 	d.run(n.passed + bound)
@@ -93,10 +99,17 @@ func (c *Calm) tell(n *Network) string {
 	return b.String()
 }
 
-// String writes the act as a command of a scenario.
-func (c *Calm) String() string {
-	return fmt.Sprintf("load seed=%d delay=%v work=%v hot=%d think=%v leases=%v",
+// format writes the act as a command of a scenario.
+func (c *Calm) format(names []algo.PeerName) string {
+	s := fmt.Sprintf("load seed=%d delay=%v work=%v hot=%d think=%v leases=%v",
 		c.Seed, c.Delay, c.Load.Work, c.Load.Hot, c.Load.Think, c.Leases)
+	if c.Load.Idle > 0 {
+		s += fmt.Sprintf(" idle=%d", c.Load.Idle)
+	}
+	if len(c.cut) > 0 {
+		s += " cut=" + c.cut.format(names)
+	}
+	return s
 }
 
 // loadLimit is how many steps a scenario's load may take: a second or two.
@@ -114,6 +127,10 @@ func (n *Network) parseCalm(args []string) (*Calm, error) {
 		case "leases":
 			c.Leases, err = strconv.ParseBool(value)
 			c.loose = false
+		case "cut":
+			c.cut, err = n.parseLinks(strings.Split(value, ","))
+		case "idle":
+			c.Load.Idle, err = strconv.Atoi(value)
 		case "hot":
 			c.Load.Hot, err = strconv.Atoi(value)
 		case "delay":

@@ -16,6 +16,7 @@ type central struct {
 	setup algo.Setup
 
 	known []algo.PeerName // with whom there has been contact
+	down  []algo.PeerName // whose links are down
 
 	// As a client.
 	own      id // its open request or its hold; zero if there is none
@@ -43,6 +44,7 @@ const (
 	deafToAsks      // clients ask only once
 	early           // the server forgets a grant when its holder's link is down
 	busy            // it wants to wake all the time
+	unheard         // the server serves clients that cannot hear it
 )
 
 // id names a request: who, and when it asked by its own clock.
@@ -102,6 +104,9 @@ func (c *central) server() algo.PeerName {
 }
 
 func (c *central) Step(in algo.Input, out []algo.Output) []algo.Output {
+	if in.Kind == algo.Up || in.Kind == algo.Contact {
+		c.down = slices.DeleteFunc(slices.Clone(c.down), func(p algo.PeerName) bool { return p == in.From })
+	}
 	switch in.Kind {
 	case algo.Acquire:
 		c.own = id{c.setup.Self, c.setup.Incarnation, in.Now}
@@ -121,6 +126,7 @@ func (c *central) Step(in algo.Input, out []algo.Output) []algo.Output {
 			c.refresh = in.Now
 		}
 	case algo.Down:
+		c.down = append(slices.Clone(c.down), in.From)
 		if c.flaw == early && c.granted.peer == in.From {
 			c.expiry = in.Now
 		}
@@ -159,6 +165,9 @@ func (c *central) send(to algo.PeerName, m algo.Message, now algo.Instant, out [
 func (c *central) receive(from algo.PeerName, m algo.Message, now algo.Instant, out []algo.Output) []algo.Output {
 	switch m := m.(type) {
 	case ask:
+		if slices.Contains(c.down, from) && c.flaw != unheard {
+			break
+		}
 		m.got = now
 		if i := c.place(m.ID); i >= 0 {
 			c.queue[i] = m

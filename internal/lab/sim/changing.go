@@ -151,14 +151,5 @@ func (x *changing) end(holder uint8) Step {
 
 // mayLose reports whether memos survive if this disk is lost, too.
 func (n *Network) mayLose(i int) bool {
-	voters, lost := 0, 0
-	for j, p := range n.peers {
-		if n.votes(j) {
-			voters++
-			if p.blank || j == i {
-				lost++
-			}
-		}
-	}
-	return !n.votes(i) || lost <= voters-(voters/2+1)
+	return !n.votes(i) || n.majority(func(v int) bool { return v != i && !n.peers[v].blank })
 }

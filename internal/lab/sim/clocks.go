@@ -17,7 +17,18 @@ func drawTurns(seed uint64, ttl algo.Duration) algo.Duration {
 }
 
 // now reads a peer's clock.
-func (n *Network) now(i int) algo.Instant { return n.reading(i, n.passed) }
+func (n *Network) now(i int) algo.Instant { return max(n.reading(i, n.passed), n.peers[i].shown) }
+
+// pass lets time pass. Rounding can set a slow clock back by some nanoseconds, so each
+// peer keeps its last reading. Explorers share peers between states, and take long steps.
+func (n *Network) pass(d algo.Duration) {
+	if n.memo == nil && len(n.Rates) > 0 {
+		for i, p := range n.peers {
+			p.shown = n.now(i)
+		}
+	}
+	n.passed += d
+}
 
 // reading is what a peer's clock reads when so much time has passed.
 func (n *Network) reading(i int, d algo.Duration) algo.Instant {

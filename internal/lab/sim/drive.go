@@ -34,9 +34,11 @@ type driver struct {
 
 	// In the first act.
 
-	plan   *faultPlan // nil in the second
-	faults [faultSlots]fault
-	stats  *Stats
+	plan    *faultPlan // nil in the second
+	faults  [faultSlots]fault
+	stats   *Stats
+	uneven  bool               // as in Timed
+	traffic map[string]traffic // by kind of message
 
 	// In the second act.
 
@@ -44,11 +46,11 @@ type driver struct {
 	bound   algo.Duration // how long one may wait
 	longest algo.Duration // that anybody has waited since the act began
 	limit   int           // how many steps are enough; 0: any number
-	out     []bool        // by peer: it is out of reach, and need not get in; nil: nobody is
 }
 
 // runner is a peer as a program that runs.
 type runner struct {
+	idle   bool         // its callers never ask
 	halted int          // by so many faults: it does nothing at all
 	wake   algo.Instant // what it has last said it waits for
 }
@@ -67,6 +69,8 @@ type caller struct {
 	phase  phase
 	since  algo.Duration // when it asked
 	bound  algo.Duration // how long it may wait; in the second act
+	owed   bool          // it must get the memo during this hold
+	read   bool          // it has asked for the memo that it is owed
 	missed bool          // it had something to do while its peer was halted
 }
 
@@ -80,6 +84,7 @@ func newDriver(n *Network, rng *rand.Rand, delay Span, load Load) *driver {
 	size, locks := len(n.names), len(n.locks)
 	d := &driver{
 		net: n, rng: rng, delay: delay, load: load,
+		traffic: make(map[string]traffic),
 		agenda:  newAgenda(3*size*size + 2*size + size*locks + faultSlots + 1),
 		peers:   make([]runner, size),
 		links:   make([]channel, size*size),
@@ -89,6 +94,9 @@ func newDriver(n *Network, rng *rand.Rand, delay Span, load Load) *driver {
 	for i := range d.callers {
 		d.callers[i].hot = rng.IntN(100) < load.Hot
 		d.callers[i].since = n.passed
+	}
+	for i := range d.peers {
+		d.peers[i].idle = load.Idle > 0 && rng.IntN(100) < load.Idle
 	}
 	return d
 }
@@ -192,7 +200,7 @@ func (d *driver) do(s Step) {
 	}
 	i, j := int(s.Peer), int(s.Other)
 	switch s.Op {
-	case Pass:
+	case Pass, Stray:
 		return
 	case Lose:
 		d.refreshPair(i, j)
@@ -208,6 +216,9 @@ func (d *driver) do(s Step) {
 	for _, o := range e.Outputs {
 		if o.Kind == algo.Send {
 			d.post(i, slices.Index(d.net.names, o.To))
+		}
+		if d.plan == nil && (o.Kind == algo.Shown || o.Kind == algo.Unsure) {
+			d.noteRead(i, o)
 		}
 		if d.stats != nil {
 			d.stats.count(o)
@@ -227,7 +238,11 @@ func (d *driver) post(i, j int) {
 		return
 	}
 	for _, q := range queue[first:] {
-		link.latest = max(link.latest, d.net.passed+max(1, link.slow)*d.delay.draw(d.rng), 1)
+		takes := max(1, link.slow) * d.delay.draw(d.rng)
+		if d.uneven && d.rng.IntN(2) == 0 {
+			takes /= 16 // so that a chain of messages can overtake a single one
+		}
+		link.latest = max(link.latest, d.net.passed+takes+d.stall(q.message), 1)
 		q.due = link.latest
 	}
 	if first == 0 {
@@ -326,7 +341,8 @@ func (d *driver) followPeer(i int) {
 	if len(d.net.peers[i].syncs) == 0 || p.halted > 0 {
 		d.agenda.drop(d.syncing(i))
 	} else if !d.agenda.has(d.syncing(i)) {
-		d.agenda.set(d.syncing(i), d.net.passed+d.delay.draw(d.rng))
+		// Memos that queue up share the time of a sync, so that a disk keeps up.
+		d.agenda.set(d.syncing(i), d.net.passed+d.delay.draw(d.rng)/algo.Duration(len(d.net.peers[i].syncs)))
 	}
 }
 

@@ -227,17 +227,18 @@ func (x *exploration) run() {
 	x.report.Complete = true
 }
 
-// reach takes note of the state that the network is in, if it is new.
-func (x *exploration) reach(w way, next *level) {
+// reach takes note of the state that the network is in, and reports whether it is new.
+func (x *exploration) reach(w way, next *level) bool {
 	x.buf = x.budget.append(len(x.net.peers), len(x.net.locks), x.net.appendState(x.buf[:0]))
 	id := x.net.memo.hash.sum(x.buf)
 	if _, old := x.seen[id]; old {
-		return
+		return false
 	}
 	x.seen[id] = struct{}{}
 	x.ways = append(x.ways, w)
 	next.states = append(next.states, x.buf...)
 	next.count++
+	return true
 }
 
 // load sets the network to the first state of b and returns the rest.
@@ -260,12 +261,17 @@ func (x *exploration) expand(at int32, b []byte, next *level) (rest []byte, ok b
 		if moved = x.budget.spend(s); !moved {
 			continue
 		}
-		if _, err := x.net.Do(s); err != nil {
+		x.net.Invariant = nil // most steps lead to a state that has been checked
+		_, err := x.net.Do(s)
+		x.net.Invariant = x.Invariant
+		if err == nil && x.reach(way{from: at, step: s}, next) {
+			err = x.net.check()
+		}
+		if err != nil {
 			x.report.Failure = x.failure(way{from: at, step: s}, err)
 			return rest, false
 		}
 		x.report.Transitions++
-		x.reach(way{from: at, step: s}, next)
 	}
 	if quiet {
 		if x.checkQuiet(b); x.net.broken != nil {

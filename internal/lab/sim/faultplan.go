@@ -24,16 +24,22 @@ const (
 	Losses                      // a link breaks and loses what is on it; also where it was cut
 	Crashes                     // a peer dies and comes back after a while
 	Stops                       // a peer stops in good order and starts again; only of algorithms that keep promises
-	Wipes                       // once in a run, it comes back with an empty disk; only with Leases: the others need Lamport clocks that survive
+	Wipes                       // it comes back with an empty disk, and the old process may live on; only with Leases: the others need Lamport clocks that survive
 	Pauses                      // a peer does nothing at all for a while
 	Clocks                      // clocks run at different rates, within the bound that peers are told
 	Leaves                      // some take a peer that has no vote for gone, wrongly; only where such peers come and go
+	Stalls                      // one message holds up its link for up to three leases, and nobody notices
+	Bridges                     // two groups do not reach each other, and one peer reaches both
+	Joins                       // some peers have their first contacts when the others are at work
 
 	NoFaults  Faults = 0
-	AllFaults Faults = Leaves<<1 - 1
+	AllFaults Faults = Joins<<1 - 1
+
+	// standing are the kinds that belong to a whole run and are not drawn one by one.
+	standing = Clocks | Stalls | Joins
 )
 
-var faultNames = [...]string{"delay", "cut", "one-way", "swizzle", "loss", "crash", "stop", "wipe", "pause", "clocks", "leave"}
+var faultNames = [...]string{"delay", "cut", "one-way", "swizzle", "loss", "crash", "stop", "wipe", "pause", "clocks", "leave", "stall", "bridge", "join"}
 
 // FaultNames lists the kinds in the order of Stats.Faults.
 func FaultNames() []string { return faultNames[:] }
@@ -81,7 +87,6 @@ type faultPlan struct {
 	weight  [len(faultNames)]int
 	gap     algo.Duration // between two faults, on average
 	longest algo.Duration // that one lasts
-	wiped   bool          // the one wipe has been
 }
 
 // drawFaults lets about half of the kinds happen, each rarely or often: a run
@@ -105,9 +110,22 @@ func (t Timed) drawFaults(rng *rand.Rand) faultPlan {
 	return p
 }
 
+// has reports whether a kind of fault happens in the run.
+func (p *faultPlan) has(kind Faults) bool { return p.weight[kind.Kind()] > 0 }
+
+// drawn returns the weights of the kinds that are drawn one by one.
+func (p *faultPlan) drawn() (weight [len(faultNames)]int) {
+	for i, w := range p.weight {
+		if standing>>i&1 == 0 {
+			weight[i] = w
+		}
+	}
+	return weight
+}
+
 func (p *faultPlan) total() int {
 	total := 0
-	for _, w := range p.weight {
+	for _, w := range p.drawn() {
 		total += w
 	}
 	return total
@@ -115,14 +133,14 @@ func (p *faultPlan) total() int {
 
 // String says what goes wrong; nothing if nothing does.
 func (p *faultPlan) String() string {
-	if p.total() == 0 {
-		return ""
-	}
 	var kinds []string
 	for i, w := range p.weight {
 		if w > 0 {
 			kinds = append(kinds, fmt.Sprintf("%s %d", faultNames[i], w))
 		}
+	}
+	if len(kinds) == 0 {
+		return ""
 	}
 	return fmt.Sprintf("a fault every %v or so, for up to %v; weights: %s",
 		time.Duration(p.gap), time.Duration(p.longest), strings.Join(kinds, ", "))

@@ -13,11 +13,12 @@ const faultSlots = 64
 type fault struct {
 	kind  Faults        // 0: the slot is free
 	on    bool          // it has begun
-	links [][2]int      // from, to: Delays, Cuts, OneWay
+	links links         // Delays, Cuts, OneWay, Swizzles, Bridges, Joins
 	lose  bool          // when it ends, so do these links
 	deaf  bool          // OneWay: senders do not notice
 	slow  algo.Duration // Delays
 	peer  int           // Crashes, Stops, Wipes, Pauses
+	stray bool          // Wipes: a step of a caller of the old process, instead of the wipe
 	lasts algo.Duration
 }
 
@@ -39,132 +40,17 @@ func (d *driver) fail(slot int) {
 	switch f := &d.faults[slot]; {
 	case f.on:
 		d.endFault(f)
-	case f.kind == Stops && d.halted(f.peer):
-		*f = fault{} // who does nothing at all does not stop in good order
+	case f.stray:
+		s := Step{Op: Stray, Peer: uint8(f.peer), Lock: uint8(d.rng.IntN(len(d.net.locks))), Share: d.drawShare()}
+		if *f = (fault{}); d.net.Possible(s) {
+			d.do(s)
+		}
+	case f.kind&(Crashes|Stops|Wipes) != 0 && d.halted(f.peer):
+		*f = fault{} // another fault has halted it
 	default:
 		f.on = true
 		d.agenda.set(d.failing(slot), d.net.passed+f.lasts)
 		d.beginFault(f)
-	}
-}
-
-// drawFault draws a fault by weight and lets it begin.
-func (d *driver) drawFault() {
-	at, kind := d.rng.IntN(d.plan.total()), Faults(1)
-	for i, w := range d.plan.weight {
-		if at -= w; at < 0 {
-			kind <<= i
-			break
-		}
-	}
-	if d.plan.wiped && kind == Wipes {
-		kind = Crashes
-	}
-	n := len(d.peers)
-	// Short ones are as frequent as long ones.
-	f := fault{kind: kind, lasts: 1 + algo.Duration(d.rng.Int64N(int64(d.plan.longest>>d.rng.IntN(8)+1)))}
-	f.peer = d.rng.IntN(n)
-	switch {
-	case kind == Stops:
-		d.drawStops(f)
-		return
-	case kind&(Crashes|Wipes|Pauses) != 0:
-		d.plan.wiped = d.plan.wiped || kind == Wipes
-		if !d.halted(f.peer) {
-			d.schedule(f, 0)
-		}
-		return
-	case n == 1:
-		return
-	}
-	other := (f.peer + 1 + d.rng.IntN(n-1)) % n
-	lose := d.plan.weight[Losses.Kind()] > 0 && d.rng.IntN(4) == 0
-	switch kind {
-	case Losses:
-		d.tally(kind)
-		d.lose(f.peer, other)
-		return
-	case Leaves:
-		d.tally(kind)
-		d.leave(f.peer, other)
-		return
-	case Delays:
-		f.slow = 2 << d.rng.IntN(6)
-		f.links = d.drawLinks(f.peer, other, true)
-	case Cuts:
-		f.lose, f.links = lose, d.drawLinks(f.peer, other, true)
-	case OneWay:
-		f.lose, f.deaf, f.links = lose, d.rng.IntN(2) == 0, d.drawLinks(f.peer, other, false)
-	case Swizzles:
-		d.swizzle(f)
-		return
-	}
-	d.schedule(f, 0)
-}
-
-// drawLinks draws links of a peer: those to one other, those to all, or all
-// between a group that it is in and the rest. Both is both ways.
-func (d *driver) drawLinks(peer, other int, both bool) (links [][2]int) {
-	add := func(i, j int) {
-		links = append(links, [2]int{i, j})
-		if both {
-			links = append(links, [2]int{j, i})
-		}
-	}
-	group := 1 << peer
-	switch d.rng.IntN(4) {
-	case 0, 1:
-		add(peer, other)
-		return links
-	case 2:
-		group = d.rng.IntN(1<<len(d.peers)) | 1<<peer
-	}
-	for i := range d.peers {
-		for j := range d.peers {
-			if group>>i&1 == 1 && group>>j&1 == 0 {
-				add(i, j)
-			}
-		}
-	}
-	return links
-}
-
-// drawStops draws restarts in good order: of one peer; of one that has just
-// started, after a crash or not, and may not know all that binds it; or of all, one
-// after the other, as who replaces the program does it. Often they are quick.
-func (d *driver) drawStops(f fault) {
-	soon := func() algo.Duration { return algo.Duration(d.rng.Int64N(int64(d.net.TTL>>d.rng.IntN(12)) + 1)) }
-	f.lasts = min(f.lasts, 1+soon())
-	switch d.rng.IntN(4) {
-	case 0:
-		first := f
-		first.kind = []Faults{Stops, Crashes}[d.rng.IntN(2)]
-		if !d.halted(f.peer) {
-			d.schedule(first, 0)
-		}
-		d.schedule(f, f.lasts+1+soon())
-	case 1:
-		gap, last := soon(), f.peer
-		for k := range d.peers {
-			f.peer = (last + k) % len(d.peers)
-			d.schedule(f, algo.Duration(k)*(f.lasts+1+gap))
-		}
-	default:
-		d.schedule(f, 0)
-	}
-}
-
-// swizzle cuts the links of a peer one by one and lets them heal in another
-// order.
-func (d *driver) swizzle(f fault) {
-	for j := range d.peers {
-		if j == f.peer {
-			continue
-		}
-		f := fault{kind: Swizzles, links: [][2]int{{f.peer, j}, {j, f.peer}}, lasts: f.lasts}
-		begin := d.rng.Int64N(int64(f.lasts) + 1)
-		f.lasts += algo.Duration(d.rng.Int64N(int64(f.lasts)+1) - begin)
-		d.schedule(f, algo.Duration(begin))
 	}
 }
 

@@ -2,36 +2,42 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 )
 
-// lateLinks are the links of a scenario on which nothing arrives for now, from and to.
-type lateLinks map[[2]uint8]bool
-
-// parseLate reads "d-a a-d": what d sends to a, and a to d, is late.
-func (n *Network) parseLate(args []string) (lateLinks, error) {
-	late := make(lateLinks)
-	for _, link := range args {
-		from, to, both := strings.Cut(link, "-")
-		i, err := n.peerIndex(from)
+// parseLinks reads a link from each word.
+func (n *Network) parseLinks(words []string) (list links, err error) {
+	for _, word := range words {
+		l, err := n.parseLink(word)
 		if err != nil {
 			return nil, err
 		}
-		j, err := n.peerIndex(to)
-		if err != nil || !both || i == j {
-			return nil, fmt.Errorf("late: %q is no link: write a-b for what a sends to b", link)
-		}
-		late[[2]uint8{i, j}] = true
+		list = append(list, l)
 	}
-	return late, nil
+	return list, nil
+}
+
+// parseLink reads "a-b" and returns the sender and the receiver.
+func (n *Network) parseLink(word string) ([2]int, error) {
+	from, to, both := strings.Cut(word, "-")
+	i, err := n.peerIndex(from)
+	if err != nil {
+		return [2]int{}, err
+	}
+	j, err := n.peerIndex(to)
+	if err != nil || !both || i == j {
+		return [2]int{}, fmt.Errorf("%q is no link: write a-b for what a sends to b", word)
+	}
+	return [2]int{int(i), int(j)}, nil
 }
 
 // play lets time pass. Everything arrives at once that is on no late link, contacts are made,
 // and peers look at their clocks; callers do nothing.
-func (late lateLinks) play(n *Network, d algo.Duration) {
+func (late links) play(n *Network, d algo.Duration) {
 	for until := n.passed + d; ; {
 		if !n.drain(late.flows) {
 			n.broken = fmt.Errorf("after %d steps there is still something to do", settleLimit)
@@ -48,8 +54,8 @@ func (late lateLinks) play(n *Network, d algo.Duration) {
 }
 
 // flows says that a step needs neither time nor anybody's choice.
-func (late lateLinks) flows(s Step) bool {
-	return s.fair() && s.Op != Release && !(s.Op == Deliver && late[[2]uint8{s.Peer, s.Other}])
+func (late links) flows(s Step) bool {
+	return s.fair() && s.Op != Release && !(s.Op == Deliver && slices.Contains(late, [2]int{int(s.Peer), int(s.Other)}))
 }
 
 // parseRun reads for how long a network runs.

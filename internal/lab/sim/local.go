@@ -19,12 +19,11 @@ type local struct {
 	after       [maxLocks]uint8        // of a caller that waits: how many of this peer go before it; their request is its own
 	number      [maxLocks]algo.Token   // of a hold
 	deadline    [maxLocks]algo.Instant // of a hold, by this peer's clock
-	outlived    [maxLocks]algo.Instant // until when programs that an earlier incarnation served believe that they are inside
-	past        [maxLocks]algo.Share   // what those programs have
 	floor       algo.Token             // on its disk
 	disk                               // with memos
 	asks        [maxLocks]question     // about a memo, while inside
 	behind      algo.Duration          // by how much its clock is behind, since it runs on another machine
+	shown       algo.Instant           // what its clock read before time last passed
 	id          uint32                 // names this state of the peer, if there is a memo
 	twin        algo.Process           // another process in the same state, if there is a memo
 }
@@ -60,44 +59,29 @@ type result struct {
 
 // start starts the incarnation that follows old's; the first if old has none.
 // Its clock goes on where that of the last one ended: the runtime keeps a
-// ceiling of it on disk. Where peers forget it, only the floor is kept. A disk
-// that was wiped is replaced by a wall clock, which is above all that was used.
-// Programs that a peer served outlive its crash, but not the loss of its machine.
+// ceiling of it on disk. Where peers forget it, only the floor is kept.
 // All have the same TTL for ever, so Setup.Bound says nothing that it does not.
 func (n *Network) start(i int, old *local, wiped bool, last *stop) *local {
 	p := &local{
 		name:        n.names[i],
 		clock:       old.clock,
 		incarnation: old.incarnation + 1,
-		floor:       old.floor,
+		floor:       n.startFloor(old, wiped, last),
 		behind:      old.behind,
 	}
-	p.disk = old.restarted(wiped && n.Memos && (old.incarnation > 0 || n.Blank))
+	p.disk = old.restarted(wiped && (n.Memos || n.Wall) && (old.incarnation > 0 || n.Blank))
 	if n.Forget && old.incarnation > 0 {
 		p.clock = algo.Clock{}
 	}
 	if wiped && old.incarnation > 0 {
-		p.floor = n.wallClock()
 		p.behind = min(n.passed, p.behind+n.TTL/4) // another machine: its clock reads less
 	}
-	if !wiped {
-		p.outlived, p.past = old.outlived, old.past
-		for l, until := range old.deadline {
-			if until != algo.Never && until > p.outlived[l] { // without leases the runtime waits for them
-				p.outlived[l], p.past[l] = until, old.share[l]
-			}
-		}
-	}
 	p.born = p.clock.Now()
-	voters := n.Voters
-	if len(voters) == 0 {
-		voters = n.names
-	}
 	s := algo.Setup{
 		Self:        p.name,
 		Incarnation: p.incarnation,
 		Others:      n.others(i),
-		Voters:      voters,
+		Voters:      n.voters(),
 		Open:        n.Open,
 		TTL:         n.TTL,
 		Linger:      n.Linger,
@@ -123,14 +107,54 @@ func (n *Network) others(i int) []algo.PeerName {
 	})
 }
 
-// wallClock is above every number that was used: each start of a peer makes it
-// grow.
+// startFloor returns the floor with which the incarnation after old starts.
+func (n *Network) startFloor(old *local, wiped bool, last *stop) algo.Token {
+	switch {
+	case old.incarnation == 0:
+		return 0
+	case wiped:
+		return n.wallClock()
+	case !n.Wall:
+		return old.floor
+	}
+	floor := old.floor
+	if last != nil {
+		floor = last.floor
+	}
+	// The runtime waits until the wall clock has reached the floor. Here that clock jumps.
+	if wall := n.wallClock(); wall < floor {
+		n.spent += floor - wall
+	}
+	return floor
+}
+
+// wallClock returns the floor of an empty disk. Without Config.Wall it is far above every
+// number that was used, since each start of a peer makes it grow.
 func (n *Network) wallClock() algo.Token {
+	if n.Wall {
+		return algo.Token(n.passed/1000) + n.spent
+	}
 	starts := algo.Token(1)
 	for _, p := range n.peers {
 		starts += algo.Token(p.incarnation)
 	}
 	return starts << 36
+}
+
+// call returns the input for a Request, Cancel or Release of a caller.
+func (p *local) call(locks []string, s Step) algo.Input {
+	in := algo.Input{Kind: algo.Release, Lock: locks[s.Lock]}
+	switch {
+	case s.Op == Request && len(locks) > 1 && p.waiting(locks, int(s.Lock)) > 0:
+		in.Kind, in.Share = algo.Join, s.Share
+	case s.Op == Request:
+		in.Kind, in.Share = algo.Acquire, s.Share
+	case s.Op == Cancel && p.after[s.Lock] > 0:
+		in.Kind = algo.Disband
+	case s.Op == Cancel:
+		in.Kind = algo.Cancel
+	}
+	return in
 }
 
 // step gives the peer an input that was sent at a time, or 0 for its own
@@ -180,7 +204,10 @@ func (p *local) step(in algo.Input, sent algo.Time, locks []string, twin algo.Pr
 		// Asked at once, as the runtime does. If there is a memo, another process
 		// with the same encoding will stand for this one: it has stopped at another time.
 		promises, all := k.Promises()
-		r.stop = &stop{promises, all}
+		r.stop = &stop{promises, all, p.floor}
+		if l, lends := p.process.(algo.Lender); lends {
+			r.stop.floor = l.Highest()
+		}
 	}
 	for k := range r.out {
 		if o := &r.out[k]; len(locks) > 1 && ofCaller(o.Kind) {

@@ -42,7 +42,11 @@ func (n *Network) Standing(i, lock int) Standing {
 		Clock:       p.clock.Now(),
 		Incarnation: p.incarnation,
 		WaitsFor:    p.waitsFor(n.locks, lock),
-		Outlived:    max(0, p.outlived[lock].Sub(n.now(i))),
+	}
+	for _, f := range n.formers {
+		if f.peer == i {
+			s.Outlived = max(s.Outlived, f.holds[lock].deadline.Sub(n.formerNow(&f)))
+		}
 	}
 	if d := p.deadline[lock]; p.phase[lock] == inside && d != algo.Never {
 		s.Left = d.Sub(n.now(i))

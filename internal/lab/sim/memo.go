@@ -18,6 +18,8 @@ type memo struct {
 	locks   []string
 	locals  []*local
 	packets []*packet
+	formers []former
+	places  map[former]int // in formers
 	index   map[sum]uint32 // of locals and packets
 	done    map[cause]*result
 	buf     []byte
@@ -89,11 +91,8 @@ func (m *memo) intern(p *local) *local {
 	}
 	for l, at := range p.phase {
 		b = binary.AppendVarint(append(b, byte(at)), int64(p.deadline[l]))
-		b = binary.AppendVarint(b, int64(p.outlived[l]))
 		b = binary.AppendUvarint(append(b, p.after[l]), uint64(p.number[l]))
-		for _, s := range [...]algo.Share{p.share[l], p.past[l]} {
-			b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(s.Take)), uint64(s.Of))
-		}
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(p.share[l].Take)), uint64(p.share[l].Of))
 	}
 	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(p.floor)), uint64(p.behind))
 	for _, q := range p.asks {
@@ -127,6 +126,16 @@ func (m *memo) internPacket(k *packet) *packet {
 	return k
 }
 
+// internFormer returns the place of f in formers.
+func (m *memo) internFormer(f former) int {
+	at, known := m.places[f]
+	if !known {
+		at = len(m.formers)
+		m.places[f], m.formers = at, append(m.formers, f)
+	}
+	return at
+}
+
 func appendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
@@ -134,10 +143,14 @@ func appendString(b []byte, s string) []byte {
 // remember makes a network that is stepped from memory.
 func (n *Network) remember() {
 	n.memo = &memo{
-		hash:  hasher{maphash.MakeSeed(), maphash.MakeSeed()},
-		locks: n.locks,
-		index: make(map[sum]uint32),
-		done:  make(map[cause]*result),
+		hash:   hasher{maphash.MakeSeed(), maphash.MakeSeed()},
+		locks:  n.locks,
+		index:  make(map[sum]uint32),
+		done:   make(map[cause]*result),
+		places: make(map[former]int),
+	}
+	for k := range n.formers {
+		n.formers[k].alive = nil
 	}
 	for i, p := range n.peers {
 		n.peers[i] = n.memo.intern(p)
@@ -171,6 +184,10 @@ func (n *Network) appendState(b []byte) []byte {
 	for l := range n.locks {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(n.tokens[l])), uint64(n.lowest[l]))
 		b = binary.AppendUvarint(binary.AppendUvarint(b, n.memos[l].last), n.memos[l].least)
+	}
+	b = append(b, byte(len(n.formers)))
+	for _, f := range n.formers {
+		b = binary.AppendUvarint(b, uint64(n.memo.internFormer(f)))
 	}
 	return binary.AppendUvarint(b, uint64(n.passed))
 }
@@ -211,6 +228,10 @@ func (n *Network) setState(b []byte) []byte {
 	for l := range n.locks {
 		n.tokens[l], n.lowest[l] = algo.Token(number()), algo.Token(number())
 		n.memos[l] = register{last: number(), least: number()}
+	}
+	n.formers = n.formers[:0]
+	for range byteOf() {
+		n.formers = append(n.formers, n.memo.formers[number()])
 	}
 	n.passed = algo.Duration(number())
 	return b

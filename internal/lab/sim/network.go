@@ -48,6 +48,9 @@ type Config struct {
 	Memos  bool            // holders read and write memos, which are lost with a disk
 	Parts  uint32          // callers ask for parts of locks as well, out of so many; 0: only for whole locks
 	Blank  bool            // peers that are new do not know that they are, and may have had memos
+	// Wall makes an empty disk start from the microseconds that have passed, as in the
+	// runtime, so that tokens which outrun that clock go back. Explorers do not know it.
+	Wall bool
 	// Older, if not nil, is what the peers in Olds hear and say instead of a message, since
 	// their version keeps no memos; nil for nothing. Explorers do not know it.
 	Older func(algo.Message) algo.Message
@@ -69,14 +72,16 @@ type Network struct {
 	locks []string
 	memo  *memo // nil unless exploring
 
-	peers  []*local
-	pairs  []pair               // what each peer has of each other, at from*len(peers)+to
-	tokens [maxLocks]algo.Token // the largest of each lock so far
-	lowest [maxLocks]algo.Token // the highest of what resources were told to refuse below
-	memos  [maxLocks]register
-	calm   bool          // who waits for a memo does not leave
-	passed algo.Duration // since the start, in real time
-	result result        // of the last step
+	peers   []*local
+	formers []former
+	pairs   []pair               // what each peer has of each other, at from*len(peers)+to
+	tokens  [maxLocks]algo.Token // the largest of each lock so far
+	lowest  [maxLocks]algo.Token // the highest of what resources were told to refuse below
+	memos   [maxLocks]register
+	calm    bool          // who waits for a memo does not leave
+	passed  algo.Duration // since the start, in real time
+	spent   algo.Token    // microseconds that only the wall clock counts: one for each input, and waits at a start
+	result  result        // of the last step
 
 	// The arguments of Invariant are kept, so that a check allocates nothing.
 
@@ -204,6 +209,7 @@ func (n *Network) pair(from, to int) *pair { return &n.pairs[from*len(n.names)+t
 // is what was on its way to it. If it is wiped, so is what was on its disk. Last
 // is what it left when it stopped in good order; nil if it died.
 func (n *Network) restart(i int, wiped bool, last *stop) error {
+	n.retire(i, wiped, !wiped && (last == nil || !last.all))
 	n.peers[i] = n.start(i, n.peers[i], wiped, last)
 	if n.memo != nil {
 		n.peers[i] = n.memo.intern(n.peers[i])
@@ -241,6 +247,25 @@ func (n *Network) leave(i, j int) {
 // votes says that a peer's vote counts.
 func (n *Network) votes(i int) bool {
 	return len(n.Voters) == 0 || slices.Contains(n.Voters, n.names[i])
+}
+
+// voters lists the peers whose votes count.
+func (n *Network) voters() []algo.PeerName {
+	if len(n.Voters) == 0 {
+		return n.names
+	}
+	return n.Voters
+}
+
+// majority reports whether ok holds for a majority of the voters.
+func (n *Network) majority(ok func(voter int) bool) bool {
+	count := 0
+	for v := range n.peers {
+		if n.votes(v) && ok(v) {
+			count++
+		}
+	}
+	return count > len(n.voters())/2
 }
 
 // keep drops the packets that are not on a link.

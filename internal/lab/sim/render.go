@@ -41,6 +41,8 @@ func (n *Network) Tell(e Event) string {
 		fmt.Fprintf(&b, "%d %s leaves the section%s\n", e.Input.Time, who, of)
 	case Downgrade:
 		fmt.Fprintf(&b, "%d %s keeps%s the section%s\n", e.Input.Time, who, partOf(e.Input.Share), of)
+	case Stray:
+		fmt.Fprintf(&b, "%d the old process of %s, which is cut off, is told to %s%s the section%s\n", e.Input.Time, who, e.Input.Kind, partOf(e.Input.Share), of)
 	case Deliver:
 		fmt.Fprintf(&b, "%d %s receives %s%s from %s\n", e.Input.Time, other, Describe(e.Input.Message), of, who)
 	case Contact:

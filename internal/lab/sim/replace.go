@@ -10,7 +10,8 @@ import (
 // next incarnation and nowhere kept: after a crash nobody has it any more.
 type stop struct {
 	promises []algo.Promise
-	all      bool // they are all that binds the next incarnation
+	all      bool       // they are all that binds the next incarnation
+	floor    algo.Token // to which the runtime lowers the floor on disk
 }
 
 // keeps says that a peer's promises can bind its next incarnation.

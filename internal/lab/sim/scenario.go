@@ -29,7 +29,8 @@ import (
 //	contact all         everybody learns of everybody
 //	restart A           A dies and comes back
 //	wipe A              the same, on another machine: its disk is empty, and its clock reads a quarter
-//	                    of a TTL less
+//	                    of a TTL less. The old process and its programs live on, cut off
+//	stray A [LOCK]      a caller of that process asks (for a part, as in request), gives up or leaves
 //	replace A           A leaves and gives up everything, stops in good order and comes back, with its
 //	                    promises if it knows them all; of algorithms that keep promises
 //	lose A B            their link breaks and loses what is on it
@@ -40,6 +41,7 @@ import (
 //	voters A B ...      before peers, if not everybody votes
 //	open cluster        before peers: those without a vote come and go
 //	rates 0 -300 ...    before peers: how much faster their clocks run, in parts per million
+//	wall clock          before peers: an empty disk starts from the microseconds that have passed
 //	memos kept          before peers: holders read and write memos, which are lost with a disk
 //	memos blank         the same, and new peers do not know that they are new
 //	write A [LOCK]      A, which is inside, writes the next memo
@@ -64,7 +66,7 @@ type Scenario struct {
 
 	config Config
 	net    *Network
-	late   lateLinks
+	late   links // on which nothing arrives for now
 }
 
 // ended says that a rule is broken.
@@ -82,7 +84,7 @@ func (s *Scenario) Exec(line string) (string, error) {
 		return "", fmt.Errorf("the run has ended: %w", s.net.broken)
 	}
 	switch cmd, args := words[0], words[1:]; cmd {
-	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos":
+	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall":
 		if s.net != nil {
 			return "", fmt.Errorf("%s: the peers have started already", cmd)
 		}
@@ -121,6 +123,8 @@ func (s *Scenario) setUp(cmd string, args []string) (err error) {
 		return s.setTime(cmd, args[0])
 	case "forget":
 		s.config.Forget = args[0] == "clock"
+	case "wall":
+		s.config.Wall = args[0] == "clock"
 	case "memos":
 		s.config.Memos, s.config.Blank = true, args[0] == "blank"
 	case "open":
@@ -203,9 +207,9 @@ func (s *Scenario) play(cmd string, args []string) (string, error) {
 	case cmd == "settle" && len(args) == 0:
 		n.settle()
 	case cmd == "late":
-		late, err := n.parseLate(args)
+		late, err := n.parseLinks(args)
 		if err != nil {
-			return "", err
+			return "", fmt.Errorf("late: %w", err)
 		}
 		s.late = late
 	case cmd == "load":
@@ -227,7 +231,7 @@ func (s *Scenario) play(cmd string, args []string) (string, error) {
 }
 
 // exec plays a step, or the command run. The error says why it cannot be played.
-func (n *Network) exec(cmd string, args []string, late lateLinks) error {
+func (n *Network) exec(cmd string, args []string, late links) error {
 	if cmd == "run" {
 		d, err := n.parseRun(args)
 		if err == nil {
@@ -263,7 +267,7 @@ func (n *Network) parse(cmd string, args []string) (Step, error) {
 		return n.parsePass(args)
 	}
 	share, args, err := parseShare(args)
-	if err != nil || share != (algo.Share{}) && op != Request && op != Downgrade {
+	if err != nil || share != (algo.Share{}) && op != Request && op != Downgrade && op != Stray {
 		return Step{}, fmt.Errorf("%s: %w", cmd, cmp.Or(err, errors.New("it is about no part of the lock")))
 	}
 	least, most := 1, 1
@@ -358,6 +362,9 @@ func (f *Failure) Scenario() string {
 	if f.Config.Forget {
 		b.WriteString("forget clock\n")
 	}
+	if f.Config.Wall {
+		b.WriteString("wall clock\n")
+	}
 	list("voters", f.Config.Voters)
 	if f.Config.Open {
 		b.WriteString("open cluster\n")
@@ -390,7 +397,7 @@ func (f *Failure) Scenario() string {
 	case n.broken != nil || !f.Settle:
 		return broken(&b, cmp.Or(n.broken, f.Reason))
 	case f.Calm != nil:
-		fmt.Fprintf(&b, "\n%s\n----\n%s", f.Calm, f.Calm.tell(n))
+		fmt.Fprintf(&b, "\n%s\n----\n%s", f.Calm.format(n.names), f.Calm.tell(n))
 	default:
 		b.WriteString("\nsettle\n----\n")
 		n.seen = func(e Event) { b.WriteString(n.Tell(e)) }

@@ -64,19 +64,20 @@ func ofCaller(k algo.OutputKind) bool {
 	return false
 }
 
-// refuseShare says why a caller cannot ask now: its peer asks for one caller at a time, except that
-// those that share the lock wait together.
-func (n *Network) refuseShare(s Step) string {
-	if s.Op != Request || len(n.locks) == 1 {
-		return ""
+const oneAtATime = "its peer asks for one caller at a time"
+
+// mayAsk reports whether the idle caller at a place can ask for a share now. A peer asks for
+// one caller at a time, except that callers which share the lock wait together.
+func (p *local) mayAsk(locks []string, place int, share algo.Share) bool {
+	if len(locks) == 1 {
+		return true
 	}
-	p := n.peers[s.Peer]
-	for l := range places(n.locks, int(s.Lock)) {
-		if p.phase[l] != idle && p.share[l].Whole() || p.phase[l] == waiting && s.Share.Whole() {
-			return "its peer asks for one caller at a time"
+	for l := range places(locks, place) {
+		if p.phase[l] != idle && p.share[l].Whole() || p.phase[l] == waiting && share.Whole() {
+			return false
 		}
 	}
-	return ""
+	return true
 }
 
 // waiting counts the callers that wait for the lock of a place.
@@ -114,42 +115,55 @@ func (p *local) disbandAll(locks []string) {
 // enter checks an entry: there is room beside all whose leases still run by their own
 // clocks, and beside programs that have outlived their peers. The token is above all earlier
 // ones, and a resource refuses nobody who is inside.
-func (n *Network) enter(i, place int, o algo.Output) error {
+func (n *Network) enter(p *local, place int, o algo.Output) error {
 	if o.Token <= n.tokens[place] {
-		return fmt.Errorf("%s enters with token %d after token %d", n.names[i], o.Token, n.tokens[place])
+		return fmt.Errorf("%s enters with token %d after token %d", p.name, o.Token, n.tokens[place])
 	}
-	own := n.peers[i].share[place]
-	taken := uint64(own.Take)
 	for l := range places(n.locks, place) {
 		n.tokens[l], n.lowest[l] = o.Token, max(n.lowest[l], o.Lowest)
 	}
-	for j, p := range n.peers {
-		for l := range places(n.locks, place) {
-			if n.now(j) < p.outlived[l] {
-				if own.Whole() || p.past[l].Whole() {
-					return fmt.Errorf("%s enters while a program believes that it is inside, which %s served before it died", n.names[i], p.name)
-				}
-				taken += uint64(p.past[l].Take)
-			}
-			if p.phase[l] != inside || n.now(j) >= p.deadline[l] {
-				continue
-			}
-			if p.number[l] < n.lowest[l] {
-				return fmt.Errorf("%s enters, and from now on resources refuse token %d of %s, which is inside", n.names[i], p.number[l], p.name)
-			}
-			if j == i && l == place {
-				continue
-			}
-			if share := p.share[l]; own.Whole() || share.Whole() || share.Of != own.Of {
-				return fmt.Errorf("%s enters while %s is inside", n.names[i], p.name)
-			}
-			taken += uint64(p.share[l].Take)
+	own := p.share[place]
+	var taken uint64
+	for _, h := range n.holders(make([]holder, 0, 8), place) {
+		clash := h.number != o.Token && (own.Whole() || h.share.Whole() || h.share.Of != own.Of)
+		switch {
+		case clash && h.outlives:
+			return fmt.Errorf("%s enters while a program believes that it is inside, which %s served before it died", p.name, h.peer)
+		case h.number < n.lowest[place]:
+			return fmt.Errorf("%s enters, and from now on resources refuse token %d of %s, which is inside", p.name, h.number, h.peer)
+		case clash:
+			return fmt.Errorf("%s enters while %s is inside", p.name, h.peer)
 		}
+		taken += uint64(h.share.Take)
 	}
 	if !own.Whole() && taken > uint64(own.Of) {
-		return fmt.Errorf("%s enters while there is no room: %d of %d parts are taken", n.names[i], taken, own.Of)
+		return fmt.Errorf("%s enters while there is no room: %d of %d parts are taken", p.name, taken, own.Of)
 	}
 	return nil
+}
+
+// holder is a program that believes that it is inside.
+type holder struct {
+	held
+	peer     algo.PeerName
+	outlives bool // a former incarnation has let it in
+}
+
+// holders appends the holders of the lock of a place.
+func (n *Network) holders(dst []holder, place int) []holder {
+	for l := range places(n.locks, place) {
+		for _, f := range n.formers {
+			if h := f.holds[l]; n.formerNow(&f) < h.deadline {
+				dst = append(dst, holder{h, n.names[f.peer], true})
+			}
+		}
+		for i, p := range n.peers {
+			if h := p.held(l); n.now(i) < h.deadline {
+				dst = append(dst, holder{h, p.name, false})
+			}
+		}
+	}
+	return dst
 }
 
 // shares lists what callers may ask for besides the whole lock.

@@ -31,7 +31,7 @@ func (f *Failure) shrink(effort int) *Failure {
 }
 
 // timedEffort is some ten seconds.
-const timedEffort = 15_000_000
+const timedEffort = 2_500_000
 
 // shrinkTimed shrinks the failure of a timed run. If what its second act found
 // is found where messages take no time, too, that makes the shorter story.

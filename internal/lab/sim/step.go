@@ -31,11 +31,12 @@ const (
 	Sync                    // the first memo that Peer was told to store is on its disk
 	Wake                    // Peer sees that time has passed
 	Pass                    // time passes
+	Stray                   // a caller of the process that Peer ran before its last Wipe asks for Lock, gives up or leaves
 )
 
 var opNames = [...]string{Request: "request", Cancel: "cancel", Release: "release", Deliver: "deliver",
 	Contact: "contact", Restart: "restart", Lose: "lose", Wipe: "wipe", Replace: "replace",
-	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass"}
+	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass", Stray: "stray"}
 
 func (o Op) String() string { return opNames[o] }
 
@@ -44,8 +45,8 @@ type Step struct {
 	Op    Op
 	Peer  uint8
 	Other uint8         // Deliver, Contact, Lose, Down, Up, Leave
-	Lock  uint8         // Request, Cancel, Release, Write, Read, Downgrade
-	Share algo.Share    // Request, Downgrade
+	Lock  uint8         // Request, Cancel, Release, Write, Read, Downgrade, Stray
+	Share algo.Share    // Request, Downgrade, Stray
 	Time  algo.Duration // Pass
 }
 
@@ -60,7 +61,7 @@ func (s Step) Actor() int {
 // local says that the step is about a lock at one peer; pairwise, that it is
 // about two peers.
 func (o Op) local() bool {
-	return o == Request || o == Cancel || o == Release || o == Write || o == Read || o == Downgrade
+	return o == Request || o == Cancel || o == Release || o == Write || o == Read || o == Downgrade || o == Stray
 }
 func (o Op) pairwise() bool {
 	return o == Deliver || o == Contact || o == Lose || o == Down || o == Up || o == Leave
@@ -81,7 +82,7 @@ func (n *Network) Format(s Step) string {
 	return line + formatShare(s.Share)
 }
 
-// Enabled appends every step that is possible now, in a fixed order.
+// Enabled appends every step that is possible now, except for Stray, in a fixed order.
 func (n *Network) Enabled(dst []Step) []Step {
 	for i := range n.peers {
 		p := uint8(i)
@@ -90,12 +91,13 @@ func (n *Network) Enabled(dst []Step) []Step {
 			switch n.peers[i].phase[l] {
 			case idle:
 				s := Step{Op: Request, Peer: p, Lock: k}
-				if n.refuseShare(s) != "" {
-					continue
-				}
-				dst = append(dst, s)
-				for _, s.Share = range n.shares() {
+				if n.peers[i].mayAsk(n.locks, l, s.Share) {
 					dst = append(dst, s)
+				}
+				for _, s.Share = range n.shares() {
+					if n.peers[i].mayAsk(n.locks, l, s.Share) {
+						dst = append(dst, s)
+					}
 				}
 			case waiting:
 				dst = append(dst, Step{Op: Cancel, Peer: p, Lock: k})
@@ -170,9 +172,10 @@ func (n *Network) refuse(s Step) string {
 		return "it has no more than that"
 	case (s.Op == Downgrade || s.Share != algo.Share{}) && (n.TTL == 0 || n.isOld(int(s.Peer))):
 		return "it shares no locks"
-	}
-	if reason := n.refuseShare(s); reason != "" {
-		return reason
+	case s.Op == Request && !n.peers[s.Peer].mayAsk(n.locks, int(s.Lock), s.Share):
+		return oneAtATime
+	case s.Op == Stray:
+		return n.refuseStray(s)
 	}
 	return n.refuseMemo(s)
 }
@@ -243,20 +246,12 @@ func (n *Network) Do(s Step) (Event, error) {
 	in := algo.Input{Lock: n.locks[s.Lock]}
 	var sent algo.Time
 	switch s.Op {
-	case Request:
-		in.Kind, in.Share = algo.Acquire, s.Share
-		if len(n.locks) > 1 && n.peers[i].waiting(n.locks, int(s.Lock)) > 0 {
-			in.Kind = algo.Join
-		}
+	case Request, Cancel, Release:
+		in = n.peers[i].call(n.locks, s)
+	case Stray:
+		return n.stray(s)
 	case Downgrade:
 		in.Kind, in.Share = algo.Downgrade, s.Share
-	case Cancel:
-		in.Kind = algo.Cancel
-		if n.peers[i].after[s.Lock] > 0 {
-			in.Kind = algo.Disband
-		}
-	case Release:
-		in.Kind = algo.Release
 	case Write:
 		in.Kind, in.Memo = algo.Write, n.memos[n.lockAt(int(s.Lock))].next()
 	case Read:
@@ -288,7 +283,7 @@ func (n *Network) Do(s Step) (Event, error) {
 	case Wake:
 		in = algo.Input{Kind: algo.Tick}
 	case Pass:
-		n.passed += s.Time
+		n.pass(s.Time)
 		return Event{Step: s}, n.check()
 	case Lose:
 		n.cut(i, j)
@@ -339,6 +334,7 @@ func (n *Network) contact(i, j int) (in algo.Input, sent algo.Time) {
 func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) (Event, error) {
 	r := &n.result
 	in.Now = n.now(i)
+	n.spent++
 	if n.memo == nil {
 		var twin algo.Process
 		if n.Twins {
@@ -363,7 +359,7 @@ func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) 
 			}
 			packets = packets[1:]
 		case algo.Enter:
-			err = n.enter(i, slices.Index(n.locks, o.Lock), o)
+			err = n.enter(n.peers[i], slices.Index(n.locks, o.Lock), o)
 		case algo.Written, algo.Shown:
 			err = n.answer(i, slices.Index(n.locks, o.Lock), o)
 		}

@@ -11,9 +11,8 @@ import (
 // Timed is one run of a cluster in which everything takes time: messages,
 // thinking, work inside, and what goes wrong. A seed and the fields below
 // decide it. It has two acts. In the first nothing unsafe may happen, whatever
-// fails. In the second nothing fails, callers go on, and everybody who waits
-// must get in within Calm.Bound; when callers stop, too, everything has to come
-// to rest.
+// fails. In the second nothing more fails, callers go on, and every waiter must
+// get in as [Calm] says; when callers stop, too, everything has to come to rest.
 //
 // It drives a Network by steps like every other driver, so that a failure is a
 // list of steps, can be shrunk, and is told as a scenario.
@@ -40,6 +39,11 @@ type Timed struct {
 	Drift  int64
 
 	Invariant algo.Invariant
+
+	// Only Swarm sets the following.
+
+	uneven   bool // in the first act some messages take a fraction of Delay
+	unloaded bool // in the second act no caller asks again, which makes it far cheaper
 }
 
 // Span is a range of durations.
@@ -62,15 +66,25 @@ func (s Span) String() string {
 // Load is what callers do: again and again, each peer wants each lock, works
 // inside, leaves.
 type Load struct {
+	Idle     int  // percent of the peers never ask
 	Hot      int  // percent of the callers ask again at once
 	Think    Span // how long the others wait before they ask again
 	Work     Span // how long they stay inside
 	Cancels  int  // percent of the requests are given up, if they take too long; in the first act
 	Patience Span // how long that is
+	// Period, if not 0, makes callers ask together at its multiples, like the jobs of cron.
+	// It applies in the first act.
+	Period algo.Duration
 }
 
 func (l Load) String() string {
 	s := fmt.Sprintf("%d%% of the callers ask again at once, the others after %v; work takes %v", l.Hot, l.Think, l.Work)
+	if l.Idle > 0 {
+		s += fmt.Sprintf("; %d%% of the peers never ask", l.Idle)
+	}
+	if l.Period > 0 {
+		s += fmt.Sprintf("; they ask together, every %v", time.Duration(l.Period))
+	}
 	if l.Cancels > 0 {
 		s += fmt.Sprintf("; %d%% of the requests are given up after %v", l.Cancels, l.Patience)
 	}
@@ -115,13 +129,15 @@ type timedPlan struct {
 	delay  Span
 	load   Load
 	faults faultPlan
+	cut    links // of a lasting partition in the second act
+	idle   int   // Load.Idle during it: a bridge that asks itself would carry the token across
 }
 
 func (t Timed) plan(rng *rand.Rand) timedPlan {
 	p := timedPlan{delay: t.Delay, load: t.Load}
 	c := &p.config
 	*c = Config{Algorithm: t.Algorithm, New: t.New, Peers: Names(t.Peers), TTL: t.TTL, Drift: t.Drift,
-		Linger: t.Linger, Forget: t.Leases, Memos: t.Memos, Blank: t.Memos && t.Seed%2 == 0, Invariant: t.Invariant}
+		Linger: t.Linger, Forget: t.Leases, Wall: t.Leases, Memos: t.Memos, Blank: t.Memos && t.Seed%2 == 0, Invariant: t.Invariant}
 	c.Locks = []string{"x", "y", "z"}[:min(maxLocks, max(1, t.Locks))]
 	if t.Shares {
 		c.Parts, c.Locks = 2+uint32(t.Seed%2), []string{"x", "x+", "x++"}[:1+t.Seed/2%3]
@@ -151,6 +167,9 @@ func (t Timed) plan(rng *rand.Rand) timedPlan {
 		p.load = drawLoad(rng, c.TTL, p.delay)
 	}
 	p.faults = t.drawFaults(rng)
+	if t.Leases && !t.unloaded && rng.IntN(3) > 0 {
+		p.cut, p.idle = drawCut(t.Peers, t.Faults, rng), 25*rng.IntN(3)
+	}
 	return p
 }
 
@@ -175,6 +194,9 @@ func (t Timed) Plan() string {
 	if f := p.faults.String(); f != "" {
 		s += f + "\n"
 	}
+	if len(p.cut) > 0 {
+		s += "then a lasting partition cuts " + p.cut.format(p.config.Peers) + "\n"
+	}
 	if len(p.config.Rates) > 0 {
 		s += fmt.Sprintf("rates of clocks, in parts per million: %v, within %d", p.config.Rates, p.config.Drift)
 		if p.config.Turns > 0 {
@@ -188,8 +210,11 @@ func (t Timed) Plan() string {
 // calm is the second act of the run.
 func (t Timed) calm(p timedPlan) *Calm {
 	load := p.load
-	load.Cancels, load.Patience = 0, Span{}
-	return &Calm{Seed: t.Seed, Leases: t.Leases, Delay: p.delay, Load: load}
+	load.Cancels, load.Patience, load.Period = 0, Span{}, 0
+	if len(p.cut) > 0 {
+		load.Idle = p.idle
+	}
+	return &Calm{Seed: t.Seed, Leases: t.Leases, Delay: p.delay, Load: load, cut: p.cut}
 }
 
 // Run plays the run. The failure is nil if no rule was broken; it is as short
@@ -218,13 +243,19 @@ func (t Timed) play(noted bool) (Stats, *Failure) {
 		return stats, f
 	}
 	d := newDriver(n, rng, p.delay, p.load)
-	d.stats, d.plan = &stats, &p.faults
+	d.stats, d.plan, d.uneven = &stats, &p.faults, t.uneven
 	if noted {
 		n.seen = f.note
 	}
 	d.firstAct(t.Length)
 	n.seen, stats.Steps = nil, d.taken
-	if f.unsettled = n.broken != nil; !f.unsettled {
+	switch {
+	case n.broken != nil:
+		f.unsettled = true
+	case t.unloaded:
+		f.Settle = true
+		n.settle()
+	default:
 		f.Calm, f.Settle = t.calm(p), true
 		f.Calm.play(n, &stats)
 	}
@@ -238,6 +269,7 @@ func (t Timed) play(noted bool) (Stats, *Failure) {
 // mended by the second act, but who is dead comes back now.
 func (d *driver) firstAct(length algo.Duration) {
 	d.adopt()
+	d.drawJoins(length)
 	d.nextFault()
 	d.run(length)
 	d.endFaults()

@@ -111,6 +111,7 @@ func TestTimedFinds(t *testing.T) {
 		{lifo, "the youngest first", 100, "has waited"},
 		{deafToAsks, "a request that was lost is not made again", 100, "waits for a"},
 		{sound, "a server that nobody can do without", 100, "has waited"},
+		{unheard, "grants that go into a one-way partition", 100, "which has a majority, has waited"},
 		{busy, "a peer that never looks away from its clock", 10, "has looked at its clock"},
 	} {
 		t.Run(c.what, func(t *testing.T) {
@@ -119,7 +120,8 @@ func TestTimedFinds(t *testing.T) {
 			for seed := range c.seeds {
 				r := timed(seed, "central", newCentral(c.flaw), true)
 				if c.flaw == sound {
-					r.Voters = 0 // so that it can be away in the second act
+					r.Voters = 0           // so that it can be away in the second act
+					r.Faults &^= sim.Wipes // its old process would be a second server
 				}
 				_, f := r.Run()
 				if f == nil {
@@ -193,6 +195,8 @@ func TestScenarioLoad(t *testing.T) {
 		"load delay=2ms..1ms":         "no range",
 		"load delay=soon":             "delay",
 		"load seed=x":                 "seed",
+		"load cut=a-b,a":              "is no link",
+		"load idle=some":              "idle",
 		"load luck=1":                 "no such thing: luck",
 		"offsets 1s":                  "started already",
 		"load delay=1ms hot=1 hot=no": "hot",

@@ -1,0 +1,42 @@
+package algotest_test
+
+// swarmMistakes do harm only when several rare things coincide. They show that the swarm
+// brings these about by chance, without a written scenario.
+var swarmMistakes = []mistake{
+	{
+		what: "s1 a late YIELD ends a vote that has been renewed",
+		file: "relay/voter.go",
+		old:  "m.Ballot == v.vote.ballot && !v.vote.renewed {",
+		new:  "m.Ballot == v.vote.ballot {",
+		by:   "swarm",
+	},
+	{
+		what: "s2 a peer with an empty disk vouches for the sharers of an earlier incarnation",
+		file: "relay/stay.go",
+		old:  "return incarnation == h.incarnation &&",
+		new:  "return (incarnation == h.incarnation || h.peers[h.me].stranger) &&",
+		also: []edit{{"relay/room.go", " || r.peers[to].incarnation != s.Incarnation {", " {"}},
+		by:   "swarm",
+	},
+	{
+		what: "s3 a waiter beyond a bridge counts only if a majority names it",
+		file: "relay/renew.go",
+		old:  "o.voters.count(o.knowsElder) > 0",
+		new:  "o.voters.count(o.knowsElder) > 0 && o.voters.majority(func(v int) bool { return v == o.me || o.knowsElder(v) })",
+		by:   "swarm",
+	},
+	{
+		what: "s4 the token leaves before the sharers of its owner have the memo",
+		file: "relay/enter.go",
+		old:  "return o.now < o.patience &&",
+		new:  "return false &&",
+		by:   "swarm",
+	},
+	{
+		what: "s5 a voter with an empty disk offers numbers that it may have lent before",
+		file: "relay/voter.go",
+		old:  "v.base = max(v.base, v.unknown)",
+		new:  "",
+		by:   "swarm",
+	},
+}

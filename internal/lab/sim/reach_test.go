@@ -1,0 +1,74 @@
+package sim_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/lab/sim"
+)
+
+// spy records the kinds of inputs that a process gets.
+type spy struct {
+	algo.Process
+	got map[algo.InputKind]bool
+}
+
+func (s spy) Step(in algo.Input, out []algo.Output) []algo.Output {
+	s.got[in.Kind] = true
+	return s.Process.Step(in, out)
+}
+
+func (s spy) Clone() algo.Process { return spy{s.Process.Clone(), s.got} }
+
+// Random runs and the explorer let callers join a request and leave it again.
+func TestCallersJoin(t *testing.T) {
+	relay, _ := mustProcess(t, "relay")
+	got := make(map[algo.InputKind]bool)
+	create := func(s algo.Setup) algo.Process { return spy{relay(s), got} }
+
+	config := sim.Config{New: create, Peers: sim.Names(2), Locks: []string{"x", "x+"}, Parts: 2, TTL: ttl, Tick: ttl}
+	r := sim.Explorer{Config: config, Requests: 1, Askers: 1, Cancels: 1, Met: true, MaxStates: 50}.Run()
+	if r.Failure != nil || !got[algo.Join] || !got[algo.Disband] {
+		t.Errorf("explorer: failure %v, inputs %v", r.Failure, got)
+	}
+
+	clear(got)
+	for seed := uint64(0); !got[algo.Join] || !got[algo.Disband]; seed++ {
+		if f := (sim.Random{New: create, Seed: seed, TTL: ttl, Shares: true}).Run(); f != nil || seed == 20 {
+			t.Fatalf("seed %d: failure %v, inputs %v", seed, f, got)
+		}
+	}
+}
+
+// The invariant sees a message for as long as it may arrive, even if its sender has died.
+func TestInvariantSeesMessages(t *testing.T) {
+	var seen []algo.InFlight
+	s := sim.Scenario{Algorithms: roster.New, Invariant: func(_ []algo.Seen, messages []algo.InFlight) error {
+		seen = slices.Clone(messages)
+		return nil
+	}}
+	if _, err := s.Play("algorithm relay\nttl 10s\npeers a b\nrestart b\nrun\nrequest a\nrestart a"); err != nil || len(seen) != 1 {
+		t.Fatalf("error %v, in flight %v; want one message", err, seen)
+	}
+	want := algo.InFlight{From: 0, To: 1, FromIncarnation: 1, ToIncarnation: 2, Lock: "lock", Message: seen[0].Message}
+	if seen[0] != want || want.Message.Kind() != "request" {
+		t.Errorf("in flight: %+v, want a request as in %+v", seen[0], want)
+	}
+	if _, err := s.Play("restart b"); err != nil || len(seen) != 0 {
+		t.Errorf("error %v, in flight %v; want nothing after the receiver has died", err, seen)
+	}
+}
+
+func TestSlowClockNeverGoesBack(t *testing.T) {
+	var readings []algo.Instant
+	s := sim.Scenario{Algorithms: roster.New, Invariant: func(peers []algo.Seen, _ []algo.InFlight) error {
+		readings = append(readings, peers[0].Now)
+		return nil
+	}}
+	_, err := s.Play("algorithm relay\nttl 10s\ndrift 20000\nrates -10000\npeers a\npass 999ns\npass 1ns")
+	if err != nil || len(readings) != 2 || !slices.IsSorted(readings) {
+		t.Errorf("error %v, readings %v; want two in order", err, readings)
+	}
+}
