@@ -21,8 +21,8 @@ need() {
 	has "$1" || apt_install "${2:-$1}" "${@:3}"
 }
 
-# need_version COMMAND VERSION [GO-PACKAGE] puts that version of a linter into PATH, because
-# another version has other findings. It takes the binary of conda-forge if micromamba is there.
+# need_version COMMAND VERSION [GO-PACKAGE] puts that version of a tool into PATH, because
+# the findings of linters vary. It takes the binary of conda-forge if micromamba is there.
 # Otherwise it compiles the Go package or, if none is given, uses pip.
 need_version() {
 	local dir=$tools/$1-$2
@@ -61,4 +61,14 @@ need_module_tools() {
 	need chromium
 	compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || need initdb postgresql
 	[ "$(uname)" != Linux ] || need systemd-sysusers systemd
+}
+
+# need_proxies provides the proxies that a deep test puts between a program and its peer.
+need_proxies() {
+	PATH=$PATH:/usr/sbin
+	need nginx nginx-light libnginx-mod-stream
+	need haproxy
+	has traefik && return
+	has micromamba || { echo "cannot install traefik; put traefik 3 or micromamba into PATH"; return 1; }
+	need_version traefik 3.7.1
 }

@@ -13,7 +13,7 @@ var mistakes = []struct{ what, test, file, old, new string }{
 	{"an equal token is refused", "Stores", "fence.go", "if h.token < highest {", "if h.token <= highest {"},
 	{"a larger token is refused", "Stores", "fence.go", "if h.token < highest {", "if h.token > highest {"},
 	{"nothing is refused", "Stores", "fence.go", "if h.token < highest {", "if false {"},
-	{"0 is a token", "Stores", "fence.go", "if t == 0 || t > MaxToken {", "if t > MaxToken {"},
+	{"0 is a token", "ParseToken", "fence.go", "if t == 0 || t > MaxToken {", "if t > MaxToken {"},
 	{"2^53 is a token", "Stores", "fence.go", "if t == 0 || t > MaxToken {", "if t == 0 || t > MaxToken+1 {"},
 	{"leading zeros are read", "ParseToken", "fence.go", " && t.String() == text {", " {"},
 

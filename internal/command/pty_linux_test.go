@@ -206,6 +206,25 @@ func TestStopTyped(t *testing.T) {
 	}
 }
 
+// A command that was started in the background gets the terminal when it first reads after fg.
+func TestStartedInBackground(t *testing.T) {
+	s := startShell(t, "COMMAND_TTL=60s")
+	shell, fifo := s.group(), t.TempDir()+"/fifo"
+	if err := unix.Mkfifo(fifo, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.typed("$run sh " + script(t, "echo ready; read -r _ <"+fifo+`; read -r x; echo "got $x"`) + " &\n")
+	s.expect("ready\r\n")
+	s.typed("fg\n")
+	eventually(t, "the job has the terminal", func() bool { return s.group() != shell })
+	if err := os.WriteFile(fifo, []byte("\n"), 0); err != nil {
+		t.Fatal(err)
+	}
+	s.typed("word\n")
+	s.expect("got word\r\n")
+	s.code(0)
+}
+
 // TestBackground: what runs on in the background does so, and is interrupted when
 // it is in the foreground again.
 func TestBackground(t *testing.T) {

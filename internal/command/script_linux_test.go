@@ -5,7 +5,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -33,14 +32,12 @@ func (s *session) number(name string) (n int) {
 
 // leads returns when a process leads a group. A runner that does has left the one of its
 // command: what is typed before may come twice.
-func leads(pid int) {
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for range tick.C {
-		if group, err := unix.Getpgid(pid); err != nil || group == pid {
-			return
-		}
-	}
+func leads(t *testing.T, pid int) {
+	t.Helper()
+	eventually(t, "the runner leads a group", func() bool {
+		group, err := unix.Getpgid(pid)
+		return err != nil || group == pid
+	})
 }
 
 // TestInFront: wherever the command line puts it, the command is in the foreground of
@@ -86,7 +83,7 @@ func TestSignalsInScript(t *testing.T) {
 			s := startShell(t)
 			s.typed(line + "\n")
 			runner := s.number("runner")
-			leads(runner)
+			leads(t, runner)
 			interrupts := []func(){func() { s.typed("\x03") }, func() { unix.Kill(runner, unix.SIGINT) }}
 			for i := range 4 {
 				interrupts[i%len(interrupts)]()

@@ -60,7 +60,8 @@ func Test(edits []Edit, args ...string) (string, error) {
 		return "", err
 	}
 	cmd := exec.Command("go", append([]string{"test", "-vet=off", "-count=1", "-overlay", overlay}, args...)...)
-	cmd.Env = append(os.Environ(), longtest.All)
+	// The compiler and the linker are faster if they collect less garbage.
+	cmd.Env = append(os.Environ(), longtest.All, "GOGC=400")
 	cmd.WaitDelay = 5 * time.Second // Broken code may leave processes behind that keep the output open.
 	out, err := cmd.CombinedOutput()
 	return string(out), err
