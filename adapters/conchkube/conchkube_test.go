@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -15,64 +16,55 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/adapters/conchkube"
-	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/view"
 )
 
 // join starts a cluster whose only voter is a. Its leases outlast any delay on a busy machine.
 func join(t *testing.T, ttl time.Duration) (a, b *conch.Peer) {
 	t.Helper()
-	addrs, err := loopback.Free(2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	start := func(name string) *conch.Peer {
-		p, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: conch.Peers{"a": addrs[0], "b": addrs[1]}, Voters: []string{"a"}, TTL: ttl})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { p.Close() })
-		return p
-	}
-	return start("a"), start("b")
+	cluster := conchtest.New(t, 2, func(cfg *conch.Config) { cfg.Voters, cfg.TTL = []string{"a"}, ttl })
+	return cluster.Peer("a"), cluster.Peer("b")
 }
 
 // Of two electors of client-go one leads, and the other when the first one has ended.
 func TestElectors(t *testing.T) {
 	t.Parallel()
-	a, b := join(t, time.Minute)
-	leads := make(chan string)
-	run := func(ctx context.Context, peer *conch.Peer) <-chan struct{} {
-		ended := make(chan struct{})
-		go func() {
-			defer close(ended)
-			leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{
-				Lock:          conchkube.New(peer, "controller", "on "+peer.Name()),
-				LeaseDuration: 25 * time.Second, RenewDeadline: 20 * time.Second, RetryPeriod: 50 * time.Millisecond,
-				ReleaseOnCancel: true,
-				Callbacks: leaderelection.LeaderCallbacks{
-					OnStartedLeading: func(ctx context.Context) { leads <- peer.Name(); <-ctx.Done() },
-					OnStoppedLeading: func() {},
-				},
-			})
-		}()
-		return ended
-	}
-	first, resign := context.WithCancel(t.Context())
-	ended := run(first, a)
-	if who := <-leads; who != "a" {
-		t.Fatalf("%s leads", who)
-	}
-	second, stop := context.WithCancel(t.Context())
-	after := run(second, b)
-	sees(t, b, "controller", "on a")
-	resign()
-	<-ended
-	if who := <-leads; who != "b" {
-		t.Errorf("then %s leads", who)
-	}
-	stop()
-	<-after
+	synctest.Test(t, func(t *testing.T) {
+		a, b := join(t, time.Minute)
+		leads := make(chan string)
+		run := func(ctx context.Context, peer *conch.Peer) <-chan struct{} {
+			ended := make(chan struct{})
+			go func() {
+				defer close(ended)
+				leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{
+					Lock:          conchkube.New(peer, "controller", "on "+peer.Name()),
+					LeaseDuration: 25 * time.Second, RenewDeadline: 20 * time.Second, RetryPeriod: 50 * time.Millisecond,
+					ReleaseOnCancel: true,
+					Callbacks: leaderelection.LeaderCallbacks{
+						OnStartedLeading: func(ctx context.Context) { leads <- peer.Name(); <-ctx.Done() },
+						OnStoppedLeading: func() {},
+					},
+				})
+			}()
+			return ended
+		}
+		first, resign := context.WithCancel(t.Context())
+		ended := run(first, a)
+		if who := <-leads; who != "a" {
+			t.Fatalf("%s leads", who)
+		}
+		second, stop := context.WithCancel(t.Context())
+		after := run(second, b)
+		sees(t, b, "controller", "on a")
+		resign()
+		<-ended
+		if who := <-leads; who != "b" {
+			t.Errorf("then %s leads", who)
+		}
+		stop()
+		<-after
+	})
 }
 
 // A manager of controller-runtime leads with it.
@@ -106,39 +98,43 @@ func TestManager(t *testing.T) {
 // successful call means that it is kept for LeaseDuration.
 func TestEndedHold(t *testing.T) {
 	t.Parallel()
-	a, b := join(t, time.Minute)
-	lock := conchkube.New(a, "x", "one")
-	record := resourcelock.LeaderElectionRecord{HolderIdentity: "one", LeaseDurationSeconds: 1}
-	if err := create(t, lock, record); err != nil {
-		t.Fatal(err)
-	}
-	until := time.Now().Add(time.Second)
-	if _, err := a.EndAnyHold(t.Context(), "x", conch.Request{By: "a test", Reason: "to see"}); err != nil {
-		t.Fatal(err)
-	}
-	if err := lock.Update(t.Context(), record); !errors.Is(err, conch.ErrLost) {
-		t.Errorf("an elector that has lost the lock: %v", err)
-	}
-	hold, err := b.Mutex("x").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if early := time.Until(until); early > 0 {
-		t.Errorf("another one has it %s too early", early)
-	}
-	hold.Unlock()
+	synctest.Test(t, func(t *testing.T) {
+		a, b := join(t, time.Minute)
+		lock := conchkube.New(a, "x", "one")
+		record := resourcelock.LeaderElectionRecord{HolderIdentity: "one", LeaseDurationSeconds: 1}
+		if err := create(t, lock, record); err != nil {
+			t.Fatal(err)
+		}
+		until := time.Now().Add(time.Second)
+		if _, err := a.EndAnyHold(t.Context(), "x", conch.Request{By: "a test", Reason: "to see"}); err != nil {
+			t.Fatal(err)
+		}
+		if err := lock.Update(t.Context(), record); !errors.Is(err, conch.ErrLost) {
+			t.Errorf("an elector that has lost the lock: %v", err)
+		}
+		hold, err := b.Mutex("x").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if early := time.Until(until); early > 0 {
+			t.Errorf("another one has it %s too early", early)
+		}
+		hold.Unlock()
+	})
 }
 
 // A LeaseDuration that the cluster cannot keep is refused, and nobody else has to wait.
 func TestLongLease(t *testing.T) {
 	t.Parallel()
-	a, _ := join(t, 500*time.Millisecond)
-	lock := conchkube.New(a, "x", "one")
-	err := create(t, lock, resourcelock.LeaderElectionRecord{HolderIdentity: "one", LeaseDurationSeconds: 1})
-	if err == nil || !strings.Contains(err.Error(), "not shorter than the TTL") {
-		t.Errorf("got %v", err)
-	}
-	sees(t, a, "x", "")
+	synctest.Test(t, func(t *testing.T) {
+		a, _ := join(t, 500*time.Millisecond)
+		lock := conchkube.New(a, "x", "one")
+		err := create(t, lock, resourcelock.LeaderElectionRecord{HolderIdentity: "one", LeaseDurationSeconds: 1})
+		if err == nil || !strings.Contains(err.Error(), "not shorter than the TTL") {
+			t.Errorf("got %v", err)
+		}
+		sees(t, a, "x", "")
+	})
 }
 
 // sees waits until a peer knows who leads: a busy machine answers late.

@@ -6,42 +6,36 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
-	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/conchtest"
 )
 
 // Migrations that are started at the same time take each step once between them.
 func TestMigrate(t *testing.T) {
-	addrs, err := loopback.Free(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	peer, err := conch.Join(t.Context(), conch.Config{Name: "a", Peers: conch.Peers{"a": addrs[0]}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer peer.Close()
-	path := filepath.Join(t.TempDir(), "app.db")
-	var all atomic.Int64
-	var running sync.WaitGroup
-	for range 5 {
-		running.Go(func() {
-			db, err := sql.Open("sqlite", path+"?_pragma=busy_timeout(5000)")
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			defer db.Close()
-			done, err := migrate(t.Context(), peer, db)
-			if err != nil {
-				t.Error(err)
-			}
-			all.Add(int64(done))
-		})
-	}
-	running.Wait()
-	if n := all.Load(); n != int64(len(steps)) {
-		t.Errorf("%d steps were taken, and there are %d", n, len(steps))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		peer := conchtest.New(t, 1).Peer("a")
+		path := filepath.Join(t.TempDir(), "app.db")
+		var all atomic.Int64
+		var running sync.WaitGroup
+		for range 5 {
+			running.Go(func() {
+				db, err := sql.Open("sqlite", path+"?_pragma=busy_timeout(5000)")
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				defer db.Close()
+				done, err := migrate(t.Context(), peer, db)
+				if err != nil {
+					t.Error(err)
+				}
+				all.Add(int64(done))
+			})
+		}
+		running.Wait()
+		if n := all.Load(); n != int64(len(steps)) {
+			t.Errorf("%d steps were taken, and there are %d", n, len(steps))
+		}
+	})
 }

@@ -5,56 +5,50 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/conchtest"
 )
 
 // One of two instances collects. When it ends, the other goes on.
 func TestService(t *testing.T) {
-	addrs, err := loopback.Free(2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	start := func(name string) *service {
-		peer, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: conch.Peers{"a": addrs[0], "b": addrs[1]}, TTL: time.Minute})
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 2)
+		start := func(name string) *service {
+			s := &service{peer: cluster.Peer(name)}
+			go s.collect(t.Context(), time.Millisecond)
+			return s
 		}
-		t.Cleanup(func() { peer.Close() })
-		s := &service{peer: peer}
-		go s.collect(t.Context(), time.Millisecond)
-		return s
-	}
-	says := func(s *service, want string) {
-		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		for {
-			answer := httptest.NewRecorder()
-			s.ServeHTTP(answer, httptest.NewRequestWithContext(ctx, "GET", "/", nil))
-			if strings.HasPrefix(answer.Body.String(), want) {
-				return
-			}
-			if ctx.Err() != nil {
-				t.Fatalf("it says %q, and not %q", answer.Body, want)
+		says := func(s *service, want string) {
+			t.Helper()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			for {
+				answer := httptest.NewRecorder()
+				s.ServeHTTP(answer, httptest.NewRequestWithContext(ctx, "GET", "/", nil))
+				if strings.HasPrefix(answer.Body.String(), want) {
+					return
+				}
+				if ctx.Err() != nil {
+					t.Fatalf("it says %q, and not %q", answer.Body, want)
+				}
 			}
 		}
-	}
-	a := start("a")
-	b := start("b")
-	for range time.Tick(time.Millisecond) {
-		if a.collected.Load()+b.collected.Load() >= 5 {
-			break
+		a := start("a")
+		b := start("b")
+		for range time.Tick(time.Millisecond) {
+			if a.collected.Load()+b.collected.Load() >= 5 {
+				break
+			}
 		}
-	}
-	first, second := a, b
-	if b.collected.Load() > 0 {
-		first, second = b, a
-	}
-	if n := second.collected.Load(); n > 0 {
-		t.Errorf("the second has collected %d times beside the first", n)
-	}
-	says(second, first.peer.Name()+" collects")
+		first, second := a, b
+		if b.collected.Load() > 0 {
+			first, second = b, a
+		}
+		if n := second.collected.Load(); n > 0 {
+			t.Errorf("the second has collected %d times beside the first", n)
+		}
+		says(second, first.peer.Name()+" collects")
+	})
 }
