@@ -171,7 +171,7 @@ linters:
       - {text: "conch/playground'.*'subcommands-stand-alone'", path: ^cmd/conch/(ask|study)/}
       # The home of each outside module. docs/dependencies.md says why it is there.
       - {text: "codeberg.org/go-pdf/fpdf.*'homes'", path: ^internal/lab/report/document/}
-      - {text: "connectrpc.com/connect.*'homes'", path: ^(internal/service|internal/local|client|proto)/}
+      - {text: "connectrpc.com/connect.*'homes'", path: ^(internal/service|internal/local|internal/fault|client|proto)/}
       - {text: "connectrpc.com/grpcreflect.*'homes'", path: ^internal/service/}
       - {text: "github.com/agnivade/levenshtein.*'homes'", path: ^internal/words/}
       - {text: "github.com/anishathalye/porcupine.*'homes'", path: ^internal/lab/chaos/}
@@ -192,4 +192,4 @@ linters:
       - {text: "golang.org/x/text.*'homes'", path: ^(internal/lockname|internal/plain|internal/lab/report/document)/}
       - {text: "google.golang.org/genproto.*'homes'", path: ^fence/fencegrpc/}
       - {text: "google.golang.org/grpc.*'homes'", path: ^(internal/transport|internal/service|fence/fencegrpc)/}
-      - {text: "google.golang.org/protobuf.*'homes'", path: ^(internal/transport|internal/service|internal/viewcodec|internal/memo|internal/openapi|client|proto|internal/local)/}
+      - {text: "google.golang.org/protobuf.*'homes'", path: ^(internal/transport|internal/service|internal/viewcodec|internal/fault|internal/memo|internal/openapi|client|proto|internal/local)/}

@@ -3,7 +3,9 @@ package conch
 import (
 	"context"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/view"
 )
 
@@ -20,7 +22,7 @@ func (p *Peer) Ask(ctx context.Context, lock, by, reason string) (view.Holder, e
 // Deprecated: Use [Peer.EndHold], which takes the name of the caller and the reason in
 // a Request and refuses token 0, or [Peer.EndAnyHold].
 func (p *Peer) End(ctx context.Context, lock string, token Token, by, reason string) (view.Holder, error) {
-	return p.end(ctx, lock, token, Request{By: by, Reason: reason})
+	return p.holders().steer(ctx, lock, node.Demand{End: true, Token: algo.Token(token)}, Request{By: by, Reason: reason})
 }
 
 // MutexOf returns the named mutex of a client.Client.

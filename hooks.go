@@ -3,6 +3,7 @@ package conch
 import (
 	"context"
 
+	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/locker"
 )
@@ -14,5 +15,7 @@ func init() {
 	env.Of = func(peer any) env.Peer { return peer.(*Peer).env }
 	env.Queue = func(peer any) locker.Queue { return (*own)(peer.(*Peer)) }
 	env.Locks = func(from locker.Source) any { return locks{from} }
+	env.Board = func(peer any) board.Source { return peer.(*Peer).holders().from }
+	env.Holders = func(from board.Source) any { return holders{from} }
 	env.Crash = func(peer any, cause error) { peer.(*Peer).node.Fail(cause) }
 }

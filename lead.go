@@ -3,10 +3,7 @@ package conch
 import (
 	"context"
 	"errors"
-	"fmt"
 
-	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/view"
 )
 
@@ -41,28 +38,12 @@ func (m *Mutex) Lead(ctx context.Context, f func(ctx context.Context, hold *Hold
 // error wraps ErrNotHeld if nobody does, as far as is known, and ErrSilent if the peer
 // that may hold it does not answer.
 func (p *Peer) Leader(ctx context.Context, name string) (view.Holder, error) {
-	name, err := algo.LockName(name)
-	if err != nil {
-		return view.Holder{}, fmt.Errorf("conch: %w", err)
-	}
-	v, err := p.Look(ctx, name)
-	if err != nil {
-		return view.Holder{}, err
-	}
-	h, err := board.Leader(&v, name)
-	if err != nil {
-		err = fmt.Errorf("conch: lock %q: %w", name, err)
-	}
-	return h, err
+	return p.holders().Leader(ctx, name)
 }
 
 // WatchLeader calls tell with the leader, and again whenever another one leads, its note
 // changes, or its peer falls silent. The Peer of the holder is empty while nobody is known
 // to lead. WatchLeader returns as Watch does.
 func (p *Peer) WatchLeader(ctx context.Context, name string, tell func(view.Holder) error) error {
-	name, err := algo.LockName(name)
-	if err != nil {
-		return fmt.Errorf("conch: %w", err)
-	}
-	return p.Watch(ctx, name, board.TellLeader(name, tell))
+	return p.holders().WatchLeader(ctx, name, tell)
 }

@@ -1,6 +1,7 @@
 package conch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,7 +58,7 @@ func byName(mutexes []*Mutex) (list []*Mutex, err error) {
 		case b.Whole() || a.Of == b.Of:
 			list[last] = sharing(list[last], b, nil)
 		default:
-			return nil, fmt.Errorf("conch: lock %q is named twice, once to take %s of it and once %s: name it once", m.Name(), a, b)
+			return nil, lockError(m.Name(), fmt.Errorf("it is named twice, once to take %s of it and once %s: name it once", a, b))
 		}
 	}
 	return list, nil
@@ -68,18 +69,15 @@ func byName(mutexes []*Mutex) (list []*Mutex, err error) {
 func (h *Holds) add(ctx context.Context, stop context.CancelCauseFunc, m *Mutex) error {
 	hold, err := m.Lock(ctx)
 	if err != nil {
-		return err
+		return cmp.Or(context.Cause(h.Context()), err)
 	}
 	h.list = append(h.list, hold)
 	hold.inner.Tie(func(cause error) {
-		cause = fmt.Errorf("lock %q: %w", hold.Lock(), cause)
+		cause = lockError(hold.Lock(), cause)
 		h.cancel(cause)
 		stop(cause)
 	})
-	if cause := context.Cause(h.Context()); cause != nil {
-		return fmt.Errorf("conch: %w", cause)
-	}
-	return nil
+	return context.Cause(h.Context())
 }
 
 // giveBack unlocks what is held when LockAll fails. What was lost has its error already.
@@ -126,7 +124,7 @@ func (h *Holds) Unlock() error {
 	var errs []error
 	for _, hold := range slices.Backward(h.list) {
 		if err := hold.Unlock(); err != nil {
-			errs = append(errs, fmt.Errorf("lock %q: %w", hold.Lock(), err))
+			errs = append(errs, lockError(hold.Lock(), err))
 		}
 	}
 	return errors.Join(errs...)

@@ -2,12 +2,12 @@ package conch
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/board"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/view"
 )
@@ -16,14 +16,14 @@ import (
 // them, no holder was told anything.
 var (
 	// ErrNotHeld means that nobody holds the lock, as far as is known.
-	ErrNotHeld = board.ErrNotHeld
+	ErrNotHeld = fault.ErrNotHeld
 	// ErrSilent means that the holder's peer does not answer. There is no need to act:
 	// the lease ends by itself unless the peer comes back before that.
-	ErrSilent = board.ErrSilent
+	ErrSilent = fault.ErrSilent
 	// ErrOtherToken means that the lock is held, but with a different token.
-	ErrOtherToken = board.ErrOther
+	ErrOtherToken = fault.ErrOtherToken
 	// ErrShared means that several share the lock, so EndAnyHold ends none of them.
-	ErrShared = board.ErrShared
+	ErrShared = fault.ErrShared
 )
 
 // Look asks all peers what they know about a lock or, if the name is empty, about all
@@ -80,7 +80,7 @@ type Request struct {
 // holder. The request closes the holder's Hold.Asked channel. Whether the holder acts
 // on it is its own decision.
 func (p *Peer) AskHolder(ctx context.Context, lock string, r Request) (view.Holder, error) {
-	return p.steer(ctx, lock, node.Demand{By: r.By, Reason: r.Reason, Identity: r.Identity})
+	return p.holders().AskHolder(ctx, lock, r)
 }
 
 // EndHold ends the hold with the given token, at any peer, and returns its holder. The
@@ -97,46 +97,14 @@ func (p *Peer) AskHolder(ctx context.Context, lock string, r Request) (view.Hold
 // If the error wraps ErrNotHeld, ErrSilent, ErrOtherToken or ErrClosed, the hold was not
 // ended. After any other error it may have been. A token of 0 never ends a hold.
 func (p *Peer) EndHold(ctx context.Context, lock string, token Token, r Request) (view.Holder, error) {
-	if token == 0 {
-		return view.Holder{}, fmt.Errorf("conch: lock %q: no hold has token 0; give the token of the hold to end", lock)
-	}
-	return p.end(ctx, lock, token, r)
+	return p.holders().EndHold(ctx, lock, token, r)
 }
 
 // EndAnyHold is like EndHold, but ends the current hold of the lock, whatever its
 // token. This may be a later hold than the one the caller has in mind. If several share the
 // lock, EndAnyHold ends none of them, and the error wraps ErrShared: use EndHold.
 func (p *Peer) EndAnyHold(ctx context.Context, lock string, r Request) (view.Holder, error) {
-	return p.end(ctx, lock, 0, r)
-}
-
-// end ends the hold with that token, or with 0 whichever there is.
-func (p *Peer) end(ctx context.Context, lock string, token Token, r Request) (view.Holder, error) {
-	if r.Reason == "" {
-		return view.Holder{}, errors.New("conch: give a reason for ending the hold")
-	}
-	return p.steer(ctx, lock, node.Demand{Token: algo.Token(token), By: r.By, Reason: r.Reason, Identity: r.Identity, End: true})
-}
-
-func (p *Peer) steer(ctx context.Context, lock string, w node.Demand) (view.Holder, error) {
-	lock, err := algo.LockName(lock)
-	err = errors.Join(err, algo.CheckText("by", w.By), algo.CheckText("reason", w.Reason), algo.CheckText("identity", w.Identity))
-	if w.By == "" {
-		err = errors.New("say who wants it")
-	}
-	if err != nil {
-		return view.Holder{}, fmt.Errorf("conch: %w", err)
-	}
-	if w.End {
-		if err := p.audit.End("asked for", ending(lock, w)); err != nil {
-			return view.Holder{}, fmt.Errorf("conch: lock %q: not ended: %w", lock, err)
-		}
-	}
-	h, err := p.board.Steer(ctx, lock, w)
-	if err != nil {
-		return h, fmt.Errorf("conch: lock %q: %w", lock, err)
-	}
-	return h, nil
+	return p.holders().EndAnyHold(ctx, lock, r)
 }
 
 // ending is the end of a hold as the audit log has it.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/fence"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/node"
 )
 
 // Errors to compare with errors.Is.
@@ -17,12 +17,12 @@ var (
 	// ErrClosed is returned if the peer is closed, or was closed while the call was
 	// waiting. The operation did not happen. It is also the cause with which the
 	// context of a hold ends when its peer is closed.
-	ErrClosed = node.ErrClosed
+	ErrClosed = fault.ErrClosed
 	// ErrLost means that a hold ended before it was unlocked. It is the cause with
 	// which the context of a lost hold ends.
-	ErrLost = node.ErrLost
+	ErrLost = fault.ErrLost
 	// ErrNotAcquired is returned by TryLock if it did not get the lock.
-	ErrNotAcquired = node.ErrNotAcquired
+	ErrNotAcquired = fault.ErrNotAcquired
 	// ErrUnlocked is returned by Unlock if the hold was already unlocked.
 	ErrUnlocked = errors.New("the hold was already unlocked")
 )
@@ -68,8 +68,8 @@ func (m *Mutex) Name() string { return m.name }
 // the order of their calls, and peers in the order that the algorithm defines.
 //
 // If ctx ends first, the caller does not hold the lock. The error then wraps the cause
-// of ctx and names the peers that the call was waiting for. After Lock has returned,
-// ctx has no effect on the hold.
+// of ctx and names the peers that the call was waiting for; see LockError. After Lock
+// has returned, ctx has no effect on the hold.
 func (m *Mutex) Lock(ctx context.Context, options ...Option) (*Hold, error) {
 	return m.lock(ctx, options, false)
 }
@@ -80,16 +80,16 @@ func (m *Mutex) lock(ctx context.Context, options []Option, try bool) (*Hold, er
 		return nil, fmt.Errorf("conch: %w", m.wrong)
 	}
 	hold, err := m.acquire(ctx, options, try)
-	if err != nil {
-		return nil, fmt.Errorf("conch: lock %q: %w", m.name, err)
+	if try && err != nil && ctx.Err() != nil && !errors.Is(err, ErrNotAcquired) && !errors.Is(err, ErrDone) {
+		err = fmt.Errorf("%w: %w", ErrNotAcquired, err)
 	}
-	return hold, nil
+	return hold, lockError(m.name, err)
 }
 
 // acquire checks a call and passes it to the source.
 func (m *Mutex) acquire(ctx context.Context, options []Option, try bool) (*Hold, error) {
 	if m.heldWithin(ctx) {
-		err := errors.New("the caller holds it already, and would wait for itself: unlock it first")
+		err := ErrSelfDeadlock
 		if try {
 			err = fmt.Errorf("%w: %w", err, ErrNotAcquired)
 		}
@@ -120,11 +120,7 @@ func (m *Mutex) TryLock(ctx context.Context, options ...Option) (*Hold, error) {
 	// The limit also covers a peer that does not answer, and the check of Once.
 	ctx, cancel := context.WithTimeoutCause(ctx, locker.TryFor, ErrNotAcquired)
 	defer cancel()
-	h, err := m.lock(ctx, options, true)
-	if err != nil && ctx.Err() != nil && !errors.Is(err, ErrNotAcquired) && !errors.Is(err, ErrDone) {
-		err = fmt.Errorf("%w: %w", ErrNotAcquired, err)
-	}
-	return h, err
+	return m.lock(ctx, options, true)
 }
 
 // Do calls f while holding the lock. f should stop when its context ends, and should

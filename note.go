@@ -43,5 +43,5 @@ func (h *Hold) noteError(does string, err error) error {
 	if h.inner.Err() == context.Canceled {
 		err = ErrUnlocked
 	}
-	return fmt.Errorf("conch: %s the note of lock %q: %w", does, h.Lock(), err)
+	return lockError(h.Lock(), fmt.Errorf("%s the note: %w", does, err))
 }

@@ -147,13 +147,13 @@ func processName() string {
 func (h *Hold) Complete(ctx context.Context) error {
 	r := h.run
 	if r == nil {
-		return fmt.Errorf("conch: lock %q was acquired without Once and Every: there is no run to complete", h.Lock())
+		return lockError(h.Lock(), errors.New("it was acquired without Once and Every: there is no run to complete"))
 	}
 	err := h.inner.Remember(ctx, func(m *memo.Memo) error {
 		return m.Add(memo.Run{Key: r.key, By: r.by, At: r.began, Took: time.Since(r.began)})
 	})
 	if err != nil {
-		return fmt.Errorf("conch: lock %q: the run succeeded, but %q is not recorded as done and may run again: %w", h.Lock(), r.key, err)
+		return lockError(h.Lock(), fmt.Errorf("the run succeeded, but %q is not recorded as done and may run again: %w", r.key, err))
 	}
 	return nil
 }

@@ -69,5 +69,5 @@ func (h *Hold) Downgrade() error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("conch: downgrade lock %q: %w", h.Lock(), publicCause(err))
+	return lockError(h.Lock(), fmt.Errorf("downgrade: %w", publicCause(err)))
 }

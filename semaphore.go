@@ -6,16 +6,16 @@ import (
 	"math"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/fault"
 )
 
 var (
 	// ErrNotShared means that the cluster cannot share locks: its algorithm is not relay, or
 	// a voter runs a version of Conch without shared locks.
-	ErrNotShared = node.ErrNotShared
+	ErrNotShared = fault.ErrNotShared
 	// ErrLimit means that others hold the lock at the moment with another limit: as readers,
 	// or as a semaphore of another size. The error names both.
-	ErrLimit = node.ErrLimit
+	ErrLimit = fault.ErrLimit
 )
 
 // Semaphore is a named lock of the cluster that has room for a number of holders. It is the

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -44,7 +43,7 @@ func (o *own) Begin(lock string, r locker.Request) (locker.Hold, func(context.Co
 	done := func(h *node.Hold, err error) (locker.Hold, error) {
 		o.answered(lock, from, err)
 		if err != nil {
-			return nil, fmt.Errorf("conch: lock %q: %w", lock, err)
+			return nil, lockError(lock, err)
 		}
 		return h, nil
 	}

@@ -44,6 +44,7 @@ import (
 	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/viewcodec"
@@ -136,7 +137,7 @@ func newClient(cfg Config, on env.Client) (*Client, error) {
 	if cfg.TLS != (conch.TLS{}) && !strings.HasPrefix(addr, local.UnixPrefix) {
 		var err error
 		if source, err = certs.Open(certs.Settings(cfg.TLS), nil); err != nil {
-			return nil, fmt.Errorf("client: TLS: %w", err)
+			return nil, fmt.Errorf("client: %w", fmt.Errorf("TLS: %w", err))
 		}
 	}
 	wire, err := local.DialWith(on.Dial, addr, source)
@@ -282,19 +283,19 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (lo
 	ctx, cancel := c.during(ctx)
 	defer cancel()
 	for retry := newBackoff(); ; {
-		h, err := c.attempt(ctx, lock, o)
+		h, wait, err := c.attempt(ctx, lock, o)
 		switch {
 		case err == nil:
 			return h, nil
 		case ctx.Err() != nil:
-			return nil, cause(ctx, err)
-		case o.Try && connect.CodeOf(err) == connect.CodeDeadlineExceeded:
-			return nil, conch.ErrNotAcquired
+			return nil, wait.Wrap(cause(ctx, err))
+		case errors.Is(c.explain(err), conch.ErrNotAcquired):
+			return nil, c.explain(err)
 		case connect.CodeOf(err) == connect.CodeDeadlineExceeded && limited(ctx):
 			<-ctx.Done() // the peer was told of its deadline, and has a clock of its own
-			return nil, context.Cause(ctx)
+			return nil, wait.Wrap(context.Cause(ctx))
 		case !temporary(err):
-			return nil, c.explainShare(lock, err)
+			return nil, c.explain(err)
 		}
 		if !retry.Wait(ctx) {
 			return nil, cause(ctx, c.wire.Explain(err))
@@ -331,20 +332,35 @@ func newBackoff() backoff.Backoff {
 	return backoff.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
 }
 
+// explain returns the error of a call about a lock. If a conch.Peer could have failed in the
+// same way, it is the same error. Otherwise it names the peer and says what to do.
+func (c *Client) explain(err error) error {
+	answer := fault.Decode(err)
+	switch {
+	case answer == nil, answer.Kind == nil && connect.CodeOf(err) != connect.CodeUnknown:
+	case errors.Is(answer, fault.ErrClosed), errors.Is(answer, context.Canceled):
+		// To the caller, these would mean that it has closed the client or cancelled the call.
+	default:
+		return answer
+	}
+	return c.wire.Explain(err)
+}
+
 // cause says why a call gave up, and what stood in its way, if anything.
 func cause(ctx context.Context, err error) error {
 	why := context.Cause(ctx)
-	if errors.Is(err, why) || errors.Is(err, ctx.Err()) {
+	if errors.Is(err, why) || errors.Is(err, ctx.Err()) || connect.CodeOf(err) == connect.CodeDeadlineExceeded {
 		return why
 	}
 	return fmt.Errorf("%w (%w)", why, err)
 }
 
-// attempt wants a lock in the present session.
-func (c *Client) attempt(ctx context.Context, lock string, o locker.Request) (*hold, error) {
+// attempt wants a lock in the present session. If it gives up, it also returns what the
+// request was waiting for.
+func (c *Client) attempt(ctx context.Context, lock string, o locker.Request) (h *hold, wait fault.Wait, err error) {
 	s, err := c.live(ctx)
 	if err != nil {
-		return nil, err
+		return nil, wait, err
 	}
 	w := &conchv1.AcquireRequest{Session: s.id, RequestId: s.wish(), Lock: lock, Try: o.Try, Label: o.Label, Trace: o.Trace, Share: shareOf(o.Share)}
 	defer o.Progress.Report(func(ctx context.Context) { c.progress(ctx, w, o.Progress) })()
@@ -353,15 +369,16 @@ func (c *Client) attempt(ctx context.Context, lock string, o locker.Request) (*h
 		w.AskedNs = int64(c.clock())
 		answer, err := c.calls.Acquire(ctx, w)
 		if err == nil {
-			return s.take(ctx, w.RequestId, again, o.Share, answer.GetLease())
+			h, err = s.take(ctx, w.RequestId, again, o.Share, answer.GetLease())
+			return h, wait, err
 		}
 		s.notice(err)
 		again = again || !local.Unsent(err)
 		if !temporary(err) || s.ctx.Err() != nil || !retry.Wait(ctx) { // else the same wish, in its place
 			if again {
-				s.giveUp(w.RequestId)
+				wait = s.giveUp(w.RequestId)
 			}
-			return nil, err
+			return nil, wait, err
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -20,12 +19,9 @@ func TestEnded(t *testing.T) {
 		"no such session: it has ended, and so have its holds; open a new one":                                   "the session with the peer has ended, and so have its holds", // an older peer
 		"gone": "gone",
 	} {
-		if got := ended(connect.NewError(connect.CodeNotFound, said)); got != want {
+		if got := new(Client).explain(connect.NewError(connect.CodeNotFound, said).WithRemote()).Error(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-	}
-	if got := ended(errors.New("gone")); got != "gone" {
-		t.Error(got)
 	}
 }
 

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -142,7 +142,7 @@ var errLostThere = fmt.Errorf("%w: the peer has lost it", conch.ErrLost)
 func (h *hold) lose(ended []*conchv1.Ended) {
 	for _, e := range ended {
 		if algo.Token(e.GetToken()) == h.token && e.GetLock() == h.lock {
-			cause := fmt.Errorf("%w%s", conch.ErrLost, strings.TrimPrefix(e.GetReason(), conch.ErrLost.Error()))
+			cause := fault.Errorf(conch.ErrLost, "%s", e.GetReason())
 			h.report(e.GetAskedBy(), e.GetAskedReason(), cause)
 			return
 		}

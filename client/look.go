@@ -3,15 +3,12 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/board"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/view"
@@ -41,36 +38,19 @@ func (c *Client) Watch(ctx context.Context, lock string, tell func(view.View) er
 
 // Leader returns who holds the lock with the given name. See conch.Peer.Leader.
 func (c *Client) Leader(ctx context.Context, name string) (view.Holder, error) {
-	name, err := algo.LockName(name)
-	if err != nil {
-		return view.Holder{}, fmt.Errorf("client: %w", err)
-	}
-	v, err := c.Look(ctx, name)
-	if err != nil {
-		return view.Holder{}, err
-	}
-	h, err := board.Leader(&v, name)
-	if err != nil {
-		err = fmt.Errorf("client: lock %q: %w", name, err)
-	}
-	return h, err
+	return c.holders().Leader(ctx, name)
 }
 
 // WatchLeader calls tell with the leader, and again whenever that changes. See
 // conch.Peer.WatchLeader. It returns as Watch does.
 func (c *Client) WatchLeader(ctx context.Context, name string, tell func(view.Holder) error) error {
-	name, err := algo.LockName(name)
-	if err != nil {
-		return fmt.Errorf("client: %w", err)
-	}
-	return c.Watch(ctx, name, board.TellLeader(name, tell))
+	return c.holders().WatchLeader(ctx, name, tell)
 }
 
 // AskHolder asks the holder of a lock, at any peer, to release it, and returns the
 // holder. See conch.Peer.AskHolder.
 func (c *Client) AskHolder(ctx context.Context, lock string, r conch.Request) (view.Holder, error) {
-	answer, err := ask(ctx, c, c.views.Ask, &conchv1.AskRequest{Lock: lock, By: r.By, Reason: r.Reason})
-	return viewcodec.DecodeHolder(answer.GetHolder()), c.refusal(err)
+	return c.holders().AskHolder(ctx, lock, r)
 }
 
 // EndHold ends the hold with the given token, at any peer, and returns its holder. See
@@ -80,38 +60,38 @@ func (c *Client) AskHolder(ctx context.Context, lock string, r conch.Request) (v
 // was not ended. After any other error it may have been. A token of 0 never ends a
 // hold.
 func (c *Client) EndHold(ctx context.Context, lock string, token conch.Token, r conch.Request) (view.Holder, error) {
-	if token == 0 {
-		return view.Holder{}, fmt.Errorf("client: lock %q: no hold has token 0; give the token of the hold to end", lock)
-	}
-	return c.end(ctx, lock, token, r)
+	return c.holders().EndHold(ctx, lock, token, r)
 }
 
 // EndAnyHold is like EndHold, but ends the current hold of the lock, whatever its
 // token. This may be a later hold than the one the caller has in mind. If several share the
 // lock, EndAnyHold ends none of them, and the error wraps conch.ErrShared.
 func (c *Client) EndAnyHold(ctx context.Context, lock string, r conch.Request) (view.Holder, error) {
-	return c.end(ctx, lock, 0, r)
+	return c.holders().EndAnyHold(ctx, lock, r)
 }
 
-// end ends the hold with that token, or with 0 whichever there is.
-func (c *Client) end(ctx context.Context, lock string, token conch.Token, r conch.Request) (view.Holder, error) {
-	answer, err := ask(ctx, c, c.views.End, &conchv1.EndRequest{Lock: lock, Token: uint64(token), By: r.By, Reason: r.Reason})
-	return viewcodec.DecodeHolder(answer.GetHolder()), c.refusal(err)
+// holders has the methods that package conch implements on top of a board.Source.
+type holders interface {
+	Leader(context.Context, string) (view.Holder, error)
+	WatchLeader(context.Context, string, func(view.Holder) error) error
+	AskHolder(context.Context, string, conch.Request) (view.Holder, error)
+	EndHold(context.Context, string, conch.Token, conch.Request) (view.Holder, error)
+	EndAnyHold(context.Context, string, conch.Request) (view.Holder, error)
 }
 
-// refusal returns the error that conch.Peer returns when it asks nobody or ends no hold: the
-// same words, and the same errors in them.
-func (c *Client) refusal(err error) error {
-	code, text := local.Answer(err)
-	if code == 0 || code == connect.CodePermissionDenied {
-		return c.wire.Explain(err)
+func (c *Client) holders() holders { return env.Holders(remoteBoard{c}).(holders) }
+
+// remoteBoard is the board.Source of a client.
+type remoteBoard struct{ *Client }
+
+func (b remoteBoard) Steer(ctx context.Context, lock string, d node.Demand) (view.Holder, error) {
+	c := b.Client
+	if d.End {
+		answer, err := ask(ctx, c, c.views.End, &conchv1.EndRequest{Lock: lock, Token: uint64(d.Token), By: d.By, Reason: d.Reason})
+		return viewcodec.DecodeHolder(answer.GetHolder()), c.explain(err)
 	}
-	for _, known := range []error{conch.ErrNotHeld, conch.ErrSilent, conch.ErrOtherToken, conch.ErrShared} {
-		if lock, more, ok := strings.Cut(text, `": `+known.Error()); ok {
-			return fmt.Errorf(`%s": %w%s`, lock, known, more)
-		}
-	}
-	return errors.New(text)
+	answer, err := ask(ctx, c, c.views.Ask, &conchv1.AskRequest{Lock: lock, By: d.By, Reason: d.Reason})
+	return viewcodec.DecodeHolder(answer.GetHolder()), c.explain(err)
 }
 
 // Status returns what the peer knows now. See conch.Peer.Status. Peers older than this

@@ -3,13 +3,13 @@ package client
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/memo"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -17,7 +17,7 @@ import (
 
 // Recall implements locker.Hold.
 func (h *hold) Recall(ctx context.Context) (m *memo.Memo, err error) {
-	err = h.call(ctx, func(ctx context.Context) error {
+	err = h.call(ctx, conch.ErrNotesUnsupported, func(ctx context.Context) error {
 		answer, err := h.s.c.calls.Recall(ctx, &conchv1.RecallRequest{Session: h.s.id, Lock: h.lock, Token: uint64(h.token), Wait: waits(ctx)})
 		if err == nil {
 			m, err = memo.FromMessage(answer.GetMemo())
@@ -33,7 +33,7 @@ func (h *hold) Remember(ctx context.Context, change func(*memo.Memo) error) erro
 }
 
 func (h *hold) keep(ctx context.Context, m *memo.Memo) error {
-	return h.call(ctx, func(ctx context.Context) error {
+	return h.call(ctx, conch.ErrNotesUnsupported, func(ctx context.Context) error {
 		_, err := h.s.c.calls.Remember(ctx, &conchv1.RememberRequest{
 			Session: h.s.id, Lock: h.lock, Token: uint64(h.token), Memo: m.Message(), Wait: waits(ctx), Sequence: h.sequence.Add(1),
 		})
@@ -50,8 +50,9 @@ func waits(ctx context.Context) *durationpb.Duration {
 	return nil
 }
 
-// call makes a call that may be repeated, until it succeeds or the hold has ended.
-func (h *hold) call(ctx context.Context, do func(context.Context) error) error {
+// call makes a call that may be repeated, until it succeeds or the hold has ended. If the
+// peer cannot do what is asked, the error wraps unsupported.
+func (h *hold) call(ctx context.Context, unsupported error, do func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer h.Tie(cancel)()
@@ -69,15 +70,15 @@ func (h *hold) call(ctx context.Context, do func(context.Context) error) error {
 			return h.Err()
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case code == connect.CodeDeadlineExceeded:
-			return fmt.Errorf("%w%s", context.DeadlineExceeded, strings.TrimPrefix(text, context.DeadlineExceeded.Error()))
+		case code == connect.CodeUnimplemented: // An older peer may not even know the call.
+			return fault.Errorf(unsupported, "%v", h.s.c.explain(err))
 		case code == connect.CodeFailedPrecondition:
 			_ = h.s.refresh(ctx) // If it succeeds, the hold also learns who has ended it.
 			h.End(fmt.Errorf("%w: %s", conch.ErrLost, text))
 			return h.Err()
 		case code == connect.CodeAborted: // A later call has overtaken it, so it needs a new number.
 		case !temporary(err):
-			return h.s.c.wire.Explain(err)
+			return h.s.c.explain(err)
 		}
 		if !retry.Wait(ctx) {
 			return cause(ctx, h.s.c.wire.Explain(err))

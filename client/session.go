@@ -2,11 +2,9 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +13,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/lease"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
@@ -145,7 +144,7 @@ func (s *session) refresh(ctx context.Context) error {
 	holds := maps.Clone(s.holds) // The answer may not know of later ones.
 	s.mu.Unlock()
 	for id, lost := range over {
-		if err := s.cancel(ctx, id, lost); err != nil {
+		if _, err := s.cancel(ctx, id, lost); err != nil {
 			return err
 		}
 	}
@@ -179,18 +178,18 @@ func (s *session) ping(ctx context.Context) (*conchv1.KeepAliveResponse, error) 
 	return answer, err
 }
 
-// cancel tells the peer that a wish is over.
-func (s *session) cancel(ctx context.Context, id string, lost bool) error {
-	_, err := s.c.calls.Cancel(ctx, &conchv1.CancelRequest{Session: s.id, RequestId: id, Lost: lost})
+// cancel tells the peer that a wish is over, and returns what it was waiting for.
+func (s *session) cancel(ctx context.Context, id string, lost bool) (fault.Wait, error) {
+	answer, err := s.c.calls.Cancel(ctx, &conchv1.CancelRequest{Session: s.id, RequestId: id, Lost: lost})
 	s.notice(err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err == nil || !temporary(err) {
 		delete(s.over, id)
-		return nil
+		return fault.Wait{Peers: answer.GetWaitsFor(), Text: answer.GetWaiting()}, nil
 	}
 	s.tellLater(id, lost)
-	return err
+	return fault.Wait{}, err
 }
 
 // tellLater has the next sign of life come soon, and say that a wish is over. s.mu is held.
@@ -201,32 +200,20 @@ func (s *session) tellLater(id string, lost bool) {
 	}
 }
 
-// giveUp tells the peer at once that a wish is over.
-func (s *session) giveUp(id string) {
+// giveUp tells the peer at once that a wish is over, and returns what it was waiting for.
+func (s *session) giveUp(id string) fault.Wait {
 	ctx, cancel := context.WithTimeout(s.c.ctx, tellTime)
 	defer cancel()
-	s.cancel(ctx, id, false)
+	wait, _ := s.cancel(ctx, id, false) // A keep-alive repeats it if it fails.
+	return wait
 }
 
 // notice ends the session if an error says that the peer does not know it any more.
 func (s *session) notice(err error) {
 	if err != nil && connect.CodeOf(err) == connect.CodeNotFound {
 		s.c.forget(s)
-		s.lose(fmt.Errorf("%w: %s", conch.ErrLost, ended(err)))
+		s.lose(fmt.Errorf("%w: %w", conch.ErrLost, s.c.explain(err)))
 	}
-}
-
-// ended is what the peer says of the end of a session, for people who know of none that
-// they could open anew.
-func ended(err error) string {
-	text := err.Error()
-	if answer, ok := errors.AsType[*connect.Error](err); ok {
-		text = answer.Message()
-	}
-	if rest, ok := strings.CutPrefix(text, "no such session: it "); ok {
-		text = "the session with the peer " + rest
-	}
-	return strings.TrimSuffix(text, "; open a new one")
 }
 
 // lose ends the session and all its holds.

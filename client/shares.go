@@ -5,13 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
-
-	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -38,29 +34,6 @@ func shareOf(s algo.Share) *conchv1.Share {
 	return &conchv1.Share{Take: s.Take, Of: s.Of}
 }
 
-// shareError is what the peer says, as an error of package conch.
-type shareError struct {
-	text string
-	is   error
-}
-
-func (e *shareError) Error() string { return e.text }
-func (e *shareError) Unwrap() error { return e.is }
-
-// explainShare names the error of package conch if a lock was refused because of how others
-// share it.
-func (c *Client) explainShare(lock string, err error) error {
-	code, text := local.Answer(err)
-	text = strings.TrimPrefix(text, fmt.Sprintf("conch: lock %q: ", lock)) // which the caller adds
-	switch code {
-	case connect.CodeFailedPrecondition:
-		return &shareError{text, conch.ErrLimit}
-	case connect.CodeUnimplemented:
-		return &shareError{text, conch.ErrNotShared}
-	}
-	return c.wire.Explain(err)
-}
-
 // Lowest implements locker.Hold.
 func (h *hold) Lowest() algo.Token { return cmp.Or(h.low, h.token) }
 
@@ -78,12 +51,11 @@ func (h *hold) Downgrade(share algo.Share) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), h.s.ttl)
 	defer cancel()
-	var answer error
-	err := h.call(ctx, func(ctx context.Context) error {
-		_, answer = h.s.c.calls.Downgrade(ctx, &conchv1.DowngradeRequest{
+	err := h.call(ctx, conch.ErrNotShared, func(ctx context.Context) error {
+		_, err := h.s.c.calls.Downgrade(ctx, &conchv1.DowngradeRequest{
 			Session: h.s.id, Lock: h.lock, Token: uint64(h.token), Share: shareOf(share), Sequence: h.sequence.Add(1),
 		})
-		return answer
+		return err
 	})
 	switch {
 	case err == nil:
@@ -93,8 +65,6 @@ func (h *hold) Downgrade(share algo.Share) error {
 	case ctx.Err() != nil: // The call may still arrive, and let others in beside a writer.
 		h.End(fmt.Errorf("%w: the peer has not confirmed its downgrade", conch.ErrLost))
 		return h.Err()
-	case connect.CodeOf(answer) == connect.CodeUnimplemented:
-		return &shareError{err.Error(), conch.ErrNotShared}
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/view"
 )
@@ -72,7 +73,7 @@ func New(self algo.PeerName, local Local, carrier Carrier) *Board {
 	return b
 }
 
-// Close ends what is under way. Views end with node.ErrClosed.
+// Close ends what is under way. Views end with fault.ErrClosed.
 func (b *Board) Close() {
 	b.mu.Lock()
 	b.cancel()
@@ -150,7 +151,7 @@ func (b *Board) join(lock string) (*watch, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.ctx.Err() != nil {
-		return nil, node.ErrClosed
+		return nil, fault.ErrClosed
 	}
 	w := b.watches[lock]
 	if w == nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/viewcodec"
 	"github.com/conchlock/conch/view"
@@ -243,7 +244,7 @@ func TestSilentHolder(t *testing.T) {
 		if x.Holder == nil || !x.Holder.Silent || len(v.Silent) != 1 || v.Silent[0].Reason != "it is gone" {
 			t.Errorf("%+v", v)
 		}
-		if _, err := board.Steer(t.Context(), "x", node.Demand{By: "me", End: true}); !errors.Is(err, ErrSilent) {
+		if _, err := board.Steer(t.Context(), "x", node.Demand{By: "me", End: true}); !errors.Is(err, fault.ErrSilent) {
 			t.Errorf("a silent holder was told: %v", err)
 		}
 		time.Sleep(3*time.Second + pace)
@@ -254,7 +255,7 @@ func TestSilentHolder(t *testing.T) {
 		if x := v.Lock("x"); x.Holder != nil || x.Lent == nil || x.Lent.Peer != "b" {
 			t.Errorf("after its lease: %+v", x)
 		}
-		if _, err := board.Steer(t.Context(), "x", node.Demand{By: "me", End: true}); !errors.Is(err, ErrSilent) {
+		if _, err := board.Steer(t.Context(), "x", node.Demand{By: "me", End: true}); !errors.Is(err, fault.ErrSilent) {
 			t.Errorf("who may hold it was told: %v", err)
 		}
 		if len(all["b"].steered) != 0 {
@@ -423,7 +424,7 @@ func TestPushed(t *testing.T) {
 			t.Errorf("%d still follow", all["a"].follows)
 		}
 		board.Close()
-		if err := board.Watch(t.Context(), "x", nil); err != node.ErrClosed {
+		if err := board.Watch(t.Context(), "x", nil); err != fault.ErrClosed {
 			t.Errorf("a closed board: %v", err)
 		}
 	})

@@ -1,6 +1,7 @@
 package board
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,22 +10,36 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/view"
 )
 
-// Errors of Steer. With each of them, nobody was told anything.
-var (
-	ErrNotHeld = errors.New("nobody holds it")
-	ErrSilent  = errors.New("the peer that may hold it does not answer")
-	ErrOther   = errors.New("it is held with another token")
-	ErrShared  = errors.New("several share it")
-)
+// Source shows the locks of a cluster and reaches their holders: a Board, or a client of
+// the peer that has it. The methods are those of Board, and take checked arguments.
+type Source interface {
+	Look(ctx context.Context, lock string) (view.View, error)
+	Watch(ctx context.Context, lock string, tell func(view.View) error) error
+	Steer(ctx context.Context, lock string, d node.Demand) (view.Holder, error)
+}
+
+// CheckDemand checks the arguments of Steer, and returns the normalized name of the lock.
+func CheckDemand(typed string, d node.Demand) (lock string, err error) {
+	switch lock, err = algo.LockName(typed); {
+	case err != nil:
+		return "", err
+	case d.By == "":
+		return "", errors.New("say who wants it (by)")
+	case d.End && d.Reason == "":
+		return "", errors.New("say why the hold is to end (reason)")
+	}
+	return lock, cmp.Or(algo.CheckText("by", d.By), algo.CheckText("reason", d.Reason), algo.CheckText("identity", d.Identity))
+}
 
 // Steer tells the holder of a lock what somebody wants, wherever it is, and returns who
 // that is. With a token of 0 it is whoever holds the lock now: if several share it, all are
-// asked to give way, and the first is returned, but none is ended. After an error that is none
-// of the above the holder may have been told.
+// asked to give way, and the first is returned, but none is ended. After ErrNotHeld,
+// ErrSilent, ErrOtherToken and ErrShared, nobody was told. After other errors that is not known.
 func (b *Board) Steer(ctx context.Context, lock string, want node.Demand) (view.Holder, error) {
 	for tries := 1; ; tries++ {
 		v, err := b.Look(ctx, lock)
@@ -42,7 +57,7 @@ func (b *Board) Steer(ctx context.Context, lock string, want node.Demand) (view.
 		}
 		if l := v.Lock(lock); want.Token == 0 && len(l.Sharers) > 1 {
 			if want.End {
-				return h, fmt.Errorf("%w, %d of them: give the token of the one that is meant", ErrShared, len(l.Sharers))
+				return h, fmt.Errorf("%w, %d of them: give the token of the one that is meant", fault.ErrShared, len(l.Sharers))
 			}
 			b.tellOthers(ctx, lock, l.Sharers[1:], want)
 		}
@@ -53,7 +68,7 @@ func (b *Board) Steer(ctx context.Context, lock string, want node.Demand) (view.
 		case told != nil:
 			return holderOf(algo.PeerName(h.Peer), told, time.Now()), nil
 		case want.Token != 0 || tries == steerTries:
-			return h, fmt.Errorf("%w any more: %s has just left it", ErrNotHeld, h.Peer)
+			return h, fmt.Errorf("%w any more: %s has just left it", fault.ErrNotHeld, h.Peer)
 		}
 	}
 }
@@ -133,17 +148,17 @@ func holder(v *view.View, lock string, token algo.Token) (view.Holder, error) {
 	}
 	switch {
 	case h == nil && l.Lent != nil:
-		return view.Holder{}, fmt.Errorf("%w: %s; others get the lock in %s at the latest, unless it still reaches them", ErrSilent, l.Lent.Peer, left(v, l.Lent.Until))
+		return view.Holder{}, fmt.Errorf("%w: %s; others get the lock in %s at the latest, unless it still reaches them", fault.ErrSilent, l.Lent.Peer, left(v, l.Lent.Until))
 	case h == nil && len(v.Silent) > 0:
-		return view.Holder{}, fmt.Errorf("%w, as far as is known: no answer from %s", ErrNotHeld, v.Silent[0].Peer)
+		return view.Holder{}, fmt.Errorf("%w, as far as is known: no answer from %s", fault.ErrNotHeld, v.Silent[0].Peer)
 	case h == nil:
-		return view.Holder{}, ErrNotHeld
+		return view.Holder{}, fault.ErrNotHeld
 	case token != 0 && uint64(token) != h.Token:
-		return *h, fmt.Errorf("%w, %d", ErrOther, h.Token)
+		return *h, fmt.Errorf("%w, %d", fault.ErrOtherToken, h.Token)
 	case h.Silent && h.Deadline.IsZero():
-		return *h, fmt.Errorf("%w: %s, and its hold has no lease that could end", ErrSilent, h.Peer)
+		return *h, fmt.Errorf("%w: %s, and its hold has no lease that could end", fault.ErrSilent, h.Peer)
 	case h.Silent:
-		return *h, fmt.Errorf("%w: %s; its lease ends by itself in %s at the latest, unless it still reaches a majority", ErrSilent, h.Peer, left(v, h.Deadline))
+		return *h, fmt.Errorf("%w: %s; its lease ends by itself in %s at the latest, unless it still reaches a majority", fault.ErrSilent, h.Peer, left(v, h.Deadline))
 	}
 	return *h, nil
 }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/view"
 )
@@ -21,7 +22,7 @@ func TestSteer(t *testing.T) {
 		board := New("a", all["a"], carrier{all["a"]})
 		defer board.Close()
 		want := node.Demand{By: "me", Reason: "because", End: true}
-		if _, err := board.Steer(t.Context(), "x", want); err != ErrNotHeld {
+		if _, err := board.Steer(t.Context(), "x", want); err != fault.ErrNotHeld {
 			t.Errorf("nobody holds it: %v", err)
 		}
 		all["b"].say(held("x", 5, time.Second))
@@ -29,7 +30,7 @@ func TestSteer(t *testing.T) {
 			t.Errorf("%+v: %v", h, err)
 		}
 		want.Token = 4
-		if _, err := board.Steer(t.Context(), "x", want); !errors.Is(err, ErrOther) {
+		if _, err := board.Steer(t.Context(), "x", want); !errors.Is(err, fault.ErrOtherToken) {
 			t.Errorf("another token: %v", err)
 		}
 		if len(all["b"].steered) != 1 || all["b"].steered[0].Token != 5 {
@@ -40,7 +41,7 @@ func TestSteer(t *testing.T) {
 			t.Errorf("its own: %v", err)
 		}
 		all["b"].lost, want.Token = true, 0
-		if _, err := board.Steer(t.Context(), "x", want); !errors.Is(err, ErrNotHeld) {
+		if _, err := board.Steer(t.Context(), "x", want); !errors.Is(err, fault.ErrNotHeld) {
 			t.Errorf("who has just left: %v", err)
 		}
 		go board.Watch(t.Context(), "x", func(view.View) error { return nil })
@@ -48,7 +49,7 @@ func TestSteer(t *testing.T) {
 		all["b"].deaf = true // its process has been stopped, and nobody has noticed yet
 		began := time.Now()
 		_, err := board.Steer(t.Context(), "x", want)
-		if err == nil || !strings.Contains(err.Error(), "b, which holds it: no answer within 2s") || errors.Is(err, ErrSilent) || time.Since(began) != steerTime {
+		if err == nil || !strings.Contains(err.Error(), "b, which holds it: no answer within 2s") || errors.Is(err, fault.ErrSilent) || time.Since(began) != steerTime {
 			t.Errorf("who does not answer, after %s: %v", time.Since(began), err)
 		}
 	})
@@ -100,7 +101,7 @@ func TestSteerUnlisted(t *testing.T) {
 		if h, err := board.Steer(t.Context(), "x", node.Demand{Token: 5, By: "me"}); err != nil || h.Peer != "b" {
 			t.Errorf("got %+v, %v; want the holder at b", h, err)
 		}
-		if _, err := board.Steer(t.Context(), "x", node.Demand{Token: 6, By: "me"}); err == nil || errors.Is(err, ErrOther) {
+		if _, err := board.Steer(t.Context(), "x", node.Demand{Token: 6, By: "me"}); err == nil || errors.Is(err, fault.ErrOtherToken) {
 			t.Errorf("c may still be told, but the error is %v", err)
 		}
 	})

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/view"
 )
 
@@ -212,7 +212,7 @@ func (w *watch) wait(ctx context.Context, changed <-chan struct{}, at <-chan tim
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case <-w.ctx.Done():
-		return node.ErrClosed
+		return fault.ErrClosed
 	}
 	return nil
 }

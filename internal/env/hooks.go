@@ -3,6 +3,7 @@ package env
 import (
 	"context"
 
+	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/locker"
 )
 
@@ -23,6 +24,11 @@ var (
 	// Locks returns a value whose methods Mutex, RWMutex and Semaphore are those of a
 	// *conch.Peer, for the locks of another source.
 	Locks func(from locker.Source) any
+	// Board returns the source of a *conch.Peer's views.
+	Board func(peer any) board.Source
+	// Holders returns a value whose methods for finding and steering holders are those of a
+	// *conch.Peer, for another source.
+	Holders func(from board.Source) any
 	// NewClient is client.New in a given environment. It takes a client.Config and
 	// returns a *client.Client.
 	NewClient func(cfg any, on Client) (any, error)

@@ -11,6 +11,7 @@ import (
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/mux"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -152,7 +153,11 @@ func asError(err error) error {
 	code := connect.CodeUnavailable
 	switch {
 	case errors.As(err, &failed):
-		return connect.NewError(connect.Code(failed.Code), failed.Message).WithRemote()
+		answer := connect.NewError(connect.Code(failed.Code), failed.Message).WithRemote()
+		if failed.Detail != "" {
+			answer = answer.WithDetail(&connect.ErrorDetail{Type: fault.DetailType, Value: []byte(failed.Detail)})
+		}
+		return answer
 	case errors.Is(err, context.Canceled):
 		code = connect.CodeCanceled
 	case errors.Is(err, context.DeadlineExceeded):

@@ -1,17 +1,6 @@
 package memo
 
-import (
-	"context"
-	"errors"
-)
-
-var (
-	// ErrFull means that the voters have no room for another memo.
-	ErrFull = errors.New("the voters have no room for it: what locks remember takes 64 MiB already; " +
-		"remove notes that nobody needs, by setting them to nothing")
-	// ErrUnsupported means that a peer cannot keep memos.
-	ErrUnsupported = errors.New("locks remember nothing")
-)
+import "context"
 
 // Access is how the holder of a lock reads and replaces what it remembers.
 type Access struct {

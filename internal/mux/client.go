@@ -195,8 +195,8 @@ func (c *Client) read() error {
 		return nil
 	case answer:
 		r.body = append([]byte{}, f.body...)
-	case failure:
-		why, err := parseFailure(f.body)
+	case failure, detailed:
+		why, err := parseFailure(f.kind, f.body)
 		switch {
 		case err != nil:
 			return err

@@ -18,6 +18,7 @@
 //	4 cancel   client  none: the client does not wait for an answer any more
 //	5 ping     server  none: does the client run?
 //	6 pong     client  none: it does
+//	7 detailed server  length of a detail (4 bytes, big endian), the detail, the body of a failure
 //
 // Calls are taken up in the order in which they came, and answered in any. What is
 // not as described ends the connection.
@@ -36,6 +37,9 @@ const (
 	// Protocol is the name to which HTTP/1.1 upgrades a connection, by a POST to Path.
 	Protocol = "conch/1"
 	Path     = "/conch/1"
+	// DetailHeader in that request says that the client understands frames of kind 7. Older
+	// clients do not send it, and older servers ignore it.
+	DetailHeader = "Conch-Failure-Details"
 )
 
 type kind byte
@@ -47,6 +51,7 @@ const (
 	cancel
 	ping
 	pong
+	detailed
 )
 
 const (
@@ -82,19 +87,38 @@ func appendFrame(b []byte, k kind, id uint64, parts ...[]byte) []byte {
 type Failure struct {
 	Code    uint32 // what it means is the callers' affair
 	Message string
+	Detail  string // These are opaque bytes, only for a client that has sent DetailHeader.
 }
 
 func (f *Failure) Error() string { return f.Message }
 
-func (f *Failure) body() []byte {
-	return append(binary.BigEndian.AppendUint32(nil, f.Code), f.Message...)
+func (f *Failure) kind() kind {
+	if f.Detail != "" {
+		return detailed
+	}
+	return failure
 }
 
-func parseFailure(body []byte) (*Failure, error) {
+func (f *Failure) body() (b []byte) {
+	if f.kind() == detailed {
+		b = append(binary.BigEndian.AppendUint32(b, uint32(len(f.Detail))), f.Detail...)
+	}
+	return append(binary.BigEndian.AppendUint32(b, f.Code), f.Message...)
+}
+
+func parseFailure(k kind, body []byte) (*Failure, error) {
+	var detail []byte
+	if k == detailed {
+		if len(body) < lengthSize || int64(binary.BigEndian.Uint32(body)) > int64(len(body)-lengthSize) {
+			return nil, fmt.Errorf("a failure of %d bytes has no room for its detail", len(body))
+		}
+		end := lengthSize + binary.BigEndian.Uint32(body)
+		detail, body = body[lengthSize:end], body[end:]
+	}
 	if len(body) < codeSize {
 		return nil, fmt.Errorf("a failure of %d bytes has no code", len(body))
 	}
-	return &Failure{binary.BigEndian.Uint32(body), string(body[codeSize:])}, nil
+	return &Failure{Code: binary.BigEndian.Uint32(body), Message: string(body[codeSize:]), Detail: string(detail)}, nil
 }
 
 // parseCall takes the body of a call apart.

@@ -34,14 +34,14 @@ func (w *world) handle(c *Call, method string, request []byte) {
 	case "echo":
 		c.Answer(request)
 	case "fail":
-		c.Fail(&Failure{5, string(request)})
+		c.Fail(&Failure{Code: 5, Message: string(request), Detail: "more"})
 	case "hold":
 		c.Gone(func() { w.gone <- c.id })
 		w.held <- c
 	case "much":
 		c.Answer(make([]byte, 3000))
 	case "":
-		c.Fail(&Failure{12, "there is no such call"})
+		c.Fail(&Failure{Code: 12, Message: "there is no such call"})
 	}
 }
 
@@ -84,7 +84,7 @@ func TestCalls(t *testing.T) {
 		t.Errorf("an empty answer: %q, %v", a, err)
 	}
 	var failed *Failure
-	if _, err := c.Call(t.Context(), "fail", []byte("so it is")); !errors.As(err, &failed) || *failed != (Failure{5, "so it is"}) {
+	if _, err := c.Call(t.Context(), "fail", []byte("so it is")); !errors.As(err, &failed) || *failed != (Failure{Code: 5, Message: "so it is", Detail: "more"}) {
 		t.Errorf("%v", err)
 	}
 	if _, err := c.Call(t.Context(), strings.Repeat("x", 256), nil); err == nil || !strings.Contains(err.Error(), "at most 255") {
@@ -210,7 +210,7 @@ func TestMalformed(t *testing.T) {
 			t.Errorf("%s: %v", tt.name, list)
 			continue
 		}
-		if f, err := parseFailure(list[0].body); err != nil || f.Code != limits.Broken || !strings.Contains(f.Message, tt.want) {
+		if f, err := parseFailure(failure, list[0].body); err != nil || f.Code != limits.Broken || !strings.Contains(f.Message, tt.want) {
 			t.Errorf("%s: %v, %v; want %q", tt.name, f, err, tt.want)
 		}
 	}
@@ -225,7 +225,8 @@ func TestMalformedAnswer(t *testing.T) {
 		{binary.BigEndian.AppendUint32(nil, maxAnswer+headSize+1), "a frame has"},
 		{appendFrame(nil, call, 1), "the kind 1"},
 		{appendFrame(nil, failure, 1, []byte{0, 0, 0}), "no code"},
-		{appendFrame(nil, failure, 0, (&Failure{3, "go away"}).body()), "go away"},
+		{appendFrame(nil, failure, 0, (&Failure{Code: 3, Message: "go away"}).body()), "go away"},
+		{appendFrame(nil, detailed, 1, []byte{255, 255, 255, 255, 0}), "no room for its detail"},
 		{nil, "has closed it"},
 		{[]byte{0, 0}, "unexpected EOF"},
 	} {
@@ -423,7 +424,7 @@ func FuzzServer(f *testing.F) {
 			t.Error("the connection is not forgotten")
 		}
 		for _, f := range readAll(&got) {
-			if f.kind != answer && f.kind != failure && f.kind != ping {
+			if f.kind != answer && f.kind != failure && f.kind != detailed && f.kind != ping {
 				t.Errorf("the server sends the kind %d", f.kind)
 			}
 		}

@@ -153,7 +153,7 @@ func (c *served) read() error {
 }
 
 func (c *served) wrong(format string, args ...any) error {
-	return &Failure{c.server.limits.Broken, fmt.Sprintf(format, args...)}
+	return &Failure{Code: c.server.limits.Broken, Message: fmt.Sprintf(format, args...)}
 }
 
 // await waits until a frame begins, and gives the rest of it a time to arrive in.
@@ -264,6 +264,6 @@ func (c *Call) Answer(body []byte) {
 // Fail does so with an error.
 func (c *Call) Fail(f *Failure) {
 	if c.conn.remove(c.id) != nil {
-		c.conn.out.write(failure, c.id, f.body())
+		c.conn.out.write(f.kind(), c.id, f.body())
 	}
 }

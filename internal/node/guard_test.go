@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/transport/memory"
@@ -53,7 +54,7 @@ func TestHangingDisk(t *testing.T) {
 				case <-time.After(time.Minute):
 					t.Error("the context does not end")
 				}
-				if !errors.Is(context.Cause(ctx), node.ErrLost) {
+				if !errors.Is(context.Cause(ctx), fault.ErrLost) {
 					t.Errorf("the cause is %v", context.Cause(ctx))
 				}
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -28,8 +29,8 @@ import (
 // first, and both timers' owners look once a second in any case.
 
 var (
-	errEnding = fmt.Errorf("%w: its lease ends, and was not renewed in time", ErrLost)
-	errEnded  = fmt.Errorf("%w: its lease has ended", ErrLost)
+	errEnding = fmt.Errorf("%w: its lease ends, and was not renewed in time", fault.ErrLost)
+	errEnded  = fmt.Errorf("%w: its lease has ended", fault.ErrLost)
 )
 
 // readClock reads this peer's clock, after the wall clock: the process may be

@@ -13,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/trace"
@@ -29,11 +30,11 @@ func bubble(t *testing.T, name string, test func(t *testing.T)) {
 // wantLost checks that a hold is lost.
 func wantLost(t *testing.T, h *node.Hold) {
 	t.Helper()
-	if cause := context.Cause(h.Context()); !errors.Is(cause, node.ErrLost) {
+	if cause := context.Cause(h.Context()); !errors.Is(cause, fault.ErrLost) {
 		t.Errorf("the context's cause is %v", cause)
 	}
 	for range 2 {
-		if err := h.Release(); !errors.Is(err, node.ErrLost) {
+		if err := h.Release(); !errors.Is(err, fault.ErrLost) {
 			t.Errorf("release: %v", err)
 		}
 	}
@@ -205,7 +206,7 @@ func TestAfterAPause(t *testing.T) {
 			}
 			look(l, h)
 			synctest.Wait() // what the guard saw first, the node records
-			if cause := context.Cause(ctx); !errors.Is(cause, node.ErrLost) {
+			if cause := context.Cause(ctx); !errors.Is(cause, fault.ErrLost) {
 				t.Errorf("the context's cause is %v", cause)
 			}
 			if got := l.events.find(func(line string) bool { return strings.Contains(line, "lost x token=1") }); len(got) != 1 {
@@ -266,7 +267,7 @@ func TestFloor(t *testing.T) {
 		}
 		full := errors.New("disk full")
 		l.disk.breakDown(full)
-		if _, err := l.node.Acquire(t.Context(), "y", locker.Request{}); !errors.Is(err, full) || !errors.Is(err, node.ErrClosed) {
+		if _, err := l.node.Acquire(t.Context(), "y", locker.Request{}); !errors.Is(err, full) || !errors.Is(err, fault.ErrClosed) {
 			t.Errorf("acquire: %v", err)
 		}
 		l.wantKinds("y", trace.Request)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/trace"
@@ -73,19 +74,19 @@ func (n *Node) Begin(name string, r locker.Request) (*Hold, func(context.Context
 	switch {
 	case err != nil || w.granted == nil && w.refused != nil:
 		return nil, nil, cmp.Or(err, w.refused)
-	case w.granted == nil && !errors.Is(w.hold.Cause(), ErrLost):
+	case w.granted == nil && !errors.Is(w.hold.Cause(), fault.ErrLost):
 		return &w.hold, nil, nil
 	}
 	return nil, func(ctx context.Context) (*Hold, error) {
 		if r.Try {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeoutCause(ctx, locker.TryFor, ErrNotAcquired)
+			ctx, cancel = context.WithTimeoutCause(ctx, locker.TryFor, fault.ErrNotAcquired)
 			defer cancel()
 		}
 		if err := n.await(ctx, w); err != nil {
 			return nil, err
 		}
-		if errors.Is(w.hold.Cause(), ErrLost) {
+		if errors.Is(w.hold.Cause(), fault.ErrLost) {
 			w.hold.Release() // a disk that hung has cost it its lease: nobody has seen it
 			return n.Acquire(ctx, name, r)
 		}
@@ -228,7 +229,7 @@ func (n *Node) abandon(w *waiter, why error) error {
 	if w.refused != nil {
 		return why
 	}
-	why = fmt.Errorf("%w%s", why, n.waitsFor(l))
+	why = n.waitsFor(l).Wrap(why)
 	l.waiters = slices.Delete(l.waiters, i, i+1)
 	n.notify(l.name)
 	if i == 0 && l.open && (len(l.waiters) == 0 || l.waiters[0].hold.about.Share != w.hold.about.Share) {
@@ -276,7 +277,7 @@ func (n *Node) giveUp() {
 		}
 		for _, h := range l.holds() {
 			if h.inside() {
-				n.leave(h, ErrClosed, trace.Event{Kind: trace.Exit, Reason: "its peer is closing"})
+				n.leave(h, fault.ErrClosed, trace.Event{Kind: trace.Exit, Reason: "its peer is closing"})
 			}
 		}
 		n.forget(l)
@@ -296,12 +297,12 @@ func (n *Node) fail(err error) {
 	if n.failure != nil {
 		return
 	}
-	n.failure = fmt.Errorf("%w: %w", ErrClosed, err)
+	n.failure = fmt.Errorf("%w: %w", fault.ErrClosed, err)
 	n.end()
 	n.cfg.Logger.Error("this peer can take no more steps", "error", err)
 	for _, l := range n.locks {
 		for _, h := range l.holds() {
-			h.Drop(fmt.Errorf("%w: %w", ErrLost, err))
+			h.Drop(fmt.Errorf("%w: %w", fault.ErrLost, err))
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/node"
 )
 
 // openCluster is a, b and c, who vote, and d and e, who come and go. All have been
@@ -62,7 +62,7 @@ func TestTakenForGone(t *testing.T) {
 			case !back && hold.Context().Err() == nil:
 				t.Error("e is inside, and d believes to be")
 			}
-			if err := hold.Release(); back != (err == nil) || !back && !errors.Is(err, node.ErrLost) {
+			if err := hold.Release(); back != (err == nil) || !back && !errors.Is(err, fault.ErrLost) {
 				t.Errorf("d leaves: %v", err)
 			}
 		})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -43,7 +44,7 @@ type reply struct {
 func (h *Hold) Recall(ctx context.Context) (*memo.Memo, error) {
 	r, err := h.ask(ctx, algo.Input{Kind: algo.Read, Lock: h.name, Token: h.token})
 	if err == nil && r.unsure {
-		err = errUnsure
+		err = fault.ErrNoteUncertain
 	}
 	if err != nil {
 		return nil, err
@@ -69,7 +70,7 @@ func (h *Hold) keep(ctx context.Context, m *memo.Memo) error {
 	}
 	r, err := h.ask(ctx, algo.Input{Kind: algo.Write, Lock: h.name, Memo: &algo.Memo{Text: string(encoded)}})
 	if err == nil && r.full {
-		err = memo.ErrFull
+		err = fault.ErrNotesFull
 	}
 	return err
 }
@@ -105,7 +106,7 @@ func (h *Hold) ask(ctx context.Context, in algo.Input) (*reply, error) {
 	case <-h.Context().Done():
 		return nil, context.Cause(h.Context())
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w%s", context.Cause(ctx), h.memoWaitsFor())
+		return nil, h.memoWaitsFor().Wrap(context.Cause(ctx))
 	}
 }
 
@@ -141,7 +142,7 @@ func (h *Hold) put(in algo.Input) (*reply, error) {
 func (n *Node) mayAsk(h *Hold) error {
 	n.endExpired()
 	if _, ok := n.process.(algo.Rememberer); !ok {
-		return fmt.Errorf("%w with the algorithm %s: start all peers with relay", memo.ErrUnsupported, n.cfg.Algorithm)
+		return fmt.Errorf("%w with the algorithm %s: start all peers with relay", fault.ErrNotesUnsupported, n.cfg.Algorithm)
 	}
 	if cause := h.Cause(); cause != nil {
 		return cause
@@ -178,7 +179,7 @@ func (n *Node) answer(o *algo.Output) {
 }
 
 func tooOld(voter algo.PeerName) error {
-	return fmt.Errorf("%w while voter %s runs an earlier version of Conch: update it first", memo.ErrUnsupported, voter)
+	return fmt.Errorf("%w while voter %s runs an earlier version of Conch: update it first", fault.ErrNotesUnsupported, voter)
 }
 
 // forgetful returns a voter whose version keeps no memos and shares no locks, if there is one,
@@ -195,15 +196,12 @@ func (n *Node) forgetful() (one algo.PeerName, most bool) {
 }
 
 // memoWaitsFor says for whom a Read or Write waits.
-func (h *Hold) memoWaitsFor() string {
+func (h *Hold) memoWaitsFor() fault.Wait {
 	n := h.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	waits := n.process.(algo.Rememberer).MemoWaitsFor(h.name)
-	if len(waits) == 0 {
-		return ""
-	}
-	return " (waits until a majority of the voters confirms what the lock remembers: " + n.describe(waits) + ")"
+	return n.describe("waits until a majority of the voters confirms what the lock remembers: ", waits)
 }
 
 // store has a memo stored, unless it is about to be. That takes a disk, so another goroutine

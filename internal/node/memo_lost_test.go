@@ -10,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/node"
 )
@@ -93,10 +94,10 @@ func TestMemoOlderVoters(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		err := h.Remember(ctx, func(m *memo.Memo) error { return m.SetNote([]byte("one"), h.Token()) })
-		if !errors.Is(err, memo.ErrUnsupported) {
+		if !errors.Is(err, fault.ErrNotesUnsupported) {
 			t.Errorf("a note: %v", err)
 		}
-		if _, err := h.Recall(ctx); !errors.Is(err, memo.ErrUnsupported) {
+		if _, err := h.Recall(ctx); !errors.Is(err, fault.ErrNotesUnsupported) {
 			t.Errorf("the present note: %v", err)
 		}
 	})

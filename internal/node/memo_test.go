@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/node"
 )
@@ -95,13 +96,13 @@ func TestMemoWithoutMajority(t *testing.T) {
 		if _, err := h.Recall(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a note that is not confirmed is shown: %v", err)
 		}
-		if err := setNote(h, "two"); !errors.Is(err, node.ErrLost) {
+		if err := setNote(h, "two"); !errors.Is(err, fault.ErrLost) {
 			t.Errorf("a note whose holder has lost its lease: %v", err)
 		}
-		if err := setNote(h, "three"); !errors.Is(err, node.ErrLost) {
+		if err := setNote(h, "three"); !errors.Is(err, fault.ErrLost) {
 			t.Errorf("a note after that: %v", err)
 		}
-		if _, err := h.Recall(t.Context()); !errors.Is(err, node.ErrLost) {
+		if _, err := h.Recall(t.Context()); !errors.Is(err, fault.ErrLost) {
 			t.Errorf("the note after that: %v", err)
 		}
 		h.Release()
@@ -193,7 +194,7 @@ func TestMemoOlderVoter(t *testing.T) {
 		c.restart()
 		wait(time.Minute)
 		h := c.acquire("a", "x")
-		if err := setNote(h, "one"); !errors.Is(err, memo.ErrUnsupported) || !strings.Contains(err.Error(), "voter c") {
+		if err := setNote(h, "one"); !errors.Is(err, fault.ErrNotesUnsupported) || !strings.Contains(err.Error(), "voter c") {
 			t.Errorf("a note in spite of an older voter: %v", err)
 		}
 		c.wantNote(h, "")
@@ -206,10 +207,10 @@ func TestMemoOfOtherAlgorithms(t *testing.T) {
 		c := newCluster(t, "ricart-agrawala", 2)
 		defer c.close()
 		h := c.acquire("a", "x")
-		if _, err := h.Recall(t.Context()); !errors.Is(err, memo.ErrUnsupported) || !strings.Contains(err.Error(), "relay") {
+		if _, err := h.Recall(t.Context()); !errors.Is(err, fault.ErrNotesUnsupported) || !strings.Contains(err.Error(), "relay") {
 			t.Errorf("got %v", err)
 		}
-		if err := setNote(h, "one"); !errors.Is(err, memo.ErrUnsupported) {
+		if err := setNote(h, "one"); !errors.Is(err, fault.ErrNotesUnsupported) {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -15,28 +15,19 @@
 package node
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/trace"
 )
 
-var (
-	// ErrClosed is returned by operations on a node that is closed, or is
-	// closed while they wait. They certainly did not happen.
-	ErrClosed = errors.New("the peer is closed")
-	// ErrLost is the cause with which a hold ends that nobody released.
-	ErrLost = errors.New("the hold is lost")
-	// ErrNotAcquired is returned by a try that did not get the lock.
-	ErrNotAcquired = errors.New("lock not acquired")
-	// ErrBusy is returned by a try that another caller at this peer keeps out of the queue.
-	ErrBusy = fmt.Errorf("it is in use at this peer: %w", ErrNotAcquired)
-)
+// ErrBusy is returned by a try that another caller at this peer keeps out of the queue.
+var ErrBusy = fmt.Errorf("it is in use at this peer: %w", fault.ErrNotAcquired)
 
 // Config says what a node consists of.
 type Config struct {
@@ -253,7 +244,7 @@ func (n *Node) err() error {
 	case n.failure != nil:
 		return n.failure
 	case n.ended:
-		return ErrClosed
+		return fault.ErrClosed
 	}
 	return nil
 }

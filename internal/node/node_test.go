@@ -13,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
@@ -191,7 +192,7 @@ func TestCloseAndRestart(t *testing.T) {
 		h := c.acquire("b", "x")
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			if _, err := c.nodes["b"].Acquire(t.Context(), "x", locker.Request{}); !errors.Is(err, node.ErrClosed) {
+			if _, err := c.nodes["b"].Acquire(t.Context(), "x", locker.Request{}); !errors.Is(err, fault.ErrClosed) {
 				t.Errorf("a caller that waits at a closed peer gets %v", err)
 			}
 		})
@@ -200,13 +201,13 @@ func TestCloseAndRestart(t *testing.T) {
 			t.Error(err)
 		}
 		wg.Wait()
-		if err := context.Cause(h.Context()); !errors.Is(err, node.ErrClosed) {
+		if err := context.Cause(h.Context()); !errors.Is(err, fault.ErrClosed) {
 			t.Errorf("the hold's context ends with %v", err)
 		}
-		if err := h.Release(); !errors.Is(err, node.ErrClosed) {
+		if err := h.Release(); !errors.Is(err, fault.ErrClosed) {
 			t.Errorf("release after close: %v", err)
 		}
-		if _, err := c.nodes["b"].Acquire(t.Context(), "x", locker.Request{}); !errors.Is(err, node.ErrClosed) {
+		if _, err := c.nodes["b"].Acquire(t.Context(), "x", locker.Request{}); !errors.Is(err, fault.ErrClosed) {
 			t.Errorf("acquire after close: %v", err)
 		}
 		c.comeBack("b")
@@ -307,13 +308,13 @@ func TestCeilingCannotBeKept(t *testing.T) {
 				err = other.Release()
 			}
 		}
-		if !errors.Is(err, full) || !errors.Is(err, node.ErrClosed) {
+		if !errors.Is(err, full) || !errors.Is(err, fault.ErrClosed) {
 			t.Errorf("acquire: %v", err)
 		}
-		if cause := context.Cause(h.Context()); !errors.Is(cause, node.ErrLost) || !errors.Is(cause, full) {
+		if cause := context.Cause(h.Context()); !errors.Is(cause, fault.ErrLost) || !errors.Is(cause, full) {
 			t.Errorf("the hold ended with %v", cause)
 		}
-		if err := h.Release(); !errors.Is(err, node.ErrLost) {
+		if err := h.Release(); !errors.Is(err, fault.ErrLost) {
 			t.Errorf("release: %v", err)
 		}
 		if err := c.nodes["a"].Err(); !errors.Is(err, full) {
@@ -358,7 +359,7 @@ func TestCloseDuringGrant(t *testing.T) {
 			if err == nil {
 				err = h.Release()
 			}
-			if !errors.Is(err, node.ErrClosed) {
+			if !errors.Is(err, fault.ErrClosed) {
 				t.Errorf("got %v", err)
 			}
 		})

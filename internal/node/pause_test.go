@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/trace"
@@ -118,7 +119,7 @@ func TestClockThatStoodStill(t *testing.T) {
 		if d := time.Since(woke); d > 2*time.Second { // the longest pause between two attempts to reach a peer
 			t.Errorf("both believe that they are inside for %v, and a's lease lasts for %v", d, left)
 		}
-		if err := first.Release(); !errors.Is(err, node.ErrLost) {
+		if err := first.Release(); !errors.Is(err, fault.ErrLost) {
 			t.Errorf("a leaves: %v", err)
 		}
 		if err := second.Release(); err != nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -17,11 +18,8 @@ type DiffersError struct {
 	Wants, There algo.Share
 }
 
-// ErrLimit is what a DiffersError is, for errors.Is.
-var ErrLimit = errors.New("the lock is held with another limit")
-
-// Is says so.
-func (e *DiffersError) Is(target error) bool { return target == ErrLimit }
+// Is makes a DiffersError match fault.ErrLimit.
+func (e *DiffersError) Is(target error) bool { return target == fault.ErrLimit }
 
 func (e *DiffersError) Error() string {
 	return fmt.Sprintf("others share it with %s at the moment, and this caller with %s: all have to give the same limit", limit(e.There), limit(e.Wants))
@@ -34,26 +32,20 @@ func limit(s algo.Share) string {
 	return fmt.Sprintf("a limit of %d", s.Of)
 }
 
-var (
-	errShares = errors.New("only a hold of the whole lock can set its note")
-	errUnsure = errors.New("it was not certain when this hold entered: read it with a hold of the whole lock")
-)
+var errShares = errors.New("only a hold of the whole lock can set its note")
 
 // mayShare returns why nobody can share a lock now, if so.
 func (n *Node) mayShare() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if _, ok := n.process.(algo.Rememberer); !ok {
-		return fmt.Errorf("%w with the algorithm %s: start all peers with relay", ErrNotShared, n.cfg.Algorithm)
+		return fmt.Errorf("%w with the algorithm %s: start all peers with relay", fault.ErrNotShared, n.cfg.Algorithm)
 	}
 	if old, _ := n.forgetful(); old != "" {
-		return fmt.Errorf("%w while voter %s runs an earlier version of Conch: update it first", ErrNotShared, old)
+		return fmt.Errorf("%w while voter %s runs an earlier version of Conch: update it first", fault.ErrNotShared, old)
 	}
 	return nil
 }
-
-// ErrNotShared says that locks cannot be shared in this cluster.
-var ErrNotShared = errors.New("locks cannot be shared")
 
 // maxJoined bounds how many callers wait with one request.
 const maxJoined = 1000

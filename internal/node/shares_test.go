@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 )
@@ -329,7 +330,7 @@ func TestSharesOlderVoter(t *testing.T) {
 		c.restart()
 		wait(time.Minute)
 		_, err := c.nodes["a"].Acquire(t.Context(), "x", locker.Request{Share: reader})
-		if !errors.Is(err, node.ErrNotShared) || !strings.Contains(err.Error(), "voter c") {
+		if !errors.Is(err, fault.ErrNotShared) || !strings.Contains(err.Error(), "voter c") {
 			t.Errorf("shared in spite of an older voter: %v", err)
 		}
 	})
@@ -341,7 +342,7 @@ func TestSharesOfOtherAlgorithms(t *testing.T) {
 		c := newCluster(t, "ricart-agrawala", 2)
 		defer c.close()
 		_, err := c.nodes["a"].Acquire(t.Context(), "x", locker.Request{Share: reader})
-		if !errors.Is(err, node.ErrNotShared) || !strings.Contains(err.Error(), "relay") {
+		if !errors.Is(err, fault.ErrNotShared) || !strings.Contains(err.Error(), "relay") {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -102,29 +103,28 @@ func (n *Node) missing(l *lock) []algo.PeerName {
 	return waits
 }
 
-// waitsFor says for whom a lock's open request waits, as the end of a
-// sentence: " (waits for b; c, which is down: connection refused)".
-func (n *Node) waitsFor(l *lock) string {
+// waitsFor says what a lock's open request waits for.
+func (n *Node) waitsFor(l *lock) fault.Wait {
 	if l.hold != nil {
-		return " (another caller at this peer is inside)"
+		return fault.Wait{Text: "another caller at this peer is inside"}
 	}
-	waits := n.missing(l)
-	if len(waits) == 0 {
-		return ""
-	}
-	return " (waits for " + n.describe(waits) + ")"
+	return n.describe("waits for ", n.missing(l))
 }
 
-// describe lists peers, and why those are down that are.
-func (n *Node) describe(waits []algo.PeerName) string {
-	words := make([]string, len(waits))
+// describe lists peers after an introduction, as in "waits for b; c, which is down:
+// connection refused". Without peers it returns the zero Wait.
+func (n *Node) describe(intro string, waits []algo.PeerName) fault.Wait {
+	if len(waits) == 0 {
+		return fault.Wait{}
+	}
+	names, words := make([]string, len(waits)), make([]string, len(waits))
 	for i, name := range waits {
-		words[i] = string(name)
+		names[i], words[i] = string(name), string(name)
 		if p := n.peers[name]; p != nil && !p.up {
-			words[i] = fmt.Sprintf("%s, which is down: %s", name, p.reason)
+			words[i] += ", which is down: " + p.reason
 		}
 	}
-	return strings.Join(words, "; ")
+	return fault.Wait{Peers: names, Text: intro + strings.Join(words, "; ")}
 }
 
 // firstNote is how long a request waits before that is noted; each further
@@ -171,7 +171,7 @@ func (n *Node) noteWaits(now time.Time) {
 		l.told = now
 		n.record(trace.Event{
 			Kind: trace.Note, Lock: name,
-			Reason: fmt.Sprintf("has waited for %s%s", waited.Round(100*time.Millisecond), n.waitsFor(l)),
+			Reason: fmt.Sprintf("has waited for %s%s", waited.Round(100*time.Millisecond), n.waitsFor(l).Suffix()),
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -64,7 +65,7 @@ func (n *Node) Steer(name string, w Demand) *HoldState {
 	n.record(trace.Event{Kind: trace.Note, Lock: name, Token: w.Token, Reason: fmt.Sprintf("%s %s: %s", does, w.By, w.Reason)})
 	var cause error
 	if w.End {
-		cause = fmt.Errorf("%w: %w", ErrLost, &forced{w.By, w.Reason})
+		cause = fmt.Errorf("%w: %w", fault.ErrLost, &forced{w.By, w.Reason})
 	}
 	h.Ask(w.By, w.Reason, cause)
 	n.notify(name)

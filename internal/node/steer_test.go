@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 )
@@ -28,7 +29,7 @@ func TestForcedHold(t *testing.T) {
 			t.Fatal("nobody holds it")
 		}
 		cause := context.Cause(h.Context())
-		if !errors.Is(cause, node.ErrLost) || !strings.Contains(cause.Error(), "root@here has ended it: it hangs") {
+		if !errors.Is(cause, fault.ErrLost) || !strings.Contains(cause.Error(), "root@here has ended it: it hangs") {
 			t.Errorf("the context's cause is %v", cause)
 		}
 		select {
@@ -45,7 +46,7 @@ func TestForcedHold(t *testing.T) {
 		l, h, next := start(t)
 		defer l.close()
 		wait(time.Millisecond)
-		if err := h.Release(); !errors.Is(err, node.ErrLost) {
+		if err := h.Release(); !errors.Is(err, fault.ErrLost) {
 			t.Errorf("release: %v", err)
 		}
 		began := time.Now()

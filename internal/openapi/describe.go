@@ -35,6 +35,15 @@ const tail = `    Error:
           enum: [canceled, unknown, invalid_argument, deadline_exceeded, not_found, already_exists, permission_denied, resource_exhausted, failed_precondition, aborted, out_of_range, unimplemented, internal, unavailable, data_loss, unauthenticated]
         message:
           type: string
+        details:
+          type: array
+          description: A detail of the type conch.v1.Failure names the kind of the error.
+          items:
+            type: object
+            properties:
+              type: {type: string}
+              value: {type: string, description: The detail as protobuf in base64.}
+              debug: {type: object, description: The detail as JSON.}
 `
 
 // yaml writes lines with an indentation.

@@ -17,6 +17,7 @@ type conn struct {
 	net.Conn
 	lasting atomic.Int32 // calls under way that may last, over HTTP
 	upgrade uint64       // It numbers the upgraded connections in order, and is 0 for others.
+	details bool         // In its upgrade, the client has asked for the details of failures.
 
 	asked sync.Once
 	who   rules.Identity // see identity

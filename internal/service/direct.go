@@ -12,6 +12,7 @@ import (
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/mux"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -66,6 +67,7 @@ func (d *direct) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx := WithConn(context.Background(), conn)
 	connOf(ctx).upgrade = d.upgrades.Add(1) // The client opens its next one only after the answer.
+	connOf(ctx).details = r.Header.Get(mux.DetailHeader) != ""
 	conn.SetDeadline(time.Now().Add(arriveTime))
 	_, err = io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+mux.Protocol+"\r\n\r\n")
 	if err != nil {
@@ -86,12 +88,12 @@ func (d *direct) call(c *mux.Call, procedure string, request []byte) {
 		return
 	case conchv1connect.LocksAcquireProcedure:
 		if c.Waits > maxLasting {
-			c.Fail(asFailure(refuse(errManyCalls)))
+			fail(c, refuse(errManyCalls))
 			return
 		}
 		var r conchv1.AcquireRequest
 		if err := proto.Unmarshal(request, &r); err != nil {
-			c.Fail(asFailure(unreadable(err)))
+			fail(c, unreadable(err))
 			return
 		}
 		leave := d.locks.acquire(c.Context(), &r, func(a *conchv1.AcquireResponse, err error) { respond(c, a, err) })
@@ -115,7 +117,7 @@ func (d *direct) call(c *mux.Call, procedure string, request []byte) {
 func (d *direct) release(c *mux.Call, request []byte) {
 	var r conchv1.ReleaseRequest
 	if err := proto.Unmarshal(request, &r); err != nil {
-		c.Fail(asFailure(unreadable(err)))
+		fail(c, unreadable(err))
 		return
 	}
 	answer, err := d.locks.Release(c.Context(), &r)
@@ -149,18 +151,23 @@ func respond(c *mux.Call, answer proto.Message, err error) {
 		body, err = proto.Marshal(answer)
 	}
 	if err != nil {
-		c.Fail(asFailure(err))
+		fail(c, err)
 		return
 	}
 	c.Answer(body)
 }
 
-// asFailure says an error as connect would: text that was not meant for the caller is
-// left out.
-func asFailure(err error) *mux.Failure {
+// fail answers a call with an error as connect would: text that was not meant for the caller
+// is left out.
+func fail(c *mux.Call, err error) {
 	f := &mux.Failure{Code: uint32(connect.CodeOf(err))}
 	if known, ok := errors.AsType[*connect.Error](err); ok {
 		f.Message = known.Message()
+		for _, detail := range known.Details() {
+			if detail.Type == fault.DetailType && connOf(c.Context()).details {
+				f.Detail = string(detail.Value)
+			}
+		}
 	}
-	return f
+	c.Fail(f)
 }

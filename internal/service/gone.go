@@ -5,17 +5,21 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/conchlock/conch/internal/fault"
 )
 
-// noSession is the error for a session that is not there. Package client shows people what
-// it says, without its beginning and its end.
+// noSession is the error for a session that is not there.
 type noSession struct {
 	why string // as a part of the sentence; empty if it is not known
 }
 
-func (e *noSession) Error() string {
-	return "no such session: it has ended" + e.why + ", and so have its holds; open a new one"
-}
+func (e *noSession) Error() string { return "no such session: it " + e.fate() + "; open a new one" }
+
+// fate says what became of the session, as a sentence without its subject.
+func (e *noSession) fate() string { return "has ended" + e.why + ", and so have its holds" }
+
+func (e *noSession) Unwrap() error { return fault.ErrNoSession }
 
 func (e *noSession) Is(target error) bool { return target == error(errNoSession) }
 

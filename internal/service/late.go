@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 )
 
 // A call may arrive late or twice: a program repeats it when a connection breaks, and the
@@ -14,8 +16,8 @@ import (
 // end or record, so a copy does no harm. This file has the rules for the other calls.
 
 var (
-	errLateCopy  = errors.New("this looks like a late copy of a request that is over: send it with a new request_id and asked_ns")
-	errOvertaken = errors.New("a later call for this hold has overtaken this one: to repeat it, use a new sequence number")
+	errLateCopy  = fault.Errorf(fault.ErrAskAgain, "this looks like a late copy of a request that is over: send it with a new request_id and asked_ns")
+	errOvertaken = fault.Errorf(fault.ErrSuperseded, "a later call for this hold has overtaken this one: to repeat it, use a new sequence number")
 )
 
 // history remembers the requests of a session that are over, so that a late Acquire does not
@@ -30,6 +32,15 @@ type history struct {
 	floor, nextFloor int64
 	// These are the latest holds that were lost, for a Release that comes again.
 	lost []holdID
+	// These say what the latest failed requests were waiting for. A program that gives up
+	// at the same moment as the peer learns that from Cancel.
+	waits []failedWait
+}
+
+// failedWait is what the request with an id was waiting for.
+type failedWait struct {
+	id string
+	fault.Wait
 }
 
 // holdID is how a program names a hold.
@@ -84,6 +95,22 @@ func (h *history) check(id string, asked int64, punctual bool) error {
 // addLost records that a hold was lost.
 func (h *history) addLost(id holdID) {
 	h.lost = append(h.lost[max(0, len(h.lost)-generation):], id)
+}
+
+// addWait records what a failed request was waiting for.
+func (h *history) addWait(id string, w fault.Wait) {
+	if w.Text != "" {
+		h.waits = append(h.waits[max(0, len(h.waits)-generation):], failedWait{id, w})
+	}
+}
+
+// takeWait returns and forgets what addWait has recorded for a request.
+func (h *history) takeWait(id string) (w fault.Wait) {
+	if i := slices.IndexFunc(h.waits, func(f failedWait) bool { return f.id == id }); i >= 0 {
+		w = h.waits[i].Wait
+		h.waits = slices.Delete(h.waits, i, i+1)
+	}
+	return w
 }
 
 // order keeps the changes to one hold in the order in which its program sent them.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -15,8 +14,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/rules"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -29,33 +28,19 @@ type locks struct {
 	done     <-chan struct{} // closed when the server ends
 }
 
-// errorCodes gives errors their codes. The first that fits counts.
-var errorCodes = []struct {
-	code connect.Code
-	of   []error
-}{
-	{connect.CodeNotFound, []error{errNoSession, errEnded}},
-	{connect.CodeDeadlineExceeded, []error{conch.ErrNotAcquired}},
-	{connect.CodeUnavailable, []error{conch.ErrClosed, conch.ErrSilent, errSkipped, errLateCopy}},
-	{connect.CodeAborted, []error{errWatched, errOvertaken}},
-	{connect.CodeCanceled, []error{errGivenUp, context.Canceled}},
-	{connect.CodeDeadlineExceeded, []error{context.DeadlineExceeded}},
-	{connect.CodeResourceExhausted, []error{errManyWishes, errManyWaits, errManyCalls, errManyOpen, memo.ErrFull}},
-	{connect.CodeFailedPrecondition, []error{conch.ErrLimit, conch.ErrNotHeld, conch.ErrOtherToken, conch.ErrShared}},
-	{connect.CodeUnimplemented, []error{memo.ErrUnsupported, conch.ErrNotShared}},
-}
-
-// refuse turns an error into one with a code.
+// refuse turns an error into an answer with a code and a detail. Released clients read the
+// message, so its form must stay.
 func refuse(err error) error {
 	if _, known := errors.AsType[*connect.Error](err); known || err == nil {
 		return err
 	}
-	for _, c := range errorCodes {
-		if slices.ContainsFunc(c.of, func(target error) bool { return errors.Is(err, target) }) {
-			return connect.NewError(c.code, err.Error()).WithCause(err)
-		}
+	if e, ok := errors.AsType[*conch.LockError](err); ok {
+		return fault.Encode(err, e.Lock, e.Err.Error())
 	}
-	return connect.NewError(connect.CodeUnknown, err.Error()).WithCause(err)
+	if e, ok := errors.AsType[*noSession](err); ok {
+		return fault.Encode(err, "", "the session with the peer "+e.fate())
+	}
+	return fault.Encode(err, "", "")
 }
 
 func invalid(format string, args ...any) error {
@@ -222,8 +207,8 @@ func (l *locks) Cancel(ctx context.Context, r *conchv1.CancelRequest) (*conchv1.
 	if err != nil {
 		return nil, refuse(err)
 	}
-	s.cancelWish(r.GetRequestId(), r.GetLost())
-	return &conchv1.CancelResponse{}, nil
+	wait := s.cancelWish(r.GetRequestId(), r.GetLost())
+	return &conchv1.CancelResponse{WaitsFor: wait.Peers, Waiting: wait.Text}, nil
 }
 
 // Release implements conchv1connect.LocksHandler.

@@ -4,13 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
-	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/mux"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -47,16 +46,14 @@ func (l *locks) withHold(ctx context.Context, r aboutHold, f func(ctx context.Co
 	w := s.wishOf(lock, algo.Token(r.GetToken()))
 	s.all.mu.Unlock()
 	if w == nil {
-		return notHeld(fmt.Sprintf("the session does not hold lock %q with token %d, or not any more", lock, r.GetToken()))
+		return refuse(fault.Errorf(fault.ErrLost, "the session does not hold lock %q with token %d, or not any more", lock, r.GetToken()))
 	}
 	err = f(ctx, w)
 	if err != nil && w.hold.Err() != nil {
-		return notHeld(fmt.Sprintf("lock %q is not held any more: %v", lock, w.hold.Err()))
+		return refuse(fault.Errorf(fault.ErrLost, "lock %q is not held any more: %v", lock, w.hold.Err()))
 	}
 	return refuse(err)
 }
-
-func notHeld(text string) error { return connect.NewError(connect.CodeFailedPrecondition, text) }
 
 // remember changes what the lock remembers, unless the call comes too late. It checks that
 // during the caller's turn, so no other change can come between the check and the write.
@@ -141,7 +138,7 @@ func (l *locks) waiting() map[string]handler {
 // the same connection.
 func (d *direct) wait(c *mux.Call, handle handler, request []byte) {
 	if c.Waits > maxLasting {
-		c.Fail(asFailure(refuse(errManyCalls)))
+		fail(c, refuse(errManyCalls))
 		return
 	}
 	ctx, cancel := context.WithCancel(c.Context())

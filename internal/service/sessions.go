@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/rules"
@@ -88,15 +89,15 @@ type session struct {
 
 var (
 	errNoSession  = &noSession{}
-	errEnded      = errors.New("the session has ended")
+	errEnded      = fault.Errorf(fault.ErrNoSession, "the session has ended")
 	errStopping   = fmt.Errorf("%w: the peer is being stopped", conch.ErrLost)
 	errDenied     = errors.New("the rules are against it")
-	errWatched    = errors.New("another call watches the session now")
-	errGivenUp    = errors.New("the wish was given up")
-	errManyWishes = fmt.Errorf("the session holds or wants %d locks, and that is the limit", maxWishes)
-	errManyWaits  = fmt.Errorf("programs wait %d times for locks at this peer, and that is the limit", maxWaits)
-	errManyCalls  = fmt.Errorf("%d calls of one connection wait for an answer, and that is the limit", maxLasting)
-	errManyOpen   = fmt.Errorf("%d programs have sessions with this peer, and that is the limit", maxSessions)
+	errWatched    = fault.Errorf(fault.ErrSuperseded, "another call watches the session now")
+	errGivenUp    = fault.Errorf(context.Canceled, "the wish was given up")
+	errManyWishes = fault.Errorf(fault.ErrTooMany, "the session holds or wants %d locks, and that is the limit", maxWishes)
+	errManyWaits  = fault.Errorf(fault.ErrTooMany, "programs wait %d times for locks at this peer, and that is the limit", maxWaits)
+	errManyCalls  = fault.Errorf(fault.ErrTooMany, "%d calls of one connection wait for an answer, and that is the limit", maxLasting)
+	errManyOpen   = fault.Errorf(fault.ErrTooMany, "%d programs have sessions with this peer, and that is the limit", maxSessions)
 )
 
 func newSessions(peer *conch.Peer) *sessions {

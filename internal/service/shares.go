@@ -3,9 +3,9 @@ package service
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -37,7 +37,7 @@ func (l *locks) Downgrade(ctx context.Context, r *conchv1.DowngradeRequest) (*co
 		case now == share && w.options.Share.Whole():
 			return w.hold.Err() // The call is repeated.
 		case !now.Whole():
-			return notHeld(fmt.Sprintf("the session shares lock %q already, and does not hold it alone", w.lock))
+			return fault.Errorf(fault.ErrNotExclusive, "the session shares lock %q already, and does not hold it alone", w.lock)
 		}
 		if err := w.order.admit(ctx, r.GetSequence()); err != nil {
 			return err

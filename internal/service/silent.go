@@ -1,17 +1,17 @@
 package service
 
 import (
-	"errors"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/fault"
 )
 
 // A session may outlast the peers' TTL by far. This file keeps a silent program from
 // blocking a lock for that long.
 
-var errSkipped = errors.New("the program was silent when its turn came, so others went first: ask again")
+var errSkipped = fault.Errorf(fault.ErrAskAgain, "the program was silent when its turn came, so others went first: ask again")
 
 // lapses returns when a granted request is given back unless its program is heard from. No
 // program believes in the hold after that. The caller holds all.mu.

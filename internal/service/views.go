@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -10,6 +9,9 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/board"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -102,35 +104,20 @@ func fit(v *conchv1.View, size int) *conchv1.View {
 
 // Ask implements conchv1connect.ViewsHandler.
 func (v *views) Ask(ctx context.Context, r *conchv1.AskRequest) (*conchv1.AskResponse, error) {
-	lock, err := checkSteer(r.GetLock(), r.GetBy(), r.GetReason())
+	h, err := v.steer(ctx, rules.Ask, r.GetLock(), node.Demand{By: r.GetBy(), Reason: r.GetReason()})
 	if err != nil {
 		return nil, err
-	}
-	if err := v.sessions.access.check(ctx, rules.Ask, lock); err != nil {
-		return nil, err
-	}
-	h, err := v.peer.AskHolder(ctx, lock, conch.Request{By: r.GetBy(), Reason: r.GetReason()})
-	if err != nil {
-		return nil, refuse(err)
 	}
 	return &conchv1.AskResponse{Holder: viewcodec.EncodeHolder(&h)}, nil
 }
 
 // End implements conchv1connect.ViewsHandler.
 func (v *views) End(ctx context.Context, r *conchv1.EndRequest) (*conchv1.EndResponse, error) {
-	lock, err := checkSteer(r.GetLock(), r.GetBy(), r.GetReason())
+	h, err := v.steer(ctx, rules.End, r.GetLock(), node.Demand{
+		End: true, Token: algo.Token(r.GetToken()), By: r.GetBy(), Reason: r.GetReason(), Identity: connOf(ctx).identity().String(),
+	})
 	if err != nil {
 		return nil, err
-	}
-	if r.GetReason() == "" {
-		return nil, invalid("say why the hold is to end (reason)")
-	}
-	if err := v.sessions.access.check(ctx, rules.End, lock); err != nil {
-		return nil, err
-	}
-	h, err := v.end(ctx, lock, conch.Token(r.GetToken()), conch.Request{By: r.GetBy(), Reason: r.GetReason(), Identity: connOf(ctx).identity().String()})
-	if err != nil {
-		return nil, refuse(err)
 	}
 	answer := &conchv1.EndResponse{Holder: viewcodec.EncodeHolder(&h)}
 	if !h.Deadline.IsZero() {
@@ -139,12 +126,20 @@ func (v *views) End(ctx context.Context, r *conchv1.EndRequest) (*conchv1.EndRes
 	return answer, nil
 }
 
-// end ends the hold with that token, or with 0 whichever there is.
-func (v *views) end(ctx context.Context, lock string, token conch.Token, why conch.Request) (view.Holder, error) {
-	if token == 0 {
-		return v.peer.EndAnyHold(ctx, lock, why)
+// steer brings a demand to the holder of a lock, if the caller has the given right.
+func (v *views) steer(ctx context.Context, right rules.Action, typed string, d node.Demand) (view.Holder, error) {
+	lock, err := board.CheckDemand(typed, d)
+	if err != nil {
+		return view.Holder{}, invalid("%v", err)
 	}
-	return v.peer.EndHold(ctx, lock, token, why)
+	if err := v.sessions.access.check(ctx, right, lock); err != nil {
+		return view.Holder{}, err
+	}
+	h, err := env.Board(v.peer).Steer(ctx, lock, d)
+	if err != nil {
+		return h, refuse(&conch.LockError{Lock: lock, Err: err})
+	}
+	return h, nil
 }
 
 // checkSeen returns the name of the lock that somebody wants to see; empty for all.
@@ -156,16 +151,4 @@ func checkSeen(typed string) (lock string, err error) {
 		return "", invalid("%v", err)
 	}
 	return lock, nil
-}
-
-// checkSteer finds what is wrong with what somebody wants of a holder, and returns the
-// lock's name.
-func checkSteer(typed, by, reason string) (lock string, err error) {
-	if lock, err = algo.LockName(typed); err != nil {
-		return "", invalid("%v", err)
-	}
-	if by == "" {
-		return "", invalid("say who wants it (by)")
-	}
-	return lock, cmp.Or(checkText("by", by), checkText("reason", reason))
 }

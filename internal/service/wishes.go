@@ -7,6 +7,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/rules"
 )
@@ -121,6 +122,7 @@ func (s *session) answer(ctx context.Context, w *wish, hold locker.Hold, err err
 	}
 	if w.err = err; err != nil {
 		s.remove(w)
+		s.past.addWait(w.id, fault.WaitOf(err))
 	}
 	close(w.done)
 	calls := w.waiting
@@ -178,8 +180,9 @@ func (s *session) giveBack(w *wish, why error, lost bool) bool {
 	return errors.Is(err, conch.ErrLost) || errors.Is(err, conch.ErrClosed)
 }
 
-// cancelWish ends a request for good, even one that has not arrived yet.
-func (s *session) cancelWish(id string, lost bool) {
+// cancelWish ends a request for good, even one that has not arrived yet. It returns what
+// the request was waiting for.
+func (s *session) cancelWish(id string, lost bool) fault.Wait {
 	s.all.mu.Lock()
 	w := s.wishes[id]
 	delete(s.wishes, id)
@@ -187,7 +190,11 @@ func (s *session) cancelWish(id string, lost bool) {
 	s.all.mu.Unlock()
 	if w != nil {
 		s.giveBack(w, errGivenUp, lost)
+		<-w.done // This waits for the node's mutex at most.
 	}
+	s.all.mu.Lock()
+	defer s.all.mu.Unlock()
+	return s.past.takeWait(id)
 }
 
 // release gives back the hold of a lock with a token, and no other. It reports whether the

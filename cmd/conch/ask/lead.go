@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"sync"
 	"time"
 
@@ -100,7 +99,7 @@ func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) err
 		if note != "" {
 			noting.Go(func() {
 				if err := hold.SetNote(hold.Context(), []byte(note)); err != nil && hold.Context().Err() == nil {
-					o.say(strings.TrimPrefix(err.Error(), "conch: "))
+					o.say(unprefixed(err).Error())
 				}
 			})
 		}
@@ -166,7 +165,7 @@ func (o *viewOptions) runLeader(cmd *cobra.Command, c *client.Client) error {
 	}
 	h, err := within(cmd.Context(), func(ctx context.Context) (view.Holder, error) { return c.Leader(ctx, o.lock) })
 	if errors.Is(err, conch.ErrNotHeld) || errors.Is(err, conch.ErrSilent) {
-		return exit.With(exit.False, errors.New(strings.TrimPrefix(err.Error(), "client: ")))
+		return exit.With(exit.False, unprefixed(err))
 	} else if err != nil {
 		return noAnswer(c, err)
 	}

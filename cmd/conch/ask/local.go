@@ -45,7 +45,7 @@ func (f *localFlags) dialAt(flag, addr string) (*client.Client, error) {
 	}
 	c, err := client.New(client.Config{Addr: addr, TLS: f.tls()})
 	if err != nil {
-		return nil, exit.Usage("%s: %s", flag, strings.TrimPrefix(err.Error(), "client: "))
+		return nil, exit.Usage("%s: %w", flag, errors.Unwrap(err))
 	}
 	return c, nil
 }

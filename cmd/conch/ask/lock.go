@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"syscall"
 	"time"
 
@@ -148,14 +147,6 @@ func (o *lockOptions) check(cmd *cobra.Command, args []string) (name string, wor
 	return name, args[dash:], nil
 }
 
-// mutexes is a peer or a client.
-type mutexes interface {
-	Mutex(name string) *conch.Mutex
-	RWMutex(name string) *conch.RWMutex
-	Semaphore(name string, n int) *conch.Semaphore
-	Close() error
-}
-
 // runLock waits for the lock and runs the command.
 func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 	name, words, err := o.check(cmd, args)
@@ -187,7 +178,7 @@ func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 }
 
 // open opens what the lock is asked from.
-func (o *lockOptions) open(cmd *cobra.Command, name string) (mutexes, error) {
+func (o *lockOptions) open(cmd *cobra.Command, name string) (conch.Locks, error) {
 	if o.peer.Name != "" {
 		return o.takePart(cmd, name)
 	}
@@ -220,9 +211,9 @@ func (o *lockOptions) dial(within context.Context, ttl time.Duration) (*client.C
 	case err != nil && ctx.Err() != nil:
 		return nil, exit.With(exit.NoPeer, fmt.Errorf("the peer at %s: %w", wire.Addr(), context.Cause(ctx)))
 	case errors.Is(err, client.ErrDenied):
-		return nil, exit.With(exit.Denied, errors.New(strings.TrimPrefix(err.Error(), "client: ")))
+		return nil, exit.With(exit.Denied, errors.Unwrap(err))
 	case err != nil:
-		return nil, exit.With(exit.NoPeer, errors.New(strings.TrimPrefix(err.Error(), "client: ")))
+		return nil, exit.With(exit.NoPeer, errors.Unwrap(err))
 	}
 	return c, nil
 }
@@ -231,7 +222,7 @@ func (o *lockOptions) dial(within context.Context, ttl time.Duration) (*client.C
 const tryAll = time.Second
 
 // acquire waits for the lock and for those of --and, for as long as the flags say.
-func (o *lockOptions) acquire(ctx context.Context, from mutexes, name string, out io.Writer) (*held, error) {
+func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string, out io.Writer) (*held, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	if p, ok := from.(*part); ok {

@@ -15,8 +15,10 @@ import (
 
 // notAcquired says why the command was not run.
 func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) error {
-	name = o.share.missing(name, err)
-	text := errors.New(strings.TrimPrefix(err.Error(), "conch: "))
+	if failed, ok := errors.AsType[*conch.LockError](err); ok {
+		name = failed.Lock // It may be one of --and.
+	}
+	text := unprefixed(err)
 	switch {
 	case ctx.Err() != nil:
 		return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q", name))
@@ -31,6 +33,15 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 		return exit.With(exit.Denied, text)
 	}
 	return exit.With(o.codeNotAcquired, text)
+}
+
+// unprefixed words an error about a lock without the name of the library, because the
+// command begins its messages with its own.
+func unprefixed(err error) error {
+	if failed, ok := errors.AsType[*conch.LockError](err); ok {
+		return fmt.Errorf("lock %q: %w", failed.Lock, failed.Err)
+	}
+	return err
 }
 
 // wayTime is how long a command that was not run may take to find out why.

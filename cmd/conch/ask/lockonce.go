@@ -86,7 +86,7 @@ func (o *onceFlags) slow(say func(string)) (_ conch.Option, end func()) {
 // done ends a command that was not run since there is nothing left to do.
 func (o *onceFlags) done(out io.Writer, err error) error {
 	if show.IsTerminal(out) {
-		fmt.Fprintln(out, strings.TrimPrefix(err.Error(), "conch: "))
+		fmt.Fprintln(out, unprefixed(err).Error())
 	}
 	return exit.With(o.codeDone, nil)
 }
@@ -99,7 +99,7 @@ func (o *onceFlags) complete(ctx context.Context, hold *held, r command.Result, 
 	}
 	err := hold.Complete(ctx)
 	if err != nil {
-		say(strings.TrimPrefix(err.Error(), "conch: "))
+		say(unprefixed(err).Error())
 	}
 	return err != nil
 }

@@ -31,7 +31,7 @@ const takenPause = time.Second
 
 // takePart takes part in the cluster, for as long as the job lasts. Where another process has
 // the peer's name, it waits for its turn.
-func (o *lockOptions) takePart(cmd *cobra.Command, name string) (mutexes, error) {
+func (o *lockOptions) takePart(cmd *cobra.Command, name string) (conch.Locks, error) {
 	if err := o.peer.VerifyCluster(cmd); err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -64,19 +63,8 @@ func (o *shareFlags) warnTwice(cmd *cobra.Command, name string) {
 // partly reports whether the command leaves room for others.
 func (o *shareFlags) partly() bool { return o.shared || o.take < o.slots }
 
-// missing returns the lock that an error is about, of all that the command needs. LockAll
-// begins its errors with it.
-func (o *shareFlags) missing(name string, err error) string {
-	for _, other := range o.and {
-		if other, _ = algo.LockName(other); strings.HasPrefix(err.Error(), fmt.Sprintf("conch: lock %q", other)) {
-			return other
-		}
-	}
-	return name
-}
-
 // mutex returns the lock as the command uses it.
-func (o *shareFlags) mutex(from mutexes, name string) *conch.Mutex {
+func (o *shareFlags) mutex(from conch.Locks, name string) *conch.Mutex {
 	switch {
 	case o.shared:
 		return from.RWMutex(name).RLocker()

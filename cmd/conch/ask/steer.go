@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -132,7 +131,7 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 // steered gives a refusal of the peer's its exit code: a peer was there.
 func steered(c *client.Client, err error) error {
 	if refused(err) && !errors.Is(err, client.ErrDenied) {
-		return exit.With(exit.False, errors.New(strings.TrimPrefix(err.Error(), "conch: ")))
+		return exit.With(exit.False, unprefixed(err))
 	}
 	return noAnswer(c, err)
 }

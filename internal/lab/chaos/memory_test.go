@@ -15,6 +15,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/memo"
@@ -176,7 +177,7 @@ func (v *village) use(peer int, n *node.Node, random *rand.Rand) {
 		ctx, cancel := context.WithTimeout(v.t.Context(), patience)
 		hold, err := n.Acquire(ctx, "x", locker.Request{})
 		cancel()
-		if errors.Is(err, node.ErrClosed) {
+		if errors.Is(err, fault.ErrClosed) {
 			return
 		}
 		if err != nil {
@@ -200,7 +201,7 @@ func (v *village) use(peer int, n *node.Node, random *rand.Rand) {
 		switch err := hold.Release(); {
 		case err == nil:
 			v.notes.add(op{what: unlocked, peer: peer, token: token, call: leave})
-		case errors.Is(err, node.ErrClosed):
+		case errors.Is(err, fault.ErrClosed):
 			v.notes.add(op{what: gone, peer: peer, token: token, call: call, ret: forever})
 			return
 		default:

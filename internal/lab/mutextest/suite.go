@@ -28,6 +28,10 @@ func Suite(t *testing.T, make func(t *testing.T, n int) []Source) {
 // VirtualSuite is Suite for sources in memory. Each case runs in its own synctest bubble.
 func VirtualSuite(t *testing.T, make func(t *testing.T, n int) []Source) {
 	suite(t, make, synctest.Test)
+	// A client waits only a moment to learn the names, so on a busy machine it may not.
+	t.Run("names peers", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { namesPeers(t, make(t, 2)) })
+	})
 }
 
 func suite(t *testing.T, make func(t *testing.T, n int) []Source, within func(*testing.T, func(*testing.T))) {
@@ -49,6 +53,7 @@ func suite(t *testing.T, make func(t *testing.T, n int) []Source, within func(*t
 		{"leads", 3, leads}, // without the first one, a majority is left
 		{"once", 3, once},
 		{"notes", 3, notes},
+		{"error kinds", 1, errorKinds},
 		{"readers", 3, readers},
 		{"many readers", 2, manyReaders},
 		{"looks among waiters", 2, looksAmongWaiters},

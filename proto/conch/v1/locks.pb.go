@@ -920,8 +920,11 @@ func (x *CancelRequest) GetLost() bool {
 	return false
 }
 
+// CancelResponse says what the request was waiting for, if it was not granted.
 type CancelResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	WaitsFor      []string               `protobuf:"bytes,1,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"` // the peers whose answers it needed
+	Waiting       string                 `protobuf:"bytes,2,opt,name=waiting,proto3" json:"waiting,omitempty"`                   // the same for people, or that another caller at this peer holds the lock
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -954,6 +957,20 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
 	return file_conch_v1_locks_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *CancelResponse) GetWaitsFor() []string {
+	if x != nil {
+		return x.WaitsFor
+	}
+	return nil
+}
+
+func (x *CancelResponse) GetWaiting() string {
+	if x != nil {
+		return x.Waiting
+	}
+	return ""
 }
 
 type ReleaseRequest struct {
@@ -2021,8 +2038,10 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12\x12\n" +
-	"\x04lost\x18\x03 \x01(\bR\x04lost\"\x10\n" +
-	"\x0eCancelResponse\"\x85\x01\n" +
+	"\x04lost\x18\x03 \x01(\bR\x04lost\"G\n" +
+	"\x0eCancelResponse\x12\x1b\n" +
+	"\twaits_for\x18\x01 \x03(\tR\bwaitsFor\x12\x18\n" +
+	"\awaiting\x18\x02 \x01(\tR\awaiting\"\x85\x01\n" +
 	"\x0eReleaseRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +

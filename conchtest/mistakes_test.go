@@ -1,0 +1,24 @@
+package conchtest_test
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/lab/overlay"
+)
+
+// TestMistakes breaks the faults of a cluster, steering and errors, and demands that a test
+// notices:
+//
+//	CONCH_TESTS=deep go test ./conchtest -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	t.Parallel()
+	for _, m := range []struct{ what, tests, file, old, new string }{
+		{"a crash is an orderly stop", "CrashReleasesNothing", "process.go", "c.world.Crash(p.peer)", ""},
+		{"a restart forgets notes", "StateSurvivesRestart", "../internal/virtual/disk.go", "return i.lastMemos, false", "return nil, false"},
+		{"a view lists 100 readers", "SuiteThroughPeers/many_readers", "../internal/node/lockstate.go", "range l.sharers {", "range l.sharers[:min(len(l.sharers), 100)] {"},
+		{"a client names no peers", "SuiteThroughClients/names_peers", "../client/session.go", "Peers: answer.GetWaitsFor(), ", ""},
+	} {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "1m")
+	}
+}

@@ -1,0 +1,57 @@
+package conch
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/conchlock/conch/internal/fault"
+)
+
+// LockError is the error of a call that acquires a lock, uses its note, downgrades it, or
+// finds or steers its holder. A peer and a client return the same ones. Test for the kind
+// with errors.Is, and get the details with errors.As:
+//
+//	var failed *conch.LockError
+//	if errors.As(err, &failed) { ... }
+//
+// An invalid name or Request gives a plain error.
+type LockError struct {
+	// Lock is the name of the lock. After LockAll, it is the one that failed.
+	Lock string
+	// Err says what went wrong. It may wrap an error of this package, such as ErrNotHeld,
+	// or the cause of the call's context.
+	Err error
+	// WaitsFor lists the peers that the call was waiting for when it gave up. It is empty
+	// if another caller at the same peer held the lock, or if the peers are not known.
+	WaitsFor []string
+}
+
+// Error returns the name of the lock and what went wrong.
+func (e *LockError) Error() string { return fmt.Sprintf("conch: lock %q: %v", e.Lock, e.Err) }
+
+// Unwrap returns e.Err.
+func (e *LockError) Unwrap() error { return e.Err }
+
+// lockError returns err as a *LockError, or nil if err is nil.
+func lockError(lock string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &LockError{Lock: lock, Err: err, WaitsFor: fault.WaitOf(err).Peers}
+}
+
+// ErrSelfDeadlock means that a call has asked for a lock with the context of a hold of that
+// same lock, so it would have waited for itself.
+var ErrSelfDeadlock = errors.New("the caller holds it already, and would wait for itself: unlock it first")
+
+// Errors of Hold.Note, Hold.SetNote, Hold.Complete, Once and Every, to compare with errors.Is.
+var (
+	// ErrNotesFull means that the notes and runs of all locks have reached 64 MiB.
+	ErrNotesFull = fault.ErrNotesFull
+	// ErrNotesUnsupported means that the algorithm keeps no notes, or that a peer runs a
+	// version of Conch without them.
+	ErrNotesUnsupported = fault.ErrNotesUnsupported
+	// ErrNoteUncertain means that a hold that shares its lock cannot tell which note is the
+	// latest. A hold of the whole lock can.
+	ErrNoteUncertain = fault.ErrNoteUncertain
+)

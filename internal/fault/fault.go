@@ -1,0 +1,126 @@
+// Package fault defines the kinds of errors that callers can test for, and carries them
+// from the service to its clients as values.
+package fault
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"connectrpc.com/connect/v2"
+)
+
+// Package conch exports and documents these kinds.
+var (
+	ErrClosed      = errors.New("the peer is closed")
+	ErrLost        = errors.New("the hold is lost")
+	ErrNotAcquired = errors.New("lock not acquired")
+
+	ErrNotHeld    = errors.New("nobody holds it")
+	ErrSilent     = errors.New("the peer that may hold it does not answer")
+	ErrOtherToken = errors.New("it is held with another token")
+	ErrShared     = errors.New("several share it")
+
+	ErrLimit     = errors.New("the lock is held with another limit")
+	ErrNotShared = errors.New("locks cannot be shared")
+
+	ErrNotesFull = errors.New("the voters have no room for it: what locks remember takes 64 MiB already; " +
+		"remove notes that nobody needs, by setting them to nothing")
+	ErrNotesUnsupported = errors.New("locks remember nothing")
+	ErrNoteUncertain    = errors.New("it was not certain when this hold entered: read it with a hold of the whole lock")
+)
+
+// Only the service has these kinds.
+var (
+	ErrNoSession    = errors.New("the session has ended")
+	ErrAskAgain     = errors.New("the request must be sent again")
+	ErrSuperseded   = errors.New("a later call has replaced this one")
+	ErrTooMany      = errors.New("a limit of the service is reached")
+	ErrNotExclusive = errors.New("the hold shares its lock")
+)
+
+// kind gives an error its code and its name on the wire.
+type kind struct {
+	err  error
+	code connect.Code
+	name string
+}
+
+// kinds serves both directions. If an error wraps several kinds, the first one counts.
+// Programs rely on the codes and names, so they never change.
+var kinds = []kind{
+	{ErrNoSession, connect.CodeNotFound, "NO_SESSION"},
+	{ErrNotAcquired, connect.CodeDeadlineExceeded, "NOT_ACQUIRED"},
+	{ErrClosed, connect.CodeUnavailable, "CLOSED"},
+	{ErrSilent, connect.CodeUnavailable, "SILENT"},
+	{ErrAskAgain, connect.CodeUnavailable, "ASK_AGAIN"},
+	{ErrSuperseded, connect.CodeAborted, "SUPERSEDED"},
+	{context.Canceled, connect.CodeCanceled, "CANCELED"},
+	{context.DeadlineExceeded, connect.CodeDeadlineExceeded, "TIMEOUT"},
+	{ErrTooMany, connect.CodeResourceExhausted, "TOO_MANY"},
+	{ErrNotesFull, connect.CodeResourceExhausted, "NOTES_FULL"},
+	{ErrLost, connect.CodeFailedPrecondition, "LOST"},
+	{ErrLimit, connect.CodeFailedPrecondition, "OTHER_LIMIT"},
+	{ErrNotHeld, connect.CodeFailedPrecondition, "NOT_HELD"},
+	{ErrOtherToken, connect.CodeFailedPrecondition, "OTHER_TOKEN"},
+	{ErrShared, connect.CodeFailedPrecondition, "SHARED"},
+	{ErrNotExclusive, connect.CodeFailedPrecondition, "NOT_EXCLUSIVE"},
+	{ErrNotesUnsupported, connect.CodeUnimplemented, "NOTES_UNSUPPORTED"},
+	{ErrNotShared, connect.CodeUnimplemented, "SHARING_UNSUPPORTED"},
+	{ErrNoteUncertain, connect.CodeUnknown, "NOTE_UNCERTAIN"},
+}
+
+// find returns the first kind that matches, or one without an error and a name.
+func find(matches func(kind) bool) kind {
+	if i := slices.IndexFunc(kinds, matches); i >= 0 {
+		return kinds[i]
+	}
+	return kind{code: connect.CodeUnknown}
+}
+
+// Error is an error of some kind, in its own words.
+type Error struct {
+	Kind error // It is nil if the kind is not known.
+	Text string
+	Wait Wait
+}
+
+// Errorf returns an error that wraps kind, but does not repeat its text.
+func Errorf(kind error, format string, args ...any) error {
+	return &Error{Kind: kind, Text: fmt.Sprintf(format, args...)}
+}
+
+func (e *Error) Error() string { return e.Text + e.Wait.Suffix() }
+
+func (e *Error) Unwrap() error { return e.Kind }
+
+// Wait says what a call was waiting for when it gave up.
+type Wait struct {
+	Peers []string
+	Text  string // It is for people, as in "waits for b".
+}
+
+// Suffix returns the text in parentheses, for the end of a sentence, if there is one.
+func (w Wait) Suffix() string {
+	if w.Text == "" {
+		return ""
+	}
+	return " (" + w.Text + ")"
+}
+
+// Wrap adds w to the reason why a call gave up. The zero Wait adds nothing.
+func (w Wait) Wrap(cause error) error {
+	if w.Text == "" {
+		return cause
+	}
+	return &Error{Kind: cause, Text: cause.Error(), Wait: w}
+}
+
+// WaitOf returns what the call that failed with err was waiting for, or the zero Wait.
+func WaitOf(err error) Wait {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Wait
+	}
+	return Wait{}
+}

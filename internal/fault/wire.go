@@ -1,0 +1,74 @@
+package fault
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"connectrpc.com/connect/v2"
+	"google.golang.org/protobuf/proto"
+
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+)
+
+// DetailType names the error detail that Encode adds.
+const DetailType = "conch.v1.Failure"
+
+// Encode returns the service's answer for an error. The lock and the reason are parts of
+// its text, as conchv1.Failure describes them, and may be empty.
+func Encode(err error, lock, reason string) *connect.Error {
+	k := find(func(k kind) bool { return errors.Is(err, k.err) })
+	answer := connect.NewError(k.code, err.Error()).WithCause(err)
+	// A reason can quote a path or another peer. Marshal fails only for invalid UTF-8.
+	reason = strings.ToValidUTF8(reason, "\uFFFD")
+	value, _ := proto.Marshal(&conchv1.Failure{Name: k.name, Lock: lock, Reason: reason, WaitsFor: WaitOf(err).Peers})
+	return answer.WithDetail(&connect.ErrorDetail{Type: DetailType, Value: value})
+}
+
+// Decode returns the error with which a peer has answered, without the lock that it is
+// about. It returns nil if err is not the answer of a peer.
+func Decode(err error) *Error {
+	answer, ok := errors.AsType[*connect.Error](err)
+	if !ok || !answer.IsRemote() {
+		return nil
+	}
+	for _, detail := range answer.Details() {
+		var f conchv1.Failure
+		if detail.Type == DetailType && proto.Unmarshal(detail.Value, &f) == nil {
+			return &Error{
+				Kind: find(func(k kind) bool { return k.name == f.GetName() }).err,
+				Text: cmp.Or(f.GetReason(), answer.Message()),
+				Wait: Wait{Peers: f.GetWaitsFor()},
+			}
+		}
+	}
+	return fromText(answer.Code(), answer.Message())
+}
+
+// fromText reads the answer of an older peer, which has no detail. It is the only place
+// that takes the kind of an error from its words.
+func fromText(code connect.Code, text string) *Error {
+	if rest, ok := strings.CutPrefix(text, "conch: lock "); ok {
+		if lock, err := strconv.QuotedPrefix(rest); err == nil {
+			if text, ok = strings.CutPrefix(rest[len(lock):], ": "); !ok {
+				text = "it" + text
+			}
+		}
+	}
+	known := find(func(k kind) bool { return k.code == code && strings.HasPrefix(text, k.err.Error()) }).err
+	switch {
+	case known != nil:
+	case code == connect.CodeNotFound:
+		known = ErrNoSession
+		text = strings.NewReplacer("no such session: it", "the session with the peer", "; open a new one", "").Replace(text)
+	case code == connect.CodeDeadlineExceeded && strings.HasSuffix(text, ErrNotAcquired.Error()):
+		known = ErrNotAcquired
+	case code == connect.CodeDeadlineExceeded:
+		known = context.DeadlineExceeded
+	case code == connect.CodeFailedPrecondition && strings.HasPrefix(text, "others share it"):
+		known = ErrLimit
+	}
+	return &Error{Kind: known, Text: text}
+}
