@@ -6,16 +6,15 @@ import (
 	"errors"
 	"io"
 	"net"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/mux"
 	"github.com/conchlock/conch/internal/service"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -23,6 +22,7 @@ import (
 
 // proxy stands between a client and its peer, and breaks their connections.
 type proxy struct {
+	m  *machine
 	to string
 
 	mu    sync.Mutex
@@ -64,21 +64,15 @@ func (f forward) Write(b []byte) (int, error) {
 	close(l.said)
 	<-l.goOn
 	n, err := f.far.Write(b)
-	f.far.(*net.UnixConn).CloseWrite()
-	io.Copy(io.Discard, f.far) // until the peer has read it all
+	synctest.Wait() // The peer has acted on it.
 	close(l.heard)
 	return n, err
 }
 
-func newProxy(t *testing.T, to string) (*proxy, string) {
-	t.Helper()
-	p := &proxy{to: strings.TrimPrefix(to, "unix:")}
-	path := filepath.Join(t.TempDir(), "p")
-	l, err := net.Listen("unix", path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
+func (m *machine) newProxy(to string) (*proxy, string) {
+	p := &proxy{m: m, to: strings.TrimPrefix(to, "unix:")}
+	addr := to + "-proxy"
+	l := m.listen(addr)
 	go func() {
 		for {
 			conn, err := l.Accept()
@@ -88,11 +82,14 @@ func newProxy(t *testing.T, to string) (*proxy, string) {
 			go p.carry(conn)
 		}
 	}()
-	return p, "unix:" + path
+	return p, addr
 }
 
 func (p *proxy) carry(near net.Conn) {
-	far, err := net.Dial("unix", p.to)
+	far, err := p.m.connect(context.Background(), "unix", p.to)
+	if err == nil {
+		defer far.Close()
+	}
 	p.mu.Lock()
 	if err != nil || p.shut {
 		p.tries++
@@ -103,7 +100,10 @@ func (p *proxy) carry(near net.Conn) {
 	p.conns = append(p.conns, near, far)
 	older := p.older
 	p.mu.Unlock()
-	go io.Copy(near, far)
+	go func() {
+		io.Copy(near, far)
+		near.Close()
+	}()
 	if older {
 		first := make([]byte, 1024)
 		n, err := near.Read(first)
@@ -132,173 +132,184 @@ func (p *proxy) cut(shut bool) {
 // A broken connection costs neither a hold nor a place in the queue.
 func TestBrokenConnection(t *testing.T) {
 	t.Parallel()
-	peers, addrs := peersOf(t, 1, time.Second)
-	addr := addrs[0]
-	p, through := newProxy(t, addr)
-	ours, theirs := dial(t, client.Config{Addr: through}), dial(t, client.Config{Addr: addr})
-	hold, err := ours.Mutex("mine").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	first, err := theirs.Mutex("x").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := newRaw(t, addr)
-	session := r.open()
-	waits := make(chan *conch.Hold, 1)
-	go func() {
-		h, err := ours.Mutex("x").Lock(t.Context())
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		peers, _, addrs := m.start(1, conch.Config{TTL: time.Second})
+		addr := addrs[0]
+		p, through := m.newProxy(addr)
+		ours, theirs := m.dial(client.Config{Addr: through}), m.dial(client.Config{Addr: addr})
+		hold, err := ours.Mutex("mine").Lock(t.Context())
 		if err != nil {
+			t.Fatal(err)
+		}
+		first, err := theirs.Mutex("x").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := m.newRaw(addr)
+		session := r.open()
+		waits := make(chan *conch.Hold, 1)
+		go func() {
+			h, err := ours.Mutex("x").Lock(t.Context())
+			if err != nil {
+				t.Error(err)
+			}
+			waits <- h
+		}()
+		awaitWaiters(t, peers[0], "x", 1)
+		later := make(chan *conchv1.Lease, 1)
+		go func() { later <- r.acquire(session, "later", "x") }()
+		awaitWaiters(t, peers[0], "x", 2)
+		for range 3 {
+			p.cut(false)
+		}
+		if err := first.Unlock(); err != nil {
 			t.Error(err)
 		}
-		waits <- h
-	}()
-	awaitWaiters(t, peers[0], "x", 1)
-	later := make(chan *conchv1.Lease, 1)
-	go func() { later <- r.acquire(session, "later", "x") }()
-	awaitWaiters(t, peers[0], "x", 2)
-	for range 3 {
-		p.cut(false)
-	}
-	if err := first.Unlock(); err != nil {
-		t.Error(err)
-	}
-	h := <-waits
-	select {
-	case <-later:
-		t.Error("who came later got in first")
-	default:
-	}
-	if err := h.Unlock(); err != nil {
-		t.Error(err)
-	}
-	if l := <-later; l.GetToken() <= uint64(h.Token()) {
-		t.Errorf("token %d comes after %d", l.GetToken(), h.Token())
-	}
-	if err := hold.Unlock(); err != nil {
-		t.Errorf("the hold: %v", err)
-	}
+		h := <-waits
+		select {
+		case <-later:
+			t.Error("who came later got in first")
+		default:
+		}
+		if err := h.Unlock(); err != nil {
+			t.Error(err)
+		}
+		if l := <-later; l.GetToken() <= uint64(h.Token()) {
+			t.Errorf("token %d comes after %d", l.GetToken(), h.Token())
+		}
+		if err := hold.Unlock(); err != nil {
+			t.Errorf("the hold: %v", err)
+		}
+	})
 }
 
 // Who cannot reach its peer any more is told before its lease ends.
 func TestCutOff(t *testing.T) {
 	t.Parallel()
-	addr := cluster(t, 1)[0]
-	p, through := newProxy(t, addr)
-	ours, theirs := dial(t, client.Config{Addr: through, TTL: time.Second}), dial(t, client.Config{Addr: addr})
-	hold, err := ours.Mutex("x").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.cut(true)
-	other, err := theirs.Mutex("x").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if hold.Context().Err() == nil {
-		t.Error("two believe that they are inside")
-	}
-	p.mu.Lock()
-	if p.tries > 25 { // in a second: often at first, then less and less
-		t.Errorf("the peer that does not answer was called %d times", p.tries)
-	}
-	p.mu.Unlock()
-	if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
-		t.Errorf("Unlock: %v", err)
-	}
-	if err := other.Unlock(); err != nil {
-		t.Error(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	if _, err := ours.Mutex("x").Lock(ctx); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("Lock without a peer: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		addr := m.alone(conch.Config{})
+		p, through := m.newProxy(addr)
+		ours, theirs := m.dial(client.Config{Addr: through, TTL: time.Second}), m.dial(client.Config{Addr: addr})
+		hold, err := ours.Mutex("x").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.cut(true)
+		other, err := theirs.Mutex("x").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if hold.Context().Err() == nil {
+			t.Error("two believe that they are inside")
+		}
+		p.mu.Lock()
+		if p.tries > 25 { // in a second: often at first, then less and less
+			t.Errorf("the peer that does not answer was called %d times", p.tries)
+		}
+		p.mu.Unlock()
+		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
+			t.Errorf("Unlock: %v", err)
+		}
+		if err := other.Unlock(); err != nil {
+			t.Error(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if _, err := ours.Mutex("x").Lock(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Lock without a peer: %v", err)
+		}
+	})
 }
 
 // A lock is to be had as soon as the peer serves again, though the session is a new one:
 // not only at the next sign of life.
 func TestPeerStartsAgain(t *testing.T) {
 	t.Parallel()
-	peers, servers, addrs := serving(t, 1, time.Second)
-	c := dial(t, client.Config{Addr: addrs[0], TTL: time.Hour})
-	if err := servers[0].Close(); err != nil {
-		t.Fatal(err)
-	}
-	l, err := local.ListenUnix(strings.TrimPrefix(addrs[0], "unix:"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	again := service.New(peers[0])
-	again.Serve(l)
-	t.Cleanup(func() { again.Close() })
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	hold, err := c.Mutex("x").Lock(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := hold.Unlock(); err != nil {
-		t.Error(err)
-	}
-}
-
-// A call that was made again, over another connection, and is heard of when the lock has
-// long been given back, takes the lock for nobody.
-func TestLateCall(t *testing.T) {
-	t.Parallel()
-	addr := cluster(t, 1)[0]
-	p, through := newProxy(t, addr)
-	ours, theirs := dial(t, client.Config{Addr: through}), dial(t, client.Config{Addr: addr})
-	l := &late{make(chan struct{}), make(chan struct{}), make(chan struct{})}
-	p.mu.Lock()
-	p.late = l
-	p.mu.Unlock()
-	hold, err := ours.Mutex("x").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	<-l.said
-	if err := hold.Unlock(); err != nil {
-		t.Error(err)
-	}
-	close(l.goOn)
-	<-l.heard
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	for range 10 {
-		hold, err := theirs.Mutex("x").Lock(ctx)
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		peers, servers, addrs := m.start(1, conch.Config{TTL: time.Second})
+		c := m.dial(client.Config{Addr: addrs[0], TTL: time.Hour})
+		if err := servers[0].Close(); err != nil {
+			t.Fatal(err)
+		}
+		again := service.New(peers[0])
+		again.Serve(m.listen(addrs[0]))
+		t.Cleanup(func() { again.Close() })
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		hold, err := c.Mutex("x").Lock(ctx)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if err := hold.Unlock(); err != nil {
 			t.Error(err)
 		}
-	}
+	})
+}
+
+// A call that was made again, over another connection, and is heard of when the lock has
+// long been given back, takes the lock for nobody.
+func TestLateCall(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		addr := m.alone(conch.Config{})
+		p, through := m.newProxy(addr)
+		ours, theirs := m.dial(client.Config{Addr: through}), m.dial(client.Config{Addr: addr})
+		l := &late{make(chan struct{}), make(chan struct{}), make(chan struct{})}
+		p.mu.Lock()
+		p.late = l
+		p.mu.Unlock()
+		hold, err := ours.Mutex("x").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		<-l.said
+		if err := hold.Unlock(); err != nil {
+			t.Error(err)
+		}
+		close(l.goOn)
+		<-l.heard
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		for range 10 {
+			hold, err := theirs.Mutex("x").Lock(ctx)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := hold.Unlock(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
 }
 
 // Wishes that the peer cannot have heard of leave nothing behind that gives them up: while
 // no peer answers there may be very many.
 func TestNobodyHears(t *testing.T) { // not beside others: it counts goroutines
-	_, servers, addrs := serving(t, 1, time.Second)
-	c := dial(t, client.Config{Addr: addrs[0], TTL: time.Hour})
-	if err := servers[0].Close(); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	before := runtime.NumGoroutine()
-	var all sync.WaitGroup
-	for range 100 {
-		all.Go(func() {
-			if _, err := c.Mutex("x").Lock(ctx); !errors.Is(err, context.DeadlineExceeded) {
-				t.Error(err)
-			}
-		})
-	}
-	all.Wait()
-	if n := runtime.NumGoroutine() - before; n > 20 {
-		t.Errorf("%d goroutines more", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		_, servers, addrs := m.start(1, conch.Config{TTL: time.Second})
+		c := m.dial(client.Config{Addr: addrs[0], TTL: time.Hour})
+		if err := servers[0].Close(); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer cancel()
+		before := runtime.NumGoroutine()
+		var all sync.WaitGroup
+		for range 100 {
+			all.Go(func() {
+				if _, err := c.Mutex("x").Lock(ctx); !errors.Is(err, context.DeadlineExceeded) {
+					t.Error(err)
+				}
+			})
+		}
+		all.Wait()
+		if n := runtime.NumGoroutine() - before; n > 20 {
+			t.Errorf("%d goroutines more", n)
+		}
+	})
 }

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/lab/mutextest"
 	"github.com/conchlock/conch/internal/local"
@@ -32,49 +32,24 @@ func addresses(t testing.TB, n int) conch.Peers {
 	return peers
 }
 
-// cluster joins n peers, each of which serves programs at a socket.
-func cluster(t testing.TB, n int) (addrs []string) {
-	t.Helper()
-	_, addrs = peersOf(t, n, 5*time.Second)
-	return addrs
-}
-
-// peersOf does so, and returns the peers, too.
+// peersOf joins n peers over gRPC, each of which serves programs at a socket.
 func peersOf(t testing.TB, n int, ttl time.Duration) (list []*conch.Peer, addrs []string) {
 	t.Helper()
-	list, _, addrs = serving(t, n, ttl)
-	return list, addrs
-}
-
-// serving returns their servers, too.
-func serving(t testing.TB, n int, ttl time.Duration) (list []*conch.Peer, servers []*service.Server, addrs []string) {
-	t.Helper()
 	peers := addresses(t, n)
-	dir := socketDir(t)
 	for i := range n {
 		name := fmt.Sprint("p", i)
 		peer, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: peers, TTL: ttl})
 		if err != nil {
 			t.Fatal(err)
 		}
-		server := service.New(peer)
-		path := filepath.Join(dir, name)
-		l, err := local.ListenUnix(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		server.Serve(l)
 		t.Cleanup(func() {
-			if err := server.Close(); err != nil {
-				t.Errorf("close the service of %s: %v", name, err)
-			}
 			if err := peer.Close(); err != nil {
 				t.Errorf("close %s: %v", name, err)
 			}
 		})
-		list, servers, addrs = append(list, peer), append(servers, server), append(addrs, "unix:"+path)
+		list, addrs = append(list, peer), append(addrs, servePeer(t, peer))
 	}
-	return list, servers, addrs
+	return list, addrs
 }
 
 // socketDir returns a folder for sockets, whose paths are short.
@@ -98,7 +73,11 @@ func servePeer(t testing.TB, peer *conch.Peer) (addr string) {
 	}
 	server := service.New(peer)
 	server.Serve(l)
-	t.Cleanup(func() { server.Close() })
+	t.Cleanup(func() {
+		if err := server.Close(); err != nil {
+			t.Errorf("close the service of %s: %v", peer.Name(), err)
+		}
+	})
 	return "unix:" + path
 }
 
@@ -113,7 +92,7 @@ func awaitWaiters(t *testing.T, peer *conch.Peer, lock string, n int) {
 				return
 			}
 		}
-		runtime.Gosched()
+		<-time.After(time.Millisecond)
 	}
 	t.Fatalf("%d never waited for %s", n, lock)
 }
@@ -142,37 +121,38 @@ func TestSuite(t *testing.T) {
 		}
 		return list
 	})
-	t.Run("at one peer", func(t *testing.T) {
-		mutextest.Suite(t, func(t *testing.T, n int) (list []mutextest.Source) {
-			_, addrs := peersOf(t, 1, suiteTTL)
-			addr := addrs[0]
-			for range n {
-				list = append(list, dial(t, client.Config{Addr: addr}))
-			}
-			return list
-		})
+}
+
+// So do those of several clients of one peer.
+func TestSuiteAtOnePeer(t *testing.T) {
+	t.Parallel()
+	mutextest.VirtualSuite(t, func(t *testing.T, n int) (list []mutextest.Source) {
+		cluster := conchtest.New(t, 1)
+		for range n {
+			list = append(list, cluster.Client("a"))
+		}
+		return list
 	})
 }
 
 // With a peer that knows no short way they do so over HTTP/2.
 func TestOlderPeer(t *testing.T) {
-	longtest.Skip(t)
 	t.Parallel()
-	mutextest.Suite(t, func(t *testing.T, n int) (list []mutextest.Source) {
-		_, addrs := peersOf(t, 1, suiteTTL)
-		p, through := newProxy(t, addrs[0])
-		p.mu.Lock()
-		p.older = true
-		p.mu.Unlock()
-		for range n {
-			list = append(list, dial(t, client.Config{Addr: through}))
-		}
-		t.Cleanup(func() {
-			p.cut(true)
+	mutextest.VirtualSuite(t, func(t *testing.T, n int) (list []mutextest.Source) {
+		m := newMachine(t)
+		peers, _, addrs := m.start(n, conch.Config{})
+		for i, addr := range addrs {
+			for peers[i].Ready() != nil {
+				time.Sleep(time.Millisecond)
+			}
+			p, through := m.newProxy(addr)
+			p.older = true
+			list = append(list, m.dial(client.Config{Addr: through}))
+			synctest.Wait()
 			if !p.asked {
 				t.Error("nobody has asked for the short way, so this test tries nothing")
 			}
-		})
+		}
 		return list
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
@@ -14,117 +15,132 @@ import (
 // ended, though the session lives on, and the program does not unlock it.
 func TestLostHoldIsFree(t *testing.T) {
 	t.Parallel()
-	_, addrs := peersOf(t, 1, time.Second)
-	p, through := newProxy(t, addrs[0])
-	ours, theirs := dial(t, client.Config{Addr: through, TTL: time.Hour}), dial(t, client.Config{Addr: addrs[0]})
-	hold, err := ours.Mutex("x").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.cut(true)
-	<-hold.Context().Done()
-	p.cut(false)
-	enters(t, theirs, "x")
-	if time.Now().Before(hold.Deadline()) {
-		t.Error("somebody else enters before the lease has ended: so long its holder may take to stop")
-	}
-	if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
-		t.Errorf("Unlock: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		addr := m.alone(conch.Config{TTL: time.Second})
+		p, through := m.newProxy(addr)
+		ours, theirs := m.dial(client.Config{Addr: through, TTL: time.Hour}), m.dial(client.Config{Addr: addr})
+		hold, err := ours.Mutex("x").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.cut(true)
+		<-hold.Context().Done()
+		p.cut(false)
+		enters(t, theirs, "x")
+		if time.Now().Before(hold.Deadline()) {
+			t.Error("somebody else enters before the lease has ended: so long its holder may take to stop")
+		}
+		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
+			t.Errorf("Unlock: %v", err)
+		}
+	})
 }
 
 // An Unlock that the peer has not heard of is told when the connection is there again, also
 // if that is at the last moment of the session, and another call saves it.
 func TestUnlockIsTold(t *testing.T) {
 	t.Parallel()
-	_, addrs := peersOf(t, 1, time.Hour)
-	p, through := newProxy(t, addrs[0])
-	ours, theirs := dial(t, client.Config{Addr: through, TTL: 3 * time.Second}), dial(t, client.Config{Addr: addrs[0]})
-	var holds []*conch.Hold
-	for _, lock := range []string{"x", "until the session is about to end"} {
-		hold, err := ours.Mutex(lock).Lock(t.Context())
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		addr := m.alone(conch.Config{TTL: time.Hour})
+		p, through := m.newProxy(addr)
+		ours, theirs := m.dial(client.Config{Addr: through, TTL: 3 * time.Second}), m.dial(client.Config{Addr: addr})
+		var holds []*conch.Hold
+		for _, lock := range []string{"x", "until the session is about to end"} {
+			hold, err := ours.Mutex(lock).Lock(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			holds = append(holds, hold)
 		}
-		holds = append(holds, hold)
-	}
-	p.cut(true)
-	if err := holds[0].Unlock(); err != nil {
-		t.Error(err)
-	}
-	<-holds[1].Context().Done()
-	p.cut(false)
-	enters(t, ours, "y")
-	enters(t, theirs, "x")
+		p.cut(true)
+		if err := holds[0].Unlock(); err != nil {
+			t.Error(err)
+		}
+		<-holds[1].Context().Done()
+		p.cut(false)
+		enters(t, ours, "y")
+		enters(t, theirs, "x")
+	})
 }
 
 // The same holds for an Unlock whose connection breaks under it.
 func TestBrokenUnlockIsTold(t *testing.T) {
 	t.Parallel()
-	_, addrs := peersOf(t, 1, time.Hour)
-	p, through := newProxy(t, addrs[0])
-	ours, theirs := dial(t, client.Config{Addr: through, TTL: time.Hour}), dial(t, client.Config{Addr: addrs[0]})
-	for range 5 {
-		enters(t, ours, "y")
-		hold, err := ours.Mutex("x").Lock(t.Context())
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		addr := m.alone(conch.Config{TTL: time.Hour})
+		p, through := m.newProxy(addr)
+		ours, theirs := m.dial(client.Config{Addr: through, TTL: time.Hour}), m.dial(client.Config{Addr: addr})
+		for range 5 {
+			enters(t, ours, "y")
+			hold, err := ours.Mutex("x").Lock(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			l := &late{make(chan struct{}), make(chan struct{}), make(chan struct{})}
+			p.mu.Lock()
+			p.late = l
+			p.mu.Unlock()
+			if err := hold.Unlock(); err != nil {
+				t.Error(err)
+			}
+			enters(t, theirs, "x")
+			close(l.goOn)
+			<-l.heard
 		}
-		l := &late{make(chan struct{}), make(chan struct{}), make(chan struct{})}
-		p.mu.Lock()
-		p.late = l
-		p.mu.Unlock()
-		if err := hold.Unlock(); err != nil {
-			t.Error(err)
-		}
-		enters(t, theirs, "x")
-		close(l.goOn)
-		<-l.heard
-	}
+	})
 }
 
 // Who looks after many an Unlock sees that nothing is held.
 func TestLookAfterUnlocks(t *testing.T) {
 	t.Parallel()
-	_, addrs := peersOf(t, 1, time.Hour)
-	c := dial(t, client.Config{Addr: addrs[0]})
-	for range 100 {
-		enters(t, c, "x")
-		enters(t, c, "x")
-		status, err := c.Status(t.Context())
-		if err != nil || len(status.Locks) > 0 {
-			t.Fatalf("%+v, %v", status.Locks, err)
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		addr := m.alone(conch.Config{TTL: time.Hour})
+		c := m.dial(client.Config{Addr: addr})
+		for range 100 {
+			enters(t, c, "x")
+			enters(t, c, "x")
+			status, err := c.Status(t.Context())
+			if err != nil || len(status.Locks) > 0 {
+				t.Fatalf("%+v, %v", status.Locks, err)
+			}
 		}
-	}
+	})
 }
 
 // A wish that is given up while nobody answers keeps nobody waiting afterwards.
 func TestGivingUpIsTold(t *testing.T) {
 	t.Parallel()
-	peers, addrs := peersOf(t, 1, time.Hour)
-	p, through := newProxy(t, addrs[0])
-	ours, theirs := dial(t, client.Config{Addr: through, TTL: time.Hour}), dial(t, client.Config{Addr: addrs[0]})
-	hold, err := theirs.Mutex("x").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	gaveUp := make(chan error, 1)
-	go func() {
-		_, err := ours.Mutex("x").Lock(ctx)
-		gaveUp <- err
-	}()
-	awaitWaiters(t, peers[0], "x", 1)
-	p.cut(true)
-	cancel()
-	if err := <-gaveUp; !errors.Is(err, context.Canceled) {
-		t.Errorf("Lock: %v", err)
-	}
-	p.cut(false)
-	awaitWaiters(t, peers[0], "x", 0)
-	if err := hold.Unlock(); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		peers, _, addrs := m.start(1, conch.Config{TTL: time.Hour})
+		p, through := m.newProxy(addrs[0])
+		ours, theirs := m.dial(client.Config{Addr: through, TTL: time.Hour}), m.dial(client.Config{Addr: addrs[0]})
+		hold, err := theirs.Mutex("x").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		gaveUp := make(chan error, 1)
+		go func() {
+			_, err := ours.Mutex("x").Lock(ctx)
+			gaveUp <- err
+		}()
+		awaitWaiters(t, peers[0], "x", 1)
+		p.cut(true)
+		cancel()
+		if err := <-gaveUp; !errors.Is(err, context.Canceled) {
+			t.Errorf("Lock: %v", err)
+		}
+		p.cut(false)
+		awaitWaiters(t, peers[0], "x", 0)
+		if err := hold.Unlock(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // enters locks and unlocks, in time.
@@ -145,25 +161,22 @@ func enters(t *testing.T, c *client.Client, lock string) {
 // algorithm: so long a peer that has crashed waits before it takes part again.
 func TestLeaseIsBounded(t *testing.T) {
 	t.Parallel()
-	const ttl = 2 * time.Second
-	peers := addresses(t, 1)
-	peer, err := conch.Join(t.Context(), conch.Config{Name: "p0", Peers: peers, TTL: ttl, Algorithm: "ricart-agrawala"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { peer.Close() })
-	p, through := newProxy(t, servePeer(t, peer))
-	c := dial(t, client.Config{Addr: through, TTL: time.Hour})
-	hold, err := c.Mutex("x").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := time.Until(hold.Deadline()); d > ttl {
-		t.Errorf("a lease of %s", d)
-	}
-	p.cut(true) // the peer is gone
-	<-hold.Context().Done()
-	if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
-		t.Errorf("Unlock, when others may have been inside: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const ttl = 2 * time.Second
+		m := newMachine(t)
+		p, through := m.newProxy(m.alone(conch.Config{TTL: ttl, Algorithm: "ricart-agrawala"}))
+		c := m.dial(client.Config{Addr: through, TTL: time.Hour})
+		hold, err := c.Mutex("x").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d := time.Until(hold.Deadline()); d > ttl {
+			t.Errorf("a lease of %s", d)
+		}
+		p.cut(true) // the peer is gone
+		<-hold.Context().Done()
+		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
+			t.Errorf("Unlock, when others may have been inside: %v", err)
+		}
+	})
 }

@@ -6,12 +6,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"reflect"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/lab/mutextest"
+	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/view"
 )
 
@@ -29,139 +31,143 @@ func newClient(t *testing.T, addr string) *client.Client {
 // A client sees and steers as a peer does, and with the same errors.
 func TestSeeAndSteer(t *testing.T) {
 	t.Parallel()
-	peers, addrs := peersOf(t, 2, time.Hour)
-	hold, err := peers[0].Mutex("x").Lock(t.Context(), conch.WithLabel("a program"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	why := conch.Request{By: "me", Reason: "it hangs"}
-	for _, see := range []conch.Locks{peers[1], newClient(t, addrs[1])} {
-		seen, err := mutextest.Seen(func() (view.View, error) { return see.Look(t.Context(), "x") })
-		if h := seen.Lock("x").Holder; err != nil || h == nil || h.Peer != "p0" || h.Label != "a program" {
-			t.Errorf("%T.Look: %+v, %v", see, seen, err)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 2)
+		peers := cluster.Peers()
+		hold, err := peers[0].Mutex("x").Lock(t.Context(), conch.WithLabel("a program"))
+		if err != nil {
+			t.Fatal(err)
 		}
-		enough := errors.New("enough")
-		if err := see.Watch(t.Context(), "", func(v view.View) error {
-			if seen = v; len(v.Silent) > 0 {
-				return nil // a peer is slow to answer
+		why := conch.Request{By: "me", Reason: "it hangs"}
+		for _, see := range []conch.Locks{peers[1], cluster.Client("b")} {
+			seen, err := see.Look(t.Context(), "x")
+			if h := seen.Lock("x").Holder; err != nil || h == nil || h.Peer != "a" || h.Label != "a program" {
+				t.Errorf("%T.Look: %+v, %v", see, seen, err)
 			}
-			return enough
-		}); err != enough || len(seen.Locks) != 1 {
-			t.Errorf("%T.Watch: %+v, %v", see, seen, err)
+			enough := errors.New("enough")
+			if err := see.Watch(t.Context(), "", func(v view.View) error {
+				if seen = v; len(v.Silent) > 0 {
+					return nil // a peer is slow to answer
+				}
+				return enough
+			}); err != enough || len(seen.Locks) != 1 {
+				t.Errorf("%T.Watch: %+v, %v", see, seen, err)
+			}
+			if h, err := see.AskHolder(t.Context(), "x", why); err != nil || h.Token != uint64(hold.Token()) {
+				t.Errorf("%T.AskHolder: %+v, %v", see, h, err)
+			}
+			const name = `it is held with another token`
+			if _, err := see.AskHolder(t.Context(), name, why); !errors.Is(err, conch.ErrNotHeld) || err.Error() != `conch: lock "`+name+`": nobody holds it` {
+				t.Errorf("%T.AskHolder for a lock that nobody holds: %v", see, err)
+			}
+			if _, err := see.EndHold(t.Context(), "x", hold.Token()+1, why); !errors.Is(err, conch.ErrOtherToken) {
+				t.Errorf("%T.EndHold with another token: %v", see, err)
+			}
+			if _, err := see.EndAnyHold(t.Context(), "x", conch.Request{By: "me"}); err == nil || errors.Is(err, client.ErrNoPeer) {
+				t.Errorf("%T.EndAnyHold without a reason: %v", see, err)
+			}
+			if _, err := see.EndHold(t.Context(), "x", 0, why); err == nil {
+				t.Errorf("%T.EndHold ends one that it was not told", see)
+			}
 		}
-		if h, err := mutextest.Answered(func() (view.Holder, error) { return see.AskHolder(t.Context(), "x", why) }); err != nil || h.Token != uint64(hold.Token()) {
-			t.Errorf("%T.AskHolder: %+v, %v", see, h, err)
+		if h, err := cluster.Client("b").EndAnyHold(t.Context(), "x", why); err != nil || h.Peer != "a" {
+			t.Errorf("EndAnyHold: %+v, %v", h, err)
 		}
-		const name = `it is held with another token`
-		if _, err := mutextest.Answered(func() (view.Holder, error) { return see.AskHolder(t.Context(), name, why) }); !errors.Is(err, conch.ErrNotHeld) || err.Error() != `conch: lock "`+name+`": nobody holds it` {
-			t.Errorf("%T.AskHolder for a lock that nobody holds: %v", see, err)
+		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
+			t.Errorf("its holder: %v", err)
 		}
-		if _, err := mutextest.Answered(func() (view.Holder, error) { return see.EndHold(t.Context(), "x", hold.Token()+1, why) }); !errors.Is(err, conch.ErrOtherToken) {
-			t.Errorf("%T.EndHold with another token: %v", see, err)
-		}
-		if _, err := see.EndAnyHold(t.Context(), "x", conch.Request{By: "me"}); err == nil || errors.Is(err, client.ErrNoPeer) {
-			t.Errorf("%T.EndAnyHold without a reason: %v", see, err)
-		}
-		if _, err := see.EndHold(t.Context(), "x", 0, why); err == nil {
-			t.Errorf("%T.EndHold ends one that it was not told", see)
-		}
-	}
-	if h, err := mutextest.Answered(func() (view.Holder, error) { return newClient(t, addrs[1]).EndAnyHold(t.Context(), "x", why) }); err != nil || h.Peer != "p0" {
-		t.Errorf("EndAnyHold: %+v, %v", h, err)
-	}
-	if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
-		t.Errorf("its holder: %v", err)
-	}
+	})
 }
 
 // Of several holders none is ended without its token.
 func TestEndAnyHoldOfSeveral(t *testing.T) {
 	t.Parallel()
-	peers, addrs := peersOf(t, 1, time.Hour)
-	for range 2 {
-		if _, err := peers[0].RWMutex("x").RLock(t.Context()); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 1)
+		peers := cluster.Peers()
+		for range 2 {
+			if _, err := peers[0].RWMutex("x").RLock(t.Context()); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	const want = `conch: lock "x": several share it, 2 of them: give the token of the one that is meant`
-	for _, see := range []conch.Locks{peers[0], newClient(t, addrs[0])} {
-		_, err := see.EndAnyHold(t.Context(), "x", conch.Request{By: "me", Reason: "it hangs"})
-		if !errors.Is(err, conch.ErrShared) || err.Error() != want {
-			t.Errorf("%T: %v", see, err)
+		const want = `conch: lock "x": several share it, 2 of them: give the token of the one that is meant`
+		for _, see := range []conch.Locks{peers[0], cluster.Client("a")} {
+			_, err := see.EndAnyHold(t.Context(), "x", conch.Request{By: "me", Reason: "it hangs"})
+			if !errors.Is(err, conch.ErrShared) || err.Error() != want {
+				t.Errorf("%T: %v", see, err)
+			}
 		}
-	}
+	})
 }
 
 // A client knows the whole status of its peer.
 func TestStatus(t *testing.T) {
 	t.Parallel()
-	peers, addrs := peersOf(t, 2, time.Hour)
-	hold, err := peers[0].Mutex("x").Lock(t.Context(), conch.WithLabel("a program"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := newClient(t, addrs[0])
-	got, err := c.Status(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := peers[0].Status()
-	if len(got.Locks) != len(want.Locks) {
-		t.Fatalf("%+v", got)
-	}
-	want.Since = want.Since.UTC()
-	for i := range want.Peers {
-		want.Peers[i].Since = want.Peers[i].Since.UTC()
-	}
-	for i := range want.Locks {
-		want.Locks[i].Since = want.Locks[i].Since.UTC()
-		if d := want.Locks[i].Deadline.Sub(got.Locks[i].Deadline); d.Abs() < time.Second { // two clocks are read for it
-			want.Locks[i].Deadline = got.Locks[i].Deadline
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 2)
+		peers := cluster.Peers()
+		hold, err := peers[0].Mutex("x").Lock(t.Context(), conch.WithLabel("a program"))
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got  %+v\nwant %+v", got, want)
-	}
-	if err := c.Ready(t.Context()); err != nil {
-		t.Error(err)
-	}
-	if err := hold.Unlock(); err != nil {
-		t.Error(err)
-	}
+		c := cluster.Client("a")
+		got, err := c.Status(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := peers[0].Status()
+		if len(got.Locks) != len(want.Locks) {
+			t.Fatalf("%+v", got)
+		}
+		want.Since = want.Since.UTC()
+		for i := range want.Peers {
+			want.Peers[i].Since = want.Peers[i].Since.UTC()
+		}
+		for i := range want.Locks {
+			want.Locks[i].Since = want.Locks[i].Since.UTC()
+			if d := want.Locks[i].Deadline.Sub(got.Locks[i].Deadline); d.Abs() < time.Second { // two clocks are read for it
+				want.Locks[i].Deadline = got.Locks[i].Deadline
+			}
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("got  %+v\nwant %+v", got, want)
+		}
+		if err := c.Ready(t.Context()); err != nil {
+			t.Error(err)
+		}
+		if err := hold.Unlock(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A client is told when a peer comes, and that its own is not ready before.
 func TestWatchPeers(t *testing.T) {
 	t.Parallel()
-	addrs := addresses(t, 2)
-	join := func(name string) *conch.Peer {
-		peer, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: addrs})
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 2)
+		cluster.Stop("b")
+		cluster.Settle()
+		peer, c := cluster.Peer("a"), cluster.Client("a")
+		want := peer.Ready()
+		if got := c.Ready(t.Context()); want == nil || got == nil || errors.Is(got, client.ErrNoPeer) {
+			t.Errorf("without the other peer: got %v, want %v", got, want)
 		}
-		t.Cleanup(func() { peer.Close() })
-		return peer
-	}
-	peer := join("p0")
-	c := newClient(t, servePeer(t, peer))
-	want := peer.Ready()
-	if got := c.Ready(t.Context()); want == nil || got == nil || errors.Is(got, client.ErrNoPeer) {
-		t.Errorf("without the other peer: got %v, want %v", got, want)
-	}
-	second, enough := false, errors.New("enough")
-	err := c.WatchPeers(t.Context(), func(s conch.Status) error {
-		switch {
-		case s.Peers[0].Up:
-			return enough
-		case !second:
-			second = true
-			join("p1")
+		second, enough := false, errors.New("enough")
+		err := c.WatchPeers(t.Context(), func(s conch.Status) error {
+			switch {
+			case s.Peers[0].Up:
+				return enough
+			case !second:
+				second = true
+				cluster.Restart("b")
+			}
+			return nil
+		})
+		if err != enough {
+			t.Error(err)
 		}
-		return nil
 	})
-	if err != enough {
-		t.Error(err)
-	}
 }
 
 // A client that needs no session needs no peer before it is used, and none when it is closed.
@@ -200,7 +206,8 @@ func TestNew(t *testing.T) {
 	calls(conch.ErrClosed)
 	ctx, cancel := context.WithTimeoutCause(t.Context(), time.Nanosecond, errSoon)
 	defer cancel()
-	if _, err := newClient(t, cluster(t, 1)[0]).Look(ctx, ""); !errors.Is(err, errSoon) {
+	<-ctx.Done()
+	if _, err := conchtest.New(t, 1).Client("a").Look(ctx, ""); !errors.Is(err, errSoon) {
 		t.Errorf("Look, when its time is over: %v", err)
 	}
 }
@@ -228,20 +235,25 @@ func TestNotAPeer(t *testing.T) {
 // Who watches is told that the client was closed, or that the peer does not answer any more.
 func TestWatchEnds(t *testing.T) {
 	t.Parallel()
-	_, servers, addrs := serving(t, 1, time.Hour)
-	p, through := newProxy(t, addrs[0])
-	for _, c := range []struct {
-		name string
-		end  func(*client.Client)
-		want error
-	}{
-		{"the client is closed", func(c *client.Client) { c.Close() }, conch.ErrClosed},
-		{"the connection breaks", func(*client.Client) { p.cut(false) }, client.ErrNoPeer},
-		{"the peer ends", func(*client.Client) { go servers[0].Close() }, client.ErrNoPeer},
-	} {
-		watches := newClient(t, through)
-		if err := watches.Watch(t.Context(), "", func(view.View) error { c.end(watches); return nil }); !errors.Is(err, c.want) {
-			t.Errorf("%s: %v", c.name, err)
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		_, servers, addrs := m.start(1, conch.Config{TTL: time.Hour})
+		p, through := m.newProxy(addrs[0])
+		var closing sync.WaitGroup
+		defer closing.Wait()
+		for _, c := range []struct {
+			name string
+			end  func(*client.Client)
+			want error
+		}{
+			{"the client is closed", func(c *client.Client) { c.Close() }, conch.ErrClosed},
+			{"the connection breaks", func(*client.Client) { p.cut(false) }, client.ErrNoPeer},
+			{"the peer ends", func(*client.Client) { closing.Go(func() { servers[0].Close() }) }, client.ErrNoPeer},
+		} {
+			watches := m.dial(client.Config{Addr: through})
+			if err := watches.Watch(t.Context(), "", func(view.View) error { c.end(watches); return nil }); !errors.Is(err, c.want) {
+				t.Errorf("%s: %v", c.name, err)
+			}
 		}
-	}
+	})
 }

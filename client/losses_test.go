@@ -3,6 +3,7 @@ package client_test
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
@@ -24,9 +25,8 @@ func (e ends) Observe(event conch.Event) {
 // twice.
 func TestLossIsCounted(t *testing.T) {
 	t.Parallel()
-	t.Run("asked once", func(t *testing.T) { t.Parallel(); testLossIsCounted(t, nil) })
-	t.Run("asked twice", func(t *testing.T) {
-		t.Parallel()
+	synctest.Test(t, func(t *testing.T) { testLossIsCounted(t, nil) })
+	synctest.Test(t, func(t *testing.T) {
 		l := &late{make(chan struct{}), make(chan struct{}), make(chan struct{})}
 		defer close(l.goOn)
 		testLossIsCounted(t, l)
@@ -35,13 +35,10 @@ func TestLossIsCounted(t *testing.T) {
 
 func testLossIsCounted(t *testing.T, l *late) {
 	ended := make(ends, 1)
-	peer, err := conch.Join(t.Context(), conch.Config{Name: "p0", Peers: addresses(t, 1), Observer: ended})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { peer.Close() })
-	p, through := newProxy(t, servePeer(t, peer))
-	c := dial(t, client.Config{Addr: through, TTL: time.Second})
+	m := newMachine(t)
+	addr := m.alone(conch.Config{Observer: ended})
+	p, through := m.newProxy(addr)
+	c := m.dial(client.Config{Addr: through, TTL: time.Second})
 	p.mu.Lock()
 	p.late = l
 	p.mu.Unlock()

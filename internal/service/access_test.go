@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"connectrpc.com/connect/v2"
 
@@ -223,41 +224,43 @@ func TestOthersSession(t *testing.T) {
 // Rules that change end no hold, and let nobody in who waits and may not any more.
 func TestRulesChange(t *testing.T) {
 	t.Parallel()
-	r := obey(t, New(join(t)), rule("anyone", "*", "take"))
-	defer r.end()
-	holder, waiter := r.open(report), r.open(other)
-	acquire := func(session string) string {
-		return fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x"}`, session)
-	}
-	if w := r.as(report, "Locks/Acquire", acquire(holder)); w.Code != http.StatusOK {
-		t.Fatal(w.Body)
-	}
-	answer := make(chan *httptest.ResponseRecorder)
-	go func() { answer <- r.as(other, "Locks/Acquire", acquire(waiter)) }()
-	for seen := ""; !strings.Contains(seen, "waiters"); {
-		seen = r.as(report, "Views/Get", `{"lock": "x"}`).Body.String()
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := obey(t, New(join(t)), rule("anyone", "*", "take"))
+		defer r.end()
+		holder, waiter := r.open(report), r.open(other)
+		acquire := func(session string) string {
+			return fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x"}`, session)
+		}
+		if w := r.as(report, "Locks/Acquire", acquire(holder)); w.Code != http.StatusOK {
+			t.Fatal(w.Body)
+		}
+		answer := make(chan *httptest.ResponseRecorder)
+		go func() { answer <- r.as(other, "Locks/Acquire", acquire(waiter)) }()
+		for seen := ""; !strings.Contains(seen, "waiters"); {
+			seen = r.as(report, "Views/Get", `{"lock": "x"}`).Body.String()
+		}
 
-	r.change(rule("anyone", "*", "see"))
-	if w := r.as(report, "Locks/Acquire", acquire(holder)); w.Code != http.StatusOK {
-		t.Errorf("the holder asks again: %s", w.Body)
-	}
-	w := r.as(report, "Locks/KeepAlive", fmt.Sprintf(`{"session": %q}`, holder))
-	_, token, found := strings.Cut(w.Body.String(), `"token":"`)
-	if !found {
-		t.Fatalf("the hold has ended: %s", w.Body)
-	}
-	token, _, _ = strings.Cut(token, `"`)
-	if w := r.as(report, "Locks/Release", fmt.Sprintf(`{"session": %q, "lock": "x", "token": %q}`, holder, token)); w.Body.String() != "{}" {
-		t.Errorf("it is given back: %s", w.Body)
-	}
-	if f := failed(t, <-answer); f.Code != "permission_denied" {
-		t.Errorf("the waiter: %+v", f)
-	}
-	r.change(rule("anyone", "*", "take"))
-	if w := r.as(report, "Locks/Acquire", strings.Replace(acquire(holder), `"1"`, `"2"`, 1)); w.Code != http.StatusOK {
-		t.Errorf("the lock is not free: %s", w.Body)
-	}
+		r.change(rule("anyone", "*", "see"))
+		if w := r.as(report, "Locks/Acquire", acquire(holder)); w.Code != http.StatusOK {
+			t.Errorf("the holder asks again: %s", w.Body)
+		}
+		w := r.as(report, "Locks/KeepAlive", fmt.Sprintf(`{"session": %q}`, holder))
+		_, token, found := strings.Cut(w.Body.String(), `"token":"`)
+		if !found {
+			t.Fatalf("the hold has ended: %s", w.Body)
+		}
+		token, _, _ = strings.Cut(token, `"`)
+		if w := r.as(report, "Locks/Release", fmt.Sprintf(`{"session": %q, "lock": "x", "token": %q}`, holder, token)); w.Body.String() != "{}" {
+			t.Errorf("it is given back: %s", w.Body)
+		}
+		if f := failed(t, <-answer); f.Code != "permission_denied" {
+			t.Errorf("the waiter: %+v", f)
+		}
+		r.change(rule("anyone", "*", "take"))
+		if w := r.as(report, "Locks/Acquire", strings.Replace(acquire(holder), `"1"`, `"2"`, 1)); w.Code != http.StatusOK {
+			t.Errorf("the lock is not free: %s", w.Body)
+		}
+	})
 }
 
 // At a unix socket a program is the user that the kernel names, over HTTP/2 and by the short

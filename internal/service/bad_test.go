@@ -19,192 +19,202 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/conchlock/conch/internal/virtual"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
 // A bad request is answered with what is wrong with it, and opens nothing.
 func TestBadJSON(t *testing.T) {
 	t.Parallel()
-	s := New(join(t))
-	defer s.Close()
-	const open, acquire = "/conch.v1.Locks/Open", "/conch.v1.Locks/Acquire"
-	var bomb bytes.Buffer
-	z := gzip.NewWriter(&bomb)
-	io.WriteString(z, `{"label":"`+strings.Repeat("a", 1<<26)+`"}`)
-	z.Close()
-	for _, tt := range []struct {
-		path, body    string
-		header        []string
-		status        int
-		code, message string
-	}{
-		{open, "", nil, 400, "invalid_argument", "zero-length"},
-		{open, "{", nil, 400, "invalid_argument", "unexpected"},
-		{open, "[]", nil, 400, "invalid_argument", ""},
-		{open, `{"ttl":"soon"}`, nil, 400, "invalid_argument", "soon"},
-		{open, `{"ttl":"0.1s"}`, nil, 400, "invalid_argument", "ttl 100ms: use 1s to 1h"},
-		{open, `{"ttl":"-1s"}`, nil, 400, "invalid_argument", "ttl -1s"},
-		{open, `{"ttl":"315576000000s"}`, nil, 400, "invalid_argument", "use 1s to 1h"},
-		{open, `{"timeout":"1s"}`, nil, 400, "invalid_argument", `unknown field "timeout"`},
-		{open, `{"TTL":"1s"}`, nil, 400, "invalid_argument", `unknown field "TTL"`},
-		{acquire, `{"requestId":"1","lock":"x","timeout":"1s"}`, nil, 400, "invalid_argument", `unknown field "timeout"`},
-		{"/conch.v1.Views/Get", `{"name":"x"}`, nil, 400, "invalid_argument", `unknown field "name"`},
-		{open, "{\"label\":\"\xff\"}", nil, 400, "invalid_argument", "UTF-8"},
-		{open, `{"label":"` + strings.Repeat("a", 201) + `"}`, nil, 400, "invalid_argument", "at most 200"},
-		{open, `{"label":"` + strings.Repeat("a", maxMessage) + `"}`, nil, 429, "resource_exhausted", "larger than configured max"},
-		{open, bomb.String(), []string{"Content-Encoding", "gzip"}, 429, "resource_exhausted", "larger than configured max"},
-		{open, "no gzip", []string{"Content-Encoding", "gzip"}, 400, "invalid_argument", "gzip"},
-		{open, "{}", []string{"Content-Encoding", "rar"}, 501, "unimplemented", "rar"},
-		{open, "{}", []string{"Connect-Protocol-Version", "0"}, 400, "invalid_argument", "Connect-Protocol-Version"},
-		{open, "{}", []string{"Connect-Timeout-Ms", "soon"}, 400, "invalid_argument", "soon"},
-		{acquire, "{}", nil, 400, "invalid_argument", "request_id has 0 bytes"},
-		{acquire, `{"requestId":"1","lock":"x"}`, nil, 404, "not_found", "open a new one"},
-		{acquire, `{"requestId":"1","lock":"x","wait":"-1s"}`, nil, 400, "invalid_argument", "cannot be negative"},
-		{acquire, `{"requestId":"1","lock":"` + strings.Repeat("a", 201) + `"}`, nil, 400, "invalid_argument", "lock name"},
-		{"/conch.v1.Locks/Cancel", `{"requestId":"` + strings.Repeat("a", maxRequestID+1) + `"}`, nil, 400, "invalid_argument", "request_id has 65 bytes"},
-		{"/conch.v1.Locks/Release", `{"token":"-1"}`, nil, 400, "invalid_argument", "token"},
-		{"/conch.v1.Locks/Steal", "{}", nil, 501, "unimplemented", "Steal"},
-	} {
-		w := post(s, tt.path, "application/json", tt.body, tt.header...)
-		if f := failed(t, w); w.Code != tt.status || f.Code != tt.code || !strings.Contains(f.Message, tt.message) {
-			t.Errorf("%s %.60q %v: HTTP status %d, %+v; want %d, %s, %q", tt.path, tt.body, tt.header, w.Code, f, tt.status, tt.code, tt.message)
+	synctest.Test(t, func(t *testing.T) {
+		s := New(join(t))
+		defer s.Close()
+		const open, acquire = "/conch.v1.Locks/Open", "/conch.v1.Locks/Acquire"
+		var bomb bytes.Buffer
+		z := gzip.NewWriter(&bomb)
+		io.WriteString(z, `{"label":"`+strings.Repeat("a", 1<<26)+`"}`)
+		z.Close()
+		for _, tt := range []struct {
+			path, body    string
+			header        []string
+			status        int
+			code, message string
+		}{
+			{open, "", nil, 400, "invalid_argument", "zero-length"},
+			{open, "{", nil, 400, "invalid_argument", "unexpected"},
+			{open, "[]", nil, 400, "invalid_argument", ""},
+			{open, `{"ttl":"soon"}`, nil, 400, "invalid_argument", "soon"},
+			{open, `{"ttl":"0.1s"}`, nil, 400, "invalid_argument", "ttl 100ms: use 1s to 1h"},
+			{open, `{"ttl":"-1s"}`, nil, 400, "invalid_argument", "ttl -1s"},
+			{open, `{"ttl":"315576000000s"}`, nil, 400, "invalid_argument", "use 1s to 1h"},
+			{open, `{"timeout":"1s"}`, nil, 400, "invalid_argument", `unknown field "timeout"`},
+			{open, `{"TTL":"1s"}`, nil, 400, "invalid_argument", `unknown field "TTL"`},
+			{acquire, `{"requestId":"1","lock":"x","timeout":"1s"}`, nil, 400, "invalid_argument", `unknown field "timeout"`},
+			{"/conch.v1.Views/Get", `{"name":"x"}`, nil, 400, "invalid_argument", `unknown field "name"`},
+			{open, "{\"label\":\"\xff\"}", nil, 400, "invalid_argument", "UTF-8"},
+			{open, `{"label":"` + strings.Repeat("a", 201) + `"}`, nil, 400, "invalid_argument", "at most 200"},
+			{open, `{"label":"` + strings.Repeat("a", maxMessage) + `"}`, nil, 429, "resource_exhausted", "larger than configured max"},
+			{open, bomb.String(), []string{"Content-Encoding", "gzip"}, 429, "resource_exhausted", "larger than configured max"},
+			{open, "no gzip", []string{"Content-Encoding", "gzip"}, 400, "invalid_argument", "gzip"},
+			{open, "{}", []string{"Content-Encoding", "rar"}, 501, "unimplemented", "rar"},
+			{open, "{}", []string{"Connect-Protocol-Version", "0"}, 400, "invalid_argument", "Connect-Protocol-Version"},
+			{open, "{}", []string{"Connect-Timeout-Ms", "soon"}, 400, "invalid_argument", "soon"},
+			{acquire, "{}", nil, 400, "invalid_argument", "request_id has 0 bytes"},
+			{acquire, `{"requestId":"1","lock":"x"}`, nil, 404, "not_found", "open a new one"},
+			{acquire, `{"requestId":"1","lock":"x","wait":"-1s"}`, nil, 400, "invalid_argument", "cannot be negative"},
+			{acquire, `{"requestId":"1","lock":"` + strings.Repeat("a", 201) + `"}`, nil, 400, "invalid_argument", "lock name"},
+			{"/conch.v1.Locks/Cancel", `{"requestId":"` + strings.Repeat("a", maxRequestID+1) + `"}`, nil, 400, "invalid_argument", "request_id has 65 bytes"},
+			{"/conch.v1.Locks/Release", `{"token":"-1"}`, nil, 400, "invalid_argument", "token"},
+			{"/conch.v1.Locks/Steal", "{}", nil, 501, "unimplemented", "Steal"},
+		} {
+			w := post(s, tt.path, "application/json", tt.body, tt.header...)
+			if f := failed(t, w); w.Code != tt.status || f.Code != tt.code || !strings.Contains(f.Message, tt.message) {
+				t.Errorf("%s %.60q %v: HTTP status %d, %+v; want %d, %s, %q", tt.path, tt.body, tt.header, w.Code, f, tt.status, tt.code, tt.message)
+			}
 		}
-	}
-	for _, tt := range []struct {
-		path, contentType string
-		status            int
-	}{
-		{"/conch.v1.Locks/Open", "text/plain", http.StatusUnsupportedMediaType},
-		{"/conch.v0.Locks/Open", "application/json", http.StatusNotFound},
-		{"/", "application/json", http.StatusNotFound},
-	} {
-		if w := post(s, tt.path, tt.contentType, "{}"); w.Code != tt.status {
-			t.Errorf("%s as %s: HTTP status %d, want %d", tt.path, tt.contentType, w.Code, tt.status)
+		for _, tt := range []struct {
+			path, contentType string
+			status            int
+		}{
+			{"/conch.v1.Locks/Open", "text/plain", http.StatusUnsupportedMediaType},
+			{"/conch.v0.Locks/Open", "application/json", http.StatusNotFound},
+			{"/", "application/json", http.StatusNotFound},
+		} {
+			if w := post(s, tt.path, tt.contentType, "{}"); w.Code != tt.status {
+				t.Errorf("%s as %s: HTTP status %d, want %d", tt.path, tt.contentType, w.Code, tt.status)
+			}
 		}
-	}
-	if n := s.sessions.count(); n != 0 {
-		t.Errorf("bad requests have opened %d sessions", n)
-	}
-	// Keys may be spelt in both ways.
-	for _, id := range []string{"requestId", "request_id"} {
-		if f := failed(t, post(s, acquire, "application/json", `{"`+id+`":"1","lock":"x"}`)); f.Code != "not_found" {
-			t.Errorf("%s: %+v", id, f)
+		if n := s.sessions.count(); n != 0 {
+			t.Errorf("bad requests have opened %d sessions", n)
 		}
-	}
-	// A newer client may say more in protobuf than is understood.
-	newer := protowire.AppendVarint(protowire.AppendTag(nil, 1000, protowire.VarintType), 1)
-	if w := post(s, open, "application/proto", string(newer)); w.Code != 200 {
-		t.Errorf("a newer client: HTTP status %d, %s", w.Code, w.Body)
-	}
+		// Keys may be spelt in both ways.
+		for _, id := range []string{"requestId", "request_id"} {
+			if f := failed(t, post(s, acquire, "application/json", `{"`+id+`":"1","lock":"x"}`)); f.Code != "not_found" {
+				t.Errorf("%s: %+v", id, f)
+			}
+		}
+		// A newer client may say more in protobuf than is understood.
+		newer := protowire.AppendVarint(protowire.AppendTag(nil, 1000, protowire.VarintType), 1)
+		if w := post(s, open, "application/proto", string(newer)); w.Code != 200 {
+			t.Errorf("a newer client: HTTP status %d, %s", w.Code, w.Body)
+		}
+	})
 }
 
 // A label with line ends is no reason to give no lock: it is shown in one line.
 func TestLabelIsShown(t *testing.T) {
 	t.Parallel()
-	peer := join(t)
-	_, path := serve(t, peer)
-	calls := lockCalls(t, path)
-	for i, r := range []struct{ session, lock string }{{"the job\n", ""}, {"x", "the\njob"}} {
-		s, err := calls.Open(t.Context(), &conchv1.OpenRequest{Label: r.session})
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		peer := join(t)
+		_, wire := serveInMemory(t, peer)
+		calls := conchv1connect.NewLocksClient(wire)
+		for i, r := range []struct{ session, lock string }{{"the job\n", ""}, {"x", "the\njob"}} {
+			s, err := calls.Open(t.Context(), &conchv1.OpenRequest{Label: r.session})
+			if err != nil {
+				t.Fatal(err)
+			}
+			lock := fmt.Sprint(i)
+			if _, err := calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: s.GetSession(), RequestId: "1", Lock: lock, Label: r.lock}); err != nil {
+				t.Fatal(err)
+			}
+			v, err := peer.Look(t.Context(), lock)
+			if l := v.Lock(lock); err != nil || l.Holder == nil || l.Holder.Label != "the job" {
+				t.Errorf("%+v is shown as %+v: %v", r, l.Holder, err)
+			}
 		}
-		lock := fmt.Sprint(i)
-		if _, err := calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: s.GetSession(), RequestId: "1", Lock: lock, Label: r.lock}); err != nil {
-			t.Fatal(err)
-		}
-		v, err := peer.Look(t.Context(), lock)
-		if l := v.Lock(lock); err != nil || l.Holder == nil || l.Holder.Label != "the job" {
-			t.Errorf("%+v is shown as %+v: %v", r, l.Holder, err)
-		}
-	}
+	})
 }
 
 // Who does not want to wait gets a free lock, also if other peers have to be asked; and is told
 // at once if somebody has it.
 func TestWaitZero(t *testing.T) {
 	t.Parallel()
-	_, path := serve(t, join(t))
-	calls := lockCalls(t, path)
-	s, err := calls.Open(t.Context(), &conchv1.OpenRequest{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := range 100 {
-		r := &conchv1.AcquireRequest{Session: s.GetSession(), RequestId: fmt.Sprint(i), Lock: fmt.Sprint(i), Wait: durationpb.New(0)}
-		if _, err := calls.Acquire(t.Context(), r); err != nil {
-			t.Fatalf("lock %d, which is free: %v", i, err)
+	synctest.Test(t, func(t *testing.T) {
+		_, wire := serveInMemory(t, join(t))
+		calls := conchv1connect.NewLocksClient(wire)
+		s, err := calls.Open(t.Context(), &conchv1.OpenRequest{})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if _, err := calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: s.GetSession(), RequestId: "again", Lock: "1", Wait: durationpb.New(0)}); connect.CodeOf(err) != connect.CodeDeadlineExceeded {
-		t.Errorf("a lock that is held: %v", err)
-	}
+		for i := range 100 {
+			r := &conchv1.AcquireRequest{Session: s.GetSession(), RequestId: fmt.Sprint(i), Lock: fmt.Sprint(i), Wait: durationpb.New(0)}
+			if _, err := calls.Acquire(t.Context(), r); err != nil {
+				t.Fatalf("lock %d, which is free: %v", i, err)
+			}
+		}
+		if _, err := calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: s.GetSession(), RequestId: "again", Lock: "1", Wait: durationpb.New(0)}); connect.CodeOf(err) != connect.CodeDeadlineExceeded {
+			t.Errorf("a lock that is held: %v", err)
+		}
+	})
 }
 
 // There is a limit to what one session wants, and to how many there are.
 func TestLimits(t *testing.T) {
 	t.Parallel()
-	peer := join(t)
-	server, path := serve(t, peer)
-	calls := lockCalls(t, path)
-	s, err := server.sessions.open(t.Context(), time.Hour, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := range maxWishes {
-		if _, err := s.want(ask{id: fmt.Sprint(i), lock: "x"}); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		peer := join(t)
+		server, wire := serveInMemory(t, peer)
+		calls := conchv1connect.NewLocksClient(wire)
+		s, err := server.sessions.open(t.Context(), time.Hour, "")
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	_, err = calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: s.id, RequestId: "more", Lock: "x"})
-	if connect.CodeOf(err) != connect.CodeResourceExhausted {
-		t.Errorf("one wish more: %v", err)
-	}
-	const maxRefused = 2 * generation
-	for i := range 2 * maxRefused {
-		s.cancelWish(fmt.Sprint("never", i), false)
-	}
-	if n := len(s.past.recent) + len(s.past.older); n > maxRefused {
-		t.Errorf("%d wishes that never came are remembered", n)
-	}
-	if _, err := s.want(ask{id: fmt.Sprint("never", 2*maxRefused-maxRefused/2), lock: "x"}); !errors.Is(err, errGivenUp) {
-		t.Errorf("one of the last that were given up: %v", err)
-	}
-	s.end(false)
-	server.sessions.work.Wait()
-	server.sessions.mu.Lock()
-	if n := server.sessions.waits; n != 0 {
-		t.Errorf("%d wishes are open, and all were given up", n)
-	}
-	server.sessions.waits = maxWaits - 1
-	server.sessions.mu.Unlock()
-	other, err := server.sessions.open(t.Context(), time.Hour, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	hold, err := peer.Mutex("y").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := other.want(ask{id: "1", lock: "y"}); err != nil {
-		t.Error(err)
-	}
-	_, err = calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: other.id, RequestId: "2", Lock: "y"})
-	if connect.CodeOf(err) != connect.CodeResourceExhausted {
-		t.Errorf("too many that wait: %v", err)
-	}
-	if err := hold.Unlock(); err != nil {
-		t.Error(err)
-	}
-	other.end(false)
-	for server.sessions.count() < maxSessions {
-		if _, err := server.sessions.open(t.Context(), time.Hour, ""); err != nil {
+		for i := range maxWishes {
+			if _, err := s.want(ask{id: fmt.Sprint(i), lock: "x"}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, err = calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: s.id, RequestId: "more", Lock: "x"})
+		if connect.CodeOf(err) != connect.CodeResourceExhausted {
+			t.Errorf("one wish more: %v", err)
+		}
+		const maxRefused = 2 * generation
+		for i := range 2 * maxRefused {
+			s.cancelWish(fmt.Sprint("never", i), false)
+		}
+		if n := len(s.past.recent) + len(s.past.older); n > maxRefused {
+			t.Errorf("%d wishes that never came are remembered", n)
+		}
+		if _, err := s.want(ask{id: fmt.Sprint("never", 2*maxRefused-maxRefused/2), lock: "x"}); !errors.Is(err, errGivenUp) {
+			t.Errorf("one of the last that were given up: %v", err)
+		}
+		s.end(false)
+		server.sessions.work.Wait()
+		server.sessions.mu.Lock()
+		if n := server.sessions.waits; n != 0 {
+			t.Errorf("%d wishes are open, and all were given up", n)
+		}
+		server.sessions.waits = maxWaits - 1
+		server.sessions.mu.Unlock()
+		other, err := server.sessions.open(t.Context(), time.Hour, "")
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	if _, err := calls.Open(t.Context(), &conchv1.OpenRequest{}); connect.CodeOf(err) != connect.CodeResourceExhausted {
-		t.Errorf("one session more: %v", err)
-	}
+		hold, err := peer.Mutex("y").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := other.want(ask{id: "1", lock: "y"}); err != nil {
+			t.Error(err)
+		}
+		_, err = calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: other.id, RequestId: "2", Lock: "y"})
+		if connect.CodeOf(err) != connect.CodeResourceExhausted {
+			t.Errorf("too many that wait: %v", err)
+		}
+		if err := hold.Unlock(); err != nil {
+			t.Error(err)
+		}
+		other.end(false)
+		for server.sessions.count() < maxSessions {
+			if _, err := server.sessions.open(t.Context(), time.Hour, ""); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, err := calls.Open(t.Context(), &conchv1.OpenRequest{}); connect.CodeOf(err) != connect.CodeResourceExhausted {
+			t.Errorf("one session more: %v", err)
+		}
+	})
 }
 
 // A moment without file descriptors is survived, and what net/http says of it is in the log.
@@ -235,31 +245,8 @@ func TestAcceptFails(t *testing.T) {
 	}
 }
 
-// pipes is a listener without a network, for tests in which time is not real.
-type pipes struct {
-	conns  chan net.Conn
-	closed chan struct{}
-}
-
-func newPipes() *pipes {
-	return &pipes{make(chan net.Conn), make(chan struct{})}
-}
-
-func (p *pipes) Accept() (net.Conn, error) {
-	select {
-	case c := <-p.conns:
-		return c, nil
-	case <-p.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *pipes) Close() error   { close(p.closed); return nil }
-func (p *pipes) Addr() net.Addr { return &net.TCPAddr{} }
-
 // Who does not say what it wants, or says it without end, is cut off in time.
 func TestSlowClients(t *testing.T) {
-	peer := join(t)
 	const head = "POST /conch.v1.Locks/Open HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
 	const h2 = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00" // the preface and empty settings
 	for _, tt := range []struct {
@@ -279,11 +266,13 @@ func TestSlowClients(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := New(peer)
-				l := newPipes()
+				s := New(join(t))
+				l := virtual.NewListener()
 				s.Serve(l)
-				near, far := net.Pipe()
-				l.conns <- far
+				near, err := l.Dial(t.Context())
+				if err != nil {
+					t.Fatal(err)
+				}
 				began := time.Now()
 				said := make(chan struct{})
 				go func() {

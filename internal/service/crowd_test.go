@@ -11,9 +11,11 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
 // say writes a JSON call to a new connection, which a client may then abandon.
@@ -127,50 +129,52 @@ func TestClientsDie(t *testing.T) {
 // Many who wait and are given up at once: each is answered, and the lock is free.
 func TestAllGiveUp(t *testing.T) {
 	t.Parallel()
-	peer := join(t)
-	s, path := serve(t, peer)
-	calls := lockCalls(t, path)
-	hold, err := peer.Mutex("x").Lock(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	open, err := calls.Open(t.Context(), &conchv1.OpenRequest{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	answers := make(chan error)
-	for i := range 1000 {
-		go func() {
-			_, err := calls.Acquire(ctx, &conchv1.AcquireRequest{Session: open.GetSession(), RequestId: fmt.Sprint(i), Lock: "x"})
-			answers <- err
-		}()
-	}
-	waiting := func(n int) func() bool {
-		return func() bool {
-			for _, l := range peer.Status().Locks {
-				if l.Name == "x" {
-					return l.Waiters == n
+	synctest.Test(t, func(t *testing.T) {
+		peer := join(t)
+		s, wire := serveInMemory(t, peer)
+		calls := conchv1connect.NewLocksClient(wire)
+		hold, err := peer.Mutex("x").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		open, err := calls.Open(t.Context(), &conchv1.OpenRequest{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		answers := make(chan error)
+		for i := range 1000 {
+			go func() {
+				_, err := calls.Acquire(ctx, &conchv1.AcquireRequest{Session: open.GetSession(), RequestId: fmt.Sprint(i), Lock: "x"})
+				answers <- err
+			}()
+		}
+		waiting := func(n int) func() bool {
+			return func() bool {
+				for _, l := range peer.Status().Locks {
+					if l.Name == "x" {
+						return l.Waiters == n
+					}
 				}
+				return false
 			}
-			return false
 		}
-	}
-	eventually(t, "all wait", waiting(1000))
-	cancel()
-	for range 1000 {
-		if err := <-answers; err == nil {
-			t.Error("a wish that was given up is granted")
+		eventually(t, "all wait", waiting(1000))
+		cancel()
+		for range 1000 {
+			if err := <-answers; err == nil {
+				t.Error("a wish that was given up is granted")
+			}
 		}
-	}
-	if _, err := calls.Close(t.Context(), &conchv1.CloseRequest{Session: open.GetSession()}); err != nil {
-		t.Error(err)
-	}
-	eventually(t, "nobody waits", waiting(0))
-	if n := s.sessions.count(); n != 0 {
-		t.Errorf("%d sessions", n)
-	}
-	if err := hold.Unlock(); err != nil {
-		t.Error(err)
-	}
+		if _, err := calls.Close(t.Context(), &conchv1.CloseRequest{Session: open.GetSession()}); err != nil {
+			t.Error(err)
+		}
+		eventually(t, "nobody waits", waiting(0))
+		if n := s.sessions.count(); n != 0 {
+			t.Errorf("%d sessions", n)
+		}
+		if err := hold.Unlock(); err != nil {
+			t.Error(err)
+		}
+	})
 }

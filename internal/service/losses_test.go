@@ -1,7 +1,6 @@
 package service
 
 import (
-	"context"
 	"testing"
 
 	"github.com/conchlock/conch"
@@ -24,13 +23,9 @@ func (e ends) Observe(event conch.Event) {
 func TestLosses(t *testing.T) {
 	t.Parallel()
 	ended := make(ends, 1)
-	peer, err := conch.Join(context.Background(), conch.Config{Name: "a", Peers: alone(t), Observer: ended})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer peer.Close()
-	s, path := serve(t, peer)
-	calls := lockCalls(t, path)
+	peer := joinWith(t, conch.Config{Observer: ended})
+	s, wire := serveInMemory(t, peer)
+	calls := conchv1connect.NewLocksClient(wire)
 	release := func(lost bool) func(*testing.T, conchv1connect.LocksClient, string, uint64) {
 		return func(t *testing.T, calls conchv1connect.LocksClient, session string, token uint64) {
 			if _, err := calls.Release(t.Context(), &conchv1.ReleaseRequest{Session: session, Lock: "x", Token: token, Lost: lost}); err != nil {

@@ -13,32 +13,28 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/clock"
-	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/virtual"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
-// alone is a cluster of peer a.
-func alone(t testing.TB) conch.Peers {
-	t.Helper()
-	addrs, err := loopback.Free(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return conch.Peers{"a": addrs[0]}
-}
-
-// join starts a peer that is a cluster by itself.
+// join starts a peer in memory that is a cluster by itself.
 func join(t testing.TB) *conch.Peer {
 	t.Helper()
-	peer, err := conch.Join(context.Background(), conch.Config{Name: "a", Peers: alone(t), TTL: 5 * time.Second})
+	return joinWith(t, conch.Config{})
+}
+
+func joinWith(t testing.TB, cfg conch.Config) *conch.Peer {
+	t.Helper()
+	cfg.Name, cfg.Peers = "a", virtual.Peers(1)
+	peer, err := virtual.NewWorld().Join(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,6 +70,24 @@ func serve(t testing.TB, peer *conch.Peer, tell ...func(*Server)) (s *Server, pa
 		}
 	})
 	return s, path
+}
+
+// serveInMemory serves a peer's calls over pipes, and returns the way to make them.
+func serveInMemory(t testing.TB, peer *conch.Peer) (*Server, *connect.Client) {
+	t.Helper()
+	s, l := New(peer), virtual.NewListener()
+	s.Serve(l)
+	w, err := local.DialWith(func(ctx context.Context, _, _ string) (net.Conn, error) { return l.Dial(ctx) }, "unix:a", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		w.Close()
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return s, connect.NewClient(w)
 }
 
 // callers returns clients of a socket.
@@ -191,7 +205,7 @@ func TestLastCallGivesUp(t *testing.T) {
 		}
 	}
 	for i, c := range []struct{ late, there bool }{{true, true}, {false, true}, {true, false}} {
-		s.detach(w, c.late, clock.Now())
+		s.detach(w, c.late, all.clock())
 		all.mu.Lock()
 		if there := s.wishes["1"] == w; there != c.there {
 			t.Errorf("after call %d of 3: there %v, want %v", i+1, there, c.there)
@@ -275,9 +289,9 @@ func TestOverIsOver(t *testing.T) {
 	all := newSessions(peer)
 	defer all.close()
 	s, w := granted(t, all, "1")
-	s.detach(w, false, clock.Now())
+	s.detach(w, false, all.clock())
 	all.mu.Lock()
-	s.expires = clock.Now()
+	s.expires = all.clock()
 	all.mu.Unlock()
 	if _, err := s.want(ask{id: "2", lock: "x"}); !errors.Is(err, errNoSession) {
 		t.Errorf("a wish: %v", err)
@@ -302,7 +316,7 @@ func TestLateSignOfLife(t *testing.T) {
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	now := clock.Now()
+	now := all.clock()
 	s.live(now.Add(1000))
 	until := s.expires
 	if s.live(now); s.expires != until {
@@ -314,29 +328,31 @@ func TestLateSignOfLife(t *testing.T) {
 // name as it has written it, so that it finds its hold.
 func TestSpellings(t *testing.T) {
 	t.Parallel()
-	peer := join(t)
-	_, path := serve(t, peer)
-	calls := lockCalls(t, path)
-	const typed = " cafe\u0301 " // an e and an accent
-	s, err := calls.Open(t.Context(), &conchv1.OpenRequest{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	a, err := calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: s.GetSession(), RequestId: "1", Lock: typed})
-	if err != nil || a.GetLease().GetLock() != typed {
-		t.Fatalf("%v, %v", a, err)
-	}
-	if k, err := calls.KeepAlive(t.Context(), &conchv1.KeepAliveRequest{Session: s.GetSession()}); err != nil || k.GetLeases()[0].GetLock() != typed {
-		t.Errorf("%v, %v", k, err)
-	}
-	if _, err := peer.Mutex("caf\u00e9").TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
-		t.Errorf("in its one spelling: %v", err)
-	}
-	for i, lock := range []string{"caf\u00e9", typed} {
-		if r, err := calls.Release(t.Context(), &conchv1.ReleaseRequest{Session: s.GetSession(), Lock: lock, Token: a.GetLease().GetToken()}); err != nil || r.GetEnded() != (i > 0) {
-			t.Errorf("Release %d: %v, %v", i, r, err)
+	synctest.Test(t, func(t *testing.T) {
+		peer := join(t)
+		_, wire := serveInMemory(t, peer)
+		calls := conchv1connect.NewLocksClient(wire)
+		const typed = " cafe\u0301 " // an e and an accent
+		s, err := calls.Open(t.Context(), &conchv1.OpenRequest{})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		a, err := calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: s.GetSession(), RequestId: "1", Lock: typed})
+		if err != nil || a.GetLease().GetLock() != typed {
+			t.Fatalf("%v, %v", a, err)
+		}
+		if k, err := calls.KeepAlive(t.Context(), &conchv1.KeepAliveRequest{Session: s.GetSession()}); err != nil || k.GetLeases()[0].GetLock() != typed {
+			t.Errorf("%v, %v", k, err)
+		}
+		if _, err := peer.Mutex("caf\u00e9").TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
+			t.Errorf("in its one spelling: %v", err)
+		}
+		for i, lock := range []string{"caf\u00e9", typed} {
+			if r, err := calls.Release(t.Context(), &conchv1.ReleaseRequest{Session: s.GetSession(), Lock: lock, Token: a.GetLease().GetToken()}); err != nil || r.GetEnded() != (i > 0) {
+				t.Errorf("Release %d: %v, %v", i, r, err)
+			}
+		}
+	})
 }
 
 // Whoever asks for a session that is not there is told why, as far as the peer knows.

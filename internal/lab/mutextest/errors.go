@@ -28,11 +28,17 @@ func namesPeers(t *testing.T, s []Source) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	want, words := []string{holder.Peer}, "waits for "+holder.Peer
+	if v, err := s[0].Look(t.Context(), "x"); err != nil {
+		t.Fatal(err)
+	} else if v.Peer == holder.Peer {
+		want, words = nil, "at this peer"
+	}
 	check := func(err, kind error) {
 		t.Helper()
 		failed := wantLockError(t, err, "x", kind)
-		if !slices.Equal(failed.WaitsFor, []string{holder.Peer}) || strings.Count(err.Error(), "waits for "+holder.Peer) != 1 {
-			t.Errorf("%v has waited for %q, want %s", err, failed.WaitsFor, holder.Peer)
+		if !slices.Equal(failed.WaitsFor, want) || strings.Count(err.Error(), words) != 1 {
+			t.Errorf("%v has waited for %q, want %q", err, failed.WaitsFor, want)
 		}
 	}
 	m := s[0].Mutex("x")
