@@ -377,6 +377,24 @@ paths:
               schema: {$ref: "#/components/schemas/Error"}
 components:
   schemas:
+    Failure:
+      type: object
+      description: "Failure comes with an error as one of its details, so that programs need not read the\nmessage. Older peers send none, and neither do errors whose code says it all."
+      properties:
+        name:
+          description: "The kind of the error, for example NOT_HELD. docs/service.md lists the names. If the name\nis empty or unknown to you, go by the code."
+          type: string
+        lock:
+          description: "The lock, if the message names one at its start."
+          type: string
+        reason:
+          description: "What went wrong, for a library that words its own errors: without the lock, and without\nadvice on calls. It is empty if it equals the message."
+          type: string
+        waitsFor:
+          description: "The peers that the call was waiting for when it gave up."
+          type: array
+          items:
+            type: string
     Memo:
       type: object
       description: "Memo is what a lock remembers. Peers keep and pass on fields that they do not know."
@@ -738,6 +756,16 @@ components:
           type: boolean
     CancelResponse:
       type: object
+      description: "CancelResponse says what the request was waiting for, if it was not granted."
+      properties:
+        waitsFor:
+          description: "the peers whose answers it needed"
+          type: array
+          items:
+            type: string
+        waiting:
+          description: "the same for people, or that another caller at this peer holds the lock"
+          type: string
     ReleaseRequest:
       type: object
       properties:
@@ -1140,3 +1168,12 @@ components:
           enum: [canceled, unknown, invalid_argument, deadline_exceeded, not_found, already_exists, permission_denied, resource_exhausted, failed_precondition, aborted, out_of_range, unimplemented, internal, unavailable, data_loss, unauthenticated]
         message:
           type: string
+        details:
+          type: array
+          description: A detail of the type conch.v1.Failure names the kind of the error.
+          items:
+            type: object
+            properties:
+              type: {type: string}
+              value: {type: string, description: The detail as protobuf in base64.}
+              debug: {type: object, description: The detail as JSON.}
