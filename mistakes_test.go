@@ -1,7 +1,6 @@
 package conch_test
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/conchlock/conch/internal/lab/longtest"
