@@ -157,6 +157,9 @@ func (v *voter) receiveCancel(from int, m Cancel) {
 func (v *voter) receiveRelease(from int, m Release) {
 	v.base = max(v.base, m.Number)
 	v.queue.serve(m.Served...)
+	if m.Ticket != nil {
+		v.queue.serve(m.Term) // A carrier has not seen the token, which listed that request as served.
+	}
 	if v.stubs.release(from, m.Ticket) && (v.vote.term != m.Term || moveOf(m.Ticket) >= v.vote.move) {
 		v.endVote(m.Term)
 	}
