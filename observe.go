@@ -71,6 +71,11 @@ const (
 	// LinkDown means that they cannot. It is reported again whenever the reason
 	// changes, and also if there was never a connection.
 	LinkDown
+	// LetGo means that this peer has stopped renewing a hold of the Lock that its program
+	// may take to another peer. LostHold follows only if the program reports a loss here.
+	LetGo
+	// Resumed means that a program has brought its hold of the Lock to this peer.
+	Resumed
 )
 
 // observing gives a peer's record of events to an Observer.
@@ -98,6 +103,10 @@ func (o observing) Record(e *trace.Event) {
 		}
 	case trace.Lost:
 		o.observer.Observe(Event{Kind: LostHold, Lock: e.Lock, Took: e.Took})
+	case trace.LetGo:
+		o.observer.Observe(Event{Kind: LetGo, Lock: e.Lock})
+	case trace.Resume:
+		o.observer.Observe(Event{Kind: Resumed, Lock: e.Lock})
 	case trace.Extend:
 		if e.Lease-e.Took >= e.Lease/10 {
 			o.observer.Observe(Event{Kind: Renewed, Lock: e.Lock, Took: e.Took})

@@ -20,7 +20,7 @@ var (
 
 // counted are the collectors of what Observe counts.
 func (m *Metrics) counted() []prometheus.Collector {
-	return []prometheus.Collector{m.wait, m.hold, m.handoff, m.gaveUp, m.lost, m.lease, m.sent, m.received, m.dropped, m.turns, m.build}
+	return []prometheus.Collector{m.wait, m.hold, m.handoff, m.gaveUp, m.lost, m.letGo, m.resumed, m.lease, m.sent, m.received, m.dropped, m.turns, m.build}
 }
 
 // Describe implements prometheus.Collector.

@@ -43,6 +43,7 @@ type Metrics struct {
 
 	wait, hold, handoff *prometheus.HistogramVec // by lock
 	gaveUp, lost        *prometheus.CounterVec   // by lock
+	letGo, resumed      *prometheus.CounterVec   // by lock
 	lease               prometheus.Histogram
 
 	sent, received, dropped *prometheus.CounterVec // by kind, and whether it is upkeep
@@ -61,6 +62,7 @@ type Metrics struct {
 type lock struct {
 	wait, hold, handoff prometheus.Observer
 	gaveUp, lost        prometheus.Counter
+	letGo, resumed      prometheus.Counter
 }
 
 // message is what is counted together.
@@ -88,8 +90,10 @@ func New(o Options) *Metrics {
 		handoff: histogram("conch_lock_handoff_seconds", "Time from the end of a hold at this peer to the next entry at this peer, if a caller at this peer was waiting all that time. "+
 			"It is measured by this peer's clock alone. It includes the turns of other peers in between. Handoffs between two peers are not measured, because no single clock sees both ends.",
 			1e-6, 1e-5, 2.5e-5, 5e-5, 1e-4, 2.5e-4, 5e-4, 1e-3, 2.5e-3, 5e-3, .01, .025, .05, .1, .25, .5, 1, 5, 30),
-		gaveUp: counter("conch_lock_give_ups_total", "Calls of Lock or TryLock at this peer that waited but did not get the lock: their context or the peer ended, or too many locks were in use.", "lock"),
-		lost:   counter("conch_lock_losses_total", "Holds at this peer that were lost before they were unlocked: their leases could not be renewed in time, or their programs were silent for too long.", "lock"),
+		gaveUp:  counter("conch_lock_give_ups_total", "Calls of Lock or TryLock at this peer that waited but did not get the lock: their context or the peer ended, or too many locks were in use.", "lock"),
+		lost:    counter("conch_lock_losses_total", "Holds at this peer that were lost before they were unlocked: their leases could not be renewed in time, or their programs were silent for too long.", "lock"),
+		letGo:   counter("conch_lock_let_go_total", "Holds with tickets that this peer stopped renewing without an unlock. Their programs may have resumed them at any peer.", "lock"),
+		resumed: counter("conch_lock_resumes_total", "Holds that programs resumed at this peer.", "lock"),
 		lease: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "conch_lease_left_seconds", Help: "How much of the lease of a hold at this peer was left when a majority renewed it.",
 			Buckets: []float64{.01, .025, .05, .1, .25, .5, .75, 1, 1.25, 1.5, 1.75, 2, 2.25, 2.5, 3, 4, 5, 7.5, 10, 15, 30, 60}}),
 		sent:     counter("conch_messages_sent_total", "Messages about locks sent to other peers. Upkeep messages, such as renewals of leases, are needed for no entry.", "kind", "upkeep"),
@@ -156,6 +160,10 @@ func (m *Metrics) Observe(e conch.Event) {
 		l := m.lock(e.Lock)
 		l.hold.Observe(took)
 		l.lost.Inc()
+	case conch.LetGo:
+		m.lock(e.Lock).letGo.Inc()
+	case conch.Resumed:
+		m.lock(e.Lock).resumed.Inc()
 	case conch.Renewed:
 		m.lease.Observe(took)
 	case conch.Sent:
@@ -193,6 +201,7 @@ func (m *Metrics) newLock(label string) *lock {
 	return &lock{
 		wait: m.wait.WithLabelValues(label), hold: m.hold.WithLabelValues(label), handoff: m.handoff.WithLabelValues(label),
 		gaveUp: m.gaveUp.WithLabelValues(label), lost: m.lost.WithLabelValues(label),
+		letGo: m.letGo.WithLabelValues(label), resumed: m.resumed.WithLabelValues(label),
 	}
 }
 

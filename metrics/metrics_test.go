@@ -23,6 +23,8 @@ func TestObserve(t *testing.T) {
 		{conch.Event{Kind: conch.GaveUp, Lock: "x", Took: time.Second}, `conch_lock_give_ups_total{lock="x"} 1`},
 		{conch.Event{Kind: conch.HandedOver, Lock: "x", Took: 3 * time.Second}, `conch_lock_handoff_seconds{lock="x"} 1 3`},
 		{conch.Event{Kind: conch.Exited, Lock: "x", Took: 4 * time.Second}, `conch_lock_hold_seconds{lock="x"} 1 4`},
+		{conch.Event{Kind: conch.LetGo, Lock: "x"}, `conch_lock_let_go_total{lock="x"} 1`},
+		{conch.Event{Kind: conch.Resumed, Lock: "x"}, `conch_lock_resumes_total{lock="x"} 1`},
 		{conch.Event{Kind: conch.LostHold, Lock: "x", Took: 5 * time.Second}, `conch_lock_hold_seconds{lock="x"} 1 5; conch_lock_losses_total{lock="x"} 1`},
 		{conch.Event{Kind: conch.Renewed, Lock: "x", Took: 6 * time.Second}, `conch_lease_left_seconds{} 1 6`},
 		{conch.Event{Kind: conch.Sent, Peer: "b", Message: "vote"}, `conch_messages_sent_total{kind="vote",upkeep="false"} 1`},

@@ -70,7 +70,7 @@ func (d *draft) add(r *report, s *node.LockState, now time.Time) {
 	}
 	if h := s.Hold; h != nil {
 		// Of two, one has left since it was asked, and the later has the larger token.
-		if held := d.held(r, h, now); held != nil && (d.Holder == nil || d.Holder.Token < held.Token) {
+		if held := d.held(r, h, now); held != nil && (d.Holder == nil || d.Holder.Token < held.Token || d.Holder.Token == held.Token && byCarrier(*held, *d.Holder) < 0) {
 			d.Holder = held
 		}
 	}
@@ -116,13 +116,18 @@ func (d *draft) share() {
 	if len(d.Sharers) == 0 {
 		return
 	}
-	slices.SortFunc(d.Sharers, func(a, b view.Holder) int { return cmp.Compare(a.Token, b.Token) })
+	slices.SortFunc(d.Sharers, func(a, b view.Holder) int { return cmp.Or(cmp.Compare(a.Token, b.Token), byCarrier(a, b)) })
+	d.Sharers = slices.CompactFunc(d.Sharers, func(a, b view.Holder) bool { return a.Token == b.Token })
 	if d.Holder != nil && d.Holder.Token > d.Sharers[len(d.Sharers)-1].Token {
 		d.Sharers = nil
 		return
 	}
 	d.Holder = new(d.Sharers[0])
 }
+
+// byCarrier orders two reports of a hold that has moved, with its present peer first. Only
+// that peer still gets renewals.
+func byCarrier(a, b view.Holder) int { return b.Deadline.Compare(a.Deadline) }
 
 // shareText writes how much of a lock a caller takes, unless that is all of it.
 func shareText(s algo.Share) string {

@@ -119,10 +119,12 @@ func (id MessageID) Append(dst []byte) []byte {
 func (id MessageID) String() string { return string(id.Append(nil)) }
 
 // hasToken says that an event of this kind is about a hold.
-func (k Kind) hasToken() bool { return k == Enter || k == Extend || k == Exit || k == Lost }
+func (k Kind) hasToken() bool {
+	return k.hasLease() || k == Exit || k == Lost || k == Ticket || k == LetGo
+}
 
 // hasLease says that an event of this kind may say how long a hold lasts.
-func (k Kind) hasLease() bool { return k == Enter || k == Extend }
+func (k Kind) hasLease() bool { return k == Enter || k == Extend || k == Resume }
 
 // hasMessage says that an event of this kind is about a message.
 func (k Kind) hasMessage() bool { return k == Send || k == Receive || k == Drop }

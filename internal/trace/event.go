@@ -24,7 +24,10 @@ const (
 	Enter    Kind = "enter"  // the critical section begins, with Token and Lease
 	Extend   Kind = "extend" // the hold with Token lasts for Lease from now on, if nothing extends it again
 	Exit     Kind = "exit"
-	Lost     Kind = "lost" // the hold has ended without an exit
+	Lost     Kind = "lost"   // the hold has ended without an exit
+	Ticket   Kind = "ticket" // the hold with Token may move from now on
+	LetGo    Kind = "let-go" // the peer no longer renews the hold with Token, which may go on elsewhere
+	Resume   Kind = "resume" // the hold with Token goes on at this peer, with Lease and Share
 	Suspect  Kind = "suspect"
 	Join     Kind = "join"
 	Leave    Kind = "leave"
@@ -36,7 +39,7 @@ const (
 // could change what the others mean, so it is refused.
 var kinds = [...]Kind{
 	Send, Receive, Note, Request, Enter, Exit, Extend, Cancel, Lost, Drop,
-	LinkUp, LinkDown, Start, Stop, Suspect, Join, Leave, Crash,
+	LinkUp, LinkDown, Start, Stop, Suspect, Join, Leave, Crash, Ticket, LetGo, Resume,
 }
 
 // GivenBack is the reason of an exit whose caller was never told of the entry,
@@ -53,18 +56,18 @@ type Event struct {
 	Clock       algo.Time // the peer's Lamport clock after the event
 	Kind        Kind
 	Lock        string        // empty if about no single lock
-	Token       algo.Token    // Enter, Extend, Exit, Lost
+	Token       algo.Token    // Enter, Extend, Exit, Lost, Ticket, LetGo, Resume
 	Lowest      algo.Token    // Enter: the lowest token of a hold that may be inside as well; 0 or Token if there is none
-	Share       algo.Share    // Request, Enter: how much of the lock, zero for all of it; Extend: how much it keeps from now on, zero for what it had
+	Share       algo.Share    // Request, Enter, Resume: how much of the lock, zero for all of it; Extend: how much it keeps from now on, zero for what it had
 	Waited      time.Duration // Request: how long the caller has waited already, with the request of another caller of the peer
-	Lease       time.Duration // Enter, Extend: how long the hold lasts from At on, if nothing extends it; 0 in Enter: it has no lease
+	Lease       time.Duration // Enter, Extend, Resume: how long the hold lasts from At on, if nothing extends it; 0 in Enter: it has no lease
 	Algorithm   string        // Start: what the peer runs; may be empty
 	Other       algo.PeerName // LinkUp, LinkDown, Suspect, Join, Leave: the peer it is about; Note: the peer held back, if any
 	Reason      string        // why, in words; may be empty
 	Message     *Message      // Send, Receive, Drop
 
 	// Took is what the peer has measured by its own clock, for who counts. It is
-	// not written: a reader finds it out from the events before. Exit, Lost: how
+	// not written: a reader finds it out from the events before. Exit, Lost, LetGo: how
 	// long the hold lasted. Extend: how much of the lease was left. Enter: how long
 	// ago the last hold here ended, if somebody here has waited since then; else 0.
 	Took time.Duration

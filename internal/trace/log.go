@@ -177,7 +177,7 @@ func logLevel(e *Event) slog.Level {
 	switch {
 	case e.Kind == Lost || e.Kind == LinkDown || e.Kind == Drop || e.Kind == Suspect || e.Kind == Crash || e.LostEvents():
 		return slog.LevelWarn
-	case e.Kind == Extend || e.Message != nil && e.Message.Upkeep:
+	case e.Kind == Extend || e.Kind == Ticket || e.Message != nil && e.Message.Upkeep:
 		return slog.LevelDebug
 	}
 	return slog.LevelInfo
@@ -216,6 +216,12 @@ func Phrase(e *Event) string {
 		return "leaves the critical section"
 	case Lost:
 		return "has lost the lock"
+	case Ticket:
+		return "gives the hold a ticket"
+	case LetGo:
+		return "lets the hold go"
+	case Resume:
+		return "takes the hold over"
 	case Suspect:
 		return "suspects " + string(e.Other)
 	case Join:

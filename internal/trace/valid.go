@@ -19,11 +19,11 @@ func (e *Event) valid(hasToken bool) error {
 		return fmt.Errorf("%s without a token", e.Kind)
 	case e.Lease != 0 && !e.Kind.hasLease():
 		return fmt.Errorf("%s with a lease", e.Kind)
-	case e.Lease == 0 && e.Kind == Extend:
+	case e.Lease == 0 && (e.Kind == Extend || e.Kind == Resume):
 		return fmt.Errorf("%s without a lease", e.Kind)
 	case e.Lowest != 0 && (e.Kind != Enter || e.Lowest > e.Token):
 		return fmt.Errorf("%s with a lowest token", e.Kind)
-	case e.Share != (algo.Share{}) && e.Kind != Request && e.Kind != Enter && e.Kind != Extend:
+	case e.Share != (algo.Share{}) && e.Kind != Request && !e.Kind.hasLease():
 		return fmt.Errorf("%s with a share", e.Kind)
 	case e.Waited != 0 && e.Kind != Request:
 		return fmt.Errorf("%s of a caller that has waited", e.Kind)

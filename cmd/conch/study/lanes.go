@@ -81,7 +81,9 @@ func newLanes(m *trace.Merger) *lanes {
 		case e.Kind == trace.Enter:
 			p.asks, p.holds = false, append(p.holds, trace.Event{Token: e.Token, Share: e.Share})
 			p.entries++
-		case e.Kind == trace.Exit || e.Kind == trace.Lost:
+		case e.Kind == trace.Resume:
+			p.holds = append(p.holds, trace.Event{Token: e.Token, Share: e.Share})
+		case e.Kind == trace.Exit || e.Kind == trace.Lost || e.Kind == trace.LetGo:
 			p.holds = slices.DeleteFunc(p.holds, func(x trace.Event) bool { return x.Token == e.Token })
 		case e.Kind == trace.Cancel:
 			p.asks = false

@@ -32,16 +32,18 @@ type Broken struct {
 const brokenMax = 100
 
 // breakOff notes a hold that has just ended, if that was no exit. e is the
-// event that says so.
+// event that says so, or nil for a hold that was not resumed.
 func (c *checker) breakOff(l *lock, h *hold, e *trace.Merged) {
 	switch {
 	case h.ended != lost && h.ended != died, len(c.broken) == brokenMax:
 		return
-	case e.Kind == trace.Stop: // a violation, and told as such
+	case e != nil && e.Kind == trace.Stop: // a violation, and told as such
 		return
 	}
 	x := Broken{Lock: l.name, Peer: h.peer, Token: h.token, How: "killed", Line: h.enter.String()}
 	switch {
+	case e == nil:
+		x.How, x.Text, x.from = "lost", "was not resumed before its lease ran out", h.deadline
 	case h.ended == lost && e.At.Before(h.deadline) || !h.leased && h.ended == lost:
 		x.How, x.Text, x.from = "lost", "was lost", e.At
 	case h.ended == lost:

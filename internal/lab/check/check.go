@@ -133,7 +133,7 @@ func (c *checker) event(e *trace.Merged) {
 		c.stop(e)
 	case trace.Crash:
 		c.kill(e)
-	case trace.Request, trace.Cancel, trace.Enter, trace.Extend, trace.Exit, trace.Lost:
+	case trace.Request, trace.Cancel, trace.Enter, trace.Extend, trace.Exit, trace.Lost, trace.Ticket, trace.LetGo, trace.Resume:
 		c.turn(e)
 	case trace.Send:
 		c.count(e)
@@ -152,7 +152,7 @@ func (c *checker) lock(name string) *lock {
 	}
 	l := c.locks[name]
 	if l == nil {
-		l = &lock{name: name, turns: make([]turn, len(c.names))}
+		l = &lock{name: name, turns: make([]turn, len(c.names)), journeys: make(map[algo.Token]*journey)}
 		for who := range l.turns {
 			l.turns[who].unseen = c.peers[who].unseen
 		}
@@ -203,6 +203,9 @@ func (c *checker) kill(e *trace.Merged) {
 	p.killed = append(p.killed, p.incarnation)
 	for _, l := range c.sorted() {
 		c.abandon(l, e.Who, died, e)
+		for _, j := range l.moving {
+			delete(j.carriers, e.Who)
+		}
 	}
 }
 
@@ -228,6 +231,7 @@ func (c *checker) stop(e *trace.Merged) {
 // finish judges what is still open at the end of the record.
 func (c *checker) finish(section *section) {
 	for _, l := range c.sorted() {
+		c.finishJourneys(l)
 		for who := range l.turns {
 			t := &l.turns[who]
 			if t.asking {

@@ -28,8 +28,11 @@ type hold struct {
 	leased   bool
 	deadline time.Time // when the lease runs out, by the peer's clock
 
+	journey *journey // It is nil unless the hold has a ticket.
+
 	ended    ending
 	end      trace.Pos
+	endWho   int // It differs from who if the hold has moved.
 	endIndex uint64
 	over     time.Time // when it was over at the latest, by the peer's clock; zero: it does not say
 
@@ -67,7 +70,7 @@ type entry struct {
 }
 
 func newHold(e *trace.Merged) *hold {
-	h := &hold{who: e.Who, peer: e.Peer, token: e.Token, lowest: cmp.Or(e.Lowest, e.Token), share: e.Share,
+	h := &hold{who: e.Who, endWho: e.Who, peer: e.Peer, token: e.Token, lowest: cmp.Or(e.Lowest, e.Token), share: e.Share,
 		entry: e.Pos, enter: e.Pos, index: e.Index, blind: e.Past.Blind, at: e.At, since: e.At}
 	if e.Lease > 0 {
 		h.lease(e)
@@ -92,7 +95,7 @@ func (c *checker) enter(l *lock, t *turn, h *hold, past trace.Past) {
 	}
 	var beside []*hold
 	l.frontier = slices.DeleteFunc(l.frontier, func(earlier *hold) bool {
-		if earlier.ended != notYet && past.Has(earlier.who, earlier.endIndex) {
+		if earlier.ended != notYet && past.Has(earlier.endWho, earlier.endIndex) {
 			l.follow(h, earlier)
 			return true
 		}
@@ -134,7 +137,7 @@ func (c *checker) meet(l *lock, earlier, h *hold, beside *[]*hold) bool {
 		return false
 	}
 	for _, x := range earlier.behind {
-		if !h.past.Has(x.who, x.endIndex) {
+		if !h.past.Has(x.endWho, x.endIndex) {
 			c.meet(l, x, h, beside)
 		}
 	}
@@ -209,6 +212,10 @@ func (h *hold) lease(e *trace.Merged) {
 func (h *hold) finish(e *trace.Merged) {
 	switch {
 	case !h.leased:
+	case h.journey != nil: // Its leases are compared one by one.
+		if e != nil {
+			h.over = e.At
+		}
 	case h.ended == exited, h.ended == lost && e.At.Before(h.deadline):
 		h.over = e.At
 	case h.ended == lost, h.ended == died:
@@ -216,12 +223,12 @@ func (h *hold) finish(e *trace.Merged) {
 	}
 }
 
-// end ends a hold of t at e, which is nil at the end of the record.
+// end ends a hold of t at e, which is nil if no event ends it.
 func (c *checker) end(l *lock, t *turn, h *hold, how ending, e *trace.Merged) {
 	t.holds = slices.DeleteFunc(t.holds, func(x *hold) bool { return x == h })
 	h.ended = how
 	if e != nil {
-		h.end, h.endIndex = e.Pos, e.Index
+		h.end, h.endWho, h.endIndex = e.Pos, e.Who, e.Index
 		if h.limited() {
 			h.left = e.Past.Clone()
 		}

@@ -59,7 +59,7 @@ var mistakes = []struct{ what, file, old, new string }{
 	{"a hold that was lost early is reported as run out", "broken.go", "case h.ended == lost && e.At.Before(h.deadline) ||", "case false ||"},
 	{"the next one is the hold itself", "broken.go", "\t\t\tat++\n", "\t\t\tbreak\n"},
 	{"a death is measured from the start after it", "broken.go", "c.peers[h.who].latest, \"than", "e.At, \"than"},
-	{"a hold that ended at a stop is told as killed", "broken.go", "case e.Kind == trace.Stop: //", "case false: //"},
+	{"a hold that ended at a stop is told as killed", "broken.go", "case e != nil && e.Kind == trace.Stop: //", "case false: //"},
 
 	{"tokens in the shared file may stay the same", "section.go", "x.token <= s.stays[i-1].token", "x.token < s.stays[i-1].token-1"},
 	{"who has lost its hold must not write late", "section.go", "case known != nil && known.lost:", "case false:"},

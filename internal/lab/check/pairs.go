@@ -110,7 +110,7 @@ func (c *checker) settle(l *lock, p *pair) {
 // left, so that only the clocks can judge here, too.
 func (c *checker) behind(l *lock, a, b *hold) {
 	for _, x := range a.behind {
-		if !b.past.Has(x.who, x.endIndex) {
+		if !b.past.Has(x.endWho, x.endIndex) {
 			c.settle(l, &pair{a: x, b: b, after: b.past.Has(x.who, x.index), done: true})
 		}
 	}
@@ -127,7 +127,10 @@ func (c *checker) tooMany(l *lock, a, b *hold) {
 
 // overBefore says that, by the clocks, a was over before b began.
 func (c *checker) overBefore(a, b *hold) bool {
-	return !a.over.IsZero() && c.clocks.before(a.who, a.over, b.who, b.at)
+	if a.journey != nil && a.ended != unended && c.ranOut(a.journey, b.who, b.at) {
+		return true
+	}
+	return !a.over.IsZero() && c.clocks.before(a.endWho, a.over, b.who, b.at)
 }
 
 // growth compares the tokens of two holds that only the clocks have put in
@@ -173,7 +176,7 @@ func (c *checker) unclearClocks(first, second *hold) string {
 	if gap < 0 {
 		return fmt.Sprintf("; by the clocks of the traces %s %s after that entry", what, roughly(-gap))
 	}
-	ahead, ok := c.clocks.bound(first.who, second.who)
+	ahead, ok := c.clocks.bound(first.endWho, second.who)
 	if !ok {
 		return fmt.Sprintf("; by the clocks of the traces %s %s before that entry, but the messages do not show how the two clocks compare", what, roughly(gap))
 	}

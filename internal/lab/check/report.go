@@ -41,13 +41,14 @@ type Totals struct {
 	Entries         int     `json:"entries"`
 	Shared          int     `json:"shared,omitempty"` // entries that took a part of a lock
 	Exits           int     `json:"exits"`
-	Lost            int     `json:"holds_lost"`    // by lease
-	Died            int     `json:"holds_died"`    // with their peer
-	Cancelled       int     `json:"cancelled"`     // requests
-	RequestsDied    int     `json:"requests_died"` // with their peer
-	Open            int     `json:"open"`          // requests that wait when the record ends
-	Inside          int     `json:"inside"`        // holds that last when it ends
-	Messages        int     `json:"messages"`      // of the algorithm, upkeep apart
+	Moves           int     `json:"moves,omitempty"` // how often a hold was resumed
+	Lost            int     `json:"holds_lost"`      // by lease
+	Died            int     `json:"holds_died"`      // with their peer
+	Cancelled       int     `json:"cancelled"`       // requests
+	RequestsDied    int     `json:"requests_died"`   // with their peer
+	Open            int     `json:"open"`            // requests that wait when the record ends
+	Inside          int     `json:"inside"`          // holds that last when it ends
+	Messages        int     `json:"messages"`        // of the algorithm, upkeep apart
 	Upkeep          int     `json:"upkeep"`
 	NoLock          int     `json:"messages_about_no_lock"`
 	Received        int     `json:"received"`

@@ -44,12 +44,14 @@ func parts(of uint32) string {
 	return fmt.Sprintf("one of %d parts", of)
 }
 
-// downgrade lets others in beside h, which keeps a share of the lock from e on.
-func (c *checker) downgrade(l *lock, t *turn, h *hold, e *trace.Merged) {
+// downgrade lets others in beside h, which keeps a share of the lock from e on. It returns
+// the hold of that share.
+func (c *checker) downgrade(l *lock, t *turn, h *hold, e *trace.Merged) *hold {
 	c.end(l, t, h, exited, e)
 	rest := newHold(e)
 	rest.lowest, rest.entry, rest.since, rest.deadline = h.lowest, h.entry, h.since, h.deadline
 	c.enter(l, t, rest, e.Past)
+	return rest
 }
 
 // stranger compares the tokens of two that share a lock, where only the clocks can say who
@@ -126,7 +128,7 @@ func (c *checker) crowd(x *crowd) {
 	}
 	x.tries = 0
 	before := func(a, b *hold) bool {
-		return a.ended != unended && b.past.Has(a.who, a.endIndex) || c.overBefore(a, b)
+		return a.ended != unended && b.past.Has(a.endWho, a.endIndex) || c.overBefore(a, b)
 	}
 	possible := x.among([]*hold{x.last}, x.beside, func(a, b *hold) bool { return !before(a, b) && !before(b, a) })
 	if possible != nil || x.tries > triesMax {

@@ -70,6 +70,9 @@ func (r *Report) rest(b *strings.Builder) {
 	if t.Cancelled+t.RequestsDied > 0 {
 		row(b, "given up", "%s cancelled, %d ended with the death of the peer", wording.Count(t.Cancelled, "request"), t.RequestsDied)
 	}
+	if t.Moves > 0 {
+		row(b, "moved", "holds were resumed %s, with their tokens", wording.Count(t.Moves, "time"))
+	}
 	if t.Lost+t.Died+t.Inside > 0 {
 		row(b, "no exit", "%s lost, %d ended with the death of the peer, %d still there when the record ends", wording.Count(t.Lost, "hold"), t.Died, t.Inside)
 	}

@@ -19,6 +19,9 @@ type lock struct {
 	crowded  bool    // of so many holds at once, not every pair was kept
 	entries  []entry // by token
 
+	journeys map[algo.Token]*journey
+	moving   []*journey // These have not ended.
+
 	sends     int
 	upkeep    int
 	waits     durations
@@ -60,6 +63,9 @@ type turn struct {
 func (c *checker) turn(e *trace.Merged) {
 	l := c.lock(e.Lock)
 	t := &l.turns[e.Who]
+	if c.follow(l, t, e) {
+		return
+	}
 	switch e.Kind {
 	case trace.Request:
 		c.request(l, t, e)
@@ -73,6 +79,7 @@ func (c *checker) turn(e *trace.Merged) {
 		if !t.asking && !t.unseen {
 			c.violation(requests, l.name, []trace.Pos{e.Pos}, "%s enters without a request", e.Peer)
 		}
+		c.expireJourneys(l, e)
 		h := newHold(e)
 		for _, other := range slices.Clone(t.holds) {
 			if !other.shares(h) {

@@ -132,7 +132,7 @@ func (p *perfetto) add(e *trace.Merged) {
 	p.stepOn(a, e)
 	a.last = e.At
 	switch e.Kind {
-	case trace.Request, trace.Enter, trace.Exit, trace.Lost, trace.Cancel:
+	case trace.Request, trace.Enter, trace.Exit, trace.Lost, trace.Cancel, trace.LetGo, trace.Resume:
 		p.lock(a, e)
 	case trace.Extend:
 		if e.Share != (algo.Share{}) {
@@ -236,8 +236,16 @@ func (p *perfetto) lock(a *actor, e *trace.Merged) {
 		h.holds, h.entered, h.token, h.share = true, e.At, e.Token, e.Share
 	case trace.Exit:
 		p.endHold(a, h, e.At, "it left")
+	case trace.Resume:
+		h.holds, h.entered, h.token, h.share = true, e.At, e.Token, e.Share
 	case trace.Lost:
-		p.endHold(a, h, e.At, "it was lost")
+		if h.token == e.Token { // Otherwise it was let go before.
+			p.endHold(a, h, e.At, "it was lost")
+		}
+	case trace.LetGo:
+		if h.token == e.Token {
+			p.endHold(a, h, e.At, "it was let go")
+		}
 	}
 }
 
@@ -247,7 +255,9 @@ func (p *perfetto) track(a *actor, e *trace.Merged) *holding {
 	tracks := a.locks[e.Lock]
 	asks := e.Kind == trace.Request || e.Kind == trace.Cancel || e.Kind == trace.Enter
 	at := slices.IndexFunc(tracks, func(h *holding) bool { return asks && h.waits || !asks && h.holds && h.token == e.Token })
-	if at < 0 {
+	if e.Kind == trace.Resume {
+		at = slices.IndexFunc(tracks, func(h *holding) bool { return !h.holds && !h.waits })
+	} else if at < 0 {
 		at = slices.IndexFunc(tracks, func(h *holding) bool { return !asks || !h.holds || h.share.Whole() })
 	}
 	if at >= 0 {

@@ -47,7 +47,7 @@ func ShiViz(w io.Writer, m *trace.Merger) error {
 func shivizText(e *trace.Event) string {
 	var b strings.Builder
 	b.WriteString(trace.Phrase(e))
-	if e.Kind == trace.Enter || e.Kind == trace.Extend || e.Kind == trace.Exit || e.Kind == trace.Lost {
+	if e.Token != 0 && e.Kind != trace.Note {
 		fmt.Fprintf(&b, " (token %d)", e.Token)
 	}
 	if !e.Share.Whole() {

@@ -110,7 +110,7 @@ func logText(e *trace.Event, locks bool) string {
 		if e.Algorithm != "" {
 			b.WriteString(" of " + e.Algorithm)
 		}
-	case trace.Enter, trace.Extend, trace.Exit, trace.Lost:
+	case trace.Enter, trace.Extend, trace.Exit, trace.Lost, trace.Ticket, trace.LetGo, trace.Resume:
 		fmt.Fprintf(&b, " token=%d", e.Token)
 	}
 	if e.Lease > 0 {

@@ -66,6 +66,8 @@ func (r *run) entryRow(e *entry) []document.Text {
 		row[5], row[8] = say(wording.Milliseconds(e.endedAt.Sub(e.at))), say(r.line(e.endPos, false))
 	case e.how == trace.Lost:
 		row[5], row[8] = say(wording.Milliseconds(e.endedAt.Sub(e.at))), say("lost, ", r.line(e.endPos, false))
+	case e.how == trace.LetGo:
+		row[5], row[8] = say(wording.Milliseconds(e.endedAt.Sub(e.at))), say("let go, ", r.line(e.endPos, false))
 	case e.how == trace.Enter:
 		row[8] = say("before ", r.line(e.endPos, false))
 	case e.how == trace.Start:

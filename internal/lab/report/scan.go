@@ -57,6 +57,8 @@ const tornMax = 10_000
 
 // scannedLock is what happened to one lock.
 type scannedLock struct {
+	tickets map[algo.Token]*entry // These entries may move. They are inside at their latest carrier.
+
 	name    string
 	entries []*entry // by token
 	kinds   []*kind  // in the order of their first messages
@@ -175,8 +177,8 @@ func (s *scan) hold(e *trace.Merged) {
 		s.lock(e.Lock).giveUp(e.Who, e.Peer, e.At)
 	case trace.Enter:
 		s.lock(e.Lock).enter(s.seq, e)
-	case trace.Exit, trace.Lost:
-		s.lock(e.Lock).end(s.seq, e)
+	case trace.Exit, trace.Lost, trace.Ticket, trace.LetGo, trace.Resume:
+		s.lock(e.Lock).follow(s.seq, e)
 	}
 }
 
@@ -233,6 +235,28 @@ func (l *scannedLock) enter(seq int, e *trace.Merged) {
 	l.inside[e.Who] = append(l.inside[e.Who], x)
 }
 
+// follow takes an event with which one hold gets a ticket, moves or ends.
+func (l *scannedLock) follow(seq int, e *trace.Merged) {
+	named := func(x *entry) bool { return x.token == e.Token }
+	here := slices.IndexFunc(l.inside[e.Who], named)
+	switch x := l.tickets[e.Token]; {
+	case e.Kind == trace.Ticket && here >= 0:
+		l.tickets[e.Token] = l.inside[e.Who][here]
+	case x == nil && (e.Kind == trace.Exit || e.Kind == trace.Lost):
+		l.end(seq, e)
+	case x == nil, x.how == trace.Exit, x.how == trace.Lost, e.Kind == trace.LetGo && here < 0:
+	default:
+		for who, inside := range l.inside {
+			l.inside[who] = slices.DeleteFunc(inside, named)
+		}
+		x.ended, x.endedAt, x.how, x.endPos = seq, e.At, e.Kind, e.Pos
+		if e.Kind == trace.Resume {
+			x.ended, x.endedAt, x.how = 0, time.Time{}, ""
+			l.inside[e.Who] = append(l.inside[e.Who], x)
+		}
+	}
+}
+
 // end ends holds of a peer with an event, if it has any: the one with the token, or all.
 func (l *scannedLock) end(seq int, e *trace.Merged) {
 	one := e.Kind == trace.Exit || e.Kind == trace.Lost
@@ -248,7 +272,7 @@ func (l *scannedLock) end(seq int, e *trace.Merged) {
 func (s *scan) lock(name string) *scannedLock {
 	l := s.locks[name]
 	if l == nil {
-		l = &scannedLock{name: name, requests: map[int]wish{}, inside: map[int][]*entry{}}
+		l = &scannedLock{name: name, requests: map[int]wish{}, inside: map[int][]*entry{}, tickets: map[algo.Token]*entry{}}
 		s.locks[name] = l
 	}
 	return l

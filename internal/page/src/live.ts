@@ -189,6 +189,11 @@ function abilities(condition: Peer["condition"] = "running", letter: string): st
   return ops.map((op) => op + letter).join(" ");
 }
 
+// has reports whether any peer holds the lock with a token. A hold keeps its token when it moves.
+function has(frame: Frame, token: Peer["token"]): boolean {
+  return frame.peers.some((p) => p.phase === "inside" && p.token === token);
+}
+
 // changes says what has happened between two frames.
 function changes(a: Frame, b: Frame, lock: string): { peer: number; text: string }[] {
   const news: { peer: number; text: string }[] = [];
@@ -203,8 +208,8 @@ function changes(a: Frame, b: Frame, lock: string): { peer: number; text: string
       tell({ running: "answers again.", paused: "is paused.", dead: "does not answer." }[p.condition]);
     }
     if (p.phase === "inside" && (before.phase !== "inside" || before.token !== p.token)) {
-      tell(`has got ${lock}, with token ${p.token}.`);
-    } else if (before.phase === "inside" && p.phase !== "inside") {
+      tell(has(a, p.token) ? `has taken over ${lock}, with the same token ${p.token}.` : `has got ${lock}, with token ${p.token}.`);
+    } else if (before.phase === "inside" && p.phase !== "inside" && !has(b, before.token)) {
       tell(`no longer holds ${lock}.`);
     }
     if (p.phase === "waiting" && before.phase === "idle") {

@@ -153,8 +153,14 @@ func (c *collector) show(p *peer, st *step, e *trace.Merged, told bool) bool {
 		}
 		c.leave(p, at, e.Token, false)
 		c.enter(p, at, e.Token, e.Share)
-	case trace.Exit, trace.Lost:
-		c.leave(p, at, e.Token, e.Kind == trace.Lost)
+	case trace.Resume:
+		c.enter(p, at, e.Token, e.Share)
+	case trace.Exit:
+		c.leave(p, at, e.Token, false)
+	case trace.Lost, trace.LetGo: // A hold that may have moved can have ended here before.
+		if slices.ContainsFunc(p.holding, func(b *bar) bool { return b.token == e.Token }) {
+			c.leave(p, at, e.Token, e.Kind == trace.Lost)
+		}
 	case trace.Stop, trace.Crash:
 		c.close(&p.waiting, at, false)
 		c.leaveAll(p, at, e.Kind == trace.Crash)
@@ -336,7 +342,7 @@ func (s *step) tip(e *trace.Merged) {
 		return
 	}
 	text := trace.Phrase(&e.Event)
-	if e.Kind == trace.Enter {
+	if e.Kind == trace.Enter || e.Kind == trace.Resume {
 		text += " with token " + strconv.FormatUint(uint64(e.Token), 10) + portion(e.Share)
 	}
 	if e.Reason != "" && e.Kind != trace.Note {

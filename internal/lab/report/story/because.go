@@ -72,7 +72,7 @@ func (t *tale) nobodyInside() string {
 	enter := t.entries[i]
 	if how := t.endOf(enter); how == trace.Crash || how == trace.Start {
 		before := max(0, t.request.At.Sub(death(t.ends[enter]).At))
-		text += fmt.Sprintf(" (%s had been killed inside, with token %d, %s before)", enter.Peer, enter.Token, length(before))
+		text += fmt.Sprintf(" (%s had been killed inside, with token %d, %s before)", t.ends[enter].Peer, enter.Token, length(before))
 	}
 	return text
 }
@@ -92,7 +92,12 @@ func (t *tale) until(enter *node) string {
 		return "until it lost the lock at " + at
 	case trace.Extend:
 		return "until it let others in beside it at " + at
+	case trace.LetGo:
+		return "until " + string(end.Peer) + " let its hold go at " + at
 	case trace.Exit:
+		if end.Peer != enter.Peer {
+			return "and then through " + string(end.Peer) + " until " + at
+		}
 		return "until " + at
 	case trace.Crash:
 		return "until it was killed at " + at

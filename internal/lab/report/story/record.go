@@ -22,6 +22,8 @@ type Stories struct {
 	ends    map[*node]*node // of an entry: the exit, the loss, or what tells of the death of its peer
 	inside  map[int][]*node // by peer: the entries that have not ended yet
 	kept    map[*node]*node // of an entry: the extend that let others in beside it
+
+	tickets map[algo.Token]*node // These entries may move. They are inside at their latest carrier.
 }
 
 // record is a run: all locks share it.
@@ -117,7 +119,7 @@ func CollectAll(events iter.Seq[*trace.Merged], lock string) []*Stories {
 		}
 		s := all[e.Lock]
 		if s == nil && e.Lock != "" {
-			s = &Stories{record: r, lock: e.Lock, ends: map[*node]*node{}, inside: map[int][]*node{}, kept: map[*node]*node{}}
+			s = &Stories{record: r, lock: e.Lock, ends: map[*node]*node{}, inside: map[int][]*node{}, kept: map[*node]*node{}, tickets: map[algo.Token]*node{}}
 			all[e.Lock] = s
 		}
 		n := r.add(e)
@@ -126,8 +128,14 @@ func CollectAll(events iter.Seq[*trace.Merged], lock string) []*Stories {
 			for _, s := range all {
 				s.end(n)
 			}
-		case trace.Exit, trace.Lost:
-			s.end(n)
+		case trace.Exit, trace.Lost, trace.LetGo:
+			s.leave(n)
+		case trace.Ticket:
+			if i := s.about(n); i >= 0 {
+				s.tickets[n.Token] = s.inside[n.who][i]
+			}
+		case trace.Resume:
+			s.resume(n)
 		case trace.Enter:
 			s.entries = append(s.entries, n)
 			if n.Share.Whole() {
@@ -206,8 +214,52 @@ func (s *Stories) end(n *node) {
 	delete(s.inside, n.who)
 }
 
+// leave notes the end of one hold. One that has moved does not end when an earlier carrier
+// lets it go.
+func (s *Stories) leave(n *node) {
+	switch enter := s.tickets[n.Token]; {
+	case enter == nil && n.Kind != trace.LetGo:
+		s.end(n)
+	case enter == nil || s.hasLeft(enter):
+	case n.Kind != trace.LetGo || slices.Contains(s.inside[n.who], enter):
+		s.remove(enter)
+		s.ends[enter] = n
+	}
+}
+
+// resume moves a hold to the peer of n.
+func (s *Stories) resume(n *node) {
+	enter := s.tickets[n.Token]
+	if enter == nil || s.hasLeft(enter) {
+		return
+	}
+	s.remove(enter)
+	delete(s.ends, enter)
+	s.inside[n.who] = append(s.inside[n.who], enter)
+	if enter.Share.Whole() && !n.Share.Whole() && s.kept[enter] == nil {
+		downgrade := *n
+		downgrade.Kind = trace.Extend
+		s.kept[enter] = &downgrade
+	}
+}
+
+// hasLeft reports whether the program of a hold is known to be out.
+func (s *Stories) hasLeft(enter *node) bool {
+	end := s.ends[enter]
+	return end != nil && (end.Kind == trace.Exit || end.Kind == trace.Lost)
+}
+
+func (s *Stories) remove(enter *node) {
+	for who, inside := range s.inside {
+		s.inside[who] = slices.DeleteFunc(inside, func(x *node) bool { return x == enter })
+	}
+}
+
 // began returns the entry of the hold that ended or let others in with n.
 func (s *Stories) began(n *node) *node {
+	if enter := s.tickets[n.Token]; enter != nil {
+		return enter
+	}
 	for enter := s.before(n, trace.Enter); enter != nil; enter = s.before(enter, trace.Enter) {
 		if s.ends[enter] == n || s.kept[enter] == n {
 			return enter

@@ -113,6 +113,8 @@ func (t *tale) did(n *node) (did, why string) {
 		return fmt.Sprintf("leaves (token %d)", n.Token), why
 	case trace.Lost:
 		return fmt.Sprintf("loses the lock (token %d)", n.Token), why
+	case trace.LetGo, trace.Resume:
+		return fmt.Sprintf("%s (token %d)", trace.Phrase(&n.Event), n.Token), why
 	case trace.Crash:
 		return "is killed" + t.hadToken(n), why
 	case trace.Start:

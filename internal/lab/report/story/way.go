@@ -180,6 +180,7 @@ func news(n *node) bool {
 const (
 	whyLost   = "until it lost the lock"
 	whyKilled = "until it was killed"
+	whyLetGo  = "until its hold was let go"
 	whyShared = "until it let others in"
 )
 
@@ -194,6 +195,8 @@ func (w *way) hold(end, enter *node) (*step, *node) {
 		p.Why = whyShared
 	case how == trace.Lost:
 		p.Why = whyLost
+	case how == trace.LetGo:
+		p.Why = whyLetGo
 	case how == trace.Crash, how == trace.Start:
 		p.Why = whyKilled
 	}
@@ -215,8 +218,11 @@ func (w *way) unprompted(st *step, to *node) (*step, *node) {
 	}
 	p := Part{Kind: Clock, Peer: to.Peer}
 	if enter := w.brokenOff(); enter != nil {
-		p.Other, p.Token, p.Why = enter.Peer, enter.Token, "after "+string(enter.Peer)+" had been killed inside"
+		p.Other, p.Token, p.Why = enter.Peer, enter.Token, "after "+string(w.ends[enter].Peer)+" had been killed inside"
 		end := death(w.ends[enter])
+		if end.Kind == trace.LetGo && end == w.ends[enter] {
+			p.Why = "after " + string(end.Peer) + " had let the hold go"
+		}
 		if w.endOf(enter) == trace.Lost {
 			p.Why = "after " + string(enter.Peer) + " had lost the lock"
 			if end.At.After(w.at) { // it noticed late

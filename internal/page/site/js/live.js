@@ -131,6 +131,9 @@ function abilities(condition = "running", letter) {
     const ops = { running: ["p", "k"], paused: ["q", "k"], dead: ["s"] }[condition];
     return ops.map((op) => op + letter).join(" ");
 }
+function has(frame, token) {
+    return frame.peers.some((p) => p.phase === "inside" && p.token === token);
+}
 function changes(a, b, lock) {
     const news = [];
     b.peers.forEach((p, peer) => {
@@ -144,9 +147,9 @@ function changes(a, b, lock) {
             tell({ running: "answers again.", paused: "is paused.", dead: "does not answer." }[p.condition]);
         }
         if (p.phase === "inside" && (before.phase !== "inside" || before.token !== p.token)) {
-            tell(`has got ${lock}, with token ${p.token}.`);
+            tell(has(a, p.token) ? `has taken over ${lock}, with the same token ${p.token}.` : `has got ${lock}, with token ${p.token}.`);
         }
-        else if (before.phase === "inside" && p.phase !== "inside") {
+        else if (before.phase === "inside" && p.phase !== "inside" && !has(b, before.token)) {
             tell(`no longer holds ${lock}.`);
         }
         if (p.phase === "waiting" && before.phase === "idle") {

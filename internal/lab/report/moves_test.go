@@ -1,0 +1,56 @@
+package report
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch/internal/lab/report/spacetime"
+	"github.com/conchlock/conch/internal/lab/report/story"
+	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/internal/trace/tracetest"
+)
+
+func movedRun() *trace.Merger {
+	run := tracetest.Moved(time.Date(2026, 11, 23, 10, 0, 0, 0, time.UTC))
+	var readers []*trace.Reader
+	for name := range run {
+		readers = append(readers, trace.NewReader(name, bytes.NewReader(run.Text(name)), false))
+	}
+	return trace.Merge(readers...)
+}
+
+func TestMovedHoldIsOneEntry(t *testing.T) {
+	entries := scanRun(movedRun()).locks["demo"].entries
+	if x := entries[0]; len(entries) != 2 || x.how != trace.Exit || x.endedAt.Sub(x.at) != 6*time.Millisecond {
+		t.Errorf("the first of %d entries is %+v", len(entries), x)
+	}
+}
+
+func TestMovedHoldIsExplained(t *testing.T) {
+	stories, err := story.Collect(movedRun().Events(), "demo")
+	if err != nil {
+		t.Fatal(err)
+	}
+	told, err := stories.Tell(2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := strings.Join(strings.Fields(strings.Join(told.Lines(), " ")), " ")
+	if !strings.Contains(text, "through c until +4.00 ms") || strings.Contains(text, "killed inside") {
+		t.Error(text)
+	}
+}
+
+func TestMovedHoldIsDrawn(t *testing.T) {
+	timeline, err := spacetime.Collect(movedRun(), spacetime.Options{Lock: "demo", Most: 100})
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := fmt.Sprint(*timeline.Pages(picture(3))[0])
+	if !strings.Contains(text, "takes over") || !strings.Contains(text, "lets go") || strings.Contains(text, "loses the lock") {
+		t.Error(text)
+	}
+}
