@@ -13,6 +13,7 @@ import (
 func init() {
 	env.Join = func(ctx context.Context, cfg any, on env.Peer) (any, error) { return join(ctx, cfg.(Config), on) }
 	env.Of = func(peer any) env.Peer { return peer.(*Peer).env }
+	env.Standing = func(peer any) any { return peer.(*Peer).status(peer.(*Peer).node.Standing()) }
 	env.Queue = func(peer any) locker.Queue { return (*own)(peer.(*Peer)) }
 	env.Locks = func(from locker.Source) any { return locks{from} }
 	env.Board = func(peer any) board.Source { return peer.(*Peer).holders().from }

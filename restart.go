@@ -42,11 +42,11 @@ func (p *Peer) openState(cfg Config) (env.State, error) {
 // lost. And an algorithm without leases knows nothing of programs that have outlived a crash.
 func (p *Peer) holdBack(ctx context.Context, cfg Config, kept env.State, logger *slog.Logger) error {
 	var wait time.Duration
-	switch {
+	switch _, votes := kept.Kept(); {
 	case cfg.Dir == "":
 	case !p.leases:
 		wait = state.Lead(uint64(kept.Start()), time.Now())
-	case kept.Crashed():
+	case kept.Crashed() && !votes:
 		wait = state.Lead(uint64(kept.Floor()), time.Now()) - cfg.TTL/3 // It abstains for longer than that.
 	default:
 		wait = state.Lead(uint64(kept.Floor()), time.Now())

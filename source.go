@@ -38,9 +38,9 @@ func (o *own) Acquire(ctx context.Context, lock string, r locker.Request) (locke
 }
 
 // Begin implements locker.Queue.
-func (o *own) Begin(lock string, r locker.Request) (locker.Hold, func(context.Context) (locker.Hold, error), error) {
+func (o *own) Begin(lock string, r locker.Request) (locker.PeerHold, func(context.Context) (locker.PeerHold, error), error) {
 	from := o.asks()
-	done := func(h *node.Hold, err error) (locker.Hold, error) {
+	done := func(h *node.Hold, err error) (locker.PeerHold, error) {
 		o.answered(lock, from, err)
 		if err != nil {
 			return nil, lockError(lock, err)
@@ -49,11 +49,23 @@ func (o *own) Begin(lock string, r locker.Request) (locker.Hold, func(context.Co
 	}
 	h, wait, err := o.node.Begin(lock, r)
 	if wait != nil {
-		return nil, func(ctx context.Context) (locker.Hold, error) { return done(wait(ctx)) }, nil
+		return nil, func(ctx context.Context) (locker.PeerHold, error) { return done(wait(ctx)) }, nil
 	}
 	hold, err := done(h, err)
 	return hold, nil, err
 }
+
+// Resume implements locker.Queue.
+func (o *own) Resume(ctx context.Context, lock string, m locker.Move, r locker.Request) (locker.PeerHold, error) {
+	h, err := o.node.Resume(ctx, lock, m, r)
+	if err != nil {
+		return nil, lockError(lock, err)
+	}
+	return h, nil
+}
+
+// Movable implements locker.Queue.
+func (o *own) Movable() error { return o.node.Movable() }
 
 // asks returns when a caller has asked for a lock, if an observer wants to know.
 func (o *own) asks() (from time.Time) {

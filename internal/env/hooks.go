@@ -19,6 +19,8 @@ var (
 	// Crash stops a *conch.Peer without letting it release or save anything. The peer
 	// must still be closed.
 	Crash func(peer any, cause error)
+	// Standing returns the conch.Status of a *conch.Peer without its locks, which may be many.
+	Standing func(peer any) any
 	// Queue returns the source of a *conch.Peer's locks.
 	Queue func(peer any) locker.Queue
 	// Locks returns a value whose methods Mutex, RWMutex and Semaphore are those of a

@@ -38,6 +38,8 @@ var (
 	ErrSuperseded   = errors.New("a later call has replaced this one")
 	ErrTooMany      = errors.New("a limit of the service is reached")
 	ErrNotExclusive = errors.New("the hold shares its lock")
+	ErrLetGo        = errors.New("the peer has let the hold go: resume it with its ticket")
+	ErrNoTickets    = errors.New("holds cannot move")
 )
 
 // kind gives an error its code and its name on the wire.
@@ -55,6 +57,7 @@ var kinds = []kind{
 	{ErrClosed, connect.CodeUnavailable, "CLOSED"},
 	{ErrSilent, connect.CodeUnavailable, "SILENT"},
 	{ErrAskAgain, connect.CodeUnavailable, "ASK_AGAIN"},
+	{ErrLetGo, connect.CodeUnavailable, "LET_GO"},
 	{ErrSuperseded, connect.CodeAborted, "SUPERSEDED"},
 	{context.Canceled, connect.CodeCanceled, "CANCELED"},
 	{context.DeadlineExceeded, connect.CodeDeadlineExceeded, "TIMEOUT"},
@@ -68,6 +71,7 @@ var kinds = []kind{
 	{ErrNotExclusive, connect.CodeFailedPrecondition, "NOT_EXCLUSIVE"},
 	{ErrNotesUnsupported, connect.CodeUnimplemented, "NOTES_UNSUPPORTED"},
 	{ErrNotShared, connect.CodeUnimplemented, "SHARING_UNSUPPORTED"},
+	{ErrNoTickets, connect.CodeUnimplemented, "TICKETS_UNSUPPORTED"},
 	{ErrNoteUncertain, connect.CodeUnknown, "NOTE_UNCERTAIN"},
 }
 

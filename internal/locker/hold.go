@@ -2,7 +2,6 @@ package locker
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -42,6 +41,27 @@ type Lease interface {
 	AskedBy() (by, reason string)
 }
 
-// ErrLostByProgram is the cause with which the service ends a hold that its program has
-// stopped believing in. The peer then records the Release as a loss.
-var ErrLostByProgram = errors.New("its program had lost it before")
+// PeerHold is a hold of the peer in this process, which the service keeps for a program.
+type PeerHold interface {
+	Hold
+	// Since returns when the hold began.
+	Since() time.Time
+	// Ticket waits until the hold has a ticket. From the first call on, renewed is called for
+	// each longer lease, and Release must mean that the program is out. The function renewed
+	// must not block or call back.
+	Ticket(ctx context.Context, renewed func()) (algo.Ticket, error)
+	// Abandon ends the hold without word from its program. A hold that may have a ticket is
+	// let go, for the given reason. Any other is released, so its program's lease must be over.
+	Abandon(reason string)
+	// ReportLost says that the program has stopped believing in the hold, so that its end is
+	// recorded as a loss.
+	ReportLost()
+}
+
+// Move is an attempt to resume a hold.
+type Move struct {
+	algo.Ticket
+	Lowest  algo.Token // See Hold.
+	Since   time.Time  // See PeerHold.
+	Renewed func()     // See PeerHold.Ticket.
+}

@@ -24,7 +24,11 @@ type Queue interface {
 	Source
 	// Begin returns a hold or an error if the request is decided at once. Otherwise it
 	// returns a function that waits as Acquire does, and that the caller must call.
-	Begin(lock string, r Request) (Hold, func(context.Context) (Hold, error), error)
+	Begin(lock string, r Request) (PeerHold, func(context.Context) (PeerHold, error), error)
+	// Resume takes over a hold by its ticket. It waits for the voters, for half a TTL at most.
+	Resume(ctx context.Context, lock string, m Move, r Request) (PeerHold, error)
+	// Movable returns nil if holds can have tickets, and otherwise why they cannot.
+	Movable() error
 }
 
 // Request says how a caller wants a lock.

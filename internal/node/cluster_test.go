@@ -186,7 +186,7 @@ func (d *disk) Store(list []algo.LockMemo) error {
 	return nil
 }
 
-func (d *disk) Keep(promises []algo.Promise, now algo.Instant) error {
+func (d *disk) Keep(promises []algo.Promise, now algo.Instant, _ bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.fail != nil {

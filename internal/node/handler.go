@@ -18,7 +18,7 @@ func (n *Node) Contact(c Contact) {
 		return
 	}
 	n.endExpired()
-	p.incarnation, p.link, p.forgets = c.Incarnation, c.Link, c.Forgets
+	p.incarnation, p.link, p.forgets, p.noTickets = c.Incarnation, c.Link, c.Forgets, c.NoTickets
 	if p.gone {
 		return
 	}

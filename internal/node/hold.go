@@ -3,12 +3,10 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lease"
-	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -24,6 +22,8 @@ type Hold struct {
 	token  algo.Token
 	lowest algo.Token // of those that may be inside together with it
 	since  time.Time  // before that: when its caller came
+
+	carried *carried // It is nil unless the hold may have a ticket.
 }
 
 // About is the part of a request that views show, and that peers report to each other.
@@ -36,7 +36,7 @@ type About struct {
 
 // inside says that the process believes this hold to be inside: it has not been
 // given back, nor been lost. Its context may have ended.
-func (h *Hold) inside() bool { return h.lock.hold == h || slices.Contains(h.lock.sharers, h) }
+func (h *Hold) inside() bool { return h.lock.find(h.token) == h }
 
 // NotRenewed implements lease.Hold.
 func (h *Hold) NotRenewed(algo.Instant) error { return errEnding }
@@ -71,12 +71,17 @@ func (h *Hold) Token() algo.Token { return h.token }
 // entered, itself among them.
 func (h *Hold) Lowest() algo.Token { return h.lowest }
 
+// Since returns when the hold began.
+func (h *Hold) Since() time.Time { return h.since }
+
 // Share returns how much of the lock the hold has.
 func (h *Hold) Share() algo.Share {
 	h.node.mu.Lock()
 	defer h.node.mu.Unlock()
 	return h.about.Share
 }
+
+var errLostByProgram = errors.New("its program had lost it before")
 
 // leave ends a hold that is inside and opens the next waiter's request. What is
 // recorded is e, or that the hold is lost if its context has ended by time, or it was lost
@@ -93,7 +98,7 @@ func (n *Node) leave(h *Hold, cause error, e trace.Event) {
 		e.Kind, e.Reason = trace.Lost, "its lease was about to end, and it has left"
 	case errors.As(before, new(*forced)):
 		e.Reason = "it was told to, and has left"
-	case before == locker.ErrLostByProgram:
+	case before == errLostByProgram:
 		e.Kind, e.Reason = trace.Lost, before.Error()
 	}
 	if n.step(algo.Input{Kind: algo.Release, Lock: h.name, Token: h.token}, e) {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -48,7 +49,7 @@ func (n *Node) endExpired() {
 	n.readClock()
 	for _, expired := range n.guard.Expired(n.now) {
 		if h := expired.(*Hold); n.failure == nil && h.inside() {
-			n.leave(h, errEnded, trace.Event{Kind: trace.Lost, Reason: "its lease has ended"})
+			n.evict(h, errEnded, trace.Event{Kind: trace.Lost, Reason: "its lease has ended"})
 		}
 	}
 }
@@ -92,6 +93,9 @@ func (n *Node) extend(o *algo.Output) {
 	left := n.left(h.Until())
 	if h.Extend(o.Deadline, lease.Margin(n.cfg.Setup.TTL), n.now) {
 		n.record(trace.Event{Kind: trace.Extend, Lock: o.Lock, Token: h.token, Lease: n.left(o.Deadline), Took: left, Reason: n.reason(o.Why)})
+		if h.carried != nil {
+			h.carried.renewed()
+		}
 	}
 }
 
@@ -104,12 +108,27 @@ func (n *Node) left(deadline algo.Instant) time.Duration {
 	return time.Duration(max(1, deadline.Sub(n.now)))
 }
 
-// lose ends a hold whose lease has ended, as the process says. The next waiter's
-// request is opened when the other outputs of the step are carried out.
+// lose ends a hold that the process no longer renews.
 func (n *Node) lose(o *algo.Output) {
-	h := n.holder(o, "loses")
-	n.record(trace.Event{Kind: trace.Lost, Lock: o.Lock, Token: h.token, Took: n.at.Sub(h.since), Reason: n.reason(o.Why)})
-	h.Drop(errEnded)
+	cause := errEnded
+	switch o.Verdict {
+	case algo.Superseded:
+		cause = fault.ErrLetGo
+	case algo.Void:
+		cause = errVoid
+	}
+	n.drop(n.holder(o, "loses"), cause, n.reason(o.Why))
+}
+
+// drop forgets a hold that the process has forgotten. A carried one is not recorded as lost,
+// since it may have moved. The next waiter's request is opened by settle.
+func (n *Node) drop(h *Hold, cause error, reason string) {
+	e := trace.Event{Kind: trace.Lost, Lock: h.name, Token: h.token, Took: n.at.Sub(h.since), Reason: reason}
+	if h.carried != nil {
+		e.Kind, h.carried.letGo = trace.LetGo, true
+	}
+	n.record(e)
+	h.Drop(cause)
 	delete(n.memos.asking, h)
 	h.vacate()
 	n.vacant = append(n.vacant, h.lock)
@@ -118,10 +137,7 @@ func (n *Node) lose(o *algo.Output) {
 // holder returns the hold that an output is about, which the process believes to be inside.
 func (n *Node) holder(o *algo.Output, does string) *Hold {
 	if l := n.locks[o.Lock]; l != nil {
-		if l.hold != nil {
-			return l.hold
-		}
-		if h := l.sharer(o.Token); h != nil {
+		if h := cmp.Or(l.find(o.Token), l.hold); h != nil {
 			return h
 		}
 	}

@@ -22,6 +22,7 @@ type lock struct {
 	name      string
 	hold      *Hold        // has the whole lock; nil if nobody here does
 	sharers   []*Hold      // share it, in the order in which they entered
+	resumed   []*Hold      // came with tickets, and need no request
 	waiters   []*waiter    // in the order they came; the first one's request is open, unless there is a hold
 	open      bool         // it is
 	joined    int          // how many after the first one have joined its request
@@ -36,6 +37,8 @@ type lock struct {
 // one message: that has to fit into a link (link.Limits, link.MaxPacket), and
 // into what others put aside (epoch's asideMax).
 const maxLocks = 16384
+
+var errManyLocks = fmt.Errorf("%d locks are held or waited for at this peer, and that is the limit: unlock some first", maxLocks)
 
 // waiter is a caller that waits for a lock, and the hold that it will get: one
 // piece of memory for both.
@@ -122,16 +125,10 @@ func (n *Node) enqueue(w *waiter, try bool) error {
 	if l != nil && try && w.hold.about.Share.Whole() { // A sharer may fit in beside the others.
 		return ErrBusy
 	}
-	if l == nil {
-		if len(n.locks) >= maxLocks {
-			return fmt.Errorf("%d locks are held or waited for at this peer, and that is the limit: unlock some first", maxLocks)
-		}
-		if l, n.spare = n.spare, nil; l == nil {
-			l = &lock{}
-		}
-		l.name, l.freed = w.hold.name, algo.Never
-		n.locks[l.name] = l
+	if l == nil && len(n.locks) >= maxLocks {
+		return errManyLocks
 	}
+	l = n.use(w.hold.name)
 	w.hold.since = n.at
 	l.waiters = append(l.waiters, w)
 	if len(l.waiters) > 1 || !n.openNext(l) {
@@ -144,9 +141,22 @@ func (n *Node) enqueue(w *waiter, try bool) error {
 	return nil
 }
 
+// use returns the lock with a name, and adds it if nobody here holds or wants it yet.
+func (n *Node) use(name string) *lock {
+	l := n.locks[name]
+	if l == nil {
+		if l, n.spare = n.spare, nil; l == nil {
+			l = &lock{}
+		}
+		l.name, l.freed = name, algo.Never
+		n.locks[name] = l
+	}
+	return l
+}
+
 // openNext opens a request for the first waiter, if there is one and may be one now.
 func (n *Node) openNext(l *lock) bool {
-	if l.open || l.hold != nil || len(l.waiters) == 0 {
+	if l.open || l.exclusive() != nil || len(l.waiters) == 0 {
 		return false
 	}
 	l.open, l.joined, l.waiters[0].asked = true, 0, true
@@ -257,7 +267,7 @@ func (n *Node) next(l *lock) {
 
 // forget drops a lock that nobody here holds or wants.
 func (n *Node) forget(l *lock) {
-	if l.hold == nil && len(l.sharers) == 0 && len(l.waiters) == 0 && n.locks[l.name] == l {
+	if l.hold == nil && len(l.sharers)+len(l.resumed) == 0 && len(l.waiters) == 0 && n.locks[l.name] == l {
 		delete(n.locks, l.name)
 		n.spare = l
 	}
@@ -277,7 +287,7 @@ func (n *Node) giveUp() {
 		}
 		for _, h := range l.holds() {
 			if h.inside() {
-				n.leave(h, fault.ErrClosed, trace.Event{Kind: trace.Exit, Reason: "its peer is closing"})
+				n.evict(h, fault.ErrClosed, trace.Event{Kind: trace.Exit, Reason: "its peer is closing"})
 			}
 		}
 		n.forget(l)
@@ -302,7 +312,11 @@ func (n *Node) fail(err error) {
 	n.cfg.Logger.Error("this peer can take no more steps", "error", err)
 	for _, l := range n.locks {
 		for _, h := range l.holds() {
-			h.Drop(fmt.Errorf("%w: %w", fault.ErrLost, err))
+			if h.carried != nil {
+				h.Drop(fault.ErrLetGo)
+			} else {
+				h.Drop(fmt.Errorf("%w: %w", fault.ErrLost, err))
+			}
 		}
 	}
 }

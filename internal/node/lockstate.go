@@ -119,11 +119,11 @@ func (n *Node) lockState(name string, most int) LockState {
 		s.Waiters = append(s.Waiters, WaiterState{About: w.hold.about, For: n.at.Sub(w.hold.since)})
 	}
 	s.More, s.Requested = len(l.waiters)-len(s.Waiters), l.requested
-	if l.hold != nil {
-		s.Hold = n.holdState(l.hold)
+	if h := l.exclusive(); h != nil {
+		s.Hold = n.holdState(h)
 		return s
 	}
-	for _, h := range l.sharers {
+	for _, h := range l.holds() {
 		s.Sharers = append(s.Sharers, *n.holdState(h))
 	}
 	if l.open {

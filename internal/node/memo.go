@@ -68,7 +68,7 @@ func (h *Hold) keep(ctx context.Context, m *memo.Memo) error {
 	if err != nil {
 		return err
 	}
-	r, err := h.ask(ctx, algo.Input{Kind: algo.Write, Lock: h.name, Memo: &algo.Memo{Text: string(encoded)}})
+	r, err := h.ask(ctx, algo.Input{Kind: algo.Write, Lock: h.name, Token: h.token, Memo: &algo.Memo{Text: string(encoded)}})
 	if err == nil && r.full {
 		err = fault.ErrNotesFull
 	}

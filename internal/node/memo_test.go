@@ -185,7 +185,7 @@ func (o olderContact) Contact(c node.Contact) {
 	o.Handler.Contact(c)
 }
 
-// No note is set while a voter is older, and the error names it.
+// No note is set and no ticket is issued while a voter is older, and the error names it.
 func TestMemoOlderVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "relay", 3)
@@ -196,6 +196,9 @@ func TestMemoOlderVoter(t *testing.T) {
 		h := c.acquire("a", "x")
 		if err := setNote(h, "one"); !errors.Is(err, fault.ErrNotesUnsupported) || !strings.Contains(err.Error(), "voter c") {
 			t.Errorf("a note in spite of an older voter: %v", err)
+		}
+		if _, err := h.Ticket(t.Context(), nil); !errors.Is(err, fault.ErrNoTickets) || !strings.Contains(err.Error(), "voter c") {
+			t.Errorf("a ticket in spite of an older voter: %v", err)
 		}
 		c.wantNote(h, "")
 	})

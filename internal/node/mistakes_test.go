@@ -9,7 +9,7 @@ import (
 
 // mistakes are rules of steering and of time, each broken on purpose, and the tests that must notice.
 var mistakes = []struct{ what, tests, file, old, new string }{
-	{"any hold of the lock is meant", "SteerMeans", "steer.go", "if l.hold != nil && l.hold.token == token {", "if l.hold != nil {"},
+	{"any hold of the lock is meant", "SteerMeans", "shares.go", "if l.hold != nil && l.hold.token == token {", "if l.hold != nil {"},
 	{"nobody hears that it was asked", "Changed", "steer.go", "	n.notify(name)\n", ""},
 	{"nobody hears that another one waits", "Changed", "locks.go", "		n.together(l)\n		n.notify(l.name)\n	}\n	if w", "		n.together(l)\n	}\n	if w"},
 	{"nobody hears that somebody gives up", "Changed", "locks.go", "	n.notify(l.name)\n	if i == 0", "	if i == 0"},

@@ -65,7 +65,8 @@ type Memory interface {
 	Store(list []algo.LockMemo) error
 	// Keep keeps that this incarnation stops in good order, at the instant now, and
 	// what makes the next one's Setup Kept. If now is Never, it will not be Kept.
-	Keep(promises []algo.Promise, now algo.Instant) error
+	// If programs have outlived this incarnation, the next one's Setup is Crashed all the same.
+	Keep(promises []algo.Promise, now algo.Instant, outlived bool) error
 }
 
 // Node runs one incarnation of a peer.
@@ -95,6 +96,9 @@ type Node struct {
 	event   trace.Event   // reused by every record
 	message trace.Message // likewise
 
+	resuming  map[move]*waiter // These tickets wait for a verdict.
+	withdrawn []*Hold          // These were resumed in this step, for callers that have left.
+
 	memos    memos
 	recorded bool                     // something, in this turn
 	now      algo.Instant             // the last reading of the clock
@@ -118,6 +122,7 @@ type peer struct {
 	reasons     []string  // that were recorded since up last changed
 	suspected   string    // why somebody holds it for dead or gone; empty if nobody does
 	forgets     bool      // its version keeps no memos
+	noTickets   bool      // its version has no tickets
 	gone        bool      // the process has been told that it left, and the transport is about to hear
 }
 
@@ -143,6 +148,7 @@ func Start(cfg Config) (*Node, error) {
 		armed:   algo.Never,
 	}
 	n.timer.Stop()
+	n.resuming = make(map[move]*waiter)
 	n.guard = lease.NewGuard(cfg.Clock, n.over)
 	setup := cfg.Setup
 	setup.Now = n.now
@@ -205,7 +211,8 @@ func (n *Node) stop() {
 		}
 		now = n.now
 	}
-	if err := n.cfg.Memory.Keep(promises, now); err != nil {
+	carrier, carries := n.process.(algo.Carrier)
+	if err := n.cfg.Memory.Keep(promises, now, carries && carrier.Outlived()); err != nil {
 		n.cfg.Logger.Warn("the next start will be as after a crash", "error", err)
 	}
 }

@@ -65,22 +65,39 @@ func (n *Node) together(l *lock) {
 // holds lists the holds of a lock here.
 func (l *lock) holds() []*Hold {
 	if l.hold != nil {
-		return []*Hold{l.hold}
+		return append([]*Hold{l.hold}, l.resumed...)
 	}
-	return slices.Clone(l.sharers)
+	return slices.Concat(l.sharers, l.resumed)
 }
 
 // shared reports that callers here share the lock.
 func (l *lock) shared() bool { return len(l.sharers) > 0 }
 
-// sharer returns the hold with that token, or nil.
-func (l *lock) sharer(token algo.Token) *Hold {
-	for _, h := range l.sharers {
-		if h.token == token {
-			return h
+// find returns the hold with that token, or nil.
+func (l *lock) find(token algo.Token) *Hold {
+	if l.hold != nil && l.hold.token == token {
+		return l.hold
+	}
+	for _, list := range [...][]*Hold{l.sharers, l.resumed} {
+		for _, h := range list {
+			if h.token == token {
+				return h
+			}
 		}
 	}
 	return nil
+}
+
+// exclusive returns the latest hold of the whole lock here, or nil. There may be an earlier
+// one that has moved on and ended, which this peer learns when it next renews it.
+func (l *lock) exclusive() *Hold {
+	latest := l.hold
+	for _, h := range l.resumed {
+		if h.about.Share.Whole() && (latest == nil || h.token > latest.token) {
+			latest = h
+		}
+	}
+	return latest
 }
 
 // vacate takes a hold that has ended from its lock.
@@ -90,6 +107,8 @@ func (h *Hold) vacate() {
 		l.hold = nil
 	} else if i := slices.Index(l.sharers, h); i >= 0 {
 		l.sharers = slices.Delete(l.sharers, i, i+1)
+	} else if i := slices.Index(l.resumed, h); i >= 0 {
+		l.resumed = slices.Delete(l.resumed, i, i+1)
 	}
 }
 
@@ -117,9 +136,11 @@ func (h *Hold) Downgrade(share algo.Share) error {
 	}
 	l := h.lock
 	h.about.Share = share
-	l.hold, l.sharers = nil, []*Hold{h}
+	if l.hold == h {
+		l.hold, l.sharers = nil, append(l.sharers, h)
+	}
 	e := trace.Event{Kind: trace.Extend, Token: h.token, Lease: n.left(h.Until()), Share: share, Reason: "it lets others in beside it"}
-	n.step(algo.Input{Kind: algo.Downgrade, Lock: h.name, Share: share}, e)
+	n.step(algo.Input{Kind: algo.Downgrade, Lock: h.name, Token: h.token, Share: share}, e)
 	n.openNext(l)
 	return nil
 }

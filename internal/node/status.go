@@ -105,7 +105,7 @@ func (n *Node) missing(l *lock) []algo.PeerName {
 
 // waitsFor says what a lock's open request waits for.
 func (n *Node) waitsFor(l *lock) fault.Wait {
-	if l.hold != nil {
+	if l.exclusive() != nil {
 		return fault.Wait{Text: "another caller at this peer is inside"}
 	}
 	return n.describe("waits for ", n.missing(l))

@@ -9,7 +9,7 @@ import (
 )
 
 // Steering of a hold by somebody else than its caller: asking it to give way, and
-// ending it. Nothing of it is a message of an algorithm. Who ends a hold only tells its
+// ending it. Ending a hold voids its ticket, if it has one. Otherwise it only tells its
 // caller, and sees to it that its lease is not renewed for the caller any more: the lock
 // goes on when the caller has left, or when the lease has ended.
 
@@ -34,10 +34,7 @@ func (n *Node) insider(name string, token algo.Token) *Hold {
 	if n.ended || l == nil {
 		return nil
 	}
-	if l.hold != nil && l.hold.token == token {
-		return l.hold
-	}
-	return l.sharer(token)
+	return l.find(token)
 }
 
 // Inside reports whether somebody here is inside a lock with that token.
@@ -68,6 +65,9 @@ func (n *Node) Steer(name string, w Demand) *HoldState {
 		cause = fmt.Errorf("%w: %w", fault.ErrLost, &forced{w.By, w.Reason})
 	}
 	h.Ask(w.By, w.Reason, cause)
+	if w.End && h.carried != nil {
+		n.step(algo.Input{Kind: algo.Revoke, Lock: name, Token: h.token}, trace.Event{})
+	}
 	n.notify(name)
 	return n.holdState(h)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -108,6 +109,12 @@ func (n *Node) carryOut(in algo.Input) {
 			n.store(o)
 		case algo.Written, algo.Refused, algo.Shown, algo.Unsure:
 			n.answer(o)
+		case algo.Issued:
+			n.issued(o)
+		case algo.Resumed:
+			n.resumed(o)
+		case algo.Rejected:
+			n.rejected(o)
 		case algo.Differs:
 			n.differ(o)
 		case algo.Note:
@@ -127,13 +134,20 @@ func (n *Node) carryOut(in algo.Input) {
 func isOf(o *algo.Output, in *algo.Input) bool { return o.Lock == in.Lock && o.Token == in.Token }
 
 // settle opens the next waiter's request for locks whose hold was lost, or leaves room. That
-// is a step of its own, which may do the same.
+// is a step of its own, which may do the same. It also lets go of withdrawn holds.
 func (n *Node) settle() {
 	if n.settling {
 		return
 	}
 	n.settling = true
-	for len(n.vacant) > 0 {
+	for len(n.vacant)+len(n.withdrawn) > 0 {
+		if len(n.withdrawn) > 0 {
+			h := n.withdrawn[0]
+			if n.withdrawn = n.withdrawn[1:]; h.inside() {
+				n.letGo(h, fault.ErrLetGo, unwanted)
+			}
+			continue
+		}
 		l := n.vacant[0]
 		n.vacant = slices.Delete(n.vacant, 0, 1)
 		if !l.shared() {

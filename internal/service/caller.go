@@ -91,14 +91,15 @@ func (s *session) bind(by net.Conn, process string, alone bool) {
 
 // die ends what nobody waits for any more, since the session's process has ended: what it
 // wants, at once; what it was told that it holds, then too if it was alone, and else when it
-// would have stopped believing so, since others may go on with its work.
+// would have stopped believing so, since others may go on with its work. In that case a hold
+// with a ticket is let go at once, because it may have a longer lease from another peer.
 func (s *session) die() {
 	now := s.all.clock()
 	s.all.mu.Lock()
 	s.dead, s.expires = true, now
 	var over []*wish
 	for id, w := range s.wishes {
-		if w.told > now && !s.alone {
+		if w.told > now && !s.alone && w.ticket == "" {
 			s.expires = max(s.expires, w.told)
 			continue
 		}
@@ -107,7 +108,11 @@ func (s *session) die() {
 	}
 	s.all.mu.Unlock()
 	for _, w := range over {
-		s.giveBack(w, errEnded, true)
+		if s.alone {
+			_ = s.giveBack(w, errEnded, true)
+		} else {
+			s.abandon(w, errEnded, true)
+		}
 	}
 	s.expire()
 }

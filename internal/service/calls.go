@@ -43,7 +43,7 @@ func (s *session) detach(w *wish, late bool, now algo.Instant) {
 	}
 	s.all.mu.Unlock()
 	if last {
-		s.giveBack(w, errGivenUp, false)
+		s.abandon(w, errGivenUp, false)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,6 +32,12 @@ type direct struct {
 	waits map[string]handler // may wait for other peers
 
 	upgrades atomic.Uint64
+
+	// The calls that wait end with closing. The mutex keeps new ones from starting then.
+	mu        sync.Mutex
+	answering sync.WaitGroup
+	closing   context.Context
+	cancel    context.CancelFunc
 }
 
 // handler answers a call.
@@ -44,12 +51,23 @@ func newDirect(l *locks) *direct {
 		conchv1connect.LocksCancelProcedure:    unary[conchv1.CancelRequest](l.Cancel),
 		conchv1connect.LocksDowngradeProcedure: unary[conchv1.DowngradeRequest](l.Downgrade),
 	}}
+	d.closing, d.cancel = context.WithCancel(context.Background())
 	d.Server = mux.NewServer(d.call, mux.Limits{
 		Request: maxMessage, Pending: maxPending,
 		Arrive: arriveTime, Silence: silenceTime, Close: drainTime,
 		Broken: uint32(connect.CodeInvalidArgument),
 	})
 	return d
+}
+
+// Close ends the calls that wait, and then the connections. Their answers go first, since a
+// hold is lost if its program misses the ticket.
+func (d *direct) Close() {
+	d.mu.Lock()
+	d.cancel()
+	d.mu.Unlock()
+	d.answering.Wait()
+	d.Server.Close()
 }
 
 // ServeHTTP upgrades a connection. It wants a POST, since the guard lets web pages of
@@ -83,6 +101,11 @@ func (d *direct) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // be held up.
 func (d *direct) call(c *mux.Call, procedure string, request []byte) {
 	switch procedure {
+	case conchv1connect.LocksKeepAliveProcedure:
+		if r := new(conchv1.KeepAliveRequest); proto.Unmarshal(request, r) == nil && r.GetWait() != nil {
+			d.wait(c, d.unary[procedure], request)
+			return
+		}
 	case conchv1connect.LocksReleaseProcedure:
 		d.release(c, request)
 		return

@@ -12,7 +12,7 @@ import (
 
 // drain tells no client of a lease any more, and waits until none believes in one: each
 // has given back what it had, or what it was told has ended. Only then may a hold be
-// given back that its client has not.
+// given back that its client has not. It does not wait for holds that it has let go.
 func (a *sessions) drain() {
 	a.turnAway()
 	said := false
@@ -21,7 +21,9 @@ func (a *sessions) drain() {
 		var until algo.Instant
 		for _, s := range a.byID {
 			for _, w := range s.wishes {
-				until = max(until, w.told)
+				if !w.letGo {
+					until = max(until, w.told)
+				}
 			}
 		}
 		a.mu.Unlock()
@@ -50,7 +52,7 @@ func (a *sessions) awaited(left time.Duration) string {
 	var holds []string
 	for _, s := range a.byID {
 		for _, w := range s.wishes {
-			if w.told > a.clock() {
+			if w.told > a.clock() && !w.letGo {
 				holds = append(holds, strings.TrimSuffix(fmt.Sprintf("%s (%s)", w.lock, w.options.Label), " ()"))
 			}
 		}
@@ -66,12 +68,14 @@ func (a *sessions) awaited(left time.Duration) string {
 // maxAwaited is how many holds are named at a time.
 const maxAwaited = 5
 
-// turnAway ends the calls that wait, and all requests whose programs know of no hold.
+// turnAway ends the calls that wait, and all requests whose programs know of no hold. It lets
+// go of the holds that have tickets.
 func (a *sessions) turnAway() {
+	movable := a.queue.Movable() == nil
 	a.mu.Lock()
-	a.closed = true
+	a.closed, a.movable = true, movable
 	var calls []*call
-	untold := make(map[*wish]*session)
+	untold, ticketed := make(map[*wish]*session), make(map[*wish]*session)
 	for _, s := range a.byID {
 		for _, w := range s.wishes {
 			calls = append(calls, w.waiting...)
@@ -79,6 +83,8 @@ func (a *sessions) turnAway() {
 			if w.told == 0 {
 				s.remove(w)
 				untold[w] = s
+			} else if w.ticket != "" {
+				ticketed[w] = s
 			}
 		}
 	}
@@ -87,7 +93,10 @@ func (a *sessions) turnAway() {
 		c.finish(conch.ErrClosed)
 	}
 	for w, s := range untold {
-		s.giveBack(w, conch.ErrClosed, false)
+		s.abandon(w, conch.ErrClosed, false)
+	}
+	for w, s := range ticketed {
+		s.letGo(w, reasonStop)
 	}
 }
 

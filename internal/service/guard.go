@@ -82,7 +82,7 @@ func origin(r *http.Request) string {
 // lasting says that a call may wait for as long as it likes.
 func lasting(r *http.Request) bool {
 	switch r.URL.Path {
-	case conchv1connect.LocksAcquireProcedure, conchv1connect.LocksRecallProcedure,
+	case conchv1connect.LocksAcquireProcedure, conchv1connect.LocksRecallProcedure, conchv1connect.LocksTicketProcedure, conchv1connect.LocksResumeProcedure,
 		conchv1connect.LocksSetNoteProcedure, conchv1connect.LocksCompleteProcedure, conchv1connect.LocksRememberProcedure:
 		return true
 	}

@@ -18,12 +18,10 @@ import (
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/rules"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
-	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
 // locks gives locks to clients. It implements conchv1connect.LocksHandler.
 type locks struct {
-	conchv1connect.UnimplementedLocksHandler
 	sessions *sessions
 	done     <-chan struct{} // closed when the server ends
 }
@@ -90,9 +88,14 @@ func (l *locks) Open(ctx context.Context, r *conchv1.OpenRequest) (*conchv1.Open
 	// Older versions of package client are punctual without saying so. Nothing else names its
 	// process over an upgraded connection.
 	s.punctual = r.GetPunctual() || connOf(ctx).upgrade != 0 && r.GetProcess() != ""
+	s.moves = r.GetMoves()
 	l.sessions.mu.Unlock()
 	s.bind(connOf(ctx).Conn, r.GetProcess(), r.GetAlone())
-	return &conchv1.OpenResponse{Session: s.id, Ttl: durationpb.New(s.ttl)}, nil
+	answer := &conchv1.OpenResponse{Session: s.id, Ttl: durationpb.New(s.ttl)}
+	if r.GetMoves() {
+		answer.Roll = voters(l.sessions.peer)
+	}
+	return answer, nil
 }
 
 // KeepAlive implements conchv1connect.LocksHandler.
@@ -101,8 +104,11 @@ func (l *locks) KeepAlive(ctx context.Context, r *conchv1.KeepAliveRequest) (*co
 	if err != nil {
 		return nil, refuse(err)
 	}
+	if wait := r.GetWait().AsDuration(); wait > 0 {
+		s.awaitNews(ctx, wait, l.done)
+	}
 	leases, ended := s.leases()
-	return &conchv1.KeepAliveResponse{Leases: leases, Ended: ended}, nil
+	return &conchv1.KeepAliveResponse{Leases: leases, Ended: ended, Stopping: l.sessions.isClosed()}, nil
 }
 
 // Close implements conchv1connect.LocksHandler.
@@ -115,12 +121,17 @@ func (l *locks) Close(ctx context.Context, r *conchv1.CloseRequest) (*conchv1.Cl
 
 // Acquire implements conchv1connect.LocksHandler.
 func (l *locks) Acquire(ctx context.Context, r *conchv1.AcquireRequest) (*conchv1.AcquireResponse, error) {
+	return awaitAnswer(ctx, func(answer func(*conchv1.AcquireResponse, error)) func(error) { return l.acquire(ctx, r, answer) })
+}
+
+// awaitAnswer begins a call and waits for its answer. It leaves the call when ctx ends.
+func awaitAnswer(ctx context.Context, begin func(answer func(*conchv1.AcquireResponse, error)) (leave func(error))) (*conchv1.AcquireResponse, error) {
 	type outcome struct {
 		answer *conchv1.AcquireResponse
 		err    error
 	}
 	answered := make(chan outcome, 1)
-	leave := l.acquire(ctx, r, func(answer *conchv1.AcquireResponse, err error) { answered <- outcome{answer, err} })
+	leave := begin(func(answer *conchv1.AcquireResponse, err error) { answered <- outcome{answer, err} })
 	defer context.AfterFunc(ctx, func() { leave(context.Cause(ctx)) })()
 	o := <-answered
 	return o.answer, o.err
@@ -164,13 +175,19 @@ func (l *locks) wish(ctx context.Context, r *conchv1.AcquireRequest) (*call, err
 		return nil, err
 	}
 	label := cmp.Or(printable(r.GetLabel()), s.label)
-	w, err := s.want(ask{
-		r.GetRequestId(), lock, r.GetLock(), !l.sessions.access.allows(s.owner, rules.Take, lock), r.GetAskedNs(),
-		locker.Request{Share: share, Label: label, Trace: r.GetTrace(), Try: r.GetTry() || noWait(r)},
+	return s.call(ask{
+		id: r.GetRequestId(), lock: lock, typed: r.GetLock(), asked: r.GetAskedNs(),
+		options: locker.Request{Share: share, Label: label, Trace: r.GetTrace(), Try: r.GetTry() || noWait(r)},
 	})
+}
+
+// call begins a call about a request, if the program may take the lock.
+func (s *session) call(r ask) (*call, error) {
+	r.denied = !s.all.access.allows(s.owner, rules.Take, r.lock)
+	w, err := s.want(r)
 	switch {
 	case errors.Is(err, errDenied):
-		return nil, l.sessions.access.refused(s.owner, rules.Take, lock)
+		return nil, s.all.access.refused(s.owner, rules.Take, r.lock)
 	case err != nil:
 		return nil, err
 	}
@@ -221,6 +238,5 @@ func (l *locks) Release(ctx context.Context, r *conchv1.ReleaseRequest) (*conchv
 	if err != nil {
 		return &conchv1.ReleaseResponse{Ended: true}, nil // nobody can have it
 	}
-	found, lost := s.release(lock, algo.Token(r.GetToken()), r.GetLost())
-	return &conchv1.ReleaseResponse{Ended: !found || lost, Lost: lost}, nil
+	return s.release(lock, algo.Token(r.GetToken()), r.GetLost()), nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -34,25 +35,42 @@ func (l *locks) withHold(ctx context.Context, r aboutHold, f func(ctx context.Co
 		ctx, cancel = context.WithTimeout(ctx, w.GetWait().AsDuration())
 		defer cancel()
 	}
-	s, err := l.sessions.find(ctx, r.GetSession(), 0)
+	_, w, err := l.held(ctx, r, 0)
 	if err != nil {
-		return refuse(err)
+		return err
+	}
+	return refuse(w.explain(f(ctx, w)))
+}
+
+// held finds the hold that a call is about.
+func (l *locks) held(ctx context.Context, r aboutHold, asked int64) (*session, *wish, error) {
+	s, err := l.sessions.find(ctx, r.GetSession(), asked)
+	if err != nil {
+		return nil, nil, refuse(err)
 	}
 	lock, err := algo.LockName(r.GetLock())
 	if err != nil {
-		return invalid("%v", err)
+		return nil, nil, invalid("%v", err)
 	}
 	s.all.mu.Lock()
 	w := s.wishOf(lock, algo.Token(r.GetToken()))
 	s.all.mu.Unlock()
 	if w == nil {
-		return refuse(fault.Errorf(fault.ErrLost, "the session does not hold lock %q with token %d, or not any more", lock, r.GetToken()))
+		return nil, nil, refuse(fault.Errorf(fault.ErrLost, "the session does not hold lock %q with token %d, or not any more", lock, r.GetToken()))
 	}
-	err = f(ctx, w)
-	if err != nil && w.hold.Err() != nil {
-		return refuse(fault.Errorf(fault.ErrLost, "lock %q is not held any more: %v", lock, w.hold.Err()))
+	return s, w, nil
+}
+
+// explain replaces the error of a call, which may be nil, if the hold has ended here.
+func (w *wish) explain(err error) error {
+	switch cause := w.hold.Err(); {
+	case err == nil || cause == nil:
+		return err
+	case errors.Is(cause, fault.ErrLetGo):
+		return cause
+	default:
+		return fault.Errorf(fault.ErrLost, "lock %q is not held any more: %v", w.lock, cause)
 	}
-	return refuse(err)
 }
 
 // remember changes what the lock remembers, unless the call comes too late. It checks that
@@ -131,6 +149,8 @@ func (l *locks) waiting() map[string]handler {
 		conchv1connect.LocksSetNoteProcedure:  unary[conchv1.SetNoteRequest](l.SetNote),
 		conchv1connect.LocksCompleteProcedure: unary[conchv1.CompleteRequest](l.Complete),
 		conchv1connect.LocksRememberProcedure: unary[conchv1.RememberRequest](l.Remember),
+		conchv1connect.LocksTicketProcedure:   unary[conchv1.TicketRequest](l.Ticket),
+		conchv1connect.LocksResumeProcedure:   unary[conchv1.ResumeRequest](l.Resume),
 	}
 }
 
@@ -141,12 +161,22 @@ func (d *direct) wait(c *mux.Call, handle handler, request []byte) {
 		fail(c, refuse(errManyCalls))
 		return
 	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.closing.Err() != nil {
+		fail(c, refuse(fault.ErrClosed))
+		return
+	}
 	ctx, cancel := context.WithCancel(c.Context())
 	c.Gone(cancel)
 	request = bytes.Clone(request)
-	d.locks.sessions.work.Go(func() {
+	d.answering.Go(func() {
 		defer cancel()
+		defer context.AfterFunc(d.closing, cancel)()
 		answer, err := handle(ctx, request)
+		if err != nil && d.closing.Err() != nil {
+			err = refuse(fault.ErrClosed)
+		}
 		respond(c, answer, err)
 	})
 }

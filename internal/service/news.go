@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"time"
 
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -56,8 +57,35 @@ func (s *session) watch(ctx context.Context) (context.Context, context.CancelFun
 // tell says that something has become of the session's holds that its program cannot know by
 // its own clock.
 func (s *session) tell() {
+	s.refresh()
 	select {
 	case s.come <- struct{}{}:
 	default:
+	}
+}
+
+// refresh wakes a KeepAlive that waits for news.
+func (s *session) refresh() {
+	select {
+	case s.fresh <- struct{}{}:
+	default:
+	}
+}
+
+// maxGather bounds the time for which a KeepAlive that waits gathers news. Each answer lists
+// all holds, so a session with many must not get one for every renewal.
+const maxGather = 20 * time.Millisecond
+
+// awaitNews returns when there is news or after wait, and well before the program would count
+// as silent.
+func (s *session) awaitNews(ctx context.Context, wait time.Duration, stop <-chan struct{}) {
+	wait = min(wait, s.ttl/4, time.Duration(s.all.ttl)/4)
+	gather := min(wait/16, maxGather)
+	time.Sleep(gather)
+	select {
+	case <-s.fresh:
+	case <-time.After(wait - gather):
+	case <-stop:
+	case <-ctx.Done():
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -89,6 +90,13 @@ func roll(s *conch.Status, unready error) *conchv1.Roll {
 		r.Others = append(r.Others, p)
 	}
 	return r
+}
+
+// voters returns the roll of a peer without the other peers that have no vote.
+func voters(peer *conch.Peer) *conchv1.Roll {
+	s := env.Standing(peer).(conch.Status)
+	s.Peers = slices.DeleteFunc(s.Peers, func(p conch.PeerStatus) bool { return !p.Voter })
+	return roll(&s, peer.Ready())
 }
 
 // inUse says which locks are held or wanted at it.

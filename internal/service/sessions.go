@@ -37,17 +37,21 @@ const (
 
 // sessions are what clients hold and want at this peer.
 type sessions struct {
-	queue  locker.Queue
-	clock  func() algo.Instant
-	access access
-	ttl    algo.Duration // no lease is told for longer: so long a peer waits after a crash
-	run    string        // begins the ids of all sessions, and is new whenever the peer is started
+	peer    *conch.Peer
+	cluster string
+	queue   locker.Queue
+	clock   func() algo.Instant
+	access  access
+	ttl     algo.Duration // no lease is told for longer: so long a peer waits after a crash
+	run     string        // begins the ids of all sessions, and is new whenever the peer is started
 
 	mu       sync.Mutex
 	byID     map[string]*session
 	silent   []silence      // the last that ended since nothing was heard of them
 	waits    int            // wishes that are open
 	closed   bool           // no client is told of a lease any more, nor waits for one
+	movable  bool           // Holds could have tickets when closed was set.
+	outlived algo.Instant   // No lease that was told with a ticket lasts longer.
 	warn     func(string)   // what people should know
 	released chan struct{}  // has room for a signal: a client has given something back
 	work     sync.WaitGroup // their goroutines
@@ -64,6 +68,7 @@ type session struct {
 	label string
 	ttl   time.Duration
 	come  chan struct{} // has room for a signal for the call that watches: there is news of a hold
+	fresh chan struct{} // It is like come, for KeepAlive, and signals longer leases, too.
 	hears func()        // tell, for the holds
 
 	releasing sync.Mutex // It is held during release, and taken before all.mu.
@@ -72,6 +77,7 @@ type session struct {
 	wishes   map[string]*wish // by request id
 	past     history
 	punctual bool          // See OpenRequest.
+	moves    bool          // See OpenRequest.
 	heard    algo.Instant  // The latest call arrived then.
 	lapsed   bool          // A hold has lapsed since that call.
 	process  *local.Caller // the client's process, if its end can be noticed; else nil
@@ -101,13 +107,17 @@ var (
 )
 
 func newSessions(peer *conch.Peer) *sessions {
-	return &sessions{queue: env.Queue(peer), clock: env.Of(peer).Clock, run: rand.Text()[:8], ttl: algo.Duration(peer.Status().TTL), byID: make(map[string]*session), released: make(chan struct{}, 1), warn: func(string) {}}
+	status := peer.Status()
+	return &sessions{
+		peer: peer, cluster: status.Cluster, queue: env.Queue(peer), clock: env.Of(peer).Clock, run: rand.Text()[:8], ttl: algo.Duration(status.TTL),
+		byID: make(map[string]*session), released: make(chan struct{}, 1), warn: func(string) {},
+	}
 }
 
 // open begins a session.
 func (a *sessions) open(ctx context.Context, ttl time.Duration, label string) (*session, error) {
 	s := &session{all: a, id: a.run + "-" + rand.Text(), owner: a.access.who(ctx), label: label, ttl: ttl, wishes: make(map[string]*wish), come: make(chan struct{}, 1)}
-	s.hears = s.tell
+	s.hears, s.fresh = s.tell, make(chan struct{}, 1)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
@@ -209,8 +219,9 @@ func (s *session) end(lost bool) {
 	s.wishes = nil
 	s.all.mu.Unlock()
 	for _, w := range wishes {
-		s.giveBack(w, errEnded, lost)
+		s.abandon(w, errEnded, lost)
 	}
+	s.refresh()
 	s.all.signal()
 }
 
@@ -251,9 +262,10 @@ func (s *session) leases() (list []*conchv1.Lease, ended []*conchv1.Ended) {
 		by, reason := w.hold.AskedBy()
 		ended = append(ended, &conchv1.Ended{
 			Lock: w.typed, Token: uint64(w.hold.Token()), Reason: cause.Error(), AskedBy: by, AskedReason: reason,
+			LetGo: errors.Is(cause, fault.ErrLetGo),
 		})
 		if deadline := w.hold.Deadline(); !deadline.IsZero() && deadline.Before(time.Now()) {
-			s.release(w.lock, w.hold.Token(), false)
+			s.discard(w)
 		}
 	}
 	return list, ended
@@ -271,7 +283,15 @@ func (s *session) lease(w *wish, now algo.Instant) *conchv1.Lease {
 	}
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()
-	if s.all.closed || s.wishes[w.id] != w { // it may have been given up in this moment
+	switch {
+	case s.wishes[w.id] != w: // it may have been given up in this moment
+		return nil
+	case w.ticket != "":
+		s.all.outlived = max(s.all.outlived, end)
+	case !s.all.closed:
+	case s.moves && s.all.movable: // The program has until then to ask for a ticket.
+		end = min(end, w.told)
+	default:
 		return nil
 	}
 	if s.attached > 0 {

@@ -34,7 +34,7 @@ func (l *locks) Downgrade(ctx context.Context, r *conchv1.DowngradeRequest) (*co
 		w.order.Lock()
 		defer w.order.Unlock()
 		switch now := w.hold.Share(); {
-		case now == share && w.options.Share.Whole():
+		case now == share && (w.options.Share.Whole() || w.move != nil):
 			return w.hold.Err() // The call is repeated.
 		case !now.Whole():
 			return fault.Errorf(fault.ErrNotExclusive, "the session shares lock %q already, and does not hold it alone", w.lock)

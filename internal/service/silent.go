@@ -14,9 +14,13 @@ import (
 var errSkipped = fault.Errorf(fault.ErrAskAgain, "the program was silent when its turn came, so others went first: ask again")
 
 // lapses returns when a granted request is given back unless its program is heard from. No
-// program believes in the hold after that. The caller holds all.mu.
+// program believes in the hold after that, unless it has a ticket and is only let go.
+// The caller holds all.mu.
 func (s *session) lapses(w *wish) algo.Instant {
 	switch {
+	case w.ticket != "" && (w.letGo || w.calls > 0):
+	case w.ticket != "": // The next holder waits for a whole lease after that.
+		return max(w.left, s.heard).Add(s.all.ttl / 2)
 	case w.told != 0 && s.punctual:
 		return w.told
 	case w.told == 0 && w.calls == 0: // The program does not know of the hold, and is not asking.
@@ -33,13 +37,17 @@ func (s *session) skips(w *wish, now algo.Instant) bool {
 }
 
 // takeLapsed removes the holds that have lapsed, for the caller to give back, and sets the
-// timer for the others. The caller holds all.mu.
-func (s *session) takeLapsed(now algo.Instant) (lapsed []*wish) {
+// timer for the others. Those with tickets are returned as silent, to be let go.
+// The caller holds all.mu.
+func (s *session) takeLapsed(now algo.Instant) (lapsed, silent []*wish) {
 	for _, w := range s.wishes {
 		switch at := s.lapses(w); {
 		case w.hold == nil:
 		case at > now:
 			s.arm(at, now)
+		case w.ticket != "":
+			s.lapsed = s.lapsed || s.punctual
+			silent = append(silent, w)
 		default:
 			s.remove(w)
 			s.past.addLost(holdID{w.lock, w.hold.Token()})
@@ -47,7 +55,7 @@ func (s *session) takeLapsed(now algo.Instant) (lapsed []*wish) {
 			lapsed = append(lapsed, w)
 		}
 	}
-	return lapsed
+	return lapsed, silent
 }
 
 // arm makes the timer call expire by the given instant. The caller holds all.mu.
@@ -74,9 +82,12 @@ func (s *session) expire() {
 	} else {
 		s.arm(s.expires, now)
 	}
-	lapsed := s.takeLapsed(now)
+	lapsed, silent := s.takeLapsed(now)
 	s.all.mu.Unlock()
 	for _, w := range lapsed {
-		s.giveBack(w, errSkipped, true)
+		s.abandon(w, errSkipped, true)
+	}
+	for _, w := range silent {
+		s.letGo(w, reasonSilence)
 	}
 }

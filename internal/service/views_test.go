@@ -46,8 +46,8 @@ func TestNoNews(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-w.done
-	if found, lost := s.release("x", w.hold.Token(), false); !found || lost {
-		t.Errorf("%t, %v", found, lost)
+	if s.release("x", w.hold.Token(), false).GetEnded() {
+		t.Error("the hold had ended before its release")
 	}
 	if len(s.come) != 0 {
 		t.Error("it is told of its own Release")

@@ -10,6 +10,7 @@ import (
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/rules"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
 // ask is what a client says of a wish.
@@ -20,6 +21,10 @@ type ask struct {
 	denied  bool   // the rules are against it, unless it is a wish already
 	asked   int64  // It is the latest reading of the program's clock in a call for it.
 	options locker.Request
+
+	ticket string       // It is set once the program may know it. The mutex all.mu guards it.
+	move   *locker.Move // It is nil unless the request resumes a hold.
+	first  uint64       // No change to the hold may have a lower sequence number.
 }
 
 // wish is a lock that is wanted or held.
@@ -27,11 +32,12 @@ type wish struct {
 	ask
 	cancel  context.CancelCauseFunc // gives it up
 	done    chan struct{}           // closed when hold or err is set
-	hold    locker.Hold
+	hold    locker.PeerHold
 	err     error
 	told    algo.Instant // until when the client believes in the hold, at most
 	left    algo.Instant // The latest call of Acquire ended then.
 	order   order
+	letGo   bool    // The service has let the hold go.
 	calls   int     // of Acquire that are about it, now
 	waiting []*call // those of them that wait until it is granted
 }
@@ -61,7 +67,7 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 		if w.lock != r.lock {
 			return nil, nil, invalid("request_id %q is that of a wish for lock %q: take a new one for each", r.id, w.lock)
 		}
-		if w.options.Share != r.options.Share {
+		if w.options.Share != r.options.Share && r.move == nil {
 			return nil, nil, invalid("request_id %q is that of a wish for another share of lock %q: take a new one for each", r.id, w.lock)
 		}
 		w.asked = max(w.asked, r.asked)
@@ -80,7 +86,7 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 		return nil, nil, errManyWaits
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
-	w := &wish{ask: r, cancel: cancel, done: make(chan struct{})}
+	w := &wish{ask: r, cancel: cancel, done: make(chan struct{}), order: order{sequence: r.first}}
 	w.options.ID, w.options.News = locker.NewID(), s.hears
 	s.wishes[r.id] = w
 	s.attach(w)
@@ -91,6 +97,13 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 
 // begin asks for the lock of a wish. Only if that takes time, it does so in a goroutine.
 func (s *session) begin(ctx context.Context, w *wish) {
+	if w.move != nil {
+		go func() {
+			hold, err := s.all.queue.Resume(ctx, w.lock, *w.move, w.options)
+			s.answer(ctx, w, hold, err)
+		}()
+		return
+	}
 	hold, wait, err := s.all.queue.Begin(w.lock, w.options)
 	if wait == nil {
 		s.answer(ctx, w, hold, err)
@@ -103,7 +116,7 @@ func (s *session) begin(ctx context.Context, w *wish) {
 }
 
 // answer takes note of what has become of a wish, and answers the calls that wait for it.
-func (s *session) answer(ctx context.Context, w *wish, hold locker.Hold, err error) {
+func (s *session) answer(ctx context.Context, w *wish, hold locker.PeerHold, err error) {
 	defer s.all.work.Done()
 	if err == nil && !s.all.access.allows(s.owner, rules.Take, w.lock) { // the rules have changed while it waited
 		err = s.all.access.refused(s.owner, rules.Take, w.lock)
@@ -114,8 +127,12 @@ func (s *session) answer(ctx context.Context, w *wish, hold locker.Hold, err err
 	case err != nil:
 	case ctx.Err() != nil: // It was given up at the very moment.
 		err = context.Cause(ctx)
+	case s.released(w):
+		err = errReleased
 	case s.skips(w, now):
 		err = errSkipped
+	case w.move != nil && !s.supersede(w):
+		err = fault.ErrSuperseded
 	default:
 		w.hold = hold
 		s.arm(s.lapses(w), now)
@@ -128,8 +145,10 @@ func (s *session) answer(ctx context.Context, w *wish, hold locker.Hold, err err
 	calls := w.waiting
 	w.waiting = nil
 	s.all.mu.Unlock()
-	if hold != nil && err != nil {
-		_ = hold.Release() // Nobody has been told of it.
+	if errors.Is(err, errReleased) {
+		_ = hold.Release()
+	} else if hold != nil && err != nil {
+		hold.Abandon(err.Error()) // Nobody has been told of it here.
 	}
 	for _, c := range calls {
 		c.finish(err)
@@ -158,26 +177,65 @@ func (s *session) remove(w *wish) {
 	}
 }
 
-// giveBack cancels a request that was removed, or releases its hold. If it is granted at
-// this very moment, all.mu decides whether giveBack or answer releases it.
+// withdraw cancels a request that was removed, and returns its hold if it has one. If it is
+// granted at this very moment, all.mu decides whether the caller or answer ends the hold.
 //
-// The argument lost says that the program has lost the hold, and the result that the peer
-// has. A hold that ends because the peer is stopping does not count as a loss.
-func (s *session) giveBack(w *wish, why error, lost bool) bool {
-	defer s.all.signal()
+// It also reports whether a loss of that hold counts. It does not if the program never knew
+// of the hold, or if the peer is stopping.
+func (s *session) withdraw(w *wish, why error) (hold locker.PeerHold, counts bool) {
 	s.all.mu.Lock()
+	defer s.all.mu.Unlock()
 	w.cancel(why)
-	hold := w.hold
-	lost = lost && w.told != 0 && !s.all.closed
-	s.all.mu.Unlock()
+	return w.hold, w.told != 0 && !s.all.closed
+}
+
+// giveBack ends a removed request whose program is certainly out, and frees the lock. The
+// argument lost says that the program has lost the hold. The result is that of Release.
+func (s *session) giveBack(w *wish, why error, lost bool) error {
+	defer s.all.signal()
+	hold, counts := s.withdraw(w, why)
 	if hold == nil {
-		return false
+		return nil
 	}
+	if lost && counts {
+		hold.ReportLost()
+	}
+	return hold.Release()
+}
+
+// abandon is giveBack without word from the program. A hold with a ticket may go on at
+// another peer, so it is let go and not lost.
+func (s *session) abandon(w *wish, why error, lost bool) {
+	defer s.all.signal()
+	hold, counts := s.withdraw(w, why)
+	if hold == nil {
+		return
+	}
+	s.all.mu.Lock()
+	lost = lost && counts && w.ticket == ""
+	s.all.mu.Unlock()
 	if lost {
-		hold.End(locker.ErrLostByProgram)
+		hold.ReportLost()
 	}
-	err := hold.Release()
-	return errors.Is(err, conch.ErrLost) || errors.Is(err, conch.ErrClosed)
+	hold.Abandon(why.Error())
+}
+
+// discard removes a hold whose lease at this peer is over.
+func (s *session) discard(w *wish) {
+	s.all.mu.Lock()
+	s.remove(w)
+	if isLoss(w.hold.Err()) {
+		s.past.addLost(holdID{w.lock, w.hold.Token()})
+	}
+	s.all.mu.Unlock()
+	s.abandon(w, errLeaseOver, false)
+}
+
+var errLeaseOver = errors.New("its lease has ended")
+
+// isLoss reports whether a hold that has ended with this cause was lost at the peer.
+func isLoss(cause error) bool {
+	return errors.Is(cause, conch.ErrLost) || errors.Is(cause, conch.ErrClosed)
 }
 
 // cancelWish ends a request for good, even one that has not arrived yet. It returns what
@@ -189,7 +247,7 @@ func (s *session) cancelWish(id string, lost bool) fault.Wait {
 	s.past.add(id, forGood, s.asked)
 	s.all.mu.Unlock()
 	if w != nil {
-		s.giveBack(w, errGivenUp, lost)
+		_ = s.giveBack(w, errGivenUp, lost)
 		<-w.done // This waits for the node's mutex at most.
 	}
 	s.all.mu.Lock()
@@ -200,25 +258,28 @@ func (s *session) cancelWish(id string, lost bool) fault.Wait {
 // release gives back the hold of a lock with a token, and no other. It reports whether the
 // session still had the hold, and whether it was lost at the peer. A copy of the call waits
 // for the first one, and learns of the loss, too.
-func (s *session) release(lock string, token algo.Token, lost bool) (found, lostHere bool) {
+func (s *session) release(lock string, token algo.Token, lost bool) *conchv1.ReleaseResponse {
 	s.releasing.Lock()
 	defer s.releasing.Unlock()
 	id := holdID{lock, token}
 	s.all.mu.Lock()
 	w := s.wishOf(lock, token)
+	if w == nil || w.ticket != "" { // A Resume may be under way.
+		s.past.add(reservedID(lock, token), forGood, s.asked)
+	}
 	if w == nil {
 		defer s.all.mu.Unlock()
-		return false, slices.Contains(s.past.lost, id)
+		return &conchv1.ReleaseResponse{Ended: true, Lost: slices.Contains(s.past.lost, id)}
 	}
 	s.remove(w)
 	s.all.mu.Unlock()
-	if !s.giveBack(w, errGivenUp, lost) {
-		return true, false
+	if err := s.giveBack(w, errGivenUp, lost); !isLoss(err) {
+		return &conchv1.ReleaseResponse{LetGo: errors.Is(err, fault.ErrLetGo)}
 	}
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()
 	s.past.addLost(id)
-	return true, true
+	return &conchv1.ReleaseResponse{Ended: true, Lost: true}
 }
 
 // wishOf returns the wish with that lock and token, or nil. all.mu is held.

@@ -67,7 +67,7 @@ func TestTruncatedWhileItIsOpen(t *testing.T) {
 			t.Errorf("raise: %v", err)
 		}
 	}
-	if err := s.Keep(nil, algo.Never); err == nil {
+	if err := s.Keep(nil, algo.Never, false); err == nil {
 		t.Error("a stop is kept in a file that is damaged")
 	}
 	if err := s.Close(); err != nil {

@@ -39,7 +39,7 @@ type State struct {
 	blank       bool
 	// stop is what the last incarnation has kept, as long as this one has taken no
 	// step; nil if there was nothing.
-	stop []byte
+	stop *stop
 }
 
 // Moment is when an incarnation begins, by the clocks of its machine.
@@ -59,6 +59,7 @@ var (
 	keyFloor       = []byte("floor")
 	keyBound       = []byte("bound")
 	keyStop        = []byte("stop")
+	keyOutlived    = []byte("outlived")
 )
 
 // WallClock returns the state of a peer that keeps nothing: incarnation, clock
@@ -177,7 +178,7 @@ func (s *State) Bound() algo.Duration { return s.bound }
 // the machine, and that what it returns is all that it has promised.
 func (s *State) Kept() ([]algo.Promise, bool) { return s.promises, s.kept }
 
-// Crashed says that the last incarnation did not stop in good order, in whatever
+// Crashed says that the last incarnation did not stop in good order or let holds go, in whatever
 // boot of the machine that was: what was granted by it may still be relied on. It is
 // false if the directory is new, and if there is none: then nobody knows.
 func (s *State) Crashed() bool { return s.crashed }
@@ -239,7 +240,7 @@ func (s *State) Close() error {
 	}
 	var err error
 	if s.stop != nil {
-		err = s.file.update(func(tx *bbolt.Tx) error { return tx.Bucket(bucket).Put(keyStop, s.stop) })
+		err = s.write(*s.stop, s.crashed)
 	}
 	return errors.Join(err, s.file.close())
 }

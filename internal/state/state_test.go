@@ -113,7 +113,7 @@ func TestPromises(t *testing.T) {
 		if _, kept := s.Kept(); kept {
 			t.Errorf("%s: a new directory is kept %v", c.name, kept)
 		}
-		if err := s.Keep(promises, 1000); err != nil {
+		if err := s.Keep(promises, 1000, false); err != nil {
 			t.Fatal(err)
 		}
 		shut(t, s)
@@ -136,7 +136,7 @@ func TestNoPromises(t *testing.T) {
 	dir := t.TempDir()
 	at := state.Moment{Wall: now, Boot: "one", Now: 1}
 	s := openAt(t, dir, "a", at)
-	if err := s.Keep(nil, 1); err != nil {
+	if err := s.Keep(nil, 1, false); err != nil {
 		t.Fatal(err)
 	}
 	shut(t, s)
@@ -158,7 +158,7 @@ func TestCrashed(t *testing.T) {
 		if _, err := s.Raise(s.Start() + 1); err != nil {
 			t.Fatal(err)
 		}
-		if err := s.Keep(nil, 1); err != nil {
+		if err := s.Keep(nil, 1, false); err != nil {
 			t.Fatal(err)
 		}
 		shut(t, s)
@@ -257,7 +257,7 @@ func TestStartsFromTheWallClock(t *testing.T) {
 		t.Errorf("a new directory has floor %d", s.Floor())
 	}
 	w := state.WallClock(now)
-	if uint64(w.Floor()) != want || w.RaiseFloor(1<<52) != nil || w.Keep(nil, 1) != nil {
+	if uint64(w.Floor()) != want || w.RaiseFloor(1<<52) != nil || w.Keep(nil, 1, false) != nil {
 		t.Errorf("without a directory a peer has floor %d", w.Floor())
 	}
 	if uint64(w.Incarnation()) != want || uint64(w.Start()) != want {

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,11 +12,18 @@ import (
 )
 
 // stop is what is kept of a stop in good order.
+//
+// Its format only grows: version 2 added Shares, and version 3 Stubs and Incarnation. If programs
+// have outlived the peer, it is kept under keyOutlived. Earlier versions find no stop then, and
+// start as after a crash. They leave that record in place, so it names its incarnation.
 type stop struct {
 	Boot     string       `json:"boot"` // which clock the instants are of
 	Now      algo.Instant `json:"now"`
 	Promises []promise    `json:"promises"`
 	Shares   []shares     `json:"shares,omitempty"`
+	Stubs    []stub       `json:"stubs,omitempty"`
+
+	Incarnation algo.Incarnation `json:"incarnation,omitempty"`
 }
 
 // promise is an algo.Promise as it is written.
@@ -50,7 +56,7 @@ type sharer struct {
 }
 
 // Keep implements node.Memory.
-func (s *State) Keep(promises []algo.Promise, now algo.Instant) error {
+func (s *State) Keep(promises []algo.Promise, now algo.Instant, outlived bool) error {
 	if s.file == nil {
 		return nil
 	}
@@ -62,6 +68,9 @@ func (s *State) Keep(promises []algo.Promise, now algo.Instant) error {
 				p.Lock, p.Term.Time, p.Term.Peer, p.Term.Incarnation, p.Ballot, p.Ceiling, p.Expiry,
 			})
 		}
+		for _, t := range p.Stubs {
+			kept.Stubs = append(kept.Stubs, newStub(p.Lock, t))
+		}
 		if len(p.Sharers) > 0 || len(p.Denied) > 0 {
 			s := shares{Lock: p.Lock, Denied: p.Denied, Asked: p.Asked}
 			for _, o := range p.Sharers {
@@ -70,11 +79,20 @@ func (s *State) Keep(promises []algo.Promise, now algo.Instant) error {
 			kept.Shares = append(kept.Shares, s)
 		}
 	}
+	return s.write(kept, outlived)
+}
+
+// write leaves a stop for the next incarnation.
+func (s *State) write(kept stop, outlived bool) error {
+	key := keyStop
+	if outlived {
+		key, kept.Incarnation = keyOutlived, s.incarnation
+	}
 	text, err := json.Marshal(kept)
 	if err != nil {
 		return err
 	}
-	return s.file.update(func(tx *bbolt.Tx) error { return tx.Bucket(bucket).Put(keyStop, text) })
+	return s.file.update(func(tx *bbolt.Tx) error { return tx.Bucket(bucket).Put(key, text) })
 }
 
 // take takes what the last incarnation has kept, if it stopped in good order, and
@@ -82,16 +100,21 @@ func (s *State) Keep(promises []algo.Promise, now algo.Instant) error {
 // nothing about the instants in it, nor does one that reads less than it did.
 func (s *State) take(b *bbolt.Bucket, at Moment) error {
 	text := b.Get(keyStop)
+	if s.crashed = text == nil; s.crashed {
+		text = b.Get(keyOutlived)
+	}
 	if text == nil {
-		s.crashed = true
 		return nil
 	}
-	s.stop = bytes.Clone(text)
 	var kept stop
 	err := json.Unmarshal(text, &kept)
 	if err != nil {
 		return fmt.Errorf("%s is damaged (%w); %s", keyStop, err, mend)
 	}
+	if s.crashed && kept.Incarnation != s.incarnation-1 {
+		return b.Delete(keyOutlived) // An earlier version has run since, and has crashed.
+	}
+	s.stop = &kept
 	var promises []algo.Promise
 	for _, p := range kept.Promises {
 		if err := errors.Join(algo.CheckLock(p.Lock), p.Peer.Check()); err != nil {
@@ -106,13 +129,16 @@ func (s *State) take(b *bbolt.Bucket, at Moment) error {
 			Ballot: p.Ballot, Ceiling: p.Ceiling, Expiry: p.Expiry,
 		})
 	}
-	if promises, err = addShares(promises, kept.Shares); err != nil {
+	if promises, err = addShares(promises, kept.Shares); err == nil {
+		promises, err = addStubs(promises, kept.Stubs)
+	}
+	if err != nil {
 		return fmt.Errorf("%s is damaged (%w); %s", keyStop, err, mend)
 	}
 	if at.Boot != "" && kept.Boot == at.Boot && kept.Now <= at.Now {
 		s.kept, s.promises = true, promises
 	}
-	return b.Delete(keyStop)
+	return errors.Join(b.Delete(keyStop), b.Delete(keyOutlived))
 }
 
 // addShares adds what was kept of shared locks to the promises, whose locks are sorted like

@@ -420,3 +420,22 @@ func TestRenewsInVain(t *testing.T) {
 	stream.Send(&wire.Frame{Frame: &wire.Frame_Beat{Beat: &wire.Beat{Ask: true, Leaving: true, Renewing: true}}})
 	f.b.WaitDown("a", "a is reached, but has not connected")
 }
+
+// The node learns what an older peer cannot read, so that it is never sent.
+func TestVersions(t *testing.T) {
+	for version, want := range map[uint32]struct{ forgets, noTickets bool }{1: {true, true}, 2: {false, true}, 3: {}, 4: {}} {
+		hello := new(fake).hello()
+		hello.Version = version
+		f := newFake(t, func(_ *wire.Hello, stream wire.Peers_LinkServer) error {
+			if err := stream.Send(&wire.Answer{Answer: &wire.Answer_Welcome{Welcome: hello}}); err != nil {
+				return err
+			}
+			return drain(stream)
+		})
+		until(t, f.dial(helloFrame(hello)), isReady)
+		f.b.Wait("a", "contact", func(p *linktest.Peer) bool { return p.Link != nil })
+		if got := f.b.Peer("a").Latest; got.Forgets != want.forgets || got.NoTickets != want.noTickets {
+			t.Errorf("version %d: forgets %t, no tickets %t", version, got.Forgets, got.NoTickets)
+		}
+	}
+}

@@ -25,8 +25,8 @@ type record struct {
 	ceiling     algo.Time
 	floor       algo.Token
 	bound       algo.Duration
-	running     bool // The incarnation has not stopped in good order.
-	kept        bool // It has, and promises lists all that it has promised.
+	running     bool // The incarnation has not stopped in good order, or programs have outlived it.
+	kept        bool // It has stopped, and promises lists all that it has promised.
 	promises    []algo.Promise
 }
 
@@ -68,10 +68,10 @@ func (d *disk) Store(list []algo.LockMemo) error {
 	return nil
 }
 
-func (d *disk) Keep(promises []algo.Promise, now algo.Instant) error {
+func (d *disk) Keep(promises []algo.Promise, now algo.Instant, outlived bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.saved.running, d.saved.kept, d.saved.promises = false, now != algo.Never, promises
+	d.saved.running, d.saved.kept, d.saved.promises = outlived, now != algo.Never, promises
 	return nil
 }
 

@@ -94,6 +94,14 @@ func (w *World) Crash(peer *conch.Peer) {
 	env.Crash(peer, fmt.Errorf("peer %s has crashed", name))
 }
 
+// Reboot makes a peer that is closed forget its votes, as a reboot of its machine would.
+func (w *World) Reboot(name string) {
+	d := w.disk(name)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved.kept, d.saved.promises = false, nil
+}
+
 // remove ends the views from and to a peer that has stopped.
 func (w *World) remove(name algo.PeerName) {
 	w.mu.Lock()

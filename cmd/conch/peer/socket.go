@@ -97,9 +97,10 @@ func serveLocal(peer *conch.Peer, o *Options, door local.Door, rules *ruleKeeper
 	l, err := local.ListenUnixMode(path, mode)
 	switch {
 	case err == nil:
-		if o.Crashed { // it matters to the next run, too, as long as it does to this one
-			l.Leave(func() bool { s := peer.Status(); return time.Since(s.Since) < 2*s.TTL })
-		}
+		l.Leave(func() bool {
+			s := peer.Status() // A crash matters to the next run, too, as long as it does to this one.
+			return o.Crashed && time.Since(s.Since) < 2*s.TTL || o.Dir == "" && server.Outlived()
+		})
 		l.Keep(warn)
 		server.Serve(l)
 	case o.socket != "":

@@ -126,7 +126,7 @@ func (h *home) load() (list []algo.LockMemo) {
 }
 
 // Keep keeps nothing: here every end is a crash.
-func (h *home) Keep([]algo.Promise, algo.Instant) error { return nil }
+func (h *home) Keep([]algo.Promise, algo.Instant, bool) error { return nil }
 
 // start starts a peer's next incarnation, and a client of it.
 func (v *village) start(i int, random *rand.Rand) {

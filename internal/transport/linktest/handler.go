@@ -49,6 +49,7 @@ type Peer struct {
 	last     uint64
 	Link     node.Link
 	Contacts []Contact
+	Latest   node.Contact
 	Sessions []Session // one for each contact
 	Up       bool
 	Ups      int
@@ -121,6 +122,7 @@ func (h *Handler) Contact(c node.Contact) {
 	}
 	p.Contacts = append(p.Contacts, Contact{incarnation, c.KnewMe})
 	p.Sessions = append(p.Sessions, Session{Incarnation: incarnation})
+	p.Latest = c
 	p.Link, p.last = link, 0
 	if h.OnContact != nil {
 		h.mu.Unlock()
