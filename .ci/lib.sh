@@ -10,6 +10,9 @@ export GOFLAGS="${GOFLAGS:-} -buildvcs=false"
 unset CONCH_TESTS
 root=$PWD
 source .ci/tools.sh
+# With a shared cache, golangci-lint reports findings under the paths of other checkouts, where
+# neither its exclusions nor its test for new code match.
+export GOLANGCI_LINT_CACHE=$tools/findings$root
 
 # main "PART..." [PART...] runs the function part_NAME for each of the further arguments, or
 # for all parts if there are none. A failed part fails the run, but the others still run.
