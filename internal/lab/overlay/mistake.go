@@ -3,6 +3,7 @@ package overlay
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -29,22 +30,36 @@ func Mistake(t *testing.T, run bool, what string, e Edit, tests, within string, 
 type Tests struct {
 	Run      string   // the value of -run
 	Within   string   // the value of -timeout; it only ends tests that hang, so be generous
-	Packages []string // the current package if empty
+	Packages []string // their directories; the current one if empty
 	Short    bool     // the value of -short
 }
 
-// MustCatch fails t unless the tests pass on the unedited code and an assertion fails on the
-// edited code. It skips t if all of the tests skip themselves.
+// MustCatch is [Catch] for one selection of tests.
 func (s Tests) MustCatch(t *testing.T, edits ...Edit) {
 	t.Helper()
-	finding, err := s.catch(edits)
-	if errors.Is(err, errSkipped) {
-		t.Skip(err)
-	}
+	Catch(t, edits, s)
+}
+
+// Catch fails t unless each selection of tests passes on the unedited code and fails an assertion
+// on the edited code. It skips t if all tests of a selection skip themselves.
+func Catch(t *testing.T, edits []Edit, selections ...Tests) {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "mutant") // The name from t.TempDir may have characters that confuse shells.
 	if err != nil {
-		t.Fatalf("-run %s: %v", s.Run, err)
+		t.Fatal(err)
 	}
-	t.Log("caught by", finding)
+	defer os.RemoveAll(dir)
+	m := mutant{edits: edits, dir: dir}
+	for _, s := range selections {
+		switch name, err := s.catch(m); {
+		case errors.Is(err, errSkipped):
+			t.Skip(err)
+		case err != nil:
+			t.Errorf("-run %s: %v", s.Run, err)
+		default:
+			t.Log("caught by", name)
+		}
+	}
 }
 
 var (
@@ -59,25 +74,29 @@ var (
 // Its values have the type func() error.
 var controls sync.Map
 
-// catch returns the name of a test that catches the edits.
-func (s Tests) catch(edits []Edit) (string, error) {
-	control, _ := controls.LoadOrStore(fmt.Sprintf("%q", s.args()), sync.OnceValue(s.control))
+// catch returns the name of a test that catches the mutant.
+func (s Tests) catch(m mutant) (string, error) {
+	control, _ := controls.LoadOrStore(fmt.Sprintf("%#v", s), sync.OnceValue(s.control))
 	if err := control.(func() error)(); err != nil {
 		return "", err
 	}
-	out, err := Test(edits, s.args()...)
-	if err == nil {
-		return "", errNotCaught
+	verdict := errNotCaught
+	for _, pkg := range s.packages() {
+		out, err := m.test(pkg, s.flags())
+		if err == nil {
+			continue
+		}
+		if name := failedAssertion(out); name != "" {
+			return name, nil
+		}
+		verdict = fmt.Errorf("%w: %w\n%s", errNoAssertion, err, out)
 	}
-	if name := failedAssertion(out); name != "" {
-		return name, nil
-	}
-	return "", fmt.Errorf("%w: %w\n%s", errNoAssertion, err, out)
+	return "", verdict
 }
 
 // control runs the tests on the unedited code.
 func (s Tests) control() error {
-	out, err := Test(nil, s.args()...)
+	out, err := Test(nil, append(s.flags(), s.packages()...)...)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %w\n%s", errControl, err, out)
@@ -89,11 +108,19 @@ func (s Tests) control() error {
 	return errNoTests
 }
 
-func (s Tests) args() []string {
-	return append([]string{
-		"-v", "-failfast", "-run=" + s.Run, "-skip=^TestMistakes$",
-		"-timeout=" + s.Within, fmt.Sprintf("-short=%t", s.Short),
-	}, s.Packages...)
+func (s Tests) packages() []string {
+	if len(s.Packages) == 0 {
+		return []string{"."}
+	}
+	return s.Packages
+}
+
+// flags returns the flags in the form that both go test and a test binary accept.
+func (s Tests) flags() []string {
+	return []string{
+		"-test.v", "-test.failfast", "-test.run=" + s.Run, "-test.skip=^TestMistakes$",
+		"-test.timeout=" + s.Within, fmt.Sprintf("-test.short=%t", s.Short),
+	}
 }
 
 // failedAssertion returns the name of the first test that failed an assertion according to the

@@ -27,7 +27,8 @@ func TestOnlyAssertionsCatch(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			tests := Tests{Run: c.run, Within: "5s", Packages: []string{"./testdata/sample"}}
-			if _, err := tests.catch([]Edit{{sample, "return 42", c.code}}); !errors.Is(err, c.want) {
+			m := mutant{edits: []Edit{{sample, "return 42", c.code}}, dir: t.TempDir()}
+			if _, err := tests.catch(m); !errors.Is(err, c.want) {
 				t.Errorf("got %v, want %v", err, c.want)
 			}
 		})

@@ -59,9 +59,31 @@ func Test(edits []Edit, args ...string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	cmd := exec.Command("go", append([]string{"test", "-vet=off", "-count=1", "-overlay", overlay}, args...)...)
+	return execute(".", "go", append([]string{"test", "-vet=off", "-count=1", "-overlay", overlay}, args...))
+}
+
+// A mutant is the code with edits. It links the tests of each package once, into dir.
+type mutant struct {
+	edits []Edit
+	dir   string
+}
+
+// test runs the tests of the package in the directory pkg, and returns what they printed.
+func (m mutant) test(pkg string, flags []string) (string, error) {
+	binary := filepath.Join(m.dir, fmt.Sprintf("%x.test", pkg))
+	if _, err := os.Stat(binary); err != nil {
+		if out, err := Test(m.edits, "-c", "-o", binary, "-ldflags=-s -w", pkg); err != nil {
+			return out, err
+		}
+	}
+	return execute(pkg, binary, flags)
+}
+
+func execute(dir, program string, args []string) (string, error) {
+	cmd := exec.Command(program, args...)
+	cmd.Dir = dir
 	// The compiler and the linker are faster if they collect less garbage.
-	cmd.Env = append(os.Environ(), longtest.All, "GOGC=400")
+	cmd.Env = append(cmd.Environ(), longtest.All, "GOGC=400")
 	cmd.WaitDelay = 5 * time.Second // Broken code may leave processes behind that keep the output open.
 	out, err := cmd.CombinedOutput()
 	return string(out), err
