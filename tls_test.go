@@ -53,6 +53,7 @@ func TestTLSRefuses(t *testing.T) {
 	b := joinTLS(t, "b", addrs, conch.TLS{})
 	says := func(peer *conch.Peer, want string) {
 		t.Helper()
+		patience := time.After(30 * time.Second)
 		for {
 			changed := peer.PeersChanged()
 			reason := peer.Status().Peers[0].Reason
@@ -61,7 +62,7 @@ func TestTLSRefuses(t *testing.T) {
 			}
 			select {
 			case <-changed:
-			case <-t.Context().Done():
+			case <-patience:
 				t.Fatalf("%s says %q, want %q", peer.Name(), reason, want)
 			}
 		}

@@ -44,6 +44,7 @@ func TestSidecarDamage(t *testing.T) {
 	texts := map[string][]byte{
 		"empty": {}, "zeros": make([]byte, len(good)), "doubled": append(bytes.Clone(good), good...), "no token": summed([]byte("conch-fence 1\n0 a\nsum 00000000\n")), "another version": bytes.Replace(good, []byte(" 1\n"), []byte(" 2\n"), 1),
 	}
+	texts["out of order"] = summed([]byte("conch-fence 1\n1 b\n1 a\nsum 00000000\n"))
 	for n := range len(good) {
 		texts["cut at "+string(good[:n])] = good[:n]
 	}

@@ -35,7 +35,7 @@ var maekawaMistakes = []mistake{
 		old:  "	m.send(first.stamp.Peer, Failed{first.stamp}, algo.Reason{Text: whyOvertaken, About: older})\n",
 		new:  "	_ = older\n",
 		also: oneSided, // it is a deadlock; the explorer that finds it is among the tests of the paper
-		by:   "explorer random scenario paper",
+		by:   "random scenario paper",
 	},
 	{
 		what: "no RELINQUISH",
