@@ -61,7 +61,14 @@ func TestForcedHold(t *testing.T) {
 		if left := time.Until(deadline); left <= 0 || left > ttl {
 			t.Fatalf("%s are left of its lease", left)
 		}
-		other := <-next
+		var other *node.Hold
+		select {
+		case other = <-next:
+		case <-time.After(2 * ttl):
+			t.Error("the next one still waits long after the lease has ended")
+			_ = h.Release()
+			other = <-next
+		}
 		if now := time.Now(); now.Before(deadline) || now.After(deadline.Add(10*time.Millisecond)) {
 			t.Errorf("the next got in %s after the lease has ended", now.Sub(deadline))
 		}

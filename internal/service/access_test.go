@@ -292,7 +292,10 @@ func TestUserAtSocket(t *testing.T) {
 		t.Error(err)
 	}
 	for err == nil { // the lock has become free, so there is something to tell
-		_, err = stream.Receive()
+		var v *conchv1.WatchViewResponse
+		if v, err = stream.Receive(); err == nil && len(v.GetView().GetLocks()) == 0 {
+			t.Fatal("the watch goes on after the rules have forbidden it")
+		}
 	}
 	if connect.CodeOf(err) != connect.CodePermissionDenied {
 		t.Errorf("who watches and may not see it any more: %v", err)
