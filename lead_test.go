@@ -73,11 +73,15 @@ func TestLeadEndsWithContext(t *testing.T) {
 
 func TestLeadInsideLead(t *testing.T) {
 	t.Parallel()
-	m := newKeeper().mutex()
-	err := m.Lead(t.Context(), func(ctx context.Context, _ *conch.Hold) error { return m.Lead(ctx, nil) })
-	if err == nil || !strings.Contains(err.Error(), "wait for itself") {
-		t.Errorf("got %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		m := newKeeper().mutex()
+		err := m.Lead(ctx, func(ctx context.Context, _ *conch.Hold) error { return m.Lead(ctx, nil) })
+		if err == nil || !strings.Contains(err.Error(), "wait for itself") {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 // A panic gives the lead up, and goes on.

@@ -97,14 +97,14 @@ func TestOnceMore(t *testing.T) {
 		if err := do(func() error { k.fail(gone, gone); return nil }); !errors.Is(err, gone) || !strings.Contains(err.Error(), "may run again") {
 			t.Errorf("a run that is not recorded: %v", err)
 		}
-		if err := do(nil); !errors.Is(err, gone) || ran != 2 {
+		if err := do(func() error { return nil }); !errors.Is(err, gone) || ran != 2 {
 			t.Errorf("when it is not known whether it is done: %v after %d runs", err, ran)
 		}
 		k.fail(conch.ErrLost, conch.ErrLost) // while it looks whether it is done: it waits again
 		if err := do(func() error { return nil }); err != nil {
 			t.Error(err)
 		}
-		if err := do(nil); !errors.Is(err, conch.ErrDone) || !strings.Contains(err.Error(), "by the job") {
+		if err := do(func() error { return nil }); !errors.Is(err, conch.ErrDone) || !strings.Contains(err.Error(), "by the job") {
 			t.Errorf("when it is done: %v", err)
 		}
 		if _, err := k.mutex().TryLock(t.Context(), conch.Once("k")); !errors.Is(err, conch.ErrDone) || errors.Is(err, conch.ErrNotAcquired) {
