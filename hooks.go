@@ -10,7 +10,7 @@ import (
 
 // This function opens private parts of the package to the rest of the module, without
 // adding them to the API.
-func init() {
+func init() { //nolint:gochecknoinits // See internal/env/hooks.go.
 	env.Join = func(ctx context.Context, cfg any, on env.Peer) (any, error) { return join(ctx, cfg.(Config), on) }
 	env.Of = func(peer any) env.Peer { return peer.(*Peer).env }
 	env.Standing = func(peer any) any { return peer.(*Peer).status(peer.(*Peer).node.Standing()) }

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,8 @@ import (
 
 // notAcquired says why the command was not run.
 func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) error {
-	if failed, ok := errors.AsType[*conch.LockError](err); ok {
+	failed, ok := errors.AsType[*conch.LockError](err)
+	if ok {
 		name = failed.Lock // It may be one of --and.
 	}
 	text := unprefixed(err)
@@ -26,7 +28,12 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	case errors.Is(err, conch.ErrNotAcquired) && o.codeNotAcquired == exit.OK:
 		return exit.With(exit.OK, nil) // the user expects it
 	case errors.Is(err, conch.ErrNotAcquired):
-		return exit.With(o.codeNotAcquired, fmt.Errorf("%w%s", text, o.inTheWay(ctx, name)))
+		way := o.inTheWay(ctx, name)
+		if ok && len(failed.WaitsFor) > 0 && way != "" && o.once.key == "" {
+			// The view explains the wait better, unless that was for the record of a run.
+			text = fmt.Errorf("lock %q: %w", name, cmp.Or(errors.Unwrap(failed.Err), failed.Err))
+		}
+		return exit.With(o.codeNotAcquired, fmt.Errorf("%w%s", text, way))
 	case errors.Is(err, client.ErrNoPeer):
 		return exit.With(exit.NoPeer, text)
 	case errors.Is(err, client.ErrDenied):
