@@ -7,12 +7,54 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 )
 
 // dialer connects to other peers.
 type dialer struct {
-	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+	dial   dialFunc
 	lookup func(ctx context.Context, host string) ([]net.IPAddr, error)
+}
+
+type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// TCP repeats a lost SYN after a second. These further dials fill that second, so that a link is
+// back soon after an outage.
+const (
+	extraDials = 7
+	dialGap    = time.Second / (extraDials + 1)
+)
+
+// insist returns a function that starts further dials while the earlier ones hang. The first
+// result counts.
+func insist(dial dialFunc) dialFunc {
+	type result struct {
+		conn net.Conn
+		err  error
+	}
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		results := make(chan result)
+		for i := range 1 + extraDials {
+			defer time.AfterFunc(time.Duration(i)*dialGap, func() {
+				conn, err := dial(ctx, network, addr)
+				select {
+				case results <- result{conn, err}:
+				case <-ctx.Done():
+					if err == nil {
+						_ = conn.Close()
+					}
+				}
+			}).Stop()
+		}
+		select {
+		case r := <-results:
+			return r.conn, r.err
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
 }
 
 // reach connects to an address. Its host may be a name that leads to several places, and

@@ -70,7 +70,7 @@ var _ node.Transport = (*Transport)(nil)
 
 // New binds the listener and returns a transport that is not yet started.
 func New(cfg Config) (*Transport, error) {
-	t := &Transport{self: cfg.Self, peers: cfg.Peers, listen: cfg.Listen, certs: cfg.Certs, dialer: dialer{new(net.Dialer).DialContext, net.DefaultResolver.LookupIPAddr}}
+	t := &Transport{self: cfg.Self, peers: cfg.Peers, listen: cfg.Listen, certs: cfg.Certs, dialer: dialer{insist(new(net.Dialer).DialContext), net.DefaultResolver.LookupIPAddr}}
 	links, err := link.New(linkConfig(cfg), t)
 	if err != nil {
 		return nil, err

@@ -19,8 +19,8 @@ type incoming struct {
 	t        *Transport
 	ctx      context.Context
 	cancel   context.CancelCauseFunc // the first cause is why it ended
-	heard    atomic.Bool             // something, since Serve last looked
-	received atomic.Uint64           // number of the last packet, for acknowledgements
+	quiet    silence
+	received atomic.Uint64 // number of the last packet, for acknowledgements
 	ackDue   atomic.Bool
 	wake     chan struct{} // tells Serve that ackDue or outbox is set
 
@@ -45,7 +45,7 @@ func (t *Transport) Serve(stream Stream) error {
 	}
 	defer t.streams.Done()
 	ctx, cancel := context.WithCancelCause(t.ctx)
-	in := &incoming{t: t, ctx: ctx, cancel: cancel, wake: make(chan struct{}, 1)}
+	in := &incoming{t: t, ctx: ctx, cancel: cancel, quiet: silence{began: time.Now()}, wake: make(chan struct{}, 1)}
 	t.streams.Go(func() {
 		in.cancel(in.receive(stream))
 		if in.peer != nil {
@@ -63,7 +63,7 @@ func (t *Transport) Serve(stream Stream) error {
 func (in *incoming) answer(stream Stream) error {
 	ticker := time.NewTicker(in.t.beat)
 	defer ticker.Stop()
-	silent, busy := 0, false
+	busy := false
 	for {
 		select {
 		case <-in.ctx.Done():
@@ -85,10 +85,9 @@ func (in *incoming) answer(stream Stream) error {
 				}
 			}
 			busy = false
-			if silent++; in.heard.Swap(false) {
-				silent = 0
-			}
-			if silent >= silentBeats {
+			in.quiet.tick(in.t.beat)
+		case <-in.quiet.due:
+			if in.quiet.lasts() {
 				in.cancel(fmt.Errorf("nothing was heard for %v", silentBeats*in.t.beat))
 			}
 		}
@@ -156,7 +155,7 @@ func (in *incoming) receive(stream Stream) error {
 			}
 			return err
 		}
-		in.heard.Store(true)
+		in.quiet.hear()
 		var err error
 		switch {
 		case f.Kind == HelloFrame && in.peer == nil:

@@ -23,12 +23,12 @@ type outgoing struct {
 	asked  time.Time // when the Hello was sent; set before anything can be heard
 	ctx    context.Context
 	cancel context.CancelCauseFunc // the first cause is why it ended
-	heard  atomic.Bool             // something, since run last looked
-	useful atomic.Bool             // it has brought packets to the other side
-	renew  chan struct{}           // tells the writer that another stream is to take its place
-	ending atomic.Bool             // the writer has said so to the other side
-	ready  chan struct{}           // closed when link is set
-	done   chan struct{}           // closed when both goroutines have ended
+	quiet  silence
+	useful atomic.Bool   // it has brought packets to the other side
+	renew  chan struct{} // tells the writer that another stream is to take its place
+	ending atomic.Bool   // the writer has said so to the other side
+	ready  chan struct{} // closed when link is set
+	done   chan struct{} // closed when both goroutines have ended
 
 	// Guarded by peer.mu.
 	welcomed bool             // it has found the peer
@@ -46,6 +46,7 @@ var errAgain = errors.New("the handshake begins anew")
 func (p *peer) run() {
 	defer close(p.done)
 	pauses := backoff.Backoff{Min: pauseMin}
+	var broke time.Time // The latest stream that was of use ended then.
 	for !p.t.drains() && p.ctx.Err() == nil {
 		if p.t.where(p.name) == "" {
 			p.awaitAddress()
@@ -56,7 +57,9 @@ func (p *peer) run() {
 		p.watch(o)
 		if p.outEnded(o) {
 			pauses.Reset()
+			broke = time.Now()
 		}
+		pauses.Max = p.longestPause(time.Since(broke))
 		if p.pause(&pauses, o.began) {
 			pauses.Reset()
 		}
@@ -82,13 +85,21 @@ func (p *peer) awaitAddress() {
 	}
 }
 
+// longestPause bounds the pauses when the link has been down for some time. They stay short
+// while a lease from before may still be saved.
+func (p *peer) longestPause(down time.Duration) time.Duration {
+	switch ttl := p.t.cfg.TTL; {
+	case p.t.cfg.Leases && down < ttl:
+		return min(max(ttl/32, pauseMin), pauseMax)
+	case p.resting.Load():
+		return pauseRest
+	}
+	return pauseMax
+}
+
 // pause waits before the next attempt. It returns true if it was cut short,
 // because the peer has shown that it is there, or is said to be.
 func (p *peer) pause(pauses *backoff.Backoff, began time.Time) bool {
-	pauses.Max = pauseMax
-	if p.resting.Load() {
-		pauses.Max = pauseRest
-	}
 	d := pauses.Next()
 	d = d/2 + time.Duration(p.rand.Int64N(int64(d/2)))
 	timer := time.NewTimer(d)
@@ -117,6 +128,7 @@ func (p *peer) pause(pauses *backoff.Backoff, began time.Time) bool {
 func (p *peer) dial() *outgoing {
 	ctx, cancel := context.WithCancelCause(p.ctx)
 	o := &outgoing{peer: p, began: time.Now(), ctx: ctx, cancel: cancel, renew: make(chan struct{}, 1), ready: make(chan struct{}), done: make(chan struct{})}
+	o.quiet.began = o.began
 	hello := p.hello()
 	p.mu.Lock()
 	p.out = o
@@ -148,7 +160,6 @@ func (p *peer) watch(o *outgoing) {
 	defer ticker.Stop()
 	draining := p.t.draining
 	var deadline <-chan time.Time
-	silent := 0
 	for {
 		select {
 		case <-o.done:
@@ -156,15 +167,12 @@ func (p *peer) watch(o *outgoing) {
 		case <-p.wake:
 			p.sweep()
 		case <-ticker.C:
-			// Beats are counted, not time: after a pause of this process
-			// one tick has passed, and what came in meanwhile is still read.
-			if silent++; o.heard.Swap(false) {
-				silent = 0
-			}
-			if silent >= silentBeats {
+			o.quiet.tick(p.t.beat)
+			p.explain(o)
+		case <-o.quiet.due:
+			if o.quiet.lasts() {
 				p.giveUp(o)
 			}
-			p.explain(o)
 		case <-draining:
 			draining = nil
 			deadline = time.After(drainTime)
@@ -261,7 +269,7 @@ func (o *outgoing) receive(stream Stream) error {
 			}
 			return fmt.Errorf("the connection to %s is lost: %w", p.name, err)
 		}
-		o.heard.Store(true)
+		o.quiet.hear()
 		var err error
 		switch f.Kind {
 		case WelcomeFrame:
