@@ -37,8 +37,13 @@ func (g *ledger) grant(from int, m Stay, v *vote) {
 	if g.find(m.Number) == nil && (v.seals(m.Term) || g.denies(v.ballot, m.Number) || len(g.sharerList) >= maxKnown) {
 		return
 	}
-	g.put(algo.Sharer{Number: m.Number, Peer: g.names[from], Incarnation: g.peers[from].incarnation, Share: m.Share, Until: g.now.Add(g.ttl)})
+	g.record(from, m)
 	g.upkeep(from, Stayed{Number: m.Number, Lease: Lease{Asked: m.Now, Length: g.ttl}}, whyStayed)
+}
+
+// record counts a sharer as inside for another TTL.
+func (g *ledger) record(from int, m Stay) {
+	g.put(algo.Sharer{Number: m.Number, Peer: g.names[from], Incarnation: g.peers[from].incarnation, Share: m.Share, Until: g.now.Add(g.ttl)})
 }
 
 // seals reports whether the vote closes the ledger to sharers of a term. The VOTE has named

@@ -228,6 +228,12 @@ func (v *voter) eldest(owner int) algo.Stamp {
 func (v *voter) receiveStay(from int, m Stay) {
 	switch {
 	case !v.grants(): // rule 33
+		if v.votes && len(v.ledger.sharerList) < maxKnown {
+			v.ledger.record(from, m)
+			if m.Ticket != nil {
+				v.stubs.record(from, *m.Ticket)
+			}
+		}
 	case !v.stubs.admit(from, m.Ticket):
 	case v.latest.alone && m.Number < v.latest.number:
 		v.upkeep(from, Stayed{Number: m.Number, Lease: Lease{Asked: m.Now}}, whyOver)
