@@ -81,7 +81,10 @@ const maxGather = 20 * time.Millisecond
 func (s *session) awaitNews(ctx context.Context, wait time.Duration, stop <-chan struct{}) {
 	wait = min(wait, s.ttl/4, time.Duration(s.all.ttl)/4)
 	gather := min(wait/16, maxGather)
-	time.Sleep(gather)
+	select {
+	case <-time.After(gather):
+	case <-ctx.Done():
+	}
 	select {
 	case <-s.fresh:
 	case <-time.After(wait - gather):

@@ -43,8 +43,9 @@ const (
 	maxLasting    = 1 << 12
 	roomForOthers = 1 << 8
 	// drainTime is how long Close waits for calls under way. Those that watch are
-	// told to end, and do at once.
-	drainTime = time.Second
+	// told to end, and do at once. It is short because an idle connection of HTTP/2 takes
+	// all of it, while the leases of holds that wait for the restart run down.
+	drainTime = 250 * time.Millisecond
 )
 
 // Server serves one peer's calls.
