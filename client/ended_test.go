@@ -19,7 +19,7 @@ func TestEnded(t *testing.T) {
 		"no such session: it has ended, and so have its holds; open a new one":                                   "the session with the peer has ended, and so have its holds", // an older peer
 		"gone": "gone",
 	} {
-		if got := new(Client).explain(connect.NewError(connect.CodeNotFound, said).WithRemote()).Error(); got != want {
+		if got := new(link).explain(connect.NewError(connect.CodeNotFound, said).WithRemote()).Error(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

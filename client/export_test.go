@@ -1,9 +1,16 @@
 package client
 
-import "context"
+import (
+	"context"
+
+	"github.com/conchlock/conch/internal/env"
+)
 
 // OpenSession does for an existing client what Dial does for a new one.
 func OpenSession(ctx context.Context, c *Client) error {
 	_, err := c.live(ctx)
 	return err
 }
+
+// EnvOf returns what a client runs on.
+func EnvOf(c *Client) env.Client { return c.peers.on }

@@ -1,10 +1,8 @@
 package client
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -12,75 +10,52 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/lease"
-	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
 // hold is one lock that is held. It implements locker.Hold.
 type hold struct {
 	lease.Lease
-	s     *session
+	c     *Client
 	wish  string // It is the id of the request.
 	again bool   // The request was sent more than once, so a copy may arrive late.
 	lock  string
+	label string
+	trace string
 	token algo.Token
 	low   algo.Token // It is the result of Lowest, or 0 if that is token.
 	since algo.Instant
 
-	sequence atomic.Uint64 // It numbers the calls that change the note or the share.
-	heard    atomic.Int64  // It is the instant at which the peer last reported the lease.
-	term     atomic.Int64  // It is the longest duration that was ever left of the lease.
+	sequence atomic.Uint64         // It numbers the calls that change the note or the share.
+	heard    atomic.Int64          // It is the instant at which the peer last reported the lease.
+	term     atomic.Int64          // It is the longest duration that was ever left of the lease.
+	obstacle atomic.Pointer[error] // It is the cause if the lease runs out before the next grant.
 
-	// The session's mutex protects the rest.
-	share algo.Share
-	due   algo.Instant // The next keep-alive is due then.
+	downgrading sync.Mutex
+
+	// The client's mutex protects the rest.
+	first     leg
+	leg       *leg
+	share     algo.Share
+	keeps     algo.Share   // Downgrade has asked for it.
+	due       algo.Instant // The next keep-alive is due then.
+	released  bool
+	note      *conchv1.Memo // It is what a sharer has read.
+	written   uint64        // It is the sequence number of the latest write of the note.
+	confirmed uint64        // It is that of the latest write that has succeeded.
+
+	// These are for a hold that lasts. See move.go.
+	roaming  bool          // Its goroutine roam was started.
+	prepared chan struct{} // It is closed when the hold has a ticket or is fixed.
+	changed  chan struct{} // It is closed by announce, and nil if nobody waits.
+	ticket   string
+	fixed    bool         // It gets no ticket.
+	overdue  algo.Instant // It looks for another peer unless it is renewed by then.
 }
-
-// errSession says that a session has ended.
-var errSession = errors.New("the session with the peer has ended")
 
 // slack is by how much a lease is taken for shorter, since the clocks of two
 // processes on one machine are one, but nothing is the same everywhere.
 func slack(d algo.Duration) algo.Duration { return d / 500 }
-
-// take makes a hold of the lease that a request was granted.
-func (s *session) take(ctx context.Context, wish string, again bool, share algo.Share, l *conchv1.Lease) (*hold, error) {
-	h := &hold{
-		s: s, wish: wish, again: again, share: share, since: s.c.clock(),
-		lock: l.GetLock(), token: algo.Token(l.GetToken()), low: algo.Token(l.GetLowest()),
-	}
-	s.guard.Init(&h.Lease, h, nil)
-	deadline := until(l)
-	if waited := h.since.Sub(algo.Instant(l.GetAskedNs())); waited > 10*deadline.Sub(h.since) {
-		// After a long wait the slack takes much of the lease, so ask for a fresh one.
-		answer, _ := s.ping(ctx)
-		if fresh := leasesOf(answer)[h.id()]; fresh != nil {
-			deadline = max(deadline, until(fresh))
-		}
-	}
-	if ctx.Err() != nil || !s.add(h, deadline) {
-		s.giveUp(wish)
-		return nil, cmp.Or(context.Cause(ctx), errSession)
-	}
-	return h, nil
-}
-
-// add starts the lease of a new hold. It returns false if that or the session is already over.
-func (s *session) add(h *hold, deadline algo.Instant) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	h.extend(deadline, s.c.clock())
-	if s.ended || h.Cause() != nil {
-		h.Drop(errSession)
-		return false
-	}
-	s.holds[h] = true
-	if h.due < s.wakes {
-		s.hurry()
-	}
-	s.listenSoon()
-	return true
-}
 
 // holdID is how the peer names a hold.
 type holdID struct {
@@ -90,26 +65,35 @@ type holdID struct {
 
 func (h *hold) id() holdID { return holdID{h.lock, h.token} }
 
-// leasesOf indexes the leases in an answer, which may be nil.
-func leasesOf(answer *conchv1.KeepAliveResponse) map[holdID]*conchv1.Lease {
-	leases := make(map[holdID]*conchv1.Lease, len(answer.GetLeases()))
-	for _, l := range answer.GetLeases() {
-		leases[holdID{l.GetLock(), algo.Token(l.GetToken())}] = l
-	}
-	return leases
-}
-
 // until is when a lease ends, by this program's clock.
 func until(l *conchv1.Lease) algo.Instant {
 	length := algo.Duration(l.GetLength().AsDuration())
 	return algo.Instant(l.GetAskedNs()).Add(length - slack(length))
 }
 
-// extend moves the deadline, unless the hold has ended. The caller holds s.mu.
-func (h *hold) extend(deadline, now algo.Instant) {
+// accept takes a lease, unless the hold has left the leg that granted it. The caller holds c.mu.
+func (h *hold) accept(from *leg, l *conchv1.Lease) {
+	if from != h.leg || l == nil {
+		return
+	}
+	// Two reports of the same lease differ by the delays of their calls.
+	if renewed := until(l).Sub(h.Until()) > algo.Duration(from.s.term/100); renewed {
+		h.expect(from.s, h.c.clock())
+		h.announce()
+	}
+	if from.granted() {
+		h.obstacle.Store(nil)
+	}
+	h.extend(max(h.Until(), until(l)))
+	h.report(l.GetAskedBy(), l.GetAskedReason(), nil)
+}
+
+// extend moves the deadline, unless the hold has ended. The caller holds c.mu.
+func (h *hold) extend(deadline algo.Instant) {
+	now := h.c.clock()
 	left := deadline.Sub(now)
 	term := max(algo.Duration(h.term.Load()), left)
-	if h.Extend(deadline, lease.Margin(min(algo.Duration(h.s.ttl), term)), now) {
+	if h.Extend(deadline, lease.Margin(min(algo.Duration(h.leg.s.ttl), term)), now) {
 		h.term.Store(int64(term))
 		h.heard.Store(int64(now))
 		h.due = now.Add(left / 3)
@@ -121,6 +105,9 @@ func (h *hold) Token() algo.Token { return h.token }
 
 // NotRenewed implements lease.Hold.
 func (h *hold) NotRenewed(now algo.Instant) error {
+	if why := h.obstacle.Load(); why != nil {
+		return fmt.Errorf("%w; no peer has resumed it in time", *why)
+	}
 	silent := now.Sub(algo.Instant(h.heard.Load()))
 	return fmt.Errorf("%w: its lease ends, and %s", conch.ErrLost, notRenewed(silent, algo.Duration(h.term.Load())))
 }
@@ -138,16 +125,22 @@ func notRenewed(silent, term algo.Duration) string {
 // errLostThere is the cause of a hold that the peer has ended without giving a reason.
 var errLostThere = fmt.Errorf("%w: the peer has lost it", conch.ErrLost)
 
-// lose ends a hold that the peer no longer lists, with the reason that the peer gives.
+// lose deals with a hold for which the peer lists no lease. A hold that the peer has ended is
+// never resumed. The caller holds c.mu.
 func (h *hold) lose(ended []*conchv1.Ended) {
 	for _, e := range ended {
-		if algo.Token(e.GetToken()) == h.token && e.GetLock() == h.lock {
-			cause := fault.Errorf(conch.ErrLost, "%s", e.GetReason())
-			h.report(e.GetAskedBy(), e.GetAskedReason(), cause)
-			return
+		if algo.Token(e.GetToken()) != h.token || e.GetLock() != h.lock {
+			continue
 		}
+		cause := fault.Errorf(conch.ErrLost, "%s", e.GetReason())
+		if e.GetLetGo() {
+			h.strand(h.leg, cause)
+			cause = nil
+		}
+		h.report(e.GetAskedBy(), e.GetAskedReason(), cause)
+		return
 	}
-	h.End(errLostThere)
+	h.strand(h.leg, errLostThere)
 }
 
 // report passes on who has asked for the lock and why the hold has ended, if either happened.
@@ -157,50 +150,4 @@ func (h *hold) report(by, reason string, cause error) {
 	} else if cause != nil {
 		h.End(cause)
 	}
-}
-
-// Release implements locker.Hold. If the peer does not answer, or no longer knows the
-// session, the hold has still lasted as long as its lease: nobody else enters before that ends.
-func (h *hold) Release() error {
-	s := h.s
-	s.mu.Lock()
-	s.expire()
-	earlier, held := h.Drop(context.Canceled), s.holds[h]
-	delete(s.holds, h)
-	s.mu.Unlock()
-	// A lost hold is given back, too, because others and a stopping peer wait for it.
-	if held && h.giveBack(earlier != nil) {
-		return cmp.Or(earlier, errLostThere)
-	}
-	return earlier
-}
-
-const (
-	// tellTime is the least time that the peer gets to confirm the end of a request.
-	tellTime = 250 * time.Millisecond
-	// releaseAttempts gets a Release past a broken connection, without waiting for a dead peer.
-	releaseAttempts = 3
-)
-
-// giveBack tells the peer that the hold is over, and waits for the answer while the lease
-// lasts. It reports whether the hold had been lost at the peer.
-func (h *hold) giveBack(lost bool) bool {
-	s := h.s
-	ctx, cancel := context.WithTimeout(s.c.ctx, max(time.Duration(h.Until().Sub(s.c.clock())), tellTime))
-	defer cancel()
-	var answer *conchv1.ReleaseResponse
-	for i := 0; i < releaseAttempts && ctx.Err() == nil; i++ {
-		var err error
-		answer, err = s.c.calls.Release(ctx, &conchv1.ReleaseRequest{Session: s.id, Lock: h.lock, Token: uint64(h.token), Lost: lost})
-		s.notice(err)
-		if code, _ := local.Answer(err); err == nil || code != 0 || local.Unsent(err) {
-			break
-		}
-	}
-	if answer == nil || h.again { // An older peer takes a late Acquire for a new request.
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.tellLater(h.wish, lost)
-	}
-	return answer.GetLost()
 }

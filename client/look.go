@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"connectrpc.com/connect/v2"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 	"github.com/conchlock/conch/view"
 )
 
@@ -19,19 +22,21 @@ var _ conch.Locks = (*Client)(nil)
 // Look returns what the peers of the cluster know about a lock or, if the name is
 // empty, about all locks. See conch.Peer.Look.
 func (c *Client) Look(ctx context.Context, lock string) (view.View, error) {
-	answer, err := ask(ctx, c, c.views.Get, &conchv1.GetViewRequest{Lock: lock})
+	answer, err := ask(ctx, c, viewsOf, conchv1connect.ViewsClient.Get, &conchv1.GetViewRequest{Lock: lock})
 	if err != nil {
-		return view.View{}, c.wire.Explain(err)
+		return view.View{}, err
 	}
 	return viewcodec.Decode(answer.GetView()), nil
 }
 
 // Watch calls tell with the result of Look, and again whenever it changes, at most 20
-// times a second. It returns when ctx ends, when the client is closed
-// (conch.ErrClosed), when the peer no longer answers (ErrNoPeer), or when tell returns
-// an error, which Watch then returns.
+// times a second. If the peer fails, Watch goes on at another one or after its restart.
+//
+// It returns when ctx ends, when the client is closed (conch.ErrClosed), or when tell returns
+// an error, which Watch then returns. It returns ErrNoPeer if no peer answers at the start,
+// or later for Config.TTL.
 func (c *Client) Watch(ctx context.Context, lock string, tell func(view.View) error) error {
-	return hear(ctx, c, c.views.Watch, &conchv1.WatchViewRequest{Lock: lock}, func(answer *conchv1.WatchViewResponse) error {
+	return hear(ctx, c, viewsOf, conchv1connect.ViewsClient.Watch, &conchv1.WatchViewRequest{Lock: lock}, func(answer *conchv1.WatchViewResponse) error {
 		return tell(viewcodec.Decode(answer.GetView()))
 	})
 }
@@ -87,19 +92,19 @@ type remoteBoard struct{ *Client }
 func (b remoteBoard) Steer(ctx context.Context, lock string, d node.Demand) (view.Holder, error) {
 	c := b.Client
 	if d.End {
-		answer, err := ask(ctx, c, c.views.End, &conchv1.EndRequest{Lock: lock, Token: uint64(d.Token), By: d.By, Reason: d.Reason})
-		return viewcodec.DecodeHolder(answer.GetHolder()), c.explain(err)
+		answer, err := ask(ctx, c, viewsOf, conchv1connect.ViewsClient.End, &conchv1.EndRequest{Lock: lock, Token: uint64(d.Token), By: d.By, Reason: d.Reason})
+		return viewcodec.DecodeHolder(answer.GetHolder()), err
 	}
-	answer, err := ask(ctx, c, c.views.Ask, &conchv1.AskRequest{Lock: lock, By: d.By, Reason: d.Reason})
-	return viewcodec.DecodeHolder(answer.GetHolder()), c.explain(err)
+	answer, err := ask(ctx, c, viewsOf, conchv1connect.ViewsClient.Ask, &conchv1.AskRequest{Lock: lock, By: d.By, Reason: d.Reason})
+	return viewcodec.DecodeHolder(answer.GetHolder()), err
 }
 
 // Status returns what the peer knows now. See conch.Peer.Status. Peers older than this
 // client do not report their TTL and locks.
 func (c *Client) Status(ctx context.Context) (conch.Status, error) {
-	answer, err := ask(ctx, c, c.peers.Get, &conchv1.GetPeersRequest{Locks: true})
+	answer, err := ask(ctx, c, peersOf, conchv1connect.PeersClient.Get, &conchv1.GetPeersRequest{Locks: true})
 	if err != nil {
-		return conch.Status{}, c.wire.Explain(err)
+		return conch.Status{}, err
 	}
 	return statusOf(answer.GetRoll(), answer.GetLocks()), nil
 }
@@ -107,7 +112,7 @@ func (c *Client) Status(ctx context.Context) (conch.Status, error) {
 // WatchPeers calls tell with the Status of the peer, without its locks, and again
 // whenever the information about peers in it changes. It returns as Watch does.
 func (c *Client) WatchPeers(ctx context.Context, tell func(conch.Status) error) error {
-	return hear(ctx, c, c.peers.Watch, &conchv1.WatchPeersRequest{}, func(answer *conchv1.WatchPeersResponse) error {
+	return hear(ctx, c, peersOf, conchv1connect.PeersClient.Watch, &conchv1.WatchPeersRequest{}, func(answer *conchv1.WatchPeersResponse) error {
 		return tell(statusOf(answer.GetRoll(), nil))
 	})
 }
@@ -116,9 +121,9 @@ func (c *Client) WatchPeers(ctx context.Context, tell func(conch.Status) error) 
 // Otherwise the error says in one line what is missing, and names the peers. See
 // conch.Peer.Ready. The error wraps ErrNoPeer if no peer answers.
 func (c *Client) Ready(ctx context.Context) error {
-	answer, err := ask(ctx, c, c.peers.Get, &conchv1.GetPeersRequest{})
+	answer, err := ask(ctx, c, peersOf, conchv1connect.PeersClient.Get, &conchv1.GetPeersRequest{})
 	if err != nil {
-		return c.wire.Explain(err)
+		return err
 	}
 	if why := answer.GetRoll().GetUnready(); why != "" {
 		return errors.New(why)
@@ -152,28 +157,55 @@ func statusOf(r *conchv1.Roll, locks []*conchv1.LockStatus) conch.Status {
 	return s
 }
 
-// ask makes a call that needs no session.
-func ask[R, A any](ctx context.Context, c *Client, call func(context.Context, *R) (*A, error), r *R) (*A, error) {
-	ctx, cancel := c.during(ctx)
+func viewsOf(l *link) conchv1connect.ViewsClient { return l.views }
+func peersOf(l *link) conchv1connect.PeersClient { return l.peers }
+
+// ask calls a method that needs no session.
+func ask[S, R, A any](ctx context.Context, c *Client, service func(*link) S, method func(S, context.Context, *R) (*A, error), r *R) (*A, error) {
+	ctx, cancel := during(ctx, c.ctx)
 	defer cancel()
-	answer, err := call(ctx, r)
-	return answer, ending(ctx, err)
+	l, err := c.peers.pick(ctx)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := method(service(l), ctx, r)
+	return answer, l.explain(ending(ctx, err))
 }
 
-// hear makes one that lasts, and calls tell with what comes, until that returns an error.
-func hear[R, A any, S interface{ Receive() (*A, error) }](ctx context.Context, c *Client, call func(context.Context, *R) (S, error), r *R, tell func(*A) error) error {
-	ctx, cancel := c.during(ctx)
+// defaultTTL is what peers make of a Config.TTL of 0.
+const defaultTTL = 15 * time.Second
+
+// hear calls a method that streams, and passes its answers to tell. It returns as Watch does.
+func hear[S, R, A any, Stream interface{ Receive() (*A, error) }](
+	ctx context.Context, c *Client, service func(*link) S, method func(S, context.Context, *R) (Stream, error), r *R, tell func(*A) error,
+) error {
+	ctx, cancel := during(ctx, c.ctx)
 	defer cancel()
-	stream, err := call(ctx, r)
-	for err == nil {
-		var answer *A
-		if answer, err = stream.Receive(); err == nil {
-			if err := tell(answer); err != nil {
-				return err
+	var giveUp time.Time
+	for retry := newBackoff(); ; {
+		heard := false
+		l, err := c.peers.pick(ctx)
+		if err == nil {
+			var stream Stream
+			for stream, err = method(service(l), ctx, r); err == nil; heard = true {
+				var answer *A
+				if answer, err = stream.Receive(); err != nil {
+					break
+				}
+				if err := tell(answer); err != nil {
+					return err
+				}
 			}
+			err = l.wire.Explain(ending(ctx, err))
+		}
+		if heard {
+			retry.Reset()
+			giveUp = time.Now().Add(cmp.Or(c.cfg.TTL, defaultTTL))
+		}
+		if !errors.Is(err, ErrNoPeer) || time.Now().After(giveUp) || !retry.Wait(ctx) {
+			return ending(ctx, err)
 		}
 	}
-	return c.wire.Explain(ending(ctx, err))
 }
 
 // ending is why a call has failed: the cause with which ctx has ended, if it has.

@@ -247,9 +247,10 @@ func TestWatchEnds(t *testing.T) {
 			want error
 		}{
 			{"the client is closed", func(c *client.Client) { c.Close() }, conch.ErrClosed},
-			{"the connection breaks", func(*client.Client) { p.cut(false) }, client.ErrNoPeer},
+			{"the peer stays out of reach", func(*client.Client) { p.cut(true) }, client.ErrNoPeer},
 			{"the peer ends", func(*client.Client) { closing.Go(func() { servers[0].Close() }) }, client.ErrNoPeer},
 		} {
+			p.cut(false)
 			watches := m.dial(client.Config{Addr: through})
 			if err := watches.Watch(t.Context(), "", func(view.View) error { c.end(watches); return nil }); !errors.Is(err, c.want) {
 				t.Errorf("%s: %v", c.name, err)

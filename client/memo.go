@@ -1,11 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
 	"connectrpc.com/connect/v2"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
@@ -16,15 +18,46 @@ import (
 )
 
 // Recall implements locker.Hold.
-func (h *hold) Recall(ctx context.Context) (m *memo.Memo, err error) {
-	err = h.call(ctx, conch.ErrNotesUnsupported, func(ctx context.Context) error {
-		answer, err := h.s.c.calls.Recall(ctx, &conchv1.RecallRequest{Session: h.s.id, Lock: h.lock, Token: uint64(h.token), Wait: waits(ctx)})
-		if err == nil {
-			m, err = memo.FromMessage(answer.GetMemo())
-		}
+func (h *hold) Recall(ctx context.Context) (*memo.Memo, error) {
+	m, err := h.recall(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return memo.FromMessage(m)
+}
+
+// recall reads the memo. A sharer keeps it: nobody changes it meanwhile, and after a move the peer
+// cannot read it.
+func (h *hold) recall(ctx context.Context) (*conchv1.Memo, error) {
+	h.c.mu.Lock()
+	m, shares := h.note, !h.share.Whole()
+	h.c.mu.Unlock()
+	if m != nil {
+		return proto.CloneOf(m), cmp.Or(h.Err(), context.Cause(ctx))
+	}
+	err := h.call(ctx, conch.ErrNotesUnsupported, func(ctx context.Context, l *leg) error {
+		answer, err := l.s.link().calls.Recall(ctx, &conchv1.RecallRequest{Session: l.s.id, Lock: h.lock, Token: uint64(h.token), Wait: waits(ctx)})
+		m = cmp.Or(answer.GetMemo(), new(conchv1.Memo))
 		return err
 	})
-	return m, err
+	if err != nil {
+		return nil, err
+	}
+	if shares {
+		h.c.mu.Lock()
+		defer h.c.mu.Unlock()
+		h.note = proto.CloneOf(m)
+	}
+	return m, nil
+}
+
+// readNote reads the memo ahead of a move, and returns nil if it cannot. The hold matters more
+// than its note, so the time is limited.
+func (h *hold) readNote(ctx context.Context) *conchv1.Memo {
+	ctx, cancel := context.WithTimeout(ctx, h.first.s.term/3)
+	defer cancel()
+	m, _ := h.recall(ctx)
+	return m
 }
 
 // Remember implements locker.Hold.
@@ -33,12 +66,23 @@ func (h *hold) Remember(ctx context.Context, change func(*memo.Memo) error) erro
 }
 
 func (h *hold) keep(ctx context.Context, m *memo.Memo) error {
-	return h.call(ctx, conch.ErrNotesUnsupported, func(ctx context.Context) error {
-		_, err := h.s.c.calls.Remember(ctx, &conchv1.RememberRequest{
-			Session: h.s.id, Lock: h.lock, Token: uint64(h.token), Memo: m.Message(), Wait: waits(ctx), Sequence: h.sequence.Add(1),
+	var sequence uint64
+	err := h.call(ctx, conch.ErrNotesUnsupported, func(ctx context.Context, l *leg) error {
+		h.c.mu.Lock()
+		sequence = h.sequence.Add(1)
+		h.written = sequence
+		h.c.mu.Unlock()
+		_, err := l.s.link().calls.Remember(ctx, &conchv1.RememberRequest{
+			Session: l.s.id, Lock: h.lock, Token: uint64(h.token), Memo: m.Message(), Wait: waits(ctx), Sequence: sequence,
 		})
 		return err
 	})
+	if err == nil {
+		h.c.mu.Lock()
+		defer h.c.mu.Unlock()
+		h.confirmed = sequence
+	}
+	return err
 }
 
 // waits returns how long the peer may take: a little less than ctx allows, so that it can say
@@ -50,38 +94,54 @@ func waits(ctx context.Context) *durationpb.Duration {
 	return nil
 }
 
-// call makes a call that may be repeated, until it succeeds or the hold has ended. If the
-// peer cannot do what is asked, the error wraps unsupported.
-func (h *hold) call(ctx context.Context, unsupported error, do func(context.Context) error) error {
+// call repeats a call until it succeeds or the hold has ended, and follows the hold when it
+// moves. If the peer cannot do what is asked, the error wraps unsupported.
+func (h *hold) call(ctx context.Context, unsupported error, do func(context.Context, *leg) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer h.Tie(cancel)()
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
 	for retry := newBackoff(); ; {
-		err := do(ctx)
-		if err == nil {
-			return nil
+		l := h.await(ctx, func() bool { return h.leg.granted() })
+		if l == nil {
+			return context.Cause(ctx)
 		}
-		h.s.notice(err)
-		switch code, text := local.Answer(err); {
+		moved, err := h.callAt(ctx, l, do)
+		switch code := connect.CodeOf(err); {
+		case err == nil && !moved:
+			return nil
 		case h.Err() != nil:
 			return h.Err()
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case code == connect.CodeUnimplemented: // An older peer may not even know the call.
-			return fault.Errorf(unsupported, "%v", h.s.c.explain(err))
-		case code == connect.CodeFailedPrecondition:
-			_ = h.s.refresh(ctx) // If it succeeds, the hold also learns who has ended it.
-			h.End(fmt.Errorf("%w: %s", conch.ErrLost, text))
-			return h.Err()
+		case moved:
+			continue
+		case code == connect.CodeUnimplemented && !unanswered(err): // An older peer may not know the call.
+			return fault.Errorf(unsupported, "%v", l.s.link().explain(err))
 		case code == connect.CodeAborted: // A later call has overtaken it, so it needs a new number.
 		case !temporary(err):
-			return h.s.c.explain(err)
+			return l.s.link().explain(err)
 		}
 		if !retry.Wait(ctx) {
-			return cause(ctx, h.s.c.wire.Explain(err))
+			return cause(ctx, l.s.link().wire.Explain(err))
 		}
 	}
+}
+
+// callAt makes a call during one leg. If that has ended meanwhile, the answer does not count.
+func (h *hold) callAt(ctx context.Context, l *leg, do func(context.Context, *leg) error) (moved bool, err error) {
+	lasts := func() bool { return h.leg == l && l.granted() }
+	ctx, cancel := h.while(ctx, lasts)
+	defer cancel()
+	err = do(ctx, l)
+	l.s.notice(err)
+	code, text := local.Answer(err)
+	if code == connect.CodeFailedPrecondition || refusedWith(err, fault.ErrLetGo) {
+		_ = l.s.ping(ctx, 0) // The answer says whether the hold may move, or who has ended it.
+	}
+	h.c.mu.Lock()
+	defer h.c.mu.Unlock()
+	if code == connect.CodeFailedPrecondition && lasts() {
+		h.End(fmt.Errorf("%w: %s", conch.ErrLost, text))
+	}
+	return !lasts(), err
 }

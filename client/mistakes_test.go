@@ -10,15 +10,25 @@ import (
 // mistakes let a program believe in a hold for too long, or keep others from a lock that it
 // has given back.
 var mistakes = []struct{ what, tests, file, old, new string }{
-	{"an Unlock that was lost is forgotten", "TestUnheardUnlock", "hold.go", "answer == nil || h.again", "h.again"},
-	{"an expired hold is not given back", "TestExpiredHoldIsCancelled", "session.go", "s.tellLater(h.wish, true)", ""},
+	{"an Unlock that was lost is forgotten", "TestUnheardUnlock", "release.go", "answer == nil || h.again", "h.again"},
+	{"an expired hold is not given back", "TestExpiredHoldIsCancelled", "release.go", "h.leg.s.tellLater(h.farewell(true))", ""},
 	{"a hold outlasts its lease", "TestRandomLateCalls", "hold.go", "length - slack(length)", "length + algo.Duration(time.Second)"},
-	{"Unlock does not wait for a slow peer", "TestUnlockWaits", "hold.go", "max(time.Duration(h.Until()", "min(time.Duration(h.Until()"},
-	{"a writer goes on after an unanswered Downgrade", "TestLateDowngrade", "shares.go", "case ctx.Err() != nil:", "case false:"},
+	{"Unlock does not wait for a slow peer", "TestUnlockWaits", "release.go", "max(time.Duration(h.Until()", "min(time.Duration(h.Until()"},
+	{"a writer goes on after an unanswered Downgrade", "TestLateDowngrade", "shares.go", "case ctx.Err() != nil,", "case"},
 	{"a late note counts", "TestRandomLateCalls", "../internal/service/late.go", "sequence < o.sequence", "false"},
 	{"a late note of an older program counts", "TestLateNote", "../internal/service/late.go", "upgrade < o.upgrade", "false"},
 	{"a late Acquire takes the lock", "TestRandomLateCalls", "../internal/service/late.go", "known && asked <= last", "false"},
 	{"a very late Acquire takes the lock", "TestLateAcquire", "../internal/service/late.go", "h.floor = h.nextFloor", ""},
+	{"a lease counts after a gap", "TestEndOfMovedHold", "../internal/lease/lease.go", "if l.cause != nil {\n\t\treturn false\n\t}", "l.cause = nil"},
+	{"the lease of an earlier carrier counts", "TestEarlierLegIsIgnored", "hold.go", "from != h.leg || ", ""},
+	{"an earlier carrier ends the hold", "TestEarlierLegIsIgnored", "move.go", "l != h.leg || ", ""},
+	{"a note goes to an earlier carrier", "TestHoldMoves", "memo.go", "err = do(ctx, l)", "err = do(ctx, &h.first)"},
+	{"two moves have one number", "TestOnceMoves", "move.go", "old.move + 1", "1"},
+	{"a downgraded hold is resumed as a writer", "TestHoldMoves", "shares.go", "h.keeps = share", ""},
+	{"a reader moves without its note", "TestHoldMoves", "move.go", "h.readNote(ctx)", ""},
+	{"a hold that was ended by force is resumed", "TestEndOfMovedHold", "hold.go", "if e.GetLetGo() {", "if true {"},
+	{"a peer of another cluster takes over", "TestOtherCluster", "member.go", "!m.succeeds(*d.known)", "false"},
+	{"Unlock gives up with its peer", "TestUnlockFindsAPeer", "release.go", `h.ticket != "" && !lost`, "false"},
 }
 
 // TestMistakes makes every mistake and demands that a test notices:

@@ -9,47 +9,60 @@ import (
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
-// listenAfter is how long a hold lasts before its session listens for news. Most holds are
-// shorter, and cost no such call.
-const listenAfter = 50 * time.Millisecond
+// shortHold is how long a hold lasts before it gets a ticket and its session listens for news.
+// Most holds are shorter, and cost neither.
+const shortHold = 50 * time.Millisecond
 
-// listenSoon makes the session listen once a hold is old enough. The caller holds s.mu.
-func (s *session) listenSoon() {
-	if !s.listening && !s.ended && len(s.holds) > 0 {
-		s.listening = true
-		time.AfterFunc(listenAfter, s.listen)
+// ageLater sets the timer that looks for holds that last. The caller holds c.mu.
+func (s *session) ageLater(after time.Duration) {
+	if s.aging {
+		return
 	}
+	s.aging = true
+	time.AfterFunc(after, func() {
+		s.c.mu.Lock()
+		defer s.c.mu.Unlock()
+		s.aging = false
+		s.age(shortHold)
+	})
 }
 
-// listen starts listening if a hold is old enough, and otherwise tries again later.
-func (s *session) listen() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now := s.c.clock()
+// age looks after the holds that have lasted for the given time. The caller holds c.mu.
+func (s *session) age(least time.Duration) {
+	now, next := s.c.clock(), algo.Never
 	for h := range s.holds {
-		if now.Sub(h.since) >= algo.Duration(listenAfter) {
-			s.c.start(s.hear)
-			return
+		switch at := h.since.Add(algo.Duration(least)); {
+		case h.roaming || h.Cause() != nil || s.ctx.Err() != nil:
+		case at > now:
+			next = min(next, at)
+		case s.moves && (!s.brief || s.serving.Err() != nil):
+			h.roaming, h.prepared = true, make(chan struct{})
+			s.c.work.Go(h.roam)
+			signal(s.news)
+		case !s.watching:
+			s.watching = true
+			s.c.work.Go(s.watch)
 		}
 	}
-	s.listening = false
-	s.listenSoon()
+	if next != algo.Never {
+		s.ageLater(max(tick, time.Duration(next.Sub(now))))
+	}
 }
 
-// hear shows a sign of life whenever there is news: the answer has it.
-func (s *session) hear() {
+// watch sends a keep-alive whenever the peer has news of holds that do not roam.
+func (s *session) watch() {
 	for retry := newBackoff(); ; {
-		stream, err := s.c.calls.Watch(s.ctx, &conchv1.WatchSessionRequest{Session: s.id})
+		stream, err := s.link().calls.Watch(s.ctx, &conchv1.WatchSessionRequest{Session: s.id})
 		for err == nil {
 			if _, err = stream.Receive(); err == nil {
 				retry.Reset()
-				s.refresh(s.ctx) // if it fails, keepAlive goes on
+				_ = s.ping(s.ctx, 0) // If it fails, keepAlive goes on.
 			}
 		}
 		if connect.CodeOf(err) == connect.CodeUnimplemented {
-			return // an older peer; the signs of life bring the news, too
+			return // The regular keep-alives bring the news, too.
 		}
-		s.refresh(s.ctx) // it may be about to end
+		_ = s.ping(s.ctx, 0) // The peer may be about to stop.
 		if !retry.Wait(s.ctx) {
 			return
 		}

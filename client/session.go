@@ -1,232 +1,206 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/lease"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
-// session is what the peer keeps of this client. It has ended when the peer says
-// that it does not know it, or may have ended because it heard nothing for the TTL.
+// session is what one peer keeps of this client. New requests go to the current session. An
+// earlier one is retired: it only serves the holds that it still has, and is closed after the
+// last of them. A session has ended when the peer says that it does not know it.
 //
-// A wish is over when its caller gives up, when its hold is given back, or when a hold that
-// was lost has reached the end of its lease. From then on the peer must not keep it. It is
-// told at once; if it does not hear that, the wish is among those that are over until a sign
-// of life has told it, or the session has ended. The call for that is Cancel: it is the last
-// word on a wish, whatever the peer knows of it by then, and whatever comes late.
+// A request is over when its caller gives up, when its hold is given back, or when a lost hold
+// has reached the end of its lease. The peer is told at once. If it does not answer, each
+// keep-alive repeats that farewell.
 type session struct {
 	c     *Client
 	id    string
 	ttl   time.Duration
-	ctx   context.Context // ends with it, or with the client
-	stop  context.CancelFunc
-	news  chan struct{} // tells keepAlive that a sign of life may be due earlier
-	guard *lease.Guard
+	term  time.Duration // No lease is longer.
+	moves bool          // The peer knows tickets and keep-alives that wait.
+	brief bool          // Its holds get tickets only when the peer stops. See Config.TTL.
+	via   atomic.Pointer[link]
+	news  chan struct{} // It tells keepAlive to look again at what is due.
 
-	mu        sync.Mutex
-	lastWish  uint64          // the id of the latest wish
-	holds     map[*hold]bool  // not given back
-	over      map[string]bool // wishes that are over, and the peer may not know; true: a hold that was lost
-	shown     algo.Instant    // when the last sign of life was sent that was answered
-	retry     algo.Instant    // none is sent before
-	wakes     algo.Instant    // when the next is due
-	ended     bool
-	listening bool // It listens for news of its holds, or a timer will decide whether to.
+	ctx, serving      context.Context // The first ends with the session, the second when it retires.
+	stop, stopServing context.CancelFunc
+
+	// The client's mutex protects the rest.
+	lastWish uint64
+	holds    map[*hold]bool
+	over     map[farewell]bool
+	shown    algo.Instant // The latest keep-alive that was answered was sent then.
+	wakes    algo.Instant // The next one is due then.
+	doubted  bool         // The next one is due at once, for example because a call has failed.
+	aging    bool         // A timer will call age.
+	watching bool         // It has started watch.
 }
 
-func newSession(c *Client, id string, ttl time.Duration) *session {
+// farewell tells the peer that a request is over.
+type farewell struct {
+	wish string // It is the id of the request, or empty for a hold that was resumed.
+	holdID
+	lost bool
+}
+
+func newSession(c *Client, l *link, opened *conchv1.OpenResponse) *session {
 	s := &session{
-		c: c, id: id, ttl: ttl, news: make(chan struct{}, 1),
-		holds: make(map[*hold]bool), over: make(map[string]bool), shown: c.clock(),
+		c: c, id: opened.GetSession(), ttl: opened.GetTtl().AsDuration(), moves: opened.GetRoll() != nil,
+		news: make(chan struct{}, 1), holds: make(map[*hold]bool), over: make(map[farewell]bool), shown: c.clock(),
 	}
+	s.term = min(s.ttl, cmp.Or(opened.GetRoll().GetTtl().AsDuration(), s.ttl))
+	s.brief = c.cfg.TTL != 0 && !c.cfg.Eager && s.ttl < opened.GetRoll().GetTtl().AsDuration()
+	s.via.Store(l)
 	s.ctx, s.stop = context.WithCancel(c.ctx)
-	s.guard = lease.NewGuard(c.clock, s.news)
+	s.serving, s.stopServing = context.WithCancel(s.ctx)
 	return s
 }
 
-// expire gives back the holds whose deadlines have passed. The caller holds s.mu.
-func (s *session) expire() {
-	for _, expired := range s.guard.Expired(s.c.clock()) {
-		if h := expired.(*hold); s.holds[h] {
-			delete(s.holds, h)
-			s.tellLater(h.wish, true)
-		}
-	}
-}
+func (s *session) link() *link { return s.via.Load() }
 
-// wish returns the id of a new wish.
+// wish returns the id of a new request.
 func (s *session) wish() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
 	s.lastWish++
 	return strconv.FormatUint(s.lastWish, 10)
 }
 
-const (
-	// nextMin is the least time between two signs of life; the shortest leases are 100 ms.
-	nextMin = 5 * algo.Duration(time.Millisecond)
-	// tick is how exact timers have to be.
-	tick = time.Millisecond
-)
-
-// keepAlive shows signs of life until the session ends, and carries over what the
-// peer says of the leases. The peer renews those by itself, but only an answer lets
-// this program know.
-func (s *session) keepAlive() {
-	timer := time.NewTimer(clock.Timer(s.next()))
-	defer timer.Stop()
-	retry := newBackoff()
-	for {
-		select {
-		case <-timer.C:
-		case <-s.news:
-		case <-s.ctx.Done():
-			return
-		}
-		if s.next() < tick {
-			if err := s.refresh(s.c.ctx); err == nil {
-				retry.Reset()
-			} else {
-				s.mu.Lock()
-				s.retry = s.c.clock().Add(algo.Duration(retry.Next()))
-				s.mu.Unlock()
-			}
-		}
-		timer.Reset(max(clock.Timer(s.next()), tick))
-	}
-}
-
-// next says how long there is until the next sign of life: three in a TTL, three in what is
-// left of each lease, and one soon if there is a wish that is over.
-func (s *session) next() time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.expire()
-	s.wakes = s.shown.Add(algo.Duration(s.ttl / 3))
+// has reports whether one of the holds matches. The caller holds c.mu.
+func (s *session) has(matches func(*hold) bool) bool {
 	for h := range s.holds {
-		if h.Cause() == nil {
-			s.wakes = min(s.wakes, h.due)
+		if matches(h) {
+			return true
 		}
 	}
-	if len(s.over) > 0 {
-		s.wakes = s.shown
-	}
-	s.wakes = max(s.wakes, s.shown.Add(nextMin), s.retry)
-	return time.Duration(s.wakes.Sub(s.c.clock()))
+	return false
 }
 
-// hurry has keepAlive look again at when the next sign of life is due.
-func (s *session) hurry() {
-	select {
-	case s.news <- struct{}{}:
-	default:
+// remove takes out a hold that has moved on or was given back. The caller holds c.mu.
+func (s *session) remove(h *hold) {
+	delete(s.holds, h)
+	if s.serving.Err() != nil {
+		s.retire()
 	}
 }
 
-// refresh shows one sign of life, and tells the peer which wishes are over.
-func (s *session) refresh(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, s.ttl/3)
-	defer cancel()
-	s.mu.Lock()
-	over := maps.Clone(s.over)
-	holds := maps.Clone(s.holds) // The answer may not know of later ones.
-	s.mu.Unlock()
-	for id, lost := range over {
-		if _, err := s.cancel(ctx, id, lost); err != nil {
-			return err
+// retire sends waiters and new requests to another session. The caller holds c.mu.
+func (s *session) retire() {
+	if s.c.session == s {
+		s.c.session = nil
+	}
+	s.stopServing()
+	if len(s.holds) == 0 {
+		s.stop()
+		signal(s.news)
+	}
+}
+
+// notice draws the conclusions from a call that may have failed.
+func (s *session) notice(err error) {
+	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return
+	}
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	if connect.CodeOf(err) == connect.CodeNotFound {
+		s.stop()
+		s.retire()
+		for h := range s.holds {
+			h.strand(h.leg, fmt.Errorf("%w: %w", conch.ErrLost, s.link().explain(err)))
 		}
+	} else if unanswered(err) || refusedWith(err, fault.ErrClosed) {
+		s.doubted = true
+		signal(s.news)
 	}
-	asked := s.c.clock()
-	answer, err := s.ping(ctx)
-	if err != nil {
-		return err
-	}
-	leases := leasesOf(answer)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.shown = max(s.shown, asked)
-	now := s.c.clock()
-	for h := range holds {
-		if l := leases[h.id()]; l != nil {
-			h.extend(max(h.Until(), until(l)), now)
-			h.report(l.GetAskedBy(), l.GetAskedReason(), nil)
-		} else {
-			h.lose(answer.GetEnded())
-		}
-	}
-	return nil
 }
 
-// ping makes one call of KeepAlive.
-func (s *session) ping(ctx context.Context) (*conchv1.KeepAliveResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.ttl/3)
-	defer cancel()
-	answer, err := s.c.calls.KeepAlive(ctx, &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(s.c.clock())})
-	s.notice(err)
-	return answer, err
-}
-
-// cancel tells the peer that a wish is over, and returns what it was waiting for.
-func (s *session) cancel(ctx context.Context, id string, lost bool) (fault.Wait, error) {
-	answer, err := s.c.calls.Cancel(ctx, &conchv1.CancelRequest{Session: s.id, RequestId: id, Lost: lost})
-	s.notice(err)
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// tell sends a farewell, and returns what the request was waiting for.
+func (s *session) tell(ctx context.Context, l *link, f farewell) (wait fault.Wait, err error) {
+	if f.wish == "" {
+		_, err = s.release(ctx, l, f.holdID, f.lost)
+	} else {
+		var answer *conchv1.CancelResponse
+		answer, err = l.calls.Cancel(ctx, &conchv1.CancelRequest{Session: s.id, RequestId: f.wish, Lost: f.lost})
+		wait = fault.Wait{Peers: answer.GetWaitsFor(), Text: answer.GetWaiting()}
+	}
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
 	if err == nil || !temporary(err) {
-		delete(s.over, id)
-		return fault.Wait{Peers: answer.GetWaitsFor(), Text: answer.GetWaiting()}, nil
+		delete(s.over, f)
+		return wait, nil
 	}
-	s.tellLater(id, lost)
-	return fault.Wait{}, err
+	s.tellLater(f)
+	return wait, err
 }
 
-// tellLater has the next sign of life come soon, and say that a wish is over. s.mu is held.
-func (s *session) tellLater(id string, lost bool) {
-	if !s.ended {
-		s.over[id] = lost
-		s.hurry()
-	}
+// release makes one call of Release.
+func (s *session) release(ctx context.Context, l *link, id holdID, lost bool) (*conchv1.ReleaseResponse, error) {
+	return l.calls.Release(ctx, &conchv1.ReleaseRequest{Session: s.id, Lock: id.lock, Token: uint64(id.token), Lost: lost})
 }
 
-// giveUp tells the peer at once that a wish is over, and returns what it was waiting for.
-func (s *session) giveUp(id string) fault.Wait {
-	ctx, cancel := context.WithTimeout(s.c.ctx, tellTime)
+// tellLater leaves a farewell to the next keep-alive. The caller holds c.mu.
+func (s *session) tellLater(f farewell) {
+	s.over[f] = true
+	signal(s.news)
+}
+
+// giveUp tells the peer at once that a request is over, and returns what it was waiting for.
+func (s *session) giveUp(wish string) fault.Wait {
+	ctx, cancel := context.WithTimeout(s.ctx, tellTime)
 	defer cancel()
-	wait, _ := s.cancel(ctx, id, false) // A keep-alive repeats it if it fails.
+	wait, _ := s.tell(ctx, s.link(), farewell{wish: wish}) // A keep-alive repeats it if it fails.
 	return wait
 }
 
-// notice ends the session if an error says that the peer does not know it any more.
-func (s *session) notice(err error) {
-	if err != nil && connect.CodeOf(err) == connect.CodeNotFound {
-		s.c.forget(s)
-		s.lose(fmt.Errorf("%w: %w", conch.ErrLost, s.c.explain(err)))
+const (
+	// tellTime is the least time that the peer gets to confirm the end of a request.
+	tellTime = 250 * time.Millisecond
+	// closeTime is how long it gets to confirm the end of a session.
+	closeTime = 2 * time.Second
+)
+
+// close gives back the holds of the session, which must have ended, and closes it at the peer.
+// That does not affect a hold that has moved on.
+func (s *session) close() error {
+	s.stop()
+	s.c.mu.Lock()
+	limit, farewells := closeTime, slices.Collect(maps.Keys(s.over))
+	if len(s.holds) == 0 && (len(s.over) > 0 || s.doubted) {
+		limit = tellTime // The peer has already failed to answer.
 	}
+	for h := range s.holds {
+		if h.roaming { // Close alone would leave the lock taken until the lease ends.
+			farewells = append(farewells, farewell{holdID: h.id()})
+		}
+	}
+	s.c.mu.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	for _, f := range farewells {
+		if _, err := s.tell(ctx, s.link(), f); err != nil {
+			break
+		}
+	}
+	l := s.link()
+	defer l.close()
+	_, err := l.calls.Close(ctx, &conchv1.CloseRequest{Session: s.id})
+	return l.wire.Explain(err)
 }
 
-// lose ends the session and all its holds.
-func (s *session) lose(why error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ended {
-		return
-	}
-	s.ended = true
-	s.stop()
-	for h := range s.holds {
-		h.End(why)
-	}
-	s.over = nil
-}
+// discard closes a session without holds. If that fails, the session expires at the peer.
+func (s *session) discard() { _ = s.close() }

@@ -39,32 +39,66 @@ func (h *hold) Lowest() algo.Token { return cmp.Or(h.low, h.token) }
 
 // Share implements locker.Hold.
 func (h *hold) Share() algo.Share {
-	h.s.mu.Lock()
-	defer h.s.mu.Unlock()
+	h.c.mu.Lock()
+	defer h.c.mu.Unlock()
 	return h.share
 }
 
-// Downgrade implements locker.Hold.
+// Downgrade implements locker.Hold. A hold that can move keeps the note that it has as a sharer.
+// It reads the note before, since it may move at any moment, and afterwards if a write may have
+// come between.
 func (h *hold) Downgrade(share algo.Share) error {
+	h.downgrading.Lock()
+	defer h.downgrading.Unlock()
 	if !h.Share().Whole() && h.Err() == nil {
 		return errors.New("it shares the lock already")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), h.s.ttl)
+	h.c.mu.Lock()
+	roaming, confirmed := h.roaming, h.confirmed
+	h.c.mu.Unlock()
+	var note *conchv1.Memo
+	if roaming {
+		note = h.readNote(h.c.ctx)
+	}
+	if err := h.downgrade(share); err != nil {
+		return err
+	}
+	h.c.mu.Lock()
+	if h.share, roaming = share, h.roaming; h.written == confirmed {
+		h.note = note
+	}
+	h.c.mu.Unlock()
+	if roaming {
+		h.readNote(h.c.ctx)
+	}
+	return nil
+}
+
+// downgrade tells the peer. From its start on, the hold is resumed only as a sharer.
+func (h *hold) downgrade(share algo.Share) error {
+	h.c.mu.Lock()
+	h.keeps = share
+	h.c.mu.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), h.first.s.ttl)
 	defer cancel()
-	err := h.call(ctx, conch.ErrNotShared, func(ctx context.Context) error {
-		_, err := h.s.c.calls.Downgrade(ctx, &conchv1.DowngradeRequest{
-			Session: h.s.id, Lock: h.lock, Token: uint64(h.token), Share: shareOf(share), Sequence: h.sequence.Add(1),
+	err := h.call(ctx, conch.ErrNotShared, func(ctx context.Context, l *leg) error {
+		if !l.share.Whole() {
+			return nil // Resume has done it.
+		}
+		_, err := l.s.link().calls.Downgrade(ctx, &conchv1.DowngradeRequest{
+			Session: l.s.id, Lock: h.lock, Token: uint64(h.token), Share: shareOf(share), Sequence: h.sequence.Add(1),
 		})
 		return err
 	})
+	h.c.mu.Lock()
+	defer h.c.mu.Unlock()
 	switch {
 	case err == nil:
-		h.s.mu.Lock()
-		defer h.s.mu.Unlock()
-		h.share = share
-	case ctx.Err() != nil: // The call may still arrive, and let others in beside a writer.
+	case ctx.Err() != nil, !h.leg.share.Whole(): // A call may still arrive, and let others in beside a writer.
 		h.End(fmt.Errorf("%w: the peer has not confirmed its downgrade", conch.ErrLost))
 		return h.Err()
+	default:
+		h.keeps = algo.Share{}
 	}
 	return err
 }

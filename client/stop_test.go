@@ -11,24 +11,23 @@ import (
 	"github.com/conchlock/conch/conchtest"
 )
 
-// A peer that is stopped waits for its holder, and not for the rest of the lease.
+// A peer that is stopped waits for a holder that cannot move, and not for the rest of the lease.
 func TestStopEndsWithHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster := conchtest.New(t, 3, func(c *conch.Config) { c.TTL = time.Minute })
+		cluster := conchtest.New(t, 3, func(c *conch.Config) { c.TTL, c.Algorithm = time.Minute, "lamport" })
+		stopped := make(chan bool, 1)
 		err := cluster.Client("a").Mutex("x").Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
-			go cluster.Stop("a")
-			<-ctx.Done()
-			if _, err := cluster.Peer("b").Mutex("x").TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
-				t.Errorf("while the holder winds down, TryLock returns %v", err)
+			go func() { cluster.Stop("a"); stopped <- true }()
+			within(t, time.Second, ctx.Done())
+			if _, err := cluster.Peer("b").Mutex("x").TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) || len(stopped) > 0 {
+				t.Errorf("while the holder winds down, TryLock returns %v, and %d peers have stopped", err, len(stopped))
 			}
 			return nil
 		})
 		if !errors.Is(err, conch.ErrLost) {
 			t.Errorf("Do returns %v, want ErrLost", err)
 		}
-		if _, err := cluster.Peer("b").Mutex("x").TryLock(t.Context()); err != nil {
-			t.Errorf("after the holder has left: %v", err)
-		}
+		within(t, time.Second, stopped)
 	})
 }
 

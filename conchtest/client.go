@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"sync"
 
 	"github.com/conchlock/conch"
@@ -13,13 +14,19 @@ import (
 )
 
 // Client returns a new client of the named peer. As with client.New, the first call of
-// Lock opens its session.
+// Lock opens its session. With several names, as in "a,b,c", the client begins at the first
+// peer, and takes its holds and requests to another one when that fails.
 //
-// The configure functions may set TTL and Label. They must leave Addr and TLS alone.
+// The configure functions may set TTL, Label and Eager. They must leave Addr and TLS alone.
 func (c *Cluster) Client(name string, configure ...func(*client.Config)) *client.Client {
 	c.t.Helper()
-	c.check(name)
-	addr := local.UnixPrefix + "conchtest/" + name
+	const dir = "conchtest/"
+	var addrs []string
+	for peer := range strings.SplitSeq(name, ",") {
+		c.check(peer)
+		addrs = append(addrs, local.UnixPrefix+dir+peer)
+	}
+	addr := strings.Join(addrs, ",")
 	cfg := client.Config{Addr: addr}
 	for _, f := range configure {
 		f(&cfg)
@@ -28,8 +35,8 @@ func (c *Cluster) Client(name string, configure ...func(*client.Config)) *client
 		c.t.Fatalf("conchtest: client of %s: the network is in memory, so leave Addr and TLS alone", name)
 	}
 	conns := new(connSet)
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		p := c.process(name)
+	dial := func(ctx context.Context, _, path string) (net.Conn, error) {
+		p := c.process(strings.TrimPrefix(path, dir))
 		conn, err := p.listener.Dial(ctx)
 		if err != nil {
 			return nil, err
@@ -50,7 +57,7 @@ func (c *Cluster) Client(name string, configure ...func(*client.Config)) *client
 	return remote
 }
 
-// CutClient separates a client from its peer until HealClient. If that takes too long,
+// CutClient separates a client from all peers until HealClient. If that takes too long,
 // the client loses its holds, and after Config.TTL its session.
 func (c *Cluster) CutClient(remote *client.Client) {
 	c.t.Helper()

@@ -64,9 +64,9 @@ func (c *Cluster) process(name string) *process {
 	return c.processes[name]
 }
 
-// Stop stops a peer in good order, as SIGTERM stops conch peer. It waits until the peer's
-// clients have unlocked or their leases have ended. Then the peer releases its locks, so
-// others get them at once. Stopping a peer that does not run has no effect.
+// Stop stops a peer in good order, as SIGTERM stops conch peer. The holds of its clients go
+// on if they reach another peer or the restarted one in time. The peer releases its own locks,
+// so others get them at once. Stopping a peer that does not run has no effect.
 func (c *Cluster) Stop(name string) {
 	c.t.Helper()
 	p := c.process(name)

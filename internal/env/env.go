@@ -33,6 +33,8 @@ type Client struct {
 	Clock func() algo.Instant
 	// Dial connects to the service of a peer.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Lookup returns the IP addresses of a host name.
+	Lookup func(ctx context.Context, host string) ([]string, error)
 }
 
 // Network connects a peer to the others. Methods without a comment are those of
@@ -77,7 +79,7 @@ func RealPeer() Peer {
 
 // RealClient returns the machine's clock and network.
 func RealClient() Client {
-	return Client{Clock: clock.Now, Dial: new(net.Dialer).DialContext}
+	return Client{Clock: clock.Now, Dial: new(net.Dialer).DialContext, Lookup: net.DefaultResolver.LookupHost}
 }
 
 // tcp is the Network of a real peer.

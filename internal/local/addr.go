@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+
+	"github.com/conchlock/conch/discovery"
 )
 
 const (
@@ -22,6 +25,58 @@ const (
 // Addr says where a peer is asked: at addr, $CONCH_ADDR, or the default socket.
 func Addr(addr string) string {
 	return cmp.Or(addr, os.Getenv(addrEnv), UnixPrefix+DefaultSocket())
+}
+
+// IsTCP reports whether a single address is HOST:PORT.
+func IsTCP(addr string) bool { return !strings.HasPrefix(addr, UnixPrefix) }
+
+// Split returns the addresses in a list, or what is wrong with one of them. A comma in the path
+// of a socket separates nothing, unless another address follows it and no file has that path.
+func Split(list string) (addrs []string, err error) {
+	for parts := strings.Split(list, ","); len(parts) > 0; {
+		parts[0] = strings.TrimLeft(parts[0], " ")
+		n := 1
+		if !IsTCP(parts[0]) {
+			n = pathParts(parts)
+		}
+		addr := strings.Join(parts[:n], ",")
+		if addr == "" {
+			return nil, fmt.Errorf("the list %q has an empty address: remove a comma", list)
+		}
+		if err := checkAddr(addr); err != nil {
+			return nil, err
+		}
+		if parts = parts[n:]; !slices.Contains(addrs, addr) {
+			addrs = append(addrs, addr)
+		}
+	}
+	return addrs, nil
+}
+
+// pathParts returns how many of the parts make up the address of the socket that they begin with.
+func pathParts(parts []string) int {
+	for n := len(parts); n > 1; n-- {
+		if _, err := os.Lstat(strings.Join(parts[:n], ",")[len(UnixPrefix):]); err == nil {
+			return n
+		}
+	}
+	for i, part := range parts[1:] {
+		if part = strings.TrimLeft(part, " "); !IsTCP(part) || checkAddr(part) == nil && !strings.Contains(part, "/") {
+			return i + 1
+		}
+	}
+	return len(parts)
+}
+
+// checkAddr returns what is wrong with a single address.
+func checkAddr(addr string) error {
+	if addr == UnixPrefix {
+		return fmt.Errorf("address %q: write unix:PATH, the path of a peer's socket", addr)
+	}
+	if err := discovery.CheckAddr(addr); err != nil && IsTCP(addr) {
+		return fmt.Errorf("%w, or unix:PATH", err)
+	}
+	return nil
 }
 
 // DefaultSocket is where a peer serves that was given neither a directory nor a

@@ -18,7 +18,6 @@ import (
 
 	"connectrpc.com/connect/v2"
 
-	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/certs"
 )
 
@@ -30,9 +29,11 @@ type Wire struct {
 	refused atomic.Pointer[error] // why the last connection was of no use; nil if it was
 	direct  *direct
 	route   atomic.Pointer[route]
-	probed  time.Time // when negotiate last probed in vain; only one call negotiates at a time
+	probed  *atomic.Pointer[time.Time] // The latest probe in vain was then.
 	dial    func(ctx context.Context, protocol string) (net.Conn, error)
 	http    *http.Transport
+	open    context.Context // It ends with Close.
+	shut    context.CancelFunc
 }
 
 // Dial returns the way to the peer that serves at an address, unix:PATH or HOST:PORT. With
@@ -43,16 +44,15 @@ func Dial(addr string, source *certs.Source) (*Wire, error) {
 
 // DialWith is like Dial, but makes its connections with open.
 func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, error), addr string, source *certs.Source) (*Wire, error) {
+	if err := checkAddr(addr); err != nil {
+		return nil, err
+	}
 	network, target := "tcp", addr
 	if path, ok := strings.CutPrefix(addr, UnixPrefix); ok {
 		network, target, source = "unix", path, nil
-		if path == "" {
-			return nil, fmt.Errorf("address %q: write unix:PATH, the path of a peer's socket", addr)
-		}
-	} else if err := discovery.CheckAddr(addr); err != nil {
-		return nil, fmt.Errorf("%w, or unix:PATH", err)
 	}
-	w := &Wire{addr: addr, certs: source}
+	w := &Wire{addr: addr, certs: source, probed: new(atomic.Pointer[time.Time])}
+	w.open, w.shut = context.WithCancel(context.Background())
 	w.dial = func(ctx context.Context, protocol string) (net.Conn, error) {
 		conn, err := open(ctx, network, target)
 		switch {
@@ -72,17 +72,58 @@ func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, er
 	}
 	w.direct, w.http = &direct{negotiate: w.negotiate}, &http.Transport{
 		// Connections are encrypted here, so to net/http they are plain ones.
-		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return w.dial(ctx, "h2") },
+		DialContext:        w.dialHTTP2,
+		HTTP2:              &http.HTTP2Config{SendPingTimeout: pingTime, PingTimeout: pingTime},
 		Protocols:          new(http.Protocols),
 		DisableCompression: true,
 	}
 	w.http.Protocols.SetUnencryptedHTTP2(true)
 	if network == "unix" {
+		w.http.HTTP2 = nil // The kernel reports the end of such a connection.
 		w.setHost("localhost", false)
 	} else {
 		w.setHost(addr, source == nil && !isLoopback(addr))
 	}
 	return w, nil
+}
+
+// pingTime is how long a connection of HTTP/2 may be silent before it is pinged, and then again
+// before it counts as dead.
+const pingTime = 2 * time.Second
+
+// untilClosed returns a context that ends with ctx or with Close.
+func (w *Wire) untilClosed(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(w.open, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
+	}
+}
+
+// dialHTTP2 makes a connection for net/http, which by itself would only close idle ones.
+func (w *Wire) dialHTTP2(ctx context.Context, _, _ string) (net.Conn, error) {
+	ctx, cancel := w.untilClosed(ctx)
+	defer cancel()
+	defer time.AfterFunc(upgradeTime, cancel).Stop()
+	conn, err := w.dial(ctx, "h2")
+	if err != nil && ctx.Err() != nil {
+		return nil, unsent{errors.New("no connection was made in time")}
+	} else if err != nil {
+		return nil, err
+	}
+	return owned{conn, context.AfterFunc(w.open, func() { _ = conn.Close() })}, nil
+}
+
+// owned is a connection that is closed with its wire.
+type owned struct {
+	net.Conn
+	disown func() bool
+}
+
+func (c owned) Close() error {
+	c.disown()
+	return c.Conn.Close()
 }
 
 // first is a connection of which the first answer matters: only by it the peer says that this
@@ -113,10 +154,10 @@ func (c *first) Read(b []byte) (int, error) {
 // Addr returns the address.
 func (w *Wire) Addr() string { return w.addr }
 
-// Close closes what is connected and not in use, and ends the calls of Locks.
+// Close closes all connections, and so ends all calls.
 func (w *Wire) Close() {
+	w.shut()
 	w.direct.close()
-	w.http.CloseIdleConnections()
 }
 
 // NewClientStream implements connect.Transport.

@@ -46,6 +46,15 @@ func (w *Wire) setHost(host string, untried bool) {
 	w.route.Store(&route{host, connecthttp.NewTransport(&http.Client{Transport: w.http}, base.String(), connecthttp.WithGRPC()), untried})
 }
 
+// Inherit gives a wire that has not been used what another one has learned about the same address.
+func (w *Wire) Inherit(old *Wire) {
+	r := old.route.Load()
+	w.setHost(r.host, r.untried)
+	old.direct.mu.Lock()
+	defer old.direct.mu.Unlock()
+	w.direct.unknown, w.probed = old.direct.unknown, old.probed
+}
+
 // isLoopback reports whether HOST:PORT names the loopback.
 func isLoopback(addr string) bool {
 	host, _, _ := net.SplitHostPort(addr)
@@ -82,8 +91,10 @@ func (w *Wire) standard(ctx context.Context) connect.Transport {
 // up. A peer that restarts can look the same. So the upgrade counts as unknown only if it fails both
 // before and after a gRPC call that succeeds.
 func (w *Wire) negotiate(ctx context.Context) (*mux.Client, error) {
+	ctx, stop := w.untilClosed(ctx)
+	defer stop()
 	client, err := w.upgrade(ctx)
-	if !refusesUpgrade(ctx, err) || time.Since(w.probed) < probePause {
+	if at := w.probed.Load(); !refusesUpgrade(ctx, err) || at != nil && time.Since(*at) < probePause {
 		return client, err
 	}
 	limited, cancel := context.WithTimeout(ctx, upgradeTime)
@@ -92,7 +103,7 @@ func (w *Wire) negotiate(ctx context.Context) (*mux.Client, error) {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		w.probed = time.Now()
+		w.probed.Store(new(time.Now()))
 		return nil, fmt.Errorf("%w; and with standard gRPC: %s", err, failed.Error())
 	}
 	if client, err = w.upgrade(ctx); !refusesUpgrade(ctx, err) {

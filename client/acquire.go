@@ -1,0 +1,178 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"connectrpc.com/connect/v2"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/viewcodec"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+)
+
+// Acquire implements Mutex.Lock. It retries when connections break or sessions end.
+//
+// Deprecated: Use Client.Mutex.
+func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (locker.Hold, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	var obstacle error
+	for retry := newBackoff(); ; {
+		s, err := c.live(ctx)
+		if err == nil {
+			retry.Reset()
+			h, wait, failed := s.acquire(ctx, lock, o)
+			switch timeout := connect.CodeOf(failed) == connect.CodeDeadlineExceeded; {
+			case failed == nil:
+				return h, nil
+			case ctx.Err() != nil:
+				return nil, wait.Wrap(cause(ctx, s.link().wire.Explain(failed)))
+			case refusedWith(failed, fault.ErrNotAcquired) && wait.Text == "":
+				return nil, s.link().explain(failed)
+			case timeout && o.Try:
+				return nil, wait.Wrap(conch.ErrNotAcquired)
+			case timeout && limited(ctx):
+				<-ctx.Done() // The peer was told of the deadline, and has a clock of its own.
+				return nil, wait.Wrap(context.Cause(ctx))
+			case !temporary(failed) && s.serving.Err() == nil:
+				return nil, s.link().explain(failed)
+			}
+			obstacle = nil
+		} else if errors.Is(err, ErrNoPeer) {
+			obstacle = err
+		} else if ctx.Err() == nil {
+			return nil, err
+		}
+		select {
+		case <-time.After(retry.Next()):
+		case <-ctx.Done():
+			return nil, cause(ctx, obstacle)
+		case <-c.ctx.Done():
+			return nil, conch.ErrClosed
+		}
+	}
+}
+
+// Busy returns false. The peer itself makes sure that Mutex.TryLock returns soon.
+//
+// Deprecated: Use Client.Look.
+func (c *Client) Busy(context.Context, string) (bool, error) { return false, nil }
+
+// acquire waits for a lock until the session retires. If it gives up, it also returns what the
+// request was waiting for.
+func (s *session) acquire(ctx context.Context, lock string, o locker.Request) (h *hold, wait fault.Wait, err error) {
+	ctx, cancel := during(ctx, s.serving)
+	defer cancel()
+	w := &conchv1.AcquireRequest{Session: s.id, RequestId: s.wish(), Lock: lock, Try: o.Try, Label: o.Label, Trace: o.Trace, Share: shareOf(o.Share)}
+	defer o.Progress.Report(func(ctx context.Context) { s.progress(ctx, w, o.Progress) })()
+	again := false // The peer may have heard of the request before.
+	for retry := newBackoff(); ; {
+		w.AskedNs = int64(s.c.clock())
+		answer, err := s.link().calls.Acquire(ctx, w)
+		if err == nil {
+			h, err = s.take(ctx, w.RequestId, again, o, answer.GetLease())
+			return h, wait, err
+		}
+		s.notice(err)
+		again = again || !local.Unsent(err)
+		if !temporary(err) || !retry.Wait(ctx) { // Otherwise the request keeps its place.
+			if again {
+				wait = s.giveUp(w.RequestId)
+			}
+			return nil, wait, err
+		}
+	}
+}
+
+// progress tells what a request waits for, as long as the peer says so.
+func (s *session) progress(ctx context.Context, w *conchv1.AcquireRequest, tell locker.Progress) {
+	r := &conchv1.WatchViewRequest{Lock: w.Lock, Session: w.Session, RequestId: w.RequestId}
+	for retry := newBackoff(); ; {
+		stream, err := s.link().views.Watch(ctx, r)
+		for err == nil {
+			var answer *conchv1.WatchViewResponse
+			if answer, err = stream.Receive(); err == nil {
+				retry.Reset()
+				v := viewcodec.Decode(answer.GetView())
+				tell(int(answer.GetPlace()), v.Lock(w.Lock))
+			}
+		}
+		if connect.CodeOf(err) == connect.CodeNotFound {
+			// A load balancer has chosen another peer, which knows all but the place.
+			r = &conchv1.WatchViewRequest{Lock: w.Lock}
+		}
+		if !temporary(err) || !retry.Wait(ctx) {
+			return
+		}
+	}
+}
+
+// errSession says that a lock was granted too late for its session or its lease.
+var errSession = errors.New("the session with the peer has ended")
+
+// take makes a hold of the lease that a request was granted.
+func (s *session) take(ctx context.Context, wish string, again bool, o locker.Request, l *conchv1.Lease) (*hold, error) {
+	h := &hold{
+		c: s.c, first: leg{s: s}, wish: wish, again: again, share: o.Share, label: o.Label, trace: o.Trace, since: s.c.clock(),
+		lock: l.GetLock(), token: algo.Token(l.GetToken()), low: algo.Token(l.GetLowest()),
+	}
+	h.leg = &h.first
+	s.c.guard.Init(&h.Lease, h, nil)
+	deadline := until(l)
+	if waited := h.since.Sub(algo.Instant(l.GetAskedNs())); waited > 10*deadline.Sub(h.since) {
+		// After a long wait the slack takes much of the lease, so ask for a fresh one.
+		answer, _ := s.link().calls.KeepAlive(ctx, &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(s.c.clock())})
+		if fresh := leasesOf(answer)[h.id()]; fresh != nil {
+			deadline = max(deadline, until(fresh))
+		}
+	}
+	if ctx.Err() != nil || !s.add(h, deadline) {
+		s.giveUp(wish)
+		return nil, cmp.Or(context.Cause(ctx), errSession)
+	}
+	if s.c.cfg.Eager && s.moves && !h.awaitTicket(ctx) {
+		_ = h.Release() // The caller has never seen the hold.
+		return nil, cmp.Or(context.Cause(ctx), errSession)
+	}
+	return h, nil
+}
+
+// awaitTicket reports whether the hold still runs when it has got its ticket or cannot have one.
+func (h *hold) awaitTicket(ctx context.Context) bool {
+	select {
+	case <-h.prepared:
+		return h.Err() == nil
+	case <-h.Context().Done():
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// add starts the lease of a new hold. It returns false if that is over or the session has retired.
+func (s *session) add(h *hold, deadline algo.Instant) bool {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	h.extend(deadline)
+	if h.released = s.serving.Err() != nil || h.Cause() != nil; h.released {
+		h.Drop(errSession)
+		return false
+	}
+	s.holds[h] = true
+	if h.due < s.wakes {
+		signal(s.news)
+	}
+	if s.c.cfg.Eager && s.moves {
+		s.age(0)
+	} else {
+		s.ageLater(shortHold)
+	}
+	return true
+}

@@ -1,0 +1,158 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/local"
+)
+
+// directory knows where the peers of a client are, and which cluster they belong to.
+type directory struct {
+	ctx   context.Context // It ends with the client.
+	on    env.Client
+	certs *certs.Source
+	addrs []string
+
+	mu       sync.Mutex
+	ips      map[string][]string // These are the latest results for the addresses with a host name.
+	lookedUp chan struct{}       // It is closed when the current lookup ends, and nil without one.
+	known    *member             // Other peers must be of its cluster.
+	last     target              // It has answered last.
+	shared   map[target]*link    // These serve the calls that need no session.
+}
+
+func newDirectory(ctx context.Context, cfg Config, on env.Client) (*directory, error) {
+	addrs, err := local.Split(cfg.Addr)
+	if err != nil {
+		return nil, err
+	}
+	d := &directory{ctx: ctx, on: on, addrs: addrs, ips: make(map[string][]string), shared: make(map[target]*link)}
+	if cfg.TLS != (conch.TLS{}) && slices.ContainsFunc(addrs, local.IsTCP) {
+		if d.certs, err = certs.Open(certs.Settings(cfg.TLS), nil); err != nil {
+			return nil, fmt.Errorf("TLS: %w", err)
+		}
+	}
+	return d, nil
+}
+
+func (d *directory) close() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, l := range d.shared {
+		l.close()
+	}
+}
+
+// targets lists the places to try, beginning with the one that has answered last. The first
+// call makes sure that they are of one cluster.
+func (d *directory) targets(ctx context.Context) (list []target, err error) {
+	d.resolve(ctx)
+	d.mu.Lock()
+	for _, addr := range d.addrs {
+		for _, ip := range d.ips[addr] {
+			list = append(list, target{addr, ip})
+		}
+		if len(d.ips[addr]) == 0 {
+			list = append(list, target{addr: addr})
+		}
+	}
+	for t, l := range d.shared {
+		if !slices.Contains(list, t) {
+			l.close()
+			delete(d.shared, t)
+		}
+	}
+	first, fresh := max(0, slices.Index(list, d.last)), d.known == nil
+	d.mu.Unlock()
+	if fresh && len(list) > 1 {
+		err = d.survey(ctx, list)
+	}
+	return slices.Concat(list[first:], list[:first]), err
+}
+
+// A lookup goes on in the background after these times. The outage that makes a hold move
+// may affect the name server, too, so earlier results are soon good enough.
+const (
+	firstLookupTime = time.Second
+	nextLookupTime  = 50 * time.Millisecond
+)
+
+// resolve looks up the host names among the addresses.
+func (d *directory) resolve(ctx context.Context) {
+	d.mu.Lock()
+	if d.lookedUp == nil {
+		d.lookedUp = make(chan struct{})
+		go d.lookUp()
+	}
+	done, limit := d.lookedUp, nextLookupTime
+	if len(d.ips) == 0 && d.known == nil {
+		limit = firstLookupTime
+	}
+	d.mu.Unlock()
+	select {
+	case <-done:
+	case <-time.After(limit):
+	case <-ctx.Done():
+	}
+}
+
+func (d *directory) lookUp() {
+	var all sync.WaitGroup
+	for _, addr := range d.addrs {
+		host, _, _ := net.SplitHostPort(addr)
+		if _, err := netip.ParseAddr(host); err == nil || host == "localhost" || !local.IsTCP(addr) {
+			continue
+		}
+		all.Go(func() {
+			if ips, err := d.on.Lookup(d.ctx, host); err == nil { // Otherwise dialing reports it.
+				d.mu.Lock()
+				defer d.mu.Unlock()
+				d.ips[addr] = ips
+			}
+		})
+	}
+	all.Wait()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	close(d.lookedUp)
+	d.lookedUp = nil
+}
+
+// link returns the shared link to a target.
+func (d *directory) link(t target) *link {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.shared[t] == nil {
+		d.shared[t] = d.newLink(t, nil)
+	}
+	return d.shared[t]
+}
+
+// pick returns a link for a call that needs no session. If there is a choice, its peer has
+// just answered, so the call itself is sent only once.
+func (d *directory) pick(ctx context.Context) (*link, error) {
+	targets, err := d.targets(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(targets) == 1 {
+		return d.link(targets[0]), nil
+	}
+	return race[*link]{targets, newStagger(), func(ctx context.Context, t target) (*link, error) {
+		l := d.link(t)
+		roll, err := l.roll(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return l, d.admit(ctx, member{t, roll}, len(targets))
+	}, func(*link) {}}.run(ctx)
+}

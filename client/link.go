@@ -1,0 +1,142 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"connectrpc.com/connect/v2"
+
+	"github.com/conchlock/conch/internal/backoff"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/local"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
+)
+
+// target is one place at which a peer may serve.
+type target struct {
+	addr string // It is one of the addresses in Config.Addr.
+	ip   string // It is one result of looking up the host of addr, or empty.
+}
+
+func (t target) String() string {
+	if t.ip == "" {
+		return t.addr
+	}
+	return t.addr + " (" + t.ip + ")"
+}
+
+// link makes calls to one target. It connects when it is used.
+type link struct {
+	target
+	wire  *local.Wire
+	calls conchv1connect.LocksClient
+	views conchv1connect.ViewsClient
+	peers conchv1connect.PeersClient
+}
+
+// newLink returns a link with connections of its own. The first one has to pass the throttle,
+// which may be nil. The caller must close the link.
+func (d *directory) newLink(t target, th *throttle) *link {
+	admitted := sync.OnceValue(func() bool { return th.admits(t) })
+	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if _, port, _ := net.SplitHostPort(addr); t.ip != "" {
+			addr = net.JoinHostPort(t.ip, port)
+		}
+		conn, err := d.on.Dial(ctx, network, addr)
+		if err == nil && !admitted() {
+			_ = conn.Close()
+			return nil, context.DeadlineExceeded // It has come too late, which says nothing about the peer.
+		}
+		return conn, err
+	}
+	wire, _ := local.DialWith(dial, t.addr, d.certs) // local.Split has checked the address.
+	calls := connect.NewClient(wire)
+	return &link{t, wire, conchv1connect.NewLocksClient(calls), conchv1connect.NewViewsClient(calls), conchv1connect.NewPeersClient(calls)}
+}
+
+func (l *link) close() { l.wire.Close() }
+
+// roll asks the peer about itself and its cluster.
+func (l *link) roll(ctx context.Context) (*conchv1.Roll, error) {
+	answer, err := l.peers.Get(ctx, new(conchv1.GetPeersRequest))
+	return answer.GetRoll(), l.wire.Explain(err)
+}
+
+// explain returns the error of a call about a lock. If a conch.Peer could have failed in the
+// same way, it is the same error. Otherwise it names the peer and says what to do.
+func (l *link) explain(err error) error {
+	answer := fault.Decode(err)
+	switch {
+	case answer == nil, answer.Kind == nil && connect.CodeOf(err) != connect.CodeUnknown:
+	case errors.Is(answer, fault.ErrClosed), errors.Is(answer, context.Canceled):
+		// To the caller, these would mean that it has closed the client or cancelled the call.
+	default:
+		return answer
+	}
+	return l.wire.Explain(err)
+}
+
+// temporary reports whether a call may succeed when it is made again: nobody has answered,
+// or the session has ended.
+func temporary(err error) bool {
+	code, _ := local.Answer(err)
+	return code == 0 || code == connect.CodeUnavailable || code == connect.CodeNotFound
+}
+
+// unanswered reports whether a call has failed without an answer from the peer.
+func unanswered(err error) bool {
+	code, _ := local.Answer(err)
+	return err != nil && code == 0
+}
+
+// refusedWith reports whether the peer has answered with an error of the given kind.
+func refusedWith(err, kind error) bool {
+	answer := fault.Decode(err)
+	return answer != nil && errors.Is(answer, kind)
+}
+
+// cause says why a call gave up, and what stood in its way, if anything.
+func cause(ctx context.Context, err error) error {
+	why := context.Cause(ctx)
+	if err == nil || errors.Is(err, why) || errors.Is(err, ctx.Err()) || connect.CodeOf(err) == connect.CodeDeadlineExceeded {
+		return why
+	}
+	return fmt.Errorf("%w (%w)", why, err)
+}
+
+// limited reports whether ctx has a deadline.
+func limited(ctx context.Context) bool {
+	_, ok := ctx.Deadline()
+	return ok
+}
+
+// during returns a context that ends with ctx or with other.
+func during(ctx, other context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	if other.Err() != nil {
+		cancel(context.Cause(other))
+	}
+	stop := context.AfterFunc(other, func() { cancel(context.Cause(other)) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// sleep waits for d, and returns false as soon as ctx has ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	return (&backoff.Backoff{Min: d, Max: d}).Wait(ctx)
+}
+
+// signal sends on a channel if there is room.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,115 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/internal/local"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+)
+
+// member is what the peer at a target has said about itself and its cluster.
+type member struct {
+	at   target
+	roll *conchv1.Roll
+}
+
+func (m member) String() string {
+	var voters []string
+	for _, v := range m.voters() {
+		voters = append(voters, strings.TrimSuffix(v.GetName()+"="+v.GetAddr(), "="))
+	}
+	return fmt.Sprintf("peer %s at %s is in cluster %q (%s)", m.name(), m.at, m.roll.GetCluster(), strings.Join(voters, ", "))
+}
+
+func (m member) name() string { return m.roll.GetSelf().GetName() }
+
+func (m member) ready() bool { return m.roll.GetUnready() == "" }
+
+// voters returns the voters, sorted by name.
+func (m member) voters() []*conchv1.Peer {
+	all := append([]*conchv1.Peer{m.roll.GetSelf()}, m.roll.GetOthers()...)
+	slices.SortFunc(all, func(a, b *conchv1.Peer) int { return strings.Compare(a.GetName(), b.GetName()) })
+	return slices.DeleteFunc(all, func(p *conchv1.Peer) bool { return !p.GetVoter() })
+}
+
+// sameNames reports whether two peers name their cluster and its voters alike.
+func (m member) sameNames(o member) bool {
+	return m.roll.GetCluster() == o.roll.GetCluster() &&
+		slices.EqualFunc(m.voters(), o.voters(), func(a, b *conchv1.Peer) bool { return a.GetName() == b.GetName() })
+}
+
+// sameCluster reports whether two peers may be of one cluster. Names do not show that, since
+// many clusters keep the default. But two peers that both reach a majority know a common
+// voter, by its address or by its incarnation.
+func (m member) sameCluster(o member) bool {
+	differ := func(a, b *conchv1.Peer) bool {
+		return (a.GetAddr() == "" || a.GetAddr() != b.GetAddr()) && (a.GetIncarnation() == 0 || a.GetIncarnation() != b.GetIncarnation())
+	}
+	strangers := m.ready() && o.ready() && len(m.voters()) > 0 && slices.EqualFunc(m.voters(), o.voters(), differ)
+	return m.sameNames(o) && !strangers
+}
+
+// succeeds reports whether m may take the place of a peer that was met earlier. Behind one
+// address, all voters may have moved since, or that peer may have a new configuration.
+func (m member) succeeds(old member) bool {
+	if m.at.addr != old.at.addr {
+		return m.sameCluster(old)
+	}
+	return !local.IsTCP(m.at.addr) || m.sameNames(old) || m.name() == old.name() && m.roll.GetCluster() == old.roll.GetCluster()
+}
+
+func otherCluster(a, b member) error {
+	return fmt.Errorf("%w: %s, but %s; give only addresses of one cluster", ErrOtherCluster, a, b)
+}
+
+// admit returns an error if a peer is of another cluster than the earlier ones. If the peer is
+// not ready, admit first waits for the other targets to have their turn in the race.
+func (d *directory) admit(ctx context.Context, m member, targets int) error {
+	if !m.ready() && !sleep(ctx, time.Duration(targets-1)*2*newStagger().Min) {
+		return ctx.Err()
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.known != nil && !m.succeeds(*d.known) {
+		return otherCluster(*d.known, m)
+	}
+	if d.last = m.at; d.known == nil || m.ready() {
+		d.known = &m
+	}
+	return nil
+}
+
+// surveyTime is how long an address that does not answer delays the first call.
+const surveyTime = 250 * time.Millisecond
+
+// survey compares the peers at all targets, so that a wrong address shows at the start and not
+// on the day it is needed. Peers that answer too late are compared when they are used.
+func (d *directory) survey(ctx context.Context, targets []target) error {
+	ctx, cancel := context.WithTimeout(ctx, surveyTime)
+	defer cancel()
+	members := make([]member, len(targets))
+	var all sync.WaitGroup
+	for i, t := range targets {
+		all.Go(func() {
+			l := d.newLink(t, nil)
+			defer l.close()
+			roll, _ := l.roll(ctx)
+			members[i] = member{t, roll}
+		})
+	}
+	all.Wait()
+	members = slices.DeleteFunc(members, func(m member) bool { return m.roll == nil })
+	for i, m := range members {
+		for _, earlier := range members[:i] {
+			if !m.sameCluster(earlier) {
+				return otherCluster(earlier, m)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,219 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+)
+
+// This file has the program's side of moving a hold: rule 48 in docs/algorithms/relay.md.
+
+// leg is the time that a hold spends in one session, from its entry or from one move until
+// the next move. The client's mutex protects it.
+type leg struct {
+	s       *session
+	move    uint64     // It is 0 where the hold has entered.
+	share   algo.Share // Resume has asked for it.
+	pending bool       // Resume has not been answered.
+	ended   error      // It says why the peer no longer renews the hold.
+}
+
+// granted reports whether the peer has the hold, as far as the program knows.
+func (l *leg) granted() bool { return !l.pending && l.ended == nil }
+
+// announce wakes the goroutines that wait for a change of the hold's leg or lease. The caller
+// holds c.mu.
+func (h *hold) announce() {
+	if h.changed != nil {
+		close(h.changed)
+		h.changed = nil
+	}
+}
+
+// strand ends a leg. The hold ends with it, unless it can move. The caller holds c.mu.
+func (h *hold) strand(l *leg, why error) {
+	if l != h.leg || l.ended != nil {
+		return
+	}
+	if !h.roaming || h.fixed {
+		h.End(why)
+		return
+	}
+	l.ended = why
+	h.obstacle.Store(&why)
+	h.announce()
+}
+
+// while returns a context that ends with ctx, or when a change of the hold makes a condition
+// false. The condition is called with c.mu held.
+func (h *hold) while(ctx context.Context, condition func() bool) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		h.await(ctx, func() bool { return !condition() })
+	}()
+	return ctx, cancel
+}
+
+// await waits until a condition is true, and returns the leg of that moment. It returns nil if
+// ctx ends first. The condition is called with c.mu held.
+func (h *hold) await(ctx context.Context, condition func() bool) *leg {
+	for ctx.Err() == nil {
+		h.c.mu.Lock()
+		if h.changed == nil {
+			h.changed = make(chan struct{})
+		}
+		met, l, changed := condition(), h.leg, h.changed
+		h.c.mu.Unlock()
+		if met {
+			return l
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+// roam gets a ticket, and then moves the hold whenever its peer fails it, until the hold ends.
+func (h *hold) roam() {
+	ctx := h.Context()
+	if !h.prepare(ctx) {
+		return
+	}
+	for ctx.Err() == nil {
+		if s := h.destination(ctx); s != nil {
+			h.c.mu.Lock()
+			if h.Err() == nil && s.serving.Err() == nil {
+				l := h.moveTo(s)
+				h.c.work.Go(func() { h.settle(ctx, l) })
+			}
+			h.c.mu.Unlock()
+		}
+	}
+}
+
+// prepare gets the ticket, and reports whether it has.
+func (h *hold) prepare(ctx context.Context) bool {
+	defer close(h.prepared)
+	if !h.Share().Whole() {
+		h.readNote(ctx)
+	}
+	var answer *conchv1.TicketResponse
+	s := h.first.s
+	h.c.persist(ctx, func() bool {
+		var err error
+		answer, err = s.link().calls.Ticket(ctx, &conchv1.TicketRequest{Session: s.id, Lock: h.lock, Token: uint64(h.token), AskedNs: int64(h.c.clock())})
+		s.notice(err)
+		return err == nil || !temporary(err) || s.ctx.Err() != nil || refusedWith(err, fault.ErrLetGo)
+	})
+	h.c.mu.Lock()
+	defer h.c.mu.Unlock()
+	h.ticket = answer.GetTicket()
+	if h.fixed = h.ticket == ""; !h.fixed {
+		h.accept(&h.first, answer.GetLease())
+		h.expect(s, h.c.clock())
+	} else if h.first.ended != nil {
+		h.End(h.first.ended)
+	}
+	return !h.fixed
+}
+
+// expect sets the time by which the next renewal must have arrived. Peers renew six times in a
+// lease. The caller holds c.mu.
+func (h *hold) expect(s *session, now algo.Instant) {
+	h.overdue = now.Add(algo.Duration(s.term/6 + max(s.term/16, shortHold)))
+}
+
+// destination waits until the hold has to move, and returns the session to move to. It returns
+// nil if things change first. The old peer keeps its chance until another one has answered.
+func (h *hold) destination(ctx context.Context) (to *session) {
+	h.c.mu.Lock()
+	l, overdue, stranded := h.leg, h.overdue, h.leg.ended != nil
+	h.c.mu.Unlock()
+	ctx, cancel := h.while(ctx, func() bool { return stranded || l.ended == nil && h.overdue == overdue })
+	defer cancel()
+	avoid := l.s
+	if stranded {
+		avoid = nil // A peer that has let the hold go can resume it, too.
+	} else {
+		// Once another peer has taken the place of this one, a lease need not run down first.
+		waiting, cancel := during(ctx, l.s.serving)
+		defer cancel()
+		sleep(waiting, time.Duration(overdue.Sub(h.c.clock())))
+	}
+	if ctx.Err() != nil {
+		return nil
+	}
+	h.c.persist(ctx, func() bool {
+		var err error
+		if to, err = h.c.other(ctx, avoid); errors.Is(err, ErrOtherCluster) || errors.Is(err, ErrDenied) {
+			h.obstacle.Store(new(fmt.Errorf("%w: it cannot move: %w", conch.ErrLost, err)))
+		} else if err == nil && !to.moves {
+			avoid, to = to, nil
+		}
+		return to != nil
+	})
+	return to
+}
+
+// moveTo begins the next leg. From then on the hold takes nothing from earlier ones and sends
+// them nothing. The caller holds c.mu.
+func (h *hold) moveTo(s *session) *leg {
+	old := h.leg
+	h.leg = &leg{s: s, move: old.move + 1, share: h.keeps, pending: true}
+	if old.s != s || !old.pending { // A peer that keeps refusing gets no more time.
+		h.expect(s, h.c.clock())
+	}
+	old.s.remove(h)
+	s.holds[h] = true
+	signal(s.news)
+	h.announce()
+	return h.leg
+}
+
+// resume makes one call of Resume.
+func (h *hold) resume(ctx context.Context, l *leg) (*conchv1.Lease, error) {
+	answer, err := l.s.link().calls.Resume(ctx, &conchv1.ResumeRequest{
+		Session: l.s.id, Lock: h.lock, Ticket: h.ticket, Move: l.move, Share: shareOf(l.share),
+		AskedNs: int64(h.c.clock()), Label: h.label, Trace: h.trace, Sequence: h.sequence.Load(),
+	})
+	l.s.notice(err)
+	return answer.GetLease(), err
+}
+
+// settle asks the peer of a new leg to carry the hold.
+func (h *hold) settle(ctx context.Context, l *leg) {
+	ctx, cancel := h.while(ctx, func() bool { return h.leg == l })
+	defer cancel()
+	var granted *conchv1.Lease
+	var err error
+	h.c.persist(ctx, func() bool {
+		granted, err = h.resume(ctx, l)
+		return !unanswered(err)
+	})
+	over := refusedWith(err, fault.ErrLost)
+	if err != nil && !over && !sleep(ctx, l.s.pause()) {
+		return
+	}
+	h.c.mu.Lock()
+	defer h.c.mu.Unlock()
+	switch {
+	case err == nil:
+		l.pending = false
+		h.accept(l, granted)
+		h.expect(l.s, h.c.clock())
+		h.announce()
+	case over && h.leg == l:
+		h.End(l.s.link().explain(err))
+	default: // Another peer may have room, or other rules.
+		h.strand(l, fmt.Errorf("%w: it cannot move: %w", conch.ErrLost, l.s.link().explain(err)))
+	}
+}

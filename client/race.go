@@ -1,0 +1,111 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/internal/backoff"
+)
+
+// raceTime bounds a race, and so the connections that pile up at a peer that hangs.
+const raceTime = 10 * time.Second
+
+// race looks for a target that answers. Its attempts overlap, as in Happy Eyeballs: a slow
+// one keeps its chance, and none has to wait for TCP to repeat a lost packet.
+type race[T any] struct {
+	targets []target
+	stagger backoff.Backoff // It yields the head start of each attempt.
+	try     func(context.Context, target) (T, error)
+	discard func(T) // It gets the results that came too late.
+}
+
+// run tries the targets in order, and returns the first result. While an attempt hangs, it
+// goes round again. It fails when all targets were tried and no attempt is left.
+func (r race[T]) run(within context.Context) (none T, _ error) {
+	ctx, cancel := context.WithTimeout(within, raceTime)
+	defer cancel()
+	type outcome struct {
+		index int
+		value T
+		err   error
+	}
+	outcomes, errs := make(chan outcome), make([]error, len(r.targets))
+	attempt := func(index int) {
+		value, err := r.try(ctx, r.targets[index])
+		select {
+		case outcomes <- outcome{index, value, err}:
+		case <-ctx.Done():
+			if err == nil {
+				r.discard(value)
+			}
+		}
+	}
+	next := time.NewTimer(0)
+	defer next.Stop()
+	for started, failed := 0, 0; failed < max(started, len(r.targets)) && ctx.Err() == nil; {
+		select {
+		case <-next.C:
+			go attempt(started % len(r.targets))
+			started++
+			next.Reset(r.stagger.Next())
+		case o := <-outcomes:
+			if o.err == nil {
+				return o.value, nil
+			}
+			if !errors.Is(o.err, context.DeadlineExceeded) {
+				errs[o.index] = o.err
+			}
+			if failed++; started < len(r.targets) {
+				next.Reset(0)
+			}
+		case <-ctx.Done():
+		}
+	}
+	return none, cmp.Or(context.Cause(within), r.failure(errs))
+}
+
+// failure returns the refusal of a peer if there is one, and otherwise the errors of all targets.
+func (r race[T]) failure(errs []error) error {
+	for i, err := range errs {
+		if err == nil {
+			errs[i] = fmt.Errorf("%w at %s within %s", ErrNoPeer, r.targets[i], raceTime)
+		} else if !errors.Is(err, ErrNoPeer) {
+			return err
+		}
+	}
+	return errors.Join(slices.CompactFunc(errs, func(a, b error) bool { return a.Error() == b.Error() })...)
+}
+
+// handshakeGap is the least time between two handshakes of one race with one target.
+const handshakeGap = 250 * time.Millisecond
+
+// throttle spaces out the handshakes of a race. Dialing often is cheap. But when packets get
+// through again, a handshake for each dial would swamp the peer at the worst moment.
+type throttle struct{ recent sync.Map }
+
+// admits reports whether a new connection may be used. A nil throttle admits all.
+func (th *throttle) admits(t target) bool {
+	if th == nil {
+		return true
+	}
+	_, busy := th.recent.LoadOrStore(t, true)
+	if !busy {
+		time.AfterFunc(handshakeGap, func() { th.recent.Delete(t) })
+	}
+	return !busy
+}
+
+// newBackoff returns the pauses between attempts that have failed.
+func newBackoff() backoff.Backoff {
+	return backoff.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
+}
+
+// newStagger returns the head starts in a race on which no hold depends.
+func newStagger() backoff.Backoff {
+	return backoff.Backoff{Min: 150 * time.Millisecond, Max: time.Second}
+}
