@@ -50,6 +50,8 @@ need_test_tools() {
 	need python3
 	if [ "$(uname)" = Linux ]; then
 		need ip iproute2
+		need haproxy
+		need nft nftables
 		need systemd-analyze systemd
 	fi
 	go build -modfile=tools/go.mod -o "$tools/grpcurl/" github.com/fullstorydev/grpcurl/cmd/grpcurl

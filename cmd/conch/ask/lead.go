@@ -159,7 +159,7 @@ func Leader() *cobra.Command {
 func (o *viewOptions) runLeader(cmd *cobra.Command, c *client.Client) error {
 	out := cmd.OutOrStdout()
 	if o.watch {
-		return again(cmd.Context(), c, func(ctx context.Context, tell func(view.Holder) error) error {
+		return again(cmd, c, func(ctx context.Context, tell func(view.Holder) error) error {
 			return c.WatchLeader(ctx, o.lock, tell)
 		}, func(h view.Holder) error { return o.leader(out, h) })
 	}

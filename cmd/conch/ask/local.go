@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/peer"
+	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/local"
 )
 
@@ -31,19 +32,22 @@ func (f *localFlags) add(cmd *cobra.Command) {
 	if f.all.Lookup("tls-cert") == nil { // else the command can be a peer itself
 		peer.AddTLS(f.all, new(conch.TLS))
 	}
-	cmd.Flags().StringVar(&f.addr, "addr", "", "address of the peer to ask, unix:PATH or HOST:PORT (default: $CONCH_ADDR or, if that is not set, "+local.UnixPrefix+local.DefaultSocket()+")")
+	cmd.Flags().StringVar(&f.addr, "addr", "", "address of the peer to ask, unix:PATH or HOST:PORT, or several of one cluster with commas between them (default: $CONCH_ADDR or, if that is not set, "+local.UnixPrefix+local.DefaultSocket()+")")
 }
 
 // dial returns a client of the peer that the flags, the environment or the default say. It
 // asks nothing yet.
 func (f *localFlags) dial() (*client.Client, error) { return f.dialAt("--addr", f.addr) }
 
+// quietGap is how long a command that watches may be without a peer before it says so.
+const quietGap = time.Second
+
 // dialAt returns a client of the peer at the address that a flag gives.
 func (f *localFlags) dialAt(flag, addr string) (*client.Client, error) {
 	if err := peer.CompleteTLS(f.all); err != nil {
 		return nil, err
 	}
-	c, err := client.New(client.Config{Addr: addr, TLS: f.tls()})
+	c, err := client.New(client.Config{Addr: addr, TLS: f.tls(), TTL: quietGap})
 	if err != nil {
 		return nil, exit.Usage("%s: %w", flag, errors.Unwrap(err))
 	}
@@ -60,7 +64,7 @@ func (f *localFlags) tls() conch.TLS {
 // called before dial, which adds the defaults from the environment to the flags.
 func (f *localFlags) warnTLS(cmd *cobra.Command, others ...string) {
 	for _, addr := range append([]string{f.addr}, others...) {
-		if !strings.HasPrefix(local.Addr(addr), local.UnixPrefix) {
+		if list, err := local.Split(local.Addr(addr)); err != nil || slices.ContainsFunc(list, local.IsTCP) {
 			return
 		}
 	}
@@ -115,25 +119,40 @@ func within[T any](ctx context.Context, call func(context.Context) (T, error)) (
 	return call(ctx)
 }
 
-// again prints what watch tells, again and again, until the command is interrupted.
-func again[T any](ctx context.Context, c *client.Client, watch func(ctx context.Context, tell func(T) error) error, print func(seen T) error) error {
-	var failed error
-	err := watch(ctx, func(seen T) error {
-		failed = print(seen)
-		return failed
-	})
-	switch {
-	case ctx.Err() != nil:
-		return nil
-	case failed != nil:
-		return failed
+// again prints what watch tells until the command is interrupted. Once a peer has answered, it
+// waits for one to come back.
+func again[T any](cmd *cobra.Command, c *client.Client, watch func(ctx context.Context, tell func(T) error) error, show func(seen T) error) error {
+	ctx := cmd.Context()
+	for first, retry := true, newRetry(); ; first = false {
+		var failed error
+		heard := false
+		err := watch(ctx, func(seen T) error {
+			heard, failed = true, show(seen)
+			return failed
+		})
+		switch gone := errors.Is(err, client.ErrNoPeer) || errors.Is(err, errStopped); {
+		case ctx.Err() != nil:
+			return nil
+		case !gone && failed != nil:
+			return failed
+		case !gone || first && !heard:
+			return noAnswer(c, err)
+		case heard:
+			exit.Warn(cmd, "no peer answers at %s, so this may be out of date; waiting for one", c.Addr())
+		}
+		retry.Wait(ctx)
 	}
-	return noAnswer(c, err)
+}
+
+// newRetry returns the pauses of a command that waits for a peer.
+func newRetry() backoff.Backoff {
+	return backoff.Backoff{Min: 50 * time.Millisecond, Max: 500 * time.Millisecond}
 }
 
 // refused says that a peer has answered a call, with an error.
 func refused(err error) bool {
-	return err != nil && !errors.Is(err, client.ErrNoPeer) && !errors.Is(err, errStopped) && !errors.Is(err, context.Canceled)
+	return err != nil && !errors.Is(err, client.ErrNoPeer) && !errors.Is(err, client.ErrOtherCluster) &&
+		!errors.Is(err, errStopped) && !errors.Is(err, context.Canceled)
 }
 
 // noAnswer is a failed call as the end of a command.
@@ -143,6 +162,9 @@ func noAnswer(c *client.Client, err error) error {
 	}
 	if errors.Is(err, client.ErrDenied) {
 		return exit.With(exit.Denied, err)
+	}
+	if errors.Is(err, client.ErrOtherCluster) {
+		return exit.With(exit.Misused, err)
 	}
 	return exit.With(exit.NoPeer, err)
 }

@@ -40,6 +40,7 @@ type lockOptions struct {
 	peer            peer.Options // to take part itself
 	local           localFlags
 	wait            time.Duration
+	began           time.Time // --wait counts from then.
 	try             bool
 	shell           bool
 	commandOnly     bool
@@ -66,6 +67,8 @@ func Lock() *cobra.Command {
 			"conch peer, it takes part in the cluster itself while the command runs. Commands that\n" +
 			"run at the same time share that peer. Without --name, flags that describe a cluster must\n" +
 			"agree with the running peer.\n\n" +
+			"If the peer is restarted or fails, the wait and the hold go on when it is back, or at\n" +
+			"another peer in --addr.\n\n" +
 			"The command uses this terminal, stdin, stdout and stderr. It receives signals, and its\n" +
 			"exit code is passed on. Its environment has " + lockEnv + " and " + tokenEnv + ": give the token to\n" +
 			"everything that the command writes to. If the lease cannot be renewed, the command and\n" +
@@ -86,7 +89,7 @@ func Lock() *cobra.Command {
 	}
 	o.addJob(cmd)
 	f := cmd.Flags()
-	f.VarP((*patience)(&o.wait), "wait", "w", "give up after this time, such as 10m, or 600 for seconds (default: wait forever; 0 is the same as --try)")
+	f.VarP((*patience)(&o.wait), "wait", "w", "wait this long for a peer and the lock, such as 10m, or 600 for seconds (default: wait forever for the lock; 0 is the same as --try)")
 	f.BoolVarP(&o.try, "try", "n", false, "run the command only if the lock is free now")
 	f.IntVar(&o.codeNotAcquired, "code-not-acquired", exit.NotAcquired, "exit code if the lock was not acquired")
 	f.IntVar(&o.codeLost, "code-lost", exit.Lost, "exit code if the lock was lost")
@@ -177,16 +180,31 @@ func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 	return o.end(hold, result, unlocked)
 }
 
+// However short --wait is, a command has openTime to reach a peer. If that has used up its time, it
+// has up to lastTry to take a free lock.
+const (
+	openTime = time.Second
+	lastTry  = 500 * time.Millisecond
+)
+
 // open opens what the lock is asked from.
 func (o *lockOptions) open(cmd *cobra.Command, name string) (conch.Locks, error) {
-	if o.peer.Name != "" {
-		return o.takePart(cmd, name)
+	o.began = time.Now()
+	ctx := cmd.Context()
+	if o.wait > 0 || o.try {
+		limit := max(cmp.Or(o.wait, 2*answerTime), openTime)
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s: is it stopped?", limit))
+		defer cancel()
 	}
-	c, err := o.dial(cmd.Context(), cmp.Or(o.peer.TTL, lockTTL))
+	if o.peer.Name != "" {
+		return o.takePart(ctx, cmd, name)
+	}
+	c, err := o.dial(ctx, cmd, cmp.Or(o.peer.TTL, lockTTL))
 	if err != nil {
 		return nil, err
 	}
-	status := func(addr string) (conch.Status, error) { return o.local.status(cmd.Context(), addr) }
+	status := func(addr string) (conch.Status, error) { return o.local.status(ctx, addr) }
 	if err := o.peer.Agree(cmd, c.Addr(), status); err != nil {
 		if cmd.Context().Err() != nil {
 			err = exit.Interrupted(cmd.Context(), errors.New("interrupted"))
@@ -196,26 +214,32 @@ func (o *lockOptions) open(cmd *cobra.Command, name string) (conch.Locks, error)
 	return c, nil
 }
 
-// dial begins a session with the peer on this machine.
-func (o *lockOptions) dial(within context.Context, ttl time.Duration) (*client.Client, error) {
-	wire, err := o.local.dial()
+// dial begins a session. With --wait, it waits for a peer until ctx ends.
+func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Duration) (*client.Client, error) {
+	unused, err := o.local.dial() // It checks the flags.
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(within, answerTime, errStopped)
-	defer cancel()
-	c, err := client.Dial(ctx, client.Config{Addr: wire.Addr(), TLS: o.local.tls(), TTL: ttl, Label: o.label})
-	switch {
-	case err != nil && within.Err() != nil:
-		return nil, exit.Interrupted(within, errors.New("interrupted"))
-	case err != nil && ctx.Err() != nil:
-		return nil, exit.With(exit.NoPeer, fmt.Errorf("the peer at %s: %w", wire.Addr(), context.Cause(ctx)))
-	case errors.Is(err, client.ErrDenied):
-		return nil, exit.With(exit.Denied, errors.Unwrap(err))
-	case err != nil:
-		return nil, exit.With(exit.NoPeer, errors.Unwrap(err))
+	cfg := client.Config{Addr: unused.Addr(), TLS: o.local.tls(), TTL: ttl, Label: o.label}
+	cfg.Eager = o.peer.TTL == 0 || o.peer.Name != "" // It would override a short --ttl.
+	var failure error
+	for retry := newRetry(); ; {
+		c, err := within(ctx, func(ctx context.Context) (*client.Client, error) { return client.Dial(ctx, cfg) })
+		if err == nil {
+			return c, nil
+		}
+		if ctx.Err() == nil {
+			failure = errors.Unwrap(err)
+		}
+		absent := errors.Is(err, client.ErrNoPeer) || errors.Is(err, errStopped)
+		if !absent || o.peer.Name != "" || time.Since(o.began) >= o.wait || !retry.Wait(ctx) {
+			break
+		}
 	}
-	return c, nil
+	if cmd.Context().Err() != nil {
+		return nil, exit.Interrupted(cmd.Context(), errors.New("interrupted"))
+	}
+	return nil, noAnswer(unused, cmp.Or(failure, fmt.Errorf("the peer at %s: %w", cfg.Addr, context.Cause(ctx))))
 }
 
 // tryAll is how long --try tries to get several locks.
@@ -228,13 +252,13 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	if p, ok := from.(*part); ok {
 		defer context.AfterFunc(p.shared.Gone, func() { stop(errPeerEnded) })()
 	}
-	wait := o.wait
+	wait, left := o.wait, max(o.wait-time.Since(o.began), min(o.wait, lastTry))
 	if o.try && len(o.share.and) > 0 {
-		wait = tryAll
+		wait, left = tryAll, tryAll
 	}
 	if wait > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, wait, fmt.Errorf("%w within %s", conch.ErrNotAcquired, wait))
+		ctx, cancel = context.WithTimeoutCause(ctx, left, fmt.Errorf("%w within %s", conch.ErrNotAcquired, wait))
 		defer cancel()
 	}
 	options := []conch.Option{conch.WithLabel(o.label), conch.WithTrace(o.trace), notForItself(stop, o.say)}
@@ -253,5 +277,9 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	for _, other := range o.share.and {
 		others = append(others, from.Mutex(other).With(options...))
 	}
-	return o.take(ctx, first, others)
+	for { // The command has not started, so a lock that is lost on the way can be taken again.
+		if hold, err := o.take(ctx, first, others); !errors.Is(err, conch.ErrLost) || o.try {
+			return hold, err
+		}
+	}
 }

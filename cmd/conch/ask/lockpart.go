@@ -2,6 +2,7 @@ package ask
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/peer"
+	"github.com/conchlock/conch/internal/backoff"
 )
 
 // part is a session with a peer that this job shares with others.
@@ -21,7 +23,12 @@ type part struct {
 }
 
 // Close returns when the peer has ended, unless other jobs need it.
-func (p *part) Close() error { return errors.Join(p.Client.Close(), p.shared.Close()) }
+func (p *part) Close() error {
+	if err := p.Client.Close(); err != nil { // A peer that does not answer will not end soon.
+		return errors.Join(err, p.shared.Leave())
+	}
+	return p.shared.Close()
+}
 
 // errPeerEnded is why nobody waits any longer for a lock.
 var errPeerEnded = fmt.Errorf("%w any more: the peer in the background has ended", client.ErrNoPeer)
@@ -31,13 +38,13 @@ const takenPause = time.Second
 
 // takePart takes part in the cluster, for as long as the job lasts. Where another process has
 // the peer's name, it waits for its turn.
-func (o *lockOptions) takePart(cmd *cobra.Command, name string) (conch.Locks, error) {
+func (o *lockOptions) takePart(ctx context.Context, cmd *cobra.Command, name string) (conch.Locks, error) {
 	if err := o.peer.VerifyCluster(cmd); err != nil {
 		return nil, err
 	}
 	place, err := o.peer.Place(cmd)
 	if err != nil { // nothing can be shared
-		p, err := o.peer.Join(cmd.Context())
+		p, err := o.peer.Join(ctx)
 		if err != nil && cmd.Context().Err() != nil {
 			return nil, exit.Interrupted(cmd.Context(), errors.New("interrupted"))
 		} else if err != nil {
@@ -45,39 +52,35 @@ func (o *lockOptions) takePart(cmd *cobra.Command, name string) (conch.Locks, er
 		}
 		return p, nil
 	}
-	for began, said := time.Now(), false; ; said = true {
-		p, err := o.joinJobs(cmd, place)
-		left := o.wait - time.Since(began)
+	for said := false; ; said = true {
+		p, err := o.joinJobs(ctx, cmd, place)
 		switch {
 		case err == nil:
-			if said && o.wait > 0 {
-				o.wait = max(left, time.Millisecond)
-			}
 			return p, nil
 		case cmd.Context().Err() != nil:
 			return nil, o.notAcquired(cmd.Context(), name, err)
+		case ctx.Err() != nil:
+			o.local.addr = "" // Asking who holds the lock would take even longer.
+			return nil, o.notAcquired(cmd.Context(), name, fmt.Errorf("lock %q: %w: the peer in the background: %w", name, conch.ErrNotAcquired, context.Cause(ctx)))
 		case !errors.Is(err, peer.ErrNameTaken):
 			return nil, exit.With(exit.NoPeer, err)
-		case o.try || o.wait > 0 && left <= 0:
-			return nil, o.notAcquired(cmd.Context(), name, fmt.Errorf("lock %q: %w: %w", name, conch.ErrNotAcquired, err))
-		case !said:
+		case !said && !o.try:
 			o.say(fmt.Sprintf("waiting for the name of the peer: %v", err))
 		}
-		select {
-		case <-time.After(takenPause):
-		case <-cmd.Context().Done():
+		if pause := (backoff.Backoff{Min: takenPause, Max: takenPause}); o.try || !pause.Wait(ctx) {
+			return nil, o.notAcquired(cmd.Context(), name, fmt.Errorf("lock %q: %w: %w", name, conch.ErrNotAcquired, err))
 		}
 	}
 }
 
 // joinJobs gets a part in the peer at a place, and begins a session with it.
-func (o *lockOptions) joinJobs(cmd *cobra.Command, place *peer.Place) (*part, error) {
-	shared, err := place.Join(cmd.Context(), cmd.ErrOrStderr())
+func (o *lockOptions) joinJobs(ctx context.Context, cmd *cobra.Command, place *peer.Place) (*part, error) {
+	shared, err := place.Join(ctx, cmd.ErrOrStderr())
 	if err != nil {
 		return nil, err
 	}
 	o.local.addr = shared.Addr
-	c, err := o.dial(cmd.Context(), min(max(cmp.Or(o.peer.TTL, conch.DefaultTTL), time.Second), time.Hour))
+	c, err := o.dial(ctx, cmd, min(max(cmp.Or(o.peer.TTL, conch.DefaultTTL), time.Second), time.Hour))
 	if err != nil {
 		return nil, errors.Join(err, shared.Leave())
 	}

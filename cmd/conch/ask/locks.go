@@ -72,7 +72,7 @@ func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 	if o.watch {
 		watch := func(ctx context.Context, tell func(view.View) error) error { return c.Watch(ctx, o.lock, tell) }
 		s := newScreen(out)
-		return again(ctx, c, watch, func(v view.View) error {
+		return again(cmd, c, watch, func(v view.View) error {
 			if o.json {
 				return o.encode(out, &v)
 			}

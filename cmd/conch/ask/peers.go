@@ -35,7 +35,7 @@ func (o *viewOptions) runPeers(cmd *cobra.Command, c *client.Client) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	if o.watch {
 		on := newScreen(out)
-		return again(ctx, c, c.WatchPeers, func(s conch.Status) error {
+		return again(cmd, c, c.WatchPeers, func(s conch.Status) error {
 			if o.json {
 				return o.peers(ctx, c, out, &s)
 			}
