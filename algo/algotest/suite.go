@@ -19,7 +19,7 @@ type Suite struct {
 	TTL       algo.Duration
 	Invariant algo.Invariant
 	// Older says what a peer whose version keeps no memos and shares no locks makes of a
-	// message. It is nil if the algorithm does neither.
+	// message. It is nil if the algorithm has no memos, shares and tickets.
 	Older func(algo.Message) algo.Message
 }
 
@@ -51,6 +51,7 @@ func (s Suite) Run(t *testing.T) {
 	if s.Older != nil {
 		part("memos", s.memos)
 		part("shares", s.shares)
+		part("moves", s.moves)
 	}
 }
 

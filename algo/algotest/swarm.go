@@ -8,13 +8,23 @@ import (
 
 // swarm plays timed runs, each with its own subset of all features and faults.
 func (s Suite) swarm(t *testing.T) {
-	for seed := range [...]uint64{Quick: 20, Brief: 2000, Usual: 3000, Deep: 300_000}[s.Effort] {
-		r := sim.Timed{
+	s.playTimed(t, "swarm", sim.Timed.Swarm, [...]uint64{Quick: 15, Brief: 2000, Usual: 2000, Deep: 100_000}[s.Effort])
+}
+
+// moves plays such runs with holds that have tickets and move between peers.
+func (s Suite) moves(t *testing.T) {
+	s.playTimed(t, "moves", sim.Timed.Moving, [...]uint64{Quick: 15, Brief: 2000, Usual: 2000, Deep: 200_000}[s.Effort])
+}
+
+// playTimed plays the run that draw makes of each seed, with everything allowed.
+func (s Suite) playTimed(t *testing.T, what string, draw func(sim.Timed) sim.Timed, seeds uint64) {
+	for seed := range seeds {
+		r := draw(sim.Timed{
 			Algorithm: s.Algorithm, New: s.New, Seed: seed, TTL: s.TTL, Invariant: s.Invariant,
 			Leases: true, Open: true, Memos: s.Older != nil, Shares: s.Older != nil, Faults: sim.AllFaults,
-		}.Swarm()
+		})
 		if _, f := r.Run(); f != nil {
-			t.Fatalf("swarm, seed %d: %v\n%s\n%s", seed, f, r.Plan(), f.Scenario())
+			t.Fatalf("%s, seed %d: %v\n%s\n%s", what, seed, f, r.Plan(), f.Scenario())
 		}
 	}
 }

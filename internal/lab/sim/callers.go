@@ -28,6 +28,10 @@ func (d *driver) act(c int) {
 		}
 		s.Op = Cancel
 	case inside:
+		if d.mover != nil && d.mover.issue(s) {
+			d.call(c)
+			return
+		}
 		if d.awaitsMemo(c) {
 			return
 		}

@@ -19,6 +19,7 @@ import (
 //	n of each peer: a memo is on its disk
 //	n*locks of each caller: it asks, gives up, leaves, or has waited too long
 //	of faults: one begins or ends; and the next one is drawn
+//	of programs: their next round
 type driver struct {
 	net     *Network
 	rng     *rand.Rand
@@ -37,6 +38,7 @@ type driver struct {
 	plan    *faultPlan // nil in the second
 	faults  [faultSlots]fault
 	stats   *Stats
+	mover   *mover             // nil if holds get no tickets
 	uneven  bool               // as in Timed
 	traffic map[string]traffic // by kind of message
 
@@ -85,7 +87,7 @@ func newDriver(n *Network, rng *rand.Rand, delay Span, load Load) *driver {
 	d := &driver{
 		net: n, rng: rng, delay: delay, load: load,
 		traffic: make(map[string]traffic),
-		agenda:  newAgenda(3*size*size + 2*size + size*locks + faultSlots + 1),
+		agenda:  newAgenda(3*size*size + 2*size + size*locks + faultSlots + 2),
 		peers:   make([]runner, size),
 		links:   make([]channel, size*size),
 		callers: make([]caller, size*locks),
@@ -110,6 +112,7 @@ func (d *driver) waking(i int) int     { return 3*len(d.peers)*len(d.peers) + i 
 func (d *driver) syncing(i int) int    { return d.waking(len(d.peers)) + i }
 func (d *driver) calling(c int) int    { return d.syncing(len(d.peers)) + c }
 func (d *driver) failing(f int) int    { return d.calling(len(d.callers)) + f }
+func (d *driver) moving() int          { return d.failing(faultSlots + 1) }
 
 // adopt puts on the agenda what follows from the state that the network is in.
 func (d *driver) adopt() {
@@ -183,6 +186,8 @@ func (d *driver) happen(id int) {
 		d.do(Step{Op: Sync, Peer: uint8(id - d.syncing(0))})
 	case id < d.failing(0):
 		d.act(id - d.calling(0))
+	case id == d.moving():
+		d.mover.round()
 	default:
 		d.fail(id - d.failing(0))
 	}

@@ -16,6 +16,9 @@ func (d *driver) drawFault() {
 	f := fault{kind: kind, lasts: 1 + algo.Duration(d.rng.Int64N(int64(d.plan.longest>>d.rng.IntN(8)+1)))}
 	f.peer = d.rng.IntN(n)
 	switch {
+	case d.mover != nil && d.mover.rolling:
+		d.mover.roll(f)
+		return
 	case kind == Stops:
 		d.drawStops(f)
 		return

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"math/bits"
 	"math/rand/v2"
 	"slices"
@@ -87,12 +88,14 @@ type faultPlan struct {
 	weight  [len(faultNames)]int
 	gap     algo.Duration // between two faults, on average
 	longest algo.Duration // that one lasts
+	next    algo.Duration // when the next one is drawn
 }
 
 // drawFaults lets about half of the kinds happen, each rarely or often: a run
 // in which everything fails all the time shows little.
 func (t Timed) drawFaults(rng *rand.Rand) faultPlan {
 	p := faultPlan{
+		next:    math.MaxInt64,
 		gap:     t.TTL * 16 >> rng.IntN(8),
 		longest: t.TTL * 4 >> rng.IntN(6),
 	}

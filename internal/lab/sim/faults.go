@@ -26,7 +26,8 @@ type fault struct {
 func (d *driver) nextFault() {
 	if d.plan.total() > 0 {
 		gap := 1 + d.rng.Int64N(2*int64(d.plan.gap)+1)
-		d.agenda.set(d.failing(faultSlots), d.net.passed+algo.Duration(gap))
+		d.plan.next = d.net.passed + algo.Duration(gap)
+		d.agenda.set(d.failing(faultSlots), d.plan.next)
 	}
 }
 

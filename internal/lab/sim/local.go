@@ -23,6 +23,7 @@ type local struct {
 	disk                               // with memos
 	asks        [maxLocks]question     // about a memo, while inside
 	behind      algo.Duration          // by how much its clock is behind, since it runs on another machine
+	carries     []carry                // explorers have none
 	shown       algo.Instant           // what its clock read before time last passed
 	id          uint32                 // names this state of the peer, if there is a memo
 	twin        algo.Process           // another process in the same state, if there is a memo
@@ -93,7 +94,7 @@ func (n *Network) start(i int, old *local, wiped bool, last *stop) *local {
 		Blank:       p.blank,
 	}
 	if last != nil && last.all {
-		s.Crashed, s.Kept, s.Promises = false, true, last.promises
+		s.Crashed, s.Kept, s.Promises = last.outlived, true, last.promises
 	}
 	p.process = n.New(s)
 	return p
@@ -164,27 +165,8 @@ func (p *local) call(locks []string, s Step) algo.Input {
 func (p *local) step(in algo.Input, sent algo.Time, locks []string, twin algo.Process, r *result) {
 	in.Time = p.clock.Receive(sent) // for its own events, a tick
 	lock := slices.Index(locks, in.Lock)
-	switch in.Kind {
-	case algo.Acquire:
-		p.phase[lock], p.share[lock] = waiting, in.Share
-	case algo.Join:
-		p.after[lock] = p.waiting(locks, lock)
-		p.phase[lock], p.share[lock] = waiting, in.Share
-	case algo.Disband:
-		p.leave(lock)
-		p.disband(locks, lock)
-	case algo.Cancel, algo.Release:
-		in.Token = p.tokenOf(lock)
-		p.leave(lock)
-	case algo.Downgrade:
-		p.share[lock] = in.Share
-	case algo.Read:
-		in.Token = p.tokenOf(lock)
-		p.asks[lock].reads = true
-	case algo.Write:
-		p.asks[lock].writes = idOf(in.Memo)
-	case algo.Stored:
-		p.sync(lock)
+	if in.Ticket == nil {
+		p.expect(&in, locks, lock)
 	}
 	*r = result{next: p, input: in, out: r.out[:0], packets: r.packets[:0]}
 	defer func() {
@@ -204,12 +186,19 @@ func (p *local) step(in algo.Input, sent algo.Time, locks []string, twin algo.Pr
 		// Asked at once, as the runtime does. If there is a memo, another process
 		// with the same encoding will stand for this one: it has stopped at another time.
 		promises, all := k.Promises()
-		r.stop = &stop{promises, all, p.floor}
+		r.stop = &stop{promises: promises, all: all, floor: p.floor}
+		if c, carries := p.process.(algo.Carrier); carries {
+			r.stop.outlived = c.Outlived()
+		}
 		if l, lends := p.process.(algo.Lender); lends {
 			r.stop.floor = l.Highest()
 		}
 	}
+	p.followCarried(told, lock, r.out)
 	for k := range r.out {
+		if r.out[k].Ticket != nil {
+			continue
+		}
 		if o := &r.out[k]; len(locks) > 1 && ofCaller(o.Kind) {
 			if at := p.placeOf(locks, *o); at >= 0 {
 				o.Lock = locks[at]
@@ -237,6 +226,32 @@ func (p *local) step(in algo.Input, sent algo.Time, locks []string, twin algo.Pr
 	}
 	if r.err = p.process.Check(); r.err == nil {
 		r.err = p.checkWaits(locks)
+	}
+}
+
+// expect takes note of an input that is about no carried hold, and names the hold in it.
+func (p *local) expect(in *algo.Input, locks []string, lock int) {
+	switch in.Kind {
+	case algo.Acquire:
+		p.phase[lock], p.share[lock] = waiting, in.Share
+	case algo.Join:
+		p.after[lock] = p.waiting(locks, lock)
+		p.phase[lock], p.share[lock] = waiting, in.Share
+	case algo.Disband:
+		p.leave(lock)
+		p.disband(locks, lock)
+	case algo.Cancel, algo.Release:
+		in.Token = p.tokenOf(lock)
+		p.leave(lock)
+	case algo.Downgrade:
+		p.share[lock] = in.Share
+	case algo.Read:
+		in.Token = p.tokenOf(lock)
+		p.asks[lock].reads = true
+	case algo.Write:
+		p.asks[lock].writes = idOf(in.Memo)
+	case algo.Stored:
+		p.sync(lock)
 	}
 }
 

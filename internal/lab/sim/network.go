@@ -72,16 +72,17 @@ type Network struct {
 	locks []string
 	memo  *memo // nil unless exploring
 
-	peers   []*local
-	formers []former
-	pairs   []pair               // what each peer has of each other, at from*len(peers)+to
-	tokens  [maxLocks]algo.Token // the largest of each lock so far
-	lowest  [maxLocks]algo.Token // the highest of what resources were told to refuse below
-	memos   [maxLocks]register
-	calm    bool          // who waits for a memo does not leave
-	passed  algo.Duration // since the start, in real time
-	spent   algo.Token    // microseconds that only the wall clock counts: one for each input, and waits at a start
-	result  result        // of the last step
+	peers    []*local
+	formers  []former
+	programs []*program
+	pairs    []pair               // what each peer has of each other, at from*len(peers)+to
+	tokens   [maxLocks]algo.Token // the largest of each lock so far
+	lowest   [maxLocks]algo.Token // the highest of what resources were told to refuse below
+	memos    [maxLocks]register
+	calm     bool          // who waits for a memo does not leave
+	passed   algo.Duration // since the start, in real time
+	spent    algo.Token    // microseconds that only the wall clock counts: one for each input, and waits at a start
+	result   result        // of the last step
 
 	// The arguments of Invariant are kept, so that a check allocates nothing.
 
@@ -219,6 +220,7 @@ func (n *Network) restart(i int, wiped bool, last *stop) error {
 			n.leave(i, j)
 		}
 	}
+	n.restartPrograms(i, wiped)
 	if err := n.peers[i].process.Check(); err != nil {
 		return err
 	}

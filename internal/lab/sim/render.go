@@ -41,6 +41,12 @@ func (n *Network) Tell(e Event) string {
 		fmt.Fprintf(&b, "%d %s leaves the section%s\n", e.Input.Time, who, of)
 	case Downgrade:
 		fmt.Fprintf(&b, "%d %s keeps%s the section%s\n", e.Input.Time, who, partOf(e.Input.Share), of)
+	case Program:
+		if in := e.Input; in.Kind != 0 {
+			fmt.Fprintf(&b, "%d %s is told to %s: hold %d, move %d\n", in.Time, who, in.Kind, in.Ticket.Number, in.Ticket.Move)
+		} else {
+			fmt.Fprintln(&b, n.Format(s))
+		}
 	case Stray:
 		fmt.Fprintf(&b, "%d the old process of %s, which is cut off, is told to %s%s the section%s\n", e.Input.Time, who, e.Input.Kind, partOf(e.Input.Share), of)
 	case Deliver:
@@ -136,6 +142,12 @@ func (n *Network) tellOutput(b *strings.Builder, o algo.Output) {
 		fmt.Fprintf(b, "    may stay%s until %v: %s\n", strings.Replace(of, " of ", " in ", 1), time.Duration(o.Deadline), o.Why)
 	case algo.Lost:
 		fmt.Fprintf(b, "    loses the section%s: %s\n", of, o.Why)
+	case algo.Issued:
+		fmt.Fprintf(b, "    issues the ticket of hold %d\n", o.Token)
+	case algo.Resumed:
+		fmt.Fprintf(b, "    carries hold %d until %v: %s\n", o.Token, time.Duration(o.Deadline), o.Why)
+	case algo.Rejected:
+		fmt.Fprintf(b, "    rejects move %d of hold %d: %v\n", o.Ticket.Move, o.Token, o.Verdict)
 	case algo.Floor:
 		fmt.Fprintf(b, "    writes the floor %d\n", o.Token)
 	case algo.Note:

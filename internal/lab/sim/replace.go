@@ -12,6 +12,7 @@ type stop struct {
 	promises []algo.Promise
 	all      bool       // they are all that binds the next incarnation
 	floor    algo.Token // to which the runtime lowers the floor on disk
+	outlived bool       // as algo.Carrier reports it
 }
 
 // keeps says that a peer's promises can bind its next incarnation.

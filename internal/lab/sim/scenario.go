@@ -33,6 +33,11 @@ import (
 //	stray A [LOCK]      a caller of that process asks (for a part, as in request), gives up or leaves
 //	replace A           A leaves and gives up everything, stops in good order and comes back, with its
 //	                    promises if it knows them all; of algorithms that keep promises
+//	program 1 issue A   the holder at A asks for a ticket, and is program 1 from now on
+//	program 1 move B    it sends its ticket to B; unlock, write, read and downgrade 1/3 send other calls
+//	program 1 arrive B  its oldest call to B arrives
+//	program 1 let-go B  B stops carrying its hold; revoke ends the hold there by force
+//	program 1 repeat B  B is shown a used ticket; replay shows an older one, guess and forge made-up ones
 //	lose A B            their link breaks and loses what is on it
 //	down A B            A believes that the link to B is down
 //	up A B              and sees that it is not
@@ -262,6 +267,9 @@ func (n *Network) parse(cmd string, args []string) (Step, error) {
 	}
 	if n.TTL == 0 && op >= Wipe {
 		return Step{}, fmt.Errorf("%s: these peers know no time; begin with ttl 12s", cmd)
+	}
+	if op == Program {
+		return n.parseProgram(args)
 	}
 	if op == Pass {
 		return n.parsePass(args)

@@ -46,7 +46,7 @@ const restless = 4
 
 // fair says that the step happens at some point without anybody's choice.
 func (s Step) fair() bool {
-	return s.Op == Deliver || s.Op == Contact || s.Op == Release || s.Op == Wake || s.Op == Up || s.Op == Sync
+	return s.Op == Deliver || s.Op == Contact || s.Op == Release || s.Op == Wake || s.Op == Up || s.Op == Sync || s.Op == Program
 }
 
 func (o Op) is(s Step) bool { return s.Op == o }

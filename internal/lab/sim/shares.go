@@ -163,6 +163,12 @@ func (n *Network) holders(dst []holder, place int) []holder {
 			}
 		}
 	}
+	for _, p := range n.programs {
+		if p.lock == n.lockAt(place) && n.believes(p) {
+			name := algo.PeerName(fmt.Sprintf("program %d", p.ticket.Key))
+			dst = append(dst, holder{held: held{share: p.ticket.Share, number: p.ticket.Number}, peer: name})
+		}
+	}
 	return dst
 }
 

@@ -32,11 +32,12 @@ const (
 	Wake                    // Peer sees that time has passed
 	Pass                    // time passes
 	Stray                   // a caller of the process that Peer ran before its last Wipe asks for Lock, gives up or leaves
+	Program                 // a holder with a ticket acts, or a peer does on its behalf
 )
 
 var opNames = [...]string{Request: "request", Cancel: "cancel", Release: "release", Deliver: "deliver",
 	Contact: "contact", Restart: "restart", Lose: "lose", Wipe: "wipe", Replace: "replace",
-	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass", Stray: "stray"}
+	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass", Stray: "stray", Program: "program"}
 
 func (o Op) String() string { return opNames[o] }
 
@@ -46,6 +47,7 @@ type Step struct {
 	Peer  uint8
 	Other uint8         // Deliver, Contact, Lose, Down, Up, Leave
 	Lock  uint8         // Request, Cancel, Release, Write, Read, Downgrade, Stray
+	deed  deed          // Program
 	Share algo.Share    // Request, Downgrade, Stray
 	Time  algo.Duration // Pass
 }
@@ -72,6 +74,9 @@ func (n *Network) Format(s Step) string {
 	if s.Op == Pass {
 		return "pass " + time.Duration(s.Time).String()
 	}
+	if s.Op == Program {
+		return n.formatProgram(s)
+	}
 	line := s.Op.String() + " " + string(n.names[s.Peer])
 	if s.Op.pairwise() {
 		line += " " + string(n.names[s.Other])
@@ -82,7 +87,8 @@ func (n *Network) Format(s Step) string {
 	return line + formatShare(s.Share)
 }
 
-// Enabled appends every step that is possible now, except for Stray, in a fixed order.
+// Enabled appends every step that is possible now, in a fixed order. It leaves out Stray and
+// Program, except that carriers let go while a network settles.
 func (n *Network) Enabled(dst []Step) []Step {
 	for i := range n.peers {
 		p := uint8(i)
@@ -108,6 +114,11 @@ func (n *Network) Enabled(dst []Step) []Step {
 						dst = append(dst, s)
 					}
 				}
+			}
+		}
+		for _, c := range n.peers[i].carries {
+			if n.calm {
+				dst = append(dst, programStep(c.ticket.Key, letsGo, i))
 			}
 		}
 		if len(n.peers[i].syncs) > 0 {
@@ -174,6 +185,8 @@ func (n *Network) refuse(s Step) string {
 		return "it shares no locks"
 	case s.Op == Request && !n.peers[s.Peer].mayAsk(n.locks, int(s.Lock), s.Share):
 		return oneAtATime
+	case s.Op == Program:
+		return n.refuseProgram(s)
 	case s.Op == Stray:
 		return n.refuseStray(s)
 	}
@@ -248,6 +261,8 @@ func (n *Network) Do(s Step) (Event, error) {
 	switch s.Op {
 	case Request, Cancel, Release:
 		in = n.peers[i].call(n.locks, s)
+	case Program:
+		return n.doProgram(s)
 	case Stray:
 		return n.stray(s)
 	case Downgrade:
@@ -352,15 +367,19 @@ func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) 
 	packets := r.packets
 	for _, o := range r.out {
 		var err error
-		switch o.Kind {
-		case algo.Send:
+		switch {
+		case o.Ticket != nil:
+			err = n.tellProgram(i, o)
+		case o.Kind == algo.Floor && o.Token >= forgedNumber:
+			err = fmt.Errorf("%s raises its floor to a token that is made up", n.names[i])
+		case o.Kind == algo.Send:
 			if k := n.translate(i, o.To, packets[0]); k != nil {
 				err = n.send(i, o.To, k)
 			}
 			packets = packets[1:]
-		case algo.Enter:
+		case o.Kind == algo.Enter:
 			err = n.enter(n.peers[i], slices.Index(n.locks, o.Lock), o)
-		case algo.Written, algo.Shown:
+		case o.Kind == algo.Written || o.Kind == algo.Shown:
 			err = n.answer(i, slices.Index(n.locks, o.Lock), o)
 		}
 		if err != nil {

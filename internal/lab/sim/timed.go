@@ -40,8 +40,10 @@ type Timed struct {
 
 	Invariant algo.Invariant
 
-	// Only Swarm sets the following.
+	// Only Swarm and Moving set the following.
 
+	moving   bool // holds get tickets
+	rolling  bool // one peer fails at a time
 	uneven   bool // in the first act some messages take a fraction of Delay
 	unloaded bool // in the second act no caller asks again, which makes it far cheaper
 }
@@ -246,6 +248,10 @@ func (t Timed) play(noted bool) (Stats, *Failure) {
 	d.stats, d.plan, d.uneven = &stats, &p.faults, t.uneven
 	if noted {
 		n.seen = f.note
+	}
+	if t.moving {
+		d.mover = newMover(d, t.rolling)
+		d.mover.round()
 	}
 	d.firstAct(t.Length)
 	n.seen, stats.Steps = nil, d.taken
