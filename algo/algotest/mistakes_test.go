@@ -29,7 +29,7 @@ type edit struct{ file, old, new string }
 
 // everyMistake lists them all, relay's last.
 func everyMistake() []mistake {
-	return slices.Concat(mistakes, classicsMistakes, maekawaMistakes, treeMistakes, relayMistakes, memoMistakes, shareMistakes, swarmMistakes)
+	return slices.Concat(mistakes, classicsMistakes, maekawaMistakes, treeMistakes, relayMistakes, memoMistakes, shareMistakes, swarmMistakes, moveMistakes)
 }
 
 // TestMistakes checks that every mistake still applies. At the deep level it makes each one, and
@@ -80,6 +80,8 @@ func (m mistake) checks() map[string]overlay.Tests {
 		"memos":    in(".", suite+"^memos$"),
 		"shares":   in(".", suite+"^shares$"),
 		"swarm":    in(".", suite+"^swarm$"),
+		"moves":    in(".", suite+"^moves$"),
+		"script":   in(".", "^TestScripts$"),
 		"explorer": in(".", suite+"^explore$"),
 		"scenario": in(".", "^TestScenarios$/^("+cmp.Or(m.stories, about+"|epoch")+")$"),
 		"paper":    in(own, "^TestPaper/^(alone|epoch)$"),

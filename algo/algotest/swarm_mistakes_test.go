@@ -1,7 +1,7 @@
 package algotest_test
 
-// swarmMistakes do harm only when several rare things coincide. They show that the swarm
-// brings these about by chance, without a written scenario.
+// swarmMistakes do harm only when several rare things coincide. Those that name the swarm
+// show that it brings these about by chance, without a written scenario.
 var swarmMistakes = []mistake{
 	{
 		what: "s1 a late YIELD ends a vote that has been renewed",
@@ -37,6 +37,20 @@ var swarmMistakes = []mistake{
 		file: "relay/voter.go",
 		old:  "v.base = max(v.base, v.unknown)",
 		new:  "",
-		by:   "swarm",
+		by:   "script",
+	},
+	{
+		what: "s6 only the first sharer of an owner gets time for the memo",
+		file: "relay/enter.go",
+		old:  "o.patience = 0",
+		new:  "",
+		by:   "script",
+	},
+	{
+		what: "s7 an owner gives up on the memo before other votes have ended",
+		file: "relay/enter.go",
+		old:  "o.ttl + o.ttl/2",
+		new:  "o.ttl / 2",
+		by:   "script",
 	},
 }

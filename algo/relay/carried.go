@@ -40,7 +40,7 @@ const (
 // act does what is due, and reports whether there was anything.
 func (h *carried) act() bool {
 	switch {
-	case h.memo.draft != nil && h.number < h.ceiling: // rule 22
+	case h.memo.draft != nil && h.number < usable(h.ceiling): // rule 22
 		h.number++
 		h.memo.propose(h.number)
 	case h.memo.reads && !h.hasTerm: // rule 39
@@ -55,6 +55,13 @@ func (h *carried) act() bool {
 	}
 	return true
 }
+
+// stride is how much of each block a carrier may use. A move skips that many numbers. If it
+// skipped a block, quick moves would outrun the wall clock (section 6).
+const stride = 1 << 8
+
+// usable returns the highest number that a carrier may use under a ceiling (rule 44).
+func usable(ceiling algo.Token) algo.Token { return max(ceiling+stride, block) - block }
 
 // needsMemo reports whether a Read or Write waits, or a downgrade does.
 func (h *carried) needsMemo() bool {
@@ -133,8 +140,9 @@ func (h *carried) receiveRenewed(from int, m Renewed) {
 		s.ceiling, s.deadline = max(s.ceiling, m.Ceiling), max(s.deadline, h.deadlineOf(m.Lease))
 	}
 	h.ceiling = max(h.ceiling, agreed(h.voters, func(v int) algo.Token { return h.support[v].ceiling }))
-	// The program learns of a move only when the next carrier would find this one's numbers.
-	if h.ticket.Share.Whole() && (h.phase != resuming || h.ceiling >= h.number+block) {
+	// The program learns of a ticket or a move only when the next carrier would find the
+	// numbers of its next writes.
+	if h.ticket.Share.Whole() && (h.phase == held || usable(h.ceiling) >= h.number+stride/2) {
 		h.extend(agreed(h.voters, func(v int) algo.Instant { return h.support[v].deadline }))
 	}
 	h.memo.hear(from, m.Memo, h.support)

@@ -69,13 +69,13 @@ func (c *carrier) issue(number algo.Token, key uint64) {
 			h.memo.set(version{*s.memo, confirmed})
 		}
 		c.stays.remove(number)
-	case o.inside && o.voter.latest.number == number && o.ceiling-o.number >= block/4:
+	case o.inside && o.voter.latest.number == number:
 		t.Term = o.term
 		h := c.add(t, issuing, o.deadline)
 		h.number, h.ceiling, h.memo = o.number, o.ceiling, o.memo
 		h.memo.holder = number
 		o.drop()
-	default: // The voters' answers about the memo or the numbers are still to come.
+	default: // The voters' answers about the memo are still to come.
 		c.reject(t, algo.Unanswered)
 	}
 }

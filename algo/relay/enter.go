@@ -82,7 +82,7 @@ func (o *owner) beginStay(number algo.Token, share algo.Share) {
 	o.stays.add(number, share, o.term, o.deadline)
 	o.informStays()
 	if o.patience == 0 && o.needsMemo() {
-		o.patience = o.now.Add(o.ttl / 2)
+		o.patience = o.now.Add(o.ttl + o.ttl/2)
 	}
 }
 
@@ -149,7 +149,8 @@ func (o *owner) needsMemo() bool {
 }
 
 // awaitsMemo reports whether the token has to stay until this peer's sharers have the memo.
-// It waits for two round trips at most, and only if the voters can answer (rule 39).
+// It waits only if the voters can answer, and at most until their votes for other terms have
+// ended and two round trips have passed (rule 39).
 func (o *owner) awaitsMemo() bool {
 	return o.now < o.patience && o.needsMemo() && o.memo.canSettle()
 }
@@ -158,5 +159,6 @@ func (o *owner) awaitsMemo() bool {
 func (o *owner) informStays() {
 	if o.memo.state == confirmed {
 		o.stays.inform(o.memo.value)
+		o.patience = 0
 	}
 }

@@ -131,7 +131,10 @@ func (p site) covers(term Term) algo.Token {
 	if p.lock == nil {
 		return max(p.unknown, p.folded)
 	}
-	return p.lock.voter.lent(term)
+	if v := &p.lock.voter; v.vote.term == term {
+		return max(v.highest(term), v.vote.ceiling)
+	}
+	return p.lock.voter.highest(term)
 }
 
 // excused reports whether the voter has heard that the hold of a ticket has ended, or has been

@@ -16,7 +16,7 @@ type Check struct {
 type Checked struct {
 	Ticket  algo.Ticket // as it was shown
 	Verdict algo.Verdict
-	Highest algo.Token // the highest number that the voter may have lent to the term
+	Highest algo.Token // the highest number that a carrier may use on the voter's word
 }
 
 // Kind implements algo.Message.
@@ -141,7 +141,7 @@ func (v *voter) receiveCheck(from int, m Check) {
 	if verdict == algo.Valid && !v.supports(v.stubs.find(t).Ticket) {
 		verdict = algo.Unknown
 	}
-	v.upkeep(from, Checked{Ticket: t, Verdict: verdict, Highest: v.lent(t.Term)}, whyChecked)
+	v.upkeep(from, Checked{Ticket: t, Verdict: verdict, Highest: v.highest(t.Term)}, whyChecked)
 }
 
 // supports reports whether a lease that this voter has granted to a hold is still running.
@@ -152,10 +152,10 @@ func (v *voter) supports(t algo.Ticket) bool {
 	return v.ledger.find(t.Number) != nil
 }
 
-// lent returns the highest number that this voter may have lent to a term.
-func (v *voter) lent(term Term) algo.Token {
+// highest returns the highest number that a carrier of a term may use on this voter's word.
+func (v *voter) highest(term Term) algo.Token {
 	if v.vote.term == term {
-		return max(v.unknown, v.base, v.vote.ceiling)
+		return max(v.unknown, v.base, usable(v.vote.ceiling))
 	}
 	return max(v.unknown, v.base)
 }

@@ -45,7 +45,7 @@ func TestAgenda(t *testing.T) {
 func TestMoment(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	for range 10_000 {
-		n := &Network{passed: algo.Duration(rng.Int64N(1e15))}
+		n := &Network{peers: []*local{{}}, passed: algo.Duration(rng.Int64N(1e15))}
 		n.Rates = []int64{rng.Int64N(60_000) - 30_000}
 		n.Turns = drawTurns(rng.Uint64(), 1e13)
 		n.Offset = []algo.Duration{algo.Duration(rng.Int64N(1e15))}

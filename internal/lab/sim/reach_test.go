@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/algo"
@@ -70,5 +71,28 @@ func TestSlowClockNeverGoesBack(t *testing.T) {
 	_, err := s.Play("algorithm relay\nttl 10s\ndrift 20000\nrates -10000\npeers a\npass 999ns\npass 1ns")
 	if err != nil || len(readings) != 2 || !slices.IsSorted(readings) {
 		t.Errorf("error %v, readings %v; want two in order", err, readings)
+	}
+}
+
+func TestProgramLinesRefused(t *testing.T) {
+	for line, want := range map[string]string{
+		"program":                 "write a number",
+		"program 256 unlock":      "write a number",
+		"program 1 dance":         "write a number",
+		"program 1 move":          "write a number",
+		"program 1 unlock a":      "write a number",
+		"program 1 move z":        "no such peer",
+		"program 2 unlock":        "no such program",
+		"program 2 issue b":       "a holder at that peer",
+		"program 1 move b":        "no ticket yet",
+		"program 1 arrive a":      "nothing is on its way",
+		"program 1 revoke b":      "does not carry",
+		"program 1 downgrade 2/2": "it takes a share",
+	} {
+		s := sim.Scenario{Algorithms: roster.New}
+		_, err := s.Play("algorithm relay\nttl 10s\npeers a b\nrequest a\nrun\nprogram 1 issue a\n" + line)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", line, err, want)
+		}
 	}
 }

@@ -1,0 +1,76 @@
+package algotest_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/lab/sim"
+)
+
+// These parts of scripts concern the hold of program 1.
+const (
+	ticketAtD = "request d; run; program 1 issue d; run; + issues the ticket;"
+	moveToE   = "program 1 move e; program 1 arrive e;"
+	movedToE  = moveToE + "run; + carries hold 1;"
+	writeAtE  = "program 1 write; program 1 arrive e; run; + has written;"
+	unlockAtE = "program 1 unlock; program 1 arrive e; run;"
+)
+
+// scripts are scenarios of relay that are too long to be recorded word for word. The voters
+// are a, b and c. "+ text" demands that the command before it has told the text, and
+// "- text" that it has not.
+var scripts = map[string]string{
+	"a ticket needs a majority":        "request a; run; late a-b a-c; program 1 issue a; - issues the; run; - issues the; late; run; + issues the ticket",
+	"a carrier renews early":           ticketAtD + "run 3s; + may stay",
+	"the earlier carrier lets go":      ticketAtD + movedToE + "run 3s; + resumed the hold elsewhere",
+	"a move replaces one at that peer": ticketAtD + movedToE + moveToE + "run; + resumed the hold elsewhere",
+	"a move counts once":               ticketAtD + movedToE + "program 1 repeat e; + superseded",
+	"a ticket ends with its lease":     ticketAtD + movedToE + "program 1 let-go e; run 13s; program 1 repeat e; run; + of hold 1: unknown",
+	"stubs survive clean stops":        ticketAtD + "program 1 let-go d; replace a; replace b; replace c; run;" + movedToE,
+	"one voter has missed the ticket":  "late d-a;" + ticketAtD + "program 1 move a; program 1 arrive a; run; + carries hold 1",
+	"a program outlives a clean stop":  ticketAtD + "replace d; wipe a; wipe b; wipe c; wipe e; request b; run; - enters; run 13s; + enters",
+
+	"a sharer has moved long ago": "request d 1/2; run; request b 1/2; run; program 1 issue d; run;" + movedToE +
+		"run 40s; release b; request b; run; - enters;" + unlockAtE + "+ enters",
+	"an answer to the move before": ticketAtD + moveToE + "late c-e; run;" + moveToE +
+		"deliver e a; deliver e b; deliver a e; deliver b e; late e-b e-c; run; - carries hold; late; run; + carries hold 1",
+	"quick moves stay behind the wall clock": ticketAtD + strings.Repeat(movedToE, 3) +
+		"program 1 let-go e; program 1 move d; program 1 arrive d; run 2ms; program 1 unlock; program 1 arrive d; run;" +
+		"request b; run; + enters; wipe a; wipe b; wipe c; request e; run 13s; + enters",
+	"a late write arrives during a move": ticketAtD + "program 1 write;" + moveToE +
+		"deliver e a; deliver e b; late e-a e-b e-c; run; program 1 arrive d; run; late; run; + carries hold 1;" +
+		writeAtE + unlockAtE + "request b; run 13s; read b; + sees 2",
+	"late writes reach one voter": ticketAtD + "late d-a d-b e-c;" + strings.Repeat("program 1 write; program 1 arrive d;", 300) + "run;" +
+		movedToE + writeAtE + "late;" + unlockAtE + "request c; run 30s; read c; + sees 301",
+
+	"an owner uses the numbers of a lost disk": "late d-c; request d; run; wipe b; late d-a d-b d-c a-e e-d;" +
+		strings.Repeat("release d; request d;", 100) + "run 13s; request e; run; + enters",
+	"a second sharer waits for the memo": "request a; run; write a; release a; request a 1/2; run; release a; request a; run 20s;" +
+		"write a; release a; request a 1/2; request b; deliver b a; read a; run; + sees 2",
+	"voters take long to confirm the memo": "request a; run; write a; release a; request a 1/2; read a; request b;" +
+		strings.Repeat("deliver all; pass 3s; wake all;", 4) + "run; + sees 1",
+}
+
+func TestScripts(t *testing.T) {
+	const cluster = "algorithm relay; ttl 12s; memos kept; wall clock; voters a b c; peers a b c d e; run;"
+	for name, script := range scripts {
+		t.Run(name, func(t *testing.T) {
+			s := sim.Scenario{Algorithms: roster.New, Invariant: together}
+			var told string
+			for line := range strings.SplitSeq(cluster+script, ";") {
+				word, text, _ := strings.Cut(strings.TrimSpace(line), " ")
+				if word == "+" || word == "-" {
+					if strings.Contains(told, text) != (word == "+") {
+						t.Fatalf("%q does not hold for:\n%s", line, told)
+					}
+					continue
+				}
+				var err error
+				if told, err = s.Exec(line); err != nil || strings.Contains(told, "BROKEN") {
+					t.Fatalf("%s: error %v\n%s", line, err, told)
+				}
+			}
+		})
+	}
+}
