@@ -238,6 +238,9 @@ func (p *peer) updateLocked(reason string) {
 	}
 	reason = printable(reason)
 	up := p.bothWaysLocked()
+	if up {
+		p.away = 0
+	}
 	switch {
 	case up && !p.up:
 		p.up, p.reason = true, ""
