@@ -43,15 +43,17 @@ func TestMistakes(t *testing.T) {
 			if err := overlay.Check(m.edits()); err != nil {
 				t.Fatal(err)
 			}
+			var selections []overlay.Tests
 			checks := m.checks()
 			for by := range strings.SplitSeq(m.by, " ") {
 				tests, known := checks[by]
 				if !known {
 					t.Fatalf("there is no check %q; choose from %v", by, slices.Sorted(maps.Keys(checks)))
 				}
-				if longtest.Deep() {
-					tests.MustCatch(t, m.edits()...)
-				}
+				selections = append(selections, tests)
+			}
+			if longtest.Deep() {
+				overlay.Catch(t, m.edits(), selections...)
 			}
 		})
 	}
