@@ -36,6 +36,8 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 		return exit.With(o.codeNotAcquired, fmt.Errorf("%w%s", text, way))
 	case errors.Is(err, client.ErrNoPeer):
 		return exit.With(exit.NoPeer, text)
+	case errors.Is(err, client.ErrOtherCluster):
+		return exit.With(exit.Misused, text)
 	case errors.Is(err, client.ErrDenied):
 		return exit.With(exit.Denied, text)
 	}
