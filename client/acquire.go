@@ -33,6 +33,8 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (lo
 			switch timeout := connect.CodeOf(failed) == connect.CodeDeadlineExceeded; {
 			case failed == nil:
 				return h, nil
+			case ctx.Err() != nil && timeout:
+				return nil, wait.Wrap(context.Cause(ctx))
 			case ctx.Err() != nil:
 				return nil, wait.Wrap(cause(ctx, s.link().wire.Explain(failed)))
 			case refusedWith(failed, fault.ErrNotAcquired) && wait.Text == "":
@@ -145,15 +147,16 @@ func (s *session) take(ctx context.Context, wish string, again bool, o locker.Re
 	return h, nil
 }
 
-// awaitTicket reports whether the hold still runs when it has got its ticket or cannot have one.
+// awaitTicket waits until the hold has its ticket or cannot have one, and reports whether it still
+// runs. A ticket that takes too long does not cost the caller a lock that was granted in time.
 func (h *hold) awaitTicket(ctx context.Context) bool {
 	select {
 	case <-h.prepared:
-		return h.Err() == nil
 	case <-h.Context().Done():
 	case <-ctx.Done():
+	case <-time.After(h.first.s.term):
 	}
-	return false
+	return h.Err() == nil
 }
 
 // add starts the lease of a new hold. It returns false if that is over or the session has retired.

@@ -133,12 +133,16 @@ func TestCrashReleasesNothing(t *testing.T) {
 
 func TestStopReleases(t *testing.T) {
 	bothWays(t, func(t *testing.T, c *conchtest.Cluster, at func(string) conch.Locks) {
-		hold, _ := lock(t, at("a"))
+		holder := at("a")
+		hold, _ := lock(t, holder)
 		c.Stop("a")
-		if hold.Context().Err() == nil {
-			t.Error("the hold outlives its peer")
+		_, remote := holder.(*client.Client)
+		if lives := hold.Context().Err() == nil; lives != remote {
+			t.Errorf("the hold outlives its peer: %t, want %t", lives, remote)
 		}
-		if _, waited := lock(t, at("b")); waited > time.Second {
+		if remote { // Its hold has nowhere to move to.
+			takeOver(t, hold, at("b"))
+		} else if _, waited := lock(t, at("b")); waited > time.Second {
 			t.Errorf("the next holder waited for %s", waited)
 		}
 		if d := c.Restart("a").Status().Abstains; d != 0 {
@@ -157,6 +161,7 @@ func TestStateSurvivesRestart(t *testing.T) {
 			for _, peer := range c.Peers() {
 				end(peer.Name())
 			}
+			<-last.Context().Done() // A client would otherwise resume its hold.
 			for _, peer := range c.Peers() {
 				c.Restart(peer.Name())
 			}

@@ -105,8 +105,8 @@ func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
 // why says, as the end of a sentence, why a hold has ended.
 func why(hold *conch.Hold) string {
 	cause := context.Cause(hold.Context())
-	if !errors.Is(cause, conch.ErrLost) {
-		return ""
+	if !errors.Is(cause, conch.ErrLost) { // The command was ended before the hold was.
+		return ": its lease was not renewed in time"
 	}
 	return strings.TrimPrefix(cause.Error(), conch.ErrLost.Error())
 }
