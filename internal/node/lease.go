@@ -128,7 +128,7 @@ func (n *Node) drop(h *Hold, cause error, reason string) {
 		e.Kind, h.carried.letGo = trace.LetGo, true
 	}
 	n.record(e)
-	h.Drop(cause)
+	_ = h.Drop(cause)
 	delete(n.memos.asking, h)
 	h.vacate()
 	n.vacant = append(n.vacant, h.lock)

@@ -313,9 +313,9 @@ func (n *Node) fail(err error) {
 	for _, l := range n.locks {
 		for _, h := range l.holds() {
 			if h.carried != nil {
-				h.Drop(fault.ErrLetGo)
+				_ = h.Drop(fault.ErrLetGo)
 			} else {
-				h.Drop(fmt.Errorf("%w: %w", fault.ErrLost, err))
+				_ = h.Drop(fmt.Errorf("%w: %w", fault.ErrLost, err))
 			}
 		}
 	}
