@@ -61,6 +61,8 @@ type arena struct {
 	rounds []*round // those that were played
 	began  time.Time
 	ended  map[string]map[uint64]time.Time // holds that were ended by order, by lock and token
+
+	travelers *travelers
 }
 
 // TestChaos puts peers under fire and judges what became of it.
@@ -102,9 +104,11 @@ func (a *arena) run(atMost time.Duration) {
 	for i, r := range rounds {
 		t.Logf("%3d. %s", i+1, r)
 	}
+	stopTravel := a.travel()
 	if a.play(rounds, atMost); t.Failed() {
 		a.askAll()
 	}
+	stopTravel()
 	if err := a.stopAll(); err != nil {
 		t.Error(err)
 	}

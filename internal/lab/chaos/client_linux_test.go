@@ -21,6 +21,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery/serf"
+	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/service"
 )
 
 // task is what a peer's process is to do. It comes as JSON in taskEnv.
@@ -57,6 +59,12 @@ func peerMain(text string) error {
 	if err != nil {
 		return err
 	}
+	socket, err := local.ListenUnix(serviceSocket(filepath.Dir(o.Socket), o.Config.Name))
+	if err != nil {
+		return err
+	}
+	server := service.New(peer)
+	server.Serve(socket)
 	orders := make(chan os.Signal, 1)
 	signal.Notify(orders, syscall.SIGUSR2)
 	go giveOrders(ctx, peer, o.Locks, orders)
@@ -101,7 +109,7 @@ func peerMain(text string) error {
 	}
 	cancel()
 	using.Wait()
-	return errors.Join(err, peer.Close())
+	return errors.Join(err, server.Close(), peer.Close())
 }
 
 // giveOrders orders whoever holds a lock to leave it, all the time from one signal to the

@@ -2,7 +2,8 @@
 // cut off from each other and given full disks, and whose holds are ended by
 // order, while each of them enters critical sections all the time and writes to
 // a resource that checks fencing tokens. Some locks are shared, by readers or by as many as
-// there are places. Afterwards it judges the run four times over: by what the resource
+// there are places. Programs outside the peers keep further locks for long, and take them
+// from peer to peer. Afterwards it judges the run four times over: by what the resource
 // saw, by the traces, by how long it took until somebody was inside again, and
 // by whether what the clients saw is linearizable.
 //

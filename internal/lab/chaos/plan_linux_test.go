@@ -31,6 +31,8 @@ var kinds = []kind{
 	{name: "stop the holder", holder: true, advice: again, strike: stopVictims, heal: resumeVictims},
 	{name: "cut the holder off", holder: true, advice: stay, cuts: true, strike: cutOff(true, true), heal: healCuts},
 	{name: "kill another", strike: killVictims, heal: startVictims},
+	{name: "shut another down", strike: shutDown, heal: startVictims},
+	{name: "kill another, and wipe its disk", strike: wipe, heal: startVictims},
 	{name: "stop another", strike: stopVictims, heal: resumeVictims},
 	{name: "cut another off", cuts: true, strike: cutOff(true, true), heal: healCuts},
 	{name: "nothing comes from the holder", holder: true, advice: stay, cuts: true, strike: cutOff(true, false), heal: healCuts},
@@ -105,6 +107,28 @@ func plan(random *rand.Rand, atMost time.Duration, peers int, locks []string, ha
 
 func killVictims(_ context.Context, a *arena, r *round) error {
 	return each(r, func(v int) error { return a.kill(a.peers[v]) })
+}
+
+// shutDown stops the victim in good order.
+func shutDown(ctx context.Context, a *arena, r *round) error {
+	p := a.peers[r.victims[0]]
+	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		return err
+	}
+	select {
+	case <-p.ended:
+		return p.err
+	case <-ctx.Done():
+		return fmt.Errorf("%s does not end when it is told to", p.name)
+	}
+}
+
+// wipe kills the victim and removes its directory.
+func wipe(_ context.Context, a *arena, r *round) error {
+	p := a.peers[r.victims[0]]
+	err := a.kill(p)
+	a.readOrders(p) // The directory has them.
+	return errors.Join(err, os.RemoveAll(p.task.Config.Dir))
 }
 
 func startVictims(ctx context.Context, a *arena, r *round) error {
@@ -214,9 +238,7 @@ func fullDisk(ctx context.Context, a *arena, r *round) error {
 // can be no new one, so the peer must refuse to start.
 func lostDisk(ctx context.Context, a *arena, r *round) error {
 	p := a.peers[r.victims[0]]
-	err := a.kill(p)
-	a.readOrders(p) // the directory has them
-	err = errors.Join(err, os.RemoveAll(p.task.Config.Dir), a.ground.fill(p.name), a.start(p))
+	err := errors.Join(wipe(ctx, a, r), a.ground.fill(p.name), a.start(p))
 	if err != nil {
 		return err
 	}

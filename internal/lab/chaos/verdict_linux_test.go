@@ -24,6 +24,7 @@ func (a *arena) judge() {
 	a.judgeLogs()
 	a.judgeWrites()
 	a.judgeHalls()
+	a.judgeTravelers()
 	a.judgeOrders()
 	a.judgePeriods()
 	a.judgeHistories()
@@ -226,8 +227,11 @@ func (a *arena) judgeTraces() {
 		}
 	}
 	x := report.Totals
-	a.t.Logf("traces: verdict %s, %d events, %d entries, %d exits, %d holds lost, %d died, %.1f messages an entry",
-		report.Verdict, x.Events, x.Entries, x.Exits, x.Lost, x.Died, x.PerEntry)
+	if x.Moves == 0 && len(a.rounds) >= len(kinds) {
+		a.t.Error("no hold has moved")
+	}
+	a.t.Logf("traces: verdict %s, %d events, %d entries, %d moves, %d exits, %d holds lost, %d died, %.1f messages an entry",
+		report.Verdict, x.Events, x.Entries, x.Moves, x.Exits, x.Lost, x.Died, x.PerEntry)
 }
 
 // stall is the longest time in which nobody entered a lock, in one round.
