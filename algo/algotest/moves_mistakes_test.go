@@ -75,7 +75,7 @@ var moveMistakes = []mistake{
 	{
 		what: "t11 a ticket that no voter knows is accepted",
 		file: "relay/carried.go",
-		old:  "!slices.Contains(h.checked, algo.Valid)",
+		old:  "h.checked[v] == algo.Unknown",
 		new:  "false",
 		by:   "moves",
 	},

@@ -40,6 +40,8 @@ const (
 // act does what is due, and reports whether there was anything.
 func (h *carried) act() bool {
 	switch {
+	case h.phase == checking && h.vouched():
+		h.accept()
 	case h.memo.draft != nil && h.number < usable(h.ceiling): // rule 22
 		h.number++
 		h.memo.propose(h.number)
@@ -112,19 +114,33 @@ func (h *carried) receiveChecked(from int, m Checked) {
 		return
 	}
 	h.number = max(h.number, m.Highest)
-	switch {
-	case !h.voters.majority(h.hasChecked):
-	case !slices.Contains(h.checked, algo.Valid):
+	if h.voters.inEveryMajority(func(v int) bool { return h.checked[v] == algo.Unknown }) {
 		h.lose(algo.Unknown)
-	default:
-		h.phase, h.due = resuming, 0
-		h.since = h.now // An earlier move at this peer may have asked until now.
-		h.each(func(old *carried) {
-			if old.ticket.SameHold(h.ticket) && old.ticket.Move < h.ticket.Move {
-				old.lose(algo.Superseded)
-			}
-		})
 	}
+}
+
+// vouched reports whether the verdicts suffice to go on. If they differ, the hold may have
+// expired everywhere but at a minority, so the other voters get a moment to say so.
+func (h *carried) vouched() bool {
+	if !h.voters.majority(h.hasChecked) {
+		return false
+	}
+	return !slices.Contains(h.checked, algo.Unknown) || h.now >= h.decides() ||
+		h.voters.all(func(v int) bool { return h.hasChecked(v) || !h.reaches(v) })
+}
+
+// decides returns when a check stops waiting for more than a majority.
+func (h *carried) decides() algo.Instant { return h.since.Add(h.ttl / 20) }
+
+// accept ends the check, and takes the hold over from an earlier move at this peer.
+func (h *carried) accept() {
+	h.phase, h.due = resuming, 0
+	h.since = h.now // An earlier move at this peer may have asked until now.
+	h.each(func(old *carried) {
+		if old.ticket.SameHold(h.ticket) && old.ticket.Move < h.ticket.Move {
+			old.lose(algo.Superseded)
+		}
+	})
 }
 
 // receiveRenewed adds a voter's support for the term.

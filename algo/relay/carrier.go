@@ -153,6 +153,9 @@ func (c *carrier) setAlarm(a *alarm) {
 	for _, h := range c.list {
 		a.set(h.deadline)
 		a.set(h.due)
+		if h.phase == checking {
+			a.set(h.decides())
+		}
 	}
 }
 

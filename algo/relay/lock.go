@@ -34,7 +34,7 @@ func (l *lock) connect(p *Process) {
 // step takes one input. It does what the clock says is due (rule 15), then handles the
 // input, and then does what follows.
 func (l *lock) step(in algo.Input) {
-	if l.carrier.handle(&in) {
+	if l.carrier.handle(&in) || l.isLate(&in) {
 		in = algo.Input{}
 	}
 	if in.Kind == algo.Release {
@@ -52,6 +52,12 @@ func (l *lock) step(in algo.Input) {
 	l.voter.tidy()
 	l.candidate.tidy()
 	l.schedule()
+}
+
+// isLate reports whether an input names a hold that is gone, while another one has the
+// whole lock here.
+func (l *lock) isLate(in *algo.Input) bool {
+	return l.owner.inside && in.Token != 0 && in.Token != l.voter.latest.number && in.Kind != algo.Issue
 }
 
 func (l *lock) expire() {

@@ -126,6 +126,7 @@ func (p *Process) fetch() {
 	switch {
 	case enough || answered && p.again:
 		p.ends = true
+		p.promise(p.unknown) // The next incarnation is not blank, and skips nothing by itself.
 		p.out = append(p.out, algo.Output{Kind: algo.Store})
 	case answered:
 		p.again = true

@@ -141,6 +141,9 @@ func (v *voter) receiveCheck(from int, m Check) {
 	if verdict == algo.Valid && !v.supports(v.stubs.find(t).Ticket) {
 		verdict = algo.Unknown
 	}
+	if t.Number < v.latest.number && v.latest.alone { // This peer has had the whole lock since.
+		verdict = algo.Void
+	}
 	v.upkeep(from, Checked{Ticket: t, Verdict: verdict, Highest: v.highest(t.Term)}, whyChecked)
 }
 

@@ -1,0 +1,60 @@
+package relay_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay"
+)
+
+// One voter may still support a hold that has expired. Its word counts only if the others
+// agree, or do not answer (rule 43).
+func TestIgnoresTicketOfAMinority(t *testing.T) {
+	ticket := algo.Ticket{Term: first(1, "b"), Number: 1, Key: 7, Move: 1}
+	for _, last := range []algo.Verdict{algo.Unknown, algo.Valid, algo.Unanswered} {
+		a := newAlone("a", "b", "c")
+		a.step(algo.Input{Kind: algo.Resume, Lock: "lock", Ticket: &ticket})
+		sent := a.receive("c", relay.Checked{Ticket: ticket, Verdict: algo.Valid})
+		if last != algo.Unanswered {
+			sent = append(sent, a.receive("b", relay.Checked{Ticket: ticket, Verdict: last})...)
+		}
+		a.pass(ttl / 20)
+		if sent = append(sent, a.step(algo.Input{Kind: algo.Tick})...); has(sent, "renew") != (last != algo.Unknown) {
+			t.Errorf("the verdicts are unknown, valid and %v, and the peer sends %v", last, sent)
+		}
+	}
+}
+
+// A voter that has been inside since knows that the hold of a ticket is over.
+func TestIgnoresTicketOfAnEarlierHolder(t *testing.T) {
+	a := newAlone("a", "b", "c")
+	a.getToken(algo.Share{})
+	sent := a.receive("c", relay.Check{Ticket: algo.Ticket{Term: first(1, "c"), Number: 1, Key: 7, Move: 1}})
+	if len(sent) != 1 || sent[0].(relay.Checked).Verdict != algo.Void {
+		t.Errorf("the answer is %+v", sent)
+	}
+}
+
+// A late input for a hold that has gone does not touch the present holder.
+func TestIgnoresInputOfAnotherHold(t *testing.T) {
+	for _, in := range []algo.Input{{Kind: algo.Release}, {Kind: algo.Downgrade, Share: reader()}, {Kind: algo.Write, Memo: &algo.Memo{}}} {
+		a := newAlone("a", "b", "c")
+		a.getToken(algo.Share{})
+		a.receive("c", relay.Request{Stamp: first(99, "c")})
+		in.Lock, in.Token = "lock", 3
+		if sent := a.step(in); len(sent) > 0 {
+			t.Errorf("hold 11 is inside, and the %v of hold 3 sends %v", in.Kind, sent)
+		}
+	}
+}
+
+// The block that a blank voter skips is on disk before the voter stops being blank (section 6).
+func TestBlankVoterKeepsItsBlock(t *testing.T) {
+	p := relay.New(algo.Setup{Self: "a", Incarnation: 1, Voters: []algo.PeerName{"a"}, Open: true, TTL: ttl, Floor: 1000, Blank: true})
+	out := p.Step(algo.Input{Kind: algo.Tick, Time: 1, Now: p.Wake()}, nil)
+	floor := slices.IndexFunc(out, func(o algo.Output) bool { return o.Kind == algo.Floor && o.Token > 1000+1<<16 })
+	if store := slices.IndexFunc(out, func(o algo.Output) bool { return o.Kind == algo.Store }); floor < 0 || store < floor {
+		t.Errorf("the outputs are %+v", out)
+	}
+}
