@@ -14,7 +14,7 @@ PASS = "pass_token receive_token"
 RELEASE = "release receive_release"
 STAY = "time_passes receive_stay receive_stayed"
 
-TICKET = f"{WRITER} issue"
+TICKET = f"{WRITER} issue renew_carried give_ticket"
 MOVE = "move receive_check resume"
 CARRY = "time_passes renew_carried take_lease"
 WRITE = "renew_carried ask_writes write_carried"
@@ -173,12 +173,16 @@ COUNTEREXAMPLES = {
     "rule 43: a majority answers CHECK": f"{TICKET} move resume {UNLOCK} {WRITER}",
     "rule 43: CHECKED covers the vote's ceiling": f"{TICKET} {MOVE} {UNLOCK} {WRITER}",
     "rule 43: CHECKED covers base": (
-        f"vote:a vote:b {ENTER} issue crash:a move receive_check:a receive_check:c resume unlock "
+        f"vote:a vote:b {ENTER} issue renew_carried:a renew_carried:b give_ticket "
+        "crash:a move receive_check:a receive_check:c resume unlock "
         f"release_unlocked receive_carried_release:b vote:b vote:c {ENTER}"
     ),
     "rule 43: numbers begin above all that were lent": f"{TICKET} {MOVE} {UNLOCK} {WRITER}",
     "rule 43: an answer to an earlier move does not count": (
         f"{TICKET} write_carried {MOVE} {WRITE} {UNLOCK} {WRITER}"
+    ),
+    "rule 44: a ticket comes with confirmed numbers": (
+        f"{WRITER} leave enter leave enter issue give_ticket {MOVE} {UNLOCK} {WRITER}"
     ),
     "rule 44: a majority grants the time": f"{TICKET} take_lease {EXPIRE} {WRITER}",
     "rule 44: numbers are confirmed ahead of writes": (
@@ -248,11 +252,13 @@ EXAMPLES = {
     "a reader that leaves": (
         f"{READER} {PASS} send_wait leave_stay send_left owner_hears_left voter_hears_left enter"
     ),
+    "a reader that outlives a voter": f"{READER} crash record_stay",
     "a reader that is let go": f"{READER} let_go doubt_more",
     "a reader that is denied": f"{READER} time_passes {RENEW} hear_of_time time_passes {RENEW}",
     "a reader that is called out": (
         f"{READER} time_passes {RENEW} time_passes {RENEW} call_out enter"
     ),
+    "a writer that waits for its ticket": f"{WRITER} issue",
     "a writer that moves": f"{TICKET} {MOVE} {CARRY} {WRITE}",
     "a writer that moves and unlocks": f"{TICKET} {MOVE} {UNLOCK} {WRITER}",
     "a downgrade at a carrier": f"{TICKET} {MOVE} {DOWNGRADE}",

@@ -31,9 +31,9 @@ var scripts = map[string]string{
 	"one voter has missed the ticket":  "late d-a;" + ticketAtD + "program 1 move a; program 1 arrive a; run; + carries hold 1",
 	"a program outlives a clean stop":  ticketAtD + "replace d; wipe a; wipe b; wipe c; wipe e; request b; run; - enters; run 13s; + enters",
 
-	"a sharer has moved long ago": "request d 1/2; run; request b 1/2; run; program 1 issue d; run;" + movedToE +
-		"run 40s; release b; request b; run; - enters;" + unlockAtE + "+ enters",
-	"an answer to the move before": ticketAtD + moveToE + "late c-e; run;" + moveToE +
+	"a carrier lets go and forgets the lock": "request d 1/2; run; program 1 issue d; run;" + movedToE +
+		"run 40s; program 1 let-go e; request b; run; - enters; run 20s; + enters",
+	"an answer to the move before": "request d 1/2; run; program 1 issue d; run;" + moveToE + "late c-e; run;" + moveToE +
 		"deliver e a; deliver e b; deliver a e; deliver b e; late e-b e-c; run; - carries hold; late; run; + carries hold 1",
 	"quick moves stay behind the wall clock": ticketAtD + strings.Repeat(movedToE, 3) +
 		"program 1 let-go e; program 1 move d; program 1 arrive d; run 2ms; program 1 unlock; program 1 arrive d; run;" +

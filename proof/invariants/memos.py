@@ -45,12 +45,19 @@ def a_vote_knows_the_move_that_it_lends_to(v: Voter, c: Carrier) -> None:
 
 
 @claim
+def only_a_ticket_makes_a_second_carrier(c: Carrier, other: Carrier) -> None:
+    if c.made and not c.term.issued:
+        assert c.move == 0 and (other == c or not other.made or other.term != c.term)
+
+
+@claim
 def a_majority_remembers_the_limit(v: Voter, c: Carrier) -> None:
     if c.confirmers.has[v]:
         assert v.floor >= c.limit
         if v.base < c.limit:
             assert v.votes and v.term == c.term and firm(v)
             assert v.ceiling >= c.limit and v.move >= c.move
+            assert v.ceiling >= c.limit + World.spare or not c.term.issued
         if (v.votes or v.expiry > World.now) and v.term != c.term:
             assert v.offer > c.limit
 

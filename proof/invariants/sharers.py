@@ -69,7 +69,8 @@ def i6_a_majority_allows_a_stay(v: Voter, h: Hold) -> None:
 
 @claim
 def i6_stayed_binds_its_voter(v: Voter, h: Hold) -> None:
-    assert 0.0 <= v.known[h] <= v.allowed[h] <= World.now + World.ttl
+    assert 0.0 <= v.known[h] <= World.now + World.ttl
+    assert 0.0 <= v.allowed[h] <= World.now + World.ttl
     if v.allowed[h] > World.now and not h.ended:
         assert v.allowed[h] <= max(v.known[h], v.abstains)
 
@@ -77,6 +78,8 @@ def i6_stayed_binds_its_voter(v: Voter, h: Hold) -> None:
 @claim
 def i6_vote_names_all_that_may_stay(m: Vote, h: Hold) -> None:
     if pending(m) and m.voter.allowed[h] > World.now and not h.ended:
+        assert m.names[h]
+    if pending(m) and m.voter.votes and knows(m.voter, h) and not h.ended:
         assert m.names[h]
 
 
@@ -121,7 +124,8 @@ def i6_an_answer_has_a_question(r: Renew, v: Voter, h: Hold) -> None:
 @claim
 def i6_a_denial_binds_its_voter(r: Renew, k: Token, v: Voter, h: Hold) -> None:
     if open_question(r, k, h) and r.out[v][h] and r.lease[v] > World.now:
-        assert not knows(v, h) and (h.ended or v.allowed[h] <= World.now)
+        assert not knows(v, h) or r.lease[v] <= v.abstains
+        assert h.ended or v.allowed[h] <= World.now
         if v.votes:
             assert v.denied[h] and v.asker >= r.number
 

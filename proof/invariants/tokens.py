@@ -102,11 +102,17 @@ def i4_renew_has_a_number_of_its_term(r: Renew) -> None:
 
 
 @claim
+def i4_a_ticket_comes_with_confirmed_numbers(t: Term, v: Voter) -> None:
+    if t.issued:
+        assert t.carried and (v.confirmed[t] >= t.used + World.spare or not t.issuers.has[v])
+
+
+@claim
 def i4_a_carrier_is_above_all_entries_of_its_term(c: Carrier, v: Voter) -> None:
     t = c.term
     if c.made:
         assert t.last == t.used
     if c.answered[v]:
-        assert c.made and (c.highest[v] >= t.used or not t.confirmers.has[v])
+        assert c.made and t.issued and (c.highest[v] >= t.used or not t.issuers.has[v])
     if c.checked:
         assert c.number >= t.used

@@ -26,15 +26,16 @@ from .voter import end_vote, forget_denials, renew_vote
 
 
 @step
-def issue(k: Token, c: Carrier) -> None:
-    """Rule 41. The program may use its ticket at once."""
+def issue(k: Token, c: Carrier, limit: int) -> None:
+    """Rule 41. Writes that are on their way will take the numbers up to limit."""
+    require(k.number <= limit <= k.ceiling)
     require(k.owned and k.inside and k.deadline > World.now)
     make_carrier(c, k.peer, k.hold, k.term)
     c.checked = True
     c.number = k.number
     c.wrote = k.number
     c.inherited = k.ceiling
-    c.limit = k.ceiling
+    c.limit = limit
     c.confirmers = k.term.confirmers
     k.term.carried = True
     k.term.holder = k.hold
@@ -44,10 +45,25 @@ def issue(k: Token, c: Carrier) -> None:
 
 
 @step
+def give_ticket(c: Carrier, q: Majority) -> None:
+    """Rules 41 and 44: the program gets its ticket."""
+    h = c.hold
+    require(c.checked and not c.term.issued and not h.ended and not h.shares)
+    require(c.move == 0 and h.lease > World.now)
+    for v in every(Voter):
+        if q.has[v]:
+            ahead = usable(ceiling_at(v, c)) >= max(c.number, c.limit)
+            require(ahead, "rule 44: a ticket comes with confirmed numbers")
+    c.confirmers = q
+    c.term.issued = True
+    c.term.issuers = q
+
+
+@step
 def move(old: Carrier, c: Carrier, p: Peer) -> None:
     """Rule 48: the program shows its ticket to any peer, even after its lease has ended."""
     h = old.hold
-    require(old.made)
+    require(old.made and old.term.issued)
     require(not h.shares, "rule 48: a program that has asked for a downgrade moves as a sharer")
     h.move = h.move + 1
     make_carrier(c, p, h, old.term)
@@ -64,11 +80,11 @@ def move_shared(h: Hold, p: Peer) -> None:
 @step
 def receive_check(v: Voter, c: Carrier) -> None:
     """Rule 43. Every ticket is taken for valid."""
-    require(c.made)
+    require(c.made and c.term.issued)
     lends = v.votes and v.term == c.term and obeys("rule 43: CHECKED covers the vote's ceiling")
     base = v.base if obeys("rule 43: CHECKED covers base") else 0
     c.answered[v] = True
-    c.highest[v] = max(base, v.ceiling) if lends else base
+    c.highest[v] = max(base, usable(v.ceiling)) if lends else base
 
 
 @step
@@ -79,7 +95,7 @@ def resume(c: Carrier, q: Majority, number: int) -> None:
         if q.has[v]:
             require(c.answered[v], "rule 43: a majority answers CHECK")
             require(number >= c.highest[v], "rule 43: numbers begin above all that were lent")
-    meet(q, c.term.confirmers)
+    meet(q, c.term.issuers)
     for other in every(Carrier):
         meet(q, other.confirmers)
     c.checked = True
@@ -117,7 +133,7 @@ def take_lease(c: Carrier, q: Majority, lease: float) -> None:
 def ask_writes(c: Carrier, q: Majority, limit: int) -> None:
     """Rules 44 and 48: the program asks for writes that will take the numbers up to limit.
 
-    The first lease and each confirmed write come with a block of confirmed numbers. The
+    The first lease and each confirmed write come with a reserve of confirmed numbers. The
     program is assumed not to have so many writes unanswered that they use these up.
     """
     h = c.hold
@@ -126,7 +142,8 @@ def ask_writes(c: Carrier, q: Majority, limit: int) -> None:
     require(h.lease > World.now, "rule 48: a program writes only while it has a lease")
     for v in every(Voter):
         if q.has[v]:
-            require(ceiling_at(v, c) >= limit, "rule 44: numbers are confirmed ahead of writes")
+            ahead = usable(ceiling_at(v, c)) >= limit
+            require(ahead, "rule 44: numbers are confirmed ahead of writes")
     c.limit = limit
     c.confirmers = q
 
@@ -217,6 +234,10 @@ def end_term(c: Carrier) -> None:
 
 def current(c: Carrier) -> bool:
     return c.made and c.move == c.hold.move
+
+
+def usable(ceiling: int) -> int:
+    return ceiling - World.spare
 
 
 def ceiling_at(v: Voter, c: Carrier) -> int:

@@ -109,6 +109,13 @@ def receive_stay(v: Voter, h: Hold, t: Term) -> None:
 
 
 @step
+def record_stay(v: Voter, h: Hold) -> None:
+    """Rule 33: a voter that abstains records a sharer that asks, and does not answer."""
+    require(h.shares and World.now < v.abstains)
+    v.known[h] = World.now + World.ttl
+
+
+@step
 def receive_stayed(p: Peer, h: Hold, q: Majority, lease: float) -> None:
     """Rules 30, 44 and 48. A STAYED for any carrier of the hold counts."""
     require(p.stays[h])

@@ -17,6 +17,7 @@ class World:
     now: float = 0.0
     ttl: float
     block: int
+    spare: int  # A carrier leaves the last so many numbers of a block unused.
     renewals: int = 0  # This many RENEWs have been sent.
 
 
@@ -73,6 +74,8 @@ class Term:
     ceiling: int = 0  # The highest ceiling of any of its owners.
     confirmers: Majority  # They confirmed that ceiling.
     start: int = 0  # All its numbers are above this one.
+    issued: bool = False  # The program of its last hold has got the ticket.
+    issuers: Majority  # They had confirmed its numbers by then.
     used: int = 0  # The highest number that an owner's entry or memo has taken.
     holder: Hold  # The last hold, if the term is carried.
 
@@ -181,7 +184,7 @@ class Carrier:
 
 def assumptions() -> None:
     """Section 1. Of majorities the proof only knows that any two have a voter in common."""
-    require(World.ttl > 0.0 and World.block > 0)
+    require(World.ttl > 0.0 and World.block > World.spare >= 0)
     for q in every(Majority):
         for other in every(Majority):
             meet(q, other)
