@@ -47,11 +47,15 @@ func (m member) sameNames(o member) bool {
 // many clusters keep the default. But two peers that both reach a majority know a common
 // voter, by its address or by its incarnation.
 func (m member) sameCluster(o member) bool {
+	return m.sameNames(o) && (!m.ready() || !o.ready() || !m.strangers(o))
+}
+
+// strangers reports whether two peers know no common voter.
+func (m member) strangers(o member) bool {
 	differ := func(a, b *conchv1.Peer) bool {
 		return (a.GetAddr() == "" || a.GetAddr() != b.GetAddr()) && (a.GetIncarnation() == 0 || a.GetIncarnation() != b.GetIncarnation())
 	}
-	strangers := m.ready() && o.ready() && len(m.voters()) > 0 && slices.EqualFunc(m.voters(), o.voters(), differ)
-	return m.sameNames(o) && !strangers
+	return len(m.voters()) > 0 && slices.EqualFunc(m.voters(), o.voters(), differ)
 }
 
 // succeeds reports whether m may take the place of a peer that was met earlier. Behind one
@@ -67,7 +71,7 @@ func otherCluster(a, b member) error {
 	return fmt.Errorf("%w: %s, but %s; give only addresses of one cluster", ErrOtherCluster, a, b)
 }
 
-// admit returns an error if a peer is of another cluster than the earlier ones. If the peer is
+// admit returns an error if a peer is or may be of another cluster than the earlier ones. If it is
 // not ready, admit first waits for the other targets to have their turn in the race.
 func (d *directory) admit(ctx context.Context, m member, targets int) error {
 	if !m.ready() && !sleep(ctx, time.Duration(targets-1)*2*newStagger().Min) {
@@ -77,6 +81,9 @@ func (d *directory) admit(ctx context.Context, m member, targets int) error {
 	defer d.mu.Unlock()
 	if d.known != nil && !m.succeeds(*d.known) {
 		return otherCluster(*d.known, m)
+	}
+	if k := d.known; k != nil && k.ready() && m.at.addr != k.at.addr && m.strangers(*k) {
+		return fmt.Errorf("%w at %s: peer %s is not ready, and may be of another cluster: %s", ErrNoPeer, m.at, m.name(), m.roll.GetUnready())
 	}
 	if d.last = m.at; d.known == nil || m.ready() {
 		d.known = &m

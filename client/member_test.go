@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"testing"
 
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -24,6 +25,24 @@ func TestSucceeds(t *testing.T) {
 	} {
 		if got := c.next.succeeds(at("a:1", "a", "v:1", 7)); got != c.want {
 			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+// A peer that is not ready grants locks once it is, so equal names are not enough to use it.
+func TestUnreadyStranger(t *testing.T) {
+	at := func(addr, voterAt, unready string) member {
+		return member{target{addr: addr}, &conchv1.Roll{Unready: unready, Others: []*conchv1.Peer{{Name: "v", Voter: true, Addr: voterAt}}}}
+	}
+	d := &directory{known: new(at("a:1", "v:1", ""))}
+	for next, want := range map[member]error{
+		at("z:1", "w:1", "no majority"): ErrNoPeer,
+		at("z:1", "w:1", ""):            ErrOtherCluster,
+		at("b:1", "v:1", "no majority"): nil,
+		at("a:1", "w:1", "no majority"): nil,
+	} {
+		if err := d.admit(t.Context(), next, 1); !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", next, err, want)
 		}
 	}
 }
