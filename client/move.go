@@ -200,7 +200,7 @@ func (h *hold) settle(ctx context.Context, l *leg) {
 		return !unanswered(err)
 	})
 	over := refusedWith(err, fault.ErrLost)
-	if err != nil && !over && !sleep(ctx, l.s.pause()) {
+	if err != nil && !over && !sleep(ctx, h.refused(l, err)) {
 		return
 	}
 	h.c.mu.Lock()
@@ -216,4 +216,17 @@ func (h *hold) settle(ctx context.Context, l *leg) {
 	default: // Another peer may have room, or other rules.
 		h.strand(l, fmt.Errorf("%w: it cannot move: %w", conch.ErrLost, l.s.link().explain(err)))
 	}
+}
+
+// refused returns the pause before the peer of a leg is asked again. If it is likely to refuse
+// again, the hold looks for another peer soon, and gets the time to reach one.
+func (h *hold) refused(l *leg, err error) time.Duration {
+	h.c.mu.Lock()
+	defer h.c.mu.Unlock()
+	if h.leg != l || temporary(err) || refusedWith(err, fault.ErrSuperseded) {
+		return l.s.pause()
+	}
+	h.overdue = min(h.overdue, h.c.clock().Add(algo.Duration(l.s.pause())))
+	h.announce()
+	return l.s.pause() + l.s.term/4
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
@@ -34,7 +35,7 @@ func (h *hold) Release() error {
 	if movable {
 		answer = h.giveBackAnywhere(ctx, l, away)
 	} else {
-		answer = h.giveBack(ctx, l.s, lost)
+		answer, _ = h.giveBack(ctx, l.s, lost)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -48,27 +49,31 @@ func (h *hold) Release() error {
 	return earlier
 }
 
-// giveBack tells a peer that the hold is over. It returns the answer, or nil if there is none.
-func (h *hold) giveBack(ctx context.Context, s *session, lost bool) *conchv1.ReleaseResponse {
+// giveBack tells a peer that the hold is over. It returns the answer, or nil if there is none,
+// and whether the peer may have heard the call.
+func (h *hold) giveBack(ctx context.Context, s *session, lost bool) (_ *conchv1.ReleaseResponse, heard bool) {
 	for i := 0; i < releaseAttempts && ctx.Err() == nil; i++ {
 		l := s.link()
 		answer, err := s.release(ctx, l, h.id(), lost)
+		heard = heard || !local.Unsent(err) && !refusedWith(err, fault.ErrNoSession)
 		if s.notice(err); !unanswered(err) || local.Unsent(err) && s.link() == l {
-			return answer
+			return answer, heard
 		}
 	}
-	return nil
+	return nil, heard
 }
 
 // giveBackAnywhere is giveBack for a hold with a ticket. If its peer is gone or does not have the
 // hold, which away says, it resumes the hold only to free the lock.
 func (h *hold) giveBackAnywhere(ctx context.Context, l *leg, away bool) *conchv1.ReleaseResponse {
+	voided := false // A Release may have arrived, and made the ticket void.
 	for range releaseAttempts {
 		var avoid *session
 		if !away {
 			here, cancel := during(ctx, l.s.serving)
-			answer := h.giveBack(here, l.s, false)
+			answer, heard := h.giveBack(here, l.s, false)
 			cancel()
+			voided = voided || heard
 			if answer == nil {
 				avoid = l.s
 			} else if !answer.GetLetGo() {
@@ -85,8 +90,11 @@ func (h *hold) giveBackAnywhere(ctx context.Context, l *leg, away bool) *conchv1
 		here, cancel := during(ctx, s.serving)
 		_, err = h.resume(here, l)
 		cancel()
+		if refusedWith(err, fault.ErrLost) && !voided && h.c.clock() < h.Until() {
+			return &conchv1.ReleaseResponse{Ended: true, Lost: true} // It was ended by force.
+		}
 		if err != nil && !temporary(err) {
-			return nil // An earlier Release may have arrived after all.
+			return nil
 		}
 		away = err != nil && !unanswered(err)
 	}

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 
+	"connectrpc.com/connect/v2"
+
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -81,6 +84,7 @@ func (h *hold) downgrade(share algo.Share) error {
 	h.c.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), h.first.s.ttl)
 	defer cancel()
+	uncertain := false // An attempt may have taken effect, whatever a later one is told.
 	err := h.call(ctx, conch.ErrNotShared, func(ctx context.Context, l *leg) error {
 		if !l.share.Whole() {
 			return nil // Resume has done it.
@@ -88,17 +92,29 @@ func (h *hold) downgrade(share algo.Share) error {
 		_, err := l.s.link().calls.Downgrade(ctx, &conchv1.DowngradeRequest{
 			Session: l.s.id, Lock: h.lock, Token: uint64(h.token), Share: shareOf(share), Sequence: h.sequence.Add(1),
 		})
+		uncertain = uncertain || !hadNoEffect(err)
 		return err
 	})
 	h.c.mu.Lock()
 	defer h.c.mu.Unlock()
 	switch {
 	case err == nil:
-	case ctx.Err() != nil, !h.leg.share.Whole(): // A call may still arrive, and let others in beside a writer.
+	case uncertain, ctx.Err() != nil, !h.leg.share.Whole(): // A call may still arrive, and let others in beside a writer.
 		h.End(fmt.Errorf("%w: the peer has not confirmed its downgrade", conch.ErrLost))
 		return h.Err()
 	default:
 		h.keeps = algo.Share{}
 	}
 	return err
+}
+
+// hadNoEffect reports whether a call of Downgrade was refused or never sent. Other errors may come
+// from a proxy that has passed the call on.
+func hadNoEffect(err error) bool {
+	switch code, _ := local.Answer(err); code {
+	case connect.CodeUnknown, connect.CodeUnimplemented, connect.CodeInvalidArgument, connect.CodePermissionDenied, connect.CodeAborted:
+		return true
+	default:
+		return local.Unsent(err)
+	}
 }

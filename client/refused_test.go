@@ -1,0 +1,87 @@
+package client_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client"
+)
+
+// garbled is a connection that damages a word in everything that is sent.
+type garbled struct {
+	net.Conn
+	word string
+}
+
+func (g garbled) Write(b []byte) (int, error) {
+	return g.Conn.Write(bytes.ReplaceAll(b, []byte(g.word), bytes.ToUpper([]byte(g.word))))
+}
+
+// garble makes a peer refuse the calls that contain a word, on the connections for which when
+// returns true. It must be called before the client is made.
+func (n *network) garble(word string, when func(path string) bool) {
+	dial := n.on.Dial
+	n.on.Dial = func(ctx context.Context, network, path string) (net.Conn, error) {
+		conn, err := dial(ctx, network, path)
+		if err == nil && when(path) {
+			conn = garbled{conn, word}
+		}
+		return conn, err
+	}
+}
+
+// A peer that refuses a ticket does not keep the hold from a peer that takes a while to reach.
+func TestMovesPastRefusal(t *testing.T) {
+	inNetwork(t, "b refuses", func(t *testing.T, n *network) {
+		n.garble("conch-ticket-", func(path string) bool {
+			if path == "conchtest/c" {
+				<-time.After(200 * time.Millisecond)
+			}
+			return path == "conchtest/b"
+		})
+		hold := must(n.client("a,b,c", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
+		n.Crash("a")
+		if least := lasts(t, hold); least < ttl/2 {
+			t.Errorf("only %s of the lease was left", least)
+		}
+	})
+}
+
+// The repetition of a Downgrade may reach a proxy or an older peer that does not know the call.
+// Its refusal says nothing about the first attempt.
+func TestDowngradeRefusedElsewhere(t *testing.T) {
+	inNetwork(t, "unknown call", func(t *testing.T, n *network) {
+		broken := time.Now().Add(200 * time.Millisecond)
+		n.garble("Downgrade", func(string) bool { return !time.Now().Before(broken) })
+		hold := must(n.client("a", client.Config{TTL: ttl / 2}).RWMutex("x").Lock(t.Context()))
+		reader := waiter(t, n.Peer("c").RWMutex("x").RLocker())
+		n.mute(time.Until(broken) + time.Millisecond)
+		time.AfterFunc(time.Until(broken), n.hangUp)
+		err := hold.Downgrade()
+		if within(t, ttl, reader); err != nil && hold.Context().Err() == nil {
+			t.Errorf("the writer goes on beside a reader: %v", err)
+		}
+	})
+}
+
+// Unlock learns of a forced end from the voters if the peer that has ended the hold is gone.
+func TestUnlockAfterUnheardEnd(t *testing.T) {
+	inNetwork(t, "crash", func(t *testing.T, n *network) {
+		hold := must(n.client("a,b", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
+		must(n.Peer("c").EndHold(t.Context(), "x", hold.Token(), conch.Request{By: "root", Reason: "it hangs"}))
+		<-time.After(time.Millisecond)
+		n.Crash("a")
+		// A Release on a connection that still seems to work could have voided the ticket, too.
+		if <-time.After(10 * time.Millisecond); hold.Context().Err() != nil {
+			t.Fatal("the program has already heard of the end")
+		}
+		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
+			t.Errorf("Unlock: %v", err)
+		}
+	})
+}
