@@ -9,14 +9,14 @@ import (
 
 // shares plays and explores locks that several hold at a time.
 func (s Suite) shares(t *testing.T) {
-	seeds := [...]uint64{Quick: 50, Brief: 600, Usual: 3000, Deep: 300_000}[s.Effort]
+	seeds := [...]uint64{Quick: 50, Brief: 2000, Usual: 3000, Deep: 300_000}[s.Effort]
 	t.Run("random", func(t *testing.T) {
 		for seed := range seeds {
 			s.play(t, "shares", sim.Random{Seed: seed, Shares: true, Open: seed%4 == 3})
 		}
 	})
 	t.Run("timed", func(t *testing.T) {
-		for seed := range seeds / 10 {
+		for seed := range [...]uint64{Quick: 5, Brief: 60, Usual: 300, Deep: 30_000}[s.Effort] {
 			if _, f := s.timedShares(seed).Run(); f != nil {
 				t.Fatalf("shares, timed seed %d: %v\n\n%s", seed, f, f.Scenario())
 			}

@@ -35,11 +35,11 @@ func (n *Network) parseLink(word string) ([2]int, error) {
 	return [2]int{int(i), int(j)}, nil
 }
 
-// play lets time pass. Everything arrives at once that is on no late link, contacts are made,
+// play lets time pass. Everything arrives at once that is on none of these links, contacts are made,
 // and peers look at their clocks; callers do nothing.
-func (late links) play(n *Network, d algo.Duration) {
+func (list links) play(n *Network, d algo.Duration) {
 	for until := n.passed + d; ; {
-		if !n.drain(late.flows) {
+		if !n.drain(list.flows) {
 			n.broken = fmt.Errorf("after %d steps there is still something to do", settleLimit)
 		}
 		if n.broken != nil || n.passed >= until {
@@ -54,8 +54,8 @@ func (late links) play(n *Network, d algo.Duration) {
 }
 
 // flows says that a step needs neither time nor anybody's choice.
-func (late links) flows(s Step) bool {
-	return s.fair() && s.Op != Release && !(s.Op == Deliver && slices.Contains(late, [2]int{int(s.Peer), int(s.Other)}))
+func (list links) flows(s Step) bool {
+	return s.fair() && s.Op != Release && !(s.Op == Deliver && slices.Contains(list, [2]int{int(s.Peer), int(s.Other)}))
 }
 
 // parseRun reads for how long a network runs.
