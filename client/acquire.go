@@ -165,7 +165,7 @@ func (s *session) add(h *hold, deadline algo.Instant) bool {
 	defer s.c.mu.Unlock()
 	h.extend(deadline)
 	if h.released = s.serving.Err() != nil || h.Cause() != nil; h.released {
-		h.Drop(errSession)
+		_ = h.Drop(errSession)
 		return false
 	}
 	s.holds[h] = true

@@ -101,7 +101,7 @@ func (p *proxy) carry(near net.Conn) {
 	older := p.older
 	p.mu.Unlock()
 	go func() {
-		io.Copy(near, far)
+		_, _ = io.Copy(near, far)
 		near.Close()
 	}()
 	if older {

@@ -193,7 +193,7 @@ func (c *Client) Close() error {
 		sessions := slices.Collect(maps.Keys(c.sessions))
 		for _, s := range sessions {
 			for h := range s.holds {
-				h.Drop(conch.ErrClosed)
+				_ = h.Drop(conch.ErrClosed)
 				h.released = true
 			}
 		}

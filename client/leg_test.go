@@ -21,7 +21,7 @@ func TestEarlierLegIsIgnored(t *testing.T) {
 	old := &leg{s: s}
 	h := &hold{c: c, leg: old}
 	lease.NewGuard(clock.Now, nil).Init(&h.Lease, h, nil)
-	defer h.Drop(context.Canceled)
+	defer func() { _ = h.Drop(context.Canceled) }()
 	deadline := clock.Now().Add(algo.Duration(time.Hour))
 	h.extend(deadline)
 	h.moveTo(s)

@@ -146,8 +146,8 @@ func TestLongerOutages(t *testing.T) {
 		for outage, least := range map[time.Duration]time.Duration{lease * 2 / 5: lease / 3, lease * 2 / 3: 0} {
 			inNetwork(t, fmt.Sprint(lease, "/", outage), func(t *testing.T, n *network) {
 				hold := must(n.client("a", client.Config{TTL: 2 * lease}).Mutex("x").Lock(t.Context()))
-				for phase := range time.Duration(12) {
-					<-time.After(lease + phase*lease/67)
+				for phase := range 12 {
+					<-time.After(lease + time.Duration(phase)*lease/67)
 					n.drop(outage, "a")
 					n.Cut("a")
 					<-time.After(outage)

@@ -76,7 +76,7 @@ func TestTold(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		next.Unlock()
+		check(next.Unlock())
 	})
 }
 

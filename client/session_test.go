@@ -297,7 +297,7 @@ func TestPeerCloses(t *testing.T) {
 						t.Fatal(err)
 					}
 					believes = func() bool { return hold.Context().Err() == nil }
-					context.AfterFunc(hold.Context(), func() { hold.Unlock() }) // as a good program does
+					context.AfterFunc(hold.Context(), func() { _ = hold.Unlock() }) // as a good program does
 				}
 				closed := make(chan error, 1)
 				go func() { closed <- errors.Join(servers[0].Close(), peers[0].Close()) }()
