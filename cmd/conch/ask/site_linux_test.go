@@ -47,6 +47,7 @@ func spawn(t *testing.T, program string, args ...string) *process {
 	t.Helper()
 	p := &process{Cmd: exec.CommandContext(t.Context(), program, args...), done: make(chan struct{})}
 	p.Stdout, p.Stderr, p.WaitDelay = &p.said, &p.said, time.Second
+	p.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL} // It runs like a service.
 	var err error
 	if p.input, err = p.StdinPipe(); err == nil {
 		err = p.Start()
