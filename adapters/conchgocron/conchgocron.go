@@ -77,11 +77,14 @@ var errFollower = errors.New("another scheduler leads")
 // leader may start it again.
 func NewElector(ctx context.Context, peer Peer, name string) gocron.Elector {
 	e := new(elector)
-	go peer.Mutex(name).Lead(ctx, func(ctx context.Context, hold *conch.Hold) error {
-		e.latest.Store(&lead{ctx, hold})
-		<-ctx.Done()
-		return context.Cause(ctx)
-	})
+	go func() {
+		// Once Lead has returned, IsLeader reports that this scheduler does not lead.
+		_ = peer.Mutex(name).Lead(ctx, func(ctx context.Context, hold *conch.Hold) error {
+			e.latest.Store(&lead{ctx, hold})
+			<-ctx.Done()
+			return context.Cause(ctx)
+		})
+	}()
 	return e
 }
 

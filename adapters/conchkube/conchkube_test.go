@@ -119,7 +119,7 @@ func TestEndedHold(t *testing.T) {
 		if early := time.Until(until); early > 0 {
 			t.Errorf("another one has it %s too early", early)
 		}
-		hold.Unlock()
+		_ = hold.Unlock()
 	})
 }
 
