@@ -140,23 +140,23 @@ func (s *session) take(ctx context.Context, wish string, again bool, o locker.Re
 		s.giveUp(wish)
 		return nil, cmp.Or(context.Cause(ctx), errSession)
 	}
-	if s.c.cfg.Eager && s.moves && !h.awaitTicket(ctx) {
+	if s.c.cfg.Eager && s.moves && errors.Is(h.awaitTicket(ctx), fault.ErrLetGo) {
 		_ = h.Release() // The caller has never seen the hold.
 		return nil, cmp.Or(context.Cause(ctx), errSession)
 	}
 	return h, nil
 }
 
-// awaitTicket waits until the hold has its ticket or cannot have one, and reports whether it still
-// runs. A ticket that takes too long does not cost the caller a lock that was granted in time.
-func (h *hold) awaitTicket(ctx context.Context) bool {
+// awaitTicket waits until the hold has its ticket or cannot have one, and returns its Err.
+// A ticket that takes too long does not cost the caller a lock that was granted in time.
+func (h *hold) awaitTicket(ctx context.Context) error {
 	select {
 	case <-h.prepared:
 	case <-h.Context().Done():
 	case <-ctx.Done():
 	case <-time.After(h.first.s.term):
 	}
-	return h.Err() == nil
+	return h.Err()
 }
 
 // add starts the lease of a new hold. It returns false if that is over or the session has retired.

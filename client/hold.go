@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -106,11 +107,15 @@ func (h *hold) Token() algo.Token { return h.token }
 // NotRenewed implements lease.Hold.
 func (h *hold) NotRenewed(now algo.Instant) error {
 	if why := h.obstacle.Load(); why != nil {
-		return fmt.Errorf("%w; no peer has resumed it in time", *why)
+		return fmt.Errorf("%w; no peer has resumed it in time", letGo(*why))
 	}
 	silent := now.Sub(algo.Instant(h.heard.Load()))
-	return fmt.Errorf("%w: its lease ends, and %s", conch.ErrLost, notRenewed(silent, algo.Duration(h.term.Load())))
+	return fmt.Errorf("%w: its lease ends, and %s", letGo(conch.ErrLost), notRenewed(silent, algo.Duration(h.term.Load())))
 }
+
+// letGo marks the cause of a hold that its peer has failed, as opposed to one that was ended by
+// force. Only such a lock may be taken again without asking the user.
+func letGo(cause error) error { return fault.Errorf(errors.Join(cause, fault.ErrLetGo), "%v", cause) }
 
 // notRenewed says why a lease of a term was not renewed, by how long ago the peer was asked
 // when it last answered. It is asked three times in a term.

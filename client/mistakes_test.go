@@ -30,6 +30,7 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 	{"a hold that was ended by force is resumed", "TestEndOfMovedHold", "hold.go", "if e.GetLetGo() {", "if true {"},
 	{"a peer of another cluster takes over", "TestOtherCluster", "member.go", "!m.succeeds(*d.known)", "false"},
 	{"Unlock gives up with its peer", "TestUnlockFindsAPeer", "release.go", `h.ticket != "" && !lost`, "false"},
+	{"a lock is taken again after a forced end", "TestForcedBeforeTicket", "acquire.go", "(ctx), fault.ErrLetGo)", "(ctx), conch.ErrLost)"},
 }
 
 // TestMistakes makes every mistake and demands that a test notices:

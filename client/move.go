@@ -42,7 +42,7 @@ func (h *hold) strand(l *leg, why error) {
 		return
 	}
 	if !h.roaming || h.fixed {
-		h.End(why)
+		h.End(letGo(why))
 		return
 	}
 	l.ended = why
@@ -121,7 +121,7 @@ func (h *hold) prepare(ctx context.Context) bool {
 		h.accept(&h.first, answer.GetLease())
 		h.expect(s, h.c.clock())
 	} else if h.first.ended != nil {
-		h.End(h.first.ended)
+		h.End(letGo(h.first.ended))
 	}
 	return !h.fixed
 }

@@ -9,11 +9,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/view"
 )
@@ -348,4 +350,20 @@ func TestRollingRestarts(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A hold that is ended by force while Lock waits for its ticket is not taken again.
+func TestForcedBeforeTicket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSlowNet(t)
+		slow := client.EnvOf(n.client(false, firstCall("Ticket", fate{delay: time.Second})))
+		c := must(env.NewClient(client.Config{Addr: "unix:a", Eager: true}, slow)).(*client.Client)
+		defer func() { check(c.Close()) }()
+		got := waiter(t, c.Mutex("x"))
+		<-time.After(time.Second / 2)
+		must(n.peer.EndAnyHold(t.Context(), "x", conch.Request{By: "root", Reason: "not now"}))
+		if err := within(t, ttl, got).Unlock(); !errors.Is(err, conch.ErrLost) {
+			t.Errorf("Unlock: %v", err)
+		}
+	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/peer"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/fault"
 )
 
 // Names of what the command finds in its environment.
@@ -277,8 +278,8 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	for _, other := range o.share.and {
 		others = append(others, from.Mutex(other).With(options...))
 	}
-	for { // The command has not started, so a lock that is lost on the way can be taken again.
-		if hold, err := o.take(ctx, first, others); !errors.Is(err, conch.ErrLost) || o.try {
+	for { // The command has not started, so a lock that is lost with its peer can be taken again.
+		if hold, err := o.take(ctx, first, others); !errors.Is(err, fault.ErrLetGo) || o.try {
 			return hold, err
 		}
 	}
