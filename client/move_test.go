@@ -79,7 +79,9 @@ func TestHoldMoves(t *testing.T) {
 					note = "new"
 					ctx, cancel := context.WithTimeout(t.Context(), ttl)
 					defer cancel()
-					check(hold.SetNote(ctx, []byte(note)))
+					if err := hold.SetNote(ctx, []byte(note)); err != nil {
+						t.Fatal(err)
+					}
 				case "downgraded meanwhile":
 					check(hold.Downgrade())
 				}
@@ -216,12 +218,15 @@ func TestUnlockFindsAPeer(t *testing.T) {
 func TestOnceMoves(t *testing.T) {
 	inNetwork(t, "twice", func(t *testing.T, n *network) {
 		job := n.client("a,b", client.Config{}).Mutex("x").With(conch.Once("today"))
-		check(job.Do(t.Context(), func(context.Context, conch.Token) error {
+		err := job.Do(t.Context(), func(context.Context, conch.Token) error {
 			n.Restart("a")
 			<-time.After(2 * ttl)
 			n.Crash("b")
 			return nil
-		}))
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
 		if _, err := job.Lock(t.Context()); !errors.Is(err, conch.ErrDone) {
 			t.Errorf("the second run: %v", err)
 		}
