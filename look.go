@@ -2,6 +2,7 @@ package conch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/conchlock/conch/algo"
@@ -88,7 +89,8 @@ func (p *Peer) AskHolder(ctx context.Context, lock string, r Request) (view.Hold
 // lease is no longer renewed. The next waiter gets the lock when the holder has
 // unlocked it or when its lease has ended, at most one TTL later, and never before. The
 // classic algorithms have no leases; with them, the lock is passed on only when the
-// holder unlocks it.
+// holder unlocks it. If the hold can move between peers, EndHold succeeds only when a majority
+// of the voters knows of the end, or the holder has unlocked.
 //
 // This peer records the request in its audit log, and the holder's peer records the end
 // of the hold. The audit log is the file audit.log in Config.Dir; without a Dir, the
@@ -141,7 +143,10 @@ func (l local) Steer(lock string, w node.Demand) (*node.HoldState, error) {
 	if err := l.audit.End("done", ending(lock, w)); err != nil {
 		return nil, err
 	}
-	if h := l.Node.Steer(lock, w); h != nil {
+	switch h, err := l.End(lock, w); {
+	case err != nil:
+		return nil, errors.Join(err, l.audit.End("not confirmed: it may go on at another peer", ending(lock, w)))
+	case h != nil:
 		return h, nil
 	}
 	return nil, l.audit.End("too late: it was left at this moment", ending(lock, w))

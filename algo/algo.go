@@ -136,8 +136,8 @@ const (
 	Resume
 	// LetGo means that this peer no longer carries the hold with Token, which may go on elsewhere.
 	LetGo
-	// Revoke means that the carried hold with Token was ended by force. No peer renews it again.
-	// It still ends by Release, LetGo or Lost.
+	// Revoke means that the carried hold with Token was ended by force. Once Voided has
+	// followed, no peer renews it again. It still ends by Release, LetGo or Lost.
 	Revoke
 )
 
@@ -232,6 +232,8 @@ const (
 	Resumed
 	// Rejected answers the Issue or Resume of Ticket with Verdict.
 	Rejected
+	// Voided answers the Revoke of the hold with Token: a majority of the voters refuses its ticket.
+	Voided
 )
 
 // Output is one result of an input. Why explains it to people. Traces record it, so
@@ -245,7 +247,7 @@ type Output struct {
 	Late    bool     // Send: it is not urgent, and may wait for a moment to travel with others
 	Upkeep  bool     // Send: no entry needs it; it keeps a lease or a request alive, or ends one
 	Verdict Verdict  // Rejected; Lost, of a carried hold
-	Ticket  *Ticket  // Issued, Resumed, Rejected
+	Ticket  *Ticket  // Issued, Resumed, Rejected, Voided
 	Token   Token    // Enter, Extend, Lost, Floor; answers to a hold that shares the lock or is carried
 	// Lowest is the lowest token of a hold that may still be inside. A resource that several
 	// holders use at a time refuses what is below the highest Lowest. It is set for Enter.

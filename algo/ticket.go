@@ -27,6 +27,7 @@ type Stub struct {
 	Carrier     PeerName // the peer of that move
 	Incarnation Incarnation
 	Void        bool    // the hold was unlocked, or ended by force
+	Revoked     bool    // it was ended by force
 	Until       Instant // when the voter forgets it, by its own clock
 }
 
@@ -42,8 +43,10 @@ const (
 	Unknown
 	// Superseded means that the ticket was used for this move or a later one.
 	Superseded
-	// Void means that the hold was unlocked, or ended by force.
+	// Void means that the hold was unlocked, or that the lock has passed on.
 	Void
+	// Revoked means that the hold was ended by force.
+	Revoked
 	// Unsupported means that a voter runs a version without tickets.
 	Unsupported
 )
@@ -53,7 +56,7 @@ func (v Verdict) String() string {
 	if v > Unsupported {
 		return "unknown verdict"
 	}
-	return [...]string{"unanswered", "valid", "unknown", "superseded", "void", "unsupported"}[v]
+	return [...]string{"unanswered", "valid", "unknown", "superseded", "void", "revoked", "unsupported"}[v]
 }
 
 // Carrier is a Process whose holds can move between peers. It accepts the inputs Issue,

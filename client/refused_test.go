@@ -76,7 +76,6 @@ func TestUnlockAfterUnheardEnd(t *testing.T) {
 		must(n.Peer("c").EndHold(t.Context(), "x", hold.Token(), conch.Request{By: "root", Reason: "it hangs"}))
 		<-time.After(time.Millisecond)
 		n.Crash("a")
-		// A Release on a connection that still seems to work could have voided the ticket, too.
 		if <-time.After(10 * time.Millisecond); hold.Context().Err() != nil {
 			t.Fatal("the program has already heard of the end")
 		}

@@ -35,7 +35,7 @@ func (h *hold) Release() error {
 	if movable {
 		answer = h.giveBackAnywhere(ctx, l, away)
 	} else {
-		answer, _ = h.giveBack(ctx, l.s, lost)
+		answer = h.giveBack(ctx, l.s, lost)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -49,31 +49,27 @@ func (h *hold) Release() error {
 	return earlier
 }
 
-// giveBack tells a peer that the hold is over. It returns the answer, or nil if there is none,
-// and whether the peer may have heard the call.
-func (h *hold) giveBack(ctx context.Context, s *session, lost bool) (_ *conchv1.ReleaseResponse, heard bool) {
+// giveBack tells a peer that the hold is over. It returns the answer, or nil if there is none.
+func (h *hold) giveBack(ctx context.Context, s *session, lost bool) *conchv1.ReleaseResponse {
 	for i := 0; i < releaseAttempts && ctx.Err() == nil; i++ {
 		l := s.link()
 		answer, err := s.release(ctx, l, h.id(), lost)
-		heard = heard || !local.Unsent(err) && !refusedWith(err, fault.ErrNoSession)
 		if s.notice(err); !unanswered(err) || local.Unsent(err) && s.link() == l {
-			return answer, heard
+			return answer
 		}
 	}
-	return nil, heard
+	return nil
 }
 
 // giveBackAnywhere is giveBack for a hold with a ticket. If its peer is gone or does not have the
 // hold, which away says, it resumes the hold only to free the lock.
 func (h *hold) giveBackAnywhere(ctx context.Context, l *leg, away bool) *conchv1.ReleaseResponse {
-	voided := false // A Release may have arrived, and made the ticket void.
 	for range releaseAttempts {
 		var avoid *session
 		if !away {
 			here, cancel := during(ctx, l.s.serving)
-			answer, heard := h.giveBack(here, l.s, false)
+			answer := h.giveBack(here, l.s, false)
 			cancel()
-			voided = voided || heard
 			if answer == nil {
 				avoid = l.s
 			} else if !answer.GetLetGo() {
@@ -90,8 +86,8 @@ func (h *hold) giveBackAnywhere(ctx context.Context, l *leg, away bool) *conchv1
 		here, cancel := during(ctx, s.serving)
 		_, err = h.resume(here, l)
 		cancel()
-		if refusedWith(err, fault.ErrLost) && !voided && h.c.clock() < h.Until() {
-			return &conchv1.ReleaseResponse{Ended: true, Lost: true} // It was ended by force.
+		if refusedWith(err, fault.ErrRevoked) {
+			return &conchv1.ReleaseResponse{Ended: true, Lost: true}
 		}
 		if err != nil && !temporary(err) {
 			return nil

@@ -47,7 +47,7 @@ var moveMistakes = []mistake{
 	{
 		what: "t7 a voter renews a ticket that it should refuse",
 		file: "relay/stubs.go",
-		old:  "verdict == algo.Void || verdict == algo.Superseded",
+		old:  "refuses(verdict)",
 		new:  "false",
 		by:   "script",
 	},
@@ -68,7 +68,7 @@ var moveMistakes = []mistake{
 	{
 		what: "t10 a carrier goes on after a refusal",
 		file: "relay/carried.go",
-		old:  "m.Verdict == algo.Superseded || m.Verdict == algo.Void",
+		old:  "refuses(m.Verdict)",
 		new:  "false",
 		by:   "script",
 	},

@@ -103,10 +103,15 @@ func (h *carried) hasChecked(voter int) bool {
 // receiveChecked counts a verdict. A hold that still has a lease is known in every majority,
 // and so are the numbers that its earlier carriers could use (rule 43).
 func (h *carried) receiveChecked(from int, m Checked) {
-	if !m.Ticket.SameHold(h.ticket) || m.Ticket.Move != h.ticket.Move || !h.voters.contains(from) || h.revoked {
+	if !m.Ticket.SameHold(h.ticket) || m.Ticket.Move != h.ticket.Move || !h.voters.contains(from) {
 		return
 	}
-	if m.Verdict == algo.Superseded || m.Verdict == algo.Void {
+	if h.revoked {
+		h.confirmEnd(from, m.Verdict)
+		return
+	}
+	// Void does not end a check at once, since that voter may have missed a forced end.
+	if refuses(m.Verdict) && (m.Verdict != algo.Void || h.phase != checking) {
 		h.lose(m.Verdict)
 		return
 	}
@@ -114,7 +119,9 @@ func (h *carried) receiveChecked(from int, m Checked) {
 		return
 	}
 	h.number = max(h.number, m.Highest)
-	if h.voters.inEveryMajority(func(v int) bool { return h.checked[v] == algo.Unknown }) {
+	if slices.Contains(h.checked, algo.Void) && h.voters.majority(h.hasChecked) {
+		h.lose(algo.Void)
+	} else if h.voters.inEveryMajority(func(v int) bool { return h.checked[v] == algo.Unknown }) {
 		h.lose(algo.Unknown)
 	}
 }
@@ -229,8 +236,19 @@ func (h *carried) endTerm() {
 func (h *carried) revoke() {
 	for _, v := range h.voters {
 		if !h.peers[v].noTickets {
-			h.upkeep(v, Check{Ticket: h.ticket, Revoke: true}, whyRevokes)
+			h.upkeep(v, Check{Ticket: h.ticket, Revoke: true, Forced: h.revoked}, whyRevokes)
 		}
+	}
+}
+
+// confirmEnd counts the voters that know of a forced end, and reports a majority once (rule 45).
+func (h *carried) confirmEnd(from int, verdict algo.Verdict) {
+	knows := func(v int) bool { return h.checked[v] == algo.Revoked }
+	if verdict != algo.Revoked || h.voters.majority(knows) {
+		return
+	}
+	if h.checked[from] = verdict; h.voters.majority(knows) {
+		h.emit(algo.Output{Kind: algo.Voided, Token: h.ticket.Number, Ticket: new(h.ticket)})
 	}
 }
 
@@ -263,7 +281,7 @@ func (h *carried) lose(verdict algo.Verdict) {
 	switch verdict {
 	case algo.Superseded:
 		why = whyMoved
-	case algo.Void:
+	case algo.Void, algo.Revoked:
 		why = whyVoid
 	}
 	if h.phase < issuing {

@@ -104,7 +104,7 @@ func (l *lock) append(e *encoder) {
 		e.ticket(s.Ticket)
 		e.text(string(s.Carrier))
 		e.numbers(int64(s.Incarnation), int64(s.Until))
-		e.flags(s.Void)
+		e.flags(s.Void, s.Revoked)
 	}
 }
 

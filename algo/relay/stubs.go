@@ -9,7 +9,8 @@ import (
 // Check asks a voter whether a ticket is valid (rule 43), or tells it that it is void.
 type Check struct {
 	Ticket algo.Ticket
-	Revoke bool // There is no answer then.
+	Revoke bool // The ticket is void.
+	Forced bool // The hold was ended by force. No other Revoke is answered.
 }
 
 // Checked answers a CHECK. It also refuses a RENEW or STAY because of its ticket.
@@ -67,6 +68,8 @@ func (s *stubs) judge(from int, t algo.Ticket) algo.Verdict {
 	switch stub := s.find(t); {
 	case stub == nil:
 		return algo.Unknown
+	case stub.Revoked:
+		return algo.Revoked
 	case stub.Void:
 		return algo.Void
 	case s.superseded(from, t):
@@ -74,6 +77,9 @@ func (s *stubs) judge(from int, t algo.Ticket) algo.Verdict {
 	}
 	return algo.Valid
 }
+
+// refuses reports whether a voter's verdict forbids a carrier to go on.
+func refuses(v algo.Verdict) bool { return v == algo.Superseded || v == algo.Void || v == algo.Revoked }
 
 // record notes a ticket and its carrier, unless a later move is known, and returns the stub.
 // A stub lasts for two TTLs, since a renewal may wait as a claim for one of them.
@@ -96,7 +102,7 @@ func (s *stubs) admit(from int, t *algo.Ticket) bool {
 	if t == nil {
 		return true
 	}
-	if verdict := s.judge(from, *t); verdict == algo.Void || verdict == algo.Superseded {
+	if verdict := s.judge(from, *t); refuses(verdict) {
 		s.upkeep(from, Checked{Ticket: *t, Verdict: verdict}, whyRefuses)
 		return false
 	}
@@ -132,7 +138,11 @@ func (s *stubs) setAlarm(a *alarm) {
 func (v *voter) receiveCheck(from int, m Check) {
 	t := m.Ticket
 	if m.Revoke && v.votes {
-		v.stubs.record(from, t).Void = true
+		stub := v.stubs.record(from, t)
+		stub.Void, stub.Revoked = true, stub.Revoked || m.Forced
+		if m.Forced {
+			v.upkeep(from, Checked{Ticket: t, Verdict: algo.Revoked}, whyChecked)
+		}
 	}
 	if m.Revoke || !v.grants() {
 		return
@@ -141,7 +151,7 @@ func (v *voter) receiveCheck(from int, m Check) {
 	if verdict == algo.Valid && !v.supports(v.stubs.find(t).Ticket) {
 		verdict = algo.Unknown
 	}
-	if t.Number < v.latest.number && v.latest.alone { // This peer has had the whole lock since.
+	if t.Number < v.latest.number && v.latest.alone && verdict != algo.Revoked { // This peer has had the whole lock since.
 		verdict = algo.Void
 	}
 	v.upkeep(from, Checked{Ticket: t, Verdict: verdict, Highest: v.highest(t.Term)}, whyChecked)

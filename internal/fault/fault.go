@@ -40,6 +40,11 @@ var (
 	ErrNotExclusive = errors.New("the hold shares its lock")
 	ErrLetGo        = errors.New("the peer has let the hold go: resume it with its ticket")
 	ErrNoTickets    = errors.New("holds cannot move")
+
+	// ErrRevoked is the ErrLost of a hold that was ended by force.
+	ErrRevoked = fmt.Errorf("%w", ErrLost)
+	// ErrOtherPeer is the ErrNoSession of a session that may go on at the peer that has opened it.
+	ErrOtherPeer = fmt.Errorf("%w", ErrNoSession)
 )
 
 // kind gives an error its code and its name on the wire.
@@ -52,6 +57,7 @@ type kind struct {
 // kinds serves both directions. If an error wraps several kinds, the first one counts.
 // Programs rely on the codes and names, so they never change.
 var kinds = []kind{
+	{ErrOtherPeer, connect.CodeNotFound, "OTHER_PEER"},
 	{ErrNoSession, connect.CodeNotFound, "NO_SESSION"},
 	{ErrNotAcquired, connect.CodeDeadlineExceeded, "NOT_ACQUIRED"},
 	{ErrClosed, connect.CodeUnavailable, "CLOSED"},
@@ -63,6 +69,7 @@ var kinds = []kind{
 	{context.DeadlineExceeded, connect.CodeDeadlineExceeded, "TIMEOUT"},
 	{ErrTooMany, connect.CodeResourceExhausted, "TOO_MANY"},
 	{ErrNotesFull, connect.CodeResourceExhausted, "NOTES_FULL"},
+	{ErrRevoked, connect.CodeFailedPrecondition, "REVOKED"},
 	{ErrLost, connect.CodeFailedPrecondition, "LOST"},
 	{ErrLimit, connect.CodeFailedPrecondition, "OTHER_LIMIT"},
 	{ErrNotHeld, connect.CodeFailedPrecondition, "NOT_HELD"},

@@ -20,12 +20,23 @@ type carried struct {
 	ticket  algo.Ticket
 	issued  chan struct{} // It is closed when the ticket is set.
 	renewed func()
-	letGo   bool // This peer has let it go, and has not heard of its end.
+	letGo   bool          // This peer has let it go, and has not heard of its end.
+	over    chan struct{} // It is closed when no peer can resume the hold.
+}
+
+// finish notes that the program has unlocked, or that a majority refuses the ticket.
+func (c *carried) finish() {
+	select {
+	case <-c.over:
+	default:
+		close(c.over)
+	}
 }
 
 var (
-	errNotYet = fault.Errorf(fault.ErrAskAgain, "the hold still waits for the voters, so it cannot have a ticket yet: try again")
-	errVoid   = fmt.Errorf("%w: it was unlocked, or ended by force", fault.ErrLost)
+	errNotYet  = fault.Errorf(fault.ErrAskAgain, "the hold still waits for the voters, so it cannot have a ticket yet: try again")
+	errVoid    = fmt.Errorf("%w: it was unlocked, or the lock has passed on", fault.ErrLost)
+	errRevoked = fmt.Errorf("%w: it was ended by force", fault.ErrRevoked)
 )
 
 // Movable returns nil if holds can have tickets, and otherwise why they cannot.
@@ -77,7 +88,7 @@ func (h *Hold) issue(renewed func()) (*carried, error) {
 	}
 	var key [8]byte
 	_, _ = rand.Read(key[:]) // It never fails.
-	h.carried = &carried{issued: make(chan struct{}), renewed: renewed}
+	h.carried = &carried{issued: make(chan struct{}), over: make(chan struct{}), renewed: renewed}
 	n.step(algo.Input{Kind: algo.Issue, Lock: h.name, Token: h.token, Ticket: &algo.Ticket{Key: binary.BigEndian.Uint64(key[:])}}, trace.Event{})
 	if h.carried == nil {
 		return nil, errNotYet

@@ -106,6 +106,9 @@ func (n *Node) leave(h *Hold, cause error, e trace.Event) {
 	}
 	h.Drop(cause)
 	delete(n.memos.asking, h)
+	if h.carried != nil {
+		h.carried.finish()
+	}
 	h.vacate()
 	n.next(h.lock)
 }

@@ -112,10 +112,10 @@ func (n *Node) left(deadline algo.Instant) time.Duration {
 func (n *Node) lose(o *algo.Output) {
 	cause := errEnded
 	switch o.Verdict {
-	case algo.Superseded:
+	case algo.Superseded, algo.Void: // An unlock at an earlier carrier is no loss.
 		cause = fault.ErrLetGo
-	case algo.Void:
-		cause = errVoid
+	case algo.Revoked:
+		cause = errRevoked
 	}
 	n.drop(n.holder(o, "loses"), cause, n.reason(o.Why))
 }

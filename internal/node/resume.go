@@ -34,7 +34,7 @@ func (n *Node) Resume(ctx context.Context, name string, m locker.Move, r locker.
 	w := &waiter{granted: make(chan struct{}), hold: Hold{
 		node: n, name: name, token: m.Number, lowest: m.Lowest, since: m.Since,
 		about:   About{Share: r.Share, Label: r.Label, Trace: r.Trace, ID: r.ID},
-		carried: &carried{ticket: m.Ticket, renewed: m.Renewed},
+		carried: &carried{ticket: m.Ticket, over: make(chan struct{}), renewed: m.Renewed},
 	}}
 	h := &w.hold
 	h.carried.issued = w.granted
@@ -123,6 +123,8 @@ func (n *Node) refuseTicket(o *algo.Output) {
 		w.refused = errUsed
 	case algo.Void:
 		w.refused = errVoid
+	case algo.Revoked:
+		w.refused = errRevoked
 	default:
 		w.refused = errUnanswered
 	}

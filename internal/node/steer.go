@@ -1,7 +1,9 @@
 package node
 
 import (
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
@@ -48,12 +50,40 @@ func (n *Node) Inside(name string, token algo.Token) bool {
 // Steer tells the holder of a lock what somebody wants, and returns what there is to say of
 // it then; nil if nobody here is inside with that token.
 func (n *Node) Steer(name string, w Demand) *HoldState {
+	told, _ := n.steer(name, w)
+	return told
+}
+
+// confirmTime is how long the voters get to confirm a forced end. A peer that has passed the
+// demand on waits longer than that.
+const confirmTime = 1500 * time.Millisecond
+
+var errUnconfirmed = errors.New("no majority of the voters has confirmed the end, so the hold may go on at another peer: " +
+	"try again at a peer that reaches a majority")
+
+// End is Steer for a demand that ends a hold. It fails if the program may still resume the hold.
+func (n *Node) End(name string, w Demand) (*HoldState, error) {
+	told, over := n.steer(name, w)
+	if over == nil {
+		return told, nil
+	}
+	select {
+	case <-over:
+		return told, nil
+	case <-n.done:
+	case <-time.After(confirmTime):
+	}
+	return nil, errUnconfirmed
+}
+
+// steer implements Steer. If it revokes a ticket, it also returns the channel carried.over.
+func (n *Node) steer(name string, w Demand) (told *HoldState, over <-chan struct{}) {
 	n.mu.Lock()
 	defer n.unlock()
 	n.endExpired()
 	h := n.insider(name, w.Token)
 	if h == nil {
-		return nil
+		return nil, nil
 	}
 	does := "is asked to give way by"
 	if w.End {
@@ -62,12 +92,13 @@ func (n *Node) Steer(name string, w Demand) *HoldState {
 	n.record(trace.Event{Kind: trace.Note, Lock: name, Token: w.Token, Reason: fmt.Sprintf("%s %s: %s", does, w.By, w.Reason)})
 	var cause error
 	if w.End {
-		cause = fmt.Errorf("%w: %w", fault.ErrLost, &forced{w.By, w.Reason})
+		cause = fmt.Errorf("%w: %w", fault.ErrRevoked, &forced{w.By, w.Reason})
 	}
 	h.Ask(w.By, w.Reason, cause)
 	if w.End && h.carried != nil {
+		over = h.carried.over
 		n.step(algo.Input{Kind: algo.Revoke, Lock: name, Token: h.token}, trace.Event{})
 	}
 	n.notify(name)
-	return n.holdState(h)
+	return n.holdState(h), over
 }

@@ -113,6 +113,8 @@ func (n *Node) carryOut(in algo.Input) {
 			n.issued(o)
 		case algo.Resumed:
 			n.resumed(o)
+		case algo.Voided:
+			n.holder(o, "voids the ticket of").carried.finish()
 		case algo.Rejected:
 			n.rejected(o)
 		case algo.Differs:

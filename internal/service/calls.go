@@ -8,6 +8,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -91,6 +92,9 @@ func (c *call) finish(why error) {
 	}
 	var answer *conchv1.AcquireResponse
 	now := c.s.all.clock()
+	if why == nil && errors.Is(c.w.hold.Err(), fault.ErrRevoked) {
+		why = c.w.hold.Err()
+	}
 	if why == nil {
 		switch granted := c.s.lease(c.w, now); {
 		case granted != nil:

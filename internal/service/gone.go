@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
 )
 
@@ -31,6 +32,9 @@ type silence struct {
 
 // gone says why there is no session with an id, as far as the peer knows.
 func (a *sessions) gone(id string) error {
+	if _, peer, _ := strings.Cut(id, "."); peer != a.name && algo.PeerName(peer).Check() == nil {
+		return fault.Errorf(fault.ErrOtherPeer, "the session was opened at peer %s, but this connection has reached peer %s", peer, a.name)
+	}
 	if run, rest, _ := strings.Cut(id, "-"); len(run) == len(a.run) && run != a.run && rest != "" {
 		return &noSession{", since the peer was started again"}
 	}

@@ -56,6 +56,19 @@ func TestHoldMoves(t *testing.T) {
 	}
 }
 
+// A slow Release at the first peer voids the ticket. The second peer must not call that a loss.
+func TestSlowReleaseIsNoLoss(t *testing.T) {
+	withFleet(t, func(t *testing.T, f *fleet) {
+		old := f.enter(nil).withTicket()
+		p := old.moveTo("b")
+		old.release()
+		time.Sleep(fleetTTL / 4)
+		if answer := p.release(); answer.GetLost() {
+			t.Errorf("Release: %v", answer)
+		}
+	})
+}
+
 // A cut-off peer sees its lease end while the program still talks to it. It must not release
 // the hold, which has moved.
 func TestOldLeaseEnds(t *testing.T) {

@@ -43,6 +43,7 @@ type sessions struct {
 	clock   func() algo.Instant
 	access  access
 	ttl     algo.Duration // no lease is told for longer: so long a peer waits after a crash
+	name    string        // It is the name of the peer, and ends the ids of all sessions.
 	run     string        // begins the ids of all sessions, and is new whenever the peer is started
 
 	mu       sync.Mutex
@@ -110,13 +111,13 @@ func newSessions(peer *conch.Peer) *sessions {
 	status := peer.Status()
 	return &sessions{
 		peer: peer, cluster: status.Cluster, queue: env.Queue(peer), clock: env.Of(peer).Clock, run: rand.Text()[:8], ttl: algo.Duration(status.TTL),
-		byID: make(map[string]*session), released: make(chan struct{}, 1), warn: func(string) {},
+		name: status.Name, byID: make(map[string]*session), released: make(chan struct{}, 1), warn: func(string) {},
 	}
 }
 
 // open begins a session.
 func (a *sessions) open(ctx context.Context, ttl time.Duration, label string) (*session, error) {
-	s := &session{all: a, id: a.run + "-" + rand.Text(), owner: a.access.who(ctx), label: label, ttl: ttl, wishes: make(map[string]*wish), come: make(chan struct{}, 1)}
+	s := &session{all: a, id: a.run + "-" + rand.Text() + "." + a.name, owner: a.access.who(ctx), label: label, ttl: ttl, wishes: make(map[string]*wish), come: make(chan struct{}, 1)}
 	s.hears, s.fresh = s.tell, make(chan struct{}, 1)
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -20,13 +20,14 @@ type stub struct {
 	Carrier            algo.PeerName    `json:"carrier"`
 	CarrierIncarnation algo.Incarnation `json:"carrier_incarnation"`
 	Void               bool             `json:"void,omitempty"`
+	Revoked            bool             `json:"revoked,omitempty"`
 	Until              algo.Instant     `json:"until"`
 }
 
 func newStub(lock string, s algo.Stub) stub {
 	return stub{
 		lock, s.Term.Time, s.Term.Peer, s.Term.Incarnation, s.Number, s.Share.Take, s.Share.Of, s.Key, s.Move,
-		s.Carrier, s.Incarnation, s.Void, s.Until,
+		s.Carrier, s.Incarnation, s.Void, s.Revoked, s.Until,
 	}
 }
 
@@ -47,7 +48,7 @@ func addStubs(promises []algo.Promise, kept []stub) ([]algo.Promise, error) {
 		p, term := &promises[places[s.Lock]], algo.Stamp{Time: s.Time, Peer: s.Peer, Incarnation: s.Incarnation}
 		p.Stubs = append(p.Stubs, algo.Stub{
 			Ticket:  algo.Ticket{Term: term, Number: s.Number, Share: algo.Share{Take: s.Take, Of: s.Of}, Key: s.Key, Move: s.Move},
-			Carrier: s.Carrier, Incarnation: s.CarrierIncarnation, Void: s.Void, Until: s.Until,
+			Carrier: s.Carrier, Incarnation: s.CarrierIncarnation, Void: s.Void, Revoked: s.Revoked, Until: s.Until,
 		})
 	}
 	return promises, nil

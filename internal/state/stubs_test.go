@@ -22,7 +22,7 @@ func stubbed() []algo.Promise {
 	part := algo.Ticket{Term: term, Number: 8, Share: algo.Share{Take: 1, Of: 3}, Key: 9}
 	return []algo.Promise{
 		{Lock: "x", Term: term, Ballot: 1, Ceiling: 100, Expiry: 6000, Stubs: []algo.Stub{{Ticket: whole, Carrier: "c", Incarnation: 4, Until: 9000}}},
-		{Lock: "y", Stubs: []algo.Stub{{Ticket: part, Carrier: "a", Incarnation: 1, Void: true, Until: 8000}}},
+		{Lock: "y", Stubs: []algo.Stub{{Ticket: part, Carrier: "a", Incarnation: 1, Void: true, Revoked: true, Until: 8000}}},
 	}
 }
 

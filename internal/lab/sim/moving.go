@@ -156,6 +156,9 @@ func (m *mover) reconnecting(i int) bool {
 
 // judge checks what a rolling run promises to a program.
 func (m *mover) judge(p *moverState) {
+	if p.voided && p.endsBy == 0 {
+		p.endsBy = m.net.passed + m.net.TTL*9/8
+	}
 	switch believes := m.net.believes(p.program); {
 	case m.net.broken != nil:
 	case believes && p.endsBy > 0 && m.net.passed > p.endsBy:

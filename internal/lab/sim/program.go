@@ -13,6 +13,7 @@ import (
 type program struct {
 	ticket  algo.Ticket // of its latest move; the Key is its number in the network
 	lock    int
+	voided  bool   // A peer has confirmed its forced end.
 	issued  bool   // it has got the ticket
 	peer    int    // to which it has moved last
 	carried bool   // that peer has accepted the hold, and has not reported it lost
@@ -96,6 +97,7 @@ func (n *Network) tellProgram(i int, o algo.Output) error {
 	if o.Kind == algo.Resumed && slices.Contains(p.replays, shown{i, t.Move}) {
 		return fmt.Errorf("%s accepts move %d of program %d, which was used before", n.names[i], t.Move, t.Key)
 	}
+	p.voided = p.voided || o.Kind == algo.Voided
 	if i != p.peer || t.Move != p.ticket.Move {
 		return nil
 	}

@@ -146,6 +146,8 @@ func (n *Network) tellOutput(b *strings.Builder, o algo.Output) {
 		fmt.Fprintf(b, "    issues the ticket of hold %d\n", o.Token)
 	case algo.Resumed:
 		fmt.Fprintf(b, "    carries hold %d until %v: %s\n", o.Token, time.Duration(o.Deadline), o.Why)
+	case algo.Voided:
+		fmt.Fprintf(b, "    confirms the forced end of hold %d\n", o.Token)
 	case algo.Rejected:
 		fmt.Fprintf(b, "    rejects move %d of hold %d: %v\n", o.Ticket.Move, o.Token, o.Verdict)
 	case algo.Floor:

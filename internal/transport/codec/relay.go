@@ -273,13 +273,14 @@ func packed(c *Coder, list []algo.Token) []algo.Token {
 func check(c *Coder, m relay.Check) relay.Check {
 	required(c, 1, "ticket", &m.Ticket, ticket)
 	boolean(c, 2, &m.Revoke)
+	boolean(c, 3, &m.Forced)
 	return m
 }
 
 func checkAnswer(c *Coder, m relay.Checked) relay.Checked {
 	required(c, 1, "ticket", &m.Ticket, ticket)
 	verdict := int64(m.Verdict)
-	if integer(c, 2, &verdict); verdict < int64(algo.Valid) || verdict > int64(algo.Void) {
+	if integer(c, 2, &verdict); verdict < int64(algo.Valid) || verdict > int64(algo.Revoked) {
 		c.refuse("%d is not a known verdict", verdict)
 	}
 	m.Verdict = algo.Verdict(verdict)

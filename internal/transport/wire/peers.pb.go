@@ -108,6 +108,7 @@ const (
 	RelayChecked_VERDICT_UNKNOWN     RelayChecked_Verdict = 2
 	RelayChecked_VERDICT_SUPERSEDED  RelayChecked_Verdict = 3
 	RelayChecked_VERDICT_VOID        RelayChecked_Verdict = 4
+	RelayChecked_VERDICT_REVOKED     RelayChecked_Verdict = 5
 )
 
 // Enum value maps for RelayChecked_Verdict.
@@ -118,6 +119,7 @@ var (
 		2: "VERDICT_UNKNOWN",
 		3: "VERDICT_SUPERSEDED",
 		4: "VERDICT_VOID",
+		5: "VERDICT_REVOKED",
 	}
 	RelayChecked_Verdict_value = map[string]int32{
 		"VERDICT_UNSPECIFIED": 0,
@@ -125,6 +127,7 @@ var (
 		"VERDICT_UNKNOWN":     2,
 		"VERDICT_SUPERSEDED":  3,
 		"VERDICT_VOID":        4,
+		"VERDICT_REVOKED":     5,
 	}
 )
 
@@ -3572,6 +3575,7 @@ type RelayCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Ticket        *RelayTicket           `protobuf:"bytes,1,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	Revoke        bool                   `protobuf:"varint,2,opt,name=revoke,proto3" json:"revoke,omitempty"`
+	Forced        bool                   `protobuf:"varint,3,opt,name=forced,proto3" json:"forced,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3616,6 +3620,13 @@ func (x *RelayCheck) GetTicket() *RelayTicket {
 func (x *RelayCheck) GetRevoke() bool {
 	if x != nil {
 		return x.Revoke
+	}
+	return false
+}
+
+func (x *RelayCheck) GetForced() bool {
+	if x != nil {
+		return x.Forced
 	}
 	return false
 }
@@ -4580,21 +4591,23 @@ const file_peers_proto_rawDesc = "" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x120\n" +
 	"\x05share\x18\x03 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\x04R\x03key\x12\x12\n" +
-	"\x04move\x18\x05 \x01(\x04R\x04move\"Y\n" +
+	"\x04move\x18\x05 \x01(\x04R\x04move\"q\n" +
 	"\n" +
 	"RelayCheck\x123\n" +
 	"\x06ticket\x18\x01 \x01(\v2\x1b.conch.peers.v1.RelayTicketR\x06ticket\x12\x16\n" +
-	"\x06revoke\x18\x02 \x01(\bR\x06revoke\"\x93\x02\n" +
+	"\x06revoke\x18\x02 \x01(\bR\x06revoke\x12\x16\n" +
+	"\x06forced\x18\x03 \x01(\bR\x06forced\"\xa9\x02\n" +
 	"\fRelayChecked\x123\n" +
 	"\x06ticket\x18\x01 \x01(\v2\x1b.conch.peers.v1.RelayTicketR\x06ticket\x12>\n" +
 	"\averdict\x18\x02 \x01(\x0e2$.conch.peers.v1.RelayChecked.VerdictR\averdict\x12\x18\n" +
-	"\ahighest\x18\x03 \x01(\x04R\ahighest\"t\n" +
+	"\ahighest\x18\x03 \x01(\x04R\ahighest\"\x89\x01\n" +
 	"\aVerdict\x12\x17\n" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rVERDICT_VALID\x10\x01\x12\x13\n" +
 	"\x0fVERDICT_UNKNOWN\x10\x02\x12\x16\n" +
 	"\x12VERDICT_SUPERSEDED\x10\x03\x12\x10\n" +
-	"\fVERDICT_VOID\x10\x04\"\xf3\x01\n" +
+	"\fVERDICT_VOID\x10\x04\x12\x13\n" +
+	"\x0fVERDICT_REVOKED\x10\x05\"\xf3\x01\n" +
 	"\vRelayRecall\x124\n" +
 	"\x04kind\x18\x01 \x01(\x0e2 .conch.peers.v1.RelayRecall.KindR\x04kind\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x12\n" +
