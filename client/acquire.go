@@ -44,6 +44,7 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (lo
 			case timeout && limited(ctx):
 				<-ctx.Done() // The peer was told of the deadline, and has a clock of its own.
 				return nil, wait.Wrap(context.Cause(ctx))
+			case refusedWith(failed, fault.ErrRevoked): // The caller has never seen that hold.
 			case !temporary(failed) && s.serving.Err() == nil:
 				return nil, s.link().explain(failed)
 			}
@@ -159,12 +160,13 @@ func (h *hold) awaitTicket(ctx context.Context) error {
 	return h.Err()
 }
 
-// add starts the lease of a new hold. It returns false if that is over or the session has retired.
+// add starts the lease of a new hold. It returns false if that is over or the session has retired,
+// or if the client is being closed.
 func (s *session) add(h *hold, deadline algo.Instant) bool {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
 	h.extend(deadline)
-	if h.released = s.serving.Err() != nil || h.Cause() != nil; h.released {
+	if h.released = s.c.closed || s.serving.Err() != nil || h.Cause() != nil; h.released {
 		_ = h.Drop(errSession)
 		return false
 	}

@@ -127,6 +127,7 @@ type Client struct {
 	session  *session          // It is the current session, or nil.
 	sessions map[*session]bool // These include the retired ones that are not closed yet.
 	search   *search           // It is nil unless a session is being opened.
+	closed   bool              // Close has begun, so no hold begins any more.
 }
 
 // locks makes the mutexes of a client. Package conch implements it.
@@ -188,15 +189,10 @@ func (c *Client) Addr() string { return c.cfg.Addr }
 func (c *Client) Close() error {
 	var errs []error
 	c.closing.Do(func() {
+		c.endHolds()
 		c.mu.Lock()
 		c.cancel(conch.ErrClosed)
 		sessions := slices.Collect(maps.Keys(c.sessions))
-		for _, s := range sessions {
-			for h := range s.holds {
-				_ = h.Drop(conch.ErrClosed)
-				h.released = true
-			}
-		}
 		current := c.session
 		c.mu.Unlock()
 		c.work.Wait()

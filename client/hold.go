@@ -50,7 +50,7 @@ type hold struct {
 	prepared chan struct{} // It is closed when the hold has a ticket or is fixed.
 	changed  chan struct{} // It is closed by announce, and nil if nobody waits.
 	ticket   string
-	fixed    bool         // It gets no ticket.
+	fixed    bool         // Its peer has refused a ticket so far.
 	overdue  algo.Instant // It looks for another peer unless it is renewed by then.
 }
 

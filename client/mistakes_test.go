@@ -29,6 +29,8 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 	{"a reader moves without its note", "TestHoldMoves", "move.go", "h.readNote(ctx)", ""},
 	{"a hold that was ended by force is resumed", "TestEndOfMovedHold", "hold.go", "if e.GetLetGo() {", "if true {"},
 	{"a peer of another cluster takes over", "TestOtherCluster", "member.go", "!m.succeeds(*d.known)", "false"},
+	{"one voter confirms a forced end", "TestForcedEndSticks", "../algo/relay/carried.go", "verdict; h.voters.majority(knows)", "verdict; true"},
+	{"a voter takes a forced end for an unlock", "TestUnansweredUnlock", "../algo/relay/stubs.go", "case stub.Revoked:", "case false:"},
 	{"Unlock gives up with its peer", "TestUnlockFindsAPeer", "release.go", `h.ticket != "" && !lost`, "false"},
 	{"a lock is taken again after a forced end", "TestForcedBeforeTicket", "acquire.go", "(ctx), fault.ErrLetGo)", "(ctx), conch.ErrLost)"},
 }

@@ -100,12 +100,22 @@ func (h *hold) roam() {
 	}
 }
 
-// prepare gets the ticket, and reports whether it has.
+// prepare gets the ticket, and reports whether it has before ctx ends. A peer that refuses is
+// asked again, because its load may drop or an old voter may be updated.
 func (h *hold) prepare(ctx context.Context) bool {
-	defer close(h.prepared)
 	if !h.Share().Whole() {
 		h.readNote(ctx)
 	}
+	issued := h.askTicket(ctx)
+	close(h.prepared)
+	for !issued && sleep(ctx, h.first.s.term/4) {
+		issued = h.askTicket(ctx)
+	}
+	return issued
+}
+
+// askTicket asks until the peer issues or refuses the ticket, and reports whether it is issued.
+func (h *hold) askTicket(ctx context.Context) bool {
 	var answer *conchv1.TicketResponse
 	s := h.first.s
 	h.c.persist(ctx, func() bool {

@@ -3,8 +3,10 @@ package client
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -95,6 +97,35 @@ func (h *hold) giveBackAnywhere(ctx context.Context, l *leg, away bool) *conchv1
 		away = err != nil && !unanswered(err)
 	}
 	return nil
+}
+
+// endHolds ends all holds for Close, and gives back those with tickets through any peer. It waits
+// for half a lease at most, which is enough to get past a silent peer. The holds that remain are
+// left to session.close.
+func (c *Client) endHolds() {
+	var work sync.WaitGroup
+	defer work.Wait()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
+	for s := range c.sessions {
+		for h := range s.holds {
+			h.released = true
+			if h.Drop(conch.ErrClosed) != nil || h.ticket == "" {
+				continue
+			}
+			l, away := h.leg, !h.leg.granted()
+			work.Go(func() {
+				ctx, cancel := context.WithTimeout(c.ctx, s.term/2)
+				defer cancel()
+				if h.giveBackAnywhere(ctx, l, away) != nil {
+					c.mu.Lock()
+					defer c.mu.Unlock()
+					h.leg.s.remove(h)
+				}
+			})
+		}
+	}
 }
 
 // farewell returns what ends the hold in its present session. The caller holds c.mu.

@@ -117,13 +117,15 @@ func (s *session) notice(err error) {
 	}
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
-	if connect.CodeOf(err) == connect.CodeNotFound {
+	// A load balancer has chosen another peer. What cannot move needs a connection to this one.
+	astray := refusedWith(err, fault.ErrOtherPeer) && (len(s.over) > 0 || s.has(func(h *hold) bool { return h.ticket == "" }))
+	if connect.CodeOf(err) == connect.CodeNotFound && !astray {
 		s.stop()
 		s.retire()
 		for h := range s.holds {
 			h.strand(h.leg, fmt.Errorf("%w: %w", conch.ErrLost, s.link().explain(err)))
 		}
-	} else if unanswered(err) || refusedWith(err, fault.ErrClosed) {
+	} else if astray || unanswered(err) || refusedWith(err, fault.ErrClosed) {
 		s.doubted = true
 		signal(s.news)
 	}
