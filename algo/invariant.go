@@ -4,7 +4,8 @@ package algo
 // calls it after every step. It must neither change nor keep its arguments.
 //
 // Peers are sorted by name. Messages are sorted by sender and receiver, and those of one
-// link are in the order in which they were sent.
+// link are in the order in which they were sent. Requests are left out: they promise nothing,
+// and pile up behind a link that is cut.
 type Invariant func(peers []Seen, messages []InFlight) error
 
 // Seen is the present incarnation of a peer at one moment.

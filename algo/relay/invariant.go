@@ -57,8 +57,10 @@ func (s *snapshot) check() (err error) {
 		}
 	}
 	for i := range s.messages {
-		if f := &s.messages[i]; f.Lock == s.name {
-			err = cmp.Or(err, s.checkGrant(f), s.checkEnd(f))
+		if f := &s.messages[i]; err == nil && f.Lock == s.name {
+			if err = s.checkGrant(f); err == nil {
+				err = s.checkEnd(f)
+			}
 		}
 	}
 	return err

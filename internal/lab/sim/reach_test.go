@@ -50,12 +50,12 @@ func TestInvariantSeesMessages(t *testing.T) {
 		seen = slices.Clone(messages)
 		return nil
 	}}
-	if _, err := s.Play("algorithm relay\nttl 10s\npeers a b\nrestart b\nrun\nrequest a\nrestart a"); err != nil || len(seen) != 1 {
+	if _, err := s.Play("algorithm relay\nttl 10s\npeers a b\nrestart b\nrun\nrequest a\ncancel a\nrestart a"); err != nil || len(seen) != 1 {
 		t.Fatalf("error %v, in flight %v; want one message", err, seen)
 	}
 	want := algo.InFlight{From: 0, To: 1, FromIncarnation: 1, ToIncarnation: 2, Lock: "lock", Message: seen[0].Message}
-	if seen[0] != want || want.Message.Kind() != "request" {
-		t.Errorf("in flight: %+v, want a request as in %+v", seen[0], want)
+	if seen[0] != want || want.Message.Kind() != "cancel" {
+		t.Errorf("in flight: %+v, want a CANCEL as in %+v", seen[0], want)
 	}
 	if _, err := s.Play("restart b"); err != nil || len(seen) != 0 {
 		t.Errorf("error %v, in flight %v; want nothing after the receiver has died", err, seen)

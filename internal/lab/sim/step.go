@@ -399,6 +399,9 @@ func (n *Network) check() error {
 		n.views = append(n.views, algo.Seen{Process: p.process, Now: n.now(i)})
 		for j, to := range n.peers {
 			for _, q := range n.pair(i, j).queue {
+				if q.message.Kind() == "request" {
+					continue
+				}
 				n.inFlight = append(n.inFlight, algo.InFlight{
 					From: i, To: j, FromIncarnation: q.sender, ToIncarnation: to.incarnation, Lock: q.lock, Message: q.message,
 				})
