@@ -40,7 +40,7 @@ var moveMistakes = []mistake{
 	{
 		what: "t6 a voter accepts a void ticket",
 		file: "relay/stubs.go",
-		old:  "case stub.Void:",
+		old:  "case stub.Revoked:\n\t\treturn algo.Revoked\n\tcase stub.Void:",
 		new:  "case false:",
 		by:   "moves",
 	},

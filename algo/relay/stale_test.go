@@ -36,6 +36,20 @@ func TestIgnoresTicketOfAnEarlierHolder(t *testing.T) {
 	}
 }
 
+// A forced end at an earlier carrier reaches the present one before its next renewal (rule 45).
+func TestForcedEndFollowsTheHold(t *testing.T) {
+	a := newAlone("a", "b", "c")
+	old := algo.Ticket{Term: first(1, "b"), Number: 1, Key: 7}
+	moved := old
+	moved.Move++
+	a.receive("c", relay.Renew{Term: old.Term, Number: 1, Ticket: &moved})
+	sent := a.receive("b", relay.Check{Ticket: old, Revoke: true, Forced: true})
+	want := []algo.Message{relay.Checked{Ticket: moved, Verdict: algo.Revoked}, relay.Checked{Ticket: old, Verdict: algo.Revoked}}
+	if !slices.Equal(sent, want) {
+		t.Errorf("the voter sends %+v", sent)
+	}
+}
+
 // A late input for a hold that has gone does not touch the present holder.
 func TestIgnoresInputOfAnotherHold(t *testing.T) {
 	for _, in := range []algo.Input{{Kind: algo.Release}, {Kind: algo.Downgrade, Share: reader()}, {Kind: algo.Write, Memo: &algo.Memo{}}} {

@@ -123,6 +123,19 @@ func (s *stubs) release(from int, t *algo.Ticket) bool {
 	return current
 }
 
+// revoke voids a ticket. It confirms a forced end, and tells a later carrier of it (rule 45).
+func (s *stubs) revoke(from int, m Check) {
+	stub := s.record(from, m.Ticket)
+	stub.Void, stub.Revoked = true, stub.Revoked || m.Forced
+	if !m.Forced {
+		return
+	}
+	if stub.Move > m.Ticket.Move {
+		s.upkeep(s.index(stub.Carrier), Checked{Ticket: stub.Ticket, Verdict: algo.Revoked}, whyRefuses)
+	}
+	s.upkeep(from, Checked{Ticket: m.Ticket, Verdict: algo.Revoked}, whyChecked)
+}
+
 func (s *stubs) expire() {
 	s.list = slices.DeleteFunc(s.list, func(stub algo.Stub) bool { return stub.Until <= s.now })
 }
@@ -138,11 +151,7 @@ func (s *stubs) setAlarm(a *alarm) {
 func (v *voter) receiveCheck(from int, m Check) {
 	t := m.Ticket
 	if m.Revoke && v.votes {
-		stub := v.stubs.record(from, t)
-		stub.Void, stub.Revoked = true, stub.Revoked || m.Forced
-		if m.Forced {
-			v.upkeep(from, Checked{Ticket: t, Verdict: algo.Revoked}, whyChecked)
-		}
+		v.stubs.revoke(from, m)
 	}
 	if m.Revoke || !v.grants() {
 		return
