@@ -184,8 +184,8 @@ func TestDo(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 		func() {
-			defer func() { recover() }()
-			mutex.Do(t.Context(), func(context.Context, conch.Token) error { panic("mine") })
+			defer func() { _ = recover() }()
+			_ = mutex.Do(t.Context(), func(context.Context, conch.Token) error { panic("mine") })
 		}()
 		err := mutex.Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
 			go peer.Close()

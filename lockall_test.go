@@ -78,7 +78,7 @@ func TestLockAllGivesUp(t *testing.T) {
 		if hold, err := x.Lock(t.Context()); err != nil {
 			t.Errorf("x is not free: %v", err)
 		} else {
-			hold.Unlock()
+			_ = hold.Unlock()
 		}
 
 		go func() {
@@ -137,7 +137,7 @@ func TestLockAllLost(t *testing.T) {
 		if hold, err := x.Lock(t.Context()); err != nil {
 			t.Errorf("x is not free: %v", err)
 		} else {
-			hold.Unlock()
+			_ = hold.Unlock()
 		}
 	})
 }

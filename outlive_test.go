@@ -54,7 +54,7 @@ func TestProgramsOutliveTheirPeer(t *testing.T) {
 								if after := time.Since(began); after < ttl {
 									t.Errorf("%s has the lock after %v; a program may believe for %v that it has it", name, after, ttl)
 								}
-								hold.Unlock()
+								_ = hold.Unlock()
 							})
 						}
 						starting.Wait()

@@ -21,7 +21,8 @@ func (o *own) Acquire(ctx context.Context, lock string, r locker.Request) (locke
 		id := cmp.Or(r.ID, locker.NewID())
 		r.ID = id
 		defer tell.Report(func(ctx context.Context) {
-			(*Peer)(o).Watch(ctx, lock, func(v view.View) error {
+			// The wait goes on without reports if the lock cannot be watched.
+			_ = (*Peer)(o).Watch(ctx, lock, func(v view.View) error {
 				l := v.Lock(lock)
 				tell(l.Place(v.Peer, id), l)
 				return nil

@@ -119,7 +119,7 @@ func TestDoAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := conchtest.New(t, 1).Peer("a")
 		x, y := tracing.New(a.Mutex("x"), tracing.Options{}), tracing.New(a.Mutex("y"), tracing.Options{})
-		x.Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
+		_ = x.Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
 			return y.Do(ctx, func(ctx context.Context, _ conch.Token) error {
 				for _, m := range []*tracing.Mutex{x, y} {
 					ctx, cancel := context.WithTimeout(ctx, 5*time.Second)

@@ -152,7 +152,7 @@ var shareMistakes = []mistake{
 		file: "relay/ledger.go",
 		old:  " && !v.renewed",
 		new:  "",
-		by:   "scenario", stories: "relay-shares",
+		by:   "unit",
 	},
 	{
 		what: "m99 a peer that has crashed answers for the programs that it served",

@@ -95,3 +95,15 @@ func TestQuestionsChangeNothing(t *testing.T) {
 		t.Error("WaitsFor has changed the state")
 	}
 }
+
+// A vote keeps out unknown sharers of other terms only until it is renewed (rule 31).
+func TestIgnoresUnknownSharerUntilRenewal(t *testing.T) {
+	a, term := newAlone("a", "b", "c"), first(9, "b")
+	stay := relay.Stay{Term: first(1, "c"), Number: 5, Share: reader()}
+	a.receive("b", relay.Request{Stamp: term})
+	before := has(a.receive("c", stay), "stayed")
+	a.receive("b", relay.Renew{Term: term, Number: 10})
+	if after := has(a.receive("c", stay), "stayed"); before || !after {
+		t.Errorf("the sharer may stay before the renewal: %t, and after it: %t", before, after)
+	}
+}

@@ -132,7 +132,7 @@ func (b *Board) tell(ctx context.Context, h view.Holder, lock string, want node.
 func (b *Board) tellOthers(ctx context.Context, lock string, others []view.Holder, want node.Demand) {
 	var all sync.WaitGroup
 	for _, h := range others {
-		all.Go(func() { b.tell(ctx, h, lock, want) })
+		all.Go(func() { _, _ = b.tell(ctx, h, lock, want) })
 	}
 	all.Wait()
 }

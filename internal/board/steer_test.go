@@ -44,7 +44,7 @@ func TestSteer(t *testing.T) {
 		if _, err := board.Steer(t.Context(), "x", want); !errors.Is(err, fault.ErrNotHeld) {
 			t.Errorf("who has just left: %v", err)
 		}
-		go board.Watch(t.Context(), "x", func(view.View) error { return nil })
+		go func() { _ = board.Watch(t.Context(), "x", func(view.View) error { return nil }) }()
 		synctest.Wait()
 		all["b"].deaf = true // its process has been stopped, and nobody has noticed yet
 		began := time.Now()
@@ -66,7 +66,7 @@ func TestManyWatches(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		for i := range maxWatched {
-			looks.Go(func() { board.Watch(ctx, fmt.Sprint(i), func(view.View) error { return nil }) })
+			looks.Go(func() { _ = board.Watch(ctx, fmt.Sprint(i), func(view.View) error { return nil }) })
 		}
 		synctest.Wait()
 		seen := errors.New("seen")
@@ -94,7 +94,7 @@ func TestSteerUnlisted(t *testing.T) {
 		all := fakes("a", "b", "c")
 		board := New("a", all["a"], carrier{all["a"]})
 		defer board.Close()
-		go board.Watch(t.Context(), "x", func(view.View) error { return nil })
+		go func() { _ = board.Watch(t.Context(), "x", func(view.View) error { return nil }) }()
 		synctest.Wait()
 		all["b"].say(held("x", 5, time.Second)) // The view follows only after a pause.
 		all["c"].deaf = true

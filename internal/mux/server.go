@@ -264,6 +264,6 @@ func (c *Call) Answer(body []byte) {
 // Fail does so with an error.
 func (c *Call) Fail(f *Failure) {
 	if c.conn.remove(c.id) != nil {
-		c.conn.out.write(f.kind(), c.id, f.body())
+		_ = c.conn.out.write(f.kind(), c.id, f.body()) // The reader notices a broken connection.
 	}
 }

@@ -104,7 +104,7 @@ func (n *Node) leave(h *Hold, cause error, e trace.Event) {
 	if n.step(algo.Input{Kind: algo.Release, Lock: h.name, Token: h.token}, e) {
 		cause = errEnded
 	}
-	h.Drop(cause)
+	_ = h.Drop(cause)
 	delete(n.memos.asking, h)
 	if h.carried != nil {
 		h.carried.finish()

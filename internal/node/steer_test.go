@@ -158,8 +158,8 @@ func TestChanged(t *testing.T) {
 		var h *node.Hold
 		said("it is entered", func() { h = l.acquire("x") })
 		ctx, cancel := context.WithCancel(t.Context())
-		said("somebody waits", func() { go l.node.Acquire(ctx, "x", locker.Request{}) })
-		said("another one waits", func() { go l.node.Acquire(t.Context(), "x", locker.Request{Label: "last"}) })
+		said("somebody waits", func() { go func() { _, _ = l.node.Acquire(ctx, "x", locker.Request{}) }() })
+		said("another one waits", func() { go func() { _, _ = l.node.Acquire(t.Context(), "x", locker.Request{Label: "last"}) }() })
 		said("somebody gives up", func() { cancel() })
 		if s := l.node.Look("x"); len(s.Waiters) != 1 || s.Waiters[0].Label != "last" {
 			t.Errorf("waiters: %+v", s.Waiters)

@@ -33,7 +33,7 @@ func TestBadJSON(t *testing.T) {
 		const open, acquire = "/conch.v1.Locks/Open", "/conch.v1.Locks/Acquire"
 		var bomb bytes.Buffer
 		z := gzip.NewWriter(&bomb)
-		io.WriteString(z, `{"label":"`+strings.Repeat("a", 1<<26)+`"}`)
+		_, _ = io.WriteString(z, `{"label":"`+strings.Repeat("a", 1<<26)+`"}`)
 		z.Close()
 		for _, tt := range []struct {
 			path, body    string

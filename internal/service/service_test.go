@@ -241,7 +241,7 @@ func TestGivenUpAsGranted(t *testing.T) {
 			return // it still waits
 		}
 		once.Do(func() {
-			go func() { s.giveBack(w, errGivenUp, false); close(givenBack) }()
+			go func() { _ = s.giveBack(w, errGivenUp, false); close(givenBack) }()
 			select {
 			case <-givenBack:
 			case <-time.After(10 * time.Millisecond): // it has to wait for the mutex

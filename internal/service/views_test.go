@@ -96,7 +96,7 @@ func TestPlace(t *testing.T) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			calls.Acquire(ctx, &conchv1.AcquireRequest{Session: session, RequestId: "2", Lock: "x"})
+			_, _ = calls.Acquire(ctx, &conchv1.AcquireRequest{Session: session, RequestId: "2", Lock: "x"})
 		}()
 		for {
 			v, err := stream.Receive()

@@ -8,7 +8,7 @@ import (
 func TestNearest(t *testing.T) {
 	names := []string{"peers", "peer", "relay", "critical-section"}
 	for typed, want := range map[string]string{
-		"peer": "peer", "per": "peer", "peerz": "peers", "realy": "relay", "critcl_secton": "critical-section",
+		"peer": "peer", "per": "peer", "peerz": "peers", "rleay": "relay", "critcl_secton": "critical-section",
 		"raft": "", "": "", "\xff": "", strings.Repeat("peer", 1<<14): "",
 	} {
 		if got := Nearest(typed, names); got != want {

@@ -21,9 +21,9 @@ import (
 func TestLeadPause(t *testing.T) {
 	t.Parallel()
 	pauses := backoff.Backoff{Min: leadPauseMin, Max: leadPauseMax}
-	for _, want := range []time.Duration{1, 2, 4, 8, 16, 32, 60, 60} {
-		if last := leadPause(&pauses, time.Second); last != want*time.Second {
-			t.Errorf("a pause of %s, want %s", last, want*time.Second)
+	for _, want := range []float64{1, 2, 4, 8, 16, 32, 60, 60} {
+		if last := leadPause(&pauses, time.Second); last.Seconds() != want {
+			t.Errorf("a pause of %s, want %v s", last, want)
 		}
 	}
 	if got := leadPause(&pauses, time.Hour); got != leadPauseMin {

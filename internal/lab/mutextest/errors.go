@@ -63,19 +63,19 @@ func errorKinds(t *testing.T, sources []Source) {
 	const name = `x": nobody holds it`
 	s, ctx := sources[0], t.Context()
 	_, err := s.AskHolder(ctx, name, byOperator())
-	wantLockError(t, err, name, conch.ErrNotHeld)
+	_ = wantLockError(t, err, name, conch.ErrNotHeld)
 	_, err = s.Leader(ctx, name)
-	wantLockError(t, err, name, conch.ErrNotHeld)
+	_ = wantLockError(t, err, name, conch.ErrNotHeld)
 
 	hold := lock(t, s, name)
 	_, err = s.EndHold(ctx, name, hold.Token()+1, byOperator())
-	wantLockError(t, err, name, conch.ErrOtherToken)
+	_ = wantLockError(t, err, name, conch.ErrOtherToken)
 	_, err = s.Mutex(name).Lock(hold.Context())
-	wantLockError(t, err, name, conch.ErrSelfDeadlock)
+	_ = wantLockError(t, err, name, conch.ErrSelfDeadlock)
 	_, err = s.Mutex(name).TryLock(ctx)
-	wantLockError(t, err, name, conch.ErrNotAcquired)
+	_ = wantLockError(t, err, name, conch.ErrNotAcquired)
 	unlock(t, hold)
-	wantLockError(t, hold.SetNote(ctx, nil), name, conch.ErrUnlocked)
+	_ = wantLockError(t, hold.SetNote(ctx, nil), name, conch.ErrUnlocked)
 
 	for range 2 {
 		if _, err := s.Semaphore(name, 3).Acquire(ctx, 1); err != nil {
@@ -83,7 +83,7 @@ func errorKinds(t *testing.T, sources []Source) {
 		}
 	}
 	_, err = s.EndAnyHold(ctx, name, byOperator())
-	wantLockError(t, err, name, conch.ErrShared)
+	_ = wantLockError(t, err, name, conch.ErrShared)
 	_, err = s.Semaphore(name, 4).Acquire(ctx, 1)
-	wantLockError(t, err, name, conch.ErrLimit)
+	_ = wantLockError(t, err, name, conch.ErrLimit)
 }
