@@ -77,6 +77,9 @@ func (h *carried) ask() {
 		h.revoke()
 		return
 	}
+	if h.phase == held {
+		h.owner.voter.stubs.passOn(func(v int) bool { return h.support[v] != support{} || h.granted[v] != 0 })
+	}
 	t, valid := h.ticket, h.phase > checking
 	for _, v := range h.voters {
 		if !h.reaches(v) || h.peers[v].noTickets || h.phase == dropped {

@@ -171,5 +171,6 @@ var (
 	whyResumed    = algo.Reason{Text: "a majority has accepted the ticket"}
 	whyMoved      = algo.Reason{Text: "its program has resumed the hold elsewhere"}
 	whyVoid       = algo.Reason{Text: "a voter says that the hold has ended"}
+	whyPassesOn   = algo.Reason{Text: "passes on the end of the last term, which this voter may have missed"}
 	whyLastHolder = algo.Reason{Text: "ends the term: its last holder no longer needs it"}
 )

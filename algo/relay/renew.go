@@ -31,6 +31,7 @@ func (o *owner) seek() bool {
 
 func (o *owner) askVoters() {
 	o.asked = o.now
+	o.voter.stubs.passOn(func(v int) bool { return o.support[v].deadline != 0 })
 	var m algo.Message = o.renewal()
 	for _, v := range o.voters {
 		if o.reaches(v) {

@@ -72,3 +72,29 @@ func TestBlankVoterKeepsItsBlock(t *testing.T) {
 		t.Errorf("the outputs are %+v", out)
 	}
 }
+
+// The last holder's RELEASE has not reached c, so c cannot support the next term. Its owner
+// passes that RELEASE on, and no longer depends on the last holder's vote (rule 45).
+func TestReleaseIsPassedOn(t *testing.T) {
+	old := algo.Ticket{Term: first(1, "b"), Number: 1, Key: 7}
+	for _, ticket := range []bool{false, true} {
+		a, c := newAlone("a", "b", "c"), newAlone("c", "a", "b")
+		c.receive("b", relay.Renew{Term: old.Term, Number: 1, Ticket: &old})
+		a.receive("b", relay.Release{Term: old.Term, Number: 1, Ticket: &old})
+		term := a.step(algo.Input{Kind: algo.Acquire, Lock: "lock"})[0].(relay.Request).Stamp
+		lease := relay.Lease{Asked: a.now, Length: ttl}
+		a.receive("b", relay.Vote{Term: term, Ballot: 1, Offer: 2, Ceiling: 1 << 20, Lease: lease})
+		if ticket {
+			a.step(algo.Input{Kind: algo.Issue, Lock: "lock", Token: 2, Ticket: &algo.Ticket{Key: 8}})
+			a.receive("b", relay.Renewed{Term: term, Ceiling: 1 << 20, Lease: lease})
+		}
+		a.pass(ttl/2 + 1)
+		var answers []algo.Message
+		for _, m := range a.step(algo.Input{Kind: algo.Tick}) {
+			answers = append(answers, c.receive("a", m)...)
+		}
+		if !has(answers, "renewed") {
+			t.Errorf("with a ticket: %t; c answers %v", ticket, answers)
+		}
+	}
+}

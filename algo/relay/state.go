@@ -100,6 +100,13 @@ func (l *lock) append(e *encoder) {
 	for _, h := range l.carrier.list {
 		h.append(e)
 	}
+	if m := l.voter.stubs.released; m != nil {
+		e.ticket(*m.Ticket)
+		e.numbers(int64(m.Number))
+		for _, s := range m.Served {
+			e.stamp(s)
+		}
+	}
 	for _, s := range l.voter.stubs.list {
 		e.ticket(s.Ticket)
 		e.text(string(s.Carrier))

@@ -40,6 +40,8 @@ func (m Checked) AppendFields(dst []algo.Field) []algo.Field {
 type stubs struct {
 	*scope
 	list []algo.Stub
+	// released is the latest RELEASE of a hold that has not moved, as long as its stub lasts.
+	released *Release
 }
 
 // find returns the stub of the ticket's hold, or nil.
@@ -59,7 +61,8 @@ func (s *stubs) superseded(from int, t algo.Ticket) bool {
 	if stub == nil {
 		return false
 	}
-	other := stub.Carrier != s.names[from] || stub.Incarnation != s.peers[from].incarnation
+	// Move 0 has only one carrier, and other peers pass its RELEASE on.
+	other := t.Move > 0 && (stub.Carrier != s.names[from] || stub.Incarnation != s.peers[from].incarnation)
 	return t.Move < stub.Move || t.Move == stub.Move && other || !stub.Share.Whole() && t.Share != stub.Share
 }
 
@@ -123,6 +126,20 @@ func (s *stubs) release(from int, t *algo.Ticket) bool {
 	return current
 }
 
+// passOn repeats the last holder's RELEASE, once, to the voters that do not support the next
+// holder. They may have missed it, and their votes would be tied up for a TTL (rule 45).
+func (s *stubs) passOn(supports func(voter int) bool) {
+	if s.released == nil {
+		return
+	}
+	for _, v := range s.voters {
+		if v != s.me && s.reaches(v) && !supports(v) {
+			s.upkeep(v, *s.released, whyPassesOn)
+		}
+	}
+	s.released = nil
+}
+
 // revoke voids a ticket. It confirms a forced end, and tells a later carrier of it (rule 45).
 func (s *stubs) revoke(from int, m Check) {
 	stub := s.record(from, m.Ticket)
@@ -138,6 +155,9 @@ func (s *stubs) revoke(from int, m Check) {
 
 func (s *stubs) expire() {
 	s.list = slices.DeleteFunc(s.list, func(stub algo.Stub) bool { return stub.Until <= s.now })
+	if s.released != nil && s.find(*s.released.Ticket) == nil {
+		s.released = nil
+	}
 }
 
 func (s *stubs) setAlarm(a *alarm) {
