@@ -106,6 +106,9 @@ func (h *carried) hasChecked(voter int) bool {
 // receiveChecked counts a verdict. A hold that still has a lease is known in every majority,
 // and so are the numbers that its earlier carriers could use (rule 43).
 func (h *carried) receiveChecked(from int, m Checked) {
+	if m.Verdict == algo.Superseded && m.Ticket.Share != h.ticket.Share {
+		return // It refuses a RENEW from before the downgrade.
+	}
 	if !m.Ticket.SameHold(h.ticket) || m.Ticket.Move != h.ticket.Move || !h.voters.contains(from) {
 		return
 	}

@@ -98,3 +98,37 @@ func TestReleaseIsPassedOn(t *testing.T) {
 		}
 	}
 }
+
+// A RELEASE that is passed on can overtake a RENEW from before the downgrade. The refusal of
+// that RENEW does not concern the sharer.
+func TestIgnoresRefusalFromBeforeDowngrade(t *testing.T) {
+	a := newAlone("a", "b", "c")
+	a.getToken(algo.Share{})
+	whole := algo.Ticket{Term: first(1, "b"), Number: 11, Key: 8}
+	a.step(algo.Input{Kind: algo.Issue, Lock: "lock", Token: 11, Ticket: &whole})
+	a.step(algo.Input{Kind: algo.Downgrade, Lock: "lock", Token: 11, Share: reader()})
+	a.receive("c", relay.Checked{Ticket: whole, Verdict: algo.Superseded})
+	a.pass(ttl / 6)
+	if sent := a.step(algo.Input{Kind: algo.Tick}); !has(sent, "stay") {
+		t.Errorf("the hold is not renewed any more: %v", sent)
+	}
+}
+
+// A voter that confirms a forced end never renews that hold again (rule 45).
+func TestConfirmedEndBinds(t *testing.T) {
+	ticket := algo.Ticket{Term: first(1, "b"), Number: 1, Key: 7}
+	end := relay.Check{Ticket: ticket, Revoke: true, Forced: true}
+	a := newAlone("a", "b", "c")
+	a.step(algo.Input{Kind: algo.Stop})
+	if sent := a.receive("b", end); has(sent, "checked") {
+		t.Errorf("a voter that has saved its promises adds another: %v", sent)
+	}
+
+	a = newAlone("a", "b", "c")
+	a.receive("c", relay.Request{Stamp: first(5, "c")})
+	a.receive("b", relay.Renew{Term: ticket.Term, Number: 1, Ticket: &ticket})
+	a.receive("b", end)
+	if sent := a.receive("c", relay.Cancel{Stamp: first(5, "c")}); has(sent, "renewed") {
+		t.Errorf("a renewal that had to wait is granted after the end: %v", sent)
+	}
+}

@@ -170,7 +170,10 @@ func (s *stubs) setAlarm(a *alarm) {
 // changes nothing, since the ticket may be made up (rule 43).
 func (v *voter) receiveCheck(from int, m Check) {
 	t := m.Ticket
-	if m.Revoke && v.votes {
+	if m.Revoke && v.votes && !v.stopped { // After a Stop, the stub would not be kept.
+		if t.Share.Whole() && v.claim.term == t.Term {
+			v.claim = claim{}
+		}
 		v.stubs.revoke(from, m)
 	}
 	if m.Revoke || !v.grants() {
