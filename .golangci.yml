@@ -98,6 +98,7 @@ linters:
             - pkg: github.com/conchlock/conch/proto/
           allow:
             - github.com/conchlock/conch/algo/roster
+            - github.com/conchlock/conch/internal/accounts
             - github.com/conchlock/conch/internal/audit
             - github.com/conchlock/conch/internal/backoff
             - github.com/conchlock/conch/internal/certs

@@ -3,12 +3,12 @@ package rules
 import (
 	"errors"
 	"fmt"
-	"os/user"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/accounts"
 )
 
 // Identity is who a program has proven to be, as the rules name it: KIND:NAME. What comes
@@ -74,13 +74,9 @@ func readable(name string) string {
 	var known string
 	switch kind {
 	case kindUser:
-		if u, err := user.LookupId(id); err == nil {
-			known = u.Username
-		}
+		known = accounts.Name(accounts.User, id)
 	case kindGroup:
-		if g, err := user.LookupGroupId(id); err == nil {
-			known = g.Name
-		}
+		known = accounts.Name(accounts.Group, id)
 	}
 	if known == "" || algo.CheckText("name", known) != nil {
 		return name
@@ -94,7 +90,7 @@ type Lookup func(kind, name string) (id string, err error)
 
 var (
 	// errUnknown says that this machine knows no such user or group.
-	errUnknown = errors.New("unknown")
+	errUnknown = accounts.ErrUnknown
 	// ErrLookup says that it cannot tell now, because its directory of users does not answer,
 	// say. The same rules may be correct later.
 	ErrLookup = errors.New("the users of this machine cannot be looked up")
@@ -103,21 +99,9 @@ var (
 // OnMachine is the Lookup of this machine.
 func OnMachine(kind, name string) (id string, err error) {
 	if kind == kindGroup {
-		g, err := user.LookupGroup(name)
-		if errors.As(err, new(user.UnknownGroupError)) {
-			return "", errUnknown
-		} else if err != nil {
-			return "", err
-		}
-		return g.Gid, nil
+		return accounts.ID(accounts.Group, name)
 	}
-	u, err := user.Lookup(name)
-	if errors.As(err, new(user.UnknownUserError)) {
-		return "", errUnknown
-	} else if err != nil {
-		return "", err
-	}
-	return u.Uid, nil
+	return accounts.ID(accounts.User, name)
 }
 
 // Named returns the identity that a program has which a rule would name so: for a user of
@@ -134,14 +118,12 @@ func Named(typed string) (Identity, error) {
 	}
 	who := Identity{name}
 	if kind, id, _ := strings.Cut(name, ":"); kind == kindUser {
-		if u, err := user.LookupId(id); err == nil {
-			groups, err := u.GroupIds()
-			if err != nil {
-				return nil, fmt.Errorf("the groups of %s: %w", typed, err)
-			}
-			for _, gid := range groups {
-				who = append(who, kindGroup+":"+gid)
-			}
+		groups, err := accounts.Groups(id)
+		if err != nil {
+			return nil, fmt.Errorf("the groups of %s: %w", typed, err)
+		}
+		for _, gid := range groups {
+			who = append(who, kindGroup+":"+gid)
 		}
 	}
 	return who, nil

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"os"
 	"os/user"
+	"strconv"
 	"strings"
 	"unicode"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/accounts"
 )
 
 // printable makes a label fit to be shown in one line at all peers. It is often made from a
@@ -36,6 +38,8 @@ func userAtHost() string {
 	who := "somebody"
 	if u, err := user.Current(); err == nil {
 		who = u.Username
+	} else if name := accounts.Name(accounts.User, strconv.Itoa(os.Getuid())); name != "" {
+		who = name
 	}
 	host, _ := os.Hostname()
 	return who + "@" + host
