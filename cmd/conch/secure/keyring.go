@@ -79,11 +79,11 @@ func rotateKeyring(cmd *cobra.Command, path string) error {
 		return err
 	}
 	lines, done := rotate(strings.Split(strings.TrimRight(string(plain.Text(text)), "\r\n"), "\n"), newKey())
-	if err := overwrite(path, strings.Join(lines, "\n")+"\n"); err != nil {
+	if err := overwrite(path, []byte(strings.Join(lines, "\n")+"\n")); err != nil {
 		return err
 	}
 	if err := usable(); err != nil { // it had as many keys as it may have
-		return errors.Join(err, overwrite(path, string(text)))
+		return errors.Join(err, overwrite(path, text))
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", path, done)
 	return err
@@ -121,18 +121,4 @@ func rotate(lines []string, fresh string) (rotated []string, done string) {
 		}
 	}
 	return slices.Insert(lines, max(first, 0), strings.TrimSpace(key)), "step 2 of 3: the new key encrypts; " + then
-}
-
-// overwrite changes what a file has, and leaves it to its owner, which may be the user of the
-// peer. It is never empty on the way, so a full disk costs no key.
-func overwrite(path, text string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteAt([]byte(text), 0)
-	if err == nil {
-		err = f.Truncate(int64(len(text)))
-	}
-	return errors.Join(err, f.Sync(), f.Close())
 }

@@ -4,9 +4,7 @@
 package secure
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -90,52 +88,3 @@ func addDir(cmd *cobra.Command, dir *string) {
 
 // date writes a day for people.
 func date(t time.Time) string { return t.Format(time.DateOnly) }
-
-// write writes a certificate, and its key next to it where only the user can read it. What is
-// there already stays, unless it is to be replaced.
-func write(cert string, files certs.Files, replace bool) error {
-	key := certs.KeyFile(cert)
-	for _, path := range []string{key, cert} {
-		if _, err := os.Lstat(path); err == nil && !replace {
-			return &fs.PathError{Op: "write", Path: path, Err: fs.ErrExist}
-		}
-	}
-	for _, f := range []struct {
-		path string
-		text []byte
-		mode os.FileMode
-	}{{key, files.Key, 0o600}, {cert, files.Cert, 0o644}} {
-		next := f.path + ".new"
-		if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		if err := create(next, f.text, f.mode); err != nil {
-			return err
-		}
-		if err := os.Rename(next, f.path); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// create writes a file that is not there yet, all or nothing.
-func create(path string, text []byte, mode os.FileMode) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return nil
-}
-
-// exists adds what to do to an error about a file that is there already.
-func exists(err error, todo string) error {
-	if path, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists, and is left as it is; %s", path.Path, todo)
-	}
-	return err
-}
