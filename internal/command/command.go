@@ -74,6 +74,13 @@ type Spec struct {
 	// CommandOnly has Run return when the command has ended by itself: what it has left
 	// in the background goes on without the hold.
 	CommandOnly bool
+	// Service says that what the command has left in the background is of no use once the
+	// command has failed, and is ended then. After exit code 0 it may be a daemon, and is
+	// waited for. CommandOnly takes precedence.
+	Service bool
+	// Reloads reports whether a SIGHUP that has just come asks the command to read its
+	// settings again. Only the command gets it then, not its group. Nil: it never does.
+	Reloads func() bool
 	// KillAfter is how long the command may take to end after SIGTERM, until
 	// SIGKILL. The end of the lease may leave it less. Zero: no SIGTERM.
 	KillAfter time.Duration

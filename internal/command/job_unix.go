@@ -65,6 +65,10 @@ func (r *runner) rejoin() {
 // a key is pressed goes to its foreground group. That is the command's, or it is ours
 // alone, and the command gets it from here. So it is never sent twice.
 func (r *runner) handle(s syscall.Signal) {
+	if s == unix.SIGHUP && r.spec.Reloads != nil && r.spec.Reloads() {
+		r.reload()
+		return
+	}
 	r.passed[s] = true
 	typed := s == unix.SIGINT || s == unix.SIGQUIT || s == unix.SIGWINCH
 	if typed && r.early <= 0 && r.beside && !r.apart && !r.exited && r.tty.foreground() {
@@ -94,6 +98,22 @@ func (r *runner) handle(s syscall.Signal) {
 		r.send(s)
 	default:
 		r.send(s)
+	}
+}
+
+// reload sends SIGHUP to the main process of a service, since its workers may die of it. If
+// the command has put itself into the background, that process is among our children.
+func (r *runner) reload() {
+	var main []int
+	switch {
+	case r.early > 0: // The command was started later, and has the new settings.
+	case r.exited:
+		main = r.tree.orphans()
+	default:
+		main = []int{r.command}
+	}
+	for _, pid := range main {
+		_ = unix.Kill(pid, unix.SIGHUP) // It may have ended just now.
 	}
 }
 

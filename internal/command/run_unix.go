@@ -330,6 +330,9 @@ func (r *runner) exit(status unix.WaitStatus) {
 			r.warn("the command was killed, because this process was stopped until the lease ended")
 		}
 	}
+	if r.spec.Service && !r.spec.CommandOnly && r.result.Code != 0 {
+		r.told = true
+	}
 	// Without a keeper, a look at our children tells at once whether anybody is left.
 	r.keeper.end()
 	r.send(0) // is anybody left in the group?

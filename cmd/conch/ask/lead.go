@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,7 +23,7 @@ import (
 
 // Lead returns conch lead.
 func Lead() *cobra.Command {
-	o := lockOptions{codeNotAcquired: exit.NotAcquired, codeLost: exit.Lost}
+	o := lockOptions{codeNotAcquired: exit.NotAcquired, codeLost: exit.Lost, service: true}
 	var note string
 	cmd := &cobra.Command{
 		Use:     "lead NAME [flags] -- CMD [ARGS...]",
@@ -32,8 +33,11 @@ func Lead() *cobra.Command {
 			"When the command ends, with any exit code, or its machine fails, another one leads. A\n" +
 			"machine whose command has ended is a candidate again after a pause, which grows from 1 s\n" +
 			"to 1 min while the command keeps ending within a minute.\n\n" +
-			"The leader holds the lock NAME, and its command runs as with conch lock. A signal to\n" +
-			"conch lead reaches the command; when that has ended, conch lead ends as well, with the\n" +
+			"The leader holds the lock NAME, and its command runs as with conch lock. If the command\n" +
+			"fails, what it has started is ended. If it exits with 0, what it has left in the\n" +
+			"background keeps the lead, as a daemon needs.\n\n" +
+			"SIGHUP is passed to the command, so that it reloads, and ends no candidate. SIGTERM and\n" +
+			"SIGINT reach the command, too; when that has ended, conch lead ends as well, with the\n" +
 			"same exit code.",
 		Example: "  conch lead scheduler -- ./scheduler\n" +
 			"  conch leader scheduler",
@@ -42,6 +46,7 @@ func Lead() *cobra.Command {
 	}
 	o.addJob(cmd)
 	cmd.Flags().StringVar(&note, "note", "", "what conch leader says of this machine when it leads, such as an address")
+	cmd.Flags().Lookup("command-only").Usage = "give up the lead when the command itself has ended, and let its background processes go on (default: end them if it has failed, and otherwise wait for them)"
 	cmd.Annotations = map[string]string{exit.Everyday: "note shell label"}
 	return cmd
 }
@@ -62,6 +67,7 @@ func leadPause(pauses *backoff.Backoff, ran time.Duration) time.Duration {
 
 // runLead leads whenever it can, until a signal comes.
 func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) error {
+	exit.ListenAsService(cmd.Context())
 	name, words, err := o.check(cmd, args)
 	if err != nil {
 		return err
@@ -106,7 +112,7 @@ func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) err
 		result, unlocked := job.run(cmd.Context(), hold)
 		noting.Wait()
 		switch {
-		case exit.Told(cmd.Context()), result.Ours, errors.Is(result.Err, cmd.Context().Err()) && cmd.Context().Err() != nil:
+		case resigns(cmd.Context(), result):
 			return o.end(hold, result, unlocked)
 		case result.Lost, errors.Is(unlocked, conch.ErrLost):
 			o.say(fmt.Sprintf("the lead of %s was lost%s; this machine is a candidate again", name, why(hold.Hold)))
@@ -120,6 +126,13 @@ func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) err
 			return exit.Interrupted(cmd.Context(), fmt.Errorf("interrupted while somebody else may lead %s", name))
 		}
 	}
+}
+
+// resigns reports whether whatever has ended the command was meant to end conch lead, too. A
+// command that dies of a reload has only failed.
+func resigns(ctx context.Context, r command.Result) bool {
+	reloaded := r.Signal == syscall.SIGHUP && exit.Reloads(ctx)
+	return exit.Told(ctx) || r.Ours && !reloaded || ctx.Err() != nil && errors.Is(r.Err, ctx.Err())
 }
 
 // howEnded says how a command has ended.

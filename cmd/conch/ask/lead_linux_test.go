@@ -2,11 +2,16 @@ package ask
 
 import (
 	"bytes"
+	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
@@ -56,5 +61,50 @@ func TestLeadOutlivesPeer(t *testing.T) {
 	r.Process.Signal(syscall.SIGTERM)
 	if code := r.end(); code != 128+int(syscall.SIGTERM) {
 		t.Errorf("exit %d\n%s", code, r.err.String())
+	}
+}
+
+// A service that puts itself into the background keeps the lead, and hears of a reload.
+func TestLeadDaemon(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	log := newServiceLog(t)
+	r := log.lead(t, addr, "daemon", `setsid sh -c 'trap "echo reloaded >>$0" HUP
+		while kill -0 $1; do sleep 0.1; done; echo alone >>"$0"; sleep 1000 & wait' "$0" $$ &`)
+	log.await(t, "alone")
+	signalRun(t, r, syscall.SIGHUP)
+	log.await(t, "reloaded")
+}
+
+// Closing the terminal is no reload: it ends the service, and conch lead with it.
+func TestLeadTerminalClosed(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	log := newServiceLog(t)
+	master, err := unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	hangUp := sync.OnceValue(func() error { return unix.Close(master) })
+	t.Cleanup(func() { _ = hangUp() })
+	number, err := unix.IoctlGetInt(master, unix.TIOCGPTN)
+	if err = errors.Join(err, unix.IoctlSetPointerInt(master, unix.TIOCSPTLCK, 0)); err != nil {
+		t.Fatal(err)
+	}
+	terminal, err := os.OpenFile("/dev/pts/"+strconv.Itoa(number), os.O_RDWR|unix.O_NOCTTY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &lockRun{t: t, Cmd: exec.CommandContext(t.Context(), os.Args[0], "lead", "x", "--addr", addr, "--", "sh", "-c", `echo main >>"$0"; exec sleep 1000`, string(log))}
+	r.Stdin, r.SysProcAttr = terminal, &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	if err := errors.Join(r.Start(), terminal.Close()); err != nil {
+		t.Fatal(err)
+	}
+	log.await(t, "main")
+	if err := hangUp(); err != nil {
+		t.Fatal(err)
+	}
+	if code := r.end(); code != 128+int(syscall.SIGHUP) {
+		t.Errorf("exit %d", code)
 	}
 }

@@ -45,6 +45,7 @@ type lockOptions struct {
 	try             bool
 	shell           bool
 	commandOnly     bool
+	service         bool // The command is that of conch lead.
 	killAfter       time.Duration
 	codeNotAcquired int
 	codeLost        int
@@ -262,7 +263,7 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 		ctx, cancel = context.WithTimeoutCause(ctx, left, fmt.Errorf("%w within %s", conch.ErrNotAcquired, wait))
 		defer cancel()
 	}
-	options := []conch.Option{conch.WithLabel(o.label), conch.WithTrace(o.trace), notForItself(stop, o.say)}
+	options := []conch.Option{conch.WithLabel(o.label), conch.WithTrace(o.trace), notForItself(&o.share, stop, o.say)}
 	if !o.try && show.IsTerminal(out) {
 		line := newWaitLine(out, name)
 		defer line.end()

@@ -74,7 +74,7 @@ func (o *lockOptions) inTheWay(ctx context.Context, name string) string {
 		return ""
 	}
 	l := v.Lock(name)
-	if _, waits := heldAround(&l); waits {
+	if heldAround(&l).keepsOut(o.share.of(l.Name)) {
 		return "; " + errItself.Error()
 	}
 	return "; " + whoHolds(&v, name)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/lockname"
 )
 
 // shareFlags say how much of the lock a command takes, and which other locks it needs.
@@ -62,6 +64,18 @@ func (o *shareFlags) warnTwice(cmd *cobra.Command, name string) {
 
 // partly reports whether the command leaves room for others.
 func (o *shareFlags) partly() bool { return o.shared || o.take < o.slots }
+
+// of returns how much the command takes of one of its locks.
+func (o *shareFlags) of(lock string) algo.Share {
+	switch {
+	case slices.ContainsFunc(o.and, func(other string) bool { return lockname.Normal(other) == lock }):
+	case o.shared:
+		return algo.Share{Take: 1, Of: algo.Many}
+	case o.slots > 0:
+		return algo.Share{Take: uint32(o.take), Of: uint32(o.slots)}
+	}
+	return algo.Share{}
+}
 
 // mutex returns the lock as the command uses it.
 func (o *shareFlags) mutex(from conch.Locks, name string) *conch.Mutex {

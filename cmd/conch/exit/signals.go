@@ -18,6 +18,8 @@ type signals struct {
 	by                 atomic.Int32 // the signal that has ended the context
 	lent               atomic.Bool  // somebody else deals with them
 	last               atomic.Int32 // the last one that came meanwhile
+	reloads            atomic.Bool  // SIGHUP ends nothing, unless the terminal was closed
+	terminal           bool         // there was one when reloads was set
 }
 
 type signalsKey struct{}
@@ -43,7 +45,7 @@ func interruptible() context.Context {
 			select {
 			case by = <-s.interrupts:
 			case by = <-s.hangUp: // it may come twice: from the system and from the shell
-				if !again.IsZero() {
+				if !again.IsZero() || s.reloading() {
 					continue
 				}
 			}
@@ -75,6 +77,29 @@ func ListenAsJob(ctx context.Context) {
 		return
 	}
 	signal.Notify(s.interrupts, syscall.SIGQUIT)
+}
+
+// ListenAsService has SIGHUP end nothing, because it asks a service to read its settings
+// again. Closing the terminal still ends the context.
+func ListenAsService(ctx context.Context) {
+	if s, ok := ctx.Value(signalsKey{}).(*signals); ok {
+		s.terminal = hasTerminal()
+		s.reloads.Store(true)
+	}
+}
+
+// Reloads reports whether a SIGHUP that comes now ends nothing. See [ListenAsService].
+func Reloads(ctx context.Context) bool {
+	s, ok := ctx.Value(signalsKey{}).(*signals)
+	return ok && s.reloading()
+}
+
+func (s *signals) reloading() bool { return s.reloads.Load() && (!s.terminal || hasTerminal()) }
+
+// hasTerminal reports whether the process has a controlling terminal that is not hung up.
+func hasTerminal() bool {
+	f, err := os.Open("/dev/tty")
+	return err == nil && f.Close() == nil
 }
 
 // LendSignals leaves signals to somebody else, who listens already, or takes them back.
