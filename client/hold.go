@@ -113,9 +113,13 @@ func (h *hold) NotRenewed(now algo.Instant) error {
 	return fmt.Errorf("%w: its lease ends, and %s", letGo(conch.ErrLost), notRenewed(silent, algo.Duration(h.term.Load())))
 }
 
-// letGo marks the cause of a hold that its peer has failed, as opposed to one that was ended by
-// force. Only such a lock may be taken again without asking the user.
-func letGo(cause error) error { return fault.Errorf(errors.Join(cause, fault.ErrLetGo), "%v", cause) }
+// ErrPeerFailed accompanies conch.ErrLost if a hold was lost because its peer stopped or was out
+// of reach, and no other peer resumed it. A hold that was ended by force does not have it, so a
+// program can tell whether to take the lock again.
+var ErrPeerFailed = fault.ErrLetGo
+
+// letGo adds ErrPeerFailed to the cause of a loss, and keeps its text.
+func letGo(cause error) error { return fault.Errorf(errors.Join(cause, ErrPeerFailed), "%v", cause) }
 
 // notRenewed says why a lease of a term was not renewed, by how long ago the peer was asked
 // when it last answered. It is asked three times in a term.

@@ -18,7 +18,6 @@ import (
 	"github.com/conchlock/conch/cmd/conch/peer"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
-	"github.com/conchlock/conch/internal/fault"
 )
 
 // Names of what the command finds in its environment.
@@ -280,7 +279,7 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 		others = append(others, from.Mutex(other).With(options...))
 	}
 	for { // The command has not started, so a lock that is lost with its peer can be taken again.
-		if hold, err := o.take(ctx, first, others); !errors.Is(err, fault.ErrLetGo) || o.try {
+		if hold, err := o.take(ctx, first, others); !errors.Is(err, client.ErrPeerFailed) || o.try {
 			return hold, err
 		}
 	}
