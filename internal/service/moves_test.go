@@ -155,16 +155,23 @@ func TestCertainDeathFreesLock(t *testing.T) {
 	})
 }
 
+// The reason for the refusal depends on whether the rival's voter is in the first majority that
+// answers. So the ticket is shown at that voter, or while it is down.
 func TestHoldIsNotResumed(t *testing.T) {
-	report := withFleet(t, func(t *testing.T, f *fleet) {
-		p := f.enter(nil).withTicket()
-		if rival := f.rival("a"); happens(rival, fleetTTL) || !happens(rival, fleetTTL*6/10) {
-			t.Error("a silent program does not keep its lock for between one TTL and one and a half")
+	for at, reason := range map[string]string{"a": "has passed on", "b": "has expired"} {
+		report := withFleet(t, func(t *testing.T, f *fleet) {
+			p := f.enter(nil).withTicket()
+			if rival := f.rival("a"); happens(rival, fleetTTL) || !happens(rival, fleetTTL*6/10) {
+				t.Error("a silent program does not keep its lock for between one TTL and one and a half")
+			}
+			if at != "a" {
+				f.stop("a")
+			}
+			f.refused(p.at(at).resume(t.Context()), connect.CodeFailedPrecondition, reason)
+		})
+		if report.Totals.Lost != 1 {
+			t.Errorf("at %s, the traces say %+v", at, report.Totals)
 		}
-		f.refused(p.at("b").resume(t.Context()), connect.CodeFailedPrecondition, "has expired")
-	})
-	if report.Totals.Lost != 1 {
-		t.Errorf("the traces say %+v", report.Totals)
 	}
 }
 
