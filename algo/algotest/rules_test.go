@@ -72,8 +72,8 @@ var rules = []rule{
 	},
 	{
 		id: "token-ring-wish", run: "token-ring/3", what: "a wish is not passed on", want: forever,
-		title: "A peer without the token passes the wish on.",
-		text:  "The token rests where it was last used, until a wish has come all the way round.",
+		title: "A peer without the token passes the request on.",
+		text:  "The token rests where it was last used, until a request has come all the way round.",
 	},
 
 	{

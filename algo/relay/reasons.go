@@ -15,8 +15,8 @@ var (
 	whyEnded        = algo.Reason{Text: "its request has ended"}
 	whyServed       = algo.Reason{Text: "another term's token let it in, so it gives the vote back"}
 	whyCancel       = algo.Reason{Text: "it gives up"}
-	whyRested       = algo.Reason{Text: "has the token since it was last inside, and nobody waits"}
-	whyTurn         = algo.Reason{Text: "has the token, with a lease that a majority stands for"}
+	whyRested       = algo.Reason{Text: "still has the token, and nobody is waiting"}
+	whyTurn         = algo.Reason{Text: "has the token and a lease from a majority"}
 	whyTogether     = algo.Reason{Text: "waited with a request of its peer that has just entered, and there is room"}
 	whyStored       = algo.Reason{Text: "has the memo on disk"}
 	whyRenew        = algo.Reason{Text: "has the token and asks for a longer lease"}

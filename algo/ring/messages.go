@@ -24,7 +24,7 @@ func (Token) AppendFields(dst []algo.Field) []algo.Field { return dst }
 // The reasons, as traces and stories tell them.
 var (
 	whyWants        = algo.Reason{Text: "it wants the section and has no token"}
-	whyPassesOn     = algo.Reason{Text: "it has no token either, and passes the wish on"}
+	whyPassesOn     = algo.Reason{Text: "it has no token either, and passes the request on"}
 	whyAsked        = algo.Reason{Text: "asks no second time: the token is asked for already"}
 	whyInside       = algo.Reason{Text: "keeps the token: it is inside"}
 	whyLeft         = algo.Reason{Text: "it has left the section"}

@@ -123,7 +123,7 @@ func TestPaperWishesAreAbsorbed(t *testing.T) {
 func TestPaperAsksOnce(t *testing.T) {
 	each(t, []int{3, 5, 9}, func(t *testing.T, n int, b *algotest.Bench) {
 		b.Request("c")
-		b.Round() // b passes the wish on
+		b.Round() // b passes the request on
 		b.Request("b")
 		b.Cancel("b")
 		b.Request("b")

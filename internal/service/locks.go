@@ -200,7 +200,7 @@ func checkAcquire(r *conchv1.AcquireRequest) (lock string, err error) {
 		return "", err
 	}
 	if r.GetWait() != nil && r.GetWait().AsDuration() < 0 {
-		return "", invalid("wait %s: it cannot be negative; without it the wish waits for ever", r.GetWait().AsDuration().Round(time.Millisecond))
+		return "", invalid("wait %s: it cannot be negative; without it the request waits forever", r.GetWait().AsDuration().Round(time.Millisecond))
 	}
 	if lock, err = algo.LockName(r.GetLock()); err != nil {
 		return "", invalid("%v", err)
@@ -210,7 +210,7 @@ func checkAcquire(r *conchv1.AcquireRequest) (lock string, err error) {
 
 func checkID(id string) error {
 	if id == "" || len(id) > maxRequestID {
-		return invalid("request_id has %d bytes: use 1 to %d, new for each wish", len(id), maxRequestID)
+		return invalid("request_id has %d bytes: use 1 to %d, new for each request", len(id), maxRequestID)
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ var (
 	errStopping   = fmt.Errorf("%w: the peer is being stopped", conch.ErrLost)
 	errDenied     = errors.New("the rules are against it")
 	errWatched    = fault.Errorf(fault.ErrSuperseded, "another call watches the session now")
-	errGivenUp    = fault.Errorf(context.Canceled, "the wish was given up")
+	errGivenUp    = fault.Errorf(context.Canceled, "the request was cancelled")
 	errManyWishes = fault.Errorf(fault.ErrTooMany, "the session holds or wants %d locks, and that is the limit", maxWishes)
 	errManyWaits  = fault.Errorf(fault.ErrTooMany, "programs wait %d times for locks at this peer, and that is the limit", maxWaits)
 	errManyCalls  = fault.Errorf(fault.ErrTooMany, "%d calls of one connection wait for an answer, and that is the limit", maxLasting)

@@ -65,10 +65,10 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 	}
 	if w := s.wishes[r.id]; w != nil {
 		if w.lock != r.lock {
-			return nil, nil, invalid("request_id %q is that of a wish for lock %q: take a new one for each", r.id, w.lock)
+			return nil, nil, invalid("request_id %q belongs to a request for lock %q: use a new one for each request", r.id, w.lock)
 		}
 		if w.options.Share != r.options.Share && r.move == nil {
-			return nil, nil, invalid("request_id %q is that of a wish for another share of lock %q: take a new one for each", r.id, w.lock)
+			return nil, nil, invalid("request_id %q belongs to a request for another share of lock %q: use a new one for each request", r.id, w.lock)
 		}
 		w.asked = max(w.asked, r.asked)
 		s.attach(w)

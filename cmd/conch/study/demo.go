@@ -305,7 +305,7 @@ func (o *demoOptions) summarize(out io.Writer, verdict *check.Report) error {
 	fmt.Fprint(out, paint(out, fmt.Sprintf("\n%s, in %s\n", legendOfLanes, l.end.Sub(l.begin).Round(time.Millisecond))))
 	writeFirst(out, paint(out, text.String()), lanesShown)
 	if verdict.Verdict == check.True {
-		fmt.Fprint(out, paint(out, "\nVerdict: sound. Never were two inside, and every request was answered.\n"))
+		fmt.Fprint(out, paint(out, "\nVerdict: sound. No two peers held the lock at the same time, and every request was answered.\n"))
 	} else if err := verdict.WriteText(out); err != nil {
 		return err
 	}

@@ -53,7 +53,7 @@ var shareCases = []struct {
 		s.meet()
 		s.leave(1, 2)
 		s.exit("a", 3)
-	}, True, "At no time were more in the critical section than there is room for"},
+	}, True, "No lock had more holders than it has room for"},
 	{"a writer beside a reader", func(s *scene) {
 		s.share("a", 1, 1, reader)
 		s.enter("b", 2)
@@ -69,7 +69,7 @@ var shareCases = []struct {
 		s.exit("a", 1)
 		s.meet()
 		s.stay("b", 2)
-	}, True, "except for those that shared a lock and had room"},
+	}, True, "unless they shared it and had room"},
 	{"other numbers of parts", func(s *scene) {
 		s.share("a", 1, 1, third)
 		s.share("b", 2, 1, fifth)

@@ -99,13 +99,13 @@ func (r *Report) verdict(b *strings.Builder) {
 	b.WriteByte('\n')
 	switch r.Verdict {
 	case True:
-		alone := "two in the critical section"
+		alone := "No two peers held the lock at the same time"
 		if t := &r.Totals; t.Shared == t.Entries && t.Shared > 0 {
-			alone = "more in the critical section than there is room for"
+			alone = "No lock had more holders than it has room for"
 		} else if t.Shared > 0 {
-			alone = "two in the critical section, except for those that shared a lock and had room"
+			alone = "No two peers held the lock at the same time unless they shared it and had room"
 		}
-		fmt.Fprintf(b, "Verdict: sound. At no time were %s, and every request ", alone)
+		fmt.Fprintf(b, "Verdict: sound. %s, and every request ", alone)
 		if r.Totals.Cancelled+r.Totals.RequestsDied+r.Totals.Open > 0 {
 			b.WriteString("was answered or is listed above.\n")
 		} else {
@@ -114,7 +114,7 @@ func (r *Report) verdict(b *strings.Builder) {
 	case False:
 		b.WriteString("Verdict: NOT SOUND. A rule is broken, and the lines below prove it.\n")
 	case Unknown:
-		b.WriteString("Verdict: unknown. What was recorded does not suffice to say yes or no.\n")
+		b.WriteString("Verdict: unknown. What was recorded is not enough to decide.\n")
 	}
 	for _, x := range r.Rules {
 		fmt.Fprintf(b, "  %-8s %s (by %s)\n", x.Answer(), x.Name, x.Rests)
