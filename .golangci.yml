@@ -183,7 +183,6 @@ linters:
       - {text: "github.com/prometheus/client_golang.*'homes'", path: ^(metrics|cmd/conch/peer)/}
       - {text: "github.com/spf13/cobra.*'homes'", path: ^cmd/conch/}
       - {text: "github.com/spf13/pflag.*'homes'", path: ^cmd/conch/}
-      - {text: "github.com/yuin/goldmark.*'homes'", path: ^internal/lab/report/document/}
       - {text: "go.etcd.io/bbolt.*'homes'", path: ^internal/state/}
       - {text: "go.opentelemetry.io/otel.*'homes'", path: ^tracing/}
       - {text: "golang.org/x/image.*'homes'", path: ^internal/lab/report/document/}

@@ -1,4 +1,6 @@
-// Package docs holds the pages of the documentation that the program shows.
+// Package docs embeds some pages of the documentation.
+//
+// Deprecated: Nothing in Conch uses this package. Read the pages in the repository instead.
 package docs
 
 import (

@@ -14,9 +14,9 @@ import (
 
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/docs"
 	"github.com/conchlock/conch/internal/lab/report"
 	"github.com/conchlock/conch/internal/lab/report/document"
+	"github.com/conchlock/conch/internal/lab/report/primer"
 )
 
 // reportOptions are the flags of conch report.
@@ -35,7 +35,10 @@ func Report() *cobra.Command {
 			"verdict, a timeline, the longest wait and its cause, crashes, and the key figures.\n" +
 			"--summary writes only that. The rest explains the entries, shows some of them message\n" +
 			"by message, and compares the costs with the theory. The logs of all peers are in the\n" +
-			"appendix. --assignment adds what a report to hand in needs.\n" +
+			"appendix.\n\n" +
+			"--assignment writes a report to hand in instead, of at most ten pages before the logs: how\n" +
+			"to start the system, the requirements, the algorithm, one contended entry, one crash, and\n" +
+			"why the algorithm is safe and live. It takes its examples from at most two of the runs.\n\n" +
 			"Equal traces give equal files. If a run has several locks, the report shows the one with\n" +
 			"the most entries, unless --lock names another.",
 		Args: cobra.MinimumNArgs(1),
@@ -59,7 +62,7 @@ func Report() *cobra.Command {
 	f.StringVarP(&o.pdf, "output", "o", "", "file to write: a PDF, or an HTML page if the name ends in .html")
 	f.StringVar(&o.html, "html", "", "also write the report to this file, as an HTML page")
 	f.BoolVar(&o.Summary, "summary", false, "write only the summary")
-	f.BoolVar(&o.Assignment, "assignment", false, "add the assignment's requirements, the algorithm and the guarantees")
+	f.BoolVar(&o.Assignment, "assignment", false, "write the short report to hand in")
 	f.StringVar(&o.Title, "title", "", "title of the report (default: chosen to fit the runs)")
 	f.StringVar(&o.Author, "author", "", "author of the report")
 	f.StringVar(&o.Repository, "repository", "", "URL of the source code (default: the name of the Go module)")
@@ -95,7 +98,7 @@ func (o *reportOptions) write(w io.Writer, dirs []string) error {
 		defer f.out.discard()
 		forms = append(forms, f)
 	}
-	o.Module, o.Algorithms, o.Guarantees = module(), reportAlgorithm, docs.Guarantees()
+	o.Module, o.Algorithms = module(), reportAlgorithm
 	o.Warn = func(text string) { fmt.Fprintf(w, "conch: %s\n", text) }
 	made, err := report.Compose(dirs, o.Options)
 	if err != nil {
@@ -135,12 +138,12 @@ func lacking(letters []rune) string {
 
 // reportAlgorithm is what is known of an algorithm; nil if nothing is.
 func reportAlgorithm(name string) *report.Algorithm {
-	chapter := docs.Algorithm(name)
-	if _, err := roster.New(name); err != nil || chapter == nil {
+	about := primer.Of(name)
+	if _, err := roster.New(name); err != nil || about == nil {
 		return nil
 	}
 	cost, _ := roster.CostOf(name)
-	return &report.Algorithm{Name: name, Chapter: chapter, Light: report.Formula(cost.Light), Heavy: report.Formula(cost.Heavy)}
+	return &report.Algorithm{Name: name, Primer: about, Light: report.Formula(cost.Light), Heavy: report.Formula(cost.Heavy)}
 }
 
 // module is the path of the Go module that this program was built from.

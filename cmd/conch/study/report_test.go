@@ -29,13 +29,16 @@ var rewrite = flag.Bool("rewrite", false, "make the report in docs/report anew")
 const handIn = "../../../docs/report"
 
 // handInRuns are the folders of those runs.
-var handInRuns = []string{"three", "five"}
+var handInRuns = []string{"three", "five", "serf"}
 
-// makeHandIn makes the report anew, in a folder of its own, and returns that.
-func makeHandIn(t *testing.T) (dir string) {
+// handInFlags are the flags with which it was made.
+var handInFlags = []string{"--assignment", "--repository=https://github.com/conchlock/conch"}
+
+// makeReport makes a report of those runs, in a folder of its own, and returns that.
+func makeReport(t *testing.T, flags ...string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	args := []string{"report", "--assignment", "-o", filepath.Join(dir, "report.pdf"), "--html", filepath.Join(dir, "report.html")}
+	args := append([]string{"report", "-o", filepath.Join(dir, "report.pdf"), "--html", filepath.Join(dir, "report.html")}, flags...)
 	for _, run := range handInRuns {
 		args = append(args, filepath.Join(handIn, run))
 	}
@@ -50,7 +53,7 @@ func makeHandIn(t *testing.T) (dir string) {
 // is compared.
 func TestHandIn(t *testing.T) {
 	t.Parallel()
-	dir := makeHandIn(t)
+	dir := makeReport(t, handInFlags...)
 	for _, name := range []string{"report.html", "report.pdf"} {
 		got, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
@@ -97,7 +100,7 @@ func inflated(pdf []byte) []byte {
 // TestHandInBelongs changes a trace and wants another report.
 func TestHandInBelongs(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := filepath.Join(t.TempDir(), "three")
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join(handIn, "three"))); err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +117,7 @@ func TestHandInBelongs(t *testing.T) {
 		t.Fatal(err)
 	}
 	out := filepath.Join(t.TempDir(), "report")
-	if code, _, stderr := runConch(t, "report", "--assignment", "-o", out+".pdf", "--html", out+".html", dir, filepath.Join(handIn, "five")); code != exit.OK {
+	if code, _, stderr := runConch(t, "report", handInFlags[0], handInFlags[1], "-o", out+".pdf", "--html", out+".html", dir, filepath.Join(handIn, "five"), filepath.Join(handIn, "serf")); code != exit.OK {
 		t.Fatal(stderr)
 	}
 	for _, kind := range []string{".pdf", ".html"} {
@@ -132,11 +135,11 @@ func TestHandInBelongs(t *testing.T) {
 	}
 }
 
-// TestHandInAgrees wants the checker, the comparison and the report to have the
+// TestHandInAgrees wants the checker, the comparison and the full report to have the
 // same numbers for the same runs.
 func TestHandInAgrees(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join(handIn, "report.html"))
+	page, err := os.ReadFile(filepath.Join(makeReport(t), "report.html"))
 	if err != nil {
 		t.Fatal(err)
 	}

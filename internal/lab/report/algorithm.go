@@ -2,7 +2,6 @@ package report
 
 import (
 	"fmt"
-	"regexp"
 
 	"github.com/conchlock/conch/internal/lab/report/document"
 )
@@ -38,15 +37,4 @@ func (r *run) messages(d *draft) {
 		t.Rows = append(t.Rows, cells(mono(k.name), many, fmt.Sprintf("%s to %s", k.from, k.to), k.reason, where))
 	}
 	d.add(t)
-}
-
-// asides are the parts of a chapter that a report leaves out.
-var asides = regexp.MustCompile(`(?s)<!-- aside:.*?<!-- end of aside -->\n`)
-
-// chapter is what there is to say about an algorithm, from its chapter in the
-// documentation.
-func chapter(a *Algorithm, o *Options) ([]document.Block, error) {
-	return document.Markdown(asides.ReplaceAll(a.Chapter, nil), document.MarkdownOptions{
-		Name: a.Name + ".md", Level: 1, Prefix: "algorithm-" + a.Name + "-", Link: o.link("docs/algorithms/"),
-	})
 }

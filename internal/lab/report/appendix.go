@@ -82,9 +82,13 @@ func (r *run) logOf(d *draft, reader *trace.Reader, most int) error {
 		if l.Gap != "" {
 			note("something is missing here: " + l.Gap)
 		}
-		standsOut := l.Kind == trace.Enter || l.Kind == trace.Exit || l.Kind == trace.Lost || l.Kind == trace.Crash
-		log.Lines = append(log.Lines, document.LogLine{Number: l.Pos.Line, Text: logText(&l.Event, len(r.locks) > 1), Strong: standsOut})
+		log.Lines = append(log.Lines, document.LogLine{Number: l.Pos.Line, Text: logText(&l.Event, len(r.locks) > 1), Strong: standsOut(&l.Event)})
 	}
+}
+
+// standsOut reports whether an event begins or ends a hold.
+func standsOut(e *trace.Event) bool {
+	return e.Kind == trace.Enter || e.Kind == trace.Exit || e.Kind == trace.Lost || e.Kind == trace.Crash
 }
 
 // near says that a line is referred to, or close to one that is.
@@ -111,7 +115,7 @@ func logText(e *trace.Event, locks bool) string {
 			b.WriteString(" of " + e.Algorithm)
 		}
 	case trace.Enter, trace.Extend, trace.Exit, trace.Lost, trace.Ticket, trace.LetGo, trace.Resume:
-		fmt.Fprintf(&b, " token=%d", e.Token)
+		fmt.Fprintf(&b, " fencing-number=%d", e.Token)
 	}
 	if e.Lease > 0 {
 		fmt.Fprintf(&b, " lease=%v", e.Lease)
@@ -143,7 +147,7 @@ func (r *run) section(d *draft, most int) error {
 	defer f.Close()
 	log := document.Log{ID: r.id("section")}
 	d.heading(2, "", "The shared file, ", mono(check.SectionFile))
-	d.paragraph("Every peer appends a line when it has entered and another before it leaves, with its token.")
+	d.paragraph("Every peer appends a line when it has entered and another before it leaves, with its fencing number.")
 	lines := bufio.NewScanner(plain.Reader(f))
 	n := 0
 	for lines.Scan() {

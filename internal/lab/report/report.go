@@ -1,18 +1,17 @@
 // Package report composes a report from the traces of runs. It opens with a summary
 // of two pages at most. After that it says what happened and why, what it cost, and
-// what the verdict rests on, and it has the logs themselves. It knows no algorithm;
+// what the verdict rests on, and it has the logs themselves. The report for the
+// assignment is shorter, and has parts of its own. The package knows no algorithm;
 // what there is to say about one comes from outside.
 package report
 
 import (
 	"cmp"
 	"fmt"
-	"net/url"
-	"path"
-	"strings"
 	"time"
 
 	"github.com/conchlock/conch/internal/lab/report/document"
+	"github.com/conchlock/conch/internal/lab/report/primer"
 	"github.com/conchlock/conch/internal/lab/report/wording"
 )
 
@@ -24,9 +23,8 @@ type Options struct {
 	Module     string
 	Lock       string // the lock to show; empty: of each run the one with the most entries
 	Algorithms func(name string) *Algorithm
-	Guarantees []byte            // what is promised, as Markdown
 	Summary    bool              // the summary alone
-	Assignment bool              // for the assignment: with its requirements, the algorithm, and what is promised
+	Assignment bool              // the short report to hand in, instead of the summary and the details
 	LogLines   int               // how many lines of logs there are at most; 0: LogLinesDefault
 	Warn       func(text string) // is told of each run that is not known to be sound; may be nil
 }
@@ -38,7 +36,7 @@ const LogLinesDefault = 12_000
 // Algorithm is what a report says about one.
 type Algorithm struct {
 	Name         string
-	Chapter      []byte // Markdown
+	Primer       *primer.Primer
 	Light, Heavy Formula
 }
 
@@ -69,10 +67,18 @@ func Compose(dirs []string, o Options) (*document.Document, error) {
 		d.Subtitle = append(d.Subtitle, runs[0].what())
 	}
 	d.Subtitle = append(d.Subtitle, o.repository().Plain())
-	summary(d, runs, !o.Summary)
 	var err error
-	if !o.Summary {
-		err = details(d, runs, &o)
+	switch {
+	case o.Summary:
+		summary(d, runs, "")
+	case o.Assignment:
+		d.Title = cmp.Or(o.Title, "Distributed mutual exclusion")
+		newAssignment(d, runs, &o).write()
+		err = appendices(d, runs, &o)
+	default:
+		summary(d, runs, "run")
+		details(d, runs, &o)
+		err = appendices(d, runs, &o)
 	}
 	for _, r := range runs {
 		if r.err != nil {
@@ -82,22 +88,13 @@ func Compose(dirs []string, o Options) (*document.Document, error) {
 	return &d.Document, err
 }
 
-// details is all that follows the summary.
-func details(d *draft, runs []*run, o *Options) error {
+// details is what stands between the summary and the appendix.
+func details(d *draft, runs []*run, o *Options) {
 	d.add(document.Break{}, document.Contents{})
-	if o.Assignment {
-		asked(d, runs, o)
-	}
-	words(d, o)
+	words(d)
 	for _, r := range runs {
 		r.part(d, o)
 	}
-	if o.Assignment {
-		if err := background(d, runs, o); err != nil {
-			return err
-		}
-	}
-	return appendices(d, runs, o)
 }
 
 // began is when the first of the runs did.
@@ -131,21 +128,6 @@ func (o *Options) repository() document.Text {
 		return say("Go module ", mono(o.Module))
 	}
 	return say(document.Span{Text: o.Repository, Link: o.Repository})
-}
-
-// link turns a relative link of a page in the documentation into one to the
-// repository; there is none without it.
-func (o *Options) link(folder string) func(string) string {
-	return func(target string) string {
-		u, err := url.Parse(target)
-		switch {
-		case err != nil, o.Repository == "" && !u.IsAbs(), strings.HasPrefix(target, "#"):
-			return ""
-		case u.IsAbs():
-			return target
-		}
-		return strings.TrimSuffix(o.Repository, "/") + "/blob/main/" + path.Join(folder, u.Path)
-	}
 }
 
 // part is what there is to say about one run.
@@ -183,34 +165,6 @@ func (r *run) examples(d *draft) {
 	}
 }
 
-// background has the chapters of the algorithms that ran, and what is promised.
-func background(d *draft, runs []*run, o *Options) error {
-	seen := map[string]bool{}
-	for _, r := range runs {
-		for _, name := range r.verdict.Runs {
-			a := o.Algorithms(name)
-			if a == nil || seen[name] {
-				continue
-			}
-			seen[name] = true
-			of, err := chapter(a, o)
-			if err != nil {
-				return fmt.Errorf("the chapter on %s: %w", name, err)
-			}
-			d.add(of...)
-		}
-	}
-	if len(o.Guarantees) == 0 {
-		return nil
-	}
-	of, err := document.Markdown(o.Guarantees, document.MarkdownOptions{Name: "guarantees.md", Level: 1, Prefix: "guarantees-", Link: o.link("docs/")})
-	if err != nil {
-		return fmt.Errorf("the guarantees: %w", err)
-	}
-	d.add(of...)
-	return nil
-}
-
 // appendices has the logs of all runs.
 func appendices(d *draft, runs []*run, o *Options) error {
 	lines, peers := cmp.Or(o.LogLines, LogLinesDefault), 0
@@ -226,7 +180,7 @@ func appendices(d *draft, runs []*run, o *Options) error {
 }
 
 // words explains the few words that the report needs.
-func words(d *draft, o *Options) {
+func words(d *draft) {
 	term := func(word, text string) []document.Block { return item(bold(word), " ", text) }
 	list := document.List{Items: [][]document.Block{
 		term("Peer:", "one of these programs. All run the same code."),
@@ -234,12 +188,9 @@ func words(d *draft, o *Options) {
 		term("Happened before:", "an event happened before another if it was earlier at the same peer, or if it sent a message that the other received, or if a chain of such steps leads from one to the other. Nothing else is certain about the order of events at different peers."),
 		term("Clock, Lamport time:", "each peer counts its steps. When it receives a message with a larger number, it continues from there. So if an event happened before another, its number is smaller."),
 		term("Stamp:", "the Lamport time of a request and the name of its peer, such as 5.b. No two requests have the same stamp, so all peers put them in the same order."),
-		term("Token (fencing token):", "a number that comes with each entry and is larger than all earlier ones. Whatever the lock protects can refuse a token that is smaller than one it has seen."),
+		term("Fencing number (fencing token):", "a number that comes with each entry and is larger than all earlier ones. Whatever the lock protects can refuse a number that is smaller than one it has seen."),
 	}}
-	if o.Assignment {
-		list.Items = append(list.Items, term("T:", "the time that a message takes."))
-	}
-	d.add(document.Heading{Level: 1, ID: "words", Text: say("Terms"), Here: !o.Assignment})
+	d.add(document.Heading{Level: 1, ID: "words", Text: say("Terms"), Here: true})
 	d.paragraph("Programs on different machines share something that only one of them may use at a time. They share no memory and no clock, and there is no server. All they can do is send each other messages, which take time. This report shows how they agreed, and proves it from their logs.")
 	d.add(list)
 }

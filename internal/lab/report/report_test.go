@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
+	"github.com/conchlock/conch/internal/lab/report/primer"
 	"github.com/conchlock/conch/internal/lab/report/story"
 	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
@@ -290,25 +291,27 @@ func TestNothingHappened(t *testing.T) {
 func TestAlgorithms(t *testing.T) {
 	t.Parallel()
 	o := options()
-	o.Assignment = true
 	o.Algorithms = func(name string) *Algorithm {
 		if name != "simple" && name != "other" {
 			return nil
 		}
 		four := func(n int) (least, most float64) { return 2 * float64(n-1), 2 * float64(n-1) }
-		chapter := "# " + name + ": how it works\n\nIt asks.\n\n<!-- aside: not here -->\n\n## A run\n\nElsewhere.\n\n<!-- end of aside -->\n\n## Cost\n\nSee [the run](#a-run), [rules](other.md#rules).\n"
-		return &Algorithm{Name: name, Chapter: []byte(chapter), Light: Formula{Text: "2(N-1)", Mean: four}, Heavy: Formula{Text: "2(N-1)", Mean: four}}
+		return &Algorithm{Name: name, Primer: &primer.Primer{Idea: "It asks."}, Light: Formula{Text: "2(N-1)", Mean: four}, Heavy: Formula{Text: "2(N-1)", Mean: four}}
 	}
 	for _, c := range []struct {
 		runs       []string // of the peers a, b, and of the others
+		assignment bool
 		want, wont string
 	}{
-		{[]string{"simple", "simple", "simple"}, "# simple: how it works\nIt asks.\n## Cost\n", "Elsewhere"},
-		{[]string{"simple", "simple", "simple"}, "Measured and formula agree: 4.00 messages for an entry, at any load.", ""},
-		{[]string{"simple", "other", "simple"}, "2 different algorithms ([other simple]), so they refused each other", "Measured and formula"},
-		{[]string{"none", "none", "none"}, "the algorithm none, 9 entries", "how it works"},
-		{[]string{"", "", ""}, "an algorithm that the logs do not name, 9 entries", "how it works"},
+		{[]string{"simple", "simple", "simple"}, true, "\nIt asks.\n", "cannot be described"},
+		{[]string{"simple", "other", "simple"}, true, "cannot be described", "It asks."},
+		{[]string{"none", "none", "none"}, true, "cannot be described", "--algorithm none"},
+		{[]string{"simple", "simple", "simple"}, false, "Measured and formula agree: 4.00 messages for an entry, at any load.", ""},
+		{[]string{"simple", "other", "simple"}, false, "2 different algorithms ([other simple]), so they refused each other", "Measured and formula"},
+		{[]string{"none", "none", "none"}, false, "the algorithm none, 9 entries", "Measured and formula"},
+		{[]string{"", "", ""}, false, "an algorithm that the logs do not name, 9 entries", "Measured and formula"},
 	} {
+		o.Assignment = c.assignment
 		run := tracetest.Play(tracetest.Config{Seed: 1, Peers: 3, Entries: 3})
 		for i, name := range run.Names() {
 			for j := range run[name] {

@@ -18,6 +18,7 @@ type scan struct {
 	begin    time.Time // the first event, by the clocks
 	locks    map[string]*scannedLock
 	contacts []string           // the first few of the lines in which a peer was connected to another
+	joins    []string           // the first few of the lines in which a peer found another by gossip
 	files    map[string]*extent // what there is to refer to
 	seq      int                // how many events there were
 	end      time.Time          // the last event, by the clocks
@@ -155,6 +156,10 @@ func (s *scan) event(e *trace.Merged) {
 	case trace.LinkUp:
 		if len(s.contacts) < contactsMax {
 			s.contacts = append(s.contacts, e.Pos.String())
+		}
+	case trace.Join:
+		if len(s.joins) < contactsMax {
+			s.joins = append(s.joins, e.Pos.String())
 		}
 	case trace.Send, trace.Receive:
 		if e.Lock != "" {

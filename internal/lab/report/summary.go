@@ -22,9 +22,9 @@ const (
 	summaryHolds    = 3     // how many holds without an exit it tells of, of each run
 )
 
-// summary is what a reader can stop after: two pages at most. Whole says that the rest of the
-// report follows.
-func summary(d *draft, runs []*run, whole bool) {
+// summary is what a reader can stop after: two pages at most. The names of the runs link
+// to the part that is called part, unless that is empty.
+func summary(d *draft, runs []*run, part string) {
 	d.key(verdictOf(runs))
 	shown := runs
 	if len(runs) > summaryRuns { // those that somebody has to look at come first
@@ -38,7 +38,7 @@ func summary(d *draft, runs []*run, whole bool) {
 		}
 		r.atAGlance(d, min(summaryPicture, summaryPictures/float64(len(shown))))
 	}
-	d.add(keyFigures(runs, whole))
+	d.add(keyFigures(runs, summaryTable, part))
 }
 
 // urgency is lower for runs that need attention.
@@ -61,9 +61,9 @@ func verdictOf(runs []*run) document.Text {
 		if what == "" {
 			what = fmt.Sprintf("All %d runs are sound.", len(runs))
 		}
-		alone := " Never were two peers inside at the same time, and "
+		alone := " No two peers held the lock at the same time, and "
 		if slices.ContainsFunc(runs, func(r *run) bool { return r.verdict.Totals.Shared > 0 }) {
-			alone = " Never were more inside than there was room for, and "
+			alone = " No lock had more holders than it has room for, and "
 		}
 		return say(bold(what), alone, everyRequest(runs), " was answered.")
 	case sound > 0:
@@ -103,9 +103,12 @@ func verdictOf(runs []*run) document.Text {
 
 // everyRequest says which requests were answered.
 func everyRequest(runs []*run) string {
+	if slices.ContainsFunc(runs, func(r *run) bool { return r.verdict.Totals.Open > 0 }) {
+		return "every request that was not cancelled, lost in a crash or still waiting at the end"
+	}
 	for _, r := range runs {
 		if t := &r.verdict.Totals; t.Cancelled+t.RequestsDied > 0 {
-			return "every request that was not given up, and whose peer lived,"
+			return "every request that was not cancelled or lost in a crash"
 		}
 	}
 	return "every request"
@@ -219,7 +222,7 @@ func (r *run) waitedFor(s *story.Story) string {
 		case c.kind == story.Inside:
 			text = wording.Some(c.peers, named) + was + "inside"
 		case c.kind == story.Local:
-			text = wording.Some(c.peers, named) + was + "at work"
+			text = wording.Some(c.peers, named) + was + "processing"
 		case c.kind == story.Message:
 			text = "messages were on their way"
 		case c.token > 0:
@@ -280,19 +283,19 @@ func (r *run) crashes() [][]document.Block {
 	return list
 }
 
-// keyFigures are the figures of all runs. If the report goes on, they lead to its parts.
-func keyFigures(runs []*run, whole bool) document.Table {
+// keyFigures are the figures of the first runs, with links as in summary.
+func keyFigures(runs []*run, most int, part string) document.Table {
 	t := document.Table{
 		Head:    cells("run", "peers", "entries", "messages per entry", "median wait", "longest wait", "median time\nfrom exit to entry"),
 		Columns: []document.Column{document.Left, document.Right, document.Right, document.Right, document.Right, document.Right, document.Right},
 	}
-	for _, r := range runs[:min(len(runs), summaryTable)] {
+	for _, r := range runs[:min(len(runs), most)] {
 		name := say(r.name)
 		if len(runs) > 1 {
 			name = say(fmt.Sprintf("%d: %s", r.number, r.name))
 		}
-		if whole {
-			name = say(to(r.id("run"), name.Plain()))
+		if part != "" {
+			name = say(to(r.id(part), name.Plain()))
 		}
 		row := cells(name, len(r.peers), r.verdict.Totals.Entries)
 		if l := r.figures(); l != nil && l.Entries > 0 {
@@ -303,7 +306,7 @@ func keyFigures(runs []*run, whole bool) document.Table {
 		}
 		t.Rows = append(t.Rows, row)
 	}
-	if more := len(runs) - summaryTable; more > 0 {
+	if more := len(runs) - most; more > 0 {
 		t.Caption = say(wording.Count(more, "more run"), " are not in this table.")
 	}
 	return t

@@ -42,25 +42,20 @@ func TestSummaryHasTwoPages(t *testing.T) {
 	}
 }
 
-// TestSummaryComesFirst wants what the summary says at the beginning of the report, and the
-// assignment's requirements only where they are asked for.
+// TestSummaryComesFirst wants what the summary says at the beginning of the report, and
+// nothing of the assignment.
 func TestSummaryComesFirst(t *testing.T) {
 	t.Parallel()
-	dir := write(t, tracetest.Play(tracetest.Config{Seed: 4, Peers: 3, Entries: 3}))
-	for _, assignment := range []bool{false, true} {
-		o := options()
-		o.Assignment = assignment
-		d := compose(t, o, dir)
-		if f, ok := d.Blocks[1].(document.Figure); !ok || f.Drawing.Title != "Who was inside, and when" {
-			t.Errorf("the report does not begin with the timeline, but with %T", d.Blocks[1])
-		}
-		said := text(d.Blocks)
-		if !strings.HasPrefix(said, "The run is sound. ") || !strings.Contains(said, "Longest wait: ") || !strings.Contains(said, "No peer crashed") {
-			t.Errorf("the report begins with\n%.600s", said)
-		}
-		if strings.Contains(said, "requirement | ") != assignment {
-			t.Errorf("with Assignment %v the table of requirements is wrong", assignment)
-		}
+	d := compose(t, options(), write(t, tracetest.Play(tracetest.Config{Seed: 4, Peers: 3, Entries: 3})))
+	if f, ok := d.Blocks[1].(document.Figure); !ok || f.Drawing.Title != "Who was inside, and when" {
+		t.Errorf("the report does not begin with the timeline, but with %T", d.Blocks[1])
+	}
+	said := text(d.Blocks)
+	if !strings.HasPrefix(said, "The run is sound. ") || !strings.Contains(said, "Longest wait: ") || !strings.Contains(said, "No peer crashed") {
+		t.Errorf("the report begins with\n%.600s", said)
+	}
+	if strings.Contains(said, "requirement | ") {
+		t.Error("the report has the table of requirements")
 	}
 }
 

@@ -294,7 +294,7 @@ func (t *timeline) legend(d *drawing.Drawing, x, y float64) {
 		add("is down", func(x, y float64) { downSign(d, x, x+17, y, 9, "") })
 	}
 	if len(t.breaks) > 0 {
-		add("nobody is inside: drawn short", func(x, y float64) {
+		add("nobody is inside (not to scale)", func(x, y float64) {
 			for _, x := range []float64{x + 3, x + 14} {
 				d.Add(drawing.Line{Points: []drawing.Point{{X: x, Y: y - 5}, {X: x, Y: y + 5}}, Width: 0.8, Ink: drawing.Ink2, Dash: drawing.Dotted})
 			}

@@ -55,11 +55,11 @@ func (r *run) judged(d *draft) {
 	var text string
 	switch v.Verdict {
 	case check.True:
-		text = "At no time were two peers"
+		text = "No two peers held the lock at the same time"
 		if v.Totals.Shared > 0 {
-			text = "At no time were more than there was room for"
+			text = "No lock had more holders than it has room for"
 		}
-		text += " in the critical section, tokens grew from entry to entry, and every request that was not given up, and whose peer lived, was answered."
+		text += ", fencing numbers grew from entry to entry, and " + everyRequest([]*run{r}) + " was answered."
 	case check.False:
 		text = "A rule is broken. The lines below prove it."
 	default:

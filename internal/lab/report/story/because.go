@@ -44,7 +44,7 @@ func (t *tale) because() string {
 			why = append(why, t.manyBetween(then[i:]))
 			break
 		}
-		why = append(why, fmt.Sprintf(first+" (%s), %s, %s", enter.Peer, mention(enter), t.until(enter), t.ranking(enter)))
+		why = append(why, fmt.Sprintf(first+" (%s) %s, %s", enter.Peer, mention(enter), t.ranking(enter), t.stayed(enter)))
 		first = "then %s entered"
 	}
 	known := ""
@@ -68,11 +68,11 @@ func (t *tale) nobodyInside() string {
 	if i < 0 {
 		return "nobody was inside when it asked"
 	}
-	text := "the last holder was not inside any more when it asked"
+	text := "the last holder was no longer inside when it asked"
 	enter := t.entries[i]
 	if how := t.endOf(enter); how == trace.Crash || how == trace.Start {
 		before := max(0, t.request.At.Sub(death(t.ends[enter]).At))
-		text += fmt.Sprintf(" (%s had been killed inside, with token %d, %s before)", t.ends[enter].Peer, enter.Token, length(before))
+		text += fmt.Sprintf(" (%s had been killed inside, with fencing number %d, %s before)", t.ends[enter].Peer, enter.Token, length(before))
 	}
 	return text
 }
@@ -105,20 +105,29 @@ func (t *tale) until(enter *node) string {
 	return "until it was killed, after " + at
 }
 
+// stayed is until, for a sentence that has said that the peer entered.
+func (t *tale) stayed(enter *node) string {
+	text := t.until(enter)
+	if strings.HasPrefix(text, "until ") {
+		return "and stayed " + text
+	}
+	return text
+}
+
 // ranking compares the request that led to another entry with this one.
 func (t *tale) ranking(enter *node) string {
 	asked := t.before(enter, trace.Request)
 	if asked == nil {
-		return "by a request that is not in the record"
+		return "with a request that is not in the record"
 	}
 	mine, its := t.request.Stamp(), asked.Stamp()
 	if its.Compare(mine) < 0 {
-		return fmt.Sprintf("by an older request (%s before %s)", its, mine)
+		return fmt.Sprintf("with an older request (%s before %s)", its, mine)
 	}
 	if enter.after(t.request) {
-		return fmt.Sprintf("by a younger request (%s after %s)", its, mine)
+		return fmt.Sprintf("with a newer request (%s after %s)", its, mine)
 	}
-	return fmt.Sprintf("by a younger request (%s after %s), and did not know of this one", its, mine)
+	return fmt.Sprintf("with a newer request (%s after %s), unaware of this one", its, mine)
 }
 
 // manyBetween counts the rest of those that entered in between.
@@ -130,7 +139,7 @@ func (t *tale) manyBetween(rest []*node) string {
 		}
 	}
 	last := rest[len(rest)-1]
-	return fmt.Sprintf("then others entered %d times, %d of them by an older request, the last one %s (%s), %s",
+	return fmt.Sprintf("then others entered %d times, %d of them with an older request, the last one %s (%s), %s",
 		len(rest), older, last.Peer, mention(last), t.until(last))
 }
 
@@ -138,7 +147,7 @@ func (t *tale) manyBetween(rest []*node) string {
 // clock on the way.
 func (t *tale) itTook() string {
 	if len(t.parts) == 0 {
-		return " It had all it needed" + reason(t.enter) + "."
+		return " It did not have to wait" + reason(t.enter) + "."
 	}
 	from := 0
 	for i := range t.parts {
@@ -146,20 +155,20 @@ func (t *tale) itTook() string {
 			from = i
 		}
 	}
-	after := "It took "
+	after := "It waited "
 	if p := t.parts[from]; p.Kind == Inside {
-		after = fmt.Sprintf("After %s %s it took ", p.Peer, ended(&p))
+		after = fmt.Sprintf("After %s %s, %s waited ", p.Peer, ended(&p), t.enter.Peer)
 		from++
 	}
 	var took []string
 	for _, p := range t.parts[from:] {
 		switch p.Kind {
 		case Message:
-			took = append(took, p.Text)
+			took = append(took, "for the "+p.Text)
 		case Down:
-			took = append(took, fmt.Sprintf("%s until %s ran (%s)", length(p.Took), p.Peer, p.Why))
+			took = append(took, fmt.Sprintf("%s until %s was running (%s)", length(p.Took), p.Peer, p.Why))
 		case Clock:
-			took = append(took, fmt.Sprintf("%s until %s's clock let it act", length(p.Took), p.Peer))
+			took = append(took, fmt.Sprintf("%s until a timer at %s expired", length(p.Took), p.Peer))
 		case Contact:
 			took = append(took, fmt.Sprintf("%s until %s and %s were connected", length(p.Took), p.Peer, p.Other))
 		case Local:
@@ -174,9 +183,9 @@ func (t *tale) itTook() string {
 		return ""
 	}
 	if n := len(took) - most; n > 1 {
-		took = slices.Replace(took, most/2, len(took)-most/2, fmt.Sprintf("%d more steps", n))
+		took = slices.Replace(took, most/2, len(took)-most/2, fmt.Sprintf("for %d more steps", n))
 	}
-	return " " + after + wording.List(took) + "."
+	return " " + after + strings.Join(took, ", then ") + "."
 }
 
 // ended says how the hold of a part ended, once it has. Others may have

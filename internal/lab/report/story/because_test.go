@@ -72,7 +72,7 @@ func TestAfterWhoseHold(t *testing.T) {
 	s.event("b", trace.Event{Kind: trace.Enter, Token: 1})
 	s.event("b", trace.Event{Kind: trace.Crash})
 	s.event("a", trace.Event{Kind: trace.Enter, Token: 2})
-	if got, want := s.because(t, 2), " After b had been killed it took "; !strings.Contains(got, want) {
+	if got, want := s.because(t, 2), " After b had been killed, "; !strings.Contains(got, want) {
 		t.Errorf("%s\nwant%s", got, want)
 	}
 }

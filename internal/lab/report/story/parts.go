@@ -36,14 +36,14 @@ func (p *Part) words() string {
 	case Message:
 		return fmt.Sprintf("%s from %s to %s", plain(p.Message), p.Peer, p.Other)
 	case Inside:
-		return fmt.Sprintf("%s was inside, with token %d%s", p.Peer, p.Token, why)
+		return fmt.Sprintf("%s was inside, with fencing number %d%s", p.Peer, p.Token, why)
 	case Wish:
 		if p.Why != "" {
 			return fmt.Sprintf("%s wanted it, too, %s", p.Peer, p.Why)
 		}
 		return fmt.Sprintf("until %s asked, too", p.Peer)
 	case Clock:
-		return fmt.Sprintf("%s waited for its clock%s", p.Peer, why)
+		return fmt.Sprintf("%s waited for a timer%s", p.Peer, why)
 	case Down:
 		return fmt.Sprintf("%s was not running: %s", p.Peer, p.Why)
 	case Contact:
@@ -55,9 +55,9 @@ func (p *Part) words() string {
 		if p.Why != "" {
 			return fmt.Sprintf("%s itself, %s", p.Peer, p.Why)
 		}
-		return fmt.Sprintf("%s at work", p.Peer)
+		return fmt.Sprintf("%s was processing", p.Peer)
 	}
-	return "the record does not say what for"
+	return "the record does not say why"
 }
 
 // shortPart is the part of the waiting, as 1 in so many, below which parts are
@@ -103,7 +103,7 @@ func (s *Story) table() []string {
 // place, a line for each row, with the Lamport time and the milliseconds since
 // the request, and what the entry waited for.
 func (s *Story) Lines() []string {
-	title := fmt.Sprintf("Entry %d of lock %q: %s, with token %d", s.Entry, s.Lock, s.Peer, s.Token)
+	title := fmt.Sprintf("Entry %d of lock %q: %s, with fencing number %d", s.Entry, s.Lock, s.Peer, s.Token)
 	if s.Portion != "" {
 		title += " (" + s.Portion + ")"
 	}

@@ -79,10 +79,10 @@ func (s *script) parts(t *testing.T, k int) string {
 // still on the way, and the parts are cut to fit.
 func TestSkewedParts(t *testing.T) {
 	for ahead, want := range map[time.Duration]string{
-		0:                "a waited for its clock 1ms; request from a to b 1ms; b waited for its clock 1ms; reply from b to a 1ms; a at work 1ms",
-		-time.Hour:       "a waited for its clock 0s; request from a to b 0s skewed; b waited for its clock 0s skewed; reply from b to a 4ms skewed; a at work 1ms",
-		time.Hour:        "a waited for its clock 1ms; request from a to b 3ms; b waited for its clock 0s skewed; reply from b to a 0s skewed; a at work 1ms",
-		time.Microsecond: "a waited for its clock 1ms; request from a to b 1.001ms; b waited for its clock 1ms; reply from b to a 999µs; a at work 1ms",
+		0:                "a waited for a timer 1ms; request from a to b 1ms; b waited for a timer 1ms; reply from b to a 1ms; a was processing 1ms",
+		-time.Hour:       "a waited for a timer 0s; request from a to b 0s skewed; b waited for a timer 0s skewed; reply from b to a 4ms skewed; a was processing 1ms",
+		time.Hour:        "a waited for a timer 1ms; request from a to b 3ms; b waited for a timer 0s skewed; reply from b to a 0s skewed; a was processing 1ms",
+		time.Microsecond: "a waited for a timer 1ms; request from a to b 1.001ms; b waited for a timer 1ms; reply from b to a 999µs; a was processing 1ms",
 	} {
 		s := newScript("a", "b")
 		s.ahead["b"] = ahead
@@ -106,7 +106,7 @@ func TestPartsByClock(t *testing.T) {
 	s.event("b", trace.Event{Kind: trace.Enter, Token: 1})
 	s.event("b", trace.Event{Kind: trace.Crash})
 	s.event("c", trace.Event{Kind: trace.Enter, Token: 2})
-	want := "b waited for its clock 2ms; b was inside, with token 1, until it was killed 1ms; c waited for its clock, after b had been killed inside 1ms"
+	want := "b waited for a timer 2ms; b was inside, with fencing number 1, until it was killed 1ms; c waited for a timer, after b had been killed inside 1ms"
 	if got := s.parts(t, 2); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -127,7 +127,7 @@ func TestNothingAfterTheEntry(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Join(story.Lines(), "\n")
-	if strings.Contains(text, "loses the lock") || !strings.Contains(text, "b was inside when it asked (token 1), and had lost the lock when it noticed that, at +4.00 ms") {
+	if strings.Contains(text, "loses the lock") || !strings.Contains(text, "b was inside when it asked (fencing number 1), and had lost the lock when it noticed that, at +4.00 ms") {
 		t.Error(text)
 	}
 }

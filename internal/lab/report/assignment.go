@@ -1,0 +1,191 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/conchlock/conch/internal/lab/report/document"
+	"github.com/conchlock/conch/internal/lab/report/primer"
+	"github.com/conchlock/conch/internal/lab/report/wording"
+)
+
+// assignment writes the report to hand in. It has at most ten pages before the appendix,
+// however many runs there are and however large they are. So it discusses at most two of
+// the runs, and every part of it is bounded.
+type assignment struct {
+	*draft
+	*Options
+	runs    []*run
+	calm    *run   // This run shows contention.
+	crashed *run   // This run shows a hold without an exit. It may be the calm one, or nil.
+	shown   []*run // These are the two, without repetition.
+}
+
+func newAssignment(d *draft, runs []*run, o *Options) *assignment {
+	a := &assignment{draft: d, Options: o, runs: runs}
+	a.crashed = first(runs, func(r *run) bool { return r.firstBroken() != nil })
+	contended := func(r *run) bool { return r.lock != nil && r.lock.busiest() != nil }
+	a.calm = cmp.Or(
+		first(runs, func(r *run) bool { return r != a.crashed && contended(r) }),
+		first(runs, contended),
+		first(runs, func(r *run) bool { return r.shown != nil }),
+		runs[0])
+	a.shown = slices.DeleteFunc(slices.Clone(runs), func(r *run) bool { return r != a.calm && r != a.crashed })
+	return a
+}
+
+// first returns the first run that passes a test, or nil.
+func first(runs []*run, test func(*run) bool) *run {
+	if i := slices.IndexFunc(runs, test); i >= 0 {
+		return runs[i]
+	}
+	return nil
+}
+
+func (a *assignment) write() {
+	a.system()
+	a.requirements()
+	a.algorithms()
+	a.overview()
+	a.contention()
+	a.crash()
+	a.correctness()
+}
+
+// part begins one of the seven parts, without beginning a page.
+func (a *assignment) part(id, title string) {
+	a.add(document.Heading{Level: 1, ID: id, Text: say(title), Here: true})
+}
+
+// system says what was built and how to start it.
+func (a *assignment) system() {
+	a.paragraph("Conch lets programs on different machines share a critical section without a central server. The ",
+		"nodes, called peers, have no common memory and no common clock. They agree by messages over gRPC which of them ",
+		"may enter. This report describes the algorithm, and checks it against the logs of real processes.")
+	a.key(verdictOf(a.runs))
+	a.part("start", "1. How to start the system")
+	a.paragraph("The code: ", a.repository(), ". It needs only Go. In a clone, this command starts three peers as ",
+		"separate processes, lets them compete, and checks their logs. With ", mono("--crash"), " it kills a peer that is inside.")
+	algorithm := ""
+	if name := a.calm.algorithm(); a.Algorithms(name) != nil {
+		algorithm = " --algorithm " + name
+	}
+	a.add(document.Code{Lines: []string{"go run ./cmd/conch demo" + algorithm}})
+	a.paragraph("To run the peers yourself, start ", mono("a"), " in one terminal, and ", mono("b"), " and ", mono("c"), " likewise in two others:")
+	a.add(document.Code{Lines: []string{
+		"go run ./cmd/conch peer --name a" + algorithm + ` \`,
+		"    --peer a=127.0.0.1:7401 --peer b=127.0.0.1:7402 --peer c=127.0.0.1:7403 2>a.log",
+	}})
+	a.paragraph("Type ", mono("lock report"), " in two of the terminals. One peer enters, and the other waits until you type ",
+		mono("unlock report"), " at the first. ", mono("a.log"), " has every message with its reason. ", mono("go test ./..."), " runs the tests.")
+}
+
+// described returns the known algorithms of the runs that are discussed.
+func (a *assignment) described() []*Algorithm {
+	var list []*Algorithm
+	for _, r := range a.shown {
+		if x := a.Algorithms(r.algorithm()); x != nil && (len(list) == 0 || list[0].Name != x.Name) {
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// eachAlgorithm has write say something about each of them, under its name if there are two.
+func (a *assignment) eachAlgorithm(write func(*Algorithm)) {
+	list := a.described()
+	if len(list) == 0 {
+		a.paragraph("The logs do not name one known algorithm for all peers, so it cannot be described here.")
+	}
+	for _, x := range list {
+		if len(list) > 1 {
+			a.heading(3, "", x.Name)
+		}
+		write(x)
+	}
+}
+
+func (a *assignment) algorithms() {
+	title := "3. The algorithm"
+	if list := a.described(); len(list) == 1 {
+		title += ": " + list[0].Name
+	}
+	a.part("algorithm", title)
+	a.paragraph("Every peer keeps a ", bold("Lamport clock"), ", a counter that grows with each step and moves past the time ",
+		"of each message received. A request is ", bold("stamped"), " with that time and the peer's name, as in 5.b. All peers ",
+		"order stamps in the same way, and the lower one is older. Each entry gets a ", bold("fencing number"),
+		" that is larger than those of all earlier entries.")
+	a.eachAlgorithm(func(x *Algorithm) {
+		a.paragraph(x.Primer.Idea)
+		a.add(ruleList(x.Primer))
+		if x.Heavy.Text != "" {
+			a.paragraph("With N peers that all want to enter, the number of messages per entry is ", x.Heavy.Text, ".")
+		}
+		a.remark(x.Primer.Source, " The code is in ", mono(x.Primer.Code), ".")
+	})
+}
+
+func ruleList(p *primer.Primer) document.List {
+	list := document.List{Ordered: true}
+	for _, rule := range p.Rules {
+		list.Items = append(list.Items, item(bold(rule.Name+"."), " ", rule.Text))
+	}
+	return list
+}
+
+// overview shows the runs at a glance.
+func (a *assignment) overview() {
+	const pictureHeight = 170
+	a.part("runs", "4. The runs")
+	for _, r := range a.shown {
+		a.heading(3, r.id("run"), r.title())
+		r.atAGlance(a.draft, pictureHeight)
+	}
+	const most = 6
+	a.add(keyFigures(a.runs, most, ""))
+}
+
+// correctness argues that the algorithm is safe and live, and gives the checker's verdicts.
+func (a *assignment) correctness() {
+	a.part("why", "7. Why it is safe and live")
+	a.eachAlgorithm(func(x *Algorithm) {
+		a.paragraph(bold("Safety. "), x.Primer.Safe)
+		a.paragraph(bold("Liveness. "), x.Primer.Live)
+		a.paragraph(bold("Assumptions. "), x.Primer.Limits)
+	})
+	a.paragraph(bold("The evidence. "), mono("conch check"), " reads the logs of all peers and knows nothing of the algorithm. ",
+		"It pairs each message sent with its receipt, and checks that every exit happened before the next entry. Where a ",
+		"holder crashed, it relies on the leases and times in the logs.")
+	t := document.Table{Head: cells("what is checked"), ID: "checks"}
+	for _, rule := range a.calm.verdict.Rules {
+		t.Rows = append(t.Rows, cells(checked(rule.Name)))
+	}
+	for _, r := range a.shown {
+		t.Head = append(t.Head, say(fmt.Sprintf("run %d", r.number)))
+		for i, rule := range a.calm.verdict.Rules {
+			t.Rows[i] = append(t.Rows[i], say(r.rule(rule.Name)))
+		}
+	}
+	a.add(t)
+	for _, r := range a.shown {
+		if f := r.reason(); f != nil {
+			a.paragraph(bold(fmt.Sprintf("Run %d: ", r.number)), wording.Cut(f.Text, 300), ". ", r.places(f.Lines[:min(len(f.Lines), 4)], true))
+		}
+	}
+}
+
+// checked says what one of the checker's rules demands.
+func checked(rule string) string {
+	if strings.HasSuffix(rule, ".txt") {
+		return "In " + rule + ", which peers write to while inside, no two entries overlap"
+	}
+	return cmp.Or(map[string]string{
+		"mutual exclusion": "Mutual exclusion",
+		"fencing tokens":   "Fencing numbers grow from entry to entry",
+		"requests":         "Requests, entries and exits match up",
+		"links":            "Messages arrived in order, none twice",
+		"the record":       "The logs are complete",
+	}[rule], rule)
+}

@@ -1,0 +1,177 @@
+package report
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/lab/report/document"
+	"github.com/conchlock/conch/internal/lab/report/drawing"
+	"github.com/conchlock/conch/internal/lab/report/primer"
+	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/internal/trace/tracetest"
+)
+
+// recorded returns a run of real processes with an algorithm. The stored logs are older than
+// the field that names it, so the copy gets that field.
+func recorded(t *testing.T, algorithm string) string {
+	t.Helper()
+	paths, err := filepath.Glob("../../../docs/algorithms/runs/" + algorithm + "/*" + trace.Suffix)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	for _, path := range paths {
+		log, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		const start = `"event":"start"`
+		put(t, dir, filepath.Base(path), bytes.ReplaceAll(log, []byte(start), []byte(start+`,"algorithm":"`+algorithm+`"`)))
+	}
+	return dir
+}
+
+// handIn returns what the report for the assignment says before its appendix, with the
+// labels of its pictures. It fails if that takes more than ten pages.
+func handIn(t *testing.T, dirs ...string) string {
+	t.Helper()
+	o := options()
+	o.Assignment = true
+	o.Algorithms = func(name string) *Algorithm {
+		if p := primer.Of(name); p != nil {
+			return &Algorithm{Name: name, Primer: p}
+		}
+		return nil
+	}
+	d := compose(t, o, dirs...)
+	end := slices.IndexFunc(d.Blocks, func(b document.Block) bool {
+		h, ok := b.(document.Heading)
+		return ok && strings.HasPrefix(h.Text.Plain(), "Appendix")
+	})
+	pages := func() int {
+		var pdf bytes.Buffer
+		if err := d.PDF(&pdf); err != nil {
+			t.Fatal(err)
+		}
+		return len(pageOfPDF.FindAll(pdf.Bytes(), -1))
+	}
+	all, body := pages(), d.Blocks[:end]
+	// The appendix begins a page, so it takes as many pages alone, beside the one of the title.
+	d.Blocks = slices.Concat([]document.Block{document.Paragraph{Text: say("Title.")}}, d.Blocks[end:])
+	if n := all - (pages() - 1); n > 10 {
+		t.Errorf("%d pages stand before the appendix", n)
+	}
+	said := text(body)
+	for _, b := range body {
+		if f, ok := b.(document.Figure); ok {
+			for _, s := range f.Drawing.Shapes {
+				if label, ok := s.(drawing.Text); ok {
+					said += "drawn: " + label.Text + "\n"
+				}
+			}
+		}
+	}
+	return said
+}
+
+// Every algorithm has a primer, and its rules explain all messages of a real run.
+func TestAssignmentOfEachAlgorithm(t *testing.T) {
+	t.Parallel()
+	for _, name := range roster.Names() {
+		p := primer.Of(name)
+		if p == nil {
+			t.Fatalf("%s has no primer", name)
+		}
+		if _, err := os.Stat("../../../" + p.Code); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		dir := recorded(t, name)
+		r, err := readRun(dir, 1, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, k := range r.lock.kinds {
+			if p.RuleOf(k.name) == 0 {
+				t.Errorf("%s: no rule explains the message %s", name, k.name)
+			}
+		}
+		said := handIn(t, dir)
+		for _, want := range []string{"The algorithm: " + name, p.Idea, p.Safe, p.Live, "This is entry ", " enters the critical section with fencing number "} {
+			if !strings.Contains(said, want) {
+				t.Errorf("%s: the report does not say %q", name, want)
+			}
+		}
+	}
+	for _, name := range roster.Variants() {
+		if primer.Of(name) == nil {
+			t.Errorf("%s has no primer", name)
+		}
+	}
+}
+
+// The contended entry comes from the run without a crash, in whichever order the runs are given.
+func TestAssignmentChoosesItsRuns(t *testing.T) {
+	t.Parallel()
+	said := handIn(t, recorded(t, "relay"), recorded(t, "ricart-agrawala"))
+	for _, want := range []string{
+		"This is entry 3 of run 2.", "So the exit happened before the entry",
+		"In run 1, peer a entered with fencing number 1", "That set off the vote from c to b. Peer b entered at b:", "with fencing number 65538",
+		"drawn: killed\n", "drawn: number 65538\n",
+		primer.Of("relay").Crash, primer.Of("ricart-agrawala").Safe,
+	} {
+		if !strings.Contains(said, want) {
+			t.Errorf("the report does not say %q:\n%s", want, said)
+		}
+	}
+}
+
+// Neither many runs, nor large ones, nor two algorithms make the report longer than ten pages.
+func TestAssignmentHasTenPages(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	large := func(algorithm string, kill bool) string {
+		run := tracetest.Play(tracetest.Config{Seed: 2, Peers: 15, Entries: 3, Locks: 2, Kill: kill, Restart: kill})
+		for _, events := range run {
+			for i := range events {
+				if events[i].Kind == trace.Start {
+					events[i].Algorithm = algorithm
+				}
+			}
+		}
+		return write(t, run)
+	}
+	dirs := slices.Concat([]string{large("maekawa", false), recorded(t, "relay")}, slices.Repeat([]string{recorded(t, "lamport")}, 6))
+	if said := handIn(t, dirs...); !strings.Contains(said, " more lines)") {
+		t.Errorf("no lines are left out of\n%s", said)
+	}
+	handIn(t, large("maekawa", false), large("relay", true))
+}
+
+// The report for the assignment gives the checker's verdict on any run, sound or not.
+func TestAssignmentOfOddRuns(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	for _, c := range configs() {
+		dir := write(t, tracetest.Play(c))
+		r, err := readRun(dir, 1, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := fmt.Sprintf("%s | %s\n", checked("mutual exclusion"), r.rule("mutual exclusion").Text)
+		if said := handIn(t, dir); !strings.Contains(said, want) {
+			t.Errorf("%+v: the report does not say %q", c, want)
+		}
+	}
+	dir := t.TempDir()
+	put(t, dir, "a"+trace.Suffix, nil)
+	if said := handIn(t, dir); !strings.Contains(said, "The logs have no entry") {
+		t.Errorf("the report of an empty log says\n%s", said)
+	}
+}

@@ -1,0 +1,235 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/conchlock/conch/internal/lab/check"
+	"github.com/conchlock/conch/internal/lab/report/document"
+	"github.com/conchlock/conch/internal/lab/report/spacetime"
+	"github.com/conchlock/conch/internal/lab/report/story"
+	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/trace"
+)
+
+// These limits keep the discussion of an entry within two pages.
+const (
+	quotedMax     = 22  // lines of the logs
+	drawnMax      = 40  // messages in the diagram
+	diagramHeight = 780 // points, before it is scaled to fit the page
+)
+
+// contention discusses the entry that had to wait for the most others.
+func (a *assignment) contention() {
+	a.part("contention", "5. A contended entry")
+	r := a.calm
+	var list []told
+	if r.shown != nil {
+		list = r.tell(cmp.Or(r.lock.busiest(), r.shown))
+	}
+	if len(list) == 0 {
+		a.paragraph("The logs have no entry whose history can be shown.")
+		return
+	}
+	x := list[0]
+	a.paragraph(fmt.Sprintf("This is entry %d of run %d. ", x.number, r.number), "Peer ", x.story.Because)
+	a.quote(r, x)
+	if text := r.causality(x); text != nil {
+		a.paragraph(bold("Safety. "), text)
+	}
+	text := say(bold("Liveness. "), "Peer ", string(x.peer), " asked at ", r.line(x.askedPos, false), " and entered ", roughly(x.waited()),
+		" later, at ", r.line(x.pos, false), ".")
+	if why := r.waitedFor(x.story); why != "" {
+		text = say(text, " Meanwhile ", why, ".")
+	}
+	a.paragraph(text)
+	a.diagram(r, spacetime.Options{Path: x.path},
+		fmt.Sprintf("Entry %d of run %d. Each peer has a line, and arrows are messages. What led to the entry stands out.", x.number, r.number))
+}
+
+// causality points out the chain of messages from the last exit to an entry. It returns
+// nil if the entry did not follow from an exit by messages alone.
+func (r *run) causality(x told) document.Text {
+	messages := 0
+	for _, p := range slices.Backward(x.story.Parts) {
+		switch {
+		case p.Kind == story.Message:
+			messages++
+		case p.Kind == story.Inside && p.Why == "" && messages > 0:
+			return say("Peer ", string(p.Peer), " left at ", r.at(p.End, false), ", and from there ", wording.Count(messages, "message"),
+				" led to the entry of ", string(x.peer), " at ", r.line(x.pos, false), ". So the exit happened before the entry, ",
+				"whatever the wall clocks show.")
+		case p.Kind != story.Local:
+			return nil
+		}
+	}
+	return nil
+}
+
+// firstBroken returns the first hold of the lock that ended without an exit, or nil.
+func (r *run) firstBroken() *check.Broken {
+	for i, b := range r.verdict.Broken {
+		if r.lock != nil && b.Lock == r.lock.name {
+			return &r.verdict.Broken[i]
+		}
+	}
+	return nil
+}
+
+// crash discusses a hold that ended without an exit, and the entry after it.
+func (a *assignment) crash() {
+	a.part("crash", "6. A crash")
+	r := a.crashed
+	if r == nil {
+		a.paragraph("No peer crashed inside the critical section in these runs. ", mono("conch demo --crash"), " makes a run in which one does.")
+		return
+	}
+	b := r.firstBroken()
+	fate := " and was killed before it left. "
+	if b.How == "lost" {
+		fate = " and lost the lock before it left. "
+	}
+	text := say(fmt.Sprintf("In run %d, peer %s entered with fencing number %d at ", r.number, b.Peer, b.Token), r.at(b.Line, false), fate)
+	if x := a.Algorithms(r.algorithm()); x != nil {
+		text = say(text, x.Primer.Crash)
+	}
+	a.paragraph(text)
+	next := r.lock.after(b.Token)
+	if next == nil {
+		a.paragraph("The logs end before the next entry.")
+		return
+	}
+	list := r.tell(next)
+	text = say(bold("Recovery. "))
+	if len(list) > 0 {
+		a.quote(r, list[0])
+		text = say(text, r.standstill(list[0].story))
+	}
+	text = say(text, "Peer ", string(next.peer), " entered at ", r.line(next.pos, false), fmt.Sprintf(" with fencing number %d", next.token))
+	if b.After > 0 {
+		text = say(text, ", ", roughly(time.Duration(b.After)), " after the hold of ", string(b.Peer), " had ended")
+	}
+	a.paragraph(text, ".")
+	from := r.lock.entries[max(next.number-2, 0)].at
+	a.diagram(r, spacetime.Options{From: from.Sub(r.begin), To: next.endedAt.Sub(r.begin)},
+		fmt.Sprintf("Run %d, from the entry of %s to the end of the next hold.", r.number, b.Peer))
+}
+
+// standstill says what an entry waited for longest after the last hold before it, and which
+// messages followed from that.
+func (r *run) standstill(s *story.Story) document.Text {
+	var longest *story.Part
+	var messages []string
+	for i, p := range s.Parts {
+		switch {
+		case p.Kind == story.Inside:
+			longest, messages = nil, nil
+		case p.Kind == story.Message:
+			messages = append(messages, "the "+p.Text)
+		case p.Kind != story.Local && (longest == nil || p.Took > longest.Took):
+			longest, messages = &s.Parts[i], nil
+		}
+	}
+	if longest == nil {
+		return nil
+	}
+	text := say("The lock stood still for ", roughly(longest.Took), ", from ", r.at(longest.Begin, false), " to ", r.at(longest.End, false), ": ", longest.Text, ". ")
+	if len(messages) > 0 {
+		text = say(text, "That set off ", wording.Some(messages, 4), ". ")
+	}
+	return text
+}
+
+// quote adds the lines of the logs that led to an entry. Of too many, it keeps the first
+// and the last ones.
+func (a *assignment) quote(r *run, x told) {
+	var places []string
+	for _, row := range x.story.Rows {
+		for _, c := range row.Clauses {
+			for _, e := range c.Events {
+				places = append(places, e.Line)
+			}
+		}
+	}
+	omitted := len(places) - quotedMax
+	if omitted > 0 {
+		places = slices.Delete(places, quotedMax/3, quotedMax/3+omitted)
+	}
+	t := document.Table{
+		Head:    cells("line", "clock", "ms", "what the peer logged", "rule"),
+		Columns: []document.Column{document.Left, document.Right, document.Right, document.Left, document.Right},
+		Caption: say(fmt.Sprintf("The lines of run %d that led to entry %d, in causal order, with the Lamport time and the milliseconds since the request.", r.number, x.number)),
+	}
+	events, algorithm := r.events(places), a.Algorithms(r.algorithm())
+	for i, place := range places {
+		if omitted > 0 && i == quotedMax/3 {
+			t.Rows = append(t.Rows, cells("", "", "", "("+wording.Count(omitted, "more line")+")"))
+		}
+		if e := events[place]; e != nil {
+			since := fmt.Sprintf("%+.1f", e.At.Sub(x.askedAt).Seconds()*1000)
+			t.Rows = append(t.Rows, cells(r.at(place, false), uint64(e.Clock), since, logged(e), ruleOf(algorithm, e)))
+		}
+	}
+	a.add(t)
+}
+
+// events reads the events at some places, which are written FILE:LINE.
+func (r *run) events(places []string) map[string]*trace.Event {
+	m, err := r.merger()
+	if err != nil {
+		r.err = cmp.Or(r.err, err)
+		return nil
+	}
+	found := map[string]*trace.Event{}
+	for e := range m.Events() {
+		if place := e.Pos.String(); slices.Contains(places, place) {
+			found[place] = new(e.Clone())
+		}
+	}
+	return found
+}
+
+// logged is a line of a log without its times and fields.
+func logged(e *trace.Event) document.Text {
+	text := say(document.Span{Text: string(e.Peer) + " " + trace.Phrase(e), Bold: standsOut(e)})
+	switch {
+	case e.Kind == trace.Request:
+		text = say(text, " (stamp ", e.Stamp().String(), ")")
+	case e.Kind == trace.Enter:
+		text = say(text, fmt.Sprintf(" with fencing number %d", e.Token))
+	case e.Reason != "" && e.Kind != trace.Note:
+		text = say(text, ": ", wording.Cut(e.Reason, 100))
+	}
+	return text
+}
+
+// ruleOf names the rule by which a message was sent. The algorithm may be nil.
+func ruleOf(a *Algorithm, e *trace.Event) string {
+	if a == nil || e.Kind != trace.Send {
+		return ""
+	}
+	if n := a.Primer.RuleOf(e.Message.Kind); n > 0 {
+		return strconv.Itoa(n)
+	}
+	return ""
+}
+
+// diagram draws a part of a run in a single picture. If that does not hold all of it, the
+// caption says so.
+func (a *assignment) diagram(r *run, part spacetime.Options, caption string) {
+	part.Lock, part.Most = r.lock.name, drawnMax
+	t, err := r.draw(part)
+	if err != nil {
+		return // There is nothing to draw.
+	}
+	width, _ := picture(len(r.peers))
+	pages := t.Pages(width, diagramHeight)
+	text := say(caption)
+	if len(pages) > 1 || t.Cut() {
+		text = say(text, " This is only the beginning; ", mono("conch diagram"), " draws all of it.")
+	}
+	a.add(document.Figure{Drawing: pages[0], Caption: text})
+}

@@ -1,0 +1,144 @@
+package primer
+
+// The classic algorithms treat a crash in the same way; see package epoch.
+const (
+	classicCrash = "This algorithm has no timeouts, because a dead peer looks just like a slow one. So the others wait " +
+		"until the dead peer has been restarted. Then all peers discard their state and repeat their open requests."
+	classicLimits = "The arguments assume that holders leave, and that messages between two peers arrive in order and " +
+		"without loss, which the gRPC streams ensure. Liveness also needs every peer: while one is down, others may have " +
+		"to wait for its restart. Conch's default algorithm, relay, needs only a majority."
+	oneToken = "There is exactly one token. It is never copied, and a peer that sends it no longer has it. A peer " +
+		"enters only with the token, and keeps it until it has left."
+	stampsGrow = "A request moves the Lamport clock of every peer that receives it past its stamp. So only finitely " +
+		"many requests are older, and in time it is the oldest. "
+)
+
+func ricartAgrawala() *Primer {
+	return &Primer{
+		Idea: "A peer asks every other peer for permission, and enters when all have given it. A peer withholds " +
+			"its permission only while it is ahead.",
+		Rules: []Rule{
+			{"Request", "A peer that wants to enter stamps its request and sends REQUEST to all others.", []string{"request"}},
+			{"Reply", "A peer answers a REQUEST with REPLY. If it is inside, or waits with an older stamp, it defers the " +
+				"reply until it has left.", []string{"reply"}},
+			{"Enter", "A peer enters when all others have replied.", nil},
+		},
+		Safe: "Suppose that two peers are inside at the same time. Each has replied to the other's request, and one of the " +
+			"requests is older. Its peer received the newer request after making its own, or its own stamp would be the " +
+			"larger one. So it deferred its reply until it had left (rule 2), which is a contradiction.",
+		Live:   stampsGrow + "No waiting peer defers its reply to the oldest request, and a holder replies when it leaves.",
+		Source: "G. Ricart and A. K. Agrawala, An Optimal Algorithm for Mutual Exclusion in Computer Networks, 1981.",
+		Code:   "algo/ricartagrawala",
+	}
+}
+
+func lamport() *Primer {
+	return &Primer{
+		Idea: "Every peer keeps a copy of the queue of all requests, ordered by their stamps.",
+		Rules: []Rule{
+			{"Request", "A peer that wants to enter stamps its request, queues it, and sends REQUEST to all others.", []string{"request"}},
+			{"Acknowledge", "A peer that receives a REQUEST queues it and answers ACK.", []string{"ack"}},
+			{"Enter", "A peer enters when its request is first in its queue, and every other peer has sent it a message " +
+				"with a later time.", nil},
+			{"Release", "A peer that leaves sends RELEASE to all others. Every peer removes its request.", []string{"release"}},
+		},
+		Safe: "Take two requests. Before the peer with the newer one enters, it has received a later message from the other " +
+			"peer (rule 3). Messages arrive in order, so it has received the older request, too, and waits for its RELEASE.",
+		Live:   stampsGrow + "It is then first in its own queue, and every peer acknowledges it (rule 2).",
+		Source: "L. Lamport, Time, Clocks, and the Ordering of Events in a Distributed System, 1978.",
+		Code:   "algo/lamport",
+	}
+}
+
+func maekawa() *Primer {
+	return &Primer{
+		Idea: "A peer asks only its quorum, a fixed subset of the peers. Any two quorums share a member, and each member " +
+			"gives its permission to one request at a time.",
+		Rules: []Rule{
+			{"Request", "A peer that wants to enter stamps its request and sends REQUEST to its quorum. It enters when " +
+				"every member has answered LOCKED.", []string{"request"}},
+			{"Lock", "A free member locks itself for the oldest request that it knows: LOCKED. A request that has to wait " +
+				"behind an older one gets FAILED.", []string{"locked", "failed"}},
+			{"Break ties", "If an older request arrives at a locked member, the member sends INQUIRE to the peer that it is " +
+				"locked for. A peer that knows that it has to wait frees the member: RELINQUISH.", []string{"inquire", "relinquish"}},
+			{"Release", "A peer that leaves sends RELEASE to its quorum.", []string{"release"}},
+		},
+		Safe: "A peer is inside only while its whole quorum is locked for it. Any two quorums share a member, and that " +
+			"member is locked for one request at a time (rule 2).",
+		Live: stampsGrow + "Newer requests that cannot win give their locks back (rule 3), and a holder releases them, so " +
+			"the oldest request gets its whole quorum.",
+		Source: "M. Maekawa, A √N Algorithm for Mutual Exclusion in Decentralized Systems, 1985, with Sanders' correction.",
+		Code:   "algo/maekawa",
+	}
+}
+
+func tokenRing() *Primer {
+	return &Primer{
+		Idea: "The peers form a ring, in the order of their names. One token travels round it, and the peer that has it " +
+			"may enter. The token rests when nobody wants it.",
+		Rules: []Rule{
+			{"Request", "A peer without the token sends WANT to its predecessor, for itself or for its successor, but only " +
+				"once until the token has come.", []string{"want"}},
+			{"Pass on", "A peer that has the token and is not inside sends TOKEN to its successor, if that has asked.", []string{"token"}},
+			{"Enter", "A waiting peer enters when it has the token.", nil},
+		},
+		Safe: oneToken,
+		Live: "A WANT travels backwards until it meets the token or an earlier WANT. The token then moves forwards, and " +
+			"each peer on its way enters at most once before it arrives.",
+		Source: "After Le Lann (1977).",
+		Code:   "algo/ring",
+	}
+}
+
+func suzukiKasami() *Primer {
+	return &Primer{
+		Idea: "There is one token, and the peer that has it may enter. The token carries a queue of waiting peers, and the " +
+			"number of each peer's last request that was served.",
+		Rules: []Rule{
+			{"Request", "A peer without the token numbers its request and sends REQUEST to all others.", []string{"request"}},
+			{"Pass on", "A peer that has the token and is not inside appends all peers with unserved requests to the queue, " +
+				"and sends TOKEN to the first of them.", []string{"token"}},
+			{"Enter", "A waiting peer enters when it has the token.", nil},
+		},
+		Safe: oneToken,
+		Live: "A request reaches every peer, including the one that has the token or gets it next. That peer appends it " +
+			"to the queue, which is served in order and has no peer in it twice.",
+		Source: "I. Suzuki and T. Kasami, A Distributed Mutual Exclusion Algorithm, 1985.",
+		Code:   "algo/suzukikasami",
+	}
+}
+
+func raymond() *Primer {
+	return &Primer{
+		Idea: "The peers form a tree, and each talks only to its neighbours. There is one token, called the privilege. Each " +
+			"peer knows in which direction it is, and keeps a queue of the neighbours that have asked, itself included.",
+		Rules: []Rule{
+			{"Request", "A peer whose queue is not empty sends one REQUEST in the direction of the privilege.", []string{"request"}},
+			{"Pass on", "A peer that has the privilege and is not inside serves the first in its queue: it enters, or it " +
+				"sends PRIVILEGE to that neighbour and remembers the new direction.", []string{"privilege"}},
+		},
+		Safe: oneToken,
+		Live: "The directions always lead to the privilege, so a request leaves a chain of queue entries that ends there. " +
+			"Each queue is served in order, and a peer that passes the privilege on asks for it back if others still wait.",
+		Source: "After Raymond (1989).",
+		Code:   "algo/raymond",
+	}
+}
+
+func naimiTrehel() *Primer {
+	return &Primer{
+		Idea: "There is one token. The waiting peers form a queue in which each knows only its successor. Each peer also " +
+			"keeps a guess of which peer asked last.",
+		Rules: []Rule{
+			{"Request", "A peer without the token sends REQUEST to its guess. The request is forwarded from guess to guess " +
+				"until it reaches the end of the queue. Every peer on the way changes its guess to the requester.", []string{"request"}},
+			{"Pass on", "A peer that has the token and is not inside sends TOKEN to its successor, if it has one.", []string{"token"}},
+			{"Enter", "A waiting peer enters when it has the token.", nil},
+		},
+		Safe: oneToken,
+		Live: "The guesses form no cycle, so every request reaches the end of the queue. Later requests queue behind it, " +
+			"and the token moves along the queue.",
+		Source: "After Naimi and Trehel (1996).",
+		Code:   "algo/naimitrehel",
+	}
+}
