@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -129,6 +130,64 @@ func goTool(t *testing.T, verb, code string) (out string, err error) {
 	}
 	text, err := exec.Command("go", verb, "-overlay", overlay, "./internal/page").CombinedOutput()
 	return string(text), err
+}
+
+// The code in docs/go.md is taken from examples/worker, whose tests run it. A piece may leave
+// out lines, but has no others, and keeps their order.
+func TestGoPage(t *testing.T) {
+	t.Parallel()
+	var texts []string
+	for _, path := range []string{"docs/go.md", "examples/worker/main.go", "examples/worker/main_test.go"} {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts = append(texts, strings.ReplaceAll(string(text), "\t", ""))
+	}
+	blocks := goBlock.FindAllStringSubmatch(texts[0], -1)
+	if len(blocks) == 0 {
+		t.Fatal("docs/go.md has no code")
+	}
+	for _, b := range blocks {
+		rest := texts[1] + texts[2]
+		for line := range strings.Lines(b[1]) {
+			at := strings.Index(rest, "\n"+line)
+			if at < 0 {
+				t.Fatalf("docs/go.md has a line that is not in examples/worker: %s", line)
+			}
+			rest = rest[at+len(line):]
+		}
+	}
+}
+
+// The figures in the README are those of docs/performance.md.
+func TestReadmeFigures(t *testing.T) {
+	t.Parallel()
+	figures := func(path, row string) []string {
+		page, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, line, found := strings.Cut(string(page), "\n| "+row+" |")
+		if !found {
+			t.Fatalf("%s has no row %q", path, row)
+		}
+		line, _, _ = strings.Cut(line, "\n")
+		var list []string
+		for _, cell := range strings.Split(line, "|")[:4] {
+			list = append(list, strings.Fields(cell)[0])
+		}
+		return list
+	}
+	for short, long := range map[string]string{
+		"first `Lock` of a name, in round trips":                    "`Lock` of a lock that was never used, in round trips",
+		"`Lock` and `Unlock` of the same free lock, in round trips": "`Lock` and `Unlock` of the same free lock, in round trips",
+		"handoffs a second, with 10 clients":                        "10 clients, one lock: hand-overs a second",
+	} {
+		if got, want := figures("README.md", short), figures("docs/performance.md", long); !slices.Equal(got, want) {
+			t.Errorf("%s: the README has %v, and docs/performance.md %v", short, got, want)
+		}
+	}
 }
 
 // The test in docs/testing.md is the one that runs in examples/testing.
