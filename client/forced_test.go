@@ -1,13 +1,18 @@
 package client_test
 
 import (
+	"bytes"
+	"context"
 	"errors"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/env"
 )
 
 // end ends a hold of lock x through peer a.
@@ -74,4 +79,51 @@ func TestEndBeforeGrantArrives(t *testing.T) {
 			t.Error("Lock has returned the ended hold")
 		}
 	})
+}
+
+// dropping loses the next Resume with its connection.
+type dropping struct {
+	net.Conn
+	armed *atomic.Bool
+}
+
+func (d dropping) Write(p []byte) (int, error) {
+	if bytes.Contains(p, []byte("Locks/Resume")) && d.armed.Swap(false) {
+		return len(p), d.Close()
+	}
+	return d.Conn.Write(p)
+}
+
+// A peer that never got the Resume says that it has no such hold. That is not the end of Unlock.
+func TestUnlockAfterLostResume(t *testing.T) {
+	for name, want := range map[string]error{"lasted": nil, "forced": conch.ErrLost} {
+		inNetwork(t, name, func(t *testing.T, n *network) {
+			var armed atomic.Bool
+			on := env.Client{
+				Clock:  n.on.Clock,
+				Lookup: func(_ context.Context, host string) ([]string, error) { return []string{host}, nil },
+				Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
+					conn, err := n.dial(ctx, network, addr)
+					if err != nil {
+						return nil, err
+					}
+					return dropping{conn, &armed}, nil
+				},
+			}
+			c := must(env.NewClient(client.Config{Addr: "a:1,b:1", Eager: true}, on)).(*client.Client)
+			defer c.Close()
+			hold := must(c.Mutex("x").Lock(t.Context()))
+			n.drop(time.Hour, "a")
+			if want != nil {
+				check(n.end(hold.Token()))
+			}
+			armed.Store(true)
+			if err := hold.Unlock(); !errors.Is(err, want) || armed.Load() {
+				t.Errorf("Unlock returns %v, want %v; a Resume was lost: %t", err, want, !armed.Load())
+			}
+			if want == nil {
+				within(t, ttl/10, n.rival())
+			}
+		})
+	}
 }

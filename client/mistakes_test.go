@@ -29,9 +29,10 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 	{"a reader moves without its note", "TestHoldMoves", "move.go", "h.readNote(ctx)", ""},
 	{"a hold that was ended by force is resumed", "TestEndOfMovedHold", "hold.go", "if e.GetLetGo() {", "if true {"},
 	{"a peer of another cluster takes over", "TestOtherCluster", "member.go", "!m.succeeds(*d.known)", "false"},
-	{"one voter confirms a forced end", "TestForcedEndSticks", "../algo/relay/carried.go", "verdict; h.voters.majority(knows)", "verdict; true"},
+	{"one voter confirms a forced end", "TestForcedEndSticks", "../algo/relay/carried.go", "case m.Verdict != algo.Revoked:\n", "case true:\n\t\th.emit(algo.Output{Kind: algo.Voided, Token: h.ticket.Number, Ticket: new(h.ticket)})\n"},
 	{"a voter takes a forced end for an unlock", "TestUnansweredUnlock", "../algo/relay/stubs.go", "case stub.Revoked:", "case false:"},
 	{"Unlock gives up with its peer", "TestUnlockFindsAPeer", "release.go", `h.ticket != "" && !lost`, "false"},
+	{"Unlock believes a peer that never had the hold", "TestUnlockAfterLostResume", "release.go", " && !answer.GetEnded()", ""},
 	{"a lock is taken again after a forced end", "TestForcedBeforeTicket", "acquire.go", "(ctx), fault.ErrLetGo)", "(ctx), conch.ErrLost)"},
 }
 

@@ -74,7 +74,8 @@ func (h *hold) giveBackAnywhere(ctx context.Context, l *leg, away bool) *conchv1
 			cancel()
 			if answer == nil {
 				avoid = l.s
-			} else if !answer.GetLetGo() {
+			} else if answer.GetLost() || !answer.GetLetGo() && !answer.GetEnded() {
+				// Ended alone is not final: the Resume, or an answer with LetGo, may have been lost.
 				return answer
 			}
 		}

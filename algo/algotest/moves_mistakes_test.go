@@ -247,4 +247,18 @@ var moveMistakes = []mistake{
 		new:  "false",
 		by:   "script",
 	},
+	{
+		what: "t36 a forced end counts after one answer of each voter",
+		file: "relay/carried.go",
+		old:  "m.Again && h.knowsEnd(from)",
+		new:  "h.knowsEnd(from)",
+		by:   "unit",
+	},
+	{
+		what: "t37 the second answers may come from another majority",
+		file: "relay/carried.go",
+		old:  "m.Again && h.knowsEnd(from)",
+		new:  "m.Again",
+		by:   "unit",
+	},
 }

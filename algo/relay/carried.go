@@ -16,6 +16,7 @@ type carried struct {
 	due      algo.Instant   // when to ask the voters again; 0: at once
 	revoked  bool           // it is not renewed any more
 	checked  []algo.Verdict // by peer
+	sure     []bool         // by peer: it has confirmed the forced end twice
 	granted  []algo.Instant // by peer: until when that voter lets it stay as a sharer
 	memo     register
 
@@ -113,7 +114,7 @@ func (h *carried) receiveChecked(from int, m Checked) {
 		return
 	}
 	if h.revoked {
-		h.confirmEnd(from, m.Verdict)
+		h.confirmEnd(from, m)
 		return
 	}
 	// Void does not end a check at once, since that voter may have missed a forced end.
@@ -240,23 +241,32 @@ func (h *carried) endTerm() {
 
 // revoke tells the voters that the ticket is void.
 func (h *carried) revoke() {
+	m := Check{Ticket: h.ticket, Revoke: true, Forced: h.revoked, Again: h.voters.majority(h.knowsEnd)}
 	for _, v := range h.voters {
 		if !h.peers[v].noTickets {
-			h.upkeep(v, Check{Ticket: h.ticket, Revoke: true, Forced: h.revoked}, whyRevokes)
+			h.upkeep(v, m, whyRevokes)
 		}
 	}
 }
 
-// confirmEnd counts the voters that know of a forced end, and reports a majority once (rule 45).
-func (h *carried) confirmEnd(from int, verdict algo.Verdict) {
-	knows := func(v int) bool { return h.checked[v] == algo.Revoked }
-	if verdict != algo.Revoked || h.voters.majority(knows) {
-		return
-	}
-	if h.checked[from] = verdict; h.voters.majority(knows) {
-		h.emit(algo.Output{Kind: algo.Voided, Token: h.ticket.Number, Ticket: new(h.ticket)})
+// confirmEnd counts the voters that know of a forced end, and reports the end once (rule 45).
+// A voter forgets it in a crash, and only abstains for a TTL. That outlasts the leases of the
+// others only if a majority has known at the same moment, so the first one has to answer again.
+func (h *carried) confirmEnd(from int, m Checked) {
+	switch {
+	case m.Verdict != algo.Revoked:
+	case !h.voters.majority(h.knowsEnd):
+		if h.checked[from] = algo.Revoked; h.voters.majority(h.knowsEnd) {
+			h.due = 0
+		}
+	case m.Again && h.knowsEnd(from) && !h.sure[from]:
+		if h.sure[from] = true; h.voters.majority(func(v int) bool { return h.sure[v] }) {
+			h.emit(algo.Output{Kind: algo.Voided, Token: h.ticket.Number, Ticket: new(h.ticket)})
+		}
 	}
 }
+
+func (h *carried) knowsEnd(voter int) bool { return h.checked[voter] == algo.Revoked }
 
 // unlock ends the hold because its program is out (rule 45). An owner may have asked an
 // earlier carrier about a sharer, so LEFT goes to every peer.

@@ -132,3 +132,60 @@ func TestConfirmedEndBinds(t *testing.T) {
 		t.Errorf("a renewal that had to wait is granted after the end: %v", sent)
 	}
 }
+
+// b confirms a forced end, and c does so later. If b has crashed in between, a later carrier may
+// have a lease from c that lasts until b votes again. So both have to answer once more (rule 45).
+func TestIgnoresEndOfAScatteredMajority(t *testing.T) {
+	a := newAlone("a", "b", "c", "d", "e")
+	a.getToken(algo.Share{})
+	ticket := algo.Ticket{Term: first(1, "b"), Number: 11, Key: 8}
+	a.step(algo.Input{Kind: algo.Issue, Lock: "lock", Token: 11, Ticket: &ticket})
+	a.step(algo.Input{Kind: algo.Revoke, Lock: "lock", Token: 11})
+	for i, answer := range []struct {
+		from             algo.PeerName
+		again            bool
+		asksAgain, voids bool
+	}{
+		{from: "b"},
+		{from: "c", asksAgain: true},
+		{from: "b"}, // It answers a repetition of the first question.
+		{from: "c", again: true},
+		{from: "d", again: true}, // It may have learned of the end only now.
+		{from: "b", again: true, voids: true},
+		{from: "b", again: true},
+	} {
+		a.clock += 10
+		m := relay.Checked{Ticket: ticket, Verdict: algo.Revoked, Again: answer.again}
+		out := a.process.Step(algo.Input{Kind: algo.Receive, Time: a.clock, Now: a.now, Lock: "lock", From: answer.from, Message: m}, nil)
+		asked := slices.ContainsFunc(out, func(o algo.Output) bool {
+			return o.Message == relay.Check{Ticket: ticket, Revoke: true, Forced: true, Again: true}
+		})
+		voids := slices.ContainsFunc(out, func(o algo.Output) bool { return o.Kind == algo.Voided })
+		if asked != answer.asksAgain || voids != answer.voids {
+			t.Errorf("answer %d, %+v: asks again %t, confirms the end %t", i+1, answer, asked, voids)
+		}
+	}
+}
+
+// A RELEASE is passed on once, and only while a vote can be tied up. Otherwise voters that take
+// turns with the token would send it to each other for ever (rule 45).
+func TestReleaseIsPassedOnOnce(t *testing.T) {
+	old := algo.Ticket{Term: first(1, "c"), Number: 1, Key: 7}
+	release := relay.Release{Term: old.Term, Number: 1, Ticket: &old}
+	passesOn := func(a *alone) bool {
+		a.pass(ttl / 5)
+		return has(a.step(algo.Input{Kind: algo.Tick}), "release")
+	}
+	for _, age := range []algo.Duration{0, ttl} {
+		a := newAlone("a", "b", "c")
+		a.receive("c", release)
+		a.pass(age)
+		a.getToken(algo.Share{})
+		if a.pass(ttl / 3); passesOn(a) != (age == 0) {
+			t.Errorf("a RELEASE of age %v is passed on: %t", age, age != 0)
+		}
+		if a.receive("b", release); passesOn(a) {
+			t.Errorf("a copy of a RELEASE of age %v is passed on", age)
+		}
+	}
+}

@@ -47,6 +47,7 @@ func (l *lock) clone(p *Process) *lock {
 		h := new(*old)
 		h.carrier, h.memo.scope = &m.carrier, &m.scope
 		unshare(&h.checked)
+		unshare(&h.sure)
 		unshare(&h.granted)
 		unshare(&h.support)
 		unshare(&h.memo.said)
@@ -102,7 +103,7 @@ func (l *lock) append(e *encoder) {
 	}
 	if m := l.voter.stubs.released; m != nil {
 		e.ticket(*m.Ticket)
-		e.numbers(int64(m.Number))
+		e.numbers(int64(m.Number), int64(l.voter.stubs.passBy))
 		for _, s := range m.Served {
 			e.stamp(s)
 		}
@@ -120,6 +121,7 @@ func (h *carried) append(e *encoder) {
 	e.flags(h.revoked, h.hasTerm)
 	e.numbers(int64(h.phase), int64(h.since), int64(h.deadline), int64(h.due), int64(h.number), int64(h.ceiling))
 	for _, v := range h.voters {
+		e.flags(h.sure[v])
 		e.numbers(int64(h.checked[v]), int64(h.granted[v]), int64(h.support[v].ceiling), int64(h.support[v].deadline))
 	}
 	h.memo.append(e)

@@ -11,6 +11,7 @@ type Check struct {
 	Ticket algo.Ticket
 	Revoke bool // The ticket is void.
 	Forced bool // The hold was ended by force. No other Revoke is answered.
+	Again  bool // A majority has confirmed the forced end, and is asked once more.
 }
 
 // Checked answers a CHECK. It also refuses a RENEW or STAY because of its ticket.
@@ -18,6 +19,7 @@ type Checked struct {
 	Ticket  algo.Ticket // as it was shown
 	Verdict algo.Verdict
 	Highest algo.Token // the highest number that a carrier may use on the voter's word
+	Again   bool       // as in the CHECK
 }
 
 // Kind implements algo.Message.
@@ -42,6 +44,7 @@ type stubs struct {
 	list []algo.Stub
 	// released is the latest RELEASE of a hold that has not moved, as long as its stub lasts.
 	released *Release
+	passBy   algo.Instant // It is passed on before this time, or not at all.
 }
 
 // find returns the stub of the ticket's hold, or nil.
@@ -126,10 +129,17 @@ func (s *stubs) release(from int, t *algo.Ticket) bool {
 	return current
 }
 
+// keep notes a RELEASE for passOn. Copies do not count, or it would go round for ever.
+func (s *stubs) keep(m Release) {
+	if m.Ticket.Move == 0 && (s.released == nil || m.Ticket.Number > s.released.Ticket.Number) {
+		s.released, s.passBy = &m, s.now.Add(s.ttl)
+	}
+}
+
 // passOn repeats the last holder's RELEASE, once, to the voters that do not support the next
 // holder. They may have missed it, and their votes would be tied up for a TTL (rule 45).
 func (s *stubs) passOn(supports func(voter int) bool) {
-	if s.released == nil {
+	if s.now >= s.passBy {
 		return
 	}
 	for _, v := range s.voters {
@@ -137,7 +147,7 @@ func (s *stubs) passOn(supports func(voter int) bool) {
 			s.upkeep(v, *s.released, whyPassesOn)
 		}
 	}
-	s.released = nil
+	s.passBy = 0
 }
 
 // revoke voids a ticket. It confirms a forced end, and tells a later carrier of it (rule 45).
@@ -150,13 +160,13 @@ func (s *stubs) revoke(from int, m Check) {
 	if stub.Move > m.Ticket.Move {
 		s.upkeep(s.index(stub.Carrier), Checked{Ticket: stub.Ticket, Verdict: algo.Revoked}, whyRefuses)
 	}
-	s.upkeep(from, Checked{Ticket: m.Ticket, Verdict: algo.Revoked}, whyChecked)
+	s.upkeep(from, Checked{Ticket: m.Ticket, Verdict: algo.Revoked, Again: m.Again}, whyChecked)
 }
 
 func (s *stubs) expire() {
 	s.list = slices.DeleteFunc(s.list, func(stub algo.Stub) bool { return stub.Until <= s.now })
 	if s.released != nil && s.find(*s.released.Ticket) == nil {
-		s.released = nil
+		s.released, s.passBy = nil, 0
 	}
 }
 

@@ -159,9 +159,7 @@ func (v *voter) receiveRelease(from int, m Release) {
 	v.queue.serve(m.Served...)
 	if m.Ticket != nil {
 		v.queue.serve(m.Term) // A carrier has not seen the token, which listed that request as served.
-		if m.Ticket.Move == 0 {
-			v.stubs.released = new(m)
-		}
+		v.stubs.keep(m)
 	}
 	if v.stubs.release(from, m.Ticket) && (v.vote.term != m.Term || moveOf(m.Ticket) >= v.vote.move) {
 		v.endVote(m.Term)

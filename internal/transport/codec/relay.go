@@ -274,6 +274,7 @@ func check(c *Coder, m relay.Check) relay.Check {
 	required(c, 1, "ticket", &m.Ticket, ticket)
 	boolean(c, 2, &m.Revoke)
 	boolean(c, 3, &m.Forced)
+	boolean(c, 4, &m.Again)
 	return m
 }
 
@@ -285,6 +286,7 @@ func checkAnswer(c *Coder, m relay.Checked) relay.Checked {
 	}
 	m.Verdict = algo.Verdict(verdict)
 	number(c, 3, "highest", &m.Highest)
+	boolean(c, 4, &m.Again)
 	return m
 }
 

@@ -21,9 +21,9 @@ func ticketSamples() []node.Packet {
 		relay.Renew{Term: stamp, Number: most, Now: maxInstant, Ticket: &t},
 		relay.Stay{Term: stamp, Number: most, Share: t.Share, Now: maxInstant, Ticket: &t},
 		relay.Release{Term: stamp, Number: most, Ticket: &t},
-		relay.Check{Ticket: t, Revoke: true, Forced: true},
+		relay.Check{Ticket: t, Revoke: true, Forced: true, Again: true},
 		relay.Check{Ticket: algo.Ticket{Term: stamp}},
-		relay.Checked{Ticket: t, Verdict: algo.Revoked, Highest: most},
+		relay.Checked{Ticket: t, Verdict: algo.Revoked, Highest: most, Again: true},
 	} {
 		packets = append(packets, node.Packet{Number: math.MaxUint64, Time: algo.MaxTime, Lock: strings.Repeat("é", 100), Message: m, Upkeep: true})
 	}

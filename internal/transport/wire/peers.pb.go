@@ -3576,6 +3576,7 @@ type RelayCheck struct {
 	Ticket        *RelayTicket           `protobuf:"bytes,1,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	Revoke        bool                   `protobuf:"varint,2,opt,name=revoke,proto3" json:"revoke,omitempty"`
 	Forced        bool                   `protobuf:"varint,3,opt,name=forced,proto3" json:"forced,omitempty"`
+	Again         bool                   `protobuf:"varint,4,opt,name=again,proto3" json:"again,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3631,11 +3632,19 @@ func (x *RelayCheck) GetForced() bool {
 	return false
 }
 
+func (x *RelayCheck) GetAgain() bool {
+	if x != nil {
+		return x.Again
+	}
+	return false
+}
+
 type RelayChecked struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Ticket        *RelayTicket           `protobuf:"bytes,1,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	Verdict       RelayChecked_Verdict   `protobuf:"varint,2,opt,name=verdict,proto3,enum=conch.peers.v1.RelayChecked_Verdict" json:"verdict,omitempty"`
 	Highest       uint64                 `protobuf:"varint,3,opt,name=highest,proto3" json:"highest,omitempty"`
+	Again         bool                   `protobuf:"varint,4,opt,name=again,proto3" json:"again,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3689,6 +3698,13 @@ func (x *RelayChecked) GetHighest() uint64 {
 		return x.Highest
 	}
 	return 0
+}
+
+func (x *RelayChecked) GetAgain() bool {
+	if x != nil {
+		return x.Again
+	}
+	return false
 }
 
 // RelayRecall says something about what a lock remembers.
@@ -4591,16 +4607,18 @@ const file_peers_proto_rawDesc = "" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x120\n" +
 	"\x05share\x18\x03 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\x04R\x03key\x12\x12\n" +
-	"\x04move\x18\x05 \x01(\x04R\x04move\"q\n" +
+	"\x04move\x18\x05 \x01(\x04R\x04move\"\x87\x01\n" +
 	"\n" +
 	"RelayCheck\x123\n" +
 	"\x06ticket\x18\x01 \x01(\v2\x1b.conch.peers.v1.RelayTicketR\x06ticket\x12\x16\n" +
 	"\x06revoke\x18\x02 \x01(\bR\x06revoke\x12\x16\n" +
-	"\x06forced\x18\x03 \x01(\bR\x06forced\"\xa9\x02\n" +
+	"\x06forced\x18\x03 \x01(\bR\x06forced\x12\x14\n" +
+	"\x05again\x18\x04 \x01(\bR\x05again\"\xbf\x02\n" +
 	"\fRelayChecked\x123\n" +
 	"\x06ticket\x18\x01 \x01(\v2\x1b.conch.peers.v1.RelayTicketR\x06ticket\x12>\n" +
 	"\averdict\x18\x02 \x01(\x0e2$.conch.peers.v1.RelayChecked.VerdictR\averdict\x12\x18\n" +
-	"\ahighest\x18\x03 \x01(\x04R\ahighest\"\x89\x01\n" +
+	"\ahighest\x18\x03 \x01(\x04R\ahighest\x12\x14\n" +
+	"\x05again\x18\x04 \x01(\bR\x05again\"\x89\x01\n" +
 	"\aVerdict\x12\x17\n" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rVERDICT_VALID\x10\x01\x12\x13\n" +
