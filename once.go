@@ -38,7 +38,10 @@ func Once(key string) Option {
 }
 
 // CheckKey returns an error that says what is wrong with a key for Once, or nil.
-func CheckKey(key string) error { return memo.CheckKey(key) }
+func CheckKey(key string) error {
+	_, err := memo.Key(key)
+	return err
+}
 
 // Every is Once for a period of the UTC clock, as Period returns it for the time at which
 // Lock, TryLock or Do is called. So a caller that waits until the next period has begun

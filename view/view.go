@@ -50,6 +50,9 @@ type Run struct {
 	By   string        `json:"by"`
 	At   time.Time     `json:"at"`   // when it began
 	Took time.Duration `json:"took"` // in nanoseconds
+	// Program says what has run, in the same words on every machine. Earlier versions did not
+	// record it.
+	Program string `json:"program,omitempty"`
 }
 
 // Holder describes who holds a lock.

@@ -207,6 +207,48 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Locks/Begin:
+    post:
+      operationId: Locks.Begin
+      tags: [conch.v1.Locks]
+      description: "Begin says whether a job is still to be done under a lock that the session holds. If so, it\nrecords that the run has begun, and reserves the room for its result: run the job, and then\ncall Complete or Fail. After an error, do not run it. Begin may be repeated. The errors are\nthose of SetNote."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/BeginRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/BeginResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Locks/Fail:
+    post:
+      operationId: Locks.Fail
+      tags: [conch.v1.Locks]
+      description: "Fail records that the run that this hold has begun has failed, or was told to stop. Its key\nstays open. It may be repeated. The errors are those of SetNote."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/FailRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/FailResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
   /conch.v1.Locks/Complete:
     post:
       operationId: Locks.Complete
@@ -412,6 +454,19 @@ components:
           description: "the fencing token of the hold that left the note"
           type: string
           format: uint64
+        begun:
+          description: "the run that has begun and has no result yet; it runs if its token is the holder's"
+          $ref: "#/components/schemas/Attempt"
+        failed:
+          description: "the latest run that has failed"
+          $ref: "#/components/schemas/Attempt"
+        forgotten:
+          description: "what is left of the runs that have made room for others"
+          $ref: "#/components/schemas/Forgotten"
+        padding:
+          description: "It takes the room that the result of the begun run will need."
+          type: string
+          contentEncoding: base64
     Run:
       type: object
       description: "Run is a job that has succeeded under the lock."
@@ -431,6 +486,104 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        program:
+          description: "what has run, the same on every machine: at most 48 bytes"
+          type: string
+    Attempt:
+      type: object
+      description: "Attempt is a run that has not succeeded, or not yet."
+      properties:
+        run:
+          $ref: "#/components/schemas/Run"
+        token:
+          description: "of its hold"
+          type: string
+          format: uint64
+        exitCode:
+          description: "0 if it has none"
+          type: integer
+          format: int32
+        error:
+          description: "why it has failed: at most 160 bytes"
+          type: string
+        failures:
+          description: "how many runs in a row have failed, with this one"
+          type: integer
+          format: uint32
+        since:
+          description: "when the first of these began"
+          type: string
+          format: date-time
+        after:
+          description: "the at of the latest successful run before it"
+          type: string
+          format: date-time
+    Forgotten:
+      type: object
+      description: "Forgotten is what a lock knows about the runs that it no longer lists. Programs need not read\nit: Begin does."
+      properties:
+        count:
+          description: "how many there are, at least"
+          type: string
+          format: uint64
+        horizon:
+          description: "No period that ends later was dropped from the list. Those that end by then do not run."
+          type: string
+          format: date-time
+        fingerprints:
+          description: "The fingerprints of the other keys, sorted: the first 6 bytes of the SHA-256 of each, for the\n500 keys with the lowest."
+          type: string
+          contentEncoding: base64
+        cutoff:
+          description: "A key of which nothing is left has a fingerprint of at least cutoff, and does not come after\nlast_key, in the order of length and then bytes. There is none if last_key is empty."
+          type: string
+          contentEncoding: base64
+        lastKey:
+          type: string
+        newest:
+          description: "The fingerprint of the newest run when this was written. If it is another one now, an earlier\nversion has added runs, and may have dropped some without a trace."
+          type: string
+          contentEncoding: base64
+        reopened:
+          description: "the fingerprints of up to 16 periods that may run in spite of the horizon"
+          type: string
+          contentEncoding: base64
+    Job:
+      type: object
+      description: "Job sums up what a lock remembers about its runs."
+      properties:
+        name:
+          description: "of the lock"
+          type: string
+        schedule:
+          description: "such as \"24h\" or \"day at 03:00 in Europe/Berlin\"; empty if its keys are no periods"
+          type: string
+        success:
+          description: "the latest one"
+          $ref: "#/components/schemas/Run"
+        failure:
+          description: "the latest one"
+          $ref: "#/components/schemas/Attempt"
+        running:
+          $ref: "#/components/schemas/Run"
+        failing:
+          description: "no run has succeeded since the failure"
+          type: boolean
+        due:
+          description: "when the first period without a success ends"
+          type: string
+          format: date-time
+        overdue:
+          description: "that time has passed"
+          type: boolean
+        runs:
+          description: "how many successful runs the lock lists"
+          type: integer
+          format: uint32
+        forgotten:
+          description: "how many more there were, at least"
+          type: string
+          format: uint64
     GetPeersRequest:
       type: object
       properties:
@@ -842,6 +995,78 @@ components:
           format: uint64
     SetNoteResponse:
       type: object
+    BeginRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        lock:
+          type: string
+        token:
+          description: "of the hold"
+          type: string
+          format: uint64
+        run:
+          description: "as in CompleteRequest, without took; with every, it has no key"
+          $ref: "#/components/schemas/Run"
+        wait:
+          description: "as in RecallRequest"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        every:
+          description: "With every, the key is that of the period in which run.at lies. Set run.at to the time at\nwhich the program was started, before it waited for the lock.\n\"day\", \"week\", \"month\", or a duration such as \"90m\" or \"7d\""
+          type: string
+        offset:
+          description: "how long after midnight the periods begin"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        zone:
+          description: "of day, week and month, such as \"Europe/Berlin\"; UTC if absent"
+          type: string
+    BeginResponse:
+      type: object
+      properties:
+        key:
+          description: "for Complete"
+          type: string
+        done:
+          description: "If it is not empty, do not run the job: it says why, for people."
+          type: string
+        warnings:
+          description: "What the user must be told, whether the job is to run or not: for example, that another\nprogram has done it, or that it may run for the second time."
+          type: array
+          items:
+            type: string
+    FailRequest:
+      type: object
+      properties:
+        session:
+          type: string
+        lock:
+          type: string
+        token:
+          description: "of the hold"
+          type: string
+          format: uint64
+        error:
+          description: "why, for people; it is cut to 160 bytes"
+          type: string
+        wait:
+          description: "as in RecallRequest"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        exitCode:
+          description: "if it has one"
+          type: integer
+          format: int32
+    FailResponse:
+      type: object
     CompleteRequest:
       type: object
       properties:
@@ -854,7 +1079,7 @@ components:
           type: string
           format: uint64
         run:
-          description: "its key is required; by is the label of the hold if absent, and at is now"
+          description: "Its key is required. After Begin, the rest is not needed. Otherwise by is the label of the\nhold if absent, and at is now."
           $ref: "#/components/schemas/Run"
         wait:
           description: "as in RecallRequest"

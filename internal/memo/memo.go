@@ -1,19 +1,13 @@
 // Package memo encodes what a lock remembers: the note of its holder, and a record of the
-// latest jobs that have succeeded under it. They share one value of bounded size, which
+// runs of jobs under it. They share one value of bounded size, which
 // peers keep and pass on without looking into it.
 package memo
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
-	"unicode"
 
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/durationpb"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/conchlock/conch/algo"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -25,13 +19,12 @@ const (
 	MaxNote = 4096
 	// MaxKey is the maximum length of a run's key, in bytes.
 	MaxKey = 128
-	// MaxRuns is how many runs are remembered.
+	// MaxRuns is how many runs are listed. Of earlier ones, less is remembered.
 	MaxRuns = 100
-	// MaxSize is the maximum length of an encoded Memo, in bytes. A full one has some
-	// 28 KiB; the rest is for the fields of later versions.
+	// MaxSize is the maximum length of an encoded Memo, in bytes. A full note and a full
+	// list of runs have some 28 KiB. All other fields together must fit into the rest, because
+	// earlier versions keep them while they fill these two.
 	MaxSize = 32 << 10
-
-	maxBy = 80 // bytes of Run.By, which is cut
 )
 
 // Memo is what a lock remembers. The zero value is that of a lock that remembers nothing.
@@ -84,53 +77,4 @@ func CheckNote(note []byte) error {
 		return fmt.Errorf("the note has %d bytes, at most %d are allowed; keep the data elsewhere, and note where", len(note), MaxNote)
 	}
 	return nil
-}
-
-// Runs returns the latest runs, the oldest first.
-func (m *Memo) Runs() []Run {
-	runs := make([]Run, 0, len(m.kept.GetRuns()))
-	for _, r := range m.kept.GetRuns() {
-		runs = append(runs, Run{Key: r.GetKey(), By: r.GetBy(), At: r.GetAt().AsTime(), Took: r.GetTook().AsDuration()})
-	}
-	return runs
-}
-
-// Add remembers a run. An earlier one with the same key is forgotten, and so is the oldest
-// if there are more than MaxRuns.
-func (m *Memo) Add(r Run) error {
-	if err := CheckKey(r.Key); err != nil {
-		return err
-	}
-	runs := slices.DeleteFunc(m.kept.GetRuns(), func(old *conchv1.Run) bool { return old.GetKey() == r.Key })
-	runs = append(runs, &conchv1.Run{
-		Key: r.Key, By: shown(r.By),
-		At: timestamppb.New(r.At.Truncate(time.Millisecond)), Took: durationpb.New(r.Took.Truncate(time.Millisecond)),
-	})
-	m.kept.Runs = runs[max(0, len(runs)-MaxRuns):]
-	return nil
-}
-
-// shown returns who has done a run as it is shown: in one line, and not too long.
-func shown(by string) string {
-	by = strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return ' '
-	}, strings.ToValidUTF8(by, "?"))
-	if len(by) > maxBy {
-		by = strings.ToValidUTF8(by[:maxBy], "")
-	}
-	return by
-}
-
-// CheckKey returns an error that says what is wrong with the key of a run, if anything is.
-func CheckKey(key string) error {
-	switch {
-	case strings.TrimSpace(key) == "":
-		return errors.New("the key is empty")
-	case len(key) > MaxKey:
-		return fmt.Errorf("the key %.20q... has %d bytes, at most %d are allowed; use a hash of it", key, len(key), MaxKey)
-	}
-	return algo.CheckText("the key", key)
 }

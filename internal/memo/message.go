@@ -25,20 +25,30 @@ func FromMessage(kept *conchv1.Memo) (*Memo, error) {
 		if err := checkRun(r); err != nil {
 			return nil, err
 		}
-		r.By = shown(r.GetBy())
+	}
+	for _, a := range []*conchv1.Attempt{m.kept.GetBegun(), m.kept.GetFailed()} {
+		if a == nil {
+			continue
+		}
+		if err := checkRun(a.GetRun()); err != nil {
+			return nil, err
+		}
+		a.Error = shown(a.GetError(), maxError)
 	}
 	_, err := m.Encode()
 	return m, err
 }
 
-// checkRun returns what is wrong with a run. Its times may be absent.
+// checkRun returns what is wrong with a run. Its times may be absent. It makes the texts for
+// people fit to be shown.
 func checkRun(r *conchv1.Run) error {
-	if err := CheckKey(r.GetKey()); err != nil {
+	if err := checkKey(r.GetKey()); err != nil {
 		return err
 	}
 	if r.GetAt() != nil && r.GetAt().CheckValid() != nil || r.GetTook() != nil && r.GetTook().CheckValid() != nil {
 		return fmt.Errorf("the run %q has a time that is out of range", r.GetKey())
 	}
+	r.By, r.Program = shown(r.GetBy(), maxBy), shown(r.GetProgram(), MaxProgram)
 	return nil
 }
 

@@ -163,6 +163,8 @@ func kind(f protoreflect.FieldDescriptor) []string {
 		return []string{"type: string"}
 	case protoreflect.BytesKind:
 		return []string{"type: string", "contentEncoding: base64"}
+	case protoreflect.Int32Kind:
+		return []string{"type: integer", "format: int32"}
 	case protoreflect.Uint32Kind:
 		return []string{"type: integer", "format: uint32"}
 	case protoreflect.Int64Kind:

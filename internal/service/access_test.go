@@ -208,6 +208,8 @@ func TestOthersSession(t *testing.T) {
 		"Locks/SetNote":   fmt.Sprintf(`{"session": %q, "lock": "x", "token": "1"}`, session),
 		"Locks/Complete":  fmt.Sprintf(`{"session": %q, "lock": "x", "token": "1", "run": {"key": "k"}}`, session),
 		"Locks/Remember":  fmt.Sprintf(`{"session": %q, "lock": "x", "token": "1"}`, session),
+		"Locks/Begin":     fmt.Sprintf(`{"session": %q, "lock": "x", "token": "1", "run": {"key": "k"}}`, session),
+		"Locks/Fail":      fmt.Sprintf(`{"session": %q, "lock": "x", "token": "1"}`, session),
 	} {
 		for _, who := range []rules.Identity{other, nameless, rules.Peer("report")} {
 			if f := failed(t, r.as(who, call, body)); f.Code != "not_found" {

@@ -2,10 +2,8 @@ package service
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -110,23 +108,6 @@ func (l *locks) SetNote(ctx context.Context, r *conchv1.SetNoteRequest) (*conchv
 	return &conchv1.SetNoteResponse{}, err
 }
 
-// Complete implements conchv1connect.LocksHandler.
-func (l *locks) Complete(ctx context.Context, r *conchv1.CompleteRequest) (*conchv1.CompleteResponse, error) {
-	said, err := memo.FromMessage(&conchv1.Memo{Runs: []*conchv1.Run{r.GetRun()}})
-	if err != nil {
-		return nil, invalid("run: %v", err)
-	}
-	run := said.Runs()[0]
-	if r.GetRun().GetAt() == nil {
-		run.At = time.Now()
-	}
-	err = l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
-		run.By = cmp.Or(run.By, w.options.Label)
-		return w.hold.Remember(ctx, func(m *memo.Memo) error { return m.Add(run) })
-	})
-	return &conchv1.CompleteResponse{}, err
-}
-
 // Remember implements conchv1connect.LocksHandler.
 func (l *locks) Remember(ctx context.Context, r *conchv1.RememberRequest) (*conchv1.RememberResponse, error) {
 	next, err := memo.FromMessage(r.GetMemo())
@@ -147,6 +128,8 @@ func (l *locks) waiting() map[string]handler {
 	return map[string]handler{
 		conchv1connect.LocksRecallProcedure:   unary[conchv1.RecallRequest](l.Recall),
 		conchv1connect.LocksSetNoteProcedure:  unary[conchv1.SetNoteRequest](l.SetNote),
+		conchv1connect.LocksBeginProcedure:    unary[conchv1.BeginRequest](l.Begin),
+		conchv1connect.LocksFailProcedure:     unary[conchv1.FailRequest](l.Fail),
 		conchv1connect.LocksCompleteProcedure: unary[conchv1.CompleteRequest](l.Complete),
 		conchv1connect.LocksRememberProcedure: unary[conchv1.RememberRequest](l.Remember),
 		conchv1connect.LocksTicketProcedure:   unary[conchv1.TicketRequest](l.Ticket),

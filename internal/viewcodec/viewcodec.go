@@ -5,7 +5,6 @@ package viewcodec
 import (
 	"time"
 
-	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -50,7 +49,7 @@ func encodeMemo(l *view.Lock) *conchv1.Memo {
 		to.NoteToken = l.Holder.Token
 	}
 	for _, r := range l.Runs {
-		to.Runs = append(to.Runs, &conchv1.Run{Key: r.Key, By: r.By, At: EncodeTime(r.At), Took: durationpb.New(r.Took)})
+		to.Runs = append(to.Runs, encodeRun(&r))
 	}
 	return to
 }
@@ -96,7 +95,7 @@ func decodeLock(l *conchv1.Lock) view.Lock {
 		to.Holder.Note = to.Note
 	}
 	for _, r := range m.GetRuns() {
-		to.Runs = append(to.Runs, view.Run{Key: r.GetKey(), By: r.GetBy(), At: DecodeTime(r.GetAt()), Took: r.GetTook().AsDuration()})
+		to.Runs = append(to.Runs, *decodeRun(r))
 	}
 	return to
 }

@@ -1353,20 +1353,306 @@ func (*SetNoteResponse) Descriptor() ([]byte, []int) {
 	return file_conch_v1_locks_proto_rawDescGZIP(), []int{20}
 }
 
-type CompleteRequest struct {
+type BeginRequest struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Session string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Lock    string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
+	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"` // of the hold
+	Run     *Run                   `protobuf:"bytes,4,opt,name=run,proto3" json:"run,omitempty"`      // as in CompleteRequest, without took; with every, it has no key
+	Wait    *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`    // as in RecallRequest
+	// With every, the key is that of the period in which run.at lies. Set run.at to the time at
+	// which the program was started, before it waited for the lock.
+	Every         string               `protobuf:"bytes,6,opt,name=every,proto3" json:"every,omitempty"`   // "day", "week", "month", or a duration such as "90m" or "7d"
+	Offset        *durationpb.Duration `protobuf:"bytes,7,opt,name=offset,proto3" json:"offset,omitempty"` // how long after midnight the periods begin
+	Zone          string               `protobuf:"bytes,8,opt,name=zone,proto3" json:"zone,omitempty"`     // of day, week and month, such as "Europe/Berlin"; UTC if absent
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeginRequest) Reset() {
+	*x = BeginRequest{}
+	mi := &file_conch_v1_locks_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeginRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeginRequest) ProtoMessage() {}
+
+func (x *BeginRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeginRequest.ProtoReflect.Descriptor instead.
+func (*BeginRequest) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *BeginRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *BeginRequest) GetLock() string {
+	if x != nil {
+		return x.Lock
+	}
+	return ""
+}
+
+func (x *BeginRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *BeginRequest) GetRun() *Run {
+	if x != nil {
+		return x.Run
+	}
+	return nil
+}
+
+func (x *BeginRequest) GetWait() *durationpb.Duration {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+func (x *BeginRequest) GetEvery() string {
+	if x != nil {
+		return x.Every
+	}
+	return ""
+}
+
+func (x *BeginRequest) GetOffset() *durationpb.Duration {
+	if x != nil {
+		return x.Offset
+	}
+	return nil
+}
+
+func (x *BeginRequest) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
+}
+
+type BeginResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`   // for Complete
+	Done  string                 `protobuf:"bytes,2,opt,name=done,proto3" json:"done,omitempty"` // If it is not empty, do not run the job: it says why, for people.
+	// What the user must be told, whether the job is to run or not: for example, that another
+	// program has done it, or that it may run for the second time.
+	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeginResponse) Reset() {
+	*x = BeginResponse{}
+	mi := &file_conch_v1_locks_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeginResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeginResponse) ProtoMessage() {}
+
+func (x *BeginResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeginResponse.ProtoReflect.Descriptor instead.
+func (*BeginResponse) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *BeginResponse) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *BeginResponse) GetDone() string {
+	if x != nil {
+		return x.Done
+	}
+	return ""
+}
+
+func (x *BeginResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+type FailRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Session       string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
 	Lock          string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
-	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"` // of the hold
-	Run           *Run                   `protobuf:"bytes,4,opt,name=run,proto3" json:"run,omitempty"`      // its key is required; by is the label of the hold if absent, and at is now
-	Wait          *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`    // as in RecallRequest
+	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`                       // of the hold
+	Error         string                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`                        // why, for people; it is cut to 160 bytes
+	Wait          *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`                          // as in RecallRequest
+	ExitCode      int32                  `protobuf:"varint,6,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"` // if it has one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FailRequest) Reset() {
+	*x = FailRequest{}
+	mi := &file_conch_v1_locks_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FailRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FailRequest) ProtoMessage() {}
+
+func (x *FailRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FailRequest.ProtoReflect.Descriptor instead.
+func (*FailRequest) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *FailRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *FailRequest) GetLock() string {
+	if x != nil {
+		return x.Lock
+	}
+	return ""
+}
+
+func (x *FailRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *FailRequest) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *FailRequest) GetWait() *durationpb.Duration {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+func (x *FailRequest) GetExitCode() int32 {
+	if x != nil {
+		return x.ExitCode
+	}
+	return 0
+}
+
+type FailResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FailResponse) Reset() {
+	*x = FailResponse{}
+	mi := &file_conch_v1_locks_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FailResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FailResponse) ProtoMessage() {}
+
+func (x *FailResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FailResponse.ProtoReflect.Descriptor instead.
+func (*FailResponse) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{24}
+}
+
+type CompleteRequest struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Session string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Lock    string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
+	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"` // of the hold
+	// Its key is required. After Begin, the rest is not needed. Otherwise by is the label of the
+	// hold if absent, and at is now.
+	Run           *Run                 `protobuf:"bytes,4,opt,name=run,proto3" json:"run,omitempty"`
+	Wait          *durationpb.Duration `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"` // as in RecallRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CompleteRequest) Reset() {
 	*x = CompleteRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[21]
+	mi := &file_conch_v1_locks_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1378,7 +1664,7 @@ func (x *CompleteRequest) String() string {
 func (*CompleteRequest) ProtoMessage() {}
 
 func (x *CompleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[21]
+	mi := &file_conch_v1_locks_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1391,7 +1677,7 @@ func (x *CompleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompleteRequest.ProtoReflect.Descriptor instead.
 func (*CompleteRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{21}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CompleteRequest) GetSession() string {
@@ -1437,7 +1723,7 @@ type CompleteResponse struct {
 
 func (x *CompleteResponse) Reset() {
 	*x = CompleteResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[22]
+	mi := &file_conch_v1_locks_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1449,7 +1735,7 @@ func (x *CompleteResponse) String() string {
 func (*CompleteResponse) ProtoMessage() {}
 
 func (x *CompleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[22]
+	mi := &file_conch_v1_locks_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1462,7 +1748,7 @@ func (x *CompleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompleteResponse.ProtoReflect.Descriptor instead.
 func (*CompleteResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{22}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{26}
 }
 
 type RememberRequest struct {
@@ -1479,7 +1765,7 @@ type RememberRequest struct {
 
 func (x *RememberRequest) Reset() {
 	*x = RememberRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[23]
+	mi := &file_conch_v1_locks_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1491,7 +1777,7 @@ func (x *RememberRequest) String() string {
 func (*RememberRequest) ProtoMessage() {}
 
 func (x *RememberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[23]
+	mi := &file_conch_v1_locks_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1504,7 +1790,7 @@ func (x *RememberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RememberRequest.ProtoReflect.Descriptor instead.
 func (*RememberRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{23}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RememberRequest) GetSession() string {
@@ -1557,7 +1843,7 @@ type RememberResponse struct {
 
 func (x *RememberResponse) Reset() {
 	*x = RememberResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[24]
+	mi := &file_conch_v1_locks_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1569,7 +1855,7 @@ func (x *RememberResponse) String() string {
 func (*RememberResponse) ProtoMessage() {}
 
 func (x *RememberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[24]
+	mi := &file_conch_v1_locks_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1582,7 +1868,7 @@ func (x *RememberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RememberResponse.ProtoReflect.Descriptor instead.
 func (*RememberResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{24}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{28}
 }
 
 type DowngradeRequest struct {
@@ -1598,7 +1884,7 @@ type DowngradeRequest struct {
 
 func (x *DowngradeRequest) Reset() {
 	*x = DowngradeRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[25]
+	mi := &file_conch_v1_locks_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1610,7 +1896,7 @@ func (x *DowngradeRequest) String() string {
 func (*DowngradeRequest) ProtoMessage() {}
 
 func (x *DowngradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[25]
+	mi := &file_conch_v1_locks_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1623,7 +1909,7 @@ func (x *DowngradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DowngradeRequest.ProtoReflect.Descriptor instead.
 func (*DowngradeRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{25}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DowngradeRequest) GetSession() string {
@@ -1669,7 +1955,7 @@ type DowngradeResponse struct {
 
 func (x *DowngradeResponse) Reset() {
 	*x = DowngradeResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[26]
+	mi := &file_conch_v1_locks_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1681,7 +1967,7 @@ func (x *DowngradeResponse) String() string {
 func (*DowngradeResponse) ProtoMessage() {}
 
 func (x *DowngradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[26]
+	mi := &file_conch_v1_locks_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1694,7 +1980,7 @@ func (x *DowngradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DowngradeResponse.ProtoReflect.Descriptor instead.
 func (*DowngradeResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{26}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{30}
 }
 
 type TicketRequest struct {
@@ -1709,7 +1995,7 @@ type TicketRequest struct {
 
 func (x *TicketRequest) Reset() {
 	*x = TicketRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[27]
+	mi := &file_conch_v1_locks_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1721,7 +2007,7 @@ func (x *TicketRequest) String() string {
 func (*TicketRequest) ProtoMessage() {}
 
 func (x *TicketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[27]
+	mi := &file_conch_v1_locks_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1734,7 +2020,7 @@ func (x *TicketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketRequest.ProtoReflect.Descriptor instead.
 func (*TicketRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{27}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *TicketRequest) GetSession() string {
@@ -1776,7 +2062,7 @@ type TicketResponse struct {
 
 func (x *TicketResponse) Reset() {
 	*x = TicketResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[28]
+	mi := &file_conch_v1_locks_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1788,7 +2074,7 @@ func (x *TicketResponse) String() string {
 func (*TicketResponse) ProtoMessage() {}
 
 func (x *TicketResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[28]
+	mi := &file_conch_v1_locks_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1801,7 +2087,7 @@ func (x *TicketResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketResponse.ProtoReflect.Descriptor instead.
 func (*TicketResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{28}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TicketResponse) GetTicket() string {
@@ -1838,7 +2124,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[29]
+	mi := &file_conch_v1_locks_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1850,7 +2136,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[29]
+	mi := &file_conch_v1_locks_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1863,7 +2149,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{29}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ResumeRequest) GetSession() string {
@@ -1938,7 +2224,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[30]
+	mi := &file_conch_v1_locks_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1950,7 +2236,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[30]
+	mi := &file_conch_v1_locks_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1963,7 +2249,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{30}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ResumeResponse) GetLease() *Lease {
@@ -2066,7 +2352,28 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x04note\x18\x04 \x01(\fR\x04note\x12-\n" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n" +
 	"\bsequence\x18\x06 \x01(\x04R\bsequence\"\x11\n" +
-	"\x0fSetNoteResponse\"\xa5\x01\n" +
+	"\x0fSetNoteResponse\"\xff\x01\n" +
+	"\fBeginRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
+	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x1f\n" +
+	"\x03run\x18\x04 \x01(\v2\r.conch.v1.RunR\x03run\x12-\n" +
+	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x14\n" +
+	"\x05every\x18\x06 \x01(\tR\x05every\x121\n" +
+	"\x06offset\x18\a \x01(\v2\x19.google.protobuf.DurationR\x06offset\x12\x12\n" +
+	"\x04zone\x18\b \x01(\tR\x04zone\"Q\n" +
+	"\rBeginResponse\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
+	"\x04done\x18\x02 \x01(\tR\x04done\x12\x1a\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"\xb3\x01\n" +
+	"\vFailRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
+	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x14\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\x12-\n" +
+	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1b\n" +
+	"\texit_code\x18\x06 \x01(\x05R\bexitCode\"\x0e\n" +
+	"\fFailResponse\"\xa5\x01\n" +
 	"\x0fCompleteRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
@@ -2108,7 +2415,7 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x05trace\x18\b \x01(\tR\x05trace\x12\x1a\n" +
 	"\bsequence\x18\t \x01(\x04R\bsequence\"7\n" +
 	"\x0eResumeResponse\x12%\n" +
-	"\x05lease\x18\x01 \x01(\v2\x0f.conch.v1.LeaseR\x05lease2\x88\a\n" +
+	"\x05lease\x18\x01 \x01(\v2\x0f.conch.v1.LeaseR\x05lease2\xf9\a\n" +
 	"\x05Locks\x125\n" +
 	"\x04Open\x12\x15.conch.v1.OpenRequest\x1a\x16.conch.v1.OpenResponse\x12D\n" +
 	"\tKeepAlive\x12\x1a.conch.v1.KeepAliveRequest\x1a\x1b.conch.v1.KeepAliveResponse\x12H\n" +
@@ -2118,7 +2425,9 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x06Cancel\x12\x17.conch.v1.CancelRequest\x1a\x18.conch.v1.CancelResponse\x12>\n" +
 	"\aRelease\x12\x18.conch.v1.ReleaseRequest\x1a\x19.conch.v1.ReleaseResponse\x12;\n" +
 	"\x06Recall\x12\x17.conch.v1.RecallRequest\x1a\x18.conch.v1.RecallResponse\x12>\n" +
-	"\aSetNote\x12\x18.conch.v1.SetNoteRequest\x1a\x19.conch.v1.SetNoteResponse\x12A\n" +
+	"\aSetNote\x12\x18.conch.v1.SetNoteRequest\x1a\x19.conch.v1.SetNoteResponse\x128\n" +
+	"\x05Begin\x12\x16.conch.v1.BeginRequest\x1a\x17.conch.v1.BeginResponse\x125\n" +
+	"\x04Fail\x12\x15.conch.v1.FailRequest\x1a\x16.conch.v1.FailResponse\x12A\n" +
 	"\bComplete\x12\x19.conch.v1.CompleteRequest\x1a\x1a.conch.v1.CompleteResponse\x12A\n" +
 	"\bRemember\x12\x19.conch.v1.RememberRequest\x1a\x1a.conch.v1.RememberResponse\x12D\n" +
 	"\tDowngrade\x12\x1a.conch.v1.DowngradeRequest\x1a\x1b.conch.v1.DowngradeResponse\x12;\n" +
@@ -2137,7 +2446,7 @@ func file_conch_v1_locks_proto_rawDescGZIP() []byte {
 	return file_conch_v1_locks_proto_rawDescData
 }
 
-var file_conch_v1_locks_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_conch_v1_locks_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_conch_v1_locks_proto_goTypes = []any{
 	(*Share)(nil),                // 0: conch.v1.Share
 	(*OpenRequest)(nil),          // 1: conch.v1.OpenRequest
@@ -2160,76 +2469,88 @@ var file_conch_v1_locks_proto_goTypes = []any{
 	(*RecallResponse)(nil),       // 18: conch.v1.RecallResponse
 	(*SetNoteRequest)(nil),       // 19: conch.v1.SetNoteRequest
 	(*SetNoteResponse)(nil),      // 20: conch.v1.SetNoteResponse
-	(*CompleteRequest)(nil),      // 21: conch.v1.CompleteRequest
-	(*CompleteResponse)(nil),     // 22: conch.v1.CompleteResponse
-	(*RememberRequest)(nil),      // 23: conch.v1.RememberRequest
-	(*RememberResponse)(nil),     // 24: conch.v1.RememberResponse
-	(*DowngradeRequest)(nil),     // 25: conch.v1.DowngradeRequest
-	(*DowngradeResponse)(nil),    // 26: conch.v1.DowngradeResponse
-	(*TicketRequest)(nil),        // 27: conch.v1.TicketRequest
-	(*TicketResponse)(nil),       // 28: conch.v1.TicketResponse
-	(*ResumeRequest)(nil),        // 29: conch.v1.ResumeRequest
-	(*ResumeResponse)(nil),       // 30: conch.v1.ResumeResponse
-	(*durationpb.Duration)(nil),  // 31: google.protobuf.Duration
-	(*Roll)(nil),                 // 32: conch.v1.Roll
-	(*Memo)(nil),                 // 33: conch.v1.Memo
-	(*Run)(nil),                  // 34: conch.v1.Run
+	(*BeginRequest)(nil),         // 21: conch.v1.BeginRequest
+	(*BeginResponse)(nil),        // 22: conch.v1.BeginResponse
+	(*FailRequest)(nil),          // 23: conch.v1.FailRequest
+	(*FailResponse)(nil),         // 24: conch.v1.FailResponse
+	(*CompleteRequest)(nil),      // 25: conch.v1.CompleteRequest
+	(*CompleteResponse)(nil),     // 26: conch.v1.CompleteResponse
+	(*RememberRequest)(nil),      // 27: conch.v1.RememberRequest
+	(*RememberResponse)(nil),     // 28: conch.v1.RememberResponse
+	(*DowngradeRequest)(nil),     // 29: conch.v1.DowngradeRequest
+	(*DowngradeResponse)(nil),    // 30: conch.v1.DowngradeResponse
+	(*TicketRequest)(nil),        // 31: conch.v1.TicketRequest
+	(*TicketResponse)(nil),       // 32: conch.v1.TicketResponse
+	(*ResumeRequest)(nil),        // 33: conch.v1.ResumeRequest
+	(*ResumeResponse)(nil),       // 34: conch.v1.ResumeResponse
+	(*durationpb.Duration)(nil),  // 35: google.protobuf.Duration
+	(*Roll)(nil),                 // 36: conch.v1.Roll
+	(*Memo)(nil),                 // 37: conch.v1.Memo
+	(*Run)(nil),                  // 38: conch.v1.Run
 }
 var file_conch_v1_locks_proto_depIdxs = []int32{
-	31, // 0: conch.v1.OpenRequest.ttl:type_name -> google.protobuf.Duration
-	31, // 1: conch.v1.OpenResponse.ttl:type_name -> google.protobuf.Duration
-	32, // 2: conch.v1.OpenResponse.roll:type_name -> conch.v1.Roll
-	31, // 3: conch.v1.KeepAliveRequest.wait:type_name -> google.protobuf.Duration
+	35, // 0: conch.v1.OpenRequest.ttl:type_name -> google.protobuf.Duration
+	35, // 1: conch.v1.OpenResponse.ttl:type_name -> google.protobuf.Duration
+	36, // 2: conch.v1.OpenResponse.roll:type_name -> conch.v1.Roll
+	35, // 3: conch.v1.KeepAliveRequest.wait:type_name -> google.protobuf.Duration
 	6,  // 4: conch.v1.KeepAliveResponse.leases:type_name -> conch.v1.Lease
 	5,  // 5: conch.v1.KeepAliveResponse.ended:type_name -> conch.v1.Ended
-	31, // 6: conch.v1.Lease.length:type_name -> google.protobuf.Duration
-	31, // 7: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	35, // 6: conch.v1.Lease.length:type_name -> google.protobuf.Duration
+	35, // 7: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
 	0,  // 8: conch.v1.AcquireRequest.share:type_name -> conch.v1.Share
 	6,  // 9: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
-	31, // 10: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
-	33, // 11: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
-	31, // 12: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
-	34, // 13: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
-	31, // 14: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
-	33, // 15: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
-	31, // 16: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 17: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
-	6,  // 18: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
-	0,  // 19: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
-	6,  // 20: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
-	1,  // 21: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
-	3,  // 22: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
-	7,  // 23: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
-	9,  // 24: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
-	11, // 25: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
-	13, // 26: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
-	15, // 27: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
-	17, // 28: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
-	19, // 29: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
-	21, // 30: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
-	23, // 31: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
-	25, // 32: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
-	27, // 33: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
-	29, // 34: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
-	2,  // 35: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
-	4,  // 36: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
-	8,  // 37: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
-	10, // 38: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
-	12, // 39: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
-	14, // 40: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
-	16, // 41: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
-	18, // 42: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
-	20, // 43: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
-	22, // 44: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
-	24, // 45: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
-	26, // 46: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
-	28, // 47: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
-	30, // 48: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
-	35, // [35:49] is the sub-list for method output_type
-	21, // [21:35] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	35, // 10: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
+	37, // 11: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
+	35, // 12: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
+	38, // 13: conch.v1.BeginRequest.run:type_name -> conch.v1.Run
+	35, // 14: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
+	35, // 15: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
+	35, // 16: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
+	38, // 17: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
+	35, // 18: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
+	37, // 19: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
+	35, // 20: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
+	0,  // 21: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
+	6,  // 22: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
+	0,  // 23: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
+	6,  // 24: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
+	1,  // 25: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
+	3,  // 26: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
+	7,  // 27: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
+	9,  // 28: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
+	11, // 29: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
+	13, // 30: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
+	15, // 31: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
+	17, // 32: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
+	19, // 33: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
+	21, // 34: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
+	23, // 35: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
+	25, // 36: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
+	27, // 37: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
+	29, // 38: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
+	31, // 39: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
+	33, // 40: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
+	2,  // 41: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
+	4,  // 42: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
+	8,  // 43: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
+	10, // 44: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
+	12, // 45: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
+	14, // 46: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
+	16, // 47: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
+	18, // 48: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
+	20, // 49: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
+	22, // 50: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
+	24, // 51: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
+	26, // 52: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
+	28, // 53: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
+	30, // 54: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
+	32, // 55: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
+	34, // 56: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
+	41, // [41:57] is the sub-list for method output_type
+	25, // [25:41] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_locks_proto_init() }
@@ -2245,7 +2566,7 @@ func file_conch_v1_locks_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_locks_proto_rawDesc), len(file_conch_v1_locks_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

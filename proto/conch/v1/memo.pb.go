@@ -31,6 +31,10 @@ type Memo struct {
 	Note          []byte                 `protobuf:"bytes,1,opt,name=note,proto3" json:"note,omitempty"`                             // what a holder left for later holders: at most 4096 bytes
 	Runs          []*Run                 `protobuf:"bytes,2,rep,name=runs,proto3" json:"runs,omitempty"`                             // the latest successful runs, oldest first: at most 100
 	NoteToken     uint64                 `protobuf:"varint,3,opt,name=note_token,json=noteToken,proto3" json:"note_token,omitempty"` // the fencing token of the hold that left the note
+	Begun         *Attempt               `protobuf:"bytes,4,opt,name=begun,proto3" json:"begun,omitempty"`                           // the run that has begun and has no result yet; it runs if its token is the holder's
+	Failed        *Attempt               `protobuf:"bytes,5,opt,name=failed,proto3" json:"failed,omitempty"`                         // the latest run that has failed
+	Forgotten     *Forgotten             `protobuf:"bytes,6,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                   // what is left of the runs that have made room for others
+	Padding       []byte                 `protobuf:"bytes,7,opt,name=padding,proto3" json:"padding,omitempty"`                       // It takes the room that the result of the begun run will need.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -86,6 +90,34 @@ func (x *Memo) GetNoteToken() uint64 {
 	return 0
 }
 
+func (x *Memo) GetBegun() *Attempt {
+	if x != nil {
+		return x.Begun
+	}
+	return nil
+}
+
+func (x *Memo) GetFailed() *Attempt {
+	if x != nil {
+		return x.Failed
+	}
+	return nil
+}
+
+func (x *Memo) GetForgotten() *Forgotten {
+	if x != nil {
+		return x.Forgotten
+	}
+	return nil
+}
+
+func (x *Memo) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
+}
+
 // Run is a job that has succeeded under the lock.
 type Run struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -93,6 +125,7 @@ type Run struct {
 	By            string                 `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`   // who has done it, for people: at most 80 bytes
 	At            *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`   // when it began
 	Took          *durationpb.Duration   `protobuf:"bytes,4,opt,name=took,proto3" json:"took,omitempty"`
+	Program       string                 `protobuf:"bytes,5,opt,name=program,proto3" json:"program,omitempty"` // what has run, the same on every machine: at most 48 bytes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -155,21 +188,372 @@ func (x *Run) GetTook() *durationpb.Duration {
 	return nil
 }
 
+func (x *Run) GetProgram() string {
+	if x != nil {
+		return x.Program
+	}
+	return ""
+}
+
+// Attempt is a run that has not succeeded, or not yet.
+type Attempt struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Run           *Run                   `protobuf:"bytes,1,opt,name=run,proto3" json:"run,omitempty"`
+	Token         uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`                       // of its hold
+	ExitCode      int32                  `protobuf:"varint,3,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"` // 0 if it has none
+	Error         string                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`                        // why it has failed: at most 160 bytes
+	Failures      uint32                 `protobuf:"varint,5,opt,name=failures,proto3" json:"failures,omitempty"`                 // how many runs in a row have failed, with this one
+	Since         *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=since,proto3" json:"since,omitempty"`                        // when the first of these began
+	After         *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=after,proto3" json:"after,omitempty"`                        // the at of the latest successful run before it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Attempt) Reset() {
+	*x = Attempt{}
+	mi := &file_conch_v1_memo_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Attempt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Attempt) ProtoMessage() {}
+
+func (x *Attempt) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
+func (*Attempt) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Attempt) GetRun() *Run {
+	if x != nil {
+		return x.Run
+	}
+	return nil
+}
+
+func (x *Attempt) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *Attempt) GetExitCode() int32 {
+	if x != nil {
+		return x.ExitCode
+	}
+	return 0
+}
+
+func (x *Attempt) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *Attempt) GetFailures() uint32 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
+func (x *Attempt) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *Attempt) GetAfter() *timestamppb.Timestamp {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+// Forgotten is what a lock knows about the runs that it no longer lists. Programs need not read
+// it: Begin does.
+type Forgotten struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Count uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"` // how many there are, at least
+	// No period that ends later was dropped from the list. Those that end by then do not run.
+	Horizon *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=horizon,proto3" json:"horizon,omitempty"`
+	// The fingerprints of the other keys, sorted: the first 6 bytes of the SHA-256 of each, for the
+	// 500 keys with the lowest.
+	Fingerprints []byte `protobuf:"bytes,3,opt,name=fingerprints,proto3" json:"fingerprints,omitempty"`
+	// A key of which nothing is left has a fingerprint of at least cutoff, and does not come after
+	// last_key, in the order of length and then bytes. There is none if last_key is empty.
+	Cutoff  []byte `protobuf:"bytes,4,opt,name=cutoff,proto3" json:"cutoff,omitempty"`
+	LastKey string `protobuf:"bytes,5,opt,name=last_key,json=lastKey,proto3" json:"last_key,omitempty"`
+	// The fingerprint of the newest run when this was written. If it is another one now, an earlier
+	// version has added runs, and may have dropped some without a trace.
+	Newest        []byte `protobuf:"bytes,6,opt,name=newest,proto3" json:"newest,omitempty"`
+	Reopened      []byte `protobuf:"bytes,7,opt,name=reopened,proto3" json:"reopened,omitempty"` // the fingerprints of up to 16 periods that may run in spite of the horizon
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Forgotten) Reset() {
+	*x = Forgotten{}
+	mi := &file_conch_v1_memo_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Forgotten) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Forgotten) ProtoMessage() {}
+
+func (x *Forgotten) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Forgotten.ProtoReflect.Descriptor instead.
+func (*Forgotten) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Forgotten) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Forgotten) GetHorizon() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Horizon
+	}
+	return nil
+}
+
+func (x *Forgotten) GetFingerprints() []byte {
+	if x != nil {
+		return x.Fingerprints
+	}
+	return nil
+}
+
+func (x *Forgotten) GetCutoff() []byte {
+	if x != nil {
+		return x.Cutoff
+	}
+	return nil
+}
+
+func (x *Forgotten) GetLastKey() string {
+	if x != nil {
+		return x.LastKey
+	}
+	return ""
+}
+
+func (x *Forgotten) GetNewest() []byte {
+	if x != nil {
+		return x.Newest
+	}
+	return nil
+}
+
+func (x *Forgotten) GetReopened() []byte {
+	if x != nil {
+		return x.Reopened
+	}
+	return nil
+}
+
+// Job sums up what a lock remembers about its runs.
+type Job struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`         // of the lock
+	Schedule      string                 `protobuf:"bytes,2,opt,name=schedule,proto3" json:"schedule,omitempty"` // such as "24h" or "day at 03:00 in Europe/Berlin"; empty if its keys are no periods
+	Success       *Run                   `protobuf:"bytes,3,opt,name=success,proto3" json:"success,omitempty"`   // the latest one
+	Failure       *Attempt               `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"`   // the latest one
+	Running       *Run                   `protobuf:"bytes,5,opt,name=running,proto3" json:"running,omitempty"`
+	Failing       bool                   `protobuf:"varint,6,opt,name=failing,proto3" json:"failing,omitempty"`      // no run has succeeded since the failure
+	Due           *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=due,proto3" json:"due,omitempty"`               // when the first period without a success ends
+	Overdue       bool                   `protobuf:"varint,8,opt,name=overdue,proto3" json:"overdue,omitempty"`      // that time has passed
+	Runs          uint32                 `protobuf:"varint,9,opt,name=runs,proto3" json:"runs,omitempty"`            // how many successful runs the lock lists
+	Forgotten     uint64                 `protobuf:"varint,10,opt,name=forgotten,proto3" json:"forgotten,omitempty"` // how many more there were, at least
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Job) Reset() {
+	*x = Job{}
+	mi := &file_conch_v1_memo_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Job) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Job) ProtoMessage() {}
+
+func (x *Job) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Job.ProtoReflect.Descriptor instead.
+func (*Job) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Job) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Job) GetSchedule() string {
+	if x != nil {
+		return x.Schedule
+	}
+	return ""
+}
+
+func (x *Job) GetSuccess() *Run {
+	if x != nil {
+		return x.Success
+	}
+	return nil
+}
+
+func (x *Job) GetFailure() *Attempt {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *Job) GetRunning() *Run {
+	if x != nil {
+		return x.Running
+	}
+	return nil
+}
+
+func (x *Job) GetFailing() bool {
+	if x != nil {
+		return x.Failing
+	}
+	return false
+}
+
+func (x *Job) GetDue() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Due
+	}
+	return nil
+}
+
+func (x *Job) GetOverdue() bool {
+	if x != nil {
+		return x.Overdue
+	}
+	return false
+}
+
+func (x *Job) GetRuns() uint32 {
+	if x != nil {
+		return x.Runs
+	}
+	return 0
+}
+
+func (x *Job) GetForgotten() uint64 {
+	if x != nil {
+		return x.Forgotten
+	}
+	return 0
+}
+
 var File_conch_v1_memo_proto protoreflect.FileDescriptor
 
 const file_conch_v1_memo_proto_rawDesc = "" +
 	"\n" +
-	"\x13conch/v1/memo.proto\x12\bconch.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\\\n" +
+	"\x13conch/v1/memo.proto\x12\bconch.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfd\x01\n" +
 	"\x04Memo\x12\x12\n" +
 	"\x04note\x18\x01 \x01(\fR\x04note\x12!\n" +
 	"\x04runs\x18\x02 \x03(\v2\r.conch.v1.RunR\x04runs\x12\x1d\n" +
 	"\n" +
-	"note_token\x18\x03 \x01(\x04R\tnoteToken\"\x82\x01\n" +
+	"note_token\x18\x03 \x01(\x04R\tnoteToken\x12'\n" +
+	"\x05begun\x18\x04 \x01(\v2\x11.conch.v1.AttemptR\x05begun\x12)\n" +
+	"\x06failed\x18\x05 \x01(\v2\x11.conch.v1.AttemptR\x06failed\x121\n" +
+	"\tforgotten\x18\x06 \x01(\v2\x13.conch.v1.ForgottenR\tforgotten\x12\x18\n" +
+	"\apadding\x18\a \x01(\fR\apadding\"\x9c\x01\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12*\n" +
 	"\x02at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12-\n" +
-	"\x04took\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04tookB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
+	"\x04took\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04took\x12\x18\n" +
+	"\aprogram\x18\x05 \x01(\tR\aprogram\"\xf3\x01\n" +
+	"\aAttempt\x12\x1f\n" +
+	"\x03run\x18\x01 \x01(\v2\r.conch.v1.RunR\x03run\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x1b\n" +
+	"\texit_code\x18\x03 \x01(\x05R\bexitCode\x12\x14\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\x12\x1a\n" +
+	"\bfailures\x18\x05 \x01(\rR\bfailures\x120\n" +
+	"\x05since\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
+	"\x05after\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05after\"\xe2\x01\n" +
+	"\tForgotten\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\x04R\x05count\x124\n" +
+	"\ahorizon\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\ahorizon\x12\"\n" +
+	"\ffingerprints\x18\x03 \x01(\fR\ffingerprints\x12\x16\n" +
+	"\x06cutoff\x18\x04 \x01(\fR\x06cutoff\x12\x19\n" +
+	"\blast_key\x18\x05 \x01(\tR\alastKey\x12\x16\n" +
+	"\x06newest\x18\x06 \x01(\fR\x06newest\x12\x1a\n" +
+	"\breopened\x18\a \x01(\fR\breopened\"\xc8\x02\n" +
+	"\x03Job\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\bschedule\x18\x02 \x01(\tR\bschedule\x12'\n" +
+	"\asuccess\x18\x03 \x01(\v2\r.conch.v1.RunR\asuccess\x12+\n" +
+	"\afailure\x18\x04 \x01(\v2\x11.conch.v1.AttemptR\afailure\x12'\n" +
+	"\arunning\x18\x05 \x01(\v2\r.conch.v1.RunR\arunning\x12\x18\n" +
+	"\afailing\x18\x06 \x01(\bR\afailing\x12,\n" +
+	"\x03due\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x03due\x12\x18\n" +
+	"\aoverdue\x18\b \x01(\bR\aoverdue\x12\x12\n" +
+	"\x04runs\x18\t \x01(\rR\x04runs\x12\x1c\n" +
+	"\tforgotten\x18\n" +
+	" \x01(\x04R\tforgottenB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
 
 var (
 	file_conch_v1_memo_proto_rawDescOnce sync.Once
@@ -183,22 +567,36 @@ func file_conch_v1_memo_proto_rawDescGZIP() []byte {
 	return file_conch_v1_memo_proto_rawDescData
 }
 
-var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_conch_v1_memo_proto_goTypes = []any{
 	(*Memo)(nil),                  // 0: conch.v1.Memo
 	(*Run)(nil),                   // 1: conch.v1.Run
-	(*timestamppb.Timestamp)(nil), // 2: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 3: google.protobuf.Duration
+	(*Attempt)(nil),               // 2: conch.v1.Attempt
+	(*Forgotten)(nil),             // 3: conch.v1.Forgotten
+	(*Job)(nil),                   // 4: conch.v1.Job
+	(*timestamppb.Timestamp)(nil), // 5: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 6: google.protobuf.Duration
 }
 var file_conch_v1_memo_proto_depIdxs = []int32{
-	1, // 0: conch.v1.Memo.runs:type_name -> conch.v1.Run
-	2, // 1: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
-	3, // 2: conch.v1.Run.took:type_name -> google.protobuf.Duration
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	1,  // 0: conch.v1.Memo.runs:type_name -> conch.v1.Run
+	2,  // 1: conch.v1.Memo.begun:type_name -> conch.v1.Attempt
+	2,  // 2: conch.v1.Memo.failed:type_name -> conch.v1.Attempt
+	3,  // 3: conch.v1.Memo.forgotten:type_name -> conch.v1.Forgotten
+	5,  // 4: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
+	6,  // 5: conch.v1.Run.took:type_name -> google.protobuf.Duration
+	1,  // 6: conch.v1.Attempt.run:type_name -> conch.v1.Run
+	5,  // 7: conch.v1.Attempt.since:type_name -> google.protobuf.Timestamp
+	5,  // 8: conch.v1.Attempt.after:type_name -> google.protobuf.Timestamp
+	5,  // 9: conch.v1.Forgotten.horizon:type_name -> google.protobuf.Timestamp
+	1,  // 10: conch.v1.Job.success:type_name -> conch.v1.Run
+	2,  // 11: conch.v1.Job.failure:type_name -> conch.v1.Attempt
+	1,  // 12: conch.v1.Job.running:type_name -> conch.v1.Run
+	5,  // 13: conch.v1.Job.due:type_name -> google.protobuf.Timestamp
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_memo_proto_init() }
@@ -212,7 +610,7 @@ func file_conch_v1_memo_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_memo_proto_rawDesc), len(file_conch_v1_memo_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

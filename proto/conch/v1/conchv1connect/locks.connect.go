@@ -44,6 +44,10 @@ const (
 	LocksRecallProcedure = "/conch.v1.Locks/Recall"
 	// LocksSetNoteProcedure is the procedure name of the Locks's SetNote RPC.
 	LocksSetNoteProcedure = "/conch.v1.Locks/SetNote"
+	// LocksBeginProcedure is the procedure name of the Locks's Begin RPC.
+	LocksBeginProcedure = "/conch.v1.Locks/Begin"
+	// LocksFailProcedure is the procedure name of the Locks's Fail RPC.
+	LocksFailProcedure = "/conch.v1.Locks/Fail"
 	// LocksCompleteProcedure is the procedure name of the Locks's Complete RPC.
 	LocksCompleteProcedure = "/conch.v1.Locks/Complete"
 	// LocksRememberProcedure is the procedure name of the Locks's Remember RPC.
@@ -120,6 +124,20 @@ var (
 			Procedure:  LocksSetNoteProcedure,
 		}
 	})
+	locksBeginSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     v1.File_conch_v1_locks_proto.Services().ByName("Locks").Methods().ByName("Begin"),
+			Procedure:  LocksBeginProcedure,
+		}
+	})
+	locksFailSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     v1.File_conch_v1_locks_proto.Services().ByName("Locks").Methods().ByName("Fail"),
+			Procedure:  LocksFailProcedure,
+		}
+	})
 	locksCompleteSpec = sync.OnceValue(func() connect.Spec {
 		return connect.Spec{
 			StreamType: connect.StreamTypeUnary,
@@ -193,6 +211,14 @@ type LocksClient interface {
 	// or not. It may be repeated. FAILED_PRECONDITION: as for Recall. UNIMPLEMENTED: a voter
 	// runs an earlier version, which keeps no notes.
 	SetNote(context.Context, *v1.SetNoteRequest) (*v1.SetNoteResponse, error)
+	// Begin says whether a job is still to be done under a lock that the session holds. If so, it
+	// records that the run has begun, and reserves the room for its result: run the job, and then
+	// call Complete or Fail. After an error, do not run it. Begin may be repeated. The errors are
+	// those of SetNote.
+	Begin(context.Context, *v1.BeginRequest) (*v1.BeginResponse, error)
+	// Fail records that the run that this hold has begun has failed, or was told to stop. Its key
+	// stays open. It may be repeated. The errors are those of SetNote.
+	Fail(context.Context, *v1.FailRequest) (*v1.FailResponse, error)
 	// Complete records that a job has succeeded under a lock that the session holds. Whoever
 	// holds the lock later finds its key among the runs that Recall returns, and need not do it
 	// again. It may be repeated. The errors are those of SetNote.
@@ -283,6 +309,14 @@ type LocksHandler interface {
 	// or not. It may be repeated. FAILED_PRECONDITION: as for Recall. UNIMPLEMENTED: a voter
 	// runs an earlier version, which keeps no notes.
 	SetNote(context.Context, *v1.SetNoteRequest) (*v1.SetNoteResponse, error)
+	// Begin says whether a job is still to be done under a lock that the session holds. If so, it
+	// records that the run has begun, and reserves the room for its result: run the job, and then
+	// call Complete or Fail. After an error, do not run it. Begin may be repeated. The errors are
+	// those of SetNote.
+	Begin(context.Context, *v1.BeginRequest) (*v1.BeginResponse, error)
+	// Fail records that the run that this hold has begun has failed, or was told to stop. Its key
+	// stays open. It may be repeated. The errors are those of SetNote.
+	Fail(context.Context, *v1.FailRequest) (*v1.FailResponse, error)
 	// Complete records that a job has succeeded under a lock that the session holds. Whoever
 	// holds the lock later finds its key among the runs that Recall returns, and need not do it
 	// again. It may be repeated. The errors are those of SetNote.
@@ -324,6 +358,8 @@ func RegisterLocksHandler(server *connect.Server, svc LocksHandler) {
 		connect.Method{Spec: locksReleaseSpec(), Handler: adapter.release},
 		connect.Method{Spec: locksRecallSpec(), Handler: adapter.recall},
 		connect.Method{Spec: locksSetNoteSpec(), Handler: adapter.setNote},
+		connect.Method{Spec: locksBeginSpec(), Handler: adapter.begin},
+		connect.Method{Spec: locksFailSpec(), Handler: adapter.fail},
 		connect.Method{Spec: locksCompleteSpec(), Handler: adapter.complete},
 		connect.Method{Spec: locksRememberSpec(), Handler: adapter.remember},
 		connect.Method{Spec: locksDowngradeSpec(), Handler: adapter.downgrade},
@@ -384,6 +420,14 @@ func (UnimplementedLocksHandler) Recall(context.Context, *v1.RecallRequest) (*v1
 
 func (UnimplementedLocksHandler) SetNote(context.Context, *v1.SetNoteRequest) (*v1.SetNoteResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Locks.SetNote is not implemented")
+}
+
+func (UnimplementedLocksHandler) Begin(context.Context, *v1.BeginRequest) (*v1.BeginResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Locks.Begin is not implemented")
+}
+
+func (UnimplementedLocksHandler) Fail(context.Context, *v1.FailRequest) (*v1.FailResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Locks.Fail is not implemented")
 }
 
 func (UnimplementedLocksHandler) Complete(context.Context, *v1.CompleteRequest) (*v1.CompleteResponse, error) {
@@ -477,6 +521,22 @@ func (c *locksClient) Recall(ctx context.Context, req *v1.RecallRequest) (*v1.Re
 func (c *locksClient) SetNote(ctx context.Context, req *v1.SetNoteRequest) (*v1.SetNoteResponse, error) {
 	var res v1.SetNoteResponse
 	if err := c.client.CallUnary(ctx, locksSetNoteSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *locksClient) Begin(ctx context.Context, req *v1.BeginRequest) (*v1.BeginResponse, error) {
+	var res v1.BeginResponse
+	if err := c.client.CallUnary(ctx, locksBeginSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *locksClient) Fail(ctx context.Context, req *v1.FailRequest) (*v1.FailResponse, error) {
+	var res v1.FailResponse
+	if err := c.client.CallUnary(ctx, locksFailSpec(), req, &res); err != nil {
 		return nil, err
 	}
 	return &res, nil
@@ -622,6 +682,30 @@ func (h locksHandler) setNote(ctx context.Context, _ connect.Spec, stream connec
 		return err
 	}
 	res, err := h.svc.SetNote(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h locksHandler) begin(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req v1.BeginRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Begin(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h locksHandler) fail(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req v1.FailRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Fail(ctx, &req)
 	if err != nil {
 		return err
 	}

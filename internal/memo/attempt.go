@@ -1,0 +1,202 @@
+package memo
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lockname"
+	"github.com/conchlock/conch/internal/period"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+)
+
+// Verdict says whether a run is to be done.
+type Verdict struct {
+	// Done says why it is not, and is empty if it is.
+	Done string
+	// Warnings say why the job may run twice, or not at all.
+	Warnings []string
+}
+
+// Check returns the verdict on a run, of which it needs the key and the program.
+func (m *Memo) Check(r Run) Verdict {
+	m.catchUp()
+	key := lockname.Normal(r.Key)
+	for _, done := range slices.Backward(m.kept.GetRuns()) {
+		if sameKey(done.GetKey(), key) {
+			return listed(decodeRun(done), shown(r.Program, MaxProgram))
+		}
+	}
+	if find(m.kept.GetForgotten().GetFingerprints(), key) >= 0 {
+		return Verdict{Done: fmt.Sprintf("%s, more than %d runs ago", key, MaxRuns)}
+	}
+	if m.tooOld(key) {
+		return Verdict{
+			Done:     key + " is older than all that the lock remembers",
+			Warnings: []string{fmt.Sprintf("the period %s is not run: it is older than the last %d runs, so it may be done; conch jobs forget lets it run", key, MaxRuns)},
+		}
+	}
+	return Verdict{Warnings: m.doubts(r)}
+}
+
+// listed returns the verdict for a program whose key is that of a successful run.
+func listed(done Run, program string) Verdict {
+	v := Verdict{Done: fmt.Sprintf("%s, by %s, at %s, in %s", done.Key, done.By, done.At.Format(time.RFC3339), done.Took)}
+	if !sameProgram(done.Program, program) {
+		v.Warnings = []string{fmt.Sprintf("%q is not run, because another program, %q, has done %s: give each job a lock of its own", program, done.Program, done.Key)}
+	}
+	return v
+}
+
+func sameProgram(a, b string) bool { return a == b || a == "" || b == "" }
+
+// doubts returns the reasons to think that a run may repeat work.
+func (m *Memo) doubts(r Run) (warnings []string) {
+	if m.mayBeLost(r.Key) {
+		warnings = append(warnings, fmt.Sprintf("%q may have run before: the lock has had more keys than it can remember", r.Key))
+	}
+	if a := m.kept.GetBegun().GetRun(); a != nil && sameKey(a.GetKey(), r.Key) {
+		warnings = append(warnings, fmt.Sprintf("%q runs again: the run by %s, at %s, has left no result", r.Key, a.GetBy(), a.GetAt().AsTime().Format(time.RFC3339)))
+	} else if a != nil {
+		warnings = append(warnings, fmt.Sprintf("the run of %q by %s has left no result", a.GetKey(), a.GetBy()))
+	}
+	if text := m.rescheduled(r); text != "" {
+		warnings = append(warnings, text)
+	}
+	return warnings
+}
+
+// rescheduled returns a warning if a period overlaps one that is done, of another schedule. Other
+// programs may have schedules of their own, so they count only the first time.
+func (m *Memo) rescheduled(r Run) (warning string) {
+	p, ok := period.Parse(r.Key)
+	if !ok {
+		return ""
+	}
+	schedule, known := p.Schedule.String(), false
+	for _, done := range slices.Backward(m.kept.GetRuns()) {
+		q, ok := period.Parse(done.GetKey())
+		switch {
+		case !ok:
+		case q.Schedule.String() == schedule:
+			known = true
+		case q.End().After(p.Start()) && p.End().After(q.Start()):
+			warning = fmt.Sprintf("the job runs although %s is done, because the schedule has changed from every %s to every %s", done.GetKey(), q.Schedule, schedule)
+			if sameProgram(done.GetProgram(), shown(r.Program, MaxProgram)) {
+				return warning
+			}
+		}
+	}
+	if known {
+		return ""
+	}
+	return warning
+}
+
+// Begin checks a run. If it is to be done, Begin records that the hold with this token has begun it.
+// The memo is then as large as it will be with the result, and voters always have room for a memo
+// that does not grow. So if they accept this one, they accept the result.
+func (m *Memo) Begin(r Run, token algo.Token) (_ Verdict, err error) {
+	if r.Key, err = Key(r.Key); err != nil {
+		return Verdict{}, err
+	}
+	if begun, ok := m.Begun(token); ok && sameKey(begun.Key, r.Key) { // The call is repeated.
+		m.kept.Begun = nil
+	}
+	v := m.Check(r)
+	if v.Done != "" {
+		return v, nil
+	}
+	m.kept.Failed = m.lastFailure(0)
+	m.kept.Begun, m.kept.Padding = &conchv1.Attempt{Run: encodeRun(r), Token: uint64(token), After: m.newest().GetAt()}, nil
+	return v, m.reserve(r, token)
+}
+
+// reserve pads the memo to the size that it has with the largest result of the begun run.
+func (m *Memo) reserve(r Run, token algo.Token) error {
+	var succeeded, failed Memo
+	succeeded.Replace(m)
+	failed.Replace(m)
+	r.Took = math.MaxInt64
+	err := errors.Join(succeeded.Add(r), failed.Fail(token, r.At.Add(r.Took), -1, strings.Repeat("x", maxError)))
+	if lacks := max(proto.Size(&succeeded.kept), proto.Size(&failed.kept)) - proto.Size(&m.kept); lacks > 0 {
+		m.kept.Padding = make([]byte, lacks)
+	}
+	return err
+}
+
+// Begun returns the run that the hold with this token has begun, if it has no result yet.
+func (m *Memo) Begun(token algo.Token) (Run, bool) {
+	a := m.kept.GetBegun()
+	return decodeRun(a.GetRun()), a != nil && a.GetToken() == uint64(token)
+}
+
+// Complete records the success of a run. If the hold has begun it, only the key of r counts, so the
+// result fits into the reserved room. It may be repeated.
+func (m *Memo) Complete(r Run, token algo.Token, now time.Time) error {
+	if begun, ok := m.Begun(token); ok && sameKey(begun.Key, r.Key) {
+		r = begun
+		r.Took = max(0, now.Sub(r.At))
+	} else if m.newest().GetKey() == r.Key && r.Took == 0 {
+		return nil // The call is repeated.
+	}
+	return m.Add(r)
+}
+
+// ErrNotBegun is the error of Fail for a hold that has no run without a result.
+var ErrNotBegun = errors.New("the hold has begun no run, or has recorded its success")
+
+// Fail records that the run that a hold has begun has failed. It may be repeated.
+func (m *Memo) Fail(token algo.Token, now time.Time, exitCode int, why string) error {
+	r, ok := m.Begun(token)
+	if !ok {
+		if m.kept.GetFailed().GetToken() == uint64(token) {
+			return nil
+		}
+		return ErrNotBegun
+	}
+	a := m.failure(shown(cmp.Or(why, "no reason was given"), maxError))
+	a.ExitCode, a.Run.Took = int32(exitCode), durationpb.New(max(0, now.Sub(r.At)).Truncate(time.Millisecond))
+	m.kept.Begun, m.kept.Padding, m.kept.Failed = nil, nil, a
+	return nil
+}
+
+// failure returns the begun run as a failure, counted with those before it.
+func (m *Memo) failure(why string) *conchv1.Attempt {
+	a := proto.CloneOf(m.kept.GetBegun())
+	a.Error, a.Failures, a.Since = why, 1, a.GetRun().GetAt()
+	if before := m.kept.GetFailed(); m.failing(before) {
+		a.Failures, a.Since = before.GetFailures()+1, before.GetSince()
+	}
+	return a
+}
+
+// lastFailure returns the latest failure, or nil. A begun run is one unless its hold lasts.
+func (m *Memo) lastFailure(holder algo.Token) *conchv1.Attempt {
+	if a := m.kept.GetBegun(); a.GetRun() != nil && a.GetToken() != uint64(holder) {
+		return m.failure("it left no result: it was killed, lost the lock, or could not reach the voters")
+	}
+	return m.kept.GetFailed()
+}
+
+// failing reports whether there is a failure, and no run has succeeded after it. It does not compare
+// the times of the two, which may come from different clocks.
+func (m *Memo) failing(a *conchv1.Attempt) bool {
+	return a != nil && (len(m.kept.GetRuns()) == 0 || proto.Equal(a.GetAfter(), m.newest().GetAt()))
+}
+
+// newest returns the latest successful run, or nil.
+func (m *Memo) newest() *conchv1.Run {
+	if runs := m.kept.GetRuns(); len(runs) > 0 {
+		return runs[len(runs)-1]
+	}
+	return nil
+}

@@ -1,0 +1,46 @@
+package viewcodec
+
+import (
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/view"
+)
+
+// EncodeJob returns the message that says what j says.
+func EncodeJob(j *view.Job) *conchv1.Job {
+	to := &conchv1.Job{
+		Name: j.Name, Schedule: j.Schedule, Success: encodeRun(j.Success), Running: encodeRun(j.Running),
+		Failing: j.Failing, Due: EncodeTime(j.Due), Overdue: j.Overdue, Runs: uint32(j.Runs), Forgotten: j.Forgotten,
+	}
+	if f := j.Failure; f != nil {
+		to.Failure = &conchv1.Attempt{Run: encodeRun(&f.Run), ExitCode: int32(f.ExitCode), Error: f.Error, Failures: uint32(f.Count), Since: EncodeTime(f.Since)}
+	}
+	return to
+}
+
+// DecodeJob returns what a message says.
+func DecodeJob(j *conchv1.Job) view.Job {
+	to := view.Job{
+		Name: j.GetName(), Schedule: j.GetSchedule(), Success: decodeRun(j.GetSuccess()), Running: decodeRun(j.GetRunning()),
+		Failing: j.GetFailing(), Due: DecodeTime(j.GetDue()), Overdue: j.GetOverdue(), Runs: int(j.GetRuns()), Forgotten: j.GetForgotten(),
+	}
+	if f := j.GetFailure(); f.GetRun() != nil {
+		to.Failure = &view.Failure{Run: *decodeRun(f.GetRun()), ExitCode: int(f.GetExitCode()), Error: f.GetError(), Count: int(f.GetFailures()), Since: DecodeTime(f.GetSince())}
+	}
+	return to
+}
+
+func encodeRun(r *view.Run) *conchv1.Run {
+	if r == nil {
+		return nil
+	}
+	return &conchv1.Run{Key: r.Key, By: r.By, At: EncodeTime(r.At), Took: durationpb.New(r.Took), Program: r.Program}
+}
+
+func decodeRun(r *conchv1.Run) *view.Run {
+	if r == nil {
+		return nil
+	}
+	return &view.Run{Key: r.GetKey(), By: r.GetBy(), At: DecodeTime(r.GetAt()), Took: r.GetTook().AsDuration(), Program: r.GetProgram()}
+}
