@@ -47,10 +47,10 @@ type Mutex struct {
 // are case-sensitive. White space at either end is ignored, and so are different
 // encodings of the same accented character.
 //
-// Locks need not be created or removed, and an unused lock costs nothing. The
-// exception is token-ring, where the token of each lock takes about 200 bytes at each
-// of a few peers. Up to 16384 locks can be held or waited for at one peer at the same
-// time.
+// Locks need not be created or removed. An unused lock takes no memory, with two
+// exceptions: the voters keep its note and its completed runs, and the classic
+// algorithms with a token keep a few hundred bytes for each lock that was ever used. Up
+// to 16384 locks can be held or waited for at one peer at the same time.
 func (p *Peer) Mutex(name string) *Mutex { return locks{(*own)(p)}.Mutex(name) }
 
 // With returns the same lock with options that apply to every call of its Lock, TryLock and

@@ -229,8 +229,9 @@ func (p *Peer) Name() string { return string(p.name) }
 func (p *Peer) Addr() string { return p.listen }
 
 // Close releases all locks that this peer holds, cancels its requests, and stops it.
-// Calls that are waiting return ErrClosed, and so do later calls. The other peers wait
-// for this one to come back.
+// Calls that are waiting return ErrClosed, and so do later calls. The other peers go on
+// while a majority of the voters is left. With the classic algorithms, they may have to
+// wait until this peer is back.
 //
 // Close does not wait for code that is still in a critical section. It ends the
 // contexts of all holds and lets other peers in. Stop that code, or wait for it, before

@@ -41,7 +41,7 @@ var alwaysUsed = map[string]string{
 	peerCommands: "config name voters listen algorithm cluster ttl drift dir tls-cert socket serve admin trace-dir log-format log-level enter-every",
 	viewCommands: "addr watch json",
 	"status":     "addr json",
-	"ask|unlock": "addr by reason",
+	"ask|unlock": "addr by reason json",
 	"unlock":     "force",
 	"ui":         "addr also listen no-browser",
 	"play":       "site",
@@ -49,13 +49,14 @@ var alwaysUsed = map[string]string{
 	"sim":        "seed runs algorithm peers ttl duration delay json",
 	"compare":    "algorithms seed deaths",
 	"check":      "json",
+	"version":    "json",
 	"explain":    "lock json follow entry",
-	"diagram":    "output lock entry upkeep",
-	"report":     "output html summary title author repository lock",
+	"diagram":    "output lock entry upkeep json",
+	"report":     "output html summary title author repository lock json",
 	"tls init":   "dir days",
 	"tls issue":  "dir program renew",
 
-	"trace shiviz|trace perfetto": "output",
+	"trace shiviz|trace perfetto": "output json",
 }
 
 // flagCase is a command line on which some flags cannot take effect.

@@ -51,7 +51,7 @@ func (o *lockOptions) addJob(cmd *cobra.Command) {
 	f.StringVar(&o.label, "label", "", "who wants the lock and what for, shown at all peers (default: user, machine, process and program, without its arguments, which may contain passwords)")
 	f.StringVar(&o.onAsk, "on-ask", "", "signal to send to the command when somebody asks it to release the lock (conch ask), such as TERM or USR1 (default: none)")
 	o.peer.AddCluster(cmd)
-	f.Lookup("ttl").Usage = fmt.Sprintf("how long others wait at most if this process is killed or paused; with --name, the TTL of the cluster, the same at all peers (default: %s; with --name, %s)", lockTTL, conch.DefaultTTL)
+	f.Lookup("ttl").Usage = fmt.Sprintf("how long the peer waits for a sign of life from this process; if it is killed or paused, others wait up to 1.5 times the cluster's TTL, or this time if it is set below that TTL; with --name, the TTL of the cluster, the same at all peers (default: %s; with --name, %s)", lockTTL, conch.DefaultTTL)
 	o.local.add(cmd)
 	cmd.ValidArgsFunction = completeLocks
 }

@@ -45,7 +45,7 @@ func TestUnlockSharer(t *testing.T) {
 		code, out, _ = runConch(t, "unlock", "x", "--force", "--reason", "r", "--addr", addr)
 		return code == exit.OK
 	})
-	if !strings.Contains(out, "; its place is free when that has left, in ") {
+	if !strings.Contains(out, "; its place is free when it has left, in ") {
 		t.Errorf("unlock: %s", out)
 	}
 	if code := r.end(); code != exit.Lost {

@@ -3,6 +3,7 @@ package ask
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -23,6 +24,7 @@ type steerOptions struct {
 	lock    string // the argument
 	request conch.Request
 	force   bool
+	json    bool
 	token   uint64
 }
 
@@ -30,6 +32,7 @@ func (o *steerOptions) add(cmd *cobra.Command, reason string) {
 	o.local.add(cmd)
 	cmd.Flags().StringVar(&o.request.Reason, "reason", "", reason)
 	cmd.Flags().StringVar(&o.request.By, "by", "", "your name, shown to people (default: user and machine)")
+	cmd.Flags().BoolVar(&o.json, "json", false, "print the holder that was told, as JSON")
 }
 
 // Ask returns conch ask.
@@ -98,6 +101,9 @@ func (o *steerOptions) runAsk(cmd *cobra.Command, c *client.Client) error {
 	if err != nil {
 		return steered(c, err)
 	}
+	if o.json {
+		return json.NewEncoder(cmd.OutOrStdout()).Encode(h)
+	}
 	whom := "the holder"
 	if h.Share != "" {
 		whom = "all who share it, among them the holder"
@@ -117,9 +123,12 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	if err != nil {
 		return steered(c, err)
 	}
-	when := "it goes on when that has left"
+	if o.json {
+		return json.NewEncoder(cmd.OutOrStdout()).Encode(h)
+	}
+	when := "the lock is free when it has left"
 	if h.Share != "" {
-		when = "its place is free when that has left"
+		when = "its place is free when it has left"
 	}
 	if !h.Deadline.IsZero() {
 		when += ", in " + show.Precise(time.Until(h.Deadline)) + " at the latest"

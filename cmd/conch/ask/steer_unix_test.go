@@ -16,6 +16,24 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
+// With --json, ask and unlock print the holder, as leader does.
+func TestSteerJSON(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	holds := startLock(t, addr, "x", "--label", "the job", "--", "sleep", "600")
+	conchtest.Wait(t, "the holder", func() bool { code, _, _ := runConch(t, "leader", "x", "--addr", addr); return code == exit.OK })
+	for _, args := range [][]string{{"ask"}, {"unlock", "--force"}} {
+		code, out, stderr := runConch(t, append(args, "x", "--reason", "it hangs", "--json", "--addr", addr)...)
+		var h view.Holder
+		if err := json.Unmarshal([]byte(out), &h); err != nil || code != exit.OK || h.Peer != "a" || h.Label != "the job" || h.Token == 0 {
+			t.Errorf("%v: exit %d, %v: %s%s", args, code, err, out, stderr)
+		}
+	}
+	if code := holds.end(); code != exit.Lost {
+		t.Errorf("the holder exits with %d", code)
+	}
+}
+
 // An operator sees who holds a lock, asks for it, and ends the hold, from a shell.
 func TestSeeAndSteer(t *testing.T) {
 	t.Parallel()
@@ -74,7 +92,7 @@ func TestSeeAndSteer(t *testing.T) {
 		t.Errorf("ask: %s", out)
 	}
 	conchtest.Wait(t, "the command to be asked", func() bool { _, err := os.Stat(asked); return err == nil })
-	if out := ask(exit.OK, "unlock", "x", "--force", "--reason", "it hangs", "--by", "me"); !strings.Contains(out, "it goes on when that has left, in ") {
+	if out := ask(exit.OK, "unlock", "x", "--force", "--reason", "it hangs", "--by", "me"); !strings.Contains(out, "the lock is free when it has left, in ") {
 		t.Errorf("unlock: %s", out)
 	}
 	if code := holds.end(); code != exit.Lost || !strings.Contains(holds.err.String(), "me has ended it: it hangs") {

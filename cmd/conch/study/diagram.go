@@ -21,6 +21,8 @@ type diagramOptions struct {
 	from, to moment
 	upkeep   bool
 	output   string
+	json     bool
+	written  written
 }
 
 // The width of a picture, in points: at least diagramWidth, and for each peer
@@ -56,6 +58,7 @@ func Diagram() *cobra.Command {
 	f.Var(&o.from, "from", "start at this time, in ms since the beginning of the run, or with a unit, such as 1.5s")
 	f.Var(&o.to, "to", "end at this time")
 	f.BoolVar(&o.upkeep, "upkeep", false, "also show the messages that no entry needs")
+	f.BoolVar(&o.json, "json", false, writtenUsage)
 	return cmd
 }
 
@@ -73,6 +76,8 @@ func (o *diagramOptions) check(cmd *cobra.Command) error {
 		return exit.Usage("--entry already selects the time; omit --from and --to")
 	case f.Changed("to") && o.to <= o.from:
 		return exit.Usage("--to %v is not after --from %v", &o.to, &o.from)
+	case o.json:
+		return checkBeside(cmd.OutOrStdout(), o.output)
 	}
 	return nil
 }
@@ -108,7 +113,7 @@ func diagram(cmd *cobra.Command, dir string, o *diagramOptions) error {
 		return blame(fmt.Errorf("%s: %w", dir, err), problem)
 	}
 	if problem != nil {
-		fmt.Fprintf(cmd.ErrOrStderr(), "conch: the traces have gaps, so the diagram may have gaps, too: %v\n", problem)
+		o.written.warn(cmd.ErrOrStderr(), "the traces have gaps, so the diagram may have gaps, too: %v", problem)
 	}
 	picture := timeline.Pages(max(diagramWidth, lifelineWidth*float64(timeline.Peers())), 0)[0]
 	if err := picture.SVG(out); err != nil {
@@ -118,6 +123,10 @@ func diagram(cmd *cobra.Command, dir string, o *diagramOptions) error {
 		return err
 	}
 	tellDiagram(cmd.ErrOrStderr(), o, timeline, picture)
+	if o.json {
+		o.written.Files = []string{o.output}
+		return o.written.print(cmd.OutOrStdout())
+	}
 	return nil
 }
 
@@ -126,9 +135,9 @@ func tellDiagram(w io.Writer, o *diagramOptions, t *spacetime.Timeline, picture 
 	fmt.Fprintf(w, "conch: %s shows: %s\n", o.output, picture.Title)
 	const choose = "choose others with --from and --to, or with --entry"
 	if left := t.Left(); left > 0 {
-		fmt.Fprintf(w, "conch: it has the first %d messages; %d more follow: %s\n", t.Messages(), left, choose)
+		o.written.warn(w, "it has the first %d messages; %d more follow: %s", t.Messages(), left, choose)
 	} else if t.Cut() {
-		fmt.Fprintf(w, "conch: it has the first entries, and more follow: %s\n", choose)
+		o.written.warn(w, "it has the first entries, and more follow: %s", choose)
 	}
 }
 

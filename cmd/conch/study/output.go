@@ -109,6 +109,45 @@ func printJSON(w io.Writer, v any) error {
 	return e.Encode(v)
 }
 
+// written is what a command that writes files prints with --json.
+type written struct {
+	Files    []string `json:"files"`
+	Warnings []string `json:"warnings"` // These also go to stderr.
+}
+
+// writtenUsage is the help of that flag.
+const writtenUsage = "print the files that were written and any warnings, as JSON"
+
+// warn reports something that is missing or doubtful in the files.
+func (w *written) warn(stderr io.Writer, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	w.Warnings = append(w.Warnings, text)
+	fmt.Fprintf(stderr, "conch: %s\n", text)
+}
+
+// print writes the JSON, with an empty list instead of null.
+func (w *written) print(stdout io.Writer) error {
+	return printJSON(stdout, written{w.Files, append([]string{}, w.Warnings...)})
+}
+
+// checkBeside refuses a file that is the standard output, where the JSON goes.
+func checkBeside(stdout io.Writer, paths ...string) error {
+	file, ok := stdout.(*os.File)
+	if !ok {
+		return nil
+	}
+	out, err := file.Stat()
+	if err != nil {
+		return fmt.Errorf("standard output: %w", err)
+	}
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil && os.SameFile(info, out) {
+			return exit.Usage("--json prints to the standard output, and so would %s; name another file", path)
+		}
+	}
+	return nil
+}
+
 // otherFormat says that a file is to have another format than what is written, by its name. A
 // name without an extension, as /dev/stdout, promises nothing.
 func otherFormat(path, extension string) bool {

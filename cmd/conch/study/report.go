@@ -23,6 +23,8 @@ import (
 type reportOptions struct {
 	report.Options
 	pdf, html string
+	json      bool
+	written   written
 }
 
 // Report returns conch report.
@@ -55,7 +57,16 @@ func Report() *cobra.Command {
 			if o.Summary {
 				exit.Ignored(cmd, "with --summary, which writes only the summary", "assignment")
 			}
-			return o.write(cmd.ErrOrStderr(), dirs)
+			if !o.json {
+				return o.write(cmd.ErrOrStderr(), dirs)
+			}
+			if err := checkBeside(cmd.OutOrStdout(), o.pdf, o.html); err != nil {
+				return err
+			}
+			if err := o.write(cmd.ErrOrStderr(), dirs); err != nil {
+				return err
+			}
+			return o.written.print(cmd.OutOrStdout())
 		},
 	}
 	f := cmd.Flags()
@@ -67,6 +78,7 @@ func Report() *cobra.Command {
 	f.StringVar(&o.Author, "author", "", "author of the report")
 	f.StringVar(&o.Repository, "repository", "", "URL of the source code (default: the name of the Go module)")
 	f.StringVar(&o.Lock, "lock", "", "name of the lock (default: in each run, the one with the most entries)")
+	f.BoolVar(&o.json, "json", false, writtenUsage)
 	return cmd
 }
 
@@ -99,12 +111,12 @@ func (o *reportOptions) write(w io.Writer, dirs []string) error {
 		forms = append(forms, f)
 	}
 	o.Module, o.Algorithms = module(), reportAlgorithm
-	o.Warn = func(text string) { fmt.Fprintf(w, "conch: %s\n", text) }
+	o.Warn = func(text string) { o.written.warn(w, "%s", text) }
 	made, err := report.Compose(dirs, o.Options)
 	if err != nil {
 		return err
 	}
-	made.Lacking = func(letters []rune) { fmt.Fprintf(w, "conch: %s\n", lacking(letters)) }
+	made.Lacking = func(letters []rune) { o.written.warn(w, "%s", lacking(letters)) }
 	for _, f := range forms {
 		if err := f.render(made, f.out); err != nil {
 			return fmt.Errorf("%s: %w", f.path, err)
@@ -114,6 +126,7 @@ func (o *reportOptions) write(w io.Writer, dirs []string) error {
 		if err := f.out.commit(); err != nil {
 			return err
 		}
+		o.written.Files = append(o.written.Files, f.path)
 		fmt.Fprintf(w, "conch: wrote %s\n", f.path)
 	}
 	if o.Repository == "" {

@@ -1,7 +1,6 @@
 package study
 
 import (
-	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -48,12 +47,22 @@ func Trace() *cobra.Command {
 // exportCommand returns a command that writes the traces in one format.
 func exportCommand(format, short, long string, write func(w io.Writer, dir string, m *trace.Merger) error) *cobra.Command {
 	var output string
+	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   format + " DIR",
 		Short: short,
 		Long:  long,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if asJSON {
+				if output == "" {
+					return exit.Usage("--json needs -o FILE, because both would print to the standard output")
+				}
+				if err := checkBeside(cmd.OutOrStdout(), output); err != nil {
+					return err
+				}
+			}
+			result := written{Files: []string{output}}
 			commit := func() error { return nil }
 			var w io.Writer = cmd.OutOrStdout()
 			if cmd.Flags().Changed("output") {
@@ -72,11 +81,15 @@ func exportCommand(format, short, long string, write func(w io.Writer, dir strin
 				return err
 			}
 			if problems := events.Problems(); len(problems) > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "conch: the traces have gaps, so the output may have gaps, too: %v; conch check %s reports all problems\n", problems[0], args[0])
+				result.warn(cmd.ErrOrStderr(), "the traces have gaps, so the output may have gaps, too: %v; conch check %s reports all problems", problems[0], args[0])
 			}
-			return commit()
+			if err := commit(); err != nil || !asJSON {
+				return err
+			}
+			return result.print(cmd.OutOrStdout())
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "", "file to write (default: standard output)")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "with -o: "+writtenUsage)
 	return cmd
 }
