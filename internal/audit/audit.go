@@ -1,5 +1,6 @@
 // Package audit keeps who has ended whose hold, and what the rules have refused to whom, in
-// the file audit.log of a peer's directory: one JSON object a line.
+// the file audit.log of a peer's directory: one JSON object a line. The log is rotated, so its
+// size is bounded.
 package audit
 
 import (
@@ -13,13 +14,16 @@ import (
 	"time"
 )
 
-// Log is the audit log of one peer. Several may write to one file.
+// Log is the audit log of one peer. Several in one process may write to one file.
 type Log struct {
 	peer   string
 	path   string // empty: only in the logger
 	logger *slog.Logger
-	mu     sync.Mutex
+	limit  int64 // the size of each file in bytes, at most
 }
+
+// writing guards the files of all logs, so that two logs never rotate one file at the same time.
+var writing sync.Mutex
 
 // fileName is the file in a peer's directory. It ends in nothing that a trace ends in.
 const fileName = "audit.log"
@@ -27,7 +31,7 @@ const fileName = "audit.log"
 // New returns the log of a peer, in its directory if it has one. All that is kept goes to
 // the logger, too.
 func New(peer, dir string, logger *slog.Logger) *Log {
-	l := &Log{peer: peer, logger: logger}
+	l := &Log{peer: peer, logger: logger, limit: maxFile}
 	if dir != "" {
 		l.path = filepath.Join(dir, fileName)
 	}
@@ -52,13 +56,13 @@ type entry struct {
 
 func (l *Log) entry(what string) entry { return entry{time.Now().UTC(), l.peer, what} }
 
-// End keeps, for good, that the end of a hold was asked for or is about to be done.
+// End records that the end of a hold was asked for or is about to be done.
 func (l *Log) End(what string, e End) error {
 	l.logger.Warn("the end of a hold was "+what, "lock", e.Lock, "token", e.Token, "by", e.By, "identity", e.Identity, "reason", e.Reason)
 	return l.write(struct {
 		entry
 		End
-	}{l.entry("end " + what), e})
+	}{l.entry(endEvent + what), e})
 }
 
 // write appends a line, and returns when it is on disk.
@@ -70,8 +74,11 @@ func (l *Log) write(line any) error {
 	if err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	writing.Lock()
+	defer writing.Unlock()
+	if err := l.makeRoom(len(text) + 1); err != nil {
+		l.logger.Error("the audit log cannot be rotated, and grows beyond its limit", "error", err)
+	}
 	_, missing := os.Stat(l.path)
 	f, err := os.OpenFile(l.path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
