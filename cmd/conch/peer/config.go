@@ -17,9 +17,11 @@ import (
 // names of flags, and what they say goes through the flags: so both have the same
 // checks, and where it matters who has spoken, a flag counts as given.
 type config struct {
-	path  string
-	lines map[string]int  // where the file gives a key, or a peer as peers.NAME
-	wrong map[string]bool // keys of which an error has been told
+	path       string
+	text       []byte          // as it was read
+	overridden []string        // a warning for each key to which the command line gives another value
+	lines      map[string]int  // where the file gives a key, or a peer as peers.NAME
+	wrong      map[string]bool // keys of which an error has been told
 }
 
 // notInFile are the flags that are no keys.
@@ -67,6 +69,7 @@ func (c *config) read(flags *pflag.FlagSet) []error {
 	if err != nil {
 		return []error{fmt.Errorf("--config: %w", err)}
 	}
+	c.text = text
 	return c.parse(text, flags)
 }
 

@@ -49,6 +49,9 @@ func (c *config) parse(text []byte, flags *pflag.FlagSet) []error {
 			continue
 		}
 		if flag.Changed {
+			if text, ok := values[key].(string); ok && flag.Value.Type() == "string" && text != flag.Value.String() {
+				c.overridden = append(c.overridden, fmt.Sprintf("%s:%d: %s has no effect: the command line has --%s %s", c.path, at.keys[key], key, name, flag.Value))
+			}
 			continue // the command line wins
 		}
 		c.lines[name] = at.keys[key]

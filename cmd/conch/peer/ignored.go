@@ -41,3 +41,14 @@ func (o *Options) warnIgnored(cmd *cobra.Command) {
 		}
 	}
 }
+
+// warnOverridden warns about the configuration keys that the command line of a service
+// overrides. An operator who edits the file does not see that command line.
+func (o *Options) warnOverridden(manager *notifier, logger *slog.Logger) {
+	if manager == nil {
+		return
+	}
+	for _, warning := range o.config.overridden {
+		logger.Warn(warning, "peer", o.Name)
+	}
+}

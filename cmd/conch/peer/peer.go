@@ -33,7 +33,9 @@ func command(o *Options) *cobra.Command {
 		Short: "Run a peer until interrupted",
 		Long: "Run a peer until interrupted. It reads commands from stdin: lock NAME, unlock NAME,\n" +
 			"status, peers, help. Their output goes to stdout. Every message that the peer sends and\n" +
-			"receives is logged to stderr.",
+			"receives is logged to stderr.\n\n" +
+			"Rules and certificates are reloaded whenever their files change. SIGHUP ends a peer only if\n" +
+			"its terminal was closed.",
 		Example: "  conch peer --name a --peers-file peers.txt\n" +
 			"  conch peer --name a --peer a=127.0.0.1:7401 --peer b=127.0.0.1:7402\n" +
 			"  conch peer --name d --join 10.0.0.1:7946 --voters a,b,c\n" +
@@ -95,6 +97,7 @@ func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
 
 // runPeer runs a peer until it is interrupted or cannot go on.
 func runPeer(cmd *cobra.Command, o *Options) error {
+	hangUps := reloads(cmd.Context())
 	if err := o.verify(cmd); err != nil {
 		return o.config.locate(err)
 	}
@@ -111,6 +114,7 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 	}
 	notices := trace.NewLog(warnings)
 	defer notices.Close()
+	o.warnOverridden(manager, notices.Logger())
 	outliveReaders()
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
@@ -153,6 +157,7 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 		}
 	})
 	working.Go(func() { manager.run(ctx, peer, cmp.Or(o.Algorithm, roster.Default)) })
+	working.Go(func() { o.config.answerReloads(ctx, hangUps, notices.Logger().With("peer", peer.Name())) })
 	if o.section.every > 0 {
 		working.Go(func() {
 			if err := enterRepeatedly(ctx, peer, o.section, out); err != nil {

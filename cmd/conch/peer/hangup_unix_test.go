@@ -1,0 +1,62 @@
+//go:build unix
+
+package peer
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/internal/lab/loopback"
+)
+
+// A peer that runs as a service goes on after SIGHUP. It says which settings of its file are
+// not in force: those that its command line overrides, and those that have changed.
+func TestServiceOutlivesHangUp(t *testing.T) {
+	t.Parallel()
+	notify, next := managerSocket(t)
+	addrs, err := loopback.Free(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Dir(notify)
+	file := filepath.Join(dir, "conch.toml")
+	configure := func(text string) {
+		t.Helper()
+		if err := os.WriteFile(file, []byte("name = \"a\"\ndir = \"/elsewhere\"\n"+text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	configure("")
+	var log conchtest.Screen
+	p := exec.Command(os.Args[0], "peer", "--config", file, "--name", "a", "--peer", "a="+addrs[0], "--dir", dir)
+	p.Env, p.Stderr, p.SysProcAttr = append(os.Environ(), "NOTIFY_SOCKET="+notify), &log, &syscall.SysProcAttr{Setsid: true}
+	if err := p.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = p.Process.Kill() })
+	ended := make(chan error, 1)
+	go func() { ended <- p.Wait() }()
+	send := func(sig syscall.Signal, want string) {
+		t.Helper()
+		if err := p.Process.Signal(sig); err != nil {
+			t.Fatal(err)
+		}
+		conchtest.Wait(t, want, func() bool { return strings.Contains(log.String(), want) || len(ended) > 0 })
+		if !strings.Contains(log.String(), want) {
+			t.Fatalf("the peer has ended, and has not logged %q:\n%s", want, &log)
+		}
+	}
+	next() // It is ready.
+	send(syscall.SIGHUP, "got SIGHUP and goes on")
+	configure("ttl = \"9s\"\n")
+	send(syscall.SIGHUP, file+" has changed: restart the peer")
+	send(syscall.SIGTERM, file+":2: dir has no effect: the command line has --dir "+dir)
+	if err := <-ended; err != nil || strings.Count(log.String(), "has no effect") != 1 {
+		t.Errorf("%v:\n%s", err, &log)
+	}
+}
