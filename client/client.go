@@ -63,7 +63,8 @@ var ErrOtherCluster = errors.New("the peers are of different clusters")
 // serves at the default address.
 type Config struct {
 	// Addr is the address at which the peer serves programs: unix:PATH, or HOST:PORT. A
-	// peer on another machine requires TLS. The default is $CONCH_ADDR or, if that is not set, a Unix socket:
+	// peer on another machine requires TLS. The default is $CONCH_ADDR, or else the address
+	// in the file /etc/conch/addr if the user may read it, or else a Unix socket:
 	// conch/conch.sock in $XDG_RUNTIME_DIR if that is set, otherwise
 	// /run/conch/conch.sock for root, and conch-UID/conch.sock in the directory for
 	// temporary files for other users.
@@ -147,11 +148,13 @@ func New(cfg Config) (*Client, error) { return newClient(cfg, env.RealClient()) 
 
 // newClient is New in a given environment.
 func newClient(cfg Config, on env.Client) (*Client, error) {
-	cfg.Addr = local.Addr(cfg.Addr)
+	var err error
+	if cfg.Addr, err = local.Addr(cfg.Addr); err != nil {
+		return nil, fmt.Errorf("client: %w", err)
+	}
 	c := &Client{cfg: cfg, clock: on.Clock, expired: make(chan struct{}, 1), sessions: make(map[*session]bool)}
 	c.guard = lease.NewGuard(c.clock, c.expired)
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
-	var err error
 	if c.peers, err = newDirectory(c.ctx, cfg, on); err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}

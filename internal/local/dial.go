@@ -216,11 +216,7 @@ func (w *Wire) Explain(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED):
-		var other string
-		if usual := DefaultSocket(); w.addr == UnixPrefix+usual && os.Getenv(addrEnv) == "" {
-			other = elsewhere(usual)
-		}
-		return fmt.Errorf("%w at %s: start one with conch peer, or give the socket of a running one, which is unix:DIR/%s for a peer with --dir DIR (--addr, $%s)%s", ErrNoPeer, w.addr, SocketName, addrEnv, other)
+		return fmt.Errorf("%w at %s: %s", ErrNoPeer, w.addr, advice(w.addr))
 	case errors.Is(err, os.ErrPermission):
 		return fmt.Errorf("%w to this user: %s belongs to another user", ErrNoPeer, w.addr)
 	case code == connect.CodeUnavailable:

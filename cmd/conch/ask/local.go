@@ -32,7 +32,7 @@ func (f *localFlags) add(cmd *cobra.Command) {
 	if f.all.Lookup("tls-cert") == nil { // else the command can be a peer itself
 		peer.AddTLS(f.all, new(conch.TLS))
 	}
-	cmd.Flags().StringVar(&f.addr, "addr", "", "address of the peer to ask, unix:PATH or HOST:PORT, or several of one cluster with commas between them (default: $CONCH_ADDR or, if that is not set, "+local.UnixPrefix+local.DefaultSocket()+")")
+	cmd.Flags().StringVar(&f.addr, "addr", "", "address of the peer to ask, unix:PATH or HOST:PORT, or several of one cluster with commas between them (default: $CONCH_ADDR, or else the address in "+local.AddrFile+" if you may read it, or else "+local.UnixPrefix+local.DefaultSocket()+")")
 }
 
 // dial returns a client of the peer that the flags, the environment or the default say. It
@@ -64,7 +64,11 @@ func (f *localFlags) tls() conch.TLS {
 // called before dial, which adds the defaults from the environment to the flags.
 func (f *localFlags) warnTLS(cmd *cobra.Command, others ...string) {
 	for _, addr := range append([]string{f.addr}, others...) {
-		if list, err := local.Split(local.Addr(addr)); err != nil || slices.ContainsFunc(list, local.IsTCP) {
+		addr, err := local.Addr(addr)
+		if err != nil {
+			return
+		}
+		if list, err := local.Split(addr); err != nil || slices.ContainsFunc(list, local.IsTCP) {
 			return
 		}
 	}

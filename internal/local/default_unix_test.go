@@ -1,0 +1,87 @@
+//go:build unix
+
+package local
+
+import (
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// machine returns the paths of a file with the default address and of a user's own socket.
+// Neither exists yet.
+func machine(t *testing.T) (file, socket string) {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "conch") // The path of a socket must be short.
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return filepath.Join(dir, "addr"), filepath.Join(dir, SocketName)
+}
+
+func writeAddr(t *testing.T, file, text string) {
+	t.Helper()
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAddrFile(t *testing.T) {
+	file, socket := machine(t)
+	if addr, err := defaultAddr(file, socket); addr != UnixPrefix+socket || err != nil {
+		t.Errorf("without the file: %q, %v", addr, err)
+	}
+	for text, want := range map[string]string{
+		"unix:/no/peer.sock\n":         "unix:/no/peer.sock",
+		"\ufeffunix:/no/peer.sock\r\n": "unix:/no/peer.sock",
+		" a.example:1, b.example:1 ":   "a.example:1, b.example:1",
+		"\n":                           "",
+		"/no/peer.sock\n":              "",
+		"unix:/a.sock\nunix:/b.sock\n": "",
+	} {
+		writeAddr(t, file, text)
+		addr, err := defaultAddr(file, socket)
+		if addr != want || want == "" && (err == nil || !strings.Contains(err.Error(), file)) {
+			t.Errorf("%q: got %q, %v", text, addr, err)
+		}
+	}
+}
+
+// A user who may read the file and also runs a peer gets neither cluster by chance.
+func TestTwoPeersCouldBeMeant(t *testing.T) {
+	file, socket := machine(t)
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	const system = "unix:/no/peer.sock"
+	writeAddr(t, file, system)
+	if addr, err := defaultAddr(file, socket); err == nil || !strings.Contains(err.Error(), "Set CONCH_ADDR") {
+		t.Errorf("with two peers: %q, %v", addr, err)
+	}
+
+	link := socket + "2"
+	if err := os.Symlink(socket, link); err != nil {
+		t.Fatal(err)
+	}
+	writeAddr(t, file, UnixPrefix+link)
+	if addr, err := defaultAddr(file, socket); addr != UnixPrefix+link || err != nil {
+		t.Errorf("with two paths to one peer: %q, %v", addr, err)
+	}
+
+	writeAddr(t, file, system)
+	want, change := system, func() error { return os.Chown(socket, 1, 1) } // Another user's socket does not count.
+	if os.Getuid() != 0 {
+		want, change = UnixPrefix+socket, func() error { return os.Chmod(file, 0) } // Nor does a file for other users.
+	}
+	if err := change(); err != nil {
+		t.Fatal(err)
+	}
+	if addr, err := defaultAddr(file, socket); addr != want || err != nil {
+		t.Errorf("got %q, %v; want %q", addr, err, want)
+	}
+}
