@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,9 +24,31 @@ func manualCommand() *cobra.Command {
 			}
 			walk(cmd.Root(), toMarkdown)
 			release, _, _ := strings.Cut(version(), ",")
-			return doc.GenManTree(cmd.Root(), &doc.GenManHeader{Source: "Conch " + release, Manual: "Conch Manual"}, args[0])
+			return writePages(cmd.Root(), doc.GenManHeader{Source: "Conch " + release, Manual: "Conch Manual"}, args[0])
 		},
 	}
+}
+
+// usageMark stands before the text of a flag until its page is written.
+const usageMark = "\ue000"
+
+// writePages writes the pages of a command and of all commands below it.
+func writePages(cmd *cobra.Command, header doc.GenManHeader, dir string) error {
+	for _, below := range cmd.Commands() {
+		if !below.IsAvailableCommand() {
+			continue
+		}
+		if err := writePages(below, header, dir); err != nil {
+			return err
+		}
+	}
+	var roff strings.Builder
+	if err := doc.GenMan(cmd, &header, &roff); err != nil {
+		return err
+	}
+	// The Markdown parser takes the first flag for a paragraph, and joins its text to it.
+	page := strings.NewReplacer(".SH OPTIONS\n\\fB", ".SH OPTIONS\n.TP\n\\fB", "\n"+usageMark, "\n", usageMark, "\n").Replace(roff.String())
+	return os.WriteFile(filepath.Join(dir, strings.ReplaceAll(cmd.CommandPath(), " ", "-")+".1"), []byte(page), 0o644)
 }
 
 // walk visits a command and all commands below it.
@@ -57,7 +80,10 @@ func toMarkdown(cmd *cobra.Command) {
 	cmd.Long = long.String()
 	cmd.InitDefaultHelpFlag()
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		f.Usage = "\n: " + escape(f.Usage) // A definition is indented below its flag.
+		f.Usage = "\n: " + usageMark + escape(f.Usage) // A definition is indented below its flag.
+		if f.Value.Type() == "stringSlice" {
+			f.DefValue = strings.ReplaceAll(f.DefValue, ",", ", ") // A long list can then be wrapped.
+		}
 		switch f.DefValue {
 		case "0", "0s", "[]": // These mean "not set", and the text has the real default.
 			kind, _ := pflag.UnquoteUsage(f)

@@ -30,6 +30,9 @@ func TestManual(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if !regexp.MustCompile(`\.SH OPTIONS\n\.TP\n.+\n.+\n`).Match(roff) {
+			t.Errorf("the first flag of %s is not set like the others:\n%s", cmd.CommandPath(), roff)
+		}
 		page := flat(markup.ReplaceAllString(string(roff), "$1"))
 		texts := []string{cmd.Use, cmd.Short, cmd.Long, cmd.Example}
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
