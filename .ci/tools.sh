@@ -74,3 +74,13 @@ need_proxies() {
 	has micromamba || { echo "cannot install traefik; put traefik 3 or micromamba into PATH"; return 1; }
 	need_version traefik 3.7.1
 }
+
+# need_kubernetes provides the control plane of Kubernetes, and kubectl.
+need_kubernetes() {
+	local version=1.34
+	local dir=$tools/kubernetes-$version
+	has kube-apiserver && return
+	has micromamba || { echo "cannot install Kubernetes; put etcd, kube-apiserver, kube-controller-manager and kubectl, or micromamba, into PATH"; return 1; }
+	[ -x "$dir/bin/kubectl" ] || micromamba create -qy -p "$dir" -c conda-forge kubernetes-{server,client}=$version etcd
+	PATH=$dir/bin:$PATH
+}

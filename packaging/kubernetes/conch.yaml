@@ -1,5 +1,5 @@
 # Three peers, each with its own volume. docs/kubernetes.md says how to use and change this:
-#   kubectl apply -f packaging/kubernetes/conch.yaml
+#   kubectl apply -k packaging/kubernetes
 
 apiVersion: v1
 kind: ConfigMap
@@ -86,7 +86,7 @@ spec:
             timeoutSeconds: 5
           resources:
             requests: {cpu: 100m, memory: 64Mi}
-            limits: {memory: 256Mi}
+            limits: {memory: 768Mi} # enough for a full store of notes and job records
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -109,7 +109,7 @@ spec:
         accessModes: ["ReadWriteOnce"]
         resources:
           requests:
-            storage: 64Mi
+            storage: 1Gi
 ---
 # A node may be drained only while the other peers are a majority.
 apiVersion: policy/v1

@@ -1,8 +1,8 @@
 # A job that runs a command while it holds a lock of the peers in conch.yaml:
 #   kubectl apply -f packaging/kubernetes/job.yaml && kubectl logs --follow job/nightly-report
 #
-# Its pod has a peer of its own, without a vote, and the two share a socket. So the job runs on
-# any node, and needs no directory of the node.
+# Without certificates the pod needs a peer of its own, which has no vote. The job in
+# ../kubernetes-tls needs none.
 apiVersion: batch/v1
 kind: Job
 metadata:
