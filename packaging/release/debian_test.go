@@ -44,9 +44,15 @@ func testDebian(t *testing.T, source, dir, tarball string) {
 	}
 	checkFiles(t, root, true, "usr/bin/conch", "usr/lib/systemd/system/conch.service", "etc/conch/conch.toml")
 	checkProgram(t, filepath.Join(root, "usr/bin/conch"), filepath.Join(root, "usr/share/man/man1"),
-		filepath.Join(root, "usr/share/bash-completion/completions/conch"), filepath.Join(root, "usr/share/doc/conch/copyright"))
+		filepath.Join(root, "usr/share/bash-completion/completions/conch"), filepath.Join(root, "usr/share/doc/conch/LICENSES.txt"))
 
-	// An upgrade leaves alone what the operator has changed.
+	group := strings.Split(read(t, root, "etc/group"), ":")[2]
+	if addr, mode := read(t, root, "etc/conch/addr"), run(t, root, "stat", "-c", "%a %g", "etc/conch/addr"); addr != "unix:/run/conch/conch.sock\n" || mode != "640 "+group+"\n" {
+		t.Errorf("the default address is %q, with mode and group %q", addr, mode)
+	}
+
+	// An upgrade leaves alone what the operator has changed, and redirects no program.
+	run(t, root, "mv", "etc/conch/addr", "addr")
 	const config = "name = \"mine\"\n"
 	if err := write(filepath.Join(root, "etc/conch/conch.toml"), config); err != nil {
 		t.Fatal(err)
@@ -63,6 +69,9 @@ func testDebian(t *testing.T, source, dir, tarball string) {
 	if text := read(t, root, "etc/conch/conch.toml"); text != config {
 		t.Errorf("the upgrade has changed the configuration:\n%s", text)
 	}
+
+	checkFiles(t, root, false, "etc/conch/addr")
+	run(t, root, "mv", "addr", "etc/conch/addr")
 
 	dpkg("--remove", "conch")
 	checkFiles(t, root, false, "usr/bin/conch", "etc/systemd/system/multi-user.target.wants/conch.service")

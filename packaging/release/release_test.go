@@ -126,7 +126,11 @@ func run(t *testing.T, dir, name string, args ...string) string {
 
 func read(t *testing.T, dir, name string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(dir, name))
+	path := filepath.Join(dir, name)
+	if _, err := os.Stat(path + ".gz"); err == nil { // Debian compresses documents.
+		return run(t, "", "gzip", "-dc", path+".gz")
+	}
+	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}

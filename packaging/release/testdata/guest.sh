@@ -1,0 +1,120 @@
+# What an operator does on a new machine. TestMachine runs this as a service in a virtual machine,
+# with the commands of the manual in /manual. It adds users and reboots: run it nowhere else.
+[ "$0" = /guest.sh ] && [ -d /manual ] || exit 64
+exec >/dev/ttyS1 2>&1
+export HOME=/root DEBIAN_FRONTEND=noninteractive
+cd /root
+failed=0
+
+# exits CODE COMMAND wants a command line to end with a code.
+exits() {
+	echo "[$SECONDS s] \$ $2"
+	timeout 180 bash -e -o pipefail -c "$2" </dev/null >/tmp/out 2>&1
+	local code=$?
+	cat /tmp/out
+	[ $code = "$1" ] || { echo "FAILED: exit code $code, want $1"; failed=$((failed + 1)); }
+}
+ok() { exits 0 "$1"; }
+# said TEXT wants the output of the last command to have a text.
+said() { grep -qF -- "$1" /tmp/out || { echo "FAILED: it does not say: $1"; failed=$((failed + 1)); }; }
+soon() { ok "until $1; do sleep 1; done 2>/dev/null"; }
+# manual NAME runs a block of the manual.
+manual() { ok "$(cat "/manual/$1" || echo false)"; }
+# as USER COMMAND... runs a command with the groups of a user, and without a login session.
+as() { setpriv --reuid "$1" --regid "$(id -g "$1")" --init-groups "${@:2}"; }
+export -f as
+ready() { soon 'conch status >/dev/null'; }
+# others [ANYTHING] starts the peers b and c, which stand for other machines; with an argument, with TLS.
+others() {
+	for name in b c; do
+		ok "systemd-run --quiet --unit peer-$name -p Type=notify conch peer --config /root/others.toml --name $name --dir /root/$name ${1:+--tls-cert /root/$name.pem}"
+	done
+}
+
+# The names in the packaged configuration lead to this machine, so it needs no edit, and apt asks nothing.
+printf '127.0.0.1 localhost\n127.0.0.11 a.example.org\n127.0.0.12 b.example.org\n127.0.0.13 c.example.org\n' >/etc/hosts
+ln -s /bin/true /usr/local/bin/editor
+echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false";' >/etc/apt/apt.conf.d/yes
+useradd -m anna
+useradd -m bob
+# Carol and her group come from a module of the name service, as with LDAP.
+sed -i -E 's/^(passwd|group):.*/& extrausers/' /etc/nsswitch.conf
+echo 'carol:x:7001:7001::/:/bin/sh' >/var/lib/extrausers/passwd
+printf 'carol:x:7001:\nops:x:7002:carol\n' >/var/lib/extrausers/group
+
+echo '=== Install'
+manual install
+grep -v '^name' /etc/conch/conch.toml >others.toml
+others
+ready
+manual user
+ok 'conch lock x -- echo root is inside'
+ok 'mkdir -p /run/user/0; XDG_RUNTIME_DIR=/run/user/0 conch lock x -- echo root is inside from a login session'
+exits 69 'as bob conch lock x -- true'
+said 'gpasswd -a USER conch'
+
+echo '=== TLS'
+ok 'conch tls init && conch tls issue a b c; systemctl stop peer-b peer-c'
+others tls
+manual tls
+ready
+ok 'conch peers; ! conch peers | grep "not encrypted"'
+ok 'conch tls issue a --renew && install -m 644 a.pem /etc/conch/ && install -m 600 a-key.pem /etc/conch/'
+exits 1 'systemctl reload conch' # The key belongs to root.
+ok 'chown conch /etc/conch/a-key.pem; systemctl reload conch'
+
+echo '=== Rules'
+printf '[[rule]]\nwho = "%s"\nlocks = "%s"\nmay = "take"\n' user:root '*' user:anna 'nightly-*' group:ops deploy >rules.toml
+manual rules
+ready
+ok 'gpasswd -a carol conch; conch rules check /etc/conch/rules.toml --who user:carol --lock deploy'
+said 'take  yes'
+ok 'as anna conch lock nightly-x -- true'
+ok 'as carol conch lock deploy -- true'
+exits 77 'as anna conch lock deploy -- true'
+exits 77 'as carol conch lock nightly-x -- true'
+soon 'grep user:carol /var/lib/conch/audit.log'
+
+echo "=== An ordinary user's cron job"
+printf '#!/bin/sh\necho "$LOGNAME ran $CONCH_LOCK" >>/tmp/report\n' | install /dev/stdin /usr/local/bin/report.sh
+ok "sed 's/^0 3 /* * /; s,\$, >>/tmp/cron 2>\&1; echo exit \$? >>/tmp/cron,' /manual/crontab | crontab -u anna -; crontab -u anna -l"
+soon '[ "$(grep -c ^exit /tmp/cron)" -ge 2 ]'
+ok 'crontab -u anna -r; cat /tmp/cron; [ "$(grep ^exit /tmp/cron | uniq)" = "exit 0" ]'
+ok 'cat /tmp/report; [ "$(cat /tmp/report)" = "anna ran nightly-report" ]'
+
+echo '=== A user with a peer of her own'
+ok 'systemd-run --quiet --unit own --uid anna -p Type=notify conch peer --name own --peer own=127.0.0.1:7500'
+exits 64 'as anna conch lock nightly-x -- true'
+said 'two peers could be meant'
+ok 'systemctl stop own; as anna conch lock nightly-x -- true'
+
+echo '=== Upgrade and restart under a running job'
+mkdir /mnt/conch
+mount --bind /run/conch /mnt/conch
+(as anna conch lock nightly-long -- sh -c 'echo $CONCH_TOKEN >/tmp/token; until [ -e /tmp/end ]; do sleep 1; done'; echo $? >/tmp/code) &
+soon '[ -s /tmp/token ]'
+before=$(systemctl show conch -P MainPID)
+ok "systemctl reload conch; sleep 2; [ \$(systemctl show conch -P MainPID) = $before ]; journalctl -t conch -o cat | grep SIGHUP"
+manual upgrade
+ok "dpkg-query -W conch | grep 1.2.4; [ \$(systemctl show conch -P MainPID) != $before ]; grep ^rules /etc/conch/conch.toml"
+ready
+ok 'sleep 15; conch why nightly-long | grep "token $(cat /tmp/token)"' # Three TTLs have passed.
+exits 73 'conch lock nightly-long --try --addr unix:/root/b/conch.sock -- true'
+touch /tmp/end
+soon '[ -s /tmp/code ]'
+ok '[ $(cat /tmp/code) = 0 ]'
+ok 'conch lock x --addr unix:/mnt/conch/conch.sock -- echo inside through a bind mount'
+umount /mnt/conch
+
+echo '=== A crash'
+ok 'systemctl kill -s KILL conch; sleep 2'
+ready
+ok '[ $(systemctl show conch -P NRestarts) = 1 ]'
+
+echo '=== Purge'
+ok 'systemctl stop peer-b peer-c; journalctl -t conch -o cat --no-pager | tail -n 40'
+manual purge
+exits 1 'pgrep -x conch || id conch || find /etc /run /usr /var/lib -name "*conch*" | grep .'
+
+echo "RESULT: $failed failed"
+systemctl reboot -ff
