@@ -29,7 +29,7 @@ func packaged(t *testing.T, name string) string {
 func TestPackagedCommands(t *testing.T) {
 	t.Parallel()
 	var lines [][]string
-	for _, name := range []string{"docker/Dockerfile", "docker/compose.yaml", "kubernetes/conch.yaml", "kubernetes/job.yaml"} {
+	for _, name := range []string{"docker/Dockerfile", "docker/compose.yaml", "kubernetes/conch.yaml", "kubernetes/job.yaml", "kubernetes-tls/job.yaml"} {
 		for _, found := range regexp.MustCompile(`(?:CMD|command:|args:) (\[[^\]]*\])`).FindAllStringSubmatch(packaged(t, name), -1) {
 			var words []string
 			if err := json.Unmarshal([]byte(strings.ReplaceAll(found[1], "$(POD_NAME)", "conch-0")), &words); err != nil {
@@ -78,7 +78,7 @@ func TestPackagedCommands(t *testing.T) {
 			t.Errorf("%q: %s", words, stderr)
 		}
 	}
-	if len(lines) != 10 || peers != 7 {
+	if len(lines) != 11 || peers != 7 {
 		t.Errorf("there are %d command lines, %d of them of peers: %q", len(lines), peers, lines)
 	}
 }
@@ -117,7 +117,7 @@ func TestPackagedUnit(t *testing.T) {
 		t.Skip("there is no systemd-analyze to read the unit with")
 	}
 	unit := filepath.Join(t.TempDir(), "conch.service")
-	text := strings.Replace(packaged(t, "systemd/conch.service"), "/usr/bin/conch", os.Args[0], 1) // which exists
+	text := strings.ReplaceAll(packaged(t, "systemd/conch.service"), "/usr/bin/conch", os.Args[0]) // which exists
 	if err := os.WriteFile(unit, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -106,6 +106,7 @@ func boot(t *testing.T, dir, kernel string) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	qemu := exec.CommandContext(ctx, "qemu-system-x86_64", "-accel", "tcg", "-icount", "shift=0", "-m", "1G", "-nic", "none", "-display", "none", "-no-reboot",
+		"-rtc", "clock=vm,base="+time.Now().Format(time.DateOnly)+"T12:00:00", // The daily job must not see two days.
 		"-kernel", kernel, "-append", "root=/dev/nvme0n1 rw rootwait console=ttyS0 quiet mitigations=off panic=1 systemd.mask=serial-getty@ttyS0.service",
 		"-drive", "file=disk.img,format=raw,if=none,id=d,cache=unsafe", "-device", "nvme,drive=d,serial=1",
 		"-serial", "file:console.txt", "-serial", "file:guest.txt")
