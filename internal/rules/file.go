@@ -23,6 +23,7 @@ const (
 type File struct {
 	path    string
 	lookup  Lookup
+	proofs  Proofs
 	inForce atomic.Pointer[Set]
 	end     chan struct{}
 	work    sync.WaitGroup
@@ -35,8 +36,8 @@ type File struct {
 }
 
 // Open reads the rules of a file. Without a path there are none. Warnings say what is
-// suspicious about them.
-func Open(path string, lookup Lookup) (f *File, warnings []string, err error) {
+// suspicious about them, at a peer that takes these proofs.
+func Open(path string, lookup Lookup, proofs Proofs) (f *File, warnings []string, err error) {
 	if path == "" {
 		return nil, nil, nil
 	}
@@ -44,11 +45,11 @@ func Open(path string, lookup Lookup) (f *File, warnings []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	set, warnings, err := Parse(path, text, lookup)
+	set, warnings, err := parseFor(proofs, path, text, lookup)
 	if err != nil {
 		return nil, nil, err
 	}
-	f = &File{path: path, lookup: lookup, end: make(chan struct{}), applied: text, latest: text, named: time.Now()}
+	f = &File{path: path, lookup: lookup, proofs: proofs, end: make(chan struct{}), applied: text, latest: text, named: time.Now()}
 	f.inForce.Store(set)
 	return f, warnings, nil
 }
@@ -104,7 +105,7 @@ func (f *File) look(tell func(text string)) {
 		return
 	}
 	f.named = time.Now()
-	set, warnings, err := Parse(f.path, text, f.lookup)
+	set, warnings, err := parseFor(f.proofs, f.path, text, f.lookup)
 	if err != nil {
 		f.complain(tell, err)
 		return

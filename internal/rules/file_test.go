@@ -25,7 +25,7 @@ func follow(t *testing.T, text string, lookup Lookup) *followed {
 	t.Helper()
 	f := &followed{t: t, path: filepath.Join(t.TempDir(), "rules.toml")}
 	f.write(text)
-	file, warnings, err := Open(f.path, lookup)
+	file, warnings, err := Open(f.path, lookup, Proofs{Socket: true})
 	if err != nil || len(warnings) > 0 {
 		t.Fatalf("%v, %q", err, warnings)
 	}
@@ -94,6 +94,28 @@ func TestFollow(t *testing.T) {
 		time.Sleep(2 * lookTime)
 		f.expect("x", "are in force", "changes nothing")
 	})
+}
+
+// Removing the last rule shuts everybody out, now and after a restart.
+func TestLastRuleRemoved(t *testing.T) {
+	for _, left := range []string{"", "# " + strings.ReplaceAll(ruleX, "\n", "\n# ")} {
+		synctest.Test(t, func(t *testing.T) {
+			f := follow(t, ruleX, machine)
+			f.write(left)
+			time.Sleep(3 * lookTime)
+			f.file.Close()
+			if s := f.file.Rules(); s.Allowed(anna, Take, "x") || s.Named(anna) {
+				t.Errorf("the rule is still in force with %q", left)
+			}
+			if said := strings.Join(f.said, "\n"); !strings.Contains(said, "nobody may do anything") {
+				t.Errorf("told %q", said)
+			}
+			again, warnings, err := Open(f.path, machine, Proofs{Socket: true})
+			if err != nil || len(warnings) != 1 || again.Rules().Named(anna) {
+				t.Errorf("after a restart: %v, %q", err, warnings)
+			}
+		})
+	}
 }
 
 // Half a file is right, too, if it ends between two rules. It does not come into force.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/accounts"
+	"github.com/conchlock/conch/internal/certs"
 )
 
 // Identity is who a program has proven to be, as the rules name it: KIND:NAME. What comes
@@ -91,6 +92,8 @@ type Lookup func(kind, name string) (id string, err error)
 var (
 	// errUnknown says that this machine knows no such user or group.
 	errUnknown = accounts.ErrUnknown
+	// errNobody says that no program can have a name.
+	errNobody = errors.New("matches nobody")
 	// ErrLookup says that it cannot tell now, because its directory of users does not answer,
 	// say. The same rules may be correct later.
 	ErrLookup = errors.New("the users of this machine cannot be looked up")
@@ -143,7 +146,7 @@ func principal(typed string, lookup Lookup) (string, error) {
 	case strings.TrimSpace(name) != name || name == "":
 		return "", fmt.Errorf("%q: write the name right after the colon, as in %s:NAME", typed, kind)
 	case kind == kindProgram || kind == kindPeer:
-		return typed, nil
+		return typed, checkCertified(certs.Identity{Kind: certs.Kind(kind), Name: name})
 	}
 	if id, err := strconv.ParseUint(name, 10, 32); err == nil {
 		return kind + ":" + strconv.FormatUint(id, 10), nil
@@ -156,4 +159,20 @@ func principal(typed string, lookup Lookup) (string, error) {
 		return "", fmt.Errorf("%s: %w: %w", typed, ErrLookup, err)
 	}
 	return kind + ":" + id, nil
+}
+
+// checkCertified returns errNobody, with what to write instead, if no certificate can have a name.
+func checkCertified(id certs.Identity) error {
+	err := id.Check()
+	switch {
+	case err == nil:
+		return nil
+	case strings.Contains(id.Name, "*"):
+		err = errors.New(`a * stands only for locks; list the names, or write "anyone"`)
+	case strings.Contains(id.Name, ","):
+		err = fmt.Errorf(`write several names as a list, as in ["%[1]s:a", "%[1]s:b"]`, id.Kind)
+	case strings.Contains(id.Name, "/"):
+		err = errors.New("write only the name, as conch tls show prints it")
+	}
+	return fmt.Errorf("%q %w: %w", string(id.Kind)+":"+id.Name, errNobody, err)
 }

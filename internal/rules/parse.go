@@ -28,18 +28,23 @@ var keys = []string{keyWho, keyLocks, keyMay}
 // Parse reads the rules of a file. The error joins all that is wrong with them, and
 // warnings say what is suspicious, each as NAME:LINE: reason.
 func Parse(name string, file []byte, lookup Lookup) (s *Set, warnings []string, err error) {
+	return parseFor(Proofs{Socket: true, Certificates: true}, name, file, lookup)
+}
+
+// parseFor is Parse for a peer that takes only some proofs.
+func parseFor(proofs Proofs, name string, file []byte, lookup Lookup) (s *Set, warnings []string, err error) {
 	text, _, err := tomlfile.Parse(name, file)
 	if err != nil {
 		return nil, nil, err
 	}
-	p := parser{name: name, text: text, lookup: lookup}
+	p := parser{name: name, text: text, lookup: lookup, proofs: proofs}
 	p.tree.Reset(text)
 	for p.tree.NextExpression() {
 		p.expression(p.tree.Expression())
 	}
 	p.finish()
 	if len(p.rules) == 0 && len(p.wrong) == 0 {
-		p.report(1, "there are no rules, so nobody could do anything; write one, as in [[rule]] and then who, locks and may")
+		p.warn(1, "there are no rules, so nobody may do anything; to allow something, write [[rule]] and then who, locks and may")
 	}
 	if len(p.wrong) > 0 {
 		return nil, nil, errors.Join(p.wrong...)
@@ -57,6 +62,7 @@ type parser struct {
 	name     string
 	text     []byte
 	lookup   Lookup
+	proofs   Proofs
 	tree     unstable.Parser
 	rules    []rule
 	open     *rule // whose keys come now
@@ -130,15 +136,7 @@ func (p *parser) value(key string, line int, value *unstable.Node) {
 	var err error
 	switch text := string(value.Data); key {
 	case keyWho:
-		var who string
-		who, err = principal(text, p.lookup)
-		if errors.Is(err, errUnknown) {
-			p.warn(line, "%s: this machine has no such user or group, so the rule does not apply to %s", key, text)
-			err = nil
-		}
-		if err == nil && who != "" {
-			p.open.who = append(p.open.who, who)
-		}
+		err = p.who(line, text)
 	case keyLocks:
 		var lock pattern
 		lock, err = parsePattern(text)
@@ -154,6 +152,25 @@ func (p *parser) value(key string, line int, value *unstable.Node) {
 	if err != nil {
 		p.report(line, "%s: %w", key, err)
 	}
+}
+
+// who reads one name. A name that matches nobody allows nothing, so it is only worth a warning.
+func (p *parser) who(line int, typed string) error {
+	who, err := principal(typed, p.lookup)
+	switch {
+	case errors.Is(err, errUnknown):
+		p.warn(line, "%s: this machine has no such user or group, so the rule does not apply to %s", keyWho, typed)
+	case errors.Is(err, errNobody):
+		p.warn(line, "%s: %v", keyWho, err)
+	case err != nil:
+		return err
+	default:
+		if why := p.proofs.unprovable(who); why != "" {
+			p.warn(line, "%s: %q %v: %s", keyWho, typed, errNobody, why)
+		}
+		p.open.who = append(p.open.who, who)
+	}
+	return nil
 }
 
 // unknownWord says which words there are.

@@ -104,34 +104,3 @@ func (r *rule) names(who Identity) bool {
 func (r *rule) reaches(lock pattern) bool {
 	return slices.ContainsFunc(r.locks, func(p pattern) bool { return p.covers(lock) })
 }
-
-// idle returns the lines of the rules that change nothing, because others allow all that
-// they do. Of two rules that say the same it is the later one.
-func (s *Set) idle() (lines []int) {
-	left := s.rules
-	for i, r := range slices.Backward(s.rules) {
-		rest := slices.Concat(left[:i], left[i+1:])
-		if len(r.who) > 0 && (&Set{rest}).include(r) {
-			left, lines = rest, append([]int{r.line}, lines...)
-		}
-	}
-	return lines
-}
-
-// include says that the rules allow all that another one does.
-func (s *Set) include(r rule) bool {
-	for _, who := range r.who {
-		for _, lock := range r.locks {
-			var may Action
-			for _, other := range s.rules {
-				if other.names(Identity{who}) && other.reaches(lock) {
-					may |= other.may
-				}
-			}
-			if may&r.may != r.may {
-				return false
-			}
-		}
-	}
-	return true
-}

@@ -105,7 +105,7 @@ func TestLocks(t *testing.T) {
 
 // Without a file everything is allowed.
 func TestNoRules(t *testing.T) {
-	f, warnings, err := Open("", machine)
+	f, warnings, err := Open("", machine, Proofs{})
 	if f != nil || warnings != nil || err != nil {
 		t.Fatalf("%v, %v, %v", f, warnings, err)
 	}
@@ -123,7 +123,6 @@ func TestWrong(t *testing.T) {
 		return "# who may what\n[[rule]]\nwho = " + who + "\nlocks = " + locks + "\nmay = " + may + "\n"
 	}
 	for _, tt := range []struct{ name, text, want string }{
-		{"an empty file", "", "F:1: there are no rules"},
 		{"a word that is not there", rule(`"anyone"`, `"x"`, `["see", "tak"]`), `F:5: may: there is no word "tak"; did you mean "take"?`},
 		{"another", rule(`"anyone"`, `"x"`, `"everything"`), `F:5: may: there is no word "everything"; use see, take, ask and end`},
 		{"in upper case", rule(`"anyone"`, `"x"`, `"SEE"`), `F:5: may: there is no word "SEE"`},

@@ -61,7 +61,14 @@ func configCheckCommand() *cobra.Command {
 		return o.checkConfig(cmd)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is correct: peer %s of cluster %s\n", args[0], o.Name, cmp.Or(o.Cluster, "conch"))
+		_, warnings, err := o.readRules()
+		if err != nil {
+			return wrongRules(err)
+		}
+		for _, warning := range warnings {
+			exit.Warn(cmd, "%s", warning)
+		}
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is correct: peer %s of cluster %s\n", args[0], o.Name, cmp.Or(o.Cluster, "conch"))
 		return err
 	}
 	return cmd

@@ -17,7 +17,6 @@ import (
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/discovery/serf"
 	"github.com/conchlock/conch/internal/local"
-	"github.com/conchlock/conch/internal/rules"
 )
 
 // Options are the flags of conch peer.
@@ -125,7 +124,7 @@ func (o *Options) check(cmd *cobra.Command) error {
 	if o.serve != "" {
 		wrong.check("serve", local.CheckTCP(o.serve, o.TLS != (conch.TLS{})))
 	}
-	if _, _, err := rules.Open(o.rules, rules.OnMachine); err != nil {
+	if _, _, err := o.readRules(); err != nil {
 		wrong = append(wrong, wrongRules(err))
 	}
 	wrong = append(wrong, o.admin.check(cmd))

@@ -23,7 +23,7 @@ func (o *Options) openRules(logger *slog.Logger) (*ruleKeeper, error) {
 	if o.rules == "" {
 		return nil, nil
 	}
-	file, warnings, err := rules.Open(o.rules, rules.OnMachine)
+	file, warnings, err := o.readRules()
 	if err != nil {
 		return nil, wrongRules(err)
 	}
@@ -33,6 +33,14 @@ func (o *Options) openRules(logger *slog.Logger) (*ruleKeeper, error) {
 	}
 	file.Follow(func(text string) { logger.Warn(text) })
 	return &ruleKeeper{file, audit.New(o.Name, o.Dir, logger).Refusals()}, nil
+}
+
+// readRules reads the rules as this peer applies them. The warnings say which are of no use.
+func (o *Options) readRules() (file *rules.File, warnings []string, err error) {
+	return rules.Open(o.rules, rules.OnMachine, rules.Proofs{
+		Socket:       o.socket != noSocket,
+		Certificates: o.TLS.Cert != "" && (o.serve != "" || o.admin.addr != ""),
+	})
 }
 
 // wrongRules is the error for a file of rules that cannot be used. One that is not there, or
