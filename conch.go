@@ -312,7 +312,7 @@ func (c *Config) complete() (Peers, error) {
 	if err := c.Tuning.complete(c.TTL); err != nil {
 		return nil, err
 	}
-	if _, err := c.TLS.open(c.Name, nil); err != nil {
+	if _, err := c.openTLS(len(peers), nil); err != nil {
 		return nil, err
 	}
 	return peers, nil

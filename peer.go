@@ -69,7 +69,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	}
 	setup := p.setup(cfg, kept)
 	outdated := make(chan algo.Incarnation, 1)
-	source, err := cfg.TLS.open(cfg.Name, logger)
+	source, err := cfg.openTLS(len(p.addrs), logger)
 	if err != nil {
 		return err
 	}

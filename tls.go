@@ -3,27 +3,29 @@ package conch
 import (
 	"crypto/tls"
 	"log/slog"
+	"time"
 
 	"github.com/conchlock/conch/internal/certs"
 )
 
 // TLS says by which certificate a peer, or a program that uses one on another machine, proves
 // who it is, and whose certificates it trusts. The files are those that conch tls makes, or
-// others in PEM. They are read again at each connection, so they can be replaced at any time;
-// while they do not fit together, the last ones that did stay in use.
+// others in PEM or DER. They are read again at each connection, so they can be replaced at any
+// time. While new files cannot do the job, the last ones that could stay in use.
 //
-// A certificate is for a name, never for an address: it has one SPIFFE ID, which ends in
-// /peer/NAME for a peer and in /program/NAME for a program. Only the certificate of peer a
-// can be used by peer a.
+// A certificate is for a name, never for an address. Unless Names says otherwise, it has one
+// SPIFFE ID, which ends in /peer/NAME for a peer and in /program/NAME for a program. Only the
+// certificate of peer a can be used by peer a.
 type TLS struct {
-	// Cert is the file with the certificate, such as a.pem.
+	// Cert is the file with the certificate, such as a.pem, and any intermediate authorities.
 	Cert string
 
-	// Key is the file with its private key. The default is next to Cert: a-key.pem for a.pem.
+	// Key is the file with its private key. For a.pem, the default is the first of
+	// a-key.pem, a.key and Cert itself.
 	Key string
 
 	// CA is the file with the certificates of the authorities to trust. While one authority
-	// replaces another, it has both. The default is ca.pem next to Cert.
+	// replaces another, it has both. The default is ca.pem or ca.crt next to Cert.
 	CA string
 
 	// Config replaces the files, for certificates that come from elsewhere, such as SPIRE. It
@@ -36,26 +38,36 @@ type TLS struct {
 	// know no other. It is for the time in which a running cluster changes to TLS: anybody who
 	// reaches the peer's port can take part in the meantime.
 	Optional bool
+
+	// Domain is the trust domain that every SPIFFE ID must be in, such as prod.example.org, or
+	// several with commas between them. By default the authorities are trusted with all domains,
+	// and a peer logs a warning when it lets in another one than its own.
+	Domain string
+
+	// Names says where certificates have their names, for an authority that issues only host
+	// certificates or IDs of a fixed form. It lists host names and URIs, separated by commas,
+	// with {peer} or {program} in place of the name:
+	//
+	//	{peer}.conch.example.org,spiffe://example.org/ns/jobs/sa/{program}
+	//
+	// The first pattern that matches decides, and a certificate that matches none is refused.
+	// In a host name the gap stands for one label, unless it is the whole pattern. Names cannot
+	// be combined with Domain.
+	Names string
 }
 
-// open returns the certificates to use at a peer, nil for none.
-func (t TLS) open(name string, logger *slog.Logger) (*certs.Source, error) {
-	if t == (TLS{}) {
+// openTLS returns the certificates to use at a peer, nil for none.
+func (c *Config) openTLS(peers int, logger *slog.Logger) (*certs.Source, error) {
+	if c.TLS == (TLS{}) {
 		return nil, nil
 	}
-	source, err := certs.Open(certs.Settings(t), logger)
+	role := certs.Role{Peer: c.Name, Serves: true, Dials: peers > 1 || c.finder() != nil}
+	source, err := certs.OpenAs(role, certs.Settings(c.TLS), logger)
 	if err != nil {
 		return nil, &ConfigError{"TLS", err}
 	}
-	leaf, err := source.Leaf()
-	if err != nil {
-		return nil, &ConfigError{"TLS", err}
-	}
-	switch id, err := certs.Of(leaf); {
-	case err != nil:
-		return nil, &ConfigError{"TLS", err}
-	case id != certs.Identity{Kind: certs.Peer, Name: name}:
-		return nil, wrong("TLS", "the certificate is for %s, and this is peer %s", id, name)
+	if flaw := source.Flaw(time.Now()); flaw != nil && logger != nil {
+		logger.Warn("connections may fail until the certificates are replaced", "error", flaw)
 	}
 	return source, nil
 }

@@ -1,7 +1,9 @@
 package conch_test
 
 import (
+	"crypto/x509"
 	"errors"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -80,5 +82,42 @@ func TestTLSRefuses(t *testing.T) {
 		if !errors.As(err, &wrong) || wrong.Field != "TLS" || !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %v, want %q", err, want)
 		}
+	}
+}
+
+// Peers with host certificates share locks, and go by the end of their authority.
+func TestTLSOfCompany(t *testing.T) {
+	t.Parallel()
+	dir, addrs, root := t.TempDir(), addresses(t, 2), certstest.Root(t, "root")
+	middle := root.Sign(t, "middle", certstest.IsCA, certstest.Ends(time.Hour))
+	certstest.Write(t, filepath.Join(dir, "ca.pem"), []byte(certstest.PEM(root)))
+	var peers []*conch.Peer
+	for _, name := range []string{"a", "b"} {
+		cert := certstest.Install(t, filepath.Join(dir, name+".pem"), middle.Sign(t, name+".example.org"), middle)
+		peers = append(peers, joinTLS(t, name, addrs, conch.TLS{Cert: cert, Names: "{peer}.example.org"}))
+	}
+	for _, peer := range peers {
+		if err := lock(t, peer).Unlock(); err != nil {
+			t.Error(err)
+		}
+		if s := peer.Status(); !s.CertificateEnds.Equal(middle.NotAfter) || !s.Peers[0].CertificateEnds.Equal(middle.NotAfter) {
+			t.Errorf("%s says that certificates end at %s and %s, want %s", peer.Name(), s.CertificateEnds, s.Peers[0].CertificateEnds, middle.NotAfter)
+		}
+	}
+}
+
+// Only a peer that has others to connect to needs a certificate for clients.
+func TestTLSOnlyForServers(t *testing.T) {
+	t.Parallel()
+	dir, root := t.TempDir(), certstest.Root(t, "root")
+	certstest.Write(t, filepath.Join(dir, "ca.pem"), []byte(certstest.PEM(root)))
+	cert := certstest.Install(t, filepath.Join(dir, "a.pem"), root.Sign(t, "spiffe://example.org/peer/a", certstest.Only(x509.ExtKeyUsageServerAuth)))
+	cfg := conch.Config{Name: "a", Peers: conch.Peers{"a": "127.0.0.1:1"}, TLS: conch.TLS{Cert: cert}}
+	if err := cfg.Check(); err != nil {
+		t.Errorf("alone: %v", err)
+	}
+	cfg.Peers["b"] = "127.0.0.1:2"
+	if err := cfg.Check(); err == nil || !strings.Contains(err.Error(), "clientAuth") {
+		t.Errorf("with another peer: %v", err)
 	}
 }

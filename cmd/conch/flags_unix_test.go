@@ -67,7 +67,7 @@ type flagCase struct {
 	code           int    // This is the exit code if no flag is refused.
 }
 
-const tlsArgs, tlsFlags = "--tls-cert a.pem --tls-key a-key.pem --tls-ca ca.pem", "tls-cert tls-key tls-ca"
+const tlsArgs, tlsFlags = "--tls-cert a.pem --tls-key a-key.pem --tls-ca ca.pem --tls-domain conch", "tls-cert tls-key tls-ca tls-domain"
 
 // flagCases run in the directory of flagFixture.
 var flagCases = []flagCase{
@@ -83,6 +83,7 @@ var flagCases = []flagCase{
 	{commands: jobCommands, args: "--name d --peer d=$FREE --addr unix:nowhere --advertise $FREE", warned: "addr advertise"},
 	{commands: jobCommands + "|status|locks|why x|peers|ui --no-browser", args: tlsArgs, warned: tlsFlags},
 	{commands: "leader z|ask z|unlock z --force --reason r", args: tlsArgs, warned: tlsFlags, code: exit.False},
+	{commands: jobCommands + "|status|locks|why x|peers|ui --no-browser|leader z|ask z|unlock z --force --reason r", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
 	{commands: "unlock z --force --reason r", args: "--token 0", warned: "token", code: exit.False},
 	{commands: "lock x", args: "--code-done 3", warned: "code-done"},
 	{commands: "lock x", args: "--code-done 3 --once key --and p --and q --label same --label same"},
@@ -102,6 +103,8 @@ var flagCases = []flagCase{
 	{commands: peerCommands, args: "--network wan", refused: "network"},
 	{commands: peerCommands, args: "--tls-key k", refused: "tls-key"},
 	{commands: peerCommands, args: "--tls-ca c", refused: "tls-ca"},
+	{commands: peerCommands, args: "--tls-domain conch", refused: "tls-domain"},
+	{commands: peerCommands, args: "--tls-names {peer}.example.org", refused: "tls-names"},
 	{commands: peerCommands, args: "--tls-optional", refused: "tls-optional"},
 	{commands: peerCommands, args: "--admin-locks 7", refused: "admin-locks"},
 	{commands: peerCommands, args: "--entries 1", refused: "entries"},
@@ -134,7 +137,8 @@ var flagCases = []flagCase{
 
 	{commands: "tls issue p", args: "--program --host p.example --days 9999", warned: "host days"},
 	{commands: "tls issue q", args: "--host q.example --days 9"},
-	{commands: "tls show ca.pem", args: "--ca ca.pem", warned: "ca"},
+	{commands: "tls show ca.pem", args: "--ca ca.pem --key a-key.pem --domain conch", warned: "ca key domain"},
+	{commands: "tls show ca.pem", args: "--names {peer}", warned: "names"},
 	{commands: "tls show ca.pem a.pem", args: "--ca ca.pem"},
 	{commands: "rules check rules.toml", args: "--who anyone", refused: "who"},
 	{commands: "rules check rules.toml", args: "--lock x", refused: "lock"},

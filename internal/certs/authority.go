@@ -1,22 +1,20 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/sha256"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"math/big"
 	"net"
 	"net/url"
+	"slices"
 	"time"
-
-	"github.com/conchlock/conch/internal/plain"
 )
 
 // skew is how much earlier than now a new certificate begins, for machines whose clocks
@@ -53,33 +51,67 @@ func NewAuthority(now, until time.Time) (Files, error) {
 	return sign(cert, cert, key, key, now, until)
 }
 
-// ReadAuthority reads what NewAuthority has made, or another authority in the same form. Of
-// several certificates it takes the one that the key is for.
+// ReadAuthority reads what NewAuthority has made.
 func ReadAuthority(f Files) (*Authority, error) {
-	misfit := errors.New("there is no certificate in PEM")
-	for rest := plain.Text(f.Cert); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			return nil, misfit
-		}
-		pair, err := tls.X509KeyPair(pem.EncodeToMemory(block), plain.Text(f.Key))
-		if err != nil {
-			misfit = err
-			continue
-		}
-		if !pair.Leaf.IsCA {
-			return nil, fmt.Errorf("%s is not the certificate of an authority", called(pair.Leaf))
-		}
-		return &Authority{pair.Leaf, pair.PrivateKey}, nil
+	return authorityIn(file{path: "the certificate", data: f.Cert}, file{path: "the key", data: f.Key})
+}
+
+// OpenAuthority reads an authority from the files of its certificate and its key.
+func OpenAuthority(cert, key string) (*Authority, error) {
+	return authorityIn(readFile(cert), readFile(key))
+}
+
+// authorityIn takes the certificate that the key is for. If that was renewed, it takes the latest.
+func authorityIn(certs, key file) (*Authority, error) {
+	all, err := certs.certificates()
+	if err != nil {
+		return nil, err
 	}
+	signer, err := key.privateKey()
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(cert *x509.Certificate) bool { return !fits(signer, cert) })
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%s does not fit %s: it is the key of another certificate", key.path, certs.path)
+	}
+	cert := slices.MaxFunc(all, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+	if err := CheckAuthority(cert); err != nil {
+		return nil, fmt.Errorf("%s: %w", certs.path, err)
+	}
+	return &Authority{cert, signer}, nil
 }
 
 // Until returns when the authority ends, and with it all that it has issued.
 func (a *Authority) Until() time.Time { return a.cert.NotAfter }
 
 // Issue makes a certificate with a key of its own. Hosts are names and IP addresses for curl
-// and browsers; Conch ignores them.
+// and browsers.
 func (a *Authority) Issue(id Identity, hosts []string, now, until time.Time) (Files, error) {
+	return a.issue(id, id.URI(), hosts, now, until)
+}
+
+// Renew is like Issue, but keeps the SPIFFE ID of an earlier certificate, with its trust domain.
+func (a *Authority) Renew(old *x509.Certificate, hosts []string, now, until time.Time) (Files, error) {
+	id, err := Of(old)
+	if err != nil {
+		return Files{}, err
+	}
+	return a.issue(id, spiffeIDs(old)[0], hosts, now, until)
+}
+
+// Check returns an error if a certificate that a has issued cannot do its job at a time. The
+// authority may have expired, or be limited to other names or usages.
+func (a *Authority) Check(f Files, now time.Time) error {
+	issued := files{cert: file{data: f.Cert}, key: file{data: f.Key}, ca: file{data: a.cert.Raw}}
+	r, err := issued.examine(Names{}, now, implied)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(Timely(a.cert, now), r.Trust, r.Usage)
+}
+
+func (a *Authority) issue(id Identity, uri *url.URL, hosts []string, now, until time.Time) (Files, error) {
 	if err := id.Check(); err != nil {
 		return Files{}, err
 	}
@@ -92,7 +124,7 @@ func (a *Authority) Issue(id Identity, hosts []string, now, until time.Time) (Fi
 	}
 	cert := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: id.Name},
-		URIs:        []*url.URL{id.URI()},
+		URIs:        []*url.URL{uri},
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}

@@ -45,7 +45,7 @@ func (s *Source) Server(protocols []string, kinds ...Kind) *tls.Config {
 				c.ClientAuth = tls.RequireAnyClientCert // which the program's VerifyPeerCertificate judges
 			}
 			c.VerifyConnection = func(state tls.ConnectionState) error {
-				id, err := m.identify(&state)
+				id, err := s.identify(m, &state)
 				if err == nil && !slices.Contains(kinds, id.Kind) {
 					return fmt.Errorf("the certificate is for %s, and only a %s may connect here", id, kinds[0])
 				}
@@ -66,11 +66,11 @@ func (s *Source) Client(peer string, protocols ...string) *tls.Config {
 	c.VerifyConnection = func(state tls.ConnectionState) error {
 		m := s.current()
 		if m.config.RootCAs != nil {
-			if err := m.verify(state.PeerCertificates, m.now(), x509.ExtKeyUsageServerAuth); err != nil {
+			if _, err := m.chains(state.PeerCertificates, m.now(), x509.ExtKeyUsageServerAuth); err != nil {
 				return err
 			}
 		}
-		id, err := m.identify(&state)
+		id, err := s.identify(m, &state)
 		switch {
 		case err != nil:
 			return err
@@ -115,13 +115,17 @@ func (m *material) common(protocols []string) *tls.Config {
 }
 
 // identify returns who is at the other end, unless the program's own rules are against it.
-func (m *material) identify(state *tls.ConnectionState) (Identity, error) {
+func (s *Source) identify(m *material, state *tls.ConnectionState) (Identity, error) {
 	if m.config.VerifyConnection != nil {
 		if err := m.config.VerifyConnection(*state); err != nil {
 			return Identity{}, err
 		}
 	}
-	return Proven(state)
+	id, err := s.Proven(state)
+	if err == nil {
+		s.warnForeign(m, id, state.PeerCertificates[0])
+	}
+	return id, err
 }
 
 // certificate returns the certificate to show.
@@ -143,36 +147,32 @@ func (s *Source) Edition() (string, error) {
 	if m.edition != "" {
 		return m.edition, nil
 	}
-	leaf, err := m.leaf()
+	chain, err := m.chain()
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%x", sha256.Sum256(leaf.Raw)), nil
-}
-
-// lateTime is how long before its end a certificate should have been replaced, if it is valid
-// for long; else it is a third of its time.
-const lateTime = 30 * 24 * time.Hour
-
-// Late says that a certificate should have been replaced by now.
-func Late(cert *x509.Certificate, now time.Time) bool {
-	return now.After(cert.NotAfter.Add(-min(cert.NotAfter.Sub(cert.NotBefore)/3, lateTime)))
+	return fmt.Sprintf("%x", sha256.Sum256(chain[0].Raw)), nil
 }
 
 // Leaf returns the certificate that is in use.
-func (s *Source) Leaf() (*x509.Certificate, error) { return s.current().leaf() }
+func (s *Source) Leaf() (*x509.Certificate, error) {
+	chain, err := s.current().chain()
+	if err != nil {
+		return nil, err
+	}
+	return chain[0], nil
+}
 
-func (m *material) leaf() (*x509.Certificate, error) {
+// chain returns the certificate to show, and those that it comes with.
+func (m *material) chain() ([]*x509.Certificate, error) {
 	cert, err := m.certificate()
 	switch {
 	case err != nil:
 		return nil, err
-	case cert.Leaf != nil:
-		return cert.Leaf, nil
-	case len(cert.Certificate) == 0:
+	case cert == nil || len(cert.Certificate) == 0:
 		return nil, errNoCertificate
 	}
-	return x509.ParseCertificate(cert.Certificate[0])
+	return x509.ParseCertificates(slices.Concat(cert.Certificate...))
 }
 
 func (m *material) now() time.Time {

@@ -1,15 +1,15 @@
 // Package certs has the certificates by which peers and programs prove who they are: it
 // makes them, reads them again while they are in use, and says what did not fit.
 //
-// An identity is a name in the certificate, never an address. It is a SPIFFE ID whose path
-// ends in /peer/NAME or /program/NAME, so certificates of another authority, or of SPIRE,
-// serve as well as those of conch tls.
+// An identity is a name in the certificate, never an address. By default it is a SPIFFE ID whose
+// path ends in /peer/NAME or /program/NAME. Names finds it in host names and IDs of other forms.
 package certs
 
 import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"net"
 	"net/url"
 	"regexp"
 	"slices"
@@ -63,28 +63,63 @@ func (i Identity) Check() error {
 	return fmt.Errorf("%q is neither a peer nor a program", i.Kind)
 }
 
-// Of returns who a certificate is for. It does not say whether to believe it.
+// spiffeIDs returns the SPIFFE IDs of a certificate.
+func spiffeIDs(cert *x509.Certificate) []*url.URL {
+	return slices.DeleteFunc(slices.Clone(cert.URIs), func(u *url.URL) bool { return u.Scheme != scheme })
+}
+
+// domainOf returns the trust domain of a certificate, or "" if it has none.
+func domainOf(cert *x509.Certificate) string {
+	if ids := spiffeIDs(cert); len(ids) == 1 {
+		return strings.ToLower(ids[0].Host)
+	}
+	return ""
+}
+
+// Of returns who a certificate is for by its SPIFFE ID, in whichever trust domain. It does not say
+// whether to believe it.
 func Of(cert *x509.Certificate) (Identity, error) {
-	ids := slices.DeleteFunc(slices.Clone(cert.URIs), func(u *url.URL) bool { return u.Scheme != scheme })
-	if len(ids) != 1 {
-		return Identity{}, fmt.Errorf("the certificate %s has %d SPIFFE IDs; it needs one, such as %s", nameOf(cert), len(ids), Identity{Peer, "a"}.URI())
+	ids := spiffeIDs(cert)
+	if len(ids) == 1 {
+		path := strings.Split(ids[0].Path, "/")
+		if n := len(path); n >= 3 && (Kind(path[n-2]) == Peer || Kind(path[n-2]) == Program) {
+			id := Identity{Kind(path[n-2]), path[n-1]}
+			if err := id.Check(); err != nil {
+				return Identity{}, fmt.Errorf("the certificate %s is for %q: %w", nameOf(cert), ids[0], err)
+			}
+			return id, nil
+		}
 	}
-	path := strings.Split(ids[0].Path, "/")
-	if len(path) < 3 {
-		return Identity{}, fmt.Errorf("the certificate %s is for %q; the path must end in /peer/NAME or /program/NAME", nameOf(cert), ids[0])
-	}
-	id := Identity{Kind(path[len(path)-2]), path[len(path)-1]}
-	if err := id.Check(); err != nil {
-		return Identity{}, fmt.Errorf("the certificate %s is for %q: %w", nameOf(cert), ids[0], err)
-	}
-	return id, nil
+	return Identity{}, fmt.Errorf("the certificate %s is for %s; it needs one SPIFFE ID that ends in /peer/NAME or /program/NAME, "+
+		"unless tls-names says where the name is, as in {peer}.example.org", nameOf(cert), subjects(cert))
 }
 
 // Proven returns who is at the other end of a connection whose handshake has succeeded
-// with a configuration of a Source.
-func Proven(state *tls.ConnectionState) (Identity, error) {
-	if state == nil || len(state.PeerCertificates) == 0 {
+// with a configuration of s.
+func (s *Source) Proven(state *tls.ConnectionState) (Identity, error) {
+	if len(state.PeerCertificates) == 0 {
 		return Identity{}, errNoCertificate
 	}
-	return Of(state.PeerCertificates[0])
+	return s.names.Of(state.PeerCertificates[0])
+}
+
+// accepted carries a source along with a connection, through servers that insist on a *tls.Conn.
+type accepted struct {
+	net.Conn
+	source *Source
+}
+
+// Accept is tls.Server for a configuration that comes from s.Server. Caller takes the result.
+func (s *Source) Accept(conn net.Conn, config *tls.Config) *tls.Conn {
+	return tls.Server(&accepted{conn, s}, config)
+}
+
+// Caller returns who has proven to be at the other end of a connection from Source.Accept.
+func Caller(conn *tls.Conn) (Identity, error) {
+	below, ok := conn.NetConn().(*accepted)
+	if !ok {
+		return Identity{}, errNoCertificate
+	}
+	state := conn.ConnectionState()
+	return below.source.Proven(&state)
 }

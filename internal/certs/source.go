@@ -1,23 +1,14 @@
 package certs
 
 import (
-	"bytes"
 	"cmp"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"time"
-
-	"github.com/conchlock/conch/internal/plain"
 )
 
 // Settings say where the certificates are. They are conch.TLS, which documents the fields.
@@ -25,64 +16,119 @@ type Settings struct {
 	Cert, Key, CA string
 	Config        *tls.Config
 	Optional      bool
+	Domain, Names string
 }
 
-// ext is how files with certificates and keys end.
-const ext = ".pem"
+// Role is the job that a certificate has to do.
+type Role struct {
+	Peer   string // It must be for this peer, if one is named.
+	Serves bool   // It accepts connections.
+	Dials  bool   // It makes connections.
+}
 
-// AuthorityFile and KeyFile are names by which files are found beside a certificate NAME.pem.
-const AuthorityFile = "ca" + ext
-
-// KeyFile returns where the key of a certificate is, unless somebody says otherwise.
-func KeyFile(cert string) string { return strings.TrimSuffix(cert, ext) + "-key" + ext }
-
-// maxFile is the size in bytes beyond which a file surely has something else.
-const maxFile = 1 << 20
+// check returns an error if a certificate for id is somebody else's.
+func (r Role) check(id Identity) error {
+	if r.Peer != "" && id != (Identity{Peer, r.Peer}) {
+		return fmt.Errorf("the certificate is for %s, and this is peer %s", id, r.Peer)
+	}
+	return nil
+}
 
 // Source is a certificate with its key and the authorities to trust, as they are now. It is
 // safe for concurrent use.
 type Source struct {
-	cert, key, ca string
-	own           bool // the configuration came from a program, and there are no files
-	optional      bool
-	logger        *slog.Logger
+	settings Settings
+	names    Names
+	role     Role
+	own      bool // the configuration came from a program, and there are no files
+	logger   *slog.Logger
 
-	mu   sync.Mutex
-	read [3][]byte // what the files had when last was made
-	last *material
-	said string // what was last wrong with the files, to log it once
+	mu      sync.Mutex
+	last    *material
+	said    string          // what was last wrong with the files, to log it once
+	foreign map[string]bool // These trust domains have been warned of.
 }
 
 // material is what one handshake uses.
 type material struct {
-	config      *tls.Config // with the certificate, and the authorities as RootCAs; of a program, it may have more
-	authorities []string    // their names, for messages
-	edition     string      // another one whenever a file has changed
+	config *tls.Config // with the certificate, and the authorities as RootCAs; of a program, it may have more
+
+	// The rest is known only of files.
+	authorities []*x509.Certificate
+	edition     string // another one whenever a file has changed
+	period      Period
+	damage      error
 }
 
-// Open returns a source, or why there is none. The logger is told when files have changed and
-// cannot be used; nil discards that.
+// trusting returns material that has authorities, but no certificate yet.
+func trusting(authorities []*x509.Certificate) *material {
+	m := &material{config: &tls.Config{RootCAs: x509.NewCertPool()}, authorities: authorities}
+	for _, cert := range authorities {
+		m.config.RootCAs.AddCert(cert)
+	}
+	return m
+}
+
+// flaw says why files that can be used may still get no connection at a time.
+func (m *material) flaw(now time.Time) error { return cmp.Or(m.damage, m.period.Check(now)) }
+
+// Open is OpenAs for a program, which only makes connections.
 func Open(s Settings, logger *slog.Logger) (*Source, error) {
-	logger = cmp.Or(logger, slog.New(slog.DiscardHandler))
-	if s.Config != nil {
-		if s.Cert != "" || s.Key != "" || s.CA != "" {
-			return nil, errors.New("files and a tls.Config are given; give one of them")
-		}
-		config, err := checkOwn(s.Config)
-		return &Source{own: true, optional: s.Optional, logger: logger, last: &material{config: config}}, err
+	return OpenAs(Role{Dials: true}, s, logger)
+}
+
+// OpenAs returns a source whose certificate can do a job, or why there is none. Later files
+// replace it only if they can do that job, too. The logger is told when they cannot; nil discards
+// that.
+//
+// The clock may be wrong, so the first files are taken even if they have a Flaw.
+func OpenAs(role Role, s Settings, logger *slog.Logger) (*Source, error) {
+	names, err := ParseNames(s.Names, s.Domain)
+	if err != nil {
+		return nil, err
 	}
-	if s.Cert == "" {
-		return nil, errors.New("the file with the certificate is not given")
+	source := &Source{settings: s, names: names, role: role, own: s.Config != nil, logger: cmp.Or(logger, slog.New(slog.DiscardHandler)), foreign: make(map[string]bool)}
+	switch {
+	case source.own && (s.Cert != "" || s.Key != "" || s.CA != ""):
+		err = errors.New("files and a tls.Config are given; give one of them")
+	case source.own:
+		err = source.adopt(s.Config)
+	case s.Cert == "":
+		err = errors.New("the file with the certificate is not given")
+	default:
+		err = source.reread()
 	}
-	source := &Source{
-		cert: s.Cert, key: cmp.Or(s.Key, KeyFile(s.Cert)), ca: cmp.Or(s.CA, filepath.Join(filepath.Dir(s.Cert), AuthorityFile)),
-		optional: s.Optional, logger: logger,
+	if err != nil {
+		return nil, err
 	}
-	return source, source.reread()
+	return source, nil
+}
+
+// adopt uses the configuration of a program.
+func (s *Source) adopt(c *tls.Config) error {
+	config, err := checkOwn(c)
+	s.last = &material{config: config}
+	if err != nil || s.role.Peer == "" {
+		return err
+	}
+	chain, err := s.last.chain()
+	if err != nil {
+		return err
+	}
+	id, err := s.names.Of(chain[0])
+	return cmp.Or(err, s.role.check(id))
+}
+
+// Flaw returns an error if the files in use are damaged, or not valid at a time.
+func (s *Source) Flaw(now time.Time) error {
+	if s.own {
+		return nil
+	}
+	return s.latest().flaw(now)
 }
 
 // Optional says that whoever has no TLS yet is still let in, and connected to.
-func (s *Source) Optional() bool { return s.optional }
+func (s *Source) Optional() bool { return s.settings.Optional }
 
 // current returns what to use now: what the files have or, if that cannot be used, what they
 // had before.
@@ -112,146 +158,52 @@ func (s *Source) latest() *material {
 
 // reread looks at the files. An error leaves everything as it was.
 func (s *Source) reread() error {
-	var read [3][]byte
-	for i, path := range []string{s.cert, s.key, s.ca} {
-		var err error
-		if read[i], err = readFile(path); err != nil {
-			return err
-		}
-	}
-	if s.last != nil && slices.EqualFunc(read[:], s.read[:], bytes.Equal) {
+	f := s.settings.read()
+	if s.last != nil && f.edition() == s.last.edition {
 		return nil
 	}
-	next, err := s.parse(read)
-	if err != nil {
-		return err
-	}
-	next.edition = fmt.Sprintf("%x", sha256.Sum256(bytes.Join(read[:], []byte{0})))
-	s.read, s.last = read, next
-	return nil
-}
-
-// readFile reads a small file.
-func readFile(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	if !info.Mode().IsRegular() || info.Size() > maxFile {
-		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes; is it the right file?", path, maxFile)
-	}
-	text, err := os.ReadFile(path)
-	return plain.Text(text), err
-}
-
-// parse makes material of what the files have.
-func (s *Source) parse(read [3][]byte) (*material, error) {
-	for i, path := range []string{s.cert, s.key} {
-		if block, _ := pem.Decode(read[i]); block == nil {
-			return nil, fmt.Errorf("%s has no PEM data; conch tls issue makes a certificate and its key", path)
-		}
-	}
-	pair, err := tls.X509KeyPair(read[0], read[1])
-	if err != nil {
-		return nil, fmt.Errorf("%s does not fit %s: %s", s.key, s.cert, strings.TrimPrefix(err.Error(), "tls: "))
-	}
-	m := &material{config: &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}}
-	if err := m.trust(read[2]); err != nil {
-		return nil, fmt.Errorf("%s: %w", s.ca, err)
-	}
-	if _, err := Of(pair.Leaf); err != nil {
-		return nil, fmt.Errorf("%s: %w", s.cert, err)
-	}
-	// The clock may be wrong, so a certificate that is not valid now will do as long as there
-	// is no better one.
 	now := time.Now()
-	if Timely(pair.Leaf, now) == nil {
-		chain, err := chainOf(&pair)
-		if err == nil {
-			err = m.verify(chain, now, x509.ExtKeyUsageAny)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", s.cert, err)
-		}
-	} else if s.last != nil && Timely(s.last.config.Certificates[0].Leaf, now) == nil {
-		return nil, fmt.Errorf("%s: %w", s.cert, Timely(pair.Leaf, now))
-	}
-	return m, nil
-}
-
-// trust adds the authorities of a file.
-func (m *material) trust(text []byte) error {
-	authorities, err := parseCertificates(text)
+	r, err := f.examine(s.names, now, func(Identity) Role { return s.role })
 	if err != nil {
 		return err
 	}
-	for _, cert := range authorities {
-		if !cert.IsCA {
-			return fmt.Errorf("%s is not the certificate of an authority", called(cert))
-		}
-		m.config.RootCAs.AddCert(cert)
-		m.authorities = append(m.authorities, nameOf(cert))
+	if r.Key != nil {
+		return r.Key
 	}
-	if len(m.authorities) == 0 {
-		return errors.New("it has no certificate in PEM format; conch tls init makes an authority")
+	if err := cmp.Or(r.Naming, r.Trust, s.role.check(r.Identity), r.Usage); err != nil {
+		return fmt.Errorf("%s: %w", f.cert.path, err)
 	}
+	if err := r.material.flaw(now); err != nil && s.last != nil && !s.last.outdone(r.material, now) {
+		return fmt.Errorf("%s: %w", f.cert.path, err)
+	}
+	s.last = r.material
 	return nil
 }
 
-// ReadCertificates returns the certificates that a file has in PEM, none if it has something
-// else.
-func ReadCertificates(path string) ([]*x509.Certificate, error) {
-	text, err := readFile(path)
-	if err != nil {
-		return nil, err
-	}
-	all, err := parseCertificates(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return all, nil
+// outdone reports whether files with a flaw are no worse than m.
+func (m *material) outdone(by *material, now time.Time) bool {
+	return m.period.Check(now) != nil || m.damage != nil && by.period.Check(now) == nil
 }
 
-func parseCertificates(text []byte) (all []*x509.Certificate, err error) {
-	for {
-		var block *pem.Block
-		if block, text = pem.Decode(text); block == nil {
-			return all, nil
-		}
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("certificate %d: %s", len(all)+1, strings.TrimPrefix(err.Error(), "x509: "))
-		}
-		all = append(all, cert)
-	}
-}
+// maxForeign bounds the trust domains that are remembered.
+const maxForeign = 64
 
-// Verify returns an error if a certificate, with those that it comes with, proves nothing to
-// somebody who trusts the authorities of a file.
-func Verify(chain []*x509.Certificate, ca string, now time.Time) error {
-	text, err := readFile(ca)
+// warnForeign logs once for each trust domain that it was let in although it is not that of this
+// side's certificate. An authority may serve both staging and production.
+func (s *Source) warnForeign(m *material, id Identity, theirs *x509.Certificate) {
+	if !s.names.open() {
+		return
+	}
+	chain, err := m.chain()
 	if err != nil {
-		return err
+		return
 	}
-	m := &material{config: &tls.Config{RootCAs: x509.NewCertPool()}}
-	if err := m.trust(text); err != nil {
-		return fmt.Errorf("%s: %w", ca, err)
+	ours, in := domainOf(chain[0]), domainOf(theirs)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if in == ours || s.foreign[in] || len(s.foreign) >= maxForeign {
+		return
 	}
-	return m.verify(chain, now, x509.ExtKeyUsageAny)
-}
-
-// chainOf returns a certificate and those that it comes with.
-func chainOf(cert *tls.Certificate) ([]*x509.Certificate, error) {
-	var chain []*x509.Certificate
-	for _, der := range cert.Certificate {
-		c, err := x509.ParseCertificate(der)
-		if err != nil {
-			return nil, err
-		}
-		chain = append(chain, c)
-	}
-	return chain, nil
+	s.foreign[in] = true
+	s.logger.Warn("a certificate of another trust domain was let in; set tls-domain to the domains that belong to this cluster", "who", id.String(), "domain", in, "own", ours)
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 )
@@ -24,6 +25,9 @@ func nameOf(cert *x509.Certificate) string {
 func called(cert *x509.Certificate) string {
 	if id, err := Of(cert); err == nil {
 		return "the certificate of " + id.String()
+	}
+	if isAuthority(cert) {
+		return "the authority " + nameOf(cert)
 	}
 	return "the certificate " + nameOf(cert)
 }
@@ -48,31 +52,50 @@ func Timely(cert *x509.Certificate, now time.Time) error {
 	return nil
 }
 
-// verify returns an error if a certificate, which comes with others that lead to its
-// authority, proves nothing.
-func (m *material) verify(chain []*x509.Certificate, now time.Time, usage x509.ExtKeyUsage) error {
+// chains returns the ways from a certificate, which comes with others, to the authorities. The
+// error says why there is none.
+func (m *material) chains(chain []*x509.Certificate, now time.Time, usage x509.ExtKeyUsage) ([][]*x509.Certificate, error) {
 	if len(chain) == 0 {
-		return errNoCertificate
+		return nil, errNoCertificate
 	}
 	options := x509.VerifyOptions{Roots: m.config.RootCAs, Intermediates: x509.NewCertPool(), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}}
 	for _, cert := range chain[1:] {
 		options.Intermediates.AddCert(cert)
 	}
-	_, err := chain[0].Verify(options)
-	if err == nil {
-		return nil
-	}
-	if err := Timely(chain[0], now); err != nil {
-		return err
+	chains, err := chain[0].Verify(options)
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+		return nil, cmp.Or(Timely(invalid.Cert, now), err)
 	}
 	switch {
-	case !errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Errorf("%s does not prove anything: %s", called(chain[0]), strings.TrimPrefix(err.Error(), "x509: "))
-	case bytes.Equal(chain[0].RawIssuer, chain[0].RawSubject):
-		return fmt.Errorf("%s is self-signed: have it issued by an authority", called(chain[0]))
+	case err == nil:
+		return chains, nil
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return nil, m.untrusted(chain)
 	}
-	trusted := cmp.Or(strings.Join(m.authorities, ", "), "others")
-	return fmt.Errorf("%s was issued by %.100q, and trusted here: %s", called(chain[0]), chain[0].Issuer.CommonName, trusted)
+	return nil, fmt.Errorf("%s does not prove anything: %s", called(chain[0]), strings.TrimPrefix(err.Error(), "x509: "))
+}
+
+// untrusted says why no authority vouches for a chain.
+func (m *material) untrusted(chain []*x509.Certificate) error {
+	leaf := chain[0]
+	if bytes.Equal(leaf.RawIssuer, leaf.RawSubject) {
+		return fmt.Errorf("%s is self-signed: have it issued by an authority", called(leaf))
+	}
+	for _, issuer := range slices.Concat(chain[1:], m.authorities) {
+		if !bytes.Equal(leaf.RawIssuer, issuer.RawSubject) {
+			continue
+		}
+		if err := leaf.CheckSignatureFrom(issuer); err != nil {
+			return fmt.Errorf("%s names %s as its issuer, but does not match the certificate of that name (%s): have it issued again",
+				called(leaf), nameOf(issuer), strings.TrimPrefix(err.Error(), "x509: "))
+		}
+	}
+	var names []string
+	for _, cert := range m.authorities {
+		names = append(names, nameOf(cert))
+	}
+	return fmt.Errorf("%s was issued by %.100q, and trusted here: %.500s; trust its root authority, and put all intermediate ones into the certificate's file",
+		called(leaf), leaf.Issuer.CommonName, cmp.Or(strings.Join(names, ", "), "others"))
 }
 
 // Explain says in a sentence why a connection has failed, if it was for the sake of a
@@ -85,7 +108,7 @@ func (s *Source) Explain(err error) error {
 	case err == nil:
 	case errors.As(err, &verification):
 		m := s.current()
-		if why := m.verify(verification.UnverifiedCertificates, m.now(), x509.ExtKeyUsageClientAuth); why != nil {
+		if _, why := m.chains(verification.UnverifiedCertificates, m.now(), x509.ExtKeyUsageClientAuth); why != nil {
 			return why
 		}
 	case errors.As(err, new(tls.RecordHeaderError)):
@@ -118,7 +141,7 @@ func (s *Source) refused(alert error) error {
 	now := m.now()
 	switch alert.Error() {
 	case alertExpiredCertificate.Error():
-		if err := Timely(leaf, now); err != nil {
+		if err := cmp.Or(Timely(leaf, now), s.Flaw(now)); err != nil {
 			return fmt.Errorf("it refuses this side: %w", err)
 		}
 		return fmt.Errorf("it says that %s is not valid now; it is from %s to %s, and %s: compare the clocks", called(leaf), stamp(leaf.NotBefore), stamp(leaf.NotAfter), clock(now))

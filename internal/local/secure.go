@@ -153,7 +153,7 @@ func (s *secured) handshake(conn net.Conn) (net.Conn, error) {
 		return nil, io.EOF
 	}
 	if isTLS {
-		secure := tls.Server(conn, s.config)
+		secure := s.door.Certs.Accept(conn, s.config)
 		return secure, s.door.Certs.Explain(secure.Handshake())
 	}
 	if s.door.Plain {

@@ -28,8 +28,7 @@ type conn struct {
 func (c *conn) identity() rules.Identity {
 	c.asked.Do(func() {
 		if secure, ok := c.Conn.(*tls.Conn); ok {
-			state := secure.ConnectionState()
-			c.who = certified(&state)
+			c.who = certified(secure)
 		} else if uid, groups, ok := local.UserOf(c.Conn); ok {
 			c.who = rules.User(uid, groups)
 		}
@@ -38,8 +37,8 @@ func (c *conn) identity() rules.Identity {
 }
 
 // certified returns the identity that a certificate gives.
-func certified(state *tls.ConnectionState) rules.Identity {
-	switch id, err := certs.Proven(state); {
+func certified(conn *tls.Conn) rules.Identity {
+	switch id, err := certs.Caller(conn); {
 	case err != nil:
 		return nil
 	case id.Kind == certs.Peer:

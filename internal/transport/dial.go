@@ -140,7 +140,7 @@ func (t *Transport) encrypt(ctx context.Context, conn *outbound, to place) error
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return t.certs.Explain(err)
 	}
-	conn.Conn, conn.proof = secure, &proof{edition: edition, cert: secure.ConnectionState().PeerCertificates[0]}
+	conn.Conn, conn.proof = secure, &proof{edition: edition, cert: t.certs.FirstToEnd(secure.ConnectionState().PeerCertificates)}
 	return nil
 }
 

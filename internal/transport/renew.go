@@ -51,7 +51,7 @@ type renewal struct {
 // proof is what a connection that this side has dialed rests on.
 type proof struct {
 	edition string            // of the certificates of this side
-	cert    *x509.Certificate // of the other side
+	cert    *x509.Certificate // It ends first in the chain of the other side.
 	retry   time.Time         // no attempt to renew the connection before
 	ask     time.Time         // nor before, if it is only for the certificate of the other side
 	failure string            // of the last attempt, to log it once
@@ -95,12 +95,16 @@ func (r *renewal) close() {
 
 // look looks at the files, and warns if the certificate of this peer is about to end.
 func (r *renewal) look(now time.Time) {
-	leaf, err := r.t.certs.Leaf()
-	if err != nil || !certs.Late(leaf, now) || now.Sub(r.warned) < warnEvery {
+	first, err := r.t.certs.OwnFirstToEnd()
+	if err != nil || !certs.Late(first, now) || now.Sub(r.warned) < warnEvery {
 		return
 	}
 	r.warned = now
-	r.logger.Warn("the certificate of this peer ends soon: replace its file", "ends", leaf.NotAfter)
+	if first.IsCA {
+		r.logger.Warn("the certificate of this peer ends soon, with its authority: replace both", "ends", first.NotAfter, "authority", first.Subject.CommonName)
+		return
+	}
+	r.logger.Warn("the certificate of this peer ends soon: replace its file", "ends", first.NotAfter)
 }
 
 // made takes note of a connection that carries a link now.

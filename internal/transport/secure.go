@@ -76,15 +76,21 @@ func (d *door) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, e
 		_, _ = io.CopyN(io.Discard, conn, lastBytes)
 		return nil, nil, err
 	}
-	return secure, credentials.TLSInfo{
+	return secure, certified{credentials.TLSInfo{
 		State:          secure.ConnectionState(),
 		CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity},
-	}, nil
+	}, d.certs}, nil
+}
+
+// certified is a caller with a certificate, and the source that reads its name.
+type certified struct {
+	credentials.TLSInfo
+	by *certs.Source
 }
 
 // admit refuses every call that lacks TLS, before gRPC reads its request or looks for a handler.
 func (d *door) admit(ctx context.Context, _ *tap.Info) (context.Context, error) {
-	if _, isTLS := caller(ctx).(credentials.TLSInfo); isTLS || d.certs.Optional() {
+	if _, isTLS := caller(ctx).(certified); isTLS || d.certs.Optional() {
 		return ctx, nil
 	}
 	return ctx, status.Error(codes.Unauthenticated, "it insists on TLS: give this side a certificate, too")
@@ -109,11 +115,11 @@ func caller(ctx context.Context) credentials.AuthInfo {
 // proven returns an error if the caller of a stream has proven to be somebody else than it
 // says. Without TLS nothing is proven.
 func proven(caller credentials.AuthInfo, name algo.PeerName) error {
-	info, secure := caller.(credentials.TLSInfo)
+	info, secure := caller.(certified)
 	if !secure {
 		return nil
 	}
-	id, err := certs.Proven(&info.State)
+	id, err := info.by.Proven(&info.State)
 	if err == nil && id != (certs.Identity{Kind: certs.Peer, Name: string(name)}) {
 		err = fmt.Errorf("it says that it is %.63q, and its certificate is for %s", string(name), id)
 	}

@@ -189,11 +189,11 @@ func (t *Transport) OwnCertificateEnds() time.Time {
 	if t.certs == nil {
 		return time.Time{}
 	}
-	leaf, err := t.certs.Leaf()
+	first, err := t.certs.OwnFirstToEnd()
 	if err != nil {
 		return time.Time{}
 	}
-	return leaf.NotAfter
+	return first.NotAfter
 }
 
 // RoundTrip is how long it took to get an answer from a peer when the stream to it was

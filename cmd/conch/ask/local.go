@@ -55,10 +55,7 @@ func (f *localFlags) dialAt(flag, addr string) (*client.Client, error) {
 }
 
 // tls returns the certificate by which a command proves who it is at HOST:PORT, after dial.
-func (f *localFlags) tls() conch.TLS {
-	file := func(flag string) string { return f.all.Lookup(flag).Value.String() }
-	return conch.TLS{Cert: file("tls-cert"), Key: file("tls-key"), CA: file("tls-ca")}
-}
+func (f *localFlags) tls() conch.TLS { return peer.TLSOf(f.all) }
 
 // warnTLS warns about TLS flags if the peer and all others are at Unix sockets. It must be
 // called before dial, which adds the defaults from the environment to the flags.
@@ -72,7 +69,7 @@ func (f *localFlags) warnTLS(cmd *cobra.Command, others ...string) {
 			return
 		}
 	}
-	exit.Ignored(cmd, "at a Unix socket, where the peer goes by the user of the process", "tls-cert", "tls-key", "tls-ca")
+	exit.Ignored(cmd, "at a Unix socket, where the peer goes by the user of the process", peer.TLSFlags()...)
 }
 
 // status asks the peer at an address for its status.

@@ -57,7 +57,7 @@ func peerFlags(cmd *cobra.Command) (given []string) {
 	var all cobra.Command
 	new(Options).AddCluster(&all)
 	all.Flags().VisitAll(func(f *pflag.Flag) {
-		if cmd.Flags().Changed(f.Name) && !slices.Contains([]string{"ttl", "tls-cert", "tls-key", "tls-ca"}, f.Name) {
+		if cmd.Flags().Changed(f.Name) && !slices.Contains(append(TLSFlags(), "ttl"), f.Name) {
 			given = append(given, f.Name)
 		}
 	})

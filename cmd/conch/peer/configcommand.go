@@ -86,7 +86,11 @@ func (o *Options) checkConfig(cmd *cobra.Command) error {
 		wrong = append(wrong, missing)
 	}
 	readable := len(wrong) == 0 // else what is missing has been given, and was wrong
-	for _, err := range single(o.verify(cmd)) {
+	unfit := o.verify(cmd)
+	if unfit == nil {
+		unfit = o.checkTLSFlaw()
+	}
+	for _, err := range single(unfit) {
 		key, err := c.place(err)
 		switch {
 		case key != "" && !c.wrong[key]: // else that has been said

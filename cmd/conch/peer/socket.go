@@ -63,7 +63,7 @@ func (o *Options) door(logger *slog.Logger) (local.Door, error) {
 	if o.TLS == (conch.TLS{}) {
 		return local.Door{}, nil
 	}
-	source, err := certs.Open(certs.Settings(o.TLS), logger)
+	source, err := certs.OpenAs(o.serving(), certs.Settings(o.TLS), logger)
 	if err != nil {
 		return local.Door{}, fmt.Errorf("--tls-cert: %w", err)
 	}

@@ -2,25 +2,46 @@ package peer
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/certs"
 )
 
 // tlsEnv has the environment variables that stand for flags, so that lines in a crontab stay
 // short.
 var tlsEnv = []struct{ flag, env string }{
 	{"tls-cert", "CONCH_TLS_CERT"}, {"tls-key", "CONCH_TLS_KEY"}, {"tls-ca", "CONCH_TLS_CA"},
+	{"tls-domain", "CONCH_TLS_DOMAIN"}, {"tls-names", "CONCH_TLS_NAMES"},
 }
 
 // AddTLS adds the flags that say by which certificate a command proves who it is.
 func AddTLS(f *pflag.FlagSet, t *conch.TLS) {
 	f.StringVar(&t.Cert, "tls-cert", "", "file with the certificate by which this side proves its name; it turns TLS on (default: $CONCH_TLS_CERT; see conch tls)")
-	f.StringVar(&t.Key, "tls-key", "", "file with the key of --tls-cert (default: $CONCH_TLS_KEY or, beside a.pem, a-key.pem)")
-	f.StringVar(&t.CA, "tls-ca", "", "file with the certificates of the authorities to trust (default: $CONCH_TLS_CA or ca.pem beside --tls-cert)")
+	f.StringVar(&t.Key, "tls-key", "", "file with the key of --tls-cert (default: $CONCH_TLS_KEY or, for a.pem, the first of a-key.pem, a.key and a.pem itself)")
+	f.StringVar(&t.CA, "tls-ca", "", "file with the certificates of the authorities to trust (default: $CONCH_TLS_CA or, beside --tls-cert, ca.pem or ca.crt)")
+	f.StringVar(&t.Domain, "tls-domain", "", "accept only SPIFFE IDs of this trust domain, or of several with commas between them (default: $CONCH_TLS_DOMAIN, or every domain)")
+	f.StringVar(&t.Names, "tls-names", "", "where certificates have their names: host names or URIs with {peer} or {program} in place of the name, such as {peer}.example.org, with commas between them (default: $CONCH_TLS_NAMES, or a SPIFFE ID that ends in /peer/NAME or /program/NAME)")
+}
+
+// TLSFlags returns the names of the flags of AddTLS.
+func TLSFlags() (names []string) {
+	for _, v := range tlsEnv {
+		names = append(names, v.flag)
+	}
+	return names
+}
+
+// TLSOf returns what the flags of AddTLS say.
+func TLSOf(f *pflag.FlagSet) conch.TLS {
+	text := func(flag string) string { return f.Lookup(flag).Value.String() }
+	return conch.TLS{Cert: text("tls-cert"), Key: text("tls-key"), CA: text("tls-ca"), Domain: text("tls-domain"), Names: text("tls-names")}
 }
 
 // CompleteTLS takes from the environment what these flags do not say.
@@ -33,10 +54,15 @@ func CompleteTLS(f *pflag.FlagSet) error {
 			}
 		}
 	}
-	for _, flag := range []string{"tls-key", "tls-ca"} {
+	for _, flag := range TLSFlags() {
 		if f.Changed(flag) && !f.Changed("tls-cert") {
 			wrong.add(flag, " goes with --tls-cert")
 		}
+	}
+	t := TLSOf(f)
+	_, err := certs.ParseNames(t.Names, t.Domain)
+	if setting, ok := errors.AsType[*certs.SettingError](err); ok {
+		wrong.check("tls-"+strings.ToLower(setting.Field), setting.Err)
 	}
 	return errors.Join(wrong...)
 }
@@ -48,4 +74,23 @@ func (o *Options) completeTLS(cmd *cobra.Command) error {
 		err = errors.Join(err, wrongFlag("tls-optional", " goes with --tls-cert"))
 	}
 	return err
+}
+
+// serving is the job of the certificate at --serve and --admin.
+func (o *Options) serving() certs.Role { return certs.Role{Peer: o.Name, Serves: true} }
+
+// checkTLSFlaw finds what gets no connection although a peer starts with it, such as a certificate
+// that has expired. The peer has to start, because its clock may be wrong.
+func (o *Options) checkTLSFlaw() error {
+	if o.TLS.Cert == "" {
+		return nil
+	}
+	source, err := certs.OpenAs(o.serving(), certs.Settings(o.TLS), nil)
+	if err == nil {
+		err = source.Flaw(time.Now())
+	}
+	if err != nil {
+		return &flagError{flag: "tls-cert", what: fmt.Errorf(": %w", err)}
+	}
+	return nil
 }

@@ -1,12 +1,11 @@
 package secure
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -43,7 +42,7 @@ func issueCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVar(&o.program, "program", false, "for a program that uses locks, and can never take part as a peer")
 	f.BoolVar(&o.renew, "renew", false, "replace certificates that are there already, for the same names")
-	f.StringSliceVar(&o.hosts, "host", nil, "a host name or IP address of the machine, for curl and browsers that ask this peer; Conch ignores it; may be repeated")
+	f.StringSliceVar(&o.hosts, "host", nil, "a host name or IP address of the machine, for curl and browsers that ask this peer; Conch ignores it without --tls-names; may be repeated")
 	f.IntVar(&o.days, "days", certificateDays, "how long they are valid")
 	return cmd
 }
@@ -66,75 +65,82 @@ func runIssue(cmd *cobra.Command, o *issueOptions, names []string) error {
 		return err
 	}
 	for _, name := range names {
-		id, hosts := certs.Identity{Kind: kind, Name: name}, o.hosts
-		path := filepath.Join(o.dir, name+filepath.Ext(certs.AuthorityFile))
-		if o.renew {
-			if id, hosts, err = renewed(path, id, hosts); err != nil {
-				return err
-			}
-		}
-		if id.Kind == certs.Program {
-			exit.Ignored(cmd, "for "+id.String()+": only the certificate of a peer is valid for a server", "host")
-		}
-		now := time.Now()
-		until := now.Add(time.Duration(o.days) * day)
-		if end := authority.Until(); until.After(end) {
-			until = end
-			exit.Ignored(cmd, "beyond "+date(end)+", when the authority expires", "days")
-		}
-		files, err := authority.Issue(id, hosts, now, until)
-		if err != nil {
-			return err
-		}
-		if err := write(path, files, o.renew); err != nil {
-			return exists(err, "--renew replaces it")
-		}
-		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s, %s: %s, until %s\n", path, certs.KeyFile(path), id, date(until)); err != nil {
+		if err := o.issue(cmd, authority, certs.Identity{Kind: kind, Name: name}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// authority reads the one that issues.
-func (o *issueOptions) authority() (*certs.Authority, error) {
-	var files certs.Files
-	for name, text := range map[string]*[]byte{certs.AuthorityFile: &files.Cert, authorityKey: &files.Key} {
-		var err error
-		if *text, err = os.ReadFile(filepath.Join(o.dir, name)); errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("%w; conch tls init makes an authority, and --dir says where there is one", err)
-		} else if err != nil {
-			return nil, err
+// issue writes one certificate, unless it could not do its job.
+func (o *issueOptions) issue(cmd *cobra.Command, authority *certs.Authority, id certs.Identity) (err error) {
+	path, hosts := filepath.Join(o.dir, id.Name+filepath.Ext(certs.AuthorityFile)), o.hosts
+	var old *x509.Certificate
+	if o.renew {
+		if old, id, err = renewed(path, id); err != nil {
+			return err
 		}
 	}
-	authority, err := certs.ReadAuthority(files)
-	if err != nil {
-		return nil, fmt.Errorf("%s and %s: %s", filepath.Join(o.dir, certs.AuthorityFile), filepath.Join(o.dir, authorityKey), strings.TrimPrefix(err.Error(), "tls: "))
+	now := time.Now()
+	until, cut := now.Add(time.Duration(min(o.days, maxDays))*day), false
+	if end := authority.Until(); until.After(end) {
+		until, cut = end, true
 	}
-	return authority, nil
+	var files certs.Files
+	switch {
+	case old == nil:
+		files, err = authority.Issue(id, hosts, now, until)
+	case len(hosts) == 0:
+		files, err = authority.Renew(old, hostsOf(old), now, until)
+	default:
+		files, err = authority.Renew(old, hosts, now, until)
+	}
+	if err != nil {
+		return err
+	}
+	if err := authority.Check(files, now); err != nil {
+		return fmt.Errorf("%s is not written: %w", path, err)
+	}
+	if id.Kind == certs.Program {
+		exit.Ignored(cmd, "for "+id.String()+": only the certificate of a peer is valid for a server", "host")
+	}
+	if cut {
+		exit.Ignored(cmd, "beyond "+date(until)+", when the authority expires", "days")
+	}
+	if err := write(path, files, o.renew); err != nil {
+		return exists(err, "--renew replaces it")
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s, %s: %s, until %s\n", path, certs.KeyFile(path), id, date(until))
+	return err
 }
 
-// renewed returns for whom a certificate is that replaces another one: as before, unless the
-// flags say more.
-func renewed(path string, id certs.Identity, hosts []string) (certs.Identity, []string, error) {
+// authority reads the one that issues.
+func (o *issueOptions) authority() (*certs.Authority, error) {
+	authority, err := certs.OpenAuthority(filepath.Join(o.dir, certs.AuthorityFile), filepath.Join(o.dir, authorityKey))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w; conch tls init makes an authority, and --dir says where there is one", err)
+	}
+	return authority, err
+}
+
+// renewed returns the certificate that is to be replaced, and who it is for. Without one, it
+// returns nil and id.
+func renewed(path string, id certs.Identity) (*x509.Certificate, certs.Identity, error) {
 	old, err := certs.ReadCertificates(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return id, hosts, nil
+		return nil, id, nil
 	}
 	if err != nil {
-		return id, hosts, err
-	}
-	if len(old) == 0 {
-		return id, hosts, fmt.Errorf("%s: it has no certificate, so it is not replaced", path)
+		return nil, id, fmt.Errorf("%s is not replaced: %w", path, err)
 	}
 	before, err := certs.Of(old[0])
 	switch {
 	case err != nil:
-		return id, hosts, fmt.Errorf("%s is not replaced: %w", path, err)
+		return nil, id, fmt.Errorf("%s is not replaced: %w", path, err)
 	case before.Name != id.Name || id.Kind == certs.Program && before.Kind == certs.Peer:
-		return id, hosts, fmt.Errorf("%s is not replaced: it is for %s", path, before)
-	case len(hosts) == 0:
-		hosts = hostsOf(old[0])
+		return nil, id, fmt.Errorf("%s is not replaced: it is for %s", path, before)
+	case certs.HasKey(path):
+		return nil, id, fmt.Errorf("%s is not replaced: it has its key, too; move that to %s", path, certs.KeyFile(path))
 	}
-	return before, hosts, nil
+	return old[0], before, nil
 }

@@ -2,15 +2,12 @@ package secure
 
 import (
 	"cmp"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -19,110 +16,143 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/plain"
 )
 
 // showCommand returns conch tls show.
 func showCommand() *cobra.Command {
-	var ca string
+	var s certs.Settings
 	cmd := &cobra.Command{
 		Use:   "show FILE ...",
 		Short: "Say what certificates are for, until when, and whether they fit",
 		Long: "Say what the certificates in files are for, until when they are valid, whether the\n" +
-			"authority is trusted, and whether the key next to them fits. The exit code is 0 if\n" +
-			"everything does, and otherwise 1.",
+			"authority is trusted, and whether the key fits. These are the checks that a peer or program\n" +
+			"makes. The exit code is 0 if they pass, and otherwise 1. A key that is kept elsewhere or\n" +
+			"belongs to another user is checked only if --key names it.",
 		Example: "  conch tls show a.pem\n" +
-			"  conch tls show /etc/conch/*.pem",
+			"  conch tls show /etc/conch/*.pem\n" +
+			"  conch tls show tls.crt --names '{peer}.example.org'",
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, paths []string) error {
-			fits := true
-			for _, path := range paths {
-				ok, err := showFile(cmd.OutOrStdout(), path, ca, time.Now())
-				if err != nil {
-					return err
-				}
-				fits = fits && ok
-			}
-			if !slices.ContainsFunc(paths, isIssued) {
-				exit.Ignored(cmd, "on keys and authorities", "ca")
-			}
-			if !fits {
-				return exit.With(exit.False, nil)
-			}
-			return nil
-		},
+		RunE: func(cmd *cobra.Command, paths []string) error { return runShow(cmd, s, paths) },
 	}
-	cmd.Flags().StringVar(&ca, "ca", "", "file with the authorities to trust (default: ca.pem next to each file)")
+	f := cmd.Flags()
+	f.StringVar(&s.CA, "ca", "", "file with the authorities to trust (default: ca.pem or ca.crt next to each file)")
+	f.StringVar(&s.Key, "key", "", "file with the key (default: as for --tls-key of conch peer)")
+	f.StringVar(&s.Domain, "domain", "", "the trust domains to accept, as --tls-domain of conch peer (default: $CONCH_TLS_DOMAIN)")
+	f.StringVar(&s.Names, "names", "", "where certificates have their names, as --tls-names of conch peer (default: $CONCH_TLS_NAMES)")
 	return cmd
 }
 
-// isIssued reports whether a file has the certificate of a peer or a program.
-func isIssued(path string) bool {
-	chain, err := certs.ReadCertificates(path)
-	return err == nil && len(chain) > 0 && !chain[0].IsCA
+func runShow(cmd *cobra.Command, s certs.Settings, paths []string) error {
+	if s.Domain == "" && s.Names == "" {
+		s.Domain, s.Names = os.Getenv("CONCH_TLS_DOMAIN"), os.Getenv("CONCH_TLS_NAMES")
+	}
+	fits, issued, now := true, false, time.Now()
+	for _, s.Cert = range paths {
+		t := newTable(cmd.OutOrStdout(), s.Cert)
+		r, err := certs.Examine(s, now)
+		wrong, misused := errors.AsType[*certs.SettingError](err)
+		switch {
+		case misused:
+			return exit.Usage("--%s: %w", strings.ToLower(wrong.Field), wrong.Err)
+		case err != nil && !certs.HasKey(s.Cert):
+			return err
+		case err != nil:
+			fmt.Fprintln(t, "  a private key; whether it fits is said of its certificate")
+		case r.OnlyAuthorities():
+			t.authorities(r, now)
+		default:
+			issued = true
+			t.certificate(r, s.Key != "", now)
+		}
+		if err := t.Flush(); err != nil {
+			return err
+		}
+		fits = fits && !t.failed
+	}
+	if !issued {
+		exit.Ignored(cmd, "on keys and authorities", "ca", "key", "domain", "names")
+	}
+	if !fits {
+		return exit.With(exit.False, nil)
+	}
+	return nil
 }
 
-// showFile says what a file has. It returns false if some of it is of no use.
-func showFile(out io.Writer, path, ca string, now time.Time) (fits bool, err error) {
-	chain, err := certs.ReadCertificates(path)
+// table says what one file has.
+type table struct {
+	*tabwriter.Writer
+	failed bool
+}
+
+func newTable(out io.Writer, path string) *table {
+	t := &table{Writer: tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)}
+	fmt.Fprintln(t, path)
+	return t
+}
+
+// say writes a row with the error or, without one, the text. It leaves out an empty row.
+func (t *table) say(name string, err error, text string) {
 	if err != nil {
-		return false, err
+		t.failed, text = true, err.Error()
 	}
-	text, err := os.ReadFile(path)
-	switch {
-	case len(chain) > 0:
-	case err != nil:
-		return false, err
-	case strings.Contains(string(plain.Text(text)), "PRIVATE KEY-----"):
-		_, err = fmt.Fprintf(out, "%s\n  a private key; whether it fits is said of its certificate\n", path)
-		return true, err
-	default:
-		return false, fmt.Errorf("%s: it has neither a certificate nor a key in PEM", path)
+	if text != "" {
+		fmt.Fprintf(t, "  %s\t%s\n", name, text)
 	}
-	fits = true
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "%s\n", path)
-	say := func(name string, err error, text string) {
-		if err != nil {
-			fits, text = false, err.Error()
-		}
-		fmt.Fprintf(table, "  %s\t%s\n", name, text)
+}
+
+func (t *table) authorities(r *certs.Report, now time.Time) {
+	for _, cert := range r.Chain {
+		t.say("authority", certs.CheckAuthority(cert), quoted(cert.Subject.CommonName))
+		t.say("valid", certs.Timely(cert, now), period(certs.PeriodOf(cert), now))
 	}
-	if chain[0].IsCA {
-		for _, cert := range chain {
-			say("authority", nil, quoted(cert.Subject.CommonName))
-			say("valid", certs.Timely(cert, now), period(cert, now))
-		}
-		return fits, table.Flush()
+	t.say("file", r.CertDamage, "")
+}
+
+func (t *table) certificate(r *certs.Report, keyNamed bool, now time.Time) {
+	leaf := r.Chain[0]
+	t.say("for", r.Naming, r.Identity.String())
+	t.say("domain", nil, printable(r.Domain))
+	t.say("hosts", nil, printable(strings.Join(hostsOf(leaf), ", ")))
+	valid := period(r.Period, now)
+	if r.Period.Until.NotAfter.Before(leaf.NotAfter) {
+		valid += "; then its authority " + quoted(r.Period.Until.Subject.CommonName) + " ends"
 	}
-	id, err := certs.Of(chain[0])
-	say("for", err, id.String())
-	if hosts := hostsOf(chain[0]); len(hosts) > 0 {
-		say("hosts", nil, strings.Join(hosts, ", "))
+	t.say("valid", r.Period.Check(now), valid)
+	t.say("authority", r.Trust, quoted(leaf.Issuer.CommonName)+", "+vouching(r))
+	t.say("usage", r.Usage, "")
+	if !keyNamed && (errors.Is(r.Key, fs.ErrNotExist) || errors.Is(r.Key, fs.ErrPermission)) {
+		t.say("key", nil, "not checked: "+r.Key.Error())
+	} else {
+		t.say("key", r.Key, r.KeyFile+" fits")
 	}
-	untimely := certs.Timely(chain[0], now)
-	say("valid", untimely, period(chain[0], now))
-	if untimely == nil {
-		ca = cmp.Or(ca, filepath.Join(filepath.Dir(path), certs.AuthorityFile))
-		say("authority", certs.Verify(chain, ca, now), quoted(chain[0].Issuer.CommonName)+", which "+ca+" has")
+	t.say("file", cmp.Or(r.CertDamage, r.CADamage), "")
+}
+
+// vouching says why the issuer of a certificate is trusted.
+func vouching(r *certs.Report) string {
+	if len(r.Chain) > 1 {
+		return "which leads to " + r.CAFile
 	}
-	key := certs.KeyFile(path)
-	switch _, err := tls.LoadX509KeyPair(path, key); {
-	case errors.Is(err, fs.ErrNotExist):
-	case errors.Is(err, fs.ErrPermission):
-		say("key", nil, key+" cannot be read by this user")
-	default:
-		say("key", err, key+" fits")
-	}
-	return fits, table.Flush()
+	return "which " + r.CAFile + " has"
 }
 
 // quoted writes a name that may come from anywhere.
 func quoted(name string) string { return fmt.Sprintf("%.100q", name) }
 
+// printable escapes the control characters of a text that may come from anywhere.
+func printable(text string) string { return strings.Trim(fmt.Sprintf("%q", text), `"`) }
+
 // period says how long a certificate is valid.
-func period(cert *x509.Certificate, now time.Time) string {
-	return fmt.Sprintf("from %s to %s, another %d days", date(cert.NotBefore), date(cert.NotAfter), cert.NotAfter.Sub(now)/day)
+func period(p certs.Period, now time.Time) string {
+	left := p.Until.NotAfter.Sub(now)
+	count, unit := left/day, "days"
+	if count < 2 {
+		count, unit = left/time.Hour, "hours"
+	}
+	if count < 2 {
+		count, unit = left/time.Minute, "minutes"
+	}
+	return fmt.Sprintf("from %s to %s, another %d %s", date(p.From.NotBefore), date(p.Until.NotAfter), count, unit)
 }
 
 // hostsOf returns the hosts that a certificate names.

@@ -19,7 +19,8 @@ const (
 	day = 24 * time.Hour
 
 	authorityDays   = 3650
-	certificateDays = 365 // browsers refuse more than 398
+	certificateDays = 365     // browsers refuse more than 398
+	maxDays         = 100_000 // A time.Duration holds little more.
 )
 
 // authorityKey is the file with the key of an authority.
@@ -56,8 +57,8 @@ func initCommand() *cobra.Command {
 			"so keep it where you issue certificates, and on no other machine.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if days < 1 {
-				return exit.Usage("--days %d: use 1 or more", days)
+			if days < 1 || days > maxDays {
+				return exit.Usage("--days %d: use 1 to %d", days, maxDays)
 			}
 			now := time.Now()
 			files, err := certs.NewAuthority(now, now.Add(time.Duration(days)*day))

@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"crypto/x509"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -102,8 +103,8 @@ func TestShowRefuses(t *testing.T) {
 	certstest.Write(t, filepath.Join(dir, "note.txt"), []byte("buy milk"))
 	for line, want := range map[string]string{
 		"show DIR/old.pem":  "has expired at",
-		"show DIR/a.pem":    "failed to find any PEM data in key input",
-		"show DIR/note.txt": "neither a certificate nor a key",
+		"show DIR/a.pem":    "a-key.pem has no PEM data, and no private key",
+		"show DIR/note.txt": "note.txt has no PEM data, and no certificate",
 		"show DIR/none.pem": "no such file",
 	} {
 		if code, stdout, stderr := runTLS(t, dir, line); code != exit.False || !strings.Contains(stdout+stderr, want) {
@@ -116,6 +117,65 @@ func TestShowRefuses(t *testing.T) {
 	} {
 		if code, _, stderr := runTLS(t, dir, line); code != exit.Misused || !strings.Contains(stderr, want) {
 			t.Errorf("conch tls %s: exit %d, %s; want %q", line, code, stderr, want)
+		}
+	}
+}
+
+// Show passes what a peer takes, and says when a chain ends.
+func TestShowOfCompany(t *testing.T) {
+	t.Parallel()
+	dir, root := t.TempDir(), certstest.Root(t, "root")
+	middle := root.Sign(t, "middle", certstest.IsCA, certstest.Ends(330*time.Minute))
+	leaf := middle.Sign(t, "spiffe://prod/peer/a a.example.org")
+	certstest.Install(t, filepath.Join(dir, "a.pem"), leaf, middle)
+	certstest.Install(t, filepath.Join(dir, "web.pem"), root.Sign(t, "spiffe://prod/peer/a", certstest.Only(x509.ExtKeyUsageServerAuth)))
+	for name, text := range map[string]string{
+		"ca.pem": certstest.PEM(root), "back.pem": "\ufeff" + certstest.PEM(root, middle, leaf) + leaf.KeyPEM(t),
+		"cut.pem": certstest.PEM(root) + certstest.PEM(middle)[:100], "bare.pem": certstest.PEM(leaf, middle),
+	} {
+		certstest.Write(t, filepath.Join(dir, name), []byte(text))
+	}
+	for _, c := range []struct {
+		args, want string
+		code       int
+	}{
+		{"DIR/a.pem", `another 5 hours; then its authority "middle" ends`, exit.OK},
+		{"DIR/back.pem", "back.pem fits", exit.OK},
+		{"DIR/bare.pem", "not checked", exit.OK},
+		{"DIR/bare.pem --key DIR/none", "no such file", exit.False},
+		{"DIR/a.pem --names {program}.example.org", "program a", exit.OK},
+		{"DIR/a.pem --domain staging", "allows only staging", exit.False},
+		{"DIR/a.pem --names *.example.org", "--names: ", exit.Misused},
+		{"DIR/web.pem", "clientAuth", exit.False},
+		{"DIR/cut.pem", "cut short", exit.False},
+	} {
+		if code, stdout, stderr := runTLS(t, dir, "show "+c.args); code != c.code || !strings.Contains(stdout+stderr, c.want) {
+			t.Errorf("show %s: exit %d, %s%s; want %d, %q", c.args, code, stdout, stderr, c.code, c.want)
+		}
+	}
+}
+
+// A renewed certificate stays in its trust domain, and one that is of no use is not written.
+func TestRenewOnlyByUsable(t *testing.T) {
+	t.Parallel()
+	for want, root := range map[string]*certstest.Cert{
+		"":            certstest.Root(t, "root"),
+		"has expired": certstest.Root(t, "root", certstest.Ends(-time.Minute)),
+		"clientAuth":  certstest.Root(t, "root", certstest.Only(x509.ExtKeyUsageServerAuth)),
+	} {
+		dir, old := t.TempDir(), root.Sign(t, "spiffe://prod/peer/a")
+		certstest.Install(t, filepath.Join(dir, "ca.pem"), root)
+		path := certstest.Install(t, filepath.Join(dir, "a.pem"), old)
+		code, _, stderr := runTLS(t, dir, "issue a --renew --days 9 --dir DIR")
+		now, err := certs.ReadCertificates(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if refused := want != ""; (code != exit.OK) != refused || now[0].Equal(old.Certificate) != refused || !strings.Contains(stderr, want) {
+			t.Errorf("exit %d, %s; want %q", code, stderr, want)
+		}
+		if id := now[0].URIs[0].String(); id != "spiffe://prod/peer/a" {
+			t.Errorf("the certificate is for %s now", id)
 		}
 	}
 }
