@@ -126,7 +126,7 @@ func (l local) Look(lock string) board.Report {
 		return board.Report{Locks: []node.LockState{l.Node.Look(lock)}}
 	}
 	list, more := l.LookAll()
-	return board.Report{Locks: list, More: more}
+	return board.Report{Locks: list, More: more, Warning: l.Store().Warning}
 }
 
 // Peers implements board.Local.

@@ -15,6 +15,9 @@ import (
 // A peer that abstains can acquire locks with the votes of the others, but is not
 // ready. So if you restart peers one at a time and wait until each is ready, its vote
 // counts again before the next one stops, and a majority is always there.
+//
+// A peer is ready although notes and runs cannot be stored, since other locks do not need
+// them. Status.Store and the Warnings of a view tell of that.
 func (p *Peer) Ready() error {
 	if err := p.Err(); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/view"
 )
 
 // PeersChanged returns a channel that is closed as soon as the information about peers
@@ -33,6 +34,9 @@ type Status struct {
 	// CertificateEnds is until when this peer's certificate is valid. It is zero without
 	// TLS.
 	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
+	// Store describes the notes and runs that this peer keeps. It is zero if it has no vote,
+	// and with the classic algorithms.
+	Store view.Store `json:"store,omitzero"`
 }
 
 // PeerStatus is what a peer knows about another peer.
@@ -97,7 +101,7 @@ func (p *Peer) status(now node.Status) Status {
 	if p.search != nil {
 		s.Gossip = p.search.Addr()
 	}
-	s.Abstains, s.CertificateEnds = now.Abstains, p.links.OwnCertificateEnds()
+	s.Abstains, s.CertificateEnds, s.Store = now.Abstains, p.links.OwnCertificateEnds(), now.Store
 	for _, o := range now.Peers {
 		s.Peers = append(s.Peers, PeerStatus{
 			Name: string(o.Name), Addr: p.links.Located(o.Name), Voter: p.voter(string(o.Name)), Incarnation: uint64(o.Incarnation),

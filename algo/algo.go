@@ -139,6 +139,9 @@ const (
 	// Revoke means that the carried hold with Token was ended by force. Once Voided has
 	// followed, no peer renews it again. It still ends by Release, LetGo or Lost.
 	Revoke
+	// Unstored means that the disk refuses an earlier Store, or takes too long. The Store is
+	// tried again, so its Stored may still follow.
+	Unstored
 )
 
 var inputNames = [...]string{
@@ -162,6 +165,7 @@ var inputNames = [...]string{
 	Resume:    "resume",
 	LetGo:     "let go",
 	Revoke:    "revoke",
+	Unstored:  "unstored",
 }
 
 // String returns the kind as a lower-case word.
@@ -220,8 +224,8 @@ const (
 	Refused
 	// Shown answers a Read with Memo. A majority has it on disk.
 	Shown
-	// Unsure answers the Read of a hold that shares the lock: the voters could not confirm
-	// the newest memo while its peer had the token.
+	// Unsure answers a Read if the newest memo cannot be confirmed: the voters cannot store it
+	// or, for a hold that shares the lock, did not while its peer had the token.
 	Unsure
 	// Differs means that the open request has ended, because others share the lock in
 	// another number of parts, Share.

@@ -24,8 +24,8 @@ type LockMemo struct {
 	Memo
 }
 
-// Rememberer is a Process whose locks have memos. It accepts the inputs Write, Read and
-// Stored.
+// Rememberer is a Process whose locks have memos. It accepts the inputs Write, Read, Stored
+// and Unstored.
 type Rememberer interface {
 	// Memo returns the newest memo of a lock that this peer knows. A majority need not have
 	// it, and others may know a newer one.
@@ -33,4 +33,11 @@ type Rememberer interface {
 	// MemoWaitsFor returns the voters whose messages would advance this peer's Write or
 	// Read, sorted by name.
 	MemoWaitsFor(lock string) []PeerName
+}
+
+// Stock describes the memos that a voter keeps.
+type Stock struct {
+	Used, Limit int  // in bytes
+	Blank       bool // It may have had more, and has not yet got them from the other voters.
+	Failing     bool // Its disk has refused the latest one.
 }

@@ -138,7 +138,7 @@ func statusOf(r *conchv1.Roll, locks []*conchv1.LockStatus) conch.Status {
 		Name: self.GetName(), Listen: r.GetListen(), Addr: self.GetAddr(), Gossip: r.GetGossip(), Voter: self.GetVoter(),
 		Cluster: r.GetCluster(), Algorithm: r.GetAlgorithm(), TTL: r.GetTtl().AsDuration(),
 		Incarnation: self.GetIncarnation(), Since: self.GetSince().AsTime(), Abstains: r.GetAbstains().AsDuration(),
-		CertificateEnds: viewcodec.DecodeTime(self.GetCertificateEnds()),
+		CertificateEnds: viewcodec.DecodeTime(self.GetCertificateEnds()), Store: viewcodec.DecodeStore(r.GetStore()),
 	}
 	for _, o := range r.GetOthers() {
 		s.Peers = append(s.Peers, conch.PeerStatus{

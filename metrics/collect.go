@@ -16,6 +16,10 @@ var (
 	peerUp     = prometheus.NewDesc("conch_peer_up", "1 if messages can be exchanged with the other peer in both directions, else 0.", []string{"peer", "voter"}, nil)
 	ends       = prometheus.NewDesc("conch_certificate_end_timestamp_seconds", "When the certificate of the peer ends, in seconds since 1970. Only with TLS.", []string{"peer"}, nil)
 	roundTrip  = prometheus.NewDesc("conch_peer_round_trip_seconds", "Round-trip time to the other peer, measured when the stream to it was last set up.", []string{"peer"}, nil)
+
+	storeUsed  = prometheus.NewDesc("conch_store_used_bytes", "How much of this voter's store the notes and job records take.", nil, nil)
+	storeLimit = prometheus.NewDesc("conch_store_limit_bytes", "How much this voter's store can take.", nil, nil)
+	storeFault = prometheus.NewDesc("conch_store_trouble", "1 if this voter's store is blank, its disk is failing, or its disk is low on room, else 0.", []string{"kind"}, nil)
 )
 
 // counted are the collectors of what Observe counts.
@@ -28,7 +32,7 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 	for _, c := range m.counted() {
 		c.Describe(to)
 	}
-	for _, d := range []*prometheus.Desc{ready, abstaining, held, wanted, waiting, peerUp, ends, roundTrip} {
+	for _, d := range []*prometheus.Desc{ready, abstaining, held, wanted, waiting, peerUp, ends, roundTrip, storeUsed, storeLimit, storeFault} {
 		to <- d
 	}
 }
@@ -63,6 +67,13 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	gauge(held, float64(holds))
 	gauge(wanted, float64(wants))
 	gauge(waiting, float64(calls))
+	if s.Store.Limit > 0 {
+		gauge(storeUsed, float64(s.Store.Used))
+		gauge(storeLimit, float64(s.Store.Limit))
+		gauge(storeFault, number(s.Store.Blank), "blank")
+		gauge(storeFault, number(s.Store.Failing), "failing")
+		gauge(storeFault, number(s.Store.DiskLow), "disk_low")
+	}
 	if !s.CertificateEnds.IsZero() {
 		gauge(ends, float64(s.CertificateEnds.Unix()), s.Name)
 	}

@@ -20,6 +20,9 @@ type View struct {
 	Locks  []Lock    `json:"locks"`  // locks that are held or waited for, sorted by name
 	More   int       `json:"more"`   // number of further locks that are not listed, at least
 	Silent []Silent  `json:"silent"` // peers that do not answer, sorted by name
+	// Warnings says what is wrong with the stores of the voters that answer, sorted by peer.
+	// It is only set in a view of all locks.
+	Warnings []Warning `json:"warnings,omitempty"`
 }
 
 // Lock is what is known about one lock.

@@ -48,7 +48,7 @@ func (l *lock) step(in algo.Input) {
 	l.handle(&in)
 	for l.voter.elect() || l.owner.win() || l.owner.act() || l.keepStays() || l.carrier.act() {
 	}
-	l.stays.answer(l.owner.owns)
+	l.stays.answer(l.owner.owns && !l.owner.memo.refused())
 	l.voter.tidy()
 	l.candidate.tidy()
 	l.schedule()

@@ -21,7 +21,7 @@ const (
 	Confirmed
 	// Kept: the voter has this memo or a newer one on disk. There is no text.
 	Kept
-	// Full: the voter has no room for the memo.
+	// Full: the voter has no room for the memo, or its disk fails.
 	Full
 	// Found: as Newest, in a RENEW, but not written by this owner. There is room for it.
 	Found
@@ -61,7 +61,7 @@ func (v *voter) store(m *Recall) *Recall {
 	if number := v.memos.get(v.name).Number; number >= m.Number {
 		return &Recall{Kind: Kept, Memo: algo.Memo{Number: number}}
 	}
-	if m.Kind != Found && !v.memos.fits(v.name, m.Text) {
+	if v.failing || m.Kind != Found && !v.memos.fits(v.name, m.Text) {
 		return &Recall{Kind: Full}
 	}
 	v.emit(algo.Output{Kind: algo.Store, Memo: &m.Memo})

@@ -205,7 +205,6 @@ func (r *register) learn() {
 // confirm counts the voters that have the memo, or a newer one, on disk (rule 21). One whose
 // support has ended may have lost its disk since it said so.
 func (r *register) confirm(support []support) {
-	full := func(v int) bool { return r.said[v].Kind == Full }
 	has := func(v int) bool {
 		s := &r.said[v]
 		return (s.Kind == Newest || s.Kind == Kept) && s.Number >= r.value.Number && support[v].deadline > r.now
@@ -213,11 +212,22 @@ func (r *register) confirm(support []support) {
 	switch {
 	case r.value.Number == 0 || r.voters.majority(has):
 		r.state, r.said, r.last = confirmed, nil, nil
-	case r.last != nil && r.voters.inEveryMajority(full): // rule 27
+	case r.last != nil && r.refused():
 		if r.writes {
 			r.emit(algo.Output{Kind: algo.Refused, Token: r.holder})
 		}
 		r.set(*r.last)
 		r.last, r.writes, r.draft, r.due = nil, false, nil, 0
+	case r.reads && r.refused():
+		r.reads = false
+		r.emit(algo.Output{Kind: algo.Unsure, Token: r.holder})
 	}
+}
+
+// refused reports whether the memo cannot be confirmed because a voter refuses it, and those
+// that could take its place refuse it, too, or are out of reach (rule 27).
+func (r *register) refused() bool {
+	full := func(v int) bool { return r.said[v].Kind == Full }
+	lacks := func(v int) bool { return full(v) || !r.reaches(v) && r.needs(v) }
+	return r.state == unconfirmed && r.voters.count(full) > 0 && r.voters.inEveryMajority(lacks)
 }

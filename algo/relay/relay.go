@@ -75,6 +75,7 @@ type Process struct {
 	locks    map[string]*lock
 	wakes    wakes
 	memos    memos // on disk
+	failing  bool  // The disk takes no more memos (rule 27).
 	recovery
 
 	// Of the present step.
@@ -152,7 +153,10 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 	case algo.Stop:
 		p.stop()
 	case algo.Stored:
+		p.failing = false
 		p.stored(in)
+	case algo.Unstored:
+		p.failing = true
 	case algo.Receive:
 		from := p.index(in.From)
 		if from >= 0 && from != p.me && p.peers[from].incarnation != 0 {

@@ -63,6 +63,14 @@ func (p *Process) Memo(name string) algo.Memo {
 	return m
 }
 
+// Stock describes the memos that this peer keeps. It is zero for a peer without a vote.
+func (p *Process) Stock() algo.Stock {
+	if !p.votes {
+		return algo.Stock{}
+	}
+	return algo.Stock{Used: p.memos.size, Limit: memosMax, Blank: p.blank, Failing: p.failing}
+}
+
 // MemoWaitsFor implements algo.Rememberer.
 func (p *Process) MemoWaitsFor(name string) []algo.PeerName {
 	if l := p.locks[name]; l != nil {

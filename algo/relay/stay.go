@@ -176,15 +176,15 @@ func (h *stays) read(number algo.Token) {
 }
 
 // answer answers the Reads that wait. Only an owner can find out the memo, so a Read without
-// one waits only as long as the token is here (rule 39).
-func (h *stays) answer(owns bool) {
+// one waits only as long as the token is here, and the voters can store the memo (rules 27 and 39).
+func (h *stays) answer(mayLearn bool) {
 	for i := range h.list {
 		switch s := &h.list[i]; {
 		case !s.reads:
 		case s.memo != nil:
 			s.reads = false
 			h.emit(algo.Output{Kind: algo.Shown, Token: s.number, Memo: s.memo})
-		case !owns:
+		case !mayLearn:
 			s.reads = false
 			h.emit(algo.Output{Kind: algo.Unsure, Token: s.number})
 		}

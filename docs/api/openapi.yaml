@@ -648,6 +648,33 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        store:
+          description: "absent if self keeps no notes and runs"
+          $ref: "#/components/schemas/Store"
+    Store:
+      type: object
+      description: "Store describes the notes and runs that a voter keeps."
+      properties:
+        used:
+          description: "in bytes"
+          type: string
+          format: int64
+        limit:
+          description: "in bytes"
+          type: string
+          format: int64
+        blank:
+          description: "it has started with an empty store, and has not yet heard what the others have"
+          type: boolean
+        failing:
+          description: "its disk refuses writes"
+          type: boolean
+        diskLow:
+          description: "its disk has less than 32 MiB left"
+          type: boolean
+        warning:
+          description: "what an operator should know, if anything"
+          type: string
     Peer:
       type: object
       description: "Peer is one of them."
@@ -1244,6 +1271,19 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/Silent"
+        warnings:
+          description: "only in a view of all locks; sorted by peer"
+          type: array
+          items:
+            $ref: "#/components/schemas/Warning"
+    Warning:
+      type: object
+      description: "Warning says why a voter cannot keep notes and runs, or soon will not."
+      properties:
+        peer:
+          type: string
+        text:
+          type: string
     Lock:
       type: object
       properties:

@@ -22,6 +22,8 @@ import (
 type Report struct {
 	Locks []node.LockState // sorted by name
 	More  int              // locks that are not listed
+	// Warning is that of the peer's store, in a report of all locks.
+	Warning string
 }
 
 // Local is this peer. Its methods are safe for concurrent use.

@@ -47,6 +47,17 @@ func merge(reports []report, now time.Time) (_ []view.Lock, more int) {
 	return locks, more
 }
 
+// warnings lists those of the peers that answer.
+func warnings(reports []report) (list []view.Warning) {
+	for _, r := range reports {
+		if r.Warning != "" && !r.silent {
+			list = append(list, view.Warning{Peer: string(r.peer), Text: r.Warning})
+		}
+	}
+	slices.SortFunc(list, func(a, b view.Warning) int { return cmp.Compare(a.Peer, b.Peer) })
+	return list
+}
+
 // draft is a lock of which not everybody has been heard.
 type draft struct {
 	view.Lock

@@ -267,6 +267,7 @@ func (w *watch) view() view.View {
 	}
 	w.mu.Unlock()
 	v.Locks, v.More = merge(reports, now)
+	v.Warnings = warnings(reports)
 	return v
 }
 

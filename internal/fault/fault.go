@@ -25,8 +25,8 @@ var (
 	ErrLimit     = errors.New("the lock is held with another limit")
 	ErrNotShared = errors.New("locks cannot be shared")
 
-	ErrNotesFull = errors.New("the voters have no room for it: what locks remember takes 64 MiB already; " +
-		"remove notes that nobody needs, by setting them to nothing")
+	ErrNotesFull = errors.New("the voters have no room for it: their disks are full or failing, or what locks remember takes 64 MiB already; " +
+		"conch status says which")
 	ErrNotesUnsupported = errors.New("locks remember nothing")
 	ErrNoteUncertain    = errors.New("it was not certain when this hold entered: read it with a hold of the whole lock")
 )

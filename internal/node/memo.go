@@ -13,15 +13,16 @@ import (
 	"github.com/conchlock/conch/internal/trace"
 )
 
-// memos is the node's part in what locks remember. Node.mu guards all but work, and failed,
-// which belongs to the goroutine.
+// memos is the node's part in what locks remember. Node.mu guards all but work.
 type memos struct {
 	asking  map[*Hold]*asking
 	queue   []algo.LockMemo       // to be stored, in order
 	pending map[string]algo.Token // the numbers of those that are not stored yet, by lock
 	storing bool                  // a goroutine stores the queue
-	failed  bool                  // the last attempt to do so
-	work    sync.WaitGroup        // that goroutine
+	failure error                 // why the last attempt to do so has failed
+	diskLow bool                  // the disk has little room left
+	trouble trouble               // what was logged last
+	work    sync.WaitGroup        // that goroutine, and watchStore
 }
 
 // asking is what the caller of a hold wants to know about the memo.
@@ -43,11 +44,13 @@ type reply struct {
 // disk.
 func (h *Hold) Recall(ctx context.Context) (*memo.Memo, error) {
 	r, err := h.ask(ctx, algo.Input{Kind: algo.Read, Lock: h.name, Token: h.token})
-	if err == nil && r.unsure {
-		err = fault.ErrNoteUncertain
-	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, err
+	case r.full:
+		return nil, fault.ErrNotesFull
+	case r.unsure:
+		return nil, fault.ErrNoteUncertain
 	}
 	return memo.Decode([]byte(r.memo.Text))
 }
@@ -165,7 +168,8 @@ func (n *Node) asking(h *Hold) *asking {
 
 // answer passes on what the process says about a memo.
 func (n *Node) answer(o *algo.Output) {
-	q := n.memos.asking[n.holder(o, "answers")]
+	h := n.holder(o, "answers")
+	q := n.memos.asking[h]
 	r := &q.write
 	if o.Kind == algo.Shown || o.Kind == algo.Unsure {
 		r = &q.read
@@ -173,7 +177,8 @@ func (n *Node) answer(o *algo.Output) {
 	if o.Memo != nil {
 		(*r).memo = *o.Memo
 	}
-	(*r).full, (*r).unsure = o.Kind == algo.Refused, o.Kind == algo.Unsure
+	(*r).unsure = o.Kind == algo.Unsure
+	(*r).full = o.Kind == algo.Refused || (*r).unsure && h.about.Share.Whole()
 	close((*r).done)
 	*r = nil
 }
@@ -240,11 +245,7 @@ func (n *Node) storeAll() {
 		if len(list) == 0 {
 			return
 		}
-		err := n.cfg.Memory.Store(list)
-		if err != nil && !n.memos.failed { // it is tried again and again
-			n.cfg.Logger.Warn("what locks remember cannot be stored here", "error", err)
-		}
-		if n.memos.failed = err != nil; !n.memos.failed {
+		if n.write(list) {
 			for few := range slices.Chunk(list, 100) {
 				n.stored(few)
 			}
@@ -259,6 +260,36 @@ func (n *Node) storeAll() {
 			return
 		}
 	}
+}
+
+// diskPatience is how long a disk may take before it counts as failing.
+const diskPatience = 10 * time.Second
+
+// write reports whether it has stored memos. The process is told if that fails or hangs, so
+// that writers do not wait for this voter.
+func (n *Node) write(list []algo.LockMemo) bool {
+	told := make(chan struct{})
+	late := time.AfterFunc(diskPatience, func() {
+		defer close(told)
+		n.unstored(fmt.Errorf("the disk has not answered for %s", diskPatience))
+	})
+	err := n.cfg.Memory.Store(list)
+	if !late.Stop() {
+		<-told
+	}
+	if err != nil {
+		n.unstored(err)
+	}
+	return err == nil
+}
+
+// unstored tells the process that the disk fails.
+func (n *Node) unstored(why error) {
+	n.mu.Lock()
+	defer n.unlock()
+	n.memos.failure = why
+	n.step(algo.Input{Kind: algo.Unstored}, trace.Event{})
+	n.reportStore()
 }
 
 // latest leaves out the memos after which another one of the same lock was queued.
@@ -277,4 +308,5 @@ func (n *Node) stored(list []algo.LockMemo) {
 		}
 		n.step(algo.Input{Kind: algo.Stored, Lock: m.Lock, Memo: &m.Memo}, trace.Event{})
 	}
+	n.reportStore()
 }

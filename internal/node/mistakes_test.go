@@ -20,6 +20,8 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 	{"nothing ends it when its lease does", "ForcedHold", "../lease/lease.go", "schedule(l, l.deadline)", "remove(l)"},
 	{"its caller is not told", "ForcedHold", "steer.go", "h.Ask(w.By, w.Reason, cause)", "_ = cause"},
 	{"a context ends by a slow timer", "SlowTimers", "../lease/guard.go", "clock.Timer(time.Duration(wait))", "clock.Timer(time.Duration(wait*10/9))"},
+	{"a voter with a full disk says nothing", "FullDisks", "../../algo/relay/recall.go", "if v.failing || ", "if "},
+	{"a writer waits for a dead voter in place of a full one", "FullDiskAndDead", "../../algo/relay/register.go", " || !r.reaches(v) && r.needs(v)", ""},
 }
 
 // TestMistakes makes every mistake and demands that a test notices:

@@ -17,6 +17,7 @@ package node
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -164,6 +165,9 @@ func Start(cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("start links: %w", err)
 	}
 	go n.watch()
+	if _, ok := n.process.(stocker); ok && slices.Contains(setup.Voters, n.self) {
+		n.memos.work.Go(n.watchStore)
+	}
 	return n, nil
 }
 

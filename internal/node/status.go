@@ -10,6 +10,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/view"
 )
 
 // Status is what a node knows at one moment.
@@ -20,6 +21,7 @@ type Status struct {
 	// Abstains is for how long yet this peer grants nothing, because it may have
 	// forgotten what it had granted before it was started again.
 	Abstains time.Duration
+	Store    view.Store // zero if this peer keeps no memos
 }
 
 // abstainer is a process that may have to grant nothing for a while.
@@ -66,6 +68,7 @@ func (n *Node) standing() (s Status) {
 	if a, ok := n.process.(abstainer); ok {
 		s.Abstains = time.Duration(max(0, a.Abstains().Sub(n.now)))
 	}
+	s.Store, _ = n.storeStatus()
 	for _, name := range slices.Sorted(maps.Keys(n.peers)) {
 		if p := n.peers[name]; !p.gone {
 			s.Peers = append(s.Peers, PeerStatus{Name: name, Incarnation: p.incarnation, Up: p.up, Since: p.since, Reason: p.reason, Suspected: p.suspected})

@@ -74,6 +74,7 @@ func roll(s *conch.Status, unready error) *conchv1.Roll {
 		Gossip:    s.Gossip,
 		Abstains:  durationpb.New(s.Abstains),
 		At:        timestamppb.Now(),
+		Store:     viewcodec.EncodeStore(s.Store),
 	}
 	if unready != nil {
 		r.Unready = unready.Error()

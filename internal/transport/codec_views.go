@@ -19,7 +19,7 @@ const maxReport = maxFrame - 4096
 
 // encodeReport leaves out the locks for which there is no room.
 func encodeReport(r *board.Report) *wire.Report {
-	to := &wire.Report{More: uint32(r.More)}
+	to := &wire.Report{More: uint32(r.More), Warning: r.Warning}
 	room := maxReport
 	for i := range r.Locks {
 		s := encodeLock(&r.Locks[i])
@@ -63,7 +63,7 @@ func encodeAbout(a node.About) *wire.About {
 
 // decodeReport takes what another peer says as it is, but for what could not be shown.
 func decodeReport(r *wire.Report) board.Report {
-	to := board.Report{More: int(r.GetMore())}
+	to := board.Report{More: int(r.GetMore()), Warning: printable(r.GetWarning())}
 	for _, s := range r.GetLocks() {
 		if algo.CheckLock(s.GetLock()) == nil {
 			to.Locks = append(to.Locks, decodeLock(s))

@@ -20,6 +20,9 @@ func Encode(v *view.View) *conchv1.View {
 	for _, s := range v.Silent {
 		to.Silent = append(to.Silent, &conchv1.Silent{Peer: s.Peer, Reason: s.Reason, Since: EncodeTime(s.Since)})
 	}
+	for _, w := range v.Warnings {
+		to.Warnings = append(to.Warnings, &conchv1.Warning{Peer: w.Peer, Text: w.Text})
+	}
 	return to
 }
 
@@ -71,6 +74,9 @@ func Decode(v *conchv1.View) view.View {
 	}
 	for _, s := range v.GetSilent() {
 		to.Silent = append(to.Silent, view.Silent{Peer: s.GetPeer(), Reason: s.GetReason(), Since: DecodeTime(s.GetSince())})
+	}
+	for _, w := range v.GetWarnings() {
+		to.Warnings = append(to.Warnings, view.Warning{Peer: w.GetPeer(), Text: w.GetText()})
 	}
 	return to
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/view"
 )
 
 // roll is a peer's status as --json prints it, which programs read: like the message of that
@@ -20,6 +21,7 @@ type roll struct {
 	Cluster   string     `json:"cluster"`
 	Unready   string     `json:"unready"`
 	At        time.Time  `json:"at"`
+	Store     view.Store `json:"store,omitzero"`
 }
 
 type rollPeer struct {
@@ -55,6 +57,6 @@ func rollOf(s *conch.Status, unready string, at time.Time) roll {
 	}
 	return roll{
 		Self: all[0], Others: all[1:], Listen: s.Listen, Gossip: s.Gossip, Abstains: seconds(s.Abstains),
-		Algorithm: s.Algorithm, Cluster: s.Cluster, Unready: unready, At: at.UTC(),
+		Algorithm: s.Algorithm, Cluster: s.Cluster, Unready: unready, At: at.UTC(), Store: s.Store,
 	}
 }

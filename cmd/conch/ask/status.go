@@ -18,8 +18,8 @@ func Status() *cobra.Command {
 		Use:   "status",
 		Short: "Show the state of the cluster, as the peer on this machine sees it",
 		Long: "Print whether the peer on this machine is ready, the other peers, and the locks of the\n" +
-			"whole cluster. The exit code is 0 if the peer is ready, 1 if not, and 69 if no peer\n" +
-			"answers.",
+			"whole cluster. Warnings name the voters that cannot keep notes and jobs, or soon will not.\n" +
+			"The exit code is 0 if the peer is ready, 1 if not, and 69 if no peer answers.",
 		Args: cobra.NoArgs,
 		RunE: o.local.asking(o.runStatus),
 	}

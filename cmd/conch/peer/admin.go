@@ -22,6 +22,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/metrics"
@@ -177,13 +178,23 @@ func adminHandler(peer *conch.Peer, from prometheus.Gatherer) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(from, promhttp.HandlerOpts{MaxRequestsInFlight: adminScrapes}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, "the peer runs", peer.Err()) })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { answer(w, "locks can be had here", peer.Ready()) })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { answer(w, readyText(peer), peer.Ready()) })
 	// Not the command line: it is nobody's business which files it names.
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	return mux
+}
+
+// readyText is what a peer says if it is ready. Trouble with its store does not change that,
+// since a load balancer would take the peer away from programs that only need locks.
+func readyText(peer *conch.Peer) string {
+	const ready = "locks can be had here"
+	if warning := env.Standing(peer).(conch.Status).Store.Warning; warning != "" {
+		return ready + "; warning: " + warning
+	}
+	return ready
 }
 
 // answer says in one line that all is well, or what is not.

@@ -18,10 +18,14 @@ import (
 func Status(out io.Writer, s *conch.Status, unready string, v *view.View) error {
 	fmt.Fprintf(out, "peer %s of cluster %s, %s, for %s\n", s.Name, s.Cluster, s.Algorithm, Age(v.At.Sub(s.Since)))
 	if unready != "" {
-		fmt.Fprintf(out, "NOT READY: %s\n\n", unready)
+		fmt.Fprintf(out, "NOT READY: %s\n", unready)
 	} else {
-		fmt.Fprintf(out, "locks can be acquired: %s vote\n\n", strings.Join(upVoters(s), ", "))
+		fmt.Fprintf(out, "locks can be acquired: %s vote\n", strings.Join(upVoters(s), ", "))
 	}
+	for _, w := range v.Warnings {
+		fmt.Fprintf(out, "WARNING: %s\n", w)
+	}
+	fmt.Fprintln(out)
 	if err := Peers(out, s, v.At); err != nil {
 		return err
 	}

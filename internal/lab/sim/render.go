@@ -81,6 +81,8 @@ func (n *Network) Tell(e Event) string {
 			what = "memo " + e.Input.Memo.Text + of
 		}
 		fmt.Fprintf(&b, "%d %s has on its disk %s\n", e.Input.Time, who, what)
+	case Fail:
+		fmt.Fprintf(&b, "%d %s cannot write to its disk\n", e.Input.Time, who)
 	case Wake:
 		fmt.Fprintf(&b, "%d %s looks at its clock: %v\n", e.Input.Time, who, time.Duration(e.Input.Now))
 	case Pass:

@@ -33,11 +33,12 @@ const (
 	Pass                    // time passes
 	Stray                   // a caller of the process that Peer ran before its last Wipe asks for Lock, gives up or leaves
 	Program                 // a holder with a ticket acts, or a peer does on its behalf
+	Fail                    // the disk of Peer refuses the first memo that it was told to store, for now
 )
 
 var opNames = [...]string{Request: "request", Cancel: "cancel", Release: "release", Deliver: "deliver",
 	Contact: "contact", Restart: "restart", Lose: "lose", Wipe: "wipe", Replace: "replace",
-	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass", Stray: "stray", Program: "program"}
+	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass", Stray: "stray", Program: "program", Fail: "fail"}
 
 func (o Op) String() string { return opNames[o] }
 
@@ -87,8 +88,8 @@ func (n *Network) Format(s Step) string {
 	return line + formatShare(s.Share)
 }
 
-// Enabled appends every step that is possible now, in a fixed order. It leaves out Stray and
-// Program, except that carriers let go while a network settles.
+// Enabled appends every step that is possible now, in a fixed order. It leaves out Stray, Fail
+// and Program, except that carriers let go while a network settles.
 func (n *Network) Enabled(dst []Step) []Step {
 	for i := range n.peers {
 		p := uint8(i)
@@ -204,7 +205,7 @@ func (n *Network) refuseMemo(s Step) string {
 		return "it shares the lock, and only who is alone writes"
 	case (s.Op == Write || s.Op == Read) && (!n.Memos || n.isOld(int(s.Peer))):
 		return "it knows no memos: write memos kept before peers"
-	case s.Op == Sync && len(p.syncs) == 0:
+	case (s.Op == Sync || s.Op == Fail) && len(p.syncs) == 0:
 		return "its disk has nothing to do"
 	}
 	return ""
@@ -274,6 +275,8 @@ func (n *Network) Do(s Step) (Event, error) {
 	case Sync:
 		first := n.peers[i].syncs[0]
 		in = algo.Input{Kind: algo.Stored, Lock: first.Lock, Memo: &first.Memo}
+	case Fail:
+		in = algo.Input{Kind: algo.Unstored}
 	case Deliver:
 		p := n.pair(i, j)
 		k := p.queue[0]

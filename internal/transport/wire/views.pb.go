@@ -139,8 +139,9 @@ func (x *WatchRequest) GetLock() string {
 // Report is what a peer knows. Times are durations up to now.
 type Report struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Locks         []*LockState           `protobuf:"bytes,1,rep,name=locks,proto3" json:"locks,omitempty"` // sorted by name
-	More          uint32                 `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`  // locks that are not listed
+	Locks         []*LockState           `protobuf:"bytes,1,rep,name=locks,proto3" json:"locks,omitempty"`     // sorted by name
+	More          uint32                 `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`      // locks that are not listed
+	Warning       string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"` // what is wrong with the peer's store
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -187,6 +188,13 @@ func (x *Report) GetMore() uint32 {
 		return x.More
 	}
 	return 0
+}
+
+func (x *Report) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
 }
 
 type LockState struct {
@@ -656,10 +664,11 @@ const file_views_proto_rawDesc = "" +
 	"\x04from\x18\x03 \x01(\tR\x04from\"O\n" +
 	"\fWatchRequest\x12+\n" +
 	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x12\n" +
-	"\x04lock\x18\x02 \x01(\tR\x04lock\"M\n" +
+	"\x04lock\x18\x02 \x01(\tR\x04lock\"g\n" +
 	"\x06Report\x12/\n" +
 	"\x05locks\x18\x01 \x03(\v2\x19.conch.peers.v1.LockStateR\x05locks\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\rR\x04more\"\xda\x02\n" +
+	"\x04more\x18\x02 \x01(\rR\x04more\x12\x18\n" +
+	"\awarning\x18\x03 \x01(\tR\awarning\"\xda\x02\n" +
 	"\tLockState\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12(\n" +
 	"\x04held\x18\x02 \x01(\v2\x14.conch.peers.v1.HeldR\x04held\x121\n" +

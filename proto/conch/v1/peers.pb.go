@@ -218,6 +218,7 @@ type Roll struct {
 	Unready       string                 `protobuf:"bytes,9,opt,name=unready,proto3" json:"unready,omitempty"` // why self is not ready to give locks; empty if it is
 	At            *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`           // when this was so, by the wall clock of self
 	Ttl           *durationpb.Duration   `protobuf:"bytes,10,opt,name=ttl,proto3" json:"ttl,omitempty"`        // how long a lease of the cluster lasts
+	Store         *Store                 `protobuf:"bytes,11,opt,name=store,proto3" json:"store,omitempty"`    // absent if self keeps no notes and runs
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -322,6 +323,98 @@ func (x *Roll) GetTtl() *durationpb.Duration {
 	return nil
 }
 
+func (x *Roll) GetStore() *Store {
+	if x != nil {
+		return x.Store
+	}
+	return nil
+}
+
+// Store describes the notes and runs that a voter keeps.
+type Store struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Used          int64                  `protobuf:"varint,1,opt,name=used,proto3" json:"used,omitempty"`                      // in bytes
+	Limit         int64                  `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`                    // in bytes
+	Blank         bool                   `protobuf:"varint,3,opt,name=blank,proto3" json:"blank,omitempty"`                    // it has started with an empty store, and has not yet heard what the others have
+	Failing       bool                   `protobuf:"varint,4,opt,name=failing,proto3" json:"failing,omitempty"`                // its disk refuses writes
+	DiskLow       bool                   `protobuf:"varint,5,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"` // its disk has less than 32 MiB left
+	Warning       string                 `protobuf:"bytes,6,opt,name=warning,proto3" json:"warning,omitempty"`                 // what an operator should know, if anything
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Store) Reset() {
+	*x = Store{}
+	mi := &file_conch_v1_peers_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Store) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Store) ProtoMessage() {}
+
+func (x *Store) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_peers_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Store.ProtoReflect.Descriptor instead.
+func (*Store) Descriptor() ([]byte, []int) {
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Store) GetUsed() int64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *Store) GetLimit() int64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *Store) GetBlank() bool {
+	if x != nil {
+		return x.Blank
+	}
+	return false
+}
+
+func (x *Store) GetFailing() bool {
+	if x != nil {
+		return x.Failing
+	}
+	return false
+}
+
+func (x *Store) GetDiskLow() bool {
+	if x != nil {
+		return x.DiskLow
+	}
+	return false
+}
+
+func (x *Store) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
 // Peer is one of them.
 type Peer struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -341,7 +434,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_conch_v1_peers_proto_msgTypes[5]
+	mi := &file_conch_v1_peers_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -353,7 +446,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_peers_proto_msgTypes[5]
+	mi := &file_conch_v1_peers_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -366,7 +459,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_conch_v1_peers_proto_rawDescGZIP(), []int{5}
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Peer) GetName() string {
@@ -456,7 +549,7 @@ type LockStatus struct {
 
 func (x *LockStatus) Reset() {
 	*x = LockStatus{}
-	mi := &file_conch_v1_peers_proto_msgTypes[6]
+	mi := &file_conch_v1_peers_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -468,7 +561,7 @@ func (x *LockStatus) String() string {
 func (*LockStatus) ProtoMessage() {}
 
 func (x *LockStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_peers_proto_msgTypes[6]
+	mi := &file_conch_v1_peers_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -481,7 +574,7 @@ func (x *LockStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockStatus.ProtoReflect.Descriptor instead.
 func (*LockStatus) Descriptor() ([]byte, []int) {
-	return file_conch_v1_peers_proto_rawDescGZIP(), []int{6}
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *LockStatus) GetName() string {
@@ -552,7 +645,7 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\x05locks\x18\x02 \x03(\v2\x14.conch.v1.LockStatusR\x05locks\"\x13\n" +
 	"\x11WatchPeersRequest\"8\n" +
 	"\x12WatchPeersResponse\x12\"\n" +
-	"\x04roll\x18\x01 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\xe4\x02\n" +
+	"\x04roll\x18\x01 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\x8b\x03\n" +
 	"\x04Roll\x12\"\n" +
 	"\x04self\x18\x01 \x01(\v2\x0e.conch.v1.PeerR\x04self\x12&\n" +
 	"\x06others\x18\x02 \x03(\v2\x0e.conch.v1.PeerR\x06others\x12\x16\n" +
@@ -564,7 +657,15 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\aunready\x18\t \x01(\tR\aunready\x12*\n" +
 	"\x02at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12+\n" +
 	"\x03ttl\x18\n" +
-	" \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"\xdf\x02\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12%\n" +
+	"\x05store\x18\v \x01(\v2\x0f.conch.v1.StoreR\x05store\"\x96\x01\n" +
+	"\x05Store\x12\x12\n" +
+	"\x04used\x18\x01 \x01(\x03R\x04used\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\x03R\x05limit\x12\x14\n" +
+	"\x05blank\x18\x03 \x01(\bR\x05blank\x12\x18\n" +
+	"\afailing\x18\x04 \x01(\bR\afailing\x12\x19\n" +
+	"\bdisk_low\x18\x05 \x01(\bR\adiskLow\x12\x18\n" +
+	"\awarning\x18\x06 \x01(\tR\awarning\"\xdf\x02\n" +
 	"\x04Peer\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x14\n" +
@@ -604,41 +705,43 @@ func file_conch_v1_peers_proto_rawDescGZIP() []byte {
 	return file_conch_v1_peers_proto_rawDescData
 }
 
-var file_conch_v1_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_conch_v1_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_conch_v1_peers_proto_goTypes = []any{
 	(*GetPeersRequest)(nil),       // 0: conch.v1.GetPeersRequest
 	(*GetPeersResponse)(nil),      // 1: conch.v1.GetPeersResponse
 	(*WatchPeersRequest)(nil),     // 2: conch.v1.WatchPeersRequest
 	(*WatchPeersResponse)(nil),    // 3: conch.v1.WatchPeersResponse
 	(*Roll)(nil),                  // 4: conch.v1.Roll
-	(*Peer)(nil),                  // 5: conch.v1.Peer
-	(*LockStatus)(nil),            // 6: conch.v1.LockStatus
-	(*durationpb.Duration)(nil),   // 7: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 8: google.protobuf.Timestamp
+	(*Store)(nil),                 // 5: conch.v1.Store
+	(*Peer)(nil),                  // 6: conch.v1.Peer
+	(*LockStatus)(nil),            // 7: conch.v1.LockStatus
+	(*durationpb.Duration)(nil),   // 8: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 9: google.protobuf.Timestamp
 }
 var file_conch_v1_peers_proto_depIdxs = []int32{
 	4,  // 0: conch.v1.GetPeersResponse.roll:type_name -> conch.v1.Roll
-	6,  // 1: conch.v1.GetPeersResponse.locks:type_name -> conch.v1.LockStatus
+	7,  // 1: conch.v1.GetPeersResponse.locks:type_name -> conch.v1.LockStatus
 	4,  // 2: conch.v1.WatchPeersResponse.roll:type_name -> conch.v1.Roll
-	5,  // 3: conch.v1.Roll.self:type_name -> conch.v1.Peer
-	5,  // 4: conch.v1.Roll.others:type_name -> conch.v1.Peer
-	7,  // 5: conch.v1.Roll.abstains:type_name -> google.protobuf.Duration
-	8,  // 6: conch.v1.Roll.at:type_name -> google.protobuf.Timestamp
-	7,  // 7: conch.v1.Roll.ttl:type_name -> google.protobuf.Duration
-	8,  // 8: conch.v1.Peer.since:type_name -> google.protobuf.Timestamp
-	7,  // 9: conch.v1.Peer.round_trip:type_name -> google.protobuf.Duration
-	8,  // 10: conch.v1.Peer.certificate_ends:type_name -> google.protobuf.Timestamp
-	8,  // 11: conch.v1.LockStatus.since:type_name -> google.protobuf.Timestamp
-	8,  // 12: conch.v1.LockStatus.deadline:type_name -> google.protobuf.Timestamp
-	0,  // 13: conch.v1.Peers.Get:input_type -> conch.v1.GetPeersRequest
-	2,  // 14: conch.v1.Peers.Watch:input_type -> conch.v1.WatchPeersRequest
-	1,  // 15: conch.v1.Peers.Get:output_type -> conch.v1.GetPeersResponse
-	3,  // 16: conch.v1.Peers.Watch:output_type -> conch.v1.WatchPeersResponse
-	15, // [15:17] is the sub-list for method output_type
-	13, // [13:15] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	6,  // 3: conch.v1.Roll.self:type_name -> conch.v1.Peer
+	6,  // 4: conch.v1.Roll.others:type_name -> conch.v1.Peer
+	8,  // 5: conch.v1.Roll.abstains:type_name -> google.protobuf.Duration
+	9,  // 6: conch.v1.Roll.at:type_name -> google.protobuf.Timestamp
+	8,  // 7: conch.v1.Roll.ttl:type_name -> google.protobuf.Duration
+	5,  // 8: conch.v1.Roll.store:type_name -> conch.v1.Store
+	9,  // 9: conch.v1.Peer.since:type_name -> google.protobuf.Timestamp
+	8,  // 10: conch.v1.Peer.round_trip:type_name -> google.protobuf.Duration
+	9,  // 11: conch.v1.Peer.certificate_ends:type_name -> google.protobuf.Timestamp
+	9,  // 12: conch.v1.LockStatus.since:type_name -> google.protobuf.Timestamp
+	9,  // 13: conch.v1.LockStatus.deadline:type_name -> google.protobuf.Timestamp
+	0,  // 14: conch.v1.Peers.Get:input_type -> conch.v1.GetPeersRequest
+	2,  // 15: conch.v1.Peers.Watch:input_type -> conch.v1.WatchPeersRequest
+	1,  // 16: conch.v1.Peers.Get:output_type -> conch.v1.GetPeersResponse
+	3,  // 17: conch.v1.Peers.Watch:output_type -> conch.v1.WatchPeersResponse
+	16, // [16:18] is the sub-list for method output_type
+	14, // [14:16] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_peers_proto_init() }
@@ -652,7 +755,7 @@ func file_conch_v1_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_peers_proto_rawDesc), len(file_conch_v1_peers_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -229,11 +229,12 @@ func (x *WatchViewResponse) GetPlace() uint32 {
 // View is what is known of locks.
 type View struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`     // which was asked
-	At            *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`         // when this was so, by its wall clock, as all times here
-	Locks         []*Lock                `protobuf:"bytes,3,rep,name=locks,proto3" json:"locks,omitempty"`   // those held or wanted, sorted by name
-	More          uint32                 `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`    // locks that are not listed, at least
-	Silent        []*Silent              `protobuf:"bytes,5,rep,name=silent,proto3" json:"silent,omitempty"` // the peers that do not answer: what they hold and want is not here
+	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`         // which was asked
+	At            *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`             // when this was so, by its wall clock, as all times here
+	Locks         []*Lock                `protobuf:"bytes,3,rep,name=locks,proto3" json:"locks,omitempty"`       // those held or wanted, sorted by name
+	More          uint32                 `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`        // locks that are not listed, at least
+	Silent        []*Silent              `protobuf:"bytes,5,rep,name=silent,proto3" json:"silent,omitempty"`     // the peers that do not answer: what they hold and want is not here
+	Warnings      []*Warning             `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"` // only in a view of all locks; sorted by peer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -303,6 +304,66 @@ func (x *View) GetSilent() []*Silent {
 	return nil
 }
 
+func (x *View) GetWarnings() []*Warning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+// Warning says why a voter cannot keep notes and runs, or soon will not.
+type Warning struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
+	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Warning) Reset() {
+	*x = Warning{}
+	mi := &file_conch_v1_views_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Warning) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Warning) ProtoMessage() {}
+
+func (x *Warning) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_views_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Warning.ProtoReflect.Descriptor instead.
+func (*Warning) Descriptor() ([]byte, []int) {
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Warning) GetPeer() string {
+	if x != nil {
+		return x.Peer
+	}
+	return ""
+}
+
+func (x *Warning) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 type Lock struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -321,7 +382,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_conch_v1_views_proto_msgTypes[5]
+	mi := &file_conch_v1_views_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -333,7 +394,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[5]
+	mi := &file_conch_v1_views_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -346,7 +407,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{5}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Lock) GetName() string {
@@ -415,7 +476,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_conch_v1_views_proto_msgTypes[6]
+	mi := &file_conch_v1_views_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -427,7 +488,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[6]
+	mi := &file_conch_v1_views_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -440,7 +501,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{6}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Holder) GetPeer() string {
@@ -520,7 +581,7 @@ type Waiter struct {
 
 func (x *Waiter) Reset() {
 	*x = Waiter{}
-	mi := &file_conch_v1_views_proto_msgTypes[7]
+	mi := &file_conch_v1_views_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -532,7 +593,7 @@ func (x *Waiter) String() string {
 func (*Waiter) ProtoMessage() {}
 
 func (x *Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[7]
+	mi := &file_conch_v1_views_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -545,7 +606,7 @@ func (x *Waiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiter.ProtoReflect.Descriptor instead.
 func (*Waiter) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{7}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Waiter) GetPeer() string {
@@ -600,7 +661,7 @@ type Lent struct {
 
 func (x *Lent) Reset() {
 	*x = Lent{}
-	mi := &file_conch_v1_views_proto_msgTypes[8]
+	mi := &file_conch_v1_views_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -612,7 +673,7 @@ func (x *Lent) String() string {
 func (*Lent) ProtoMessage() {}
 
 func (x *Lent) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[8]
+	mi := &file_conch_v1_views_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -625,7 +686,7 @@ func (x *Lent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lent.ProtoReflect.Descriptor instead.
 func (*Lent) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{8}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Lent) GetPeer() string {
@@ -653,7 +714,7 @@ type Silent struct {
 
 func (x *Silent) Reset() {
 	*x = Silent{}
-	mi := &file_conch_v1_views_proto_msgTypes[9]
+	mi := &file_conch_v1_views_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +726,7 @@ func (x *Silent) String() string {
 func (*Silent) ProtoMessage() {}
 
 func (x *Silent) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[9]
+	mi := &file_conch_v1_views_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +739,7 @@ func (x *Silent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Silent.ProtoReflect.Descriptor instead.
 func (*Silent) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{9}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Silent) GetPeer() string {
@@ -713,7 +774,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_conch_v1_views_proto_msgTypes[10]
+	mi := &file_conch_v1_views_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -725,7 +786,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[10]
+	mi := &file_conch_v1_views_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -738,7 +799,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{10}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AskRequest) GetLock() string {
@@ -771,7 +832,7 @@ type AskResponse struct {
 
 func (x *AskResponse) Reset() {
 	*x = AskResponse{}
-	mi := &file_conch_v1_views_proto_msgTypes[11]
+	mi := &file_conch_v1_views_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -783,7 +844,7 @@ func (x *AskResponse) String() string {
 func (*AskResponse) ProtoMessage() {}
 
 func (x *AskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[11]
+	mi := &file_conch_v1_views_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -796,7 +857,7 @@ func (x *AskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskResponse.ProtoReflect.Descriptor instead.
 func (*AskResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{11}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AskResponse) GetHolder() *Holder {
@@ -818,7 +879,7 @@ type EndRequest struct {
 
 func (x *EndRequest) Reset() {
 	*x = EndRequest{}
-	mi := &file_conch_v1_views_proto_msgTypes[12]
+	mi := &file_conch_v1_views_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -830,7 +891,7 @@ func (x *EndRequest) String() string {
 func (*EndRequest) ProtoMessage() {}
 
 func (x *EndRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[12]
+	mi := &file_conch_v1_views_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -843,7 +904,7 @@ func (x *EndRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRequest.ProtoReflect.Descriptor instead.
 func (*EndRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{12}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *EndRequest) GetLock() string {
@@ -884,7 +945,7 @@ type EndResponse struct {
 
 func (x *EndResponse) Reset() {
 	*x = EndResponse{}
-	mi := &file_conch_v1_views_proto_msgTypes[13]
+	mi := &file_conch_v1_views_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -896,7 +957,7 @@ func (x *EndResponse) String() string {
 func (*EndResponse) ProtoMessage() {}
 
 func (x *EndResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[13]
+	mi := &file_conch_v1_views_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -909,7 +970,7 @@ func (x *EndResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndResponse.ProtoReflect.Descriptor instead.
 func (*EndResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{13}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *EndResponse) GetHolder() *Holder {
@@ -942,13 +1003,17 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"request_id\x18\x03 \x01(\tR\trequestId\"M\n" +
 	"\x11WatchViewResponse\x12\"\n" +
 	"\x04view\x18\x01 \x01(\v2\x0e.conch.v1.ViewR\x04view\x12\x14\n" +
-	"\x05place\x18\x02 \x01(\rR\x05place\"\xaa\x01\n" +
+	"\x05place\x18\x02 \x01(\rR\x05place\"\xd9\x01\n" +
 	"\x04View\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12$\n" +
 	"\x05locks\x18\x03 \x03(\v2\x0e.conch.v1.LockR\x05locks\x12\x12\n" +
 	"\x04more\x18\x04 \x01(\rR\x04more\x12(\n" +
-	"\x06silent\x18\x05 \x03(\v2\x10.conch.v1.SilentR\x06silent\"\xf8\x01\n" +
+	"\x06silent\x18\x05 \x03(\v2\x10.conch.v1.SilentR\x06silent\x12-\n" +
+	"\bwarnings\x18\x06 \x03(\v2\x11.conch.v1.WarningR\bwarnings\"1\n" +
+	"\aWarning\x12\x12\n" +
+	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"\xf8\x01\n" +
 	"\x04Lock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12(\n" +
 	"\x06holder\x18\x02 \x01(\v2\x10.conch.v1.HolderR\x06holder\x12*\n" +
@@ -1015,58 +1080,60 @@ func file_conch_v1_views_proto_rawDescGZIP() []byte {
 	return file_conch_v1_views_proto_rawDescData
 }
 
-var file_conch_v1_views_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_conch_v1_views_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_conch_v1_views_proto_goTypes = []any{
 	(*GetViewRequest)(nil),        // 0: conch.v1.GetViewRequest
 	(*GetViewResponse)(nil),       // 1: conch.v1.GetViewResponse
 	(*WatchViewRequest)(nil),      // 2: conch.v1.WatchViewRequest
 	(*WatchViewResponse)(nil),     // 3: conch.v1.WatchViewResponse
 	(*View)(nil),                  // 4: conch.v1.View
-	(*Lock)(nil),                  // 5: conch.v1.Lock
-	(*Holder)(nil),                // 6: conch.v1.Holder
-	(*Waiter)(nil),                // 7: conch.v1.Waiter
-	(*Lent)(nil),                  // 8: conch.v1.Lent
-	(*Silent)(nil),                // 9: conch.v1.Silent
-	(*AskRequest)(nil),            // 10: conch.v1.AskRequest
-	(*AskResponse)(nil),           // 11: conch.v1.AskResponse
-	(*EndRequest)(nil),            // 12: conch.v1.EndRequest
-	(*EndResponse)(nil),           // 13: conch.v1.EndResponse
-	(*timestamppb.Timestamp)(nil), // 14: google.protobuf.Timestamp
-	(*Memo)(nil),                  // 15: conch.v1.Memo
-	(*durationpb.Duration)(nil),   // 16: google.protobuf.Duration
+	(*Warning)(nil),               // 5: conch.v1.Warning
+	(*Lock)(nil),                  // 6: conch.v1.Lock
+	(*Holder)(nil),                // 7: conch.v1.Holder
+	(*Waiter)(nil),                // 8: conch.v1.Waiter
+	(*Lent)(nil),                  // 9: conch.v1.Lent
+	(*Silent)(nil),                // 10: conch.v1.Silent
+	(*AskRequest)(nil),            // 11: conch.v1.AskRequest
+	(*AskResponse)(nil),           // 12: conch.v1.AskResponse
+	(*EndRequest)(nil),            // 13: conch.v1.EndRequest
+	(*EndResponse)(nil),           // 14: conch.v1.EndResponse
+	(*timestamppb.Timestamp)(nil), // 15: google.protobuf.Timestamp
+	(*Memo)(nil),                  // 16: conch.v1.Memo
+	(*durationpb.Duration)(nil),   // 17: google.protobuf.Duration
 }
 var file_conch_v1_views_proto_depIdxs = []int32{
 	4,  // 0: conch.v1.GetViewResponse.view:type_name -> conch.v1.View
 	4,  // 1: conch.v1.WatchViewResponse.view:type_name -> conch.v1.View
-	14, // 2: conch.v1.View.at:type_name -> google.protobuf.Timestamp
-	5,  // 3: conch.v1.View.locks:type_name -> conch.v1.Lock
-	9,  // 4: conch.v1.View.silent:type_name -> conch.v1.Silent
-	6,  // 5: conch.v1.Lock.holder:type_name -> conch.v1.Holder
-	7,  // 6: conch.v1.Lock.waiters:type_name -> conch.v1.Waiter
-	8,  // 7: conch.v1.Lock.lent:type_name -> conch.v1.Lent
-	15, // 8: conch.v1.Lock.memo:type_name -> conch.v1.Memo
-	6,  // 9: conch.v1.Lock.sharers:type_name -> conch.v1.Holder
-	14, // 10: conch.v1.Holder.since:type_name -> google.protobuf.Timestamp
-	14, // 11: conch.v1.Holder.deadline:type_name -> google.protobuf.Timestamp
-	14, // 12: conch.v1.Waiter.since:type_name -> google.protobuf.Timestamp
-	14, // 13: conch.v1.Lent.until:type_name -> google.protobuf.Timestamp
-	14, // 14: conch.v1.Silent.since:type_name -> google.protobuf.Timestamp
-	6,  // 15: conch.v1.AskResponse.holder:type_name -> conch.v1.Holder
-	6,  // 16: conch.v1.EndResponse.holder:type_name -> conch.v1.Holder
-	16, // 17: conch.v1.EndResponse.wait:type_name -> google.protobuf.Duration
-	0,  // 18: conch.v1.Views.Get:input_type -> conch.v1.GetViewRequest
-	2,  // 19: conch.v1.Views.Watch:input_type -> conch.v1.WatchViewRequest
-	10, // 20: conch.v1.Views.Ask:input_type -> conch.v1.AskRequest
-	12, // 21: conch.v1.Views.End:input_type -> conch.v1.EndRequest
-	1,  // 22: conch.v1.Views.Get:output_type -> conch.v1.GetViewResponse
-	3,  // 23: conch.v1.Views.Watch:output_type -> conch.v1.WatchViewResponse
-	11, // 24: conch.v1.Views.Ask:output_type -> conch.v1.AskResponse
-	13, // 25: conch.v1.Views.End:output_type -> conch.v1.EndResponse
-	22, // [22:26] is the sub-list for method output_type
-	18, // [18:22] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	15, // 2: conch.v1.View.at:type_name -> google.protobuf.Timestamp
+	6,  // 3: conch.v1.View.locks:type_name -> conch.v1.Lock
+	10, // 4: conch.v1.View.silent:type_name -> conch.v1.Silent
+	5,  // 5: conch.v1.View.warnings:type_name -> conch.v1.Warning
+	7,  // 6: conch.v1.Lock.holder:type_name -> conch.v1.Holder
+	8,  // 7: conch.v1.Lock.waiters:type_name -> conch.v1.Waiter
+	9,  // 8: conch.v1.Lock.lent:type_name -> conch.v1.Lent
+	16, // 9: conch.v1.Lock.memo:type_name -> conch.v1.Memo
+	7,  // 10: conch.v1.Lock.sharers:type_name -> conch.v1.Holder
+	15, // 11: conch.v1.Holder.since:type_name -> google.protobuf.Timestamp
+	15, // 12: conch.v1.Holder.deadline:type_name -> google.protobuf.Timestamp
+	15, // 13: conch.v1.Waiter.since:type_name -> google.protobuf.Timestamp
+	15, // 14: conch.v1.Lent.until:type_name -> google.protobuf.Timestamp
+	15, // 15: conch.v1.Silent.since:type_name -> google.protobuf.Timestamp
+	7,  // 16: conch.v1.AskResponse.holder:type_name -> conch.v1.Holder
+	7,  // 17: conch.v1.EndResponse.holder:type_name -> conch.v1.Holder
+	17, // 18: conch.v1.EndResponse.wait:type_name -> google.protobuf.Duration
+	0,  // 19: conch.v1.Views.Get:input_type -> conch.v1.GetViewRequest
+	2,  // 20: conch.v1.Views.Watch:input_type -> conch.v1.WatchViewRequest
+	11, // 21: conch.v1.Views.Ask:input_type -> conch.v1.AskRequest
+	13, // 22: conch.v1.Views.End:input_type -> conch.v1.EndRequest
+	1,  // 23: conch.v1.Views.Get:output_type -> conch.v1.GetViewResponse
+	3,  // 24: conch.v1.Views.Watch:output_type -> conch.v1.WatchViewResponse
+	12, // 25: conch.v1.Views.Ask:output_type -> conch.v1.AskResponse
+	14, // 26: conch.v1.Views.End:output_type -> conch.v1.EndResponse
+	23, // [23:27] is the sub-list for method output_type
+	19, // [19:23] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_views_proto_init() }
@@ -1081,7 +1148,7 @@ func file_conch_v1_views_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_views_proto_rawDesc), len(file_conch_v1_views_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,135 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/view"
+)
+
+// stocker is a process that keeps memos if it votes.
+type stocker interface {
+	Stock() algo.Stock
+}
+
+// disk is a Memory that knows how much room is left for it.
+type disk interface {
+	// Free returns that room in bytes. It reports false if it cannot tell.
+	Free() (uint64, bool)
+}
+
+const (
+	// lowDisk is the room below which a disk is nearly full. The state file grows by up to
+	// 16 MiB at a time.
+	lowDisk = 32 << 20
+	// nearlyFull is the percentage of its limit from which a store is nearly full.
+	nearlyFull = 80
+	// storeCheck is how often the store and its disk are looked at.
+	storeCheck = 2 * time.Second
+)
+
+// trouble is the worst thing that is wrong with a store. The log tells when it changes.
+type trouble uint8
+
+const (
+	noTrouble trouble = iota
+	storeFilling
+	diskFilling
+	storeBlank
+	diskFailing
+)
+
+// Store describes the memos that this peer keeps. It is zero if it keeps none.
+func (n *Node) Store() view.Store {
+	n.mu.Lock()
+	defer n.unlock()
+	s, _ := n.storeStatus()
+	return s
+}
+
+// storeStatus is Store with n.mu held.
+func (n *Node) storeStatus() (s view.Store, worst trouble) {
+	process, ok := n.process.(stocker)
+	if !ok {
+		return s, noTrouble
+	}
+	stock := process.Stock()
+	s = view.Store{Used: int64(stock.Used), Limit: int64(stock.Limit), Blank: stock.Blank, Failing: stock.Failing, DiskLow: n.memos.diskLow}
+	switch missing := n.awaitedVoter(stock); {
+	case s.Failing:
+		worst, s.Warning = diskFailing, fmt.Sprintf("it cannot store notes and job records: %.130s", withoutPath(n.memos.failure))
+	case missing != "":
+		worst, s.Warning = storeBlank, fmt.Sprintf("its store is empty, so notes and jobs wait for voter %s: start it, with a new directory if its own is lost", missing)
+	case s.DiskLow:
+		worst, s.Warning = diskFilling, fmt.Sprintf("its disk has less than %d MiB left; when it is full, notes and jobs fail", lowDisk>>20)
+	case s.Limit > 0 && s.Used*100 >= s.Limit*nearlyFull:
+		worst, s.Warning = storeFilling, fmt.Sprintf("notes and job records take %d%% of its store; when it is full, they fail: remove those that nobody needs", (s.Used*100+s.Limit/2)/s.Limit)
+	}
+	return s, worst
+}
+
+// awaitedVoter returns a voter that is down while this one, which is blank, asks the others
+// for their memos. It returns "" if there is none.
+func (n *Node) awaitedVoter(stock algo.Stock) algo.PeerName {
+	if a, ok := n.process.(abstainer); !stock.Blank || ok && n.now < a.Abstains() {
+		return ""
+	}
+	for _, v := range n.cfg.Setup.Voters {
+		if p := n.peers[v]; p != nil && !p.up {
+			return v
+		}
+	}
+	return ""
+}
+
+// withoutPath leaves out the name of the file, which is of no use on other machines.
+func withoutPath(err error) error {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return failed.Err
+	}
+	return err
+}
+
+// watchStore looks at the store and its disk until the node ends. A disk may hang, so this is
+// not left to the goroutine that renews leases.
+func (n *Node) watchStore() {
+	t := time.NewTicker(storeCheck)
+	defer t.Stop()
+	for {
+		low := false
+		if d, ok := n.cfg.Memory.(disk); ok {
+			free, known := d.Free()
+			low = known && free < lowDisk
+		}
+		n.mu.Lock()
+		n.memos.diskLow = low
+		n.reportStore()
+		n.unlock()
+		select {
+		case <-t.C:
+		case <-n.done:
+			return
+		}
+	}
+}
+
+// reportStore tells the log and those who watch when the trouble with the store has changed.
+// n.mu is held.
+func (n *Node) reportStore() {
+	s, now := n.storeStatus()
+	switch {
+	case now == n.memos.trouble || n.ended:
+		return
+	case now == noTrouble:
+		n.cfg.Logger.Info("the store of this voter is in order again")
+	case now == diskFailing:
+		n.cfg.Logger.Warn("what locks remember cannot be stored here", "error", n.memos.failure)
+	default:
+		n.cfg.Logger.Warn("this voter: " + s.Warning)
+	}
+	n.memos.trouble = now
+	n.notify("")
+}
