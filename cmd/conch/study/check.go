@@ -13,8 +13,8 @@ func Check() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check DIR",
 		Short: "Check the traces in a directory: was mutual exclusion kept?",
-		Long: "Check the traces in a directory: was at most one holder inside at a time, or of a lock\n" +
-			"that is shared no more than there is room for? Did the tokens grow, was every request\n" +
+		Long: "Check the traces in a directory: did each lock have at most one holder at a time, or, if\n" +
+			"shared, no more than it has room for? Did the fencing tokens grow, was every request\n" +
 			"answered, and did the links keep their promises? The exit code is 0 if the run was\n" +
 			"sound, 1 if it was not, and 2 if this cannot be determined.",
 		Args: cobra.ExactArgs(1),

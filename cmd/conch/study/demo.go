@@ -51,7 +51,7 @@ func Demo() *cobra.Command {
 		Long: "Start peers as separate processes on the loopback interface, let each of them enter the\n" +
 			"critical section a few times, and check the whole run. With --crash, the peer that is\n" +
 			"inside is killed and later started again; with --kill, other peers are. With --explain,\n" +
-			"tell message by message how the first peers got in. The exit code is 0 if the run was\n" +
+			"explain message by message how the first peers entered. The exit code is 0 if the run was\n" +
 			"sound, 1 if it was not, and 2 if this cannot be determined.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runDemo(cmd, &o) },
@@ -67,7 +67,7 @@ func Demo() *cobra.Command {
 	f.IntVar(&o.Kill, "kill", 0, "how many times to kill a peer that is not inside, and start it again later")
 	f.IntVar(&o.Guests, "guests", 0, "with --discovery serf: number of additional peers without a vote, which join during the run, make their entries, and leave")
 	f.DurationVar(&o.TTL, "ttl", 0, "TTL of the peers (default: that of conch peer; 1s with --crash or --kill)")
-	f.BoolVar(&o.explain, "explain", false, "tell how the first peers got in, and list everything that was checked")
+	f.BoolVar(&o.explain, "explain", false, "explain how the first peers entered, and list everything that was checked")
 	f.BoolVar(&o.report, "report", false, "also write report.pdf and report.html into the directory of the run")
 	f.BoolVar(&o.json, "json", false, "print only the verdict, as JSON")
 	f.BoolVar(&o.page, "play", false, "show the peers on a page in the browser, where they can be paused, killed and started again, until interrupted")
@@ -172,7 +172,7 @@ func runDemo(cmd *cobra.Command, o *demoOptions) error {
 	if o.TTL > 0 && o.explain {
 		what := "silence is noticed within that time"
 		if roster.Leases(o.Algorithm) {
-			what = "so long a hold lasts if its holder falls silent"
+			what = "a hold lasts that long if its holder falls silent"
 		}
 		fmt.Fprintf(out, "the TTL is %s: %s\n", o.TTL, what)
 	}
@@ -210,7 +210,7 @@ func runDemo(cmd *cobra.Command, o *demoOptions) error {
 	if err := verdict.WriteText(out); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "\nRead on: %s explain %s --entry %d; the logs are %s\n",
+	fmt.Fprintf(out, "\nNext: %s explain %s --entry %d; the logs are %s\n",
 		invocation(), o.Dir, last, filepath.Join(o.Dir, "*.log"))
 	return verdictError(verdict)
 }
@@ -245,7 +245,7 @@ func (o *demoOptions) tellFirst(out io.Writer, verdict *check.Report) (int, erro
 	if err != nil {
 		return 0, exit.With(exit.Unknown, err)
 	}
-	fmt.Fprintf(out, "\nHow the first got in. %s\n", legend)
+	fmt.Fprintf(out, "\nHow the first peers entered. %s\n", legend)
 	told := min(demoStories, stories.Entries())
 	for k := range told {
 		if err := tell(out, stories, k+1, ""); err != nil {
@@ -255,7 +255,7 @@ func (o *demoOptions) tellFirst(out io.Writer, verdict *check.Report) (int, erro
 	for _, x := range verdict.Broken {
 		if k := stories.After(x.Token); x.Lock == cluster.Lock && x.How == "killed" && k > told {
 			told = k
-			fmt.Fprintf(out, "\nHow it went on: %s.\n", x.Text)
+			fmt.Fprintf(out, "\nAfter the crash: %s.\n", x.Text)
 			if err := tell(out, stories, k, ""); err != nil {
 				return 0, err
 			}
@@ -309,7 +309,7 @@ func (o *demoOptions) summarize(out io.Writer, verdict *check.Report) error {
 	} else if err := verdict.WriteText(out); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "\nGo on with\n  %s explain %s --entry 2\n  %[1]s diagram %[2]s -o run.svg\n  %[1]s report %[2]s -o report.pdf\n", invocation(), o.Dir)
+	fmt.Fprintf(out, "\nTry next:\n  %s explain %s --entry 2\n  %[1]s diagram %[2]s -o run.svg\n  %[1]s report %[2]s -o report.pdf\n", invocation(), o.Dir)
 	return verdictError(verdict)
 }
 

@@ -135,9 +135,9 @@ func tellDiagram(w io.Writer, o *diagramOptions, t *spacetime.Timeline, picture 
 	fmt.Fprintf(w, "conch: %s shows: %s\n", o.output, picture.Title)
 	const choose = "choose others with --from and --to, or with --entry"
 	if left := t.Left(); left > 0 {
-		o.written.warn(w, "it has the first %d messages; %d more follow: %s", t.Messages(), left, choose)
+		o.written.warn(w, "it shows the first %d messages; %d more follow: %s", t.Messages(), left, choose)
 	} else if t.Cut() {
-		o.written.warn(w, "it has the first entries, and more follow: %s", choose)
+		o.written.warn(w, "it shows the first entries, and more follow: %s", choose)
 	}
 }
 

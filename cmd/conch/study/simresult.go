@@ -106,11 +106,11 @@ func (r *simResult) writeText(w io.Writer) error {
 	}
 	if f := r.Failure; f == nil {
 		fmt.Fprintf(&b, "after all faults were repaired, the longest wait was %s; %s is allowed\n", r.LongestWait, r.LongestAllowed)
-		alone := "two inside"
+		alone := "no two peers held the lock at the same time"
 		if r.Shares {
-			alone = "more inside than there was room for"
+			alone = "the lock never had more holders than it has room for"
 		}
-		fmt.Fprintf(&b, "\nsound: never %s, and everybody got in\n", alone)
+		fmt.Fprintf(&b, "\nsound: %s, and every waiter got in\n", alone)
 	} else {
 		fmt.Fprintf(&b, "\nNOT SOUND, seed %d: %s\n%s\n%s", f.Seed, f.Reason, f.Plan, shorten(f.Scenario))
 	}

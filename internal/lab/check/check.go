@@ -217,12 +217,12 @@ func (c *checker) stop(e *trace.Merged) {
 		t := &l.turns[e.Who]
 		if t.asking {
 			c.violation(requests, l.name, []trace.Pos{t.request, e.Pos},
-				"%s stops in good order, but its request %s was neither granted nor cancelled", e.Peer, t.stamp)
+				"%s stops cleanly, but its request %s was neither granted nor cancelled", e.Peer, t.stamp)
 			t.asking = false
 		}
 		for _, h := range slices.Clone(t.holds) {
 			c.violation(requests, l.name, []trace.Pos{h.enter, e.Pos},
-				"%s stops in good order, but does not leave the critical section", e.Peer)
+				"%s stops cleanly, but does not leave the critical section", e.Peer)
 			c.end(l, t, h, died, e)
 		}
 	}

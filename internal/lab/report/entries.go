@@ -204,9 +204,9 @@ func (r *run) broken(d *draft) {
 			continue
 		}
 		text = append(text, say("This is what led to the next entry:")...)
-		title := fmt.Sprintf("A crash, and how it went on: entry %d", next.number)
+		title := fmt.Sprintf("After a crash: entry %d", next.number)
 		if b.How == "lost" {
-			title = fmt.Sprintf("A lost hold, and how it went on: entry %d", next.number)
+			title = fmt.Sprintf("After a lost hold: entry %d", next.number)
 		}
 		r.full(d, next, id, title, func(told) document.Text { return text })
 	}
