@@ -22,6 +22,7 @@ func (p *Peer) Lead(ctx context.Context, name string, f func(ctx context.Context
 
 // Lead does what Peer.Lead does, for the holder of m.
 func (m *Mutex) Lead(ctx context.Context, f func(ctx context.Context, hold *Hold) error, options ...Option) error {
+	m = m.With(AsLeader())
 	for {
 		hold, err := m.Lock(ctx, options...)
 		if err != nil {
@@ -33,6 +34,10 @@ func (m *Mutex) Lead(ctx context.Context, f func(ctx context.Context, hold *Hold
 		}
 	}
 }
+
+// AsLeader lists the caller in views as a candidate for the lead, and then as the leader. It
+// changes nothing else. Lead does this by itself.
+func AsLeader() Option { return func(o *settings) { o.Leads = true } }
 
 // Leader returns who holds the lock with the given name, at any peer, as Look does. The
 // error wraps ErrNotHeld if nobody does, as far as is known, and ErrSilent if the peer

@@ -74,7 +74,7 @@ func (c *Client) Busy(context.Context, string) (bool, error) { return false, nil
 func (s *session) acquire(ctx context.Context, lock string, o locker.Request) (h *hold, wait fault.Wait, err error) {
 	ctx, cancel := during(ctx, s.serving)
 	defer cancel()
-	w := &conchv1.AcquireRequest{Session: s.id, RequestId: s.wish(), Lock: lock, Try: o.Try, Label: o.Label, Trace: o.Trace, Share: shareOf(o.Share)}
+	w := &conchv1.AcquireRequest{Session: s.id, RequestId: s.wish(), Lock: lock, Try: o.Try, Label: o.Label, Trace: o.Trace, Leads: o.Leads, Share: shareOf(o.Share)}
 	defer o.Progress.Report(func(ctx context.Context) { s.progress(ctx, w, o.Progress) })()
 	again := false // The peer may have heard of the request before.
 	for retry := newBackoff(); ; {
@@ -124,7 +124,7 @@ var errSession = errors.New("the session with the peer has ended")
 // take makes a hold of the lease that a request was granted.
 func (s *session) take(ctx context.Context, wish string, again bool, o locker.Request, l *conchv1.Lease) (*hold, error) {
 	h := &hold{
-		c: s.c, first: leg{s: s}, wish: wish, again: again, share: o.Share, label: o.Label, trace: o.Trace, since: s.c.clock(),
+		c: s.c, first: leg{s: s}, wish: wish, again: again, share: o.Share, label: o.Label, trace: o.Trace, leads: o.Leads, since: s.c.clock(),
 		lock: l.GetLock(), token: algo.Token(l.GetToken()), low: algo.Token(l.GetLowest()),
 	}
 	h.leg = &h.first

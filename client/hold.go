@@ -23,6 +23,7 @@ type hold struct {
 	lock  string
 	label string
 	trace string
+	leads bool
 	token algo.Token
 	low   algo.Token // It is the result of Lowest, or 0 if that is token.
 	since algo.Instant

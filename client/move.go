@@ -193,7 +193,7 @@ func (h *hold) moveTo(s *session) *leg {
 func (h *hold) resume(ctx context.Context, l *leg) (*conchv1.Lease, error) {
 	answer, err := l.s.link().calls.Resume(ctx, &conchv1.ResumeRequest{
 		Session: l.s.id, Lock: h.lock, Ticket: h.ticket, Move: l.move, Share: shareOf(l.share),
-		AskedNs: int64(h.c.clock()), Label: h.label, Trace: h.trace, Sequence: h.sequence.Load(),
+		AskedNs: int64(h.c.clock()), Label: h.label, Trace: h.trace, Leads: h.leads, Sequence: h.sequence.Load(),
 	})
 	l.s.notice(err)
 	return answer.GetLease(), err

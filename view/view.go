@@ -72,6 +72,7 @@ type Holder struct {
 	Ended    string    `json:"ended,omitempty"`  // the reason, if the holder was told that its hold has ended
 	Silent   bool      `json:"silent,omitempty"` // its peer no longer answers; this is its last known state
 	Note     string    `json:"note,omitempty"`   // the Note of the lock, if this hold has left it
+	Leads    bool      `json:"leads,omitempty"`  // It is a leader: see AsLeader in package conch.
 }
 
 // Waiter describes a caller that is waiting for a lock.
@@ -80,6 +81,7 @@ type Waiter struct {
 	Label string    `json:"label,omitempty"`
 	Trace string    `json:"trace,omitempty"`
 	Since time.Time `json:"since"`
+	Leads bool      `json:"leads,omitempty"` // It is a candidate for the lead.
 	// Share is how much of the lock the caller takes: "1/3" for one of three places, "1" for a
 	// reader, and empty for the whole lock.
 	Share string `json:"share,omitempty"`

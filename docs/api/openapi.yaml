@@ -919,6 +919,9 @@ components:
         share:
           description: "How much of the lock; all of it if absent. FAILED_PRECONDITION: others have it in another\nnumber of parts. UNIMPLEMENTED: this cluster cannot share locks."
           $ref: "#/components/schemas/Share"
+        leads:
+          description: "Views list it as a candidate for the lead, and as the leader. Nothing else changes."
+          type: boolean
     AcquireResponse:
       type: object
       properties:
@@ -1210,6 +1213,9 @@ components:
           description: "The highest sequence that the program has sent for this hold. Calls up to it are refused."
           type: string
           format: uint64
+        leads:
+          description: "See AcquireRequest."
+          type: boolean
     ResumeResponse:
       type: object
       properties:
@@ -1341,6 +1347,9 @@ components:
         share:
           description: "how much of the lock: 1/3 for one of three places, 1 for a reader, empty for all of it"
           type: string
+        leads:
+          description: "it holds the lock as a leader"
+          type: boolean
     Waiter:
       type: object
       properties:
@@ -1361,6 +1370,9 @@ components:
         share:
           description: "as in Holder"
           type: string
+        leads:
+          description: "it is a candidate for the lead"
+          type: boolean
     Lent:
       type: object
       properties:

@@ -97,7 +97,7 @@ func (d *draft) add(r *report, s *node.LockState, now time.Time) {
 		d.lent = append(d.lent, view.Lent{Peer: string(s.LentTo), Until: until})
 	}
 	for i, w := range s.Waiters {
-		p := place{Waiter: view.Waiter{Peer: peer, Label: w.Label, Trace: w.Trace, ID: w.ID, Since: r.at.Add(-w.For), Share: shareText(w.Share)}, round: i, stamp: s.Stamp}
+		p := place{Waiter: view.Waiter{Peer: peer, Label: w.Label, Trace: w.Trace, Leads: w.Leads, ID: w.ID, Since: r.at.Add(-w.For), Share: shareText(w.Share)}, round: i, stamp: s.Stamp}
 		if s.Hold != nil {
 			p.round++ // it asks when that has left
 		}
@@ -150,7 +150,7 @@ func shareText(s algo.Share) string {
 
 // holderOf is what a peer has said of a holder of its at some time.
 func holderOf(peer algo.PeerName, h *node.HoldState, at time.Time) view.Holder {
-	held := view.Holder{Peer: string(peer), Token: uint64(h.Token), Label: h.Label, Trace: h.Trace, Since: at.Add(-h.For), Share: shareText(h.Share), Ended: h.Ended}
+	held := view.Holder{Peer: string(peer), Token: uint64(h.Token), Label: h.Label, Trace: h.Trace, Leads: h.Leads, Since: at.Add(-h.For), Share: shareText(h.Share), Ended: h.Ended}
 	if h.Lease > 0 {
 		held.Deadline = at.Add(h.Lease)
 	}

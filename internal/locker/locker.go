@@ -37,6 +37,8 @@ type Request struct {
 	Share algo.Share
 	// Label and Trace describe the caller and its span in views.
 	Label, Trace string
+	// Leads marks the caller in views as a candidate for the lead, and as the leader.
+	Leads bool
 	// ID identifies the caller in views. It comes from NewID, or is 0.
 	ID uint64
 	// Try makes the source give up after TryFor, or at once if another caller at the same

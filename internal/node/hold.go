@@ -31,6 +31,7 @@ type About struct {
 	Share algo.Share // how much of the lock it takes
 	Label string
 	Trace string // the span in which it waits or holds, as in a traceparent header
+	Leads bool   // it is a leader, or a candidate for the lead
 	ID    uint64 // tells the callers of this peer apart; 0 if nobody needs to
 }
 

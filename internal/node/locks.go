@@ -71,7 +71,7 @@ func (n *Node) Begin(name string, r locker.Request) (*Hold, func(context.Context
 			return nil, nil, err
 		}
 	}
-	w := &waiter{hold: Hold{node: n, name: name, about: About{Share: r.Share, Label: r.Label, Trace: r.Trace, ID: r.ID}}}
+	w := &waiter{hold: Hold{node: n, name: name, about: About{Share: r.Share, Label: r.Label, Trace: r.Trace, Leads: r.Leads, ID: r.ID}}}
 	n.guard.Init(&w.hold.Lease, &w.hold, r.News)
 	err := n.enqueue(w, r.Try)
 	switch {

@@ -177,7 +177,7 @@ func (l *locks) wish(ctx context.Context, r *conchv1.AcquireRequest) (*call, err
 	label := cmp.Or(printable(r.GetLabel()), s.label)
 	return s.call(ask{
 		id: r.GetRequestId(), lock: lock, typed: r.GetLock(), asked: r.GetAskedNs(),
-		options: locker.Request{Share: share, Label: label, Trace: r.GetTrace(), Try: r.GetTry() || noWait(r)},
+		options: locker.Request{Share: share, Label: label, Trace: r.GetTrace(), Leads: r.GetLeads(), Try: r.GetTry() || noWait(r)},
 	})
 }
 

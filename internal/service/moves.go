@@ -104,7 +104,7 @@ func (s *session) checkResume(r *conchv1.ResumeRequest) (ask, error) {
 	m.Renewed = s.refresh
 	return ask{
 		id: reservedID(lock, m.Ticket), lock: lock, typed: r.GetLock(), asked: r.GetAskedNs(),
-		options: locker.Request{Share: share, Label: label, Trace: r.GetTrace()},
+		options: locker.Request{Share: share, Label: label, Trace: r.GetTrace(), Leads: r.GetLeads()},
 		ticket:  r.GetTicket(), move: m, first: min(r.GetSequence(), math.MaxUint64-1) + 1,
 	}, nil
 }

@@ -263,6 +263,9 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 		defer cancel()
 	}
 	options := []conch.Option{conch.WithLabel(o.label), conch.WithTrace(o.trace), notForItself(&o.share, stop, o.say)}
+	if o.service {
+		options = append(options, conch.AsLeader())
+	}
 	if !o.try && show.IsTerminal(out) {
 		line := newWaitLine(out, name)
 		defer line.end()

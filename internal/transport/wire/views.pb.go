@@ -327,6 +327,7 @@ type About struct {
 	Trace         string                 `protobuf:"bytes,2,opt,name=trace,proto3" json:"trace,omitempty"`
 	Id            uint64                 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
 	Share         *RelayShare            `protobuf:"bytes,4,opt,name=share,proto3" json:"share,omitempty"`
+	Leads         bool                   `protobuf:"varint,5,opt,name=leads,proto3" json:"leads,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -387,6 +388,13 @@ func (x *About) GetShare() *RelayShare {
 		return x.Share
 	}
 	return nil
+}
+
+func (x *About) GetLeads() bool {
+	if x != nil {
+		return x.Leads
+	}
+	return false
 }
 
 type Held struct {
@@ -682,12 +690,13 @@ const file_views_proto_rawDesc = "" +
 	"memoNumber\x12\x12\n" +
 	"\x04memo\x18\n" +
 	" \x01(\fR\x04memo\x12.\n" +
-	"\asharers\x18\v \x03(\v2\x14.conch.peers.v1.HeldR\asharers\"u\n" +
+	"\asharers\x18\v \x03(\v2\x14.conch.peers.v1.HeldR\asharers\"\x8b\x01\n" +
 	"\x05About\x12\x14\n" +
 	"\x05label\x18\x01 \x01(\tR\x05label\x12\x14\n" +
 	"\x05trace\x18\x02 \x01(\tR\x05trace\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\x04R\x02id\x120\n" +
-	"\x05share\x18\x04 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\"\x91\x01\n" +
+	"\x05share\x18\x04 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\x12\x14\n" +
+	"\x05leads\x18\x05 \x01(\bR\x05leads\"\x91\x01\n" +
 	"\x04Held\x12+\n" +
 	"\x05about\x18\x01 \x01(\v2\x15.conch.peers.v1.AboutR\x05about\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x15\n" +

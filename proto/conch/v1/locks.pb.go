@@ -719,6 +719,7 @@ type AcquireRequest struct {
 	// How much of the lock; all of it if absent. FAILED_PRECONDITION: others have it in another
 	// number of parts. UNIMPLEMENTED: this cluster cannot share locks.
 	Share         *Share `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
+	Leads         bool   `protobuf:"varint,10,opt,name=leads,proto3" json:"leads,omitempty"` // Views list it as a candidate for the lead, and as the leader. Nothing else changes.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -814,6 +815,13 @@ func (x *AcquireRequest) GetShare() *Share {
 		return x.Share
 	}
 	return nil
+}
+
+func (x *AcquireRequest) GetLeads() bool {
+	if x != nil {
+		return x.Leads
+	}
+	return false
 }
 
 type AcquireResponse struct {
@@ -2118,6 +2126,7 @@ type ResumeRequest struct {
 	Trace   string `protobuf:"bytes,8,opt,name=trace,proto3" json:"trace,omitempty"` // See AcquireRequest.
 	// The highest sequence that the program has sent for this hold. Calls up to it are refused.
 	Sequence      uint64 `protobuf:"varint,9,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	Leads         bool   `protobuf:"varint,10,opt,name=leads,proto3" json:"leads,omitempty"` // See AcquireRequest.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2215,6 +2224,13 @@ func (x *ResumeRequest) GetSequence() uint64 {
 	return 0
 }
 
+func (x *ResumeRequest) GetLeads() bool {
+	if x != nil {
+		return x.Leads
+	}
+	return false
+}
+
 type ResumeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lease         *Lease                 `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
@@ -2306,7 +2322,7 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x14WatchSessionResponse\"(\n" +
 	"\fCloseRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\"\x0f\n" +
-	"\rCloseResponse\"\x8c\x02\n" +
+	"\rCloseResponse\"\xa2\x02\n" +
 	"\x0eAcquireRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1d\n" +
 	"\n" +
@@ -2317,7 +2333,9 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x05label\x18\x06 \x01(\tR\x05label\x12\x19\n" +
 	"\basked_ns\x18\a \x01(\x03R\aaskedNs\x12\x14\n" +
 	"\x05trace\x18\b \x01(\tR\x05trace\x12%\n" +
-	"\x05share\x18\t \x01(\v2\x0f.conch.v1.ShareR\x05share\"8\n" +
+	"\x05share\x18\t \x01(\v2\x0f.conch.v1.ShareR\x05share\x12\x14\n" +
+	"\x05leads\x18\n" +
+	" \x01(\bR\x05leads\"8\n" +
 	"\x0fAcquireResponse\x12%\n" +
 	"\x05lease\x18\x01 \x01(\v2\x0f.conch.v1.LeaseR\x05lease\"\\\n" +
 	"\rCancelRequest\x12\x18\n" +
@@ -2403,7 +2421,7 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\basked_ns\x18\x04 \x01(\x03R\aaskedNs\"O\n" +
 	"\x0eTicketResponse\x12\x16\n" +
 	"\x06ticket\x18\x01 \x01(\tR\x06ticket\x12%\n" +
-	"\x05lease\x18\x02 \x01(\v2\x0f.conch.v1.LeaseR\x05lease\"\xf3\x01\n" +
+	"\x05lease\x18\x02 \x01(\v2\x0f.conch.v1.LeaseR\x05lease\"\x89\x02\n" +
 	"\rResumeRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x16\n" +
@@ -2413,7 +2431,9 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\basked_ns\x18\x06 \x01(\x03R\aaskedNs\x12\x14\n" +
 	"\x05label\x18\a \x01(\tR\x05label\x12\x14\n" +
 	"\x05trace\x18\b \x01(\tR\x05trace\x12\x1a\n" +
-	"\bsequence\x18\t \x01(\x04R\bsequence\"7\n" +
+	"\bsequence\x18\t \x01(\x04R\bsequence\x12\x14\n" +
+	"\x05leads\x18\n" +
+	" \x01(\bR\x05leads\"7\n" +
 	"\x0eResumeResponse\x12%\n" +
 	"\x05lease\x18\x01 \x01(\v2\x0f.conch.v1.LeaseR\x05lease2\xf9\a\n" +
 	"\x05Locks\x125\n" +

@@ -470,6 +470,7 @@ type Holder struct {
 	Ended         string                 `protobuf:"bytes,7,opt,name=ended,proto3" json:"ended,omitempty"`       // why it was told that its hold has ended, if it was
 	Silent        bool                   `protobuf:"varint,8,opt,name=silent,proto3" json:"silent,omitempty"`    // its peer does not answer any more: this is what it said last
 	Share         string                 `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`       // how much of the lock: 1/3 for one of three places, 1 for a reader, empty for all of it
+	Leads         bool                   `protobuf:"varint,10,opt,name=leads,proto3" json:"leads,omitempty"`     // it holds the lock as a leader
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -567,6 +568,13 @@ func (x *Holder) GetShare() string {
 	return ""
 }
 
+func (x *Holder) GetLeads() bool {
+	if x != nil {
+		return x.Leads
+	}
+	return false
+}
+
 type Waiter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
@@ -575,6 +583,7 @@ type Waiter struct {
 	Since         *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=since,proto3" json:"since,omitempty"`
 	WaitsFor      []string               `protobuf:"bytes,5,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"` // peers whose messages its request needs next; only the first of a peer has one
 	Share         string                 `protobuf:"bytes,6,opt,name=share,proto3" json:"share,omitempty"`                       // as in Holder
+	Leads         bool                   `protobuf:"varint,7,opt,name=leads,proto3" json:"leads,omitempty"`                      // it is a candidate for the lead
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -649,6 +658,13 @@ func (x *Waiter) GetShare() string {
 		return x.Share
 	}
 	return ""
+}
+
+func (x *Waiter) GetLeads() bool {
+	if x != nil {
+		return x.Leads
+	}
+	return false
 }
 
 type Lent struct {
@@ -1021,7 +1037,7 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"\x04more\x18\x04 \x01(\rR\x04more\x12\"\n" +
 	"\x04lent\x18\x05 \x01(\v2\x0e.conch.v1.LentR\x04lent\x12\"\n" +
 	"\x04memo\x18\x06 \x01(\v2\x0e.conch.v1.MemoR\x04memo\x12*\n" +
-	"\asharers\x18\a \x03(\v2\x10.conch.v1.HolderR\asharers\"\x8c\x02\n" +
+	"\asharers\x18\a \x03(\v2\x10.conch.v1.HolderR\asharers\"\xa2\x02\n" +
 	"\x06Holder\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x14\n" +
@@ -1031,14 +1047,17 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"\bdeadline\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\bdeadline\x12\x14\n" +
 	"\x05ended\x18\a \x01(\tR\x05ended\x12\x16\n" +
 	"\x06silent\x18\b \x01(\bR\x06silent\x12\x14\n" +
-	"\x05share\x18\t \x01(\tR\x05share\"\xad\x01\n" +
+	"\x05share\x18\t \x01(\tR\x05share\x12\x14\n" +
+	"\x05leads\x18\n" +
+	" \x01(\bR\x05leads\"\xc3\x01\n" +
 	"\x06Waiter\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
 	"\x05trace\x18\x03 \x01(\tR\x05trace\x120\n" +
 	"\x05since\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x1b\n" +
 	"\twaits_for\x18\x05 \x03(\tR\bwaitsFor\x12\x14\n" +
-	"\x05share\x18\x06 \x01(\tR\x05share\"L\n" +
+	"\x05share\x18\x06 \x01(\tR\x05share\x12\x14\n" +
+	"\x05leads\x18\a \x01(\bR\x05leads\"L\n" +
 	"\x04Lent\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x120\n" +
 	"\x05until\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"f\n" +
