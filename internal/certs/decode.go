@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/asn1"
 	"encoding/pem"
 	"errors"
@@ -123,11 +124,15 @@ func (f file) privateKey() (crypto.Signer, error) {
 	if key, err := x509.ParseECPrivateKey(der); err == nil {
 		return key, nil
 	}
+	var encrypted struct {
+		Scheme pkix.AlgorithmIdentifier
+		Key    []byte
+	}
 	switch {
+	case isASN1(der, &encrypted), block != nil && strings.Contains(block.Type+block.Headers["Proc-Type"], "ENCRYPTED"):
+		return nil, fmt.Errorf("%s is encrypted with a passphrase; write the key without one: openssl pkey -in %[1]s -out NAME-key.pem", f.path)
 	case block == nil:
 		return nil, f.lacks("private key")
-	case strings.Contains(block.Type+block.Headers["Proc-Type"], "ENCRYPTED"):
-		return nil, fmt.Errorf("%s is encrypted with a passphrase; write the key without one: openssl pkey -in %[1]s -out NAME-key.pem", f.path)
 	}
 	return nil, fmt.Errorf("%s has a %.40q block that cannot be used: the key must be RSA, ECDSA on P-256, P-384 or P-521, or Ed25519, as openssl genpkey writes it", f.path, block.Type)
 }

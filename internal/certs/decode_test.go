@@ -69,6 +69,7 @@ func TestFilesOfOtherTools(t *testing.T) {
 		{name: "no authority", ca: absent, want: "name the file with tls-ca"},
 		{name: "an encrypted key", key: block("ENCRYPTED PRIVATE KEY", []byte{1}, nil), want: "encrypted with a passphrase"},
 		{name: "an older encrypted key", key: block("EC PRIVATE KEY", []byte{1}, map[string]string{"Proc-Type": "4,ENCRYPTED"}), want: "encrypted with a passphrase"},
+		{name: "an encrypted key in DER", key: string(must(asn1.Marshal([]any{data, []byte{1}}))), want: "encrypted with a passphrase"},
 		{name: "a key of SSH", key: block("OPENSSH PRIVATE KEY", []byte{1}, nil), want: "as openssl genpkey writes it"},
 		{name: "P-224", cert: ct.PEM(weak), key: weak.KeyPEM(t), want: "TLS cannot use such a key"},
 		{name: "for servers only", cert: ct.PEM(web), key: web.KeyPEM(t), want: "usage clientAuth"},
@@ -96,4 +97,18 @@ func TestFilesOfOtherTools(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Whatever a file has, it is judged or refused.
+func FuzzExamine(f *testing.F) {
+	root := ct.Root(f, "root")
+	f.Add([]byte(ct.PEM(root.Sign(f, idOfA), root) + root.KeyPEM(f)))
+	f.Add(root.Raw)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		path := filepath.Join(t.TempDir(), "a.pem")
+		ct.Write(t, path, data)
+		if r, err := certs.Examine(certs.Settings{Cert: path, Key: path, CA: path}, time.Now()); (r == nil) == (err == nil) {
+			t.Errorf("%v, %v", r, err)
+		}
+	})
 }

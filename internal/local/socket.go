@@ -57,14 +57,22 @@ func ListenUnix(path string) (net.Listener, error) {
 // says: 0660 its group, 0666 everybody. A folder that is made for it lets them
 // through; one that is there stays as it is.
 func ListenUnixMode(path string, mode os.FileMode) (*Socket, error) {
-	if len(path) > maxSocket {
-		return nil, fmt.Errorf("socket %s: the path has %d bytes, but at most %d are allowed: choose a shorter one", path, len(path), maxSocket)
+	if err := CheckSocket(path); err != nil {
+		return nil, err
 	}
 	s := &Socket{path: path, mode: mode, done: make(chan struct{})}
 	if err := s.listenLocked(); err != nil {
 		return nil, err
 	}
 	return s, nil
+}
+
+// CheckSocket returns an error if no socket can have a path.
+func CheckSocket(path string) error {
+	if len(path) > maxSocket {
+		return fmt.Errorf("socket %s: the path has %d bytes, but at most %d are allowed: choose a shorter one", path, len(path), maxSocket)
+	}
+	return nil
 }
 
 // listenLocked makes the socket, and its folder if need be.

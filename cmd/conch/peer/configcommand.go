@@ -88,7 +88,7 @@ func (o *Options) checkConfig(cmd *cobra.Command) error {
 	readable := len(wrong) == 0 // else what is missing has been given, and was wrong
 	unfit := o.verify(cmd)
 	if unfit == nil {
-		unfit = o.checkTLSFlaw()
+		unfit = o.checkStart()
 	}
 	for _, err := range single(unfit) {
 		key, err := c.place(err)

@@ -11,8 +11,8 @@ import (
 	"github.com/conchlock/conch/internal/certs/certstest"
 )
 
-// conch config check judges the certificate and the rules as this peer would use them.
-func TestCheckCertificatesAndRules(t *testing.T) {
+// conch config check judges certificates, rules and addresses as this peer would use them.
+func TestCheckAsThePeer(t *testing.T) {
 	t.Parallel()
 	dir, root := t.TempDir(), certstest.Root(t, "root")
 	certstest.Write(t, filepath.Join(dir, "ca.pem"), []byte(certstest.PEM(root)))
@@ -26,6 +26,10 @@ func TestCheckCertificatesAndRules(t *testing.T) {
 	}{
 		{host + "serve = ':7420'\nrules = 'DIR/rules.toml'", "", exit.OK},
 		{host + "rules = 'DIR/rules.toml'", `"program:ci" matches nobody`, exit.OK},
+		{host + "serve = ':99999'", "a.toml:5: serve: ", exit.Misused},
+		{"listen = ':99999'", "a.toml:3: listen: ", exit.Misused},
+		{"dir = 'DIR/ca.pem'", "is not a directory", exit.Misused},
+		{"socket = '/" + strings.Repeat("x", 200) + "'", "choose a shorter one", exit.Misused},
 		{"tls-cert = 'DIR/host.pem'", "unless tls-names says", exit.Misused},
 		{"tls-cert = 'DIR/host.pem'\ntls-names = '*.example.org'", "a.toml:4: tls-names: ", exit.Misused},
 		{"tls-cert = 'DIR/old.pem'", "a.toml:3: tls-cert: the certificate of peer a has expired", exit.Misused},

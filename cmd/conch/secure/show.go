@@ -48,7 +48,6 @@ func runShow(cmd *cobra.Command, s certs.Settings, paths []string) error {
 	}
 	fits, issued, now := true, false, time.Now()
 	for _, s.Cert = range paths {
-		t := newTable(cmd.OutOrStdout(), s.Cert)
 		r, err := certs.Examine(s, now)
 		wrong, misused := errors.AsType[*certs.SettingError](err)
 		switch {
@@ -56,6 +55,9 @@ func runShow(cmd *cobra.Command, s certs.Settings, paths []string) error {
 			return exit.Usage("--%s: %w", strings.ToLower(wrong.Field), wrong.Err)
 		case err != nil && !certs.HasKey(s.Cert):
 			return err
+		}
+		t := newTable(cmd.OutOrStdout(), s.Cert)
+		switch {
 		case err != nil:
 			fmt.Fprintln(t, "  a private key; whether it fits is said of its certificate")
 		case r.OnlyAuthorities():
