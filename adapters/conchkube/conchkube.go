@@ -6,15 +6,21 @@
 //	leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{
 //		Lock:          conchkube.New(peer, "my-controller", hostname),
 //		LeaseDuration: 4 * time.Second, RenewDeadline: 3 * time.Second, RetryPeriod: 500 * time.Millisecond,
-//		Callbacks:     callbacks,
+//		ReleaseOnCancel: true,
+//		Callbacks:       callbacks,
 //	})
 //
 // With controller-runtime, it is manager.Options.LeaderElectionResourceLockInterface.
 //
-// LeaseDuration must be shorter than the TTL of the cluster, 5 s by default. The defaults of
-// client-go need a TTL of 20 s.
+// As with a Lease of Kubernetes, LeaseDuration counts in whole seconds, and must exceed the sum of
+// RenewDeadline and RetryPeriod. The defaults of client-go work with any TTL of the cluster.
 //
-// These electors ask at intervals whether they may lead, so a hand-over takes up to
+// An elector that has lost its lock leads until RenewDeadline has passed. So the next one waits
+// for LeaseDuration after it has acquired the lock, and so does the very first one. Only a leader
+// that resigns (ReleaseOnCancel) is followed without that wait. The adapter keeps the time to wait
+// in the lock's note, which needs the algorithm relay.
+//
+// These electors ask at intervals whether they may lead, so a hand-over takes up to 2.2 times
 // RetryPeriod, and a process that was paused may go on as the leader for RenewDeadline.
 // conch.Peer.Lead has neither flaw.
 package conchkube
@@ -25,6 +31,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -51,9 +58,11 @@ func New(peer Peer, name, identity string) resourcelock.Interface {
 
 // lock is held from the elector's first successful call until it resigns or falls silent.
 //
-// An elector that cannot renew goes on as the leader for less than LeaseDuration after its
-// last successful call. So each successful call leaves at least that much of the lease, and
-// the hold is kept for so long even if it was ended before.
+// Two electors never lead together, however a hold ends:
+//
+//  1. An elector leads for less than its LeaseDuration after its last successful call.
+//  2. A call succeeds only while the hold lasts, and the note has that LeaseDuration.
+//  3. The next holder waits for the time in the note before its first call succeeds.
 type lock struct {
 	peer           Peer
 	name, identity string
@@ -61,6 +70,7 @@ type lock struct {
 	mu     sync.Mutex
 	hold   *conch.Hold
 	until  time.Time // the elector has resigned by then, unless it calls again
+	expiry *time.Timer
 	record resourcelock.LeaderElectionRecord
 }
 
@@ -68,7 +78,11 @@ type lock struct {
 func (l *lock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.hold != nil && l.hold.Context().Err() == nil {
+	if l.hold != nil {
+		// Asking a peer could block, and client-go calls Get before it stops a leader.
+		if err := context.Cause(l.hold.Context()); err != nil {
+			return nil, nil, err
+		}
 		return encode(l.record)
 	}
 	h, err := l.peer.Leader(ctx, l.name)
@@ -98,76 +112,92 @@ func (l *lock) Create(ctx context.Context, r resourcelock.LeaderElectionRecord) 
 	return l.Update(ctx, r)
 }
 
-// Update implements resourcelock.Interface. It acquires the lock if it is free, and makes
-// sure that it stays with this elector for the time in the record.
+// Update implements resourcelock.Interface. It acquires the lock if it is free. When it
+// succeeds, no other elector leads for the time in the record.
 func (l *lock) Update(ctx context.Context, r resourcelock.LeaderElectionRecord) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if r.HolderIdentity != l.identity { // it is empty
-		return l.resign()
-	}
-	fresh := l.hold == nil
-	if fresh {
-		hold, err := l.peer.Mutex(l.name).TryLock(ctx, conch.WithLabel(l.identity))
-		if err != nil {
-			return err
-		}
-		l.hold = hold
+		return l.resign(ctx)
 	}
 	lease := time.Duration(r.LeaseDurationSeconds) * time.Second
-	if err := lasts(ctx, l.hold, lease); err != nil {
-		if fresh {
-			err = errors.Join(err, l.resign())
+	if lease <= 0 {
+		return fmt.Errorf("conch lock %q: LeaseDuration must be at least 1s", l.name)
+	}
+	if l.hold == nil {
+		if err := l.acquire(ctx, lease); err != nil {
+			return err
 		}
+	}
+	if err := context.Cause(l.hold.Context()); err != nil {
 		return fmt.Errorf("conch lock %q: %w", l.name, err)
 	}
 	l.record, l.until = r, time.Now().Add(lease)
-	time.AfterFunc(lease, l.expire)
+	l.expiry.Reset(lease)
 	return nil
 }
 
-// lookAgain is how often it is looked whether a lease was renewed.
-const lookAgain = 10 * time.Millisecond
+// waitNote begins the note of the lock. A duration follows.
+const waitNote = "the next leader waits "
 
-// lasts waits until a hold lasts for some time, whatever happens.
-func lasts(ctx context.Context, hold *conch.Hold, lease time.Duration) error {
-	if hold.Deadline().IsZero() {
-		return errors.New("the algorithm of the cluster has no leases; use relay")
+// acquire takes the lock if it is free, and returns when the last leader has stopped.
+func (l *lock) acquire(ctx context.Context, lease time.Duration) error {
+	hold, err := l.peer.Mutex(l.name).TryLock(ctx, conch.WithLabel(l.identity))
+	if err != nil {
+		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, lease, fmt.Errorf("LeaseDuration, %s, is not shorter than the TTL of the cluster", lease))
-	defer cancel()
-	tick := time.NewTicker(lookAgain)
-	defer tick.Stop()
-	for hold.Context().Err() == nil {
-		if time.Until(hold.Deadline()) >= lease {
-			return nil
-		}
-		select {
-		case <-tick.C:
-		case <-hold.Context().Done():
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+	if err := hold.Run(ctx, func(ctx context.Context) error { return takeOver(ctx, hold, lease) }); err != nil {
+		return errors.Join(err, hold.Unlock())
 	}
-	return context.Cause(hold.Context())
+	l.hold, l.expiry = hold, time.AfterFunc(lease, l.expire)
+	return nil
 }
 
-// resign gives the lock back. l.mu is held.
-func (l *lock) resign() error {
+// takeOver waits as long as the note says, and then notes the lease of the new leader.
+func takeOver(ctx context.Context, hold *conch.Hold, lease time.Duration) error {
+	if hold.Deadline().IsZero() {
+		return fmt.Errorf("conch lock %q: the algorithm of the cluster has no leases; use relay", hold.Lock())
+	}
+	note, err := hold.Note(ctx)
+	if err != nil {
+		return err
+	}
+	text, ours := strings.CutPrefix(string(note), waitNote)
+	wait, err := time.ParseDuration(text)
+	if !ours || err != nil {
+		wait = lease // Voters without directories may have forgotten a leader that is still at work.
+	}
+	select {
+	case <-time.After(wait):
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	return hold.SetNote(ctx, []byte(waitNote+lease.String()))
+}
+
+// resign gives the lock back for an elector that has stopped leading. l.mu is held.
+func (l *lock) resign(ctx context.Context) error {
 	if l.hold == nil {
 		return nil
 	}
-	err := l.hold.Unlock()
-	l.hold = nil
-	return err
+	return errors.Join(l.hold.SetNote(ctx, []byte(waitNote+"0s")), l.release())
 }
 
-// expire gives the lock back if the elector has not called again: it does not lead any more.
+// release gives the lock back, and leaves the note as it is. l.mu is held.
+func (l *lock) release() error {
+	hold := l.hold
+	l.hold = nil
+	l.expiry.Stop()
+	return hold.Unlock()
+}
+
+// expire gives the lock back if the elector has not called again. Its process may only have
+// been paused, so the next leader has to wait.
 func (l *lock) expire() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !time.Now().Before(l.until) {
-		l.resign()
+	if l.hold != nil && !time.Now().Before(l.until) {
+		_ = l.release() // There is no caller to tell.
 	}
 }
 

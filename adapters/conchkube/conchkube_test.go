@@ -123,14 +123,13 @@ func TestEndedHold(t *testing.T) {
 	})
 }
 
-// A LeaseDuration that the cluster cannot keep is refused, and nobody else has to wait.
-func TestLongLease(t *testing.T) {
+// A LeaseDuration that a record rounds to nothing is refused, and nobody else has to wait.
+func TestShortLease(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, _ := join(t, 500*time.Millisecond)
-		lock := conchkube.New(a, "x", "one")
-		err := create(t, lock, resourcelock.LeaderElectionRecord{HolderIdentity: "one", LeaseDurationSeconds: 1})
-		if err == nil || !strings.Contains(err.Error(), "not shorter than the TTL") {
+		a, _ := join(t, time.Minute)
+		err := create(t, conchkube.New(a, "x", "one"), resourcelock.LeaderElectionRecord{HolderIdentity: "one"})
+		if err == nil || !strings.Contains(err.Error(), "at least 1s") {
 			t.Errorf("got %v", err)
 		}
 		sees(t, a, "x", "")
