@@ -71,21 +71,17 @@ func publicCause(cause error) error {
 }
 
 // Run calls f as Mutex.Do does, but does not unlock. The context of f ends with ctx or the
-// hold. With Once or Every, Run records the run if f returns nil.
+// hold. With Once, Every or Each, Run records the result.
 //
 // If the hold has already ended, Run does not call f, and returns the error of Unlock.
 func (h *Hold) Run(ctx context.Context, f func(ctx context.Context) error) error {
-	ctx, cancel := context.WithCancelCause(h.within(ctx))
+	work, cancel := context.WithCancelCause(h.within(ctx))
 	defer cancel(nil)
 	defer h.inner.Tie(cancel)()
 	if err := h.inner.Err(); err != nil {
 		return publicCause(err)
 	}
-	err := f(ctx)
-	if err == nil && h.run != nil {
-		err = h.Complete(h.Context())
-	}
-	return err
+	return h.finish(ctx, f(work))
 }
 
 // do returns the errors of Run and Unlock. It unlocks even if f panics.

@@ -20,6 +20,8 @@ type keeper struct {
 	token   algo.Token
 	memo    memo.Memo
 	forgets []error // what is in the way, the next times
+	full    bool    // The memo cannot grow.
+	stalls  bool    // Changes are never confirmed.
 	held    *kept
 }
 
@@ -101,5 +103,23 @@ func (h *kept) Remember(ctx context.Context, change func(*memo.Memo) error) erro
 	if err := h.failure(); err != nil {
 		return err
 	}
-	return change(&h.memo)
+	if h.stalls {
+		<-ctx.Done()
+		return context.Cause(ctx)
+	}
+	var next memo.Memo
+	next.Replace(&h.memo)
+	if err := change(&next); err != nil {
+		return err
+	}
+	if h.full && size(&next) > size(&h.memo) {
+		return conch.ErrNotesFull
+	}
+	h.memo.Replace(&next)
+	return nil
+}
+
+func size(m *memo.Memo) int {
+	encoded, _ := m.Encode() // The memos of these tests are far from the limit.
+	return len(encoded)
 }

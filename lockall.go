@@ -38,6 +38,11 @@ func LockAll(ctx context.Context, mutexes ...*Mutex) (*Holds, error) {
 			return nil, errors.Join(err, h.giveBack())
 		}
 	}
+	for _, hold := range h.list {
+		if err := hold.begin(ctx); err != nil {
+			return nil, errors.Join(lockError(hold.Lock(), err), h.giveBack())
+		}
+	}
 	return h, nil
 }
 
@@ -67,7 +72,7 @@ func byName(mutexes []*Mutex) (list []*Mutex, err error) {
 // add acquires one more lock, and ties both the context of h and the wait for further locks
 // to it. It fails if any of the holds has ended.
 func (h *Holds) add(ctx context.Context, stop context.CancelCauseFunc, m *Mutex) error {
-	hold, err := m.Lock(ctx)
+	hold, err := m.Lock(ctx, func(o *settings) { o.beginLater = true })
 	if err != nil {
 		return cmp.Or(context.Cause(h.Context()), err)
 	}

@@ -10,13 +10,15 @@ import (
 // mistakes are rules of runs that are done once, and of leaders, each broken on purpose, and
 // the tests that must notice.
 var mistakes = []struct{ what, tests, file, old, new string }{
-	{"nobody looks whether it is done", "Every|OnceMore", "once.go", "if r.Key == key {", "if false {"},
-	{"it runs if that is not known", "OnceMore", "once.go", `return fmt.Errorf("whether %q is done is not known: %w", key, err)`, "return nil"},
-	{"a loss while looking ends the wait", "OnceMore", "once.go", "errors.Is(err, ErrLost) && ctx.Err() == nil", "errors.Is(err, ErrLost) && ctx.Err() != nil"},
-	{"periods begin with the zone of the caller", "Period", "once.go", "t.UTC().Add(-at)", "t.Add(-at)"},
-	{"periods begin where they like", "Period", "once.go", ".Truncate(every).Add(at)", ".Truncate(every)"},
-	{"a run that has failed counts as done", "OnceMore", "hold.go", "if err == nil && h.run != nil", "if h.run != nil"},
-	{"the lead is given up too early", "LeadEndsWithContext", "hold.go", "\terr := f(ctx)\n", "\th.Unlock()\n\terr := f(ctx)\n"},
+	{"nobody looks whether it is done", "Every|OnceMore", "internal/memo/attempt.go", "if sameKey(done.GetKey(), key) {", "if false {"},
+	{"it runs if that is not known", "OnceMore", "run.go", `return fmt.Errorf("%w: whether %q is done is not known: %w", ErrNoRecord, h.run.Key, err)`, "return nil"},
+	{"it runs although its record cannot be kept", "RecordCannotBeKept", "run.go", `return fmt.Errorf("%w: the record of %q cannot be kept: %w", ErrNoRecord, r.Key, err)`, "return nil"},
+	{"a run that was told to stop counts as done", "ToldToStop", "run.go", "err == nil && ctx.Err() != nil", "false"},
+	{"a loss while looking ends the wait", "OnceMore", "run.go", "errors.Is(err, ErrLost) && ctx.Err() == nil", "errors.Is(err, ErrLost) && ctx.Err() != nil"},
+	{"periods begin with the zone of the caller", "Period", "internal/period/period.go", "t.UTC().Add(-s.at)", "t.Add(-s.at)"},
+	{"periods begin where they like", "Period", "internal/period/period.go", "Period{s, t.Add(s.at)}", "Period{s, t}"},
+	{"a run that has failed counts as done", "OnceMore", "run.go", "if err == nil {\n\t\treturn h.Complete(", "if true {\n\t\treturn h.Complete("},
+	{"the lead is given up too early", "LeadEndsWithContext", "hold.go", "\treturn h.finish(", "\th.Unlock()\n\treturn h.finish("},
 	{"a lost lead is lost for ever", "TestSuite/leads_again", "lead.go", "errors.Is(unlocked, ErrLost)", "errors.Is(unlocked, ErrClosed)"},
 	{"the context of Run outlives the hold", "TestSuite/contexts_end", "hold.go", "defer h.inner.Tie(cancel)()", ""},
 	{"the context of LockAll outlives a hold", "TestSuite/contexts_end", "lockall.go", "h.cancel(cause)", ""},

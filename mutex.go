@@ -101,7 +101,7 @@ func (m *Mutex) acquire(ctx context.Context, options []Option, try bool) (*Hold,
 		return nil, err
 	}
 	if s.key != "" {
-		return m.begin(ctx, s)
+		return m.acquireForRun(ctx, s)
 	}
 	h, err := m.from.Acquire(ctx, m.name, s.Request)
 	if err != nil {
@@ -115,20 +115,31 @@ func (m *Mutex) share() algo.Share { return m.settings(nil).Share }
 
 // TryLock tries to get the lock and gives up soon: at once if another caller at this
 // peer holds the lock or waits for it, otherwise after half a second, or when ctx ends.
-// The error then wraps ErrNotAcquired.
+// The error then wraps ErrNotAcquired. With Once, Every or Each, it then waits for the voters'
+// disks to record that the run begins.
 func (m *Mutex) TryLock(ctx context.Context, options ...Option) (*Hold, error) {
 	// The limit also covers a peer that does not answer, and the check of Once.
-	ctx, cancel := context.WithTimeoutCause(ctx, locker.TryFor, ErrNotAcquired)
+	try, cancel := context.WithTimeoutCause(ctx, locker.TryFor, ErrNotAcquired)
 	defer cancel()
-	return m.lock(ctx, options, true)
+	hold, err := m.lock(try, options, true)
+	if err != nil {
+		return nil, err
+	}
+	if err := hold.begin(ctx); err != nil {
+		_ = hold.Unlock() // Whether it was lost by now makes no difference.
+		return nil, lockError(m.name, err)
+	}
+	return hold, nil
 }
 
 // Do calls f while holding the lock. f should stop when its context ends, and should
 // pass the token to the resource that the lock protects. Do returns the error of f,
 // joined with ErrLost or ErrClosed if the hold ended before f returned.
 //
-// With Once or Every, Do also records the run if f returns nil. If that fails, the error
-// says so, and the next call runs f again.
+// With Once, Every or Each, Do also records the result. The run is done if f returns nil before ctx
+// ends: a function that was told to stop may have left work undone. If it knows better, use DoHold
+// and call Hold.Complete. If a success cannot be recorded, the error says so, and the next call runs
+// f again.
 func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, token Token) error, options ...Option) error {
 	return m.DoHold(ctx, func(ctx context.Context, hold *Hold) error { return f(ctx, hold.Token()) }, options...)
 }

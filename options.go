@@ -17,6 +17,10 @@ type settings struct {
 	locker.Request
 	key   string // It names the run for Once and Every, and is empty without them.
 	wrong error  // It says what is wrong with the key.
+
+	program    string
+	warn       func(string)
+	beginLater bool // The caller records that the run begins, when it has all its locks.
 }
 
 // WithLabel describes the caller and its purpose to anyone who asks who holds the lock.
@@ -42,7 +46,7 @@ func WithTrace(traceparent string) Option {
 // Lock returns only when the last one has returned, so f must not wait for the lock. If
 // the option is given twice, both functions are called.
 //
-// With Once or Every, f is also called while the caller has the lock and waits to hear whether
+// With Once, Every or Each, f is also called while the caller has the lock and waits to hear whether
 // the run is done. The holder then has no Peer.
 func WithProgress(f func(place int, l view.Lock)) Option {
 	return func(o *settings) {

@@ -24,6 +24,8 @@ type Verdict struct {
 	Done string
 	// Warnings say why the job may run twice, or not at all.
 	Warnings []string
+	// Unfinished says that the previous run has left no result.
+	Unfinished bool
 }
 
 // Check returns the verdict on a run, of which it needs the key and the program.
@@ -44,7 +46,7 @@ func (m *Memo) Check(r Run) Verdict {
 			Warnings: []string{fmt.Sprintf("the period %s is not run: it is older than the last %d runs, so it may be done; conch jobs forget lets it run", key, MaxRuns)},
 		}
 	}
-	return Verdict{Warnings: m.doubts(r)}
+	return m.open(r)
 }
 
 // listed returns the verdict for a program whose key is that of a successful run.
@@ -58,12 +60,14 @@ func listed(done Run, program string) Verdict {
 
 func sameProgram(a, b string) bool { return a == b || a == "" || b == "" }
 
-// doubts returns the reasons to think that a run may repeat work.
-func (m *Memo) doubts(r Run) (warnings []string) {
+// open returns the verdict on a run that is to be done, with the reasons why it may repeat work.
+func (m *Memo) open(r Run) Verdict {
+	var warnings []string
+	a := m.kept.GetBegun().GetRun()
 	if m.mayBeLost(r.Key) {
 		warnings = append(warnings, fmt.Sprintf("%q may have run before: the lock has had more keys than it can remember", r.Key))
 	}
-	if a := m.kept.GetBegun().GetRun(); a != nil && sameKey(a.GetKey(), r.Key) {
+	if a != nil && sameKey(a.GetKey(), r.Key) {
 		warnings = append(warnings, fmt.Sprintf("%q runs again: the run by %s, at %s, has left no result", r.Key, a.GetBy(), a.GetAt().AsTime().Format(time.RFC3339)))
 	} else if a != nil {
 		warnings = append(warnings, fmt.Sprintf("the run of %q by %s has left no result", a.GetKey(), a.GetBy()))
@@ -71,7 +75,7 @@ func (m *Memo) doubts(r Run) (warnings []string) {
 	if text := m.rescheduled(r); text != "" {
 		warnings = append(warnings, text)
 	}
-	return warnings
+	return Verdict{Warnings: warnings, Unfinished: a != nil}
 }
 
 // rescheduled returns a warning if a period overlaps one that is done, of another schedule. Other

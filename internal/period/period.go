@@ -137,6 +137,27 @@ func brief(d time.Duration) string {
 	return text
 }
 
+// Collides reports whether a job that t's clocks start once in each period had its previous start
+// in the period of t, too. That happens when they are put forward, if the schedule follows UTC.
+func (s Schedule) Collides(t time.Time) bool {
+	var before time.Time
+	switch {
+	case s.unit == Month:
+		if before = t.AddDate(0, -1, 0); before.Day() != t.Day() {
+			return false
+		}
+	case s.unit == Week:
+		before = t.AddDate(0, 0, -7)
+	case s.unit == Day:
+		before = t.AddDate(0, 0, -1)
+	case s.every%day == 0:
+		before = t.AddDate(0, 0, -int(s.every/day))
+	default:
+		return false
+	}
+	return s.At(before).wall.Equal(s.At(t).wall)
+}
+
 // Period is one period of a schedule.
 type Period struct {
 	Schedule Schedule

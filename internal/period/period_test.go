@@ -61,6 +61,29 @@ func TestBadSchedules(t *testing.T) {
 	}
 }
 
+// Midnight in London is in the same UTC day and month twice each spring.
+func TestCollides(t *testing.T) {
+	london, err := time.LoadLocation("Europe/London")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for c, want := range map[[2]string]string{
+		{"24h", ""}: "03-29 ", {"day", ""}: "03-29 ", {"7d", ""}: "03-29 ", {"month", ""}: "04-01 ", {"1h", ""}: "",
+		{"day", "Europe/London"}: "", {"month", "Europe/London"}: "",
+	} {
+		var got strings.Builder
+		s := schedule(t, c[0], c[1], 0)
+		for day := range 365 {
+			if start := time.Date(2027, 1, 1+day, 0, 0, 0, 0, london); s.Collides(start) {
+				got.WriteString(start.Format("01-02 "))
+			}
+		}
+		if got.String() != want {
+			t.Errorf("every %s: %q, want %q", s, got.String(), want)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	for _, key := range []string{"2026-12", "a/b", "2026-12-18T03:00:00Z/24h", "2026-12-18T03:00:00Z/0s", "2026-12-18T03:00/day/", "2026-12-01T03:00/month/UTC", "2026-12-18T03:00/week/UTC"} {
 		f.Add(key)

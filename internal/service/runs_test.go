@@ -1,0 +1,43 @@
+package service
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+// A program that speaks JSON gets the verdicts, keys and records that one in Go gets.
+func TestJobCalls(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := obey(t, New(join(t)), rule("anyone", "*", "take"))
+		defer r.end()
+		session := r.open(report)
+		r.as(report, "Locks/Acquire", fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x", "label": "web1"}`, session))
+		const daily = `"every": "day", "zone": "Asia/Tokyo", "offset": "10800s", "run": {"at": "1999-06-01T19:00:00Z", "program": %q}`
+		const key = `"key":"1999-06-02T03:00/day/Asia/Tokyo"`
+		for _, c := range []struct{ call, fields, want string }{
+			{"Fail", `"error": "early"`, "has begun no run"},
+			{"Begin", `"run": {}`, "the key is empty"},
+			{"Begin", `"every": "day", "run": {"key": "k"}`, "use only one"},
+			{"Begin", `"zone": "UTC", "run": {"key": "k"}`, "every is missing"},
+			{"Begin", `"every": "day", "zone": "Tokyo"`, "is not known"},
+			{"Begin", fmt.Sprintf(daily, "report"), "{" + key + "}"},
+			{"Begin", fmt.Sprintf(daily, "report"), "{" + key + "}"},
+			{"Fail", `"error": "no\nluck", "exitCode": 3`, "{}"},
+			{"Fail", `"error": "no\nluck", "exitCode": 3`, "{}"},
+			{"Recall", `"wait": "1s"`, `"exitCode":3,"error":"no luck","failures":1`},
+			{"Begin", fmt.Sprintf(daily, "report"), "{" + key + "}"},
+			{"Complete", `"run": {` + key + `}`, "{}"},
+			{"Complete", `"run": {` + key + `}`, "{}"},
+			{"Begin", fmt.Sprintf(daily, "report"), `"done":"1999-06-02T03:00/day/Asia/Tokyo, by web1`},
+			{"Begin", fmt.Sprintf(daily, "vacuum"), `another program, \"report\"`},
+		} {
+			w := r.as(report, "Locks/"+c.call, fmt.Sprintf(`{"session": %q, "lock": "x", "token": "1", %s}`, session, c.fields))
+			if !strings.Contains(strings.ReplaceAll(w.Body.String(), " ", ""), strings.ReplaceAll(c.want, " ", "")) {
+				t.Errorf("%s with %s: %s, want %s", c.call, c.fields, w.Body, c.want)
+			}
+		}
+	})
+}

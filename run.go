@@ -1,0 +1,207 @@
+package conch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/conchlock/conch/internal/memo"
+	"github.com/conchlock/conch/view"
+)
+
+// Others cannot get the lock while a job waits for the voters, so these waits are bounded.
+const (
+	// recallTime applies unless the caller has a deadline. It lets a machine reboot.
+	recallTime = time.Minute
+	// recordTime is far longer than a disk that works takes.
+	recordTime = 15 * time.Second
+)
+
+// run is the work for which a lock was acquired with Once, Every or Each.
+type run struct {
+	memo.Run
+	warn       func(string)
+	unfinished bool
+	completed  atomic.Bool
+}
+
+func newRun(lock string, o *settings) *run {
+	r := &run{Run: memo.Run{Key: o.key, By: o.Label, Program: o.program}, warn: o.warn}
+	r.By = cmp.Or(r.By, processName())
+	if r.Program == "" && len(os.Args) > 0 {
+		r.Program = strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
+	}
+	if r.warn == nil {
+		r.warn = func(text string) { slog.Warn("conch: "+text, "lock", lock) }
+	}
+	return r
+}
+
+// processName says who this is if the program does not.
+func processName() string {
+	host, err := os.Hostname()
+	if err != nil {
+		host = "unknown host"
+	}
+	return fmt.Sprintf("%s, process %d", host, os.Getpid())
+}
+
+// acquireForRun acquires a lock for a run that is still to be done.
+func (m *Mutex) acquireForRun(ctx context.Context, o settings) (*Hold, error) {
+	for {
+		inner, err := m.from.Acquire(ctx, m.name, o.Request)
+		if err != nil {
+			return nil, err
+		}
+		known := o.Progress.Report(func(context.Context) {
+			o.Progress(0, view.Lock{Name: m.name, Holder: &view.Holder{Token: uint64(inner.Token()), Label: o.Label}})
+		})
+		h := &Hold{m, inner, newRun(m.name, &o)}
+		err = h.undone(ctx)
+		if err == nil && !o.Try && !o.beginLater {
+			err = h.begin(ctx)
+		}
+		known()
+		if err == nil {
+			return h, nil
+		}
+		_ = inner.Release() // Whether it was lost by now makes no difference.
+		// A loss means that the majority was gone for a while, so the caller waits again.
+		if again := errors.Is(err, ErrLost) && ctx.Err() == nil; !again {
+			return nil, err
+		}
+	}
+}
+
+// bounded limits a wait for the voters.
+func bounded(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s: %w", limit, context.DeadlineExceeded))
+}
+
+// undone returns nil if the run is still to be done.
+func (h *Hold) undone(ctx context.Context) error {
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = bounded(ctx, recallTime)
+		defer cancel()
+	}
+	m, err := h.inner.Recall(ctx)
+	if err != nil {
+		return fmt.Errorf("%w: whether %q is done is not known: %w", ErrNoRecord, h.run.Key, err)
+	}
+	v := m.Check(h.run.Run)
+	h.run.unfinished = v.Unfinished
+	for _, text := range v.Warnings { // Their reasons may be gone once the run has begun.
+		h.run.warn(text)
+	}
+	if v.Done != "" {
+		return fmt.Errorf("%w: %s", ErrDone, v.Done)
+	}
+	return nil
+}
+
+// begin records that the hold's run begins, if it has one. That reserves the room for its result.
+func (h *Hold) begin(ctx context.Context) error {
+	r := h.run
+	if r == nil {
+		return nil
+	}
+	r.At = time.Now()
+	err := h.record(ctx, func(m *memo.Memo) error {
+		_, err := m.Begin(r.Run, h.inner.Token()) // Nobody has changed the verdict since undone.
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%w: the record of %q cannot be kept: %w", ErrNoRecord, r.Key, err)
+	}
+	return nil
+}
+
+func (h *Hold) record(ctx context.Context, change func(*memo.Memo) error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	ctx, cancel := bounded(ctx, recordTime)
+	defer cancel()
+	return h.inner.Remember(ctx, change)
+}
+
+// Key returns the key of the run for which the lock was acquired, or "" if it was acquired without
+// Once, Every and Each.
+func (h *Hold) Key() string {
+	if h.run == nil {
+		return ""
+	}
+	return h.run.Key
+}
+
+// Unfinished reports whether the previous run under the lock has left no result: it was killed, for
+// example, or has lost the lock. It may have done some or all of its work.
+func (h *Hold) Unfinished() bool { return h.run != nil && h.run.unfinished }
+
+var errNoRun = errors.New("it was acquired without Once, Every and Each: there is no run to record")
+
+// Complete records that the run for which the lock was acquired, with Once, Every or Each, has
+// succeeded. Call it before Unlock. Later callers with the same key then get ErrDone.
+//
+// After an error, the next caller with this key may run again. Complete waits for a
+// majority of the voters until ctx ends or the hold is lost, for 15 seconds at most.
+func (h *Hold) Complete(ctx context.Context) error {
+	r := h.run
+	if r == nil {
+		return lockError(h.Lock(), errNoRun)
+	}
+	done := r.Run
+	done.Took = time.Since(r.At)
+	if err := h.record(ctx, func(m *memo.Memo) error { return m.Add(done) }); err != nil {
+		return lockError(h.Lock(), fmt.Errorf("the run succeeded, but %q is not recorded as done and may run again: %w", r.Key, err))
+	}
+	r.completed.Store(true)
+	return nil
+}
+
+// Fail records that the run for which the lock was acquired has failed. Its key stays open. All who
+// may see the lock can read the first 160 bytes of the reason, and its exit code if it has a method
+// ExitCode, as exec.ExitError does. Fail waits as Complete does.
+//
+// A run that ends without Complete and Fail counts as a failure, too.
+func (h *Hold) Fail(ctx context.Context, reason error) error {
+	r := h.run
+	if r == nil {
+		return lockError(h.Lock(), errNoRun)
+	}
+	var exited interface{ ExitCode() int }
+	code, text, took := 0, "", time.Since(r.At)
+	if reason != nil {
+		text = reason.Error()
+	}
+	if errors.As(reason, &exited) {
+		code = exited.ExitCode()
+	}
+	if err := h.record(ctx, func(m *memo.Memo) error { return m.Fail(h.inner.Token(), r.At.Add(took), code, text) }); err != nil {
+		return lockError(h.Lock(), fmt.Errorf("the failure of %q is not recorded: %w", r.Key, err))
+	}
+	return nil
+}
+
+// finish records the result of a function that was called with ctx, and returns the run's error.
+func (h *Hold) finish(ctx context.Context, err error) error {
+	if h.run == nil || h.run.completed.Load() {
+		return err
+	}
+	if err == nil && ctx.Err() != nil {
+		err = lockError(h.Lock(), fmt.Errorf("the run of %q was told to stop, so it does not count as done: %w", h.run.Key, context.Cause(ctx)))
+	}
+	if err == nil {
+		return h.Complete(h.Context())
+	}
+	_ = h.Fail(h.Context(), err) // Without a record, the run counts as a failure all the same.
+	return err
+}
