@@ -124,6 +124,9 @@ type Result struct {
 	// Lost says that the command, or what it left behind, was told to end since the
 	// hold had ended or its lease was about to.
 	Lost bool
+	// Told says that the command was told to stop, whatever it has made of that: we got SIGTERM,
+	// SIGHUP, SIGINT or SIGQUIT, the context has ended, or one of Spec.Signals was sent.
+	Told bool
 	// Left are the processes that could not be ended before the hold did.
 	Left []Process
 	// Err says why the command was not started.

@@ -121,7 +121,22 @@ func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	if r.result.Signal != 0 && !r.beside || r.result.Lost {
 		r.tty.restore()
 	}
+	r.result.Told = r.result.Told || r.wasTold()
 	return r.result
+}
+
+// wasTold reports whether we got a signal to stop. A service manager sends one to every process,
+// and the command may have ended by it before we have read ours.
+func (r *runner) wasTold() bool {
+	flush := make(chan os.Signal, 1)
+	signal.Notify(flush, unix.SIGCHLD)
+	signal.Stop(flush) // It returns when all signals that have arrived are in their channels.
+	for range len(r.signals) {
+		if s, ok := (<-r.signals).(syscall.Signal); ok {
+			r.passed[s] = true
+		}
+	}
+	return r.passed[unix.SIGTERM] || r.passed[unix.SIGHUP] || r.passed[unix.SIGINT] || r.passed[unix.SIGQUIT]
 }
 
 // startKeeper has somebody stand in for us from now on.
@@ -246,6 +261,7 @@ func (r *runner) loop(ctx context.Context) {
 			r.handle(s.(syscall.Signal))
 			r.early--
 		case s := <-r.spec.Signals:
+			r.result.Told = true
 			r.send(s)
 		case <-ctxDone:
 			ctxDone = nil

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,6 +80,7 @@ func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, err
 	} else if err != nil {
 		return nil, err
 	}
+	o.once.program = cmp.Or(printable(o.once.program), programOf(words, o.shell))
 	if o.label == "" {
 		o.label = ownLabel(j.program.Name())
 	}
@@ -105,7 +107,7 @@ func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, u
 	result = j.program.Run(ctx, hold, environment(hold)...)
 	exit.LendSignals(ctx, false)
 	result.Ours = result.Ours || exit.SentToUs(ctx, result.Signal)
-	failed := j.options.once.complete(ctx, hold, result, j.options.say)
+	failed := j.options.once.record(hold, result, j.options.say)
 	if unlocked = hold.Unlock(); failed {
 		unlocked = nil // the user knows
 	}

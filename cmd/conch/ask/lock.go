@@ -76,13 +76,15 @@ func Lock() *cobra.Command {
 			"everything it has started are ended before anybody else can get the lock. A command\n" +
 			"that was stopped (Ctrl-Z) for longer than the lease lasts is ended, not continued. If\n" +
 			traceEnv + " is set, this span is shown to anyone who asks who holds the lock.\n\n" +
+			"With --every or --once, the command finds its key in " + keyEnv + ". The run is done if the\n" +
+			"command exits with 0 and was not told to stop.\n\n" +
 			"The exit code is that of the command, or 128+n if signal n ended it. It is 64 for bad\n" +
 			"usage, 69 if there is no peer to talk to, 73 if the lock was not acquired, and 74 if it\n" +
 			"was lost. It is 126 or 127, as in a shell, if the command cannot be started; this is\n" +
 			"checked before the wait. A signal to conch lock, or Ctrl-C, ends it as it would end the\n" +
 			"command.",
 		Example: "  conch lock nightly-report -- ./report.sh\n" +
-			"  conch lock nightly-report --every 24h -- ./report.sh\n" +
+			"  conch lock nightly-report --every day --zone Europe/Berlin -- ./report.sh\n" +
 			"  conch lock migration --try -- ./migrate up\n" +
 			"  conch lock deploy --wait 10m --shell -- 'git pull && make deploy'",
 		Args: cobra.MinimumNArgs(1),
@@ -97,7 +99,7 @@ func Lock() *cobra.Command {
 	o.once.add(cmd)
 	o.share.add(cmd)
 	f.Lookup("wait").DefValue = "0" // The help omits a default of 0.
-	cmd.Annotations = map[string]string{exit.Everyday: "wait try every once shell label command-only code-not-acquired"}
+	cmd.Annotations = map[string]string{exit.Everyday: "wait try every zone once shell label command-only code-not-acquired"}
 	return cmd
 }
 
@@ -168,7 +170,7 @@ func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 	hold, err := o.acquire(cmd.Context(), from, name, cmd.ErrOrStderr())
 	if errors.Is(err, conch.ErrDone) {
 		from.Close()
-		return o.once.done(cmd.ErrOrStderr(), err)
+		return o.once.done(cmd.ErrOrStderr(), err, o.say)
 	} else if err != nil {
 		return errors.Join(o.notAcquired(cmd.Context(), name, err), from.Close())
 	}
@@ -275,7 +277,7 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	if o.once.key != "" {
 		slow, end := o.once.slow(o.say)
 		defer end()
-		first = first.With(conch.Once(o.once.key), slow)
+		first = first.With(o.once.options(name, o.say)...).With(slow)
 	}
 	var others []*conch.Mutex
 	for _, other := range o.share.and {

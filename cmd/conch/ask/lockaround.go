@@ -43,6 +43,9 @@ func environment(hold *held) []string {
 		withLines(heldEnv, locks),
 		withLines(aroundEnv, around),
 	}
+	if key := hold.Key(); key != "" {
+		env = append(env, keyEnv+"="+key)
+	}
 	switch _, around := os.LookupEnv(lowestEnv); {
 	case hold.Lowest() != hold.Token():
 		env = append(env, fmt.Sprintf("%s=%d", lowestEnv, hold.Lowest()))

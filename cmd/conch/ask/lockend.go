@@ -25,6 +25,7 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	case ctx.Err() != nil:
 		return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q", name))
 	case errors.Is(err, errItself):
+	case errors.Is(err, conch.ErrNotAcquired) && errors.Is(err, conch.ErrNoRecord): // Nobody else runs it.
 	case errors.Is(err, conch.ErrNotAcquired) && o.codeNotAcquired == exit.OK:
 		return exit.With(exit.OK, nil) // the user expects it
 	case errors.Is(err, conch.ErrNotAcquired):

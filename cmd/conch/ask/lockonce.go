@@ -1,65 +1,114 @@
 package ask
 
 import (
-	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/period"
 	"github.com/conchlock/conch/view"
 )
 
+// keyEnv has the key of the run in the command's environment.
+const keyEnv = "CONCH_KEY"
+
 // onceFlags say that a command is to succeed once, and for what.
 type onceFlags struct {
-	every    days
+	every    string
+	zone     string
 	at       timeOfDay
 	once     string
+	program  string
 	codeDone int
 	key      string // of the run; empty: the command runs however often
+	collides bool   // The previous start by this machine's clocks was in the same period.
 }
 
 func (o *onceFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.Var(&o.every, "every", "run the command only if it has not succeeded yet in this period of the UTC clock, such as 24h or 7d, on any machine")
-	f.Var(&o.at, "at", "with --every: when the periods begin, in UTC; those of 7d begin on Mondays")
-	f.StringVar(&o.once, "once", "", "run the command only if it has not succeeded yet with this KEY, on any machine; the last 100 keys are remembered")
-	f.Lookup("every").DefValue = "0" // The help omits a default of 0.
+	f.StringVar(&o.every, "every", "", "run the command only if it has not succeeded yet in this `period`, on any machine: day, week, month, or a time such as 90m or 7d")
+	f.StringVar(&o.zone, "zone", "", "with --every day, week or month: the time `zone` of the calendar, such as Europe/Berlin (default: UTC)")
+	f.Var(&o.at, "at", "with --every: when the periods begin, in UTC or in --zone; weeks begin on Mondays")
+	f.StringVar(&o.once, "once", "", "run the command only if it has not succeeded yet with this KEY, on any machine; the last 600 keys are remembered")
+	f.StringVar(&o.program, "program", "", "with --every or --once: a `name` for what runs, the same on all machines; there is a warning if another program has done the run (default: the command's name and a checksum of its arguments)")
 	f.IntVar(&o.codeDone, "code-done", exit.OK, "exit code if --every or --once finds that it has succeeded already")
 }
 
 // check finds what is wrong with the flags, and fixes the period: whoever waits until the
 // next one has begun does not run in that.
 func (o *onceFlags) check(cmd *cobra.Command) (err error) {
-	every, at, once := cmd.Flags().Changed("every"), cmd.Flags().Changed("at"), cmd.Flags().Changed("once")
+	f := cmd.Flags()
+	every, once := f.Changed("every"), f.Changed("once")
 	switch {
-	case once && o.once == "--":
-		return exit.Usage("--once needs a key before --, as in: --once 2026-12 -- CMD ARGS")
+	case once && isFlag(f, o.once):
+		return exit.Usage("--once needs a key before %s, as in: --once 2026-12 -- CMD ARGS", o.once)
+	case f.Changed("program") && (isFlag(f, o.program) || strings.TrimSpace(o.program) == ""):
+		return exit.Usage("--program needs a name, as in: --program backup -- CMD ARGS")
+	case f.Changed("zone") && strings.TrimSpace(o.zone) == "":
+		return exit.Usage("--zone is empty: name one, such as Europe/Berlin")
 	case once && every:
 		return exit.Usage("--once and --every contradict each other: use only one")
-	case at && !every:
+	case f.Changed("at") && !every:
 		return exit.Usage("--at says when the periods of --every begin, and --every is missing")
+	case f.Changed("zone") && !every:
+		return exit.Usage("--zone says which calendar --every follows, and --every is missing")
 	case every:
-		if o.key, err = conch.Period(time.Now(), time.Duration(o.every), time.Duration(o.at)); err != nil {
-			return exit.Usage("--every: %w", err)
+		s, err := period.New(o.every, o.zone, time.Duration(o.at))
+		if err != nil {
+			return exit.Usage("--every %.40q: %w", o.every, err)
 		}
+		now := time.Now()
+		o.key, o.collides = s.At(now).Key(), s.Collides(now)
 	case once:
 		if err = conch.CheckKey(o.once); err != nil {
 			return exit.Usage("--once: %w", err)
 		}
 		o.key = o.once
 	default:
-		exit.Ignored(cmd, "without --every or --once", "code-done")
+		exit.Ignored(cmd, "without --every or --once", "code-done", "program")
 	}
 	return nil
+}
+
+// isFlag reports whether a flag's value is really the next flag, as after an empty variable.
+func isFlag(f *pflag.FlagSet, value string) bool {
+	if name, long := strings.CutPrefix(value, "--"); long {
+		name, _, _ = strings.Cut(name, "=")
+		return name == "" || f.Lookup(name) != nil
+	}
+	return len(value) == 2 && value[0] == '-' && f.ShorthandLookup(value[1:]) != nil
+}
+
+// programOf names a command in the record of its run. Many jobs differ only in their arguments, but
+// these may contain passwords, so the name has no more of them than a short checksum.
+func programOf(words []string, shell bool) string {
+	const most = 40 // With the checksum, it fits the record.
+	name, rest := filepath.Base(words[0]), words[1:]
+	if shell { // Even the first word may set a password.
+		name, rest = "shell", []string{strings.Join(words, " ")}
+	}
+	if len(rest) == 0 && len(name) <= most {
+		return name
+	}
+	sum := sha256.Sum256([]byte(name + "\x00" + strings.Join(rest, "\x00")))
+	return fmt.Sprintf("%s #%x", strings.ToValidUTF8(name[:min(len(name), most)], ""), sum[:2])
+}
+
+// options returns those of the lock that has the run.
+func (o *onceFlags) options(lock string, say func(string)) []conch.Option {
+	warn := func(text string) { say(fmt.Sprintf("lock %q: %s", lock, text)) }
+	return []conch.Option{conch.Once(o.key), conch.WithProgram(o.program), conch.WithWarnings(warn)}
 }
 
 // slowTime is how long voters may take to say whether something is done before the user hears
@@ -84,45 +133,47 @@ func (o *onceFlags) slow(say func(string)) (_ conch.Option, end func()) {
 }
 
 // done ends a command that was not run since there is nothing left to do.
-func (o *onceFlags) done(out io.Writer, err error) error {
-	if show.IsTerminal(out) {
+func (o *onceFlags) done(out io.Writer, err error, say func(string)) error {
+	if o.collides {
+		say(fmt.Sprintf("%v; after a change of this machine's clocks, its previous start was in the same period: use --every day, week or month with its --zone", unprefixed(err)))
+	} else if show.IsTerminal(out) {
 		fmt.Fprintln(out, unprefixed(err).Error())
 	}
 	return exit.With(o.codeDone, nil)
 }
 
-// complete records that a command has succeeded, if it has. It says whether that was in
-// vain: the command has done its work, whatever becomes of the hold.
-func (o *onceFlags) complete(ctx context.Context, hold *held, r command.Result, say func(string)) (failed bool) {
-	if o.key == "" || r.Code != 0 || r.Lost || r.Err != nil {
+// failure is the reason why a command's run is not done.
+type failure struct {
+	text string
+	code int
+}
+
+func (f failure) Error() string { return f.text }
+
+// ExitCode is what conch.Hold.Fail records.
+func (f failure) ExitCode() int { return f.code }
+
+// record records the result of a command. It says whether that was in vain: the command has done
+// its work, or not, whatever becomes of the hold.
+func (o *onceFlags) record(hold *held, r command.Result, say func(string)) (failed bool) {
+	if o.key == "" || r.Lost { // A run that leaves no result counts as a failure.
 		return false
 	}
-	err := hold.Complete(ctx)
+	var err error
+	ctx := hold.Hold.Context() // The wait is short, so a signal need not end it.
+	switch {
+	case r.Code != 0 || r.Err != nil:
+		err = hold.Fail(ctx, failure{howEnded(r), r.Code})
+	case r.Told:
+		say(fmt.Sprintf("lock %q: the command was told to stop, so %q does not count as done", hold.Lock(), hold.Key()))
+		err = hold.Fail(ctx, failure{text: "the command was told to stop, and has ended with exit code 0"})
+	default:
+		err = hold.Complete(ctx)
+	}
 	if err != nil {
 		say(unprefixed(err).Error())
 	}
 	return err != nil
-}
-
-// days is a duration that may be in days.
-type days time.Duration
-
-func (d *days) String() string { return time.Duration(*d).String() }
-func (d *days) Type() string   { return "duration" }
-
-func (d *days) Set(text string) error {
-	if n, ok := strings.CutSuffix(text, "d"); ok {
-		if n, err := strconv.ParseUint(n, 10, 12); err == nil {
-			*d = days(time.Duration(n) * 24 * time.Hour)
-			return nil
-		}
-	}
-	parsed, err := time.ParseDuration(text)
-	if err != nil {
-		return errors.New("write a time such as 24h, 90m or 7d")
-	}
-	*d = days(parsed)
-	return nil
 }
 
 // timeOfDay is a time since midnight, written HH:MM.
@@ -136,7 +187,7 @@ func (t *timeOfDay) Type() string { return "HH:MM" }
 func (t *timeOfDay) Set(text string) error {
 	at, err := time.Parse("15:04", text)
 	if err != nil {
-		return errors.New("write a time of day in UTC, such as 03:00")
+		return errors.New("write a time of day, such as 03:00")
 	}
 	*t = timeOfDay(at.Sub(at.Truncate(24 * time.Hour)))
 	return nil

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
@@ -21,7 +22,7 @@ func TestLockOnce(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	log := filepath.Join(t.TempDir(), "log")
-	const label = "--label=the job"
+	const label, program = "--label=the job", "--program=job"
 	for _, tt := range []struct {
 		flags, command string
 		code           int
@@ -34,7 +35,7 @@ func TestLockOnce(t *testing.T) {
 		{"--every 366d", "true", 0},
 		{"--every 366d --code-done 9", "true", 9},
 	} {
-		args := append([]string{"x", label, "--shell"}, strings.Fields(tt.flags)...)
+		args := append([]string{"x", label, program, "--shell"}, strings.Fields(tt.flags)...)
 		r := startLock(t, addr, append(args, "--", "echo '"+tt.flags+"' >>"+log+"; "+tt.command)...)
 		if code := r.end(); code != tt.code || r.out.Len()+r.err.Len() > 0 {
 			t.Errorf("conch lock %s: exit %d, want %d; %q, %q", tt.flags, code, tt.code, r.out.String(), r.err.String())
@@ -54,21 +55,70 @@ func TestLockOnce(t *testing.T) {
 	}
 }
 
+// A command that tidies up and exits with 0 when it is told to stop has not done its work.
+func TestLockOnceToldToStop(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	for name, sig := range map[string]syscall.Signal{"TERM": syscall.SIGTERM, "HUP": syscall.SIGHUP, "INT": syscall.SIGINT, "USR1": 0} {
+		began := filepath.Join(t.TempDir(), "began")
+		r := startLock(t, addr, "x", "--once", name, "--on-ask", "USR1", "--", "sh", "-c", `trap "exit 0" $CONCH_KEY; : >"$0"; while :; do sleep 0.05; done`, began)
+		conchtest.Wait(t, "the command", func() bool { _, err := os.Stat(began); return err == nil })
+		if sig == 0 {
+			runConch(t, "ask", "x", "--addr", addr)
+		} else if err := r.Process.Signal(sig); err != nil {
+			t.Fatal(err)
+		}
+		if code := r.end(); code != 0 || !strings.Contains(r.err.String(), "does not count as done") {
+			t.Errorf("%s: exit %d, %s", name, code, r.err.String())
+		}
+		if r = startLock(t, addr, "x", "--once", name, "--", "echo", "ran"); r.end() != 0 || r.out.String() != "ran\n" || r.err.Len() > 0 {
+			t.Errorf("after %s: %q, %q", name, r.out.String(), r.err.String())
+		}
+	}
+}
+
+func TestLockOnceWarns(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	for _, c := range []struct{ line, out, warning string }{
+		{"x --once k -- echo backup", "backup", ""},
+		{"x --once k -- echo backup", "", ""},
+		{"x --once k -- echo vacuum", "", `another program, "echo #`},
+		{"x --once k -- true", "", `"true" is not run`},
+		{"y --every month --zone Asia/Tokyo -- printenv CONCH_KEY", "-01T00:00/month/Asia/Tokyo", ""},
+		{"y --every 366d -- printenv CONCH_KEY", "Z/8784h", "from every month in Asia/Tokyo to every 8784h"},
+	} {
+		r := startLock(t, addr, strings.Fields(c.line)...)
+		has := func(text, want string) bool { return strings.Contains(text, want) && (text == "") == (want == "") }
+		if r.end() != 0 || !has(r.out.String(), c.out) || !has(r.err.String(), c.warning) {
+			t.Errorf("conch lock %s: %v, %q, %q", c.line, r.ProcessState, r.out.String(), r.err.String())
+		}
+	}
+}
+
 func TestLockOnceBadInput(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
 		"x --once -- true": "--once needs a key before --",
 		"x --once " + strings.Repeat("k", 9999) + " -- true": "has 9999 bytes, at most 128 are allowed; use a hash of it",
 		"x --once \x01 -- true":                              "cannot be printed",
-		"x --every -- true":                                  "write a time such as 24h, 90m or 7d",
+		"x --every -- true":                                  "a time such as 24h, 90m or 7d",
 		"x --every 0 -- true":                                "a period of 0s is too short",
 		"x --every -1h -- true":                              "a period of -1h is too short",
 		"x --every 367d -- true":                             "a period of 8808h is too long",
-		"x --every 99999999999d -- true":                     "write a time such as",
-		"x --every 1d --at 24:00 -- true":                    "write a time of day in UTC, such as 03:00",
+		"x --every 99999999999d -- true":                     "a time such as",
+		"x --every 1d --at 24:00 -- true":                    "write a time of day, such as 03:00",
 		"x --at 03:00 -- true":                               "--every is missing",
 		"x --every 1d --once 17 -- true":                     "use only one",
 		"x --once 17 --code-done 256 -- true":                "an exit code must be from 0 to 255",
+		"x --once --try -- true":                             "--once needs a key before --try",
+		"x --once -n -- true":                                "--once needs a key before -n",
+		"x --once 1 --program --try -- true":                 "--program needs a name",
+		"x --every daily -- true":                            "write day, week, month, or a time",
+		"x --every day --zone Berlin -- true":                `the zone "Berlin" is not known`,
+		"x --every day --zone= -- true":                      "--zone is empty",
+		"x --every 24h --zone Europe/Berlin -- true":         "with a zone, use day, week or month",
+		"x --zone Europe/Berlin -- true":                     "--every is missing",
 	} {
 		conchtest.Refuses(t, program(), "lock "+line, exit.Misused, want)
 	}
