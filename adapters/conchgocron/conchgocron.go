@@ -1,8 +1,13 @@
 // Package conchgocron runs the jobs of several gocron schedulers on one machine at a time,
 // with locks of Conch.
 //
-// With a Locker, each run of a job is done by one of the schedulers, and another one takes
-// over if that dies:
+// With Task, each run of a job is done by one of the schedulers. Another one takes over if the
+// run fails, is told to stop, or loses its lock:
+//
+//	task := conchgocron.Task(peer.Mutex("report"), report, conch.Each(conch.Day, "Europe/Berlin", 0))
+//	scheduler.NewJob(gocron.CronJob("CRON_TZ=Europe/Berlin 0 3 * * *", false), task)
+//
+// A Locker needs no change to the tasks, but gocron lets it neither stop them nor see their results:
 //
 //	gocron.NewScheduler(gocron.WithDistributedLocker(conchgocron.NewLocker(peer, time.Minute)))
 //
@@ -14,8 +19,8 @@ package conchgocron
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"github.com/go-co-op/gocron/v2"
 
@@ -27,37 +32,27 @@ type Peer interface {
 	Mutex(name string) *conch.Mutex
 }
 
-// locker implements gocron.Locker.
-type locker struct {
-	peer  Peer
-	every time.Duration
-}
-
-// NewLocker returns a Locker that runs each job at most once in each period of that length,
-// on one of the schedulers that use it; see conch.Every. Choose the interval of the jobs.
-// For jobs with different ones, give each its own with gocron.WithDistributedJobLocker.
+// Task returns a task that calls f as conch.Mutex.Do does. With conch.Each or conch.Every, f succeeds
+// once in each period, on one of the schedulers; for the others the task returns nil.
 //
-// Name the jobs (gocron.WithName): the lock of a job is called like it. A run counts as done
-// when it has returned, even with an error, as gocron does not tell. If its scheduler dies
-// before that, another one runs the job.
-func NewLocker(peer Peer, every time.Duration) gocron.Locker { return &locker{peer, every} }
-
-// Lock implements gocron.Locker. It waits while another scheduler runs the job, and fails
-// with conch.ErrDone if that has done it.
-func (l *locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
-	hold, err := l.peer.Mutex(job).Lock(ctx, conch.Every(l.every, l.every/2))
-	if err != nil {
-		return nil, err
-	}
-	return lock{hold}, nil
-}
-
-// lock implements gocron.Lock.
-type lock struct{ *conch.Hold }
-
-// Unlock implements gocron.Lock.
-func (l lock) Unlock(ctx context.Context) error {
-	return errors.Join(l.Complete(ctx), l.Hold.Unlock())
+// The context of f ends when the lock is lost, and when the scheduler stops or removes the job. The
+// run is then not done, even if f returns nil. The job needs no Locker, and must not have one that
+// takes the same lock.
+func Task(m *conch.Mutex, f func(ctx context.Context, token conch.Token) error, options ...conch.Option) gocron.Task {
+	return gocron.NewTask(func(ctx context.Context) error {
+		ran := false
+		err := m.Do(ctx, func(ctx context.Context, token conch.Token) error {
+			ran = true
+			return f(ctx, token)
+		}, options...)
+		if !ran && errors.Is(err, conch.ErrDone) {
+			return nil
+		}
+		if !ran && ctx.Err() == nil { // gocron tells only listeners of an error.
+			slog.Warn("conchgocron: the job is not run", "error", err)
+		}
+		return err
+	})
 }
 
 // elector implements gocron.Elector.

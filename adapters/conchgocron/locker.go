@@ -1,0 +1,141 @@
+package conchgocron
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/go-co-op/gocron/v2"
+
+	"github.com/conchlock/conch"
+)
+
+const (
+	// standBack is how long a scheduler leaves the lock to one that has lost it and may still run
+	// the job.
+	standBack = 2 * time.Second
+	// lateRecord is how long a run that has returned without its lock waits for it, to be recorded.
+	// It is less than gocron gives a job at Shutdown.
+	lateRecord = 5 * time.Second
+)
+
+// locker implements gocron.Locker.
+type locker struct {
+	peer Peer
+	key  func(time.Time) (string, error)
+}
+
+// NewLocker returns a Locker that runs each job once in each period of that length,
+// on one of the schedulers that use it; see conch.Every. Choose the interval of the jobs.
+// For jobs with different ones, give each its own with gocron.WithDistributedJobLocker.
+//
+// Name the jobs (gocron.WithName): the lock of a job is called like it. A run counts as done
+// when it has returned, even with an error or during Shutdown, as gocron does not tell how it
+// has ended. If its scheduler dies before that, another one runs the job.
+//
+// A Locker cannot stop a job that loses its lock. It takes the lock again, and the other schedulers
+// let it go first. Only if it stays cut off from the voters does one of them start the job beside
+// it. Warnings about all this go to slog.Default. Task has none of these limits.
+func NewLocker(peer Peer, every time.Duration) gocron.Locker {
+	return &locker{peer, func(t time.Time) (string, error) { return conch.Period(t, every, every/2) }}
+}
+
+// NewCalendarLocker is like NewLocker, for the days, weeks or months of a time zone; see conch.Each.
+// Name the zone that the scheduler follows (gocron.WithLocation).
+func NewCalendarLocker(peer Peer, unit conch.Unit, zone string) gocron.Locker {
+	return &locker{peer, func(t time.Time) (string, error) { return conch.CalendarPeriod(t, unit, zone, 0) }}
+}
+
+// Lock implements gocron.Locker. It waits while another scheduler runs the job, and fails
+// with conch.ErrDone if that has done it.
+func (l *locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
+	r := &run{job: ctx, log: slog.With("lock", job), returned: make(chan struct{}), kept: make(chan struct{})}
+	key, err := l.key(time.Now())
+	if err == nil {
+		r.mutex = l.peer.Mutex(job).With(conch.Once(key))
+		err = r.acquire(ctx)
+	}
+	if err != nil {
+		if !errors.Is(err, conch.ErrDone) && ctx.Err() == nil { // gocron tells only listeners.
+			r.log.Warn("conchgocron: the job is not run", "error", err)
+		}
+		return nil, err
+	}
+	ctx, r.giveUp = context.WithCancel(context.WithoutCancel(ctx))
+	go r.keep(ctx)
+	return r, nil
+}
+
+// run implements gocron.Lock.
+type run struct {
+	job   context.Context // It ends when the scheduler tells the job to stop.
+	log   *slog.Logger
+	mutex *conch.Mutex
+	hold  *conch.Hold // It belongs to keep until kept is closed.
+
+	returned, kept chan struct{}
+	giveUp         context.CancelFunc
+}
+
+// quietly is for a run that would be warned of its own earlier hold.
+func quietly() conch.Option { return conch.WithWarnings(func(string) {}) }
+
+// acquire waits for the lock. If the previous run may still go on, it lets that one go first.
+func (r *run) acquire(ctx context.Context) (err error) {
+	if r.hold, err = r.mutex.Lock(ctx); err != nil || !r.hold.Unfinished() {
+		return err
+	}
+	_ = r.hold.Unlock() // Whether it was lost by now makes no difference.
+	select {
+	case <-time.After(standBack):
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	r.hold, err = r.mutex.Lock(ctx, quietly())
+	return err
+}
+
+// keep takes the lock again whenever it is lost, until the job has returned.
+func (r *run) keep(ctx context.Context) {
+	defer close(r.kept)
+	for {
+		select {
+		case <-r.returned:
+		case <-r.hold.Context().Done():
+		}
+		cause := context.Cause(r.hold.Context())
+		if !errors.Is(cause, conch.ErrLost) {
+			return
+		}
+		r.log.Warn("conchgocron: the job goes on without its lock; conchgocron.Task would stop it", "error", cause)
+		_ = r.hold.Unlock() // It returns the cause.
+		next, err := r.mutex.Lock(ctx, quietly())
+		if err != nil {
+			r.log.Warn("conchgocron: the job does not get its lock back, and may run twice", "error", err)
+			return
+		}
+		r.hold = next
+	}
+}
+
+// Unlock implements gocron.Lock.
+func (r *run) Unlock(ctx context.Context) error {
+	select {
+	case <-r.returned:
+		return conch.ErrUnlocked
+	default:
+		close(r.returned)
+	}
+	late := time.AfterFunc(lateRecord, r.giveUp)
+	<-r.kept
+	late.Stop()
+	r.giveUp()
+	err := r.hold.Complete(context.WithoutCancel(ctx))
+	if err != nil {
+		r.log.Warn("conchgocron: the run is not recorded", "error", err)
+	} else if r.job.Err() != nil {
+		r.log.Warn("conchgocron: the job was told to stop, and counts as done; with conchgocron.Task it would not")
+	}
+	return errors.Join(err, r.hold.Unlock())
+}
