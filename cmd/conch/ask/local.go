@@ -47,6 +47,10 @@ func (f *localFlags) dialAt(flag, addr string) (*client.Client, error) {
 	if err := peer.CompleteTLS(f.all); err != nil {
 		return nil, err
 	}
+	addr, err := local.Addr(addr)
+	if err != nil {
+		return nil, exit.Usage("%w", err)
+	}
 	c, err := client.New(client.Config{Addr: addr, TLS: f.tls(), TTL: quietGap})
 	if err != nil {
 		return nil, exit.Usage("%s: %w", flag, errors.Unwrap(err))

@@ -85,7 +85,7 @@ ok 'cat /tmp/report; [ "$(cat /tmp/report)" = "anna ran nightly-report" ]'
 echo '=== A user with a peer of her own'
 ok 'systemd-run --quiet --unit own --uid anna -p Type=notify conch peer --name own --peer own=127.0.0.1:7500'
 exits 64 'as anna conch lock nightly-x -- true'
-said 'two peers could be meant'
+said 'conch: two peers could be meant'
 ok 'systemctl stop own; as anna conch lock nightly-x -- true'
 
 echo '=== Upgrade and restart under a running job'
@@ -112,7 +112,7 @@ ready
 ok '[ $(systemctl show conch -P NRestarts) = 1 ]'
 
 echo '=== Purge'
-ok 'systemctl stop peer-b peer-c; journalctl -t conch -o cat --no-pager | tail -n 40'
+ok 'systemctl stop peer-b peer-c'
 manual purge
 exits 1 'pgrep -x conch || id conch || find /etc /run /usr /var/lib -name "*conch*" | grep .'
 

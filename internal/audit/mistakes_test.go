@@ -1,0 +1,20 @@
+package audit
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/lab/overlay"
+)
+
+// TestMistakes breaks the rotation, and demands that a test catches it:
+//
+//	CONCH_TESTS=deep go test ./internal/audit -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	for _, m := range []struct{ what, old, new string }{
+		{"refusals push the ends out", "if len(ends) > 0 {", "if false {"},
+		{"the ends have no limit", "for int64(len(ends)) > l.limit {", "for false {"},
+	} {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: "rotate.go", Old: m.old, New: m.new}, "DisplaceNoEnd|OldestEnds", "2m", ".")
+	}
+}

@@ -1,0 +1,23 @@
+//go:build unix
+
+package local
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/lab/overlay"
+)
+
+// TestMistakes lets a program use another cluster than its user means, and demands that a test
+// catches it:
+//
+//	CONCH_TESTS=deep go test ./internal/local -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	for _, m := range []struct{ what, old, new string }{
+		{"a user with two peers gets one of them", "&& !leadsTo(list, info) {", "&& !leadsTo(list, info) && false {"},
+		{"a wrong file leads to the user's own peer", `return "", fmt.Errorf("%s: %w", file, err)`, "return own, nil"},
+	} {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: "default.go", Old: m.old, New: m.new}, "AddrFile|TwoPeers", "2m", ".")
+	}
+}
