@@ -48,6 +48,7 @@ type arena struct {
 	t      *testing.T
 	gossip bool // Peers find each other by gossip. Three vote, and a fourth comes and goes.
 	tls    bool // Links are encrypted, and all certificates are replaced in every round.
+	jobs   bool // Calls for jobs pile up, all disks fill, and a peer is cut off for long.
 	seed   uint64
 	dir    string
 	traces string
@@ -80,6 +81,9 @@ func TestChaos(t *testing.T) {
 	t.Run("tls", func(t *testing.T) {
 		(&arena{t: t, tls: true}).run(longtest.Pick(0, 8*time.Second, 5*time.Minute))
 	})
+	if longtest.Deep() {
+		t.Run("jobs", func(t *testing.T) { (&arena{t: t, jobs: true}).run(150 * time.Second) })
+	}
 }
 
 // run plans faults for about that long, plays them and judges the result.
@@ -99,7 +103,7 @@ func (a *arena) run(atMost time.Duration) {
 		names = []string{"a", "b", "c", "d"}
 	}
 	a.open(names)
-	rounds := plan(random, atMost, len(names), a.locks, place{cuts: a.ground.cuts, disks: a.ground.disks, gossip: a.gossip})
+	rounds := plan(random, atMost, len(names), a.locks, place{cuts: a.ground.cuts, disks: a.ground.disks, gossip: a.gossip, jobs: a.jobs})
 	t.Logf("seed %d: %d peers, TTL %s, about %s", a.seed, len(names), ttl, atMost)
 	for i, r := range rounds {
 		t.Logf("%3d. %s", i+1, r)

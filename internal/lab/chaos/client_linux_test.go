@@ -32,6 +32,7 @@ type task struct {
 	Locks  []string
 	Socket string // the resource
 	Seed   uint64
+	Jobs   bool         // See arena.
 	Gossip *serf.Source // how it finds the others; nil: they are in Config
 }
 
@@ -80,10 +81,13 @@ func peerMain(text string) error {
 	ended := make(chan error, len(o.Locks)+1+guests*len(halls))
 	var using sync.WaitGroup
 	using.Go(func() {
-		if err := doPeriods(ctx, peer, filepath.Dir(o.Socket)); err != nil {
+		if err := doPeriods(ctx, peer, filepath.Dir(o.Socket), o.Jobs); err != nil {
 			ended <- err
 		}
 	})
+	if o.Jobs && o.Index == 0 {
+		using.Go(func() { useUpPages(ctx, peer, filepath.Dir(o.Config.Dir)) })
+	}
 	for i, lock := range o.Locks {
 		using.Go(func() {
 			random := rand.New(rand.NewPCG(o.Seed, uint64(o.Index*len(o.Locks)+i)))

@@ -5,11 +5,13 @@
 // there are places. Programs outside the peers keep further locks for long, and take them
 // from peer to peer. Afterwards it judges the run four times over: by what the resource
 // saw, by the traces, by how long it took until somebody was inside again, and
-// by whether what the clients saw is linearizable.
+// by whether what the clients saw is linearizable. All peers also come for a job in each
+// period, which must never run twice, or not at all, in silence.
 //
 //	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos -v              a minute, with a report
 //	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos -v -timeout 0  twenty minutes
 //	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos/gossip -seed 7  one of list, gossip and tls
+//	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos/jobs -v        jobs under full disks and long partitions
 //
 // The seed decides the number of peers and the order and details of the faults.
 // The moments at which messages meet are the machine's, so a seed repeats a

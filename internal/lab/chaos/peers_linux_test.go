@@ -42,7 +42,7 @@ func (a *arena) newProcess(i int) (*process, error) {
 	name := a.ground.names[i]
 	p := &process{index: i, name: name, log: filepath.Join(a.dir, name+".log")}
 	p.task = task{
-		Index: i, Locks: a.locks, Socket: a.socket, Seed: a.seed,
+		Index: i, Locks: a.locks, Socket: a.socket, Seed: a.seed, Jobs: a.jobs,
 		Config: conch.Config{
 			Name: name, Peers: make(conch.Peers), Cluster: filepath.Base(a.dir), Algorithm: "relay", TTL: ttl,
 			Dir: filepath.Join(a.ground.disk(name), "state"), TraceDir: a.traces,

@@ -16,12 +16,13 @@ type kind struct {
 	holder bool // its first victim is inside, else it is not
 	more   int  // victims besides the first that do not know of their luck
 	advice string
-	cuts   bool // it needs a network to cut
-	disks  bool // it needs a disk to fill
-	gossip bool // it needs peers that find each other
-	peers  int  // it needs so many peers, so that a majority remains
-	all    bool // there is no majority while it lasts
-	ends   bool // its last victim orders holds to end
+	cuts   bool          // it needs a network to cut
+	disks  bool          // it needs a disk to fill
+	gossip bool          // it needs peers that find each other
+	peers  int           // it needs so many peers, so that a majority remains
+	all    bool          // there is no majority while it lasts
+	ends   bool          // its last victim orders holds to end
+	least  time.Duration // It lasts so much longer than others.
 	strike func(ctx context.Context, a *arena, r *round) error
 	heal   func(ctx context.Context, a *arena, r *round) error
 }
@@ -79,15 +80,19 @@ func (r *round) String() string {
 const roundTakes = 7 * ttl / 2
 
 // place says what there is to fail.
-type place struct{ cuts, disks, gossip bool }
+type place struct{ cuts, disks, gossip, jobs bool }
 
 // plan draws rounds for a time: all kinds that are possible, in random order,
 // and then again.
 func plan(random *rand.Rand, atMost time.Duration, peers int, locks []string, has place) []*round {
 	var rounds, deck []*round
+	possible := kinds
+	if has.jobs {
+		possible = jobKinds
+	}
 	for range max(1, int(atMost/roundTakes)) {
 		if len(deck) == 0 {
-			for _, k := range kinds {
+			for _, k := range possible {
 				if k.cuts && !has.cuts || k.disks && !has.disks || k.gossip && !has.gossip || k.peers > peers {
 					continue
 				}
@@ -98,7 +103,7 @@ func plan(random *rand.Rand, atMost time.Duration, peers int, locks []string, ha
 		r := deck[0]
 		deck = deck[1:]
 		r.lock = locks[random.IntN(len(locks))]
-		r.lasts = 3*ttl/2 + time.Duration(random.Int64N(int64(3*ttl/2)))
+		r.lasts = r.least + 3*ttl/2 + time.Duration(random.Int64N(int64(3*ttl/2)))
 		r.random = rand.New(rand.NewPCG(random.Uint64(), 0))
 		rounds = append(rounds, r)
 	}
