@@ -142,6 +142,9 @@ const (
 	// Unstored means that the disk refuses an earlier Store, or takes too long. The Store is
 	// tried again, so its Stored may still follow.
 	Unstored
+	// Raise means that the holds that begin from now on, at this peer or in a term that it votes
+	// for, must have tokens above Token.
+	Raise
 )
 
 var inputNames = [...]string{
@@ -166,6 +169,7 @@ var inputNames = [...]string{
 	LetGo:     "let go",
 	Revoke:    "revoke",
 	Unstored:  "unstored",
+	Raise:     "raise",
 }
 
 // String returns the kind as a lower-case word.

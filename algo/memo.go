@@ -24,8 +24,24 @@ type LockMemo struct {
 	Memo
 }
 
-// Rememberer is a Process whose locks have memos. It accepts the inputs Write, Read, Stored
-// and Unstored.
+// Query selects memos by the names of their locks.
+type Query struct {
+	Prefix string
+	Exact  bool   // The name is the prefix itself.
+	After  string // The name sorts after this one.
+	Bare   bool   // The texts are left out, though they still count for the size of a page.
+}
+
+// Page answers a Query.
+type Page struct {
+	List    []LockMemo // sorted by lock
+	More    bool       // There are more after the last one.
+	Blank   bool       // The peer may have had memos that it lacks now.
+	Highest Token      // No higher number was used on the peer's word.
+}
+
+// Rememberer is a Process whose locks have memos. It accepts the inputs Write, Read, Stored,
+// Unstored and Raise.
 type Rememberer interface {
 	// Memo returns the newest memo of a lock that this peer knows. A majority need not have
 	// it, and others may know a newer one.
@@ -33,6 +49,8 @@ type Rememberer interface {
 	// MemoWaitsFor returns the voters whose messages would advance this peer's Write or
 	// Read, sorted by name.
 	MemoWaitsFor(lock string) []PeerName
+	// List returns memos that this peer has on disk, as many as fit into a message.
+	List(q Query) Page
 }
 
 // Stock describes the memos that a voter keeps.

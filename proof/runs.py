@@ -98,6 +98,7 @@ COUNTEREXAMPLES = {
     "rule 11: every entry takes the next number": f"{WRITER} leave enter",
     "rule 11: an owner without an entry skips one": broken_denial("receive_renew:c", PASS),
     "rule 12: a majority grants the time": f"{WRITER} extend {EXPIRE} {WRITER}",
+    "rule 49: an owner never goes back to a lower number": f"{WRITER} leave skip_numbers enter",
     "rule 12: a majority confirms numbers": f"{WRITER} write_memo leave enter {EXPIRE} {WRITER}",
     "rule 13: the token stays while its owner has the whole lock": f"{WRITER} {PASS} enter",
     "rule 13: the sender of TOKEN gives the token up": f"vote win confirm {PASS} enter enter",
@@ -241,7 +242,7 @@ COUNTEREXAMPLES = {
 # the end of one of them.
 EXAMPLES = {
     "votes that are given back": f"vote vote_again {YIELD} vote cancel receive_cancel",
-    "two terms": f"{WRITER} write_memo renew leave {RELEASE} {WRITER}",
+    "two terms": f"{WRITER} write_memo renew leave skip_numbers {RELEASE} {WRITER}",
     "restarts": (
         f"{WRITER} renew lose_token stop_cleanly crash time_passes serve_other_locks grant_claim"
     ),

@@ -20,7 +20,7 @@ func (o *owner) findRoom(wants algo.Share) bool {
 // enterAgain enters without a request if the token rests here and no other peer waits
 // (rule 14). It reports whether it has.
 func (o *owner) enterAgain() bool {
-	if !o.owns || o.queue.lowest() >= 0 || o.starves() || !o.mayEnter() || !o.findRoom(o.candidate.wants) {
+	if !o.owns || o.queue.lowest() >= 0 || o.starves() || o.number < o.least || !o.mayEnter() || !o.findRoom(o.candidate.wants) {
 		return false
 	}
 	o.enter(o.candidate.wants, whyRested)
@@ -30,6 +30,7 @@ func (o *owner) enterAgain() bool {
 // takeTurn serves this peer's open request, or gets the time, the number and the room for it.
 func (o *owner) takeTurn() bool {
 	c := o.candidate
+	o.number = max(o.number, o.least) // rule 49
 	switch {
 	case !o.mayEnter():
 		return o.renew()

@@ -3,6 +3,7 @@ package relay
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/conchlock/conch/algo"
 )
@@ -60,18 +61,33 @@ func (m *memos) fits(lock, text string) bool {
 	return grows <= 0 || m.size+grows <= memosMax
 }
 
-// page returns the memos that follow a lock, as many as fit into a message.
-func (m *memos) page(after string) Memos {
-	i, found := m.find(after)
-	if found {
+// page returns the first memos that a query selects, as many as fit into a message.
+func (m *memos) page(q algo.Query) Memos {
+	i, found := m.find(max(q.After, q.Prefix))
+	if found && q.After >= q.Prefix {
 		i++
 	}
+	selects := func(at int) bool {
+		return at < len(m.list) && strings.HasPrefix(m.list[at].Lock, q.Prefix) && (!q.Exact || m.list[at].Lock == q.Prefix)
+	}
 	end, size := i, 0
-	for end < len(m.list) && (end == i || size < pageMax) {
+	for selects(end) && (end == i || size < pageMax) {
 		size += memoSize + len(m.list[end].Lock) + len(m.list[end].Text)
 		end++
 	}
-	return Memos{List: slices.Clone(m.list[i:end]), More: end < len(m.list)}
+	return Memos{List: slices.Clone(m.list[i:end]), More: selects(end)}
+}
+
+// List implements algo.Rememberer.
+func (p *Process) List(q algo.Query) algo.Page {
+	if !p.votes {
+		return algo.Page{}
+	}
+	page := p.memos.page(q)
+	for i := 0; q.Bare && i < len(page.List); i++ {
+		page.List[i].Text = ""
+	}
+	return algo.Page{List: page.List, More: page.More, Blank: p.blank, Highest: p.Highest()}
 }
 
 // Fetch asks a voter for the memos of all locks after one of that name. Its sender has
@@ -144,7 +160,7 @@ func (p *Process) receiveFetch(from int, m Fetch) {
 	if !p.votes {
 		return
 	}
-	page := p.memos.page(m.After)
+	page := p.memos.page(algo.Query{After: m.After})
 	page.Blank = p.blank
 	p.peers[from].owed = p.blank
 	p.tell(from, page, whyFetched)
@@ -185,7 +201,7 @@ func (p *Process) stored(in algo.Input) {
 	for i := range p.peers {
 		if o := &p.peers[i]; o.owed && o.incarnation != 0 {
 			o.owed = false
-			p.tell(i, p.memos.page(""), whyFetched)
+			p.tell(i, p.memos.page(algo.Query{}), whyFetched)
 		}
 	}
 }

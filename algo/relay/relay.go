@@ -71,6 +71,7 @@ type Process struct {
 	folded   algo.Token // base of all locks that were forgotten, in one
 	doubted  algo.Token // likewise, the doubt of their stays
 	unknown  algo.Token // an incarnation whose disk is lost may have lent numbers up to this
+	least    algo.Token // later entries have higher numbers (rule 49)
 	ballot   uint64     // counts votes, over all locks
 	locks    map[string]*lock
 	wakes    wakes
@@ -152,6 +153,8 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 		}
 	case algo.Stop:
 		p.stop()
+	case algo.Raise:
+		p.raise(in.Token)
 	case algo.Stored:
 		p.failing = false
 		p.stored(in)
@@ -211,7 +214,7 @@ func (p *Process) Promises() (list []algo.Promise, all bool) {
 
 // Highest implements algo.Lender.
 func (p *Process) Highest() algo.Token {
-	highest := max(p.folded, p.unknown)
+	highest := max(p.folded, p.unknown, p.least)
 	for _, l := range p.locks {
 		highest = max(highest, l.voter.base, l.voter.vote.ceiling)
 	}
@@ -269,5 +272,13 @@ func (p *Process) promise(ceiling algo.Token) {
 	if ceiling > p.floor {
 		p.floor = ceiling + floorStep
 		p.out = append(p.out, algo.Output{Kind: algo.Floor, Token: p.floor})
+	}
+}
+
+// raise makes the numbers of later entries higher than a given one (rule 49).
+func (p *Process) raise(number algo.Token) {
+	p.least = max(p.least, number)
+	if p.votes {
+		p.promise(p.least)
 	}
 }

@@ -90,6 +90,7 @@ func (v *voter) elect() bool {
 // voteFor votes for a peer's request (rule 1).
 func (v *voter) voteFor(i int) {
 	v.base = max(v.base, v.unknown)
+	v.base = max(v.base, v.least) // rule 49
 	v.ballot++
 	v.vote = vote{term: v.queue.waiting[i].stamp, ballot: v.ballot, ceiling: v.base + 1 + block, expiry: v.now.Add(v.ttl), owner: i}
 	v.promise(v.vote.ceiling)

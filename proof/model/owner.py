@@ -24,6 +24,14 @@ def write_memo(k: Token) -> None:
 
 
 @step
+def skip_numbers(k: Token, least: int) -> None:
+    """Rule 49. A voter's part in that rule is serve_other_locks."""
+    require(k.owned and not k.inside)
+    require(least >= k.number, "rule 49: an owner never goes back to a lower number")
+    k.number = least
+
+
+@step
 def leave(k: Token) -> None:
     """Rules 13 and 15: the program unlocks, or its lease has ended."""
     require(k.owned and k.inside)
