@@ -6,6 +6,7 @@ import (
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/records"
 )
 
 // This function opens private parts of the package to the rest of the module, without
@@ -18,5 +19,7 @@ func init() { //nolint:gochecknoinits // See internal/env/hooks.go.
 	env.Locks = func(from locker.Source) any { return locks{from} }
 	env.Board = func(peer any) board.Source { return peer.(*Peer).holders().from }
 	env.Holders = func(from board.Source) any { return holders{from} }
+	env.Records = func(peer any) *records.Cluster { return peer.(*Peer).records }
+	env.Editor = func(from records.Source) any { return editor{from} }
 	env.Crash = func(peer any, cause error) { peer.(*Peer).node.Fail(cause) }
 }

@@ -1,6 +1,7 @@
 package conch_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/conchlock/conch/internal/lab/longtest"
@@ -32,7 +33,20 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 //	CONCH_TESTS=deep go test . -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	t.Parallel()
-	for _, m := range mistakes {
+	for _, m := range slices.Concat(mistakes, recordMistakes) {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "1m")
 	}
+}
+
+// recordMistakes are rules of listings, backups and restores, likewise.
+var recordMistakes = []struct{ what, tests, file, old, new string }{
+	{"a backup need not be complete", "JobsAreListed", "internal/records/scan.go", "whole < n-n/2", "whole < n-n/2-1"},
+	{"a voter's own memos are the newest", "JobsAreListed", "internal/records/scan.go", "return m.Number > newest[m.Lock].Number }", "return newest[m.Lock].Number == 0 && false }"},
+	{"the longest page counts", "BackupOfManyPages", "internal/records/scan.go", "slices.Min(ends)", "slices.Max(ends)"},
+	{"any checksum will do", "DamagedBackup", "internal/records/file.go", `return b, errors.New("it was changed or damaged: its checksum is wrong")`, "return b, nil"},
+	{"a restore replaces notes", "RestoreReplacesNothing", "internal/memo/restore.go", "case len(k.GetNote()) == 0:", "case true:"},
+	{"a term that goes on keeps its low numbers", "RestoreRaisesTokens", "algo/relay/enter.go", "o.number < o.least || ", ""},
+	{"voters go on offering low numbers", "RestoreRaisesTokens", "algo/relay/voter.go", "v.base = max(v.base, v.least)", ""},
+	{"a crash undoes the raise", "RestoreRaisesTokens", "algo/relay/relay.go", "p.promise(p.least)", ""},
+	{"tokens may be ahead of the clock", "RestoreOfVersion1", "internal/node/records.go", "time.UnixMicro(int64(above))", "time.Now()"},
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/trace"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
@@ -38,6 +39,7 @@ type Peer struct {
 	links       env.Network
 	board       *board.Board
 	audit       *audit.Log
+	records     *records.Cluster
 	search      discovery.Search // nil if all peers are known beforehand
 	incarnation algo.Incarnation
 	since       time.Time      // when it started
@@ -115,6 +117,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	p.audit = audit.New(cfg.Name, cfg.Dir, logger)
 	seen := local{p.node, p.audit}
 	p.board = board.New(p.name, seen, links.Views(seen))
+	p.openRecords()
 	if finder := cfg.finder(); finder != nil {
 		if err := p.find(ctx, cfg, finder, logger); err != nil {
 			p.board.Close()

@@ -33,10 +33,11 @@ func (t target) String() string {
 // link makes calls to one target. It connects when it is used.
 type link struct {
 	target
-	wire  *local.Wire
-	calls conchv1connect.LocksClient
-	views conchv1connect.ViewsClient
-	peers conchv1connect.PeersClient
+	wire    *local.Wire
+	calls   conchv1connect.LocksClient
+	views   conchv1connect.ViewsClient
+	peers   conchv1connect.PeersClient
+	records conchv1connect.RecordsClient
 }
 
 // newLink returns a link with connections of its own. The first one has to pass the throttle,
@@ -56,7 +57,7 @@ func (d *directory) newLink(t target, th *throttle) *link {
 	}
 	wire, _ := local.DialWith(dial, t.addr, d.certs) // local.Split has checked the address.
 	calls := connect.NewClient(wire)
-	return &link{t, wire, conchv1connect.NewLocksClient(calls), conchv1connect.NewViewsClient(calls), conchv1connect.NewPeersClient(calls)}
+	return &link{t, wire, conchv1connect.NewLocksClient(calls), conchv1connect.NewViewsClient(calls), conchv1connect.NewPeersClient(calls), conchv1connect.NewRecordsClient(calls)}
 }
 
 func (l *link) close() { l.wire.Close() }

@@ -213,7 +213,7 @@ func ending(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
-	if connect.CodeOf(err) == connect.CodeDeadlineExceeded && limited(ctx) {
+	if connect.CodeOf(err) == connect.CodeDeadlineExceeded && limited(ctx) && !refusedWith(err, conch.ErrNotAcquired) {
 		<-ctx.Done() // the peer was told of its deadline, and has a clock of its own
 	}
 	if ctx.Err() != nil {

@@ -17,6 +17,8 @@ tags:
     description: "Locks gives locks to programs.\n\nA program opens a session, which keeps what it holds and wants. A session whose\nprogram has said nothing for its TTL ends, and gives everything back. A broken\nconnection ends nothing: whoever knows the session's name goes on with it, in\nits place in the queue.\n\nTime. Leases are told as durations, never as a time of day. A request carries\nasked_ns, the reading of a clock of the program's own choosing that does not go\nback and counts time asleep, taken before the request is sent. An answer carries\nthe asked_ns of a request of this session, and how long the lease lasts, counted\nfrom when that request came in: so asked_ns + length, by the program's own clock,\nis never later than the end of the lease. Stop a little before. (A program that\nsends no asked_ns counts from when it sent the request.)"
   - name: conch.v1.Views
     description: "Views shows the locks of the whole cluster. Each peer knows what is held and wanted at\nitself; the peer that is asked asks the others, for as long as somebody looks. So a\nview is of no single moment, and nothing decides by it."
+  - name: conch.v1.Records
+    description: "Records shows and changes what locks remember. No call needs a session. All but ListJobs and\nGetNote are recorded in the audit log of the peer."
 paths:
   /conch.v1.Peers/Get:
     post:
@@ -412,6 +414,132 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/EndResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Records/ListJobs:
+    post:
+      operationId: Records.ListJobs
+      tags: [conch.v1.Records]
+      description: "ListJobs sums up the runs under each lock that has any. It takes no locks, and answers even\nwithout a majority."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ListJobsRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/ListJobsResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Records/Forget:
+    post:
+      operationId: Records.Forget
+      tags: [conch.v1.Records]
+      description: "Forget lets a job run again. DEADLINE_EXCEEDED: the lock was not acquired within wait, or the\nvoters have not confirmed the change. FAILED_PRECONDITION: no hold has the token, or it shares\nthe lock."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ForgetRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/ForgetResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Records/GetNote:
+    post:
+      operationId: Records.GetNote
+      tags: [conch.v1.Records]
+      description: "GetNote returns the note of a lock without taking the lock. UNAVAILABLE: too few voters answer.\nFAILED_PRECONDITION: no hold has the token."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/GetNoteRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/GetNoteResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Records/PutNote:
+    post:
+      operationId: Records.PutNote
+      tags: [conch.v1.Records]
+      description: "PutNote replaces or removes the note of a lock. The errors are those of Forget."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/PutNoteRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/PutNoteResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Records/Backup:
+    post:
+      operationId: Records.Backup
+      tags: [conch.v1.Records]
+      description: "Backup returns what the locks remember, a part at a time. UNAVAILABLE: too few voters answer\nto be sure that nothing is missing."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/BackupRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/BackupResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Records/Restore:
+    post:
+      operationId: Records.Restore
+      tags: [conch.v1.Records]
+      description: "Restore adds to locks what they lack of a backup. Send the highest token of the backup in the\nfirst call. Calls may be repeated."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/RestoreRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/RestoreResponse"}
         default:
           description: It failed.
           content:
@@ -1435,6 +1563,189 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+    ListJobsRequest:
+      type: object
+      properties:
+        prefix:
+          description: "of the locks' names"
+          type: string
+        after:
+          description: "the next of the previous response"
+          type: string
+    ListJobsResponse:
+      type: object
+      properties:
+        peer:
+          description: "which was asked"
+          type: string
+        at:
+          description: "by its wall clock"
+          type: string
+          format: date-time
+        jobs:
+          description: "sorted by name"
+          type: array
+          items:
+            $ref: "#/components/schemas/Job"
+        silent:
+          description: "the voters that have not answered"
+          type: array
+          items:
+            $ref: "#/components/schemas/Silent"
+        incomplete:
+          description: "why jobs or runs may be missing; empty if none are"
+          type: string
+        next:
+          description: "If it is not empty, call again with this as after."
+          type: string
+    Author:
+      type: object
+      description: "Author says who makes a call, for the audit log."
+      properties:
+        by:
+          description: "required, at most 200 bytes"
+          type: string
+        reason:
+          description: "at most 200 bytes"
+          type: string
+    ForgetRequest:
+      type: object
+      properties:
+        lock:
+          type: string
+        key:
+          description: "of the run; all runs, if empty"
+          type: string
+        author:
+          $ref: "#/components/schemas/Author"
+        token:
+          description: "With the token of the lock's holder, the change is made within that hold, which must not make\none of its own at the same time. Without one, the peer takes the lock for the change."
+          type: string
+          format: uint64
+        wait:
+          description: "for the lock and the voters; without a limit if absent"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+    ForgetResponse:
+      type: object
+      properties:
+        found:
+          description: "there was something to forget"
+          type: boolean
+    GetNoteRequest:
+      type: object
+      properties:
+        lock:
+          type: string
+        token:
+          description: "With the token of a holder, the note is the one that this hold reads. Without one, it may also\nbe a newer note whose write is not confirmed, and never will be."
+          type: string
+          format: uint64
+        wait:
+          description: "as in ForgetRequest"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+    GetNoteResponse:
+      type: object
+      properties:
+        note:
+          description: "empty if there is none"
+          type: string
+          contentEncoding: base64
+    PutNoteRequest:
+      type: object
+      properties:
+        lock:
+          type: string
+        note:
+          description: "at most 4096 bytes; an empty one removes the note"
+          type: string
+          contentEncoding: base64
+        author:
+          $ref: "#/components/schemas/Author"
+        token:
+          description: "as in ForgetRequest"
+          type: string
+          format: uint64
+        wait:
+          description: "as in ForgetRequest"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+    PutNoteResponse:
+      type: object
+    SavedMemo:
+      type: object
+      description: "SavedMemo is what one lock remembers, as it is stored."
+      properties:
+        lock:
+          type: string
+        memo:
+          description: "an encoded Memo"
+          type: string
+          contentEncoding: base64
+    BackupRequest:
+      type: object
+      properties:
+        author:
+          $ref: "#/components/schemas/Author"
+        after:
+          description: "the next of the previous response"
+          type: string
+    BackupResponse:
+      type: object
+      properties:
+        memos:
+          description: "sorted by lock"
+          type: array
+          items:
+            $ref: "#/components/schemas/SavedMemo"
+        token:
+          description: "The cluster has used no higher one so far."
+          type: string
+          format: uint64
+        next:
+          description: "If it is not empty, call again with this as after."
+          type: string
+    RestoreRequest:
+      type: object
+      properties:
+        author:
+          $ref: "#/components/schemas/Author"
+        token:
+          description: "If it is not 0, all later tokens are made higher first. That takes all voters."
+          type: string
+          format: uint64
+        memos:
+          type: array
+          items:
+            $ref: "#/components/schemas/SavedMemo"
+    RestoreResponse:
+      type: object
+      properties:
+        changed:
+          description: "how many locks have got something"
+          type: integer
+          format: uint32
+        unchanged:
+          description: "how many lacked nothing"
+          type: integer
+          format: uint32
+        kept:
+          description: "the locks that have another note than the backup, and keep it"
+          type: array
+          items:
+            type: string
+        busy:
+          description: "the locks that lack something, and were held by others for too long"
+          type: array
+          items:
+            type: string
     Error:
       type: object
       description: Why a call failed. docs/service.md tells what then certainly did or did not happen.

@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/transport"
 )
@@ -47,6 +48,8 @@ type Network interface {
 	// way to ask them.
 	Views(self board.Local) board.Carrier
 
+	// Records does the same for the notes and job records.
+	Records(self records.Store) func(algo.PeerName) records.Store
 	Locate(peer algo.PeerName, addr string)
 	Located(peer algo.PeerName) string
 	Rest(peer algo.PeerName, rests bool)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/records"
 )
 
 // These functions give the rest of the module what packages conch and client do not
@@ -31,6 +32,10 @@ var (
 	// Holders returns a value whose methods for finding and steering holders are those of a
 	// *conch.Peer, for another source.
 	Holders func(from board.Source) any
+	// Records returns how a *conch.Peer reaches the notes and job records of its cluster.
+	Records func(peer any) *records.Cluster
+	// Editor returns a value whose methods for these are those of a *conch.Peer, for another source.
+	Editor func(from records.Source) any
 	// NewClient is client.New in a given environment. It takes a client.Config and
 	// returns a *client.Client.
 	NewClient func(cfg any, on Client) (any, error)

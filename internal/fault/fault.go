@@ -28,6 +28,8 @@ var (
 	ErrNotesFull = errors.New("the voters have no room for it: their disks are full or failing, or what locks remember takes 64 MiB already; " +
 		"conch status says which")
 	ErrNotesUnsupported = errors.New("locks remember nothing")
+	ErrIncomplete       = errors.New("too few voters answer to know all records")
+	ErrBadBackup        = errors.New("it is not a usable backup")
 	ErrNoteUncertain    = errors.New("it was not certain when this hold entered: read it with a hold of the whole lock")
 )
 
@@ -62,6 +64,7 @@ var kinds = []kind{
 	{ErrNotAcquired, connect.CodeDeadlineExceeded, "NOT_ACQUIRED"},
 	{ErrClosed, connect.CodeUnavailable, "CLOSED"},
 	{ErrSilent, connect.CodeUnavailable, "SILENT"},
+	{ErrIncomplete, connect.CodeUnavailable, "INCOMPLETE"},
 	{ErrAskAgain, connect.CodeUnavailable, "ASK_AGAIN"},
 	{ErrLetGo, connect.CodeUnavailable, "LET_GO"},
 	{ErrSuperseded, connect.CodeAborted, "SUPERSEDED"},
@@ -88,6 +91,16 @@ func find(matches func(kind) bool) kind {
 		return kinds[i]
 	}
 	return kind{code: connect.CodeUnknown}
+}
+
+// NameOf returns the name of an error's kind, which is empty if it has none.
+func NameOf(err error) string {
+	return find(func(k kind) bool { return errors.Is(err, k.err) }).name
+}
+
+// Named returns an error of the kind with that name.
+func Named(name, text string) error {
+	return &Error{Kind: find(func(k kind) bool { return k.name == name }).err, Text: text}
 }
 
 // Error is an error of some kind, in its own words.

@@ -113,9 +113,13 @@ func (m *Memo) leaveFingerprint(key string) {
 		f.Cutoff = bytes.Repeat([]byte{0xff}, fingerprintSize+1) // No fingerprint reaches it.
 	}
 	m.raiseLastKey(key)
-	list := slices.Collect(slices.Chunk(without(f.GetFingerprints(), key), fingerprintSize))
-	list = append(list, fingerprint(key))
-	slices.SortFunc(list, bytes.Compare)
+	m.keepLowest(slices.Concat(f.GetFingerprints(), fingerprint(key)))
+}
+
+// keepLowest replaces the fingerprints by as many of these as there is room for.
+func (m *Memo) keepLowest(fingerprints []byte) {
+	f := m.forgotten()
+	list := slices.CompactFunc(slices.SortedFunc(slices.Chunk(fingerprints, fingerprintSize), bytes.Compare), bytes.Equal)
 	if len(list) > MaxFingerprints {
 		if bytes.Compare(list[MaxFingerprints], f.GetCutoff()) < 0 {
 			f.Cutoff = list[MaxFingerprints]

@@ -144,8 +144,8 @@ func (h *Hold) put(in algo.Input) (*reply, error) {
 // mayAsk returns why a hold cannot ask for the memo, if so.
 func (n *Node) mayAsk(h *Hold) error {
 	n.endExpired()
-	if _, ok := n.process.(algo.Rememberer); !ok {
-		return fmt.Errorf("%w with the algorithm %s: start all peers with relay", fault.ErrNotesUnsupported, n.cfg.Algorithm)
+	if _, err := n.rememberer(); err != nil {
+		return err
 	}
 	if cause := h.Cause(); cause != nil {
 		return cause

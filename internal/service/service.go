@@ -20,6 +20,7 @@ import (
 	"connectrpc.com/grpcreflect/v2"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/mux"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -71,6 +72,7 @@ func New(peer *conch.Peer) *Server {
 	locks := &locks{sessions: s.sessions, done: s.ctx.Done()}
 	conchv1connect.RegisterLocksHandler(calls, locks)
 	conchv1connect.RegisterViewsHandler(calls, &views{peer: peer, sessions: s.sessions, ctx: s.ctx})
+	conchv1connect.RegisterRecordsHandler(calls, &editor{cluster: env.Records(peer), access: &s.sessions.access, ctx: s.ctx})
 	(&health{peer: peer.Done(), done: s.ctx.Done()}).register(calls)
 	grpcreflect.Register(calls)
 	s.direct = newDirect(locks)

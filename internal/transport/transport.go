@@ -85,6 +85,7 @@ func New(cfg Config) (*Transport, error) {
 	wire.RegisterPeersServer(t.server, &server{links: links})
 	t.views = newViews(cfg.Self, cfg.Cluster, t.place, t.connect)
 	wire.RegisterViewsServer(t.server, viewsServer{Views: t.views})
+	wire.RegisterRecordsServer(t.server, recordsServer{views: t.views})
 	grpc_health_v1.RegisterHealthServer(t.server, health.NewServer())
 	reflection.Register(t.server)
 	return t, nil

@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/transport/wire"
 )
 
@@ -35,7 +36,8 @@ type Views struct {
 	self, cluster string
 	locate        func(algo.PeerName) place
 	connect       connector
-	local         atomic.Pointer[board.Local] // nil until it can answer
+	local         atomic.Pointer[board.Local]   // nil until it can answer
+	store         atomic.Pointer[records.Store] // likewise
 	followers     atomic.Int32
 
 	mu    sync.Mutex
@@ -130,6 +132,15 @@ func (s viewsServer) Steer(ctx context.Context, r *wire.SteerRequest) (*wire.Ste
 
 // call makes a call to a peer.
 func (v *Views) call(peer algo.PeerName, f func(wire.ViewsClient, *wire.Party) error) error {
+	err := v.invoke(peer, func(conn *shared, p *wire.Party) error { return f(wire.NewViewsClient(conn), p) })
+	if status.Code(err) == codes.Unimplemented {
+		return fmt.Errorf("%s is of an older version, which tells nothing about locks", peer)
+	}
+	return plain(err)
+}
+
+// invoke calls f with a connection to a peer.
+func (v *Views) invoke(peer algo.PeerName, f func(*shared, *wire.Party) error) error {
 	to := v.locate(peer)
 	if to.addr == "" {
 		return fmt.Errorf("nobody has said where %s is", peer)
@@ -139,11 +150,7 @@ func (v *Views) call(peer algo.PeerName, f func(wire.ViewsClient, *wire.Party) e
 		return err
 	}
 	defer v.done(to, conn)
-	err = f(wire.NewViewsClient(conn), &wire.Party{Cluster: v.cluster, To: string(peer), From: v.self})
-	if status.Code(err) == codes.Unimplemented {
-		return fmt.Errorf("%s is of an older version, which tells nothing about locks", peer)
-	}
-	return plain(err)
+	return f(conn, &wire.Party{Cluster: v.cluster, To: string(peer), From: v.self})
 }
 
 // conn returns a connection, dialed if need be.

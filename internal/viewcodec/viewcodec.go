@@ -17,9 +17,7 @@ func Encode(v *view.View) *conchv1.View {
 	for i := range v.Locks {
 		to.Locks = append(to.Locks, encodeLock(&v.Locks[i]))
 	}
-	for _, s := range v.Silent {
-		to.Silent = append(to.Silent, &conchv1.Silent{Peer: s.Peer, Reason: s.Reason, Since: EncodeTime(s.Since)})
-	}
+	to.Silent = encodeSilent(v.Silent)
 	for _, w := range v.Warnings {
 		to.Warnings = append(to.Warnings, &conchv1.Warning{Peer: w.Peer, Text: w.Text})
 	}
@@ -68,12 +66,9 @@ func EncodeHolder(h *view.Holder) *conchv1.Holder {
 // Decode returns what a message says.
 func Decode(v *conchv1.View) view.View {
 	// Lists are never nil: in JSON they are [].
-	to := view.View{Peer: v.GetPeer(), At: DecodeTime(v.GetAt()), More: int(v.GetMore()), Locks: []view.Lock{}, Silent: []view.Silent{}}
+	to := view.View{Peer: v.GetPeer(), At: DecodeTime(v.GetAt()), More: int(v.GetMore()), Locks: []view.Lock{}, Silent: decodeSilent(v.GetSilent())}
 	for _, l := range v.GetLocks() {
 		to.Locks = append(to.Locks, decodeLock(l))
-	}
-	for _, s := range v.GetSilent() {
-		to.Silent = append(to.Silent, view.Silent{Peer: s.GetPeer(), Reason: s.GetReason(), Since: DecodeTime(s.GetSince())})
 	}
 	for _, w := range v.GetWarnings() {
 		to.Warnings = append(to.Warnings, view.Warning{Peer: w.GetPeer(), Text: w.GetText()})

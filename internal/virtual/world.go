@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/transport/memory"
 )
 
@@ -25,7 +26,8 @@ type World struct {
 
 	mu      sync.Mutex
 	disks   map[string]*disk
-	boards  map[algo.PeerName]board.Local // of the peers that run
+	boards  map[algo.PeerName]board.Local   // of the peers that run
+	stores  map[algo.PeerName]records.Store // likewise
 	cuts    map[route]bool
 	watches map[*watch]bool
 }
@@ -39,6 +41,7 @@ func NewWorld() *World {
 		epoch:   time.Now().Add(-time.Hour), // The service takes a reading of 0 for a missing one.
 		links:   memory.NewNetwork(1),
 		disks:   make(map[string]*disk),
+		stores:  make(map[algo.PeerName]records.Store),
 		boards:  make(map[algo.PeerName]board.Local),
 		cuts:    make(map[route]bool),
 		watches: make(map[*watch]bool),
@@ -107,6 +110,7 @@ func (w *World) remove(name algo.PeerName) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.boards, name)
+	delete(w.stores, name)
 	w.breakWatches()
 }
 

@@ -1,0 +1,99 @@
+package client
+
+import (
+	"context"
+	"io"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/viewcodec"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
+	"github.com/conchlock/conch/view"
+)
+
+// Jobs lists the jobs of the cluster whose locks' names begin with the prefix, as far as the rules
+// let this program see them. See conch.Peer.Jobs.
+func (c *Client) Jobs(ctx context.Context, prefix string) (view.Jobs, error) {
+	return c.editor().Jobs(ctx, prefix)
+}
+
+// Forget lets a job run again. See conch.Peer.Forget.
+func (c *Client) Forget(ctx context.Context, lock string, token conch.Token, key string, r conch.Request) (bool, error) {
+	return c.editor().Forget(ctx, lock, token, key, r)
+}
+
+// Note returns the note of a lock without taking the lock. See conch.Peer.Note.
+func (c *Client) Note(ctx context.Context, lock string, token conch.Token) ([]byte, error) {
+	return c.editor().Note(ctx, lock, token)
+}
+
+// SetNote replaces or removes the note of a lock. See conch.Peer.SetNote.
+func (c *Client) SetNote(ctx context.Context, lock string, token conch.Token, note []byte, r conch.Request) error {
+	return c.editor().SetNote(ctx, lock, token, note, r)
+}
+
+// Backup writes the notes and job records of the cluster to w. The rules must let this program see
+// all locks. See conch.Peer.Backup.
+func (c *Client) Backup(ctx context.Context, w io.Writer, r conch.Request) (locks int, err error) {
+	return c.editor().Backup(ctx, w, r)
+}
+
+// Restore brings a backup into the cluster. The rules must let this program take all locks. See
+// conch.Peer.Restore.
+func (c *Client) Restore(ctx context.Context, backup io.Reader, r conch.Request) (view.Restored, error) {
+	return c.editor().Restore(ctx, backup, r)
+}
+
+// editor has the methods that package conch implements on top of a records.Source.
+type editor interface {
+	Jobs(context.Context, string) (view.Jobs, error)
+	Forget(context.Context, string, conch.Token, string, conch.Request) (bool, error)
+	Note(context.Context, string, conch.Token) ([]byte, error)
+	SetNote(context.Context, string, conch.Token, []byte, conch.Request) error
+	Backup(context.Context, io.Writer, conch.Request) (int, error)
+	Restore(context.Context, io.Reader, conch.Request) (view.Restored, error)
+}
+
+func (c *Client) editor() editor { return env.Editor(remoteRecords{c}).(editor) }
+
+// remoteRecords is the records.Source of a client.
+type remoteRecords struct{ c *Client }
+
+func recordsOf(l *link) conchv1connect.RecordsClient { return l.records }
+
+func authorOf(by records.Author) *conchv1.Author {
+	return &conchv1.Author{By: by.By, Reason: by.Reason}
+}
+
+func (s remoteRecords) Jobs(ctx context.Context, prefix, after string) (view.Jobs, string, error) {
+	answer, err := ask(ctx, s.c, recordsOf, conchv1connect.RecordsClient.ListJobs, &conchv1.ListJobsRequest{Prefix: prefix, After: after})
+	return viewcodec.DecodeJobs(answer), answer.GetNext(), err
+}
+
+func (s remoteRecords) Edit(ctx context.Context, e records.Edit, by records.Author) (records.Result, error) {
+	switch token := uint64(e.Token); e.Kind {
+	case records.ReadNote:
+		answer, err := ask(ctx, s.c, recordsOf, conchv1connect.RecordsClient.GetNote, &conchv1.GetNoteRequest{Lock: e.Lock, Token: token, Wait: waits(ctx)})
+		return records.Result{Note: answer.GetNote()}, err
+	case records.SetNote:
+		_, err := ask(ctx, s.c, recordsOf, conchv1connect.RecordsClient.PutNote, &conchv1.PutNoteRequest{Lock: e.Lock, Note: e.Note, Author: authorOf(by), Token: token, Wait: waits(ctx)})
+		return records.Result{}, err
+	default:
+		answer, err := ask(ctx, s.c, recordsOf, conchv1connect.RecordsClient.Forget, &conchv1.ForgetRequest{Lock: e.Lock, Key: e.Key, Author: authorOf(by), Token: token, Wait: waits(ctx)})
+		return records.Result{Found: answer.GetFound()}, err
+	}
+}
+
+func (s remoteRecords) Save(ctx context.Context, after string, by records.Author) (records.Backup, string, error) {
+	answer, err := ask(ctx, s.c, recordsOf, conchv1connect.RecordsClient.Backup, &conchv1.BackupRequest{Author: authorOf(by), After: after})
+	return records.Backup{Memos: records.DecodeSaved(answer.GetMemos()), Token: algo.Token(answer.GetToken())}, answer.GetNext(), err
+}
+
+func (s remoteRecords) Restore(ctx context.Context, part records.Backup, by records.Author) (view.Restored, error) {
+	request := &conchv1.RestoreRequest{Author: authorOf(by), Token: uint64(part.Token), Memos: records.EncodeSaved(part.Memos)}
+	answer, err := ask(ctx, s.c, recordsOf, conchv1connect.RecordsClient.Restore, request)
+	return view.Restored{Changed: int(answer.GetChanged()), Unchanged: int(answer.GetUnchanged()), Kept: answer.GetKept(), Busy: answer.GetBusy()}, err
+}

@@ -1,0 +1,22 @@
+package audit
+
+// Access is a change of notes or job records from outside their holders, or a backup of them.
+type Access struct {
+	Lock     string   `json:"lock,omitempty"`
+	Locks    []string `json:"locks,omitempty"` // of a restore
+	After    string   `json:"after,omitempty"` // the lock after which a backup goes on
+	Key      string   `json:"key,omitempty"`
+	Token    uint64   `json:"token,omitempty"` // of the hold, or of the backup that is restored
+	By       string   `json:"by"`
+	Identity string   `json:"identity,omitempty"` // who By has proven to be
+	Reason   string   `json:"reason,omitempty"`
+}
+
+// Access records, for good, that an access was asked for. It never records a note.
+func (l *Log) Access(what string, a Access) error {
+	l.logger.Info(what+" was asked for", "lock", a.Lock, "locks", len(a.Locks), "key", a.Key, "token", a.Token, "by", a.By, "identity", a.Identity, "reason", a.Reason)
+	return l.write(struct {
+		entry
+		Access
+	}{l.entry(what + " asked for"), a})
+}

@@ -1,0 +1,80 @@
+package memo
+
+import (
+	"bytes"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/conchlock/conch/algo"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+)
+
+// BegunBy returns the token of the hold whose run has no result yet, or 0.
+func (m *Memo) BegunBy() algo.Token { return algo.Token(m.kept.GetBegun().GetToken()) }
+
+// Restore adds what m lacks of a saved memo, and replaces nothing: the numbers and clocks of two
+// clusters cannot tell which note is the newer one. Kept reports that m has another note.
+func (m *Memo) Restore(from *Memo) (changed, kept bool) {
+	var saved Memo
+	saved.Replace(from)
+	m.catchUp()
+	before := proto.CloneOf(&m.kept)
+	k, s := &m.kept, &saved.kept
+	switch {
+	case len(s.GetNote()) == 0:
+	case len(k.GetNote()) == 0:
+		k.Note, k.NoteToken = s.GetNote(), s.GetNoteToken()
+	default:
+		kept = !bytes.Equal(k.GetNote(), s.GetNote())
+	}
+	if m.IsJob() {
+		m.restoreRuns(&saved)
+	} else {
+		k.Runs, k.Begun, k.Failed, k.Forgotten = s.GetRuns(), s.GetBegun(), s.GetFailed(), s.GetForgotten()
+	}
+	if len(k.ProtoReflect().GetUnknown()) == 0 { // These are fields of a later version.
+		k.ProtoReflect().SetUnknown(s.ProtoReflect().GetUnknown())
+	}
+	return !proto.Equal(before, k), kept
+}
+
+// restoreRuns puts the saved runs that m does not know before its own.
+func (m *Memo) restoreRuns(saved *Memo) {
+	saved.catchUp()
+	missing := slices.DeleteFunc(saved.kept.GetRuns(), func(r *conchv1.Run) bool { return m.Check(Run{Key: r.GetKey()}).Done != "" })
+	if m.newest() == nil && len(missing) > 0 { // A failure here still comes after the last success.
+		for _, a := range []*conchv1.Attempt{m.kept.GetBegun(), m.kept.GetFailed()} {
+			if a != nil {
+				a.After = missing[len(missing)-1].GetAt()
+			}
+		}
+	}
+	if f := saved.kept.GetForgotten(); f != nil {
+		m.restoreForgotten(f)
+	}
+	if len(missing) > 0 {
+		m.kept.Runs = append(missing, m.kept.GetRuns()...)
+		m.makeRoom(m.newest().GetAt().AsTime())
+	}
+}
+
+// restoreForgotten adds the traces of the runs that a saved memo no longer listed.
+func (m *Memo) restoreForgotten(saved *conchv1.Forgotten) {
+	f := m.forgotten()
+	f.Count = max(f.GetCount(), saved.GetCount())
+	if saved.GetHorizon() != nil {
+		if f.GetHorizon() == nil {
+			f.Reopened = saved.GetReopened()
+		}
+		m.raiseHorizon(saved.GetHorizon().AsTime())
+	}
+	if saved.GetLastKey() == "" {
+		return
+	}
+	if f.GetLastKey() == "" || bytes.Compare(saved.GetCutoff(), f.GetCutoff()) < 0 {
+		f.Cutoff = saved.GetCutoff()
+	}
+	m.raiseLastKey(saved.GetLastKey())
+	m.keepLowest(slices.Concat(f.GetFingerprints(), saved.GetFingerprints()))
+}

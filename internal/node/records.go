@@ -1,0 +1,77 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/trace"
+)
+
+// rememberer returns the process if its locks have memos.
+func (n *Node) rememberer() (algo.Rememberer, error) {
+	r, ok := n.process.(algo.Rememberer)
+	if !ok {
+		return nil, fmt.Errorf("%w with the algorithm %s: start all peers with relay", fault.ErrNotesUnsupported, n.cfg.Algorithm)
+	}
+	return r, nil
+}
+
+// List returns memos that this peer has on disk as a voter.
+func (n *Node) List(q algo.Query) (algo.Page, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r, err := n.rememberer()
+	if err = cmp.Or(err, n.err()); err != nil {
+		return algo.Page{}, err
+	}
+	return r.List(q), nil
+}
+
+// HoldOf returns the hold of a lock that has a token, if it is at this peer.
+func (n *Node) HoldOf(name string, token algo.Token) (*Hold, error) {
+	n.mu.Lock()
+	defer n.unlock()
+	n.endExpired()
+	if h := n.insider(name, token); h != nil {
+		return h, nil
+	}
+	return nil, fault.Errorf(fault.ErrNotHeld, "nobody holds it with token %d", token)
+}
+
+// maxLead is how far the tokens of a cluster can be ahead of its wall clocks, with a margin for
+// clocks that differ.
+const maxLead = 5 * time.Second
+
+// Raise makes the tokens of later holds higher than a token of another cluster (rule 49 of relay).
+//
+// A voter that has lost its disk starts from the wall clock. So Raise waits until that has reached
+// the token, and fails if it is far behind. A voter then goes on from the wall clock, which is also
+// above the tokens that the other cluster has used since.
+func (n *Node) Raise(ctx context.Context, above algo.Token) error {
+	if slices.Contains(n.cfg.Setup.Voters, n.self) {
+		at := time.UnixMicro(int64(above))
+		if time.Until(at) > maxLead {
+			return fmt.Errorf("tokens follow the clock, and these belong to %s, but its clock shows %s: set the clock, or wait",
+				at.UTC().Format(time.RFC3339), time.Now().UTC().Format(time.RFC3339))
+		}
+		select {
+		case <-time.After(time.Until(at)):
+		case <-n.done:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		above = max(above, algo.Token(time.Now().UnixMicro()))
+	}
+	n.mu.Lock()
+	defer n.unlock()
+	if _, err := n.rememberer(); err != nil || n.ended {
+		return cmp.Or(err, n.err())
+	}
+	n.step(algo.Input{Kind: algo.Raise, Token: above}, trace.Event{Kind: trace.Note, Reason: fmt.Sprintf("a backup is restored, so later tokens are above %d", above)})
+	return n.err()
+}

@@ -1,0 +1,197 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/audit"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/memo"
+	"github.com/conchlock/conch/view"
+)
+
+// Kind is the kind of an Edit.
+type Kind uint8
+
+// The kinds have these numbers on the wire.
+const (
+	ReadNote Kind = iota + 1
+	SetNote
+	Forget
+)
+
+// Edit reads or changes what one lock remembers.
+type Edit struct {
+	Kind  Kind
+	Lock  string
+	Token algo.Token // It names the hold within which the edit is made, unless it is 0.
+	Note  []byte     // SetNote removes the note if this is empty.
+	Key   string     // Forget forgets all runs if this is empty.
+}
+
+// Result is the answer to an Edit.
+type Result struct {
+	Note  []byte // ReadNote
+	Found bool   // There was something to forget.
+}
+
+// Check normalizes an edit, and returns what is wrong with it, or nil.
+func (e *Edit) Check() (err error) {
+	if e.Lock, err = algo.LockName(e.Lock); err != nil {
+		return err
+	}
+	if e.Kind < ReadNote || e.Kind > Forget {
+		return fmt.Errorf("there is no edit of kind %d", e.Kind)
+	}
+	if e.Key != "" {
+		if e.Key, err = memo.Key(e.Key); err != nil {
+			return err
+		}
+	}
+	return memo.CheckNote(e.Note)
+}
+
+// Edit makes a checked edit. With a token, the peer that has this hold makes it. Otherwise a change
+// takes the lock, and reading asks the voters.
+func (c *Cluster) Edit(ctx context.Context, e Edit, by Author) (r Result, err error) {
+	if e.Kind != ReadNote {
+		if err := c.record(e.String(), by, audit.Access{Lock: e.Lock, Token: uint64(e.Token), Key: e.Key}); err != nil {
+			return Result{}, err
+		}
+	}
+	switch {
+	case e.Token != 0:
+		r, err = c.atHolder(ctx, e)
+		if errors.Is(err, fault.ErrNoteUncertain) { // A sharer cannot tell, but nobody writes beside it.
+			return c.readNote(ctx, e.Lock)
+		}
+		return r, err
+	case e.Kind == ReadNote:
+		return c.readNote(ctx, e.Lock)
+	}
+	h, err := c.acquire(ctx, e.Lock, e.String(), by)
+	if err != nil {
+		return Result{}, err
+	}
+	defer h.Release() // A change that was confirmed stays, even if the hold is lost by now.
+	return e.within(ctx, h)
+}
+
+// String names an edit for people.
+func (e Edit) String() string {
+	switch {
+	case e.Kind == Forget:
+		return "forget"
+	case e.Kind == ReadNote:
+		return "note get"
+	case len(e.Note) == 0:
+		return "note rm"
+	}
+	return "note set"
+}
+
+func (c *Cluster) readNote(ctx context.Context, lock string) (Result, error) {
+	text, err := c.read(ctx, lock)
+	if err != nil {
+		return Result{}, err
+	}
+	m, err := memo.Decode([]byte(text))
+	if err != nil {
+		return Result{}, err
+	}
+	return Result{Note: m.Note()}, nil
+}
+
+// acquire takes a lock in order to change its memo.
+func (c *Cluster) acquire(ctx context.Context, lock, what string, by Author) (locker.Hold, error) {
+	label := what + " by " + by.By
+	if algo.CheckText("label", label) != nil { // It is too long.
+		label = what
+	}
+	h, err := c.Locks.Acquire(ctx, lock, locker.Request{Label: label})
+	if err != nil && ctx.Err() != nil && !errors.Is(err, fault.ErrNotAcquired) && !errors.Is(err, fault.ErrClosed) {
+		err = fmt.Errorf("%w: %w", fault.ErrNotAcquired, err)
+	}
+	return h, err
+}
+
+// A view may lag behind a hold that has just begun or moved. So its peer is looked for a few times.
+const (
+	looks     = 4
+	lookPause = 100 * time.Millisecond
+)
+
+// atHolder has an edit made by the peer at which its hold is.
+func (c *Cluster) atHolder(ctx context.Context, e Edit) (Result, error) {
+	for look := 1; ; look++ {
+		v, err := c.Look(ctx, e.Lock)
+		if err != nil {
+			return Result{}, err
+		}
+		l := v.Lock(e.Lock)
+		holders := slices.Clip(l.Sharers)
+		if l.Holder != nil {
+			holders = append(holders, *l.Holder)
+		}
+		switch i := slices.IndexFunc(holders, func(h view.Holder) bool { return algo.Token(h.Token) == e.Token }); {
+		case i >= 0 && !holders[i].Silent:
+			return c.store(algo.PeerName(holders[i].Peer)).Edit(ctx, e)
+		case i >= 0 || l.Lent != nil:
+			return Result{}, fault.ErrSilent
+		case look == looks:
+			return Result{}, fault.Errorf(fault.ErrNotHeld, "nobody holds it with token %d", e.Token)
+		}
+		select {
+		case <-time.After(lookPause):
+		case <-ctx.Done():
+			return Result{}, context.Cause(ctx)
+		}
+	}
+}
+
+// within makes an edit as the holder of its lock.
+func (e Edit) within(ctx context.Context, h locker.Hold) (r Result, err error) {
+	if e.Kind == ReadNote {
+		m, err := h.Recall(ctx)
+		if err != nil {
+			return Result{}, err
+		}
+		return Result{Note: m.Note()}, nil
+	}
+	err = change(ctx, h, func(m *memo.Memo) (bool, error) {
+		switch {
+		case e.Kind == Forget && e.Key == "":
+			r.Found = m.ForgetAll()
+		case e.Kind == Forget:
+			r.Found = m.Forget(e.Key)
+		case len(e.Note) == 0:
+			return len(m.Note()) > 0 || m.NoteToken() != 0, m.SetNote(nil, 0)
+		default:
+			return true, m.SetNote(e.Note, h.Token())
+		}
+		return r.Found, nil
+	})
+	return r, err
+}
+
+var errUnchanged = errors.New("the memo is as it was")
+
+// change writes the memo of a hold if edit reports that it has changed it.
+func change(ctx context.Context, h locker.Hold, edit func(*memo.Memo) (changed bool, err error)) error {
+	err := h.Remember(ctx, func(m *memo.Memo) error {
+		changed, err := edit(m)
+		if err == nil && !changed {
+			return errUnchanged
+		}
+		return err
+	})
+	if errors.Is(err, errUnchanged) {
+		return nil
+	}
+	return err
+}

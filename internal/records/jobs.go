@@ -1,0 +1,166 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lockname"
+	"github.com/conchlock/conch/internal/memo"
+	"github.com/conchlock/conch/view"
+)
+
+// maxJobs bounds the jobs of one answer. A job takes up to 1.2 KB, and gRPC's clients accept 4 MiB.
+const maxJobs = 3000
+
+// AllJobs lists the jobs whose locks' names begin with a prefix.
+func AllJobs(ctx context.Context, from Source, prefix string) (view.Jobs, error) {
+	all, next, err := from.Jobs(ctx, prefix, "")
+	for next != "" && err == nil {
+		var more view.Jobs
+		more, next, err = from.Jobs(ctx, prefix, next)
+		all.Jobs = append(all.Jobs, more.Jobs...)
+		if all.Incomplete == "" {
+			all.Incomplete, all.Silent = more.Incomplete, more.Silent
+		}
+	}
+	if err != nil {
+		return view.Jobs{}, err
+	}
+	return all, nil
+}
+
+// Prefix returns the beginning of names as they are spelled, or what is wrong with it.
+func Prefix(typed string) (string, error) {
+	prefix := lockname.Normal(typed + "|") // White space may end a prefix, though no name.
+	prefix = prefix[:len(prefix)-1]
+	return prefix, algo.CheckText("the prefix", prefix)
+}
+
+// Jobs lists the first jobs after a lock, among those with a prefix. If next is not empty, there
+// may be more after that lock.
+func (c *Cluster) Jobs(ctx context.Context, prefix, after string) (list view.Jobs, next string, err error) {
+	return c.VisibleJobs(ctx, prefix, after, func(string) bool { return true })
+}
+
+// VisibleJobs is Jobs for a caller that may not see all locks. The result names no other ones.
+func (c *Cluster) VisibleJobs(ctx context.Context, prefix, after string, visible func(lock string) bool) (_ view.Jobs, next string, err error) {
+	if prefix, err = Prefix(prefix); err != nil {
+		return view.Jobs{}, "", err
+	}
+	l := listing{Cluster: c, list: view.Jobs{Peer: string(c.Self), At: time.Now(), Jobs: []view.Job{}}, open: make(map[string]openRun)}
+	s := c.scan(algo.Query{Prefix: prefix, After: after})
+	for !s.done && next == "" {
+		memos, err := s.next(ctx)
+		if err != nil {
+			return view.Jobs{}, "", err
+		}
+		for _, m := range memos {
+			if len(l.list.Jobs) == maxJobs {
+				next = l.list.Jobs[maxJobs-1].Name
+				break
+			}
+			if visible(m.Lock) {
+				l.add(m)
+			}
+		}
+	}
+	if err := l.findEnded(ctx, algo.Query{Prefix: prefix, After: after}); err != nil {
+		return view.Jobs{}, "", err
+	}
+	if l.list.Silent = s.silentVoters(); s.doubt != nil {
+		l.list.Incomplete = s.doubt.Error()
+	}
+	return l.list, next, nil
+}
+
+// listing is a list of jobs in the making.
+type listing struct {
+	*Cluster
+	list view.Jobs
+	open map[string]openRun // by lock
+}
+
+// openRun is a run that has begun and has no result. It runs if its hold lasts.
+type openRun struct {
+	index int // in the list
+	token algo.Token
+}
+
+// add adds a job if the memo has one. It takes a run without a result for one that goes on.
+func (l *listing) add(kept algo.LockMemo) {
+	m, err := memo.Decode([]byte(kept.Text))
+	switch {
+	case err != nil:
+		l.list.Incomplete = fmt.Sprintf("lock %q: %v", kept.Lock, err)
+	case m.IsJob():
+		if token := m.BegunBy(); token != 0 {
+			l.open[kept.Lock] = openRun{len(l.list.Jobs), token}
+		}
+		l.list.Jobs = append(l.list.Jobs, m.Job(kept.Lock, m.BegunBy(), l.list.At))
+	}
+}
+
+// findEnded corrects the jobs whose runs have ended without a result. A run that has ended with one
+// since its memo was read has no holder either, so the memos are read again after the holders.
+func (l *listing) findEnded(ctx context.Context, q algo.Query) error {
+	if len(l.open) == 0 {
+		return nil
+	}
+	v, err := l.Look(ctx, "")
+	if err != nil {
+		return err
+	}
+	if v.More > 0 {
+		l.list.Incomplete = cmp.Or(l.list.Incomplete, "too many locks are in use to tell whether all runs that have begun still go on")
+		return nil
+	}
+	last := ""
+	for lock, r := range l.open {
+		if mayGoOn(v.Lock(lock), r.token, l.list.Jobs[r.index].Running) {
+			delete(l.open, lock)
+		} else {
+			last = max(last, lock)
+		}
+	}
+	for s := l.scan(q); !s.done && s.query.After < last; {
+		memos, err := s.next(ctx)
+		if err != nil {
+			return err
+		}
+		for _, kept := range memos {
+			l.correct(kept)
+		}
+	}
+	return nil
+}
+
+// viewLag is by how much a view of the holders may lag behind the memos.
+const viewLag = time.Second
+
+// mayGoOn reports whether the hold of a run may still last.
+func mayGoOn(l view.Lock, token algo.Token, run *view.Run) bool {
+	if l.Holder == nil {
+		return l.Lent != nil || run.Took < viewLag
+	}
+	return algo.Token(l.Holder.Token) <= token // Of several holders, it is the first.
+}
+
+// correct sums a job up again, now that the hold of its open run is known to be over.
+func (l *listing) correct(kept algo.LockMemo) {
+	r, open := l.open[kept.Lock]
+	if !open {
+		return
+	}
+	m, err := memo.Decode([]byte(kept.Text))
+	if err != nil {
+		return
+	}
+	holder := m.BegunBy() // Another run may have begun.
+	if holder == r.token {
+		holder = 0
+	}
+	l.list.Jobs[r.index] = m.Job(kept.Lock, holder, l.list.At)
+}

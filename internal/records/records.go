@@ -1,0 +1,97 @@
+// Package records lists, edits, saves and restores what the locks of a cluster remember: their
+// notes and the runs of their jobs.
+//
+// Reading takes no locks. It asks the voters for what they have on disk, and takes the newest memo
+// of each lock. Every change is made by a holder of the lock, as any program would make it.
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/audit"
+	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/view"
+)
+
+// Source reaches the records of a cluster: a Cluster, or a client of the peer that has it. The
+// methods are those of Cluster.
+type Source interface {
+	Jobs(ctx context.Context, prefix, after string) (list view.Jobs, next string, err error)
+	Edit(ctx context.Context, e Edit, by Author) (Result, error)
+	Save(ctx context.Context, after string, by Author) (part Backup, next string, err error)
+	Restore(ctx context.Context, part Backup, by Author) (view.Restored, error)
+}
+
+// Store is one peer's part in the records. Its methods are safe for concurrent use.
+type Store interface {
+	// List returns memos that the peer has on disk.
+	List(ctx context.Context, q algo.Query) (algo.Page, error)
+	// Edit makes an edit within the hold that has its token. It fails with fault.ErrNotHeld if
+	// the peer has no such hold.
+	Edit(ctx context.Context, e Edit) (Result, error)
+	// Raise makes the tokens of later holds higher than a given one.
+	Raise(ctx context.Context, above algo.Token) error
+}
+
+// Cluster is how one peer reaches the records. Its methods are safe for concurrent use.
+type Cluster struct {
+	Self   algo.PeerName
+	Voters []algo.PeerName
+	Node   *node.Node
+	Locks  locker.Source
+	// Remote returns the store of another peer.
+	Remote func(algo.PeerName) Store
+	// Look is board.Board.Look.
+	Look  func(ctx context.Context, lock string) (view.View, error)
+	Audit *audit.Log
+}
+
+// store returns the store of any peer.
+func (c *Cluster) store(peer algo.PeerName) Store {
+	if peer == c.Self {
+		return Local{c.Node}
+	}
+	return c.Remote(peer)
+}
+
+// Author says who wants something, and why.
+type Author struct {
+	By, Reason string
+	Identity   string // It is who By has proven to be, or empty.
+}
+
+// Check returns what is wrong with an author, or nil.
+func (a Author) Check() error {
+	if a.By == "" {
+		return errors.New("say who wants it (by)")
+	}
+	return cmp.Or(algo.CheckText("by", a.By), algo.CheckText("reason", a.Reason), algo.CheckText("identity", a.Identity))
+}
+
+// record writes to the audit log what an author is about to do.
+func (c *Cluster) record(what string, a Author, e audit.Access) error {
+	e.By, e.Reason, e.Identity = a.By, a.Reason, a.Identity
+	return c.Audit.Access(what, e)
+}
+
+// Local is the Store of a peer in this process.
+type Local struct{ Node *node.Node }
+
+// List implements Store.
+func (l Local) List(_ context.Context, q algo.Query) (algo.Page, error) { return l.Node.List(q) }
+
+// Edit implements Store.
+func (l Local) Edit(ctx context.Context, e Edit) (Result, error) {
+	h, err := l.Node.HoldOf(e.Lock, e.Token)
+	if err != nil {
+		return Result{}, err
+	}
+	return e.within(ctx, h)
+}
+
+// Raise implements Store.
+func (l Local) Raise(ctx context.Context, above algo.Token) error { return l.Node.Raise(ctx, above) }

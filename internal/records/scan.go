@@ -1,0 +1,180 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/view"
+)
+
+// pageTime is how long a voter may take for a page.
+const pageTime = 3 * time.Second
+
+var errSlow = fmt.Errorf("no answer within %s", pageTime)
+
+// scan reads the newest memos of the voters, a page at a time, in the order of their locks.
+//
+// A confirmed memo is on the disks of a majority. So the scan finds it, or a newer one, if the
+// voters that answer and know all their memos include one of every majority (rule 23 of relay), or
+// if all voters answer.
+type scan struct {
+	*Cluster
+	query   algo.Query
+	done    bool
+	silent  map[algo.PeerName]view.Silent // These voters are not asked again.
+	doubt   error                         // It says why a confirmed memo may be missing, or is nil.
+	highest algo.Token
+}
+
+func (c *Cluster) scan(q algo.Query) *scan {
+	s := &scan{Cluster: c, query: q, silent: make(map[algo.PeerName]view.Silent)}
+	for _, p := range c.Node.Standing().Peers {
+		if !p.Up && slices.Contains(c.Voters, p.Name) {
+			s.silent[p.Name] = view.Silent{Peer: string(p.Name), Reason: p.Reason, Since: p.Since}
+		}
+	}
+	return s
+}
+
+// answer is what a voter has said about one page.
+type answer struct {
+	algo.Page
+	voter algo.PeerName
+	err   error
+}
+
+// next returns the next memos, without those that were removed. There may be none although the
+// scan is not done.
+func (s *scan) next(ctx context.Context) ([]algo.LockMemo, error) {
+	own, err := s.Node.List(s.query) // It fails if this peer is closed, or its locks have no memos.
+	if err != nil {
+		return nil, err
+	}
+	answers := s.askOthers(ctx)
+	newest := make(map[string]algo.Memo, len(own.List))
+	add := func(list []algo.LockMemo) {
+		for _, m := range list {
+			if m.Number > newest[m.Lock].Number {
+				newest[m.Lock] = m.Memo
+			}
+		}
+	}
+	add(own.List)
+	isNews := func(m algo.LockMemo) bool { return m.Number > newest[m.Lock].Number }
+	for i := range answers { // Voters mostly agree, so few have to send their texts.
+		if a := &answers[i]; a.err == nil && slices.ContainsFunc(a.List, isNews) {
+			*a = s.ask(ctx, a.voter, false)
+			add(a.List)
+		}
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if slices.Contains(s.Voters, s.Self) {
+		answers = append(answers, answer{Page: own, voter: s.Self})
+	}
+	s.advance(answers)
+	var list []algo.LockMemo
+	for _, lock := range slices.Sorted(maps.Keys(newest)) {
+		if m := newest[lock]; m.Text != "" && (s.done || lock <= s.query.After) {
+			list = append(list, algo.LockMemo{Lock: lock, Memo: m})
+		}
+	}
+	return list, nil
+}
+
+// askOthers asks the other voters for the numbers of their next memos.
+func (s *scan) askOthers(ctx context.Context) []answer {
+	voters := slices.DeleteFunc(slices.Clone(s.Voters), func(v algo.PeerName) bool {
+		_, silent := s.silent[v]
+		return silent || v == s.Self
+	})
+	answers := make([]answer, len(voters))
+	var all sync.WaitGroup
+	for i, v := range voters {
+		all.Go(func() { answers[i] = s.ask(ctx, v, true) })
+	}
+	all.Wait()
+	return answers
+}
+
+func (s *scan) ask(ctx context.Context, voter algo.PeerName, bare bool) answer {
+	ctx, cancel := context.WithTimeoutCause(ctx, pageTime, errSlow)
+	defer cancel()
+	q := s.query
+	q.Bare = bare
+	page, err := s.Remote(voter).List(ctx, q)
+	switch {
+	case err != nil:
+		return answer{voter: voter, err: cmp.Or(context.Cause(ctx), err)}
+	case page.More && (len(page.List) == 0 || page.List[len(page.List)-1].Lock <= q.After):
+		return answer{voter: voter, err: errors.New("its list of memos does not advance")}
+	}
+	return answer{Page: page, voter: voter}
+}
+
+// advance moves the scan to the end of the shortest page, up to which all answers are whole, and
+// judges whether these are enough.
+func (s *scan) advance(answers []answer) {
+	var ends, blank []string
+	whole := 0
+	for _, a := range answers {
+		switch {
+		case a.err != nil:
+			s.silent[a.voter] = view.Silent{Peer: string(a.voter), Reason: a.err.Error(), Since: time.Now()}
+		case a.Blank:
+			blank = append(blank, string(a.voter))
+		default:
+			whole++
+		}
+		if s.highest = max(s.highest, a.Highest); a.More {
+			ends = append(ends, a.List[len(a.List)-1].Lock)
+		}
+	}
+	if s.done = len(ends) == 0; !s.done {
+		s.query.After = slices.Min(ends)
+	}
+	if n := len(s.Voters); whole < n-n/2 && len(s.silent) > 0 {
+		s.doubt = s.tooFew(blank)
+	}
+}
+
+// tooFew says which voters cannot tell their memos.
+func (s *scan) tooFew(blank []string) error {
+	var reasons []string
+	for _, v := range s.silentVoters() {
+		reasons = append(reasons, v.Peer+": "+v.Reason)
+	}
+	for _, v := range blank {
+		reasons = append(reasons, v+": it may not have all records yet")
+	}
+	return fault.Errorf(fault.ErrIncomplete, "%v (%s)", fault.ErrIncomplete, strings.Join(reasons, "; "))
+}
+
+// silentVoters lists the voters that have not answered, sorted by name. It is never nil.
+func (s *scan) silentVoters() []view.Silent {
+	list := []view.Silent{}
+	for _, v := range slices.Sorted(maps.Keys(s.silent)) {
+		list = append(list, s.silent[v])
+	}
+	return list
+}
+
+// read returns the text of a lock's memo. It is no older than the last one that was confirmed.
+func (c *Cluster) read(ctx context.Context, lock string) (string, error) {
+	s := c.scan(algo.Query{Prefix: lock, Exact: true})
+	list, err := s.next(ctx)
+	if err = cmp.Or(err, s.doubt); err != nil || len(list) == 0 {
+		return "", err
+	}
+	return list[0].Text, nil
+}

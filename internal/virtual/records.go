@@ -1,0 +1,53 @@
+package virtual
+
+import (
+	"context"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/records"
+)
+
+func (e *endpoint) Records(self records.Store) func(algo.PeerName) records.Store {
+	e.world.mu.Lock()
+	defer e.world.mu.Unlock()
+	e.world.stores[e.self] = self
+	return func(peer algo.PeerName) records.Store { return remoteStore{e.world, route{e.self, peer}} }
+}
+
+// remoteStore is the store at the end of a route.
+type remoteStore struct {
+	world *World
+	route
+}
+
+// reach returns the store, or nil if the route is cut or the peer does not run.
+func (s remoteStore) reach() records.Store {
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
+	if s.world.across(s.route) == nil {
+		return nil
+	}
+	return s.world.stores[s.to]
+}
+
+func (s remoteStore) List(ctx context.Context, q algo.Query) (algo.Page, error) {
+	if store := s.reach(); store != nil {
+		return store.List(ctx, q)
+	}
+	return algo.Page{}, errRefused
+}
+
+func (s remoteStore) Edit(ctx context.Context, e records.Edit) (records.Result, error) {
+	if store := s.reach(); store != nil {
+		return store.Edit(ctx, e)
+	}
+	return records.Result{}, fault.ErrSilent
+}
+
+func (s remoteStore) Raise(ctx context.Context, above algo.Token) error {
+	if store := s.reach(); store != nil {
+		return store.Raise(ctx, above)
+	}
+	return errRefused
+}

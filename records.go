@@ -1,0 +1,143 @@
+package conch
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/view"
+)
+
+// Errors to compare with errors.Is.
+var (
+	// ErrIncomplete means that too few voters answer for Note, Backup or Restore.
+	ErrIncomplete = fault.ErrIncomplete
+	// ErrBadBackup means that the input of Restore is not a backup, or is damaged. Nothing was
+	// changed.
+	ErrBadBackup = fault.ErrBadBackup
+)
+
+// Jobs lists the locks under which jobs have run with Once or Every, if their names begin with the
+// prefix, and sums up the runs of each. It asks the voters and takes no locks. If too few of them
+// answer, it returns what the others know, and says so in Incomplete.
+func (p *Peer) Jobs(ctx context.Context, prefix string) (view.Jobs, error) {
+	return p.editor().Jobs(ctx, prefix)
+}
+
+// Forget lets the job with a key run again or, if the key is empty, removes all that a lock remembers
+// about runs. It reports whether there was anything to forget. The note stays.
+//
+// If the token is 0, Forget takes the lock, and waits for it until ctx ends. Otherwise it acts within
+// the hold that has this token, at any peer, and fails with ErrNotHeld if there is none. That is meant
+// for the processes that a holder has started, while the holder changes nothing itself.
+//
+// This peer records the request in its audit log, as EndHold does. It needs r.By.
+func (p *Peer) Forget(ctx context.Context, lock string, token Token, key string, r Request) (bool, error) {
+	return p.editor().Forget(ctx, lock, token, key, r)
+}
+
+// Note returns the note of a lock, or nil if there is none. It does not take the lock.
+//
+// With the token of a hold, it is the note that this hold reads. If the token is 0, it is the last
+// confirmed note or a newer one, whose write may yet fail.
+func (p *Peer) Note(ctx context.Context, lock string, token Token) ([]byte, error) {
+	return p.editor().Note(ctx, lock, token)
+}
+
+// SetNote is Hold.SetNote for a caller that has no Hold. The token and the request are as in Forget.
+func (p *Peer) SetNote(ctx context.Context, lock string, token Token, note []byte, r Request) error {
+	return p.editor().SetNote(ctx, lock, token, note, r)
+}
+
+// Backup writes the notes and job records of the cluster to w, and returns the number of their locks.
+// It takes no locks. The backup has all that was confirmed before the call. If too few voters answer
+// to be sure of that, Backup writes nothing and fails with ErrIncomplete.
+//
+// This peer records the request in its audit log. It needs r.By.
+func (p *Peer) Backup(ctx context.Context, w io.Writer, r Request) (locks int, err error) {
+	return p.editor().Backup(ctx, w, r)
+}
+
+// Restore brings what Backup has written into this cluster. It checks all of it first, and changes
+// nothing if it is damaged.
+//
+// Restore makes the tokens of all later holds higher than those of the saved cluster, which takes
+// all voters. Then it gives each lock the runs that it lacks, and the note if it has none. It replaces
+// nothing, but it does bring back what was removed or forgotten since the backup.
+//
+// If a lock lacks something and is held by others for 15 seconds, Restore goes on without it, and
+// fails with ErrNotAcquired in the end. After any error it can be repeated. This peer records the
+// request in its audit log. It needs r.By.
+func (p *Peer) Restore(ctx context.Context, backup io.Reader, r Request) (view.Restored, error) {
+	return p.editor().Restore(ctx, backup, r)
+}
+
+// editor reads and changes records. Peer and client.Client both pass their methods of the same
+// names on to it.
+type editor struct{ from records.Source }
+
+// openRecords connects the peer to the records of the others.
+func (p *Peer) openRecords() {
+	p.records = &records.Cluster{
+		Self: p.name, Voters: p.identity.Voters(), Node: p.node, Locks: (*own)(p),
+		Remote: p.links.Records(records.Local{Node: p.node}), Look: p.board.Look, Audit: p.audit,
+	}
+}
+
+func (p *Peer) editor() editor { return editor{p.records} }
+
+func (e editor) Jobs(ctx context.Context, prefix string) (view.Jobs, error) {
+	if _, err := records.Prefix(prefix); err != nil {
+		return view.Jobs{}, prefixed(err)
+	}
+	list, err := records.AllJobs(ctx, e.from, prefix)
+	return list, prefixed(err)
+}
+
+func (e editor) Forget(ctx context.Context, lock string, token Token, key string, r Request) (bool, error) {
+	result, err := e.edit(ctx, records.Edit{Kind: records.Forget, Lock: lock, Token: algo.Token(token), Key: key}, r)
+	return result.Found && err == nil, err
+}
+
+func (e editor) Note(ctx context.Context, lock string, token Token) ([]byte, error) {
+	result, err := e.edit(ctx, records.Edit{Kind: records.ReadNote, Lock: lock, Token: algo.Token(token)}, Request{})
+	return result.Note, err
+}
+
+func (e editor) SetNote(ctx context.Context, lock string, token Token, note []byte, r Request) error {
+	_, err := e.edit(ctx, records.Edit{Kind: records.SetNote, Lock: lock, Token: algo.Token(token), Note: note}, r)
+	return err
+}
+
+func (e editor) edit(ctx context.Context, edit records.Edit, r Request) (records.Result, error) {
+	err := edit.Check()
+	if err == nil && edit.Kind != records.ReadNote {
+		err = records.Author(r).Check()
+	}
+	if err != nil {
+		return records.Result{}, prefixed(err)
+	}
+	result, err := e.from.Edit(ctx, edit, records.Author(r))
+	return result, lockError(edit.Lock, err)
+}
+
+func (e editor) Backup(ctx context.Context, w io.Writer, r Request) (int, error) {
+	locks, err := records.SaveAll(ctx, e.from, w, records.Author(r))
+	return locks, prefixed(err)
+}
+
+func (e editor) Restore(ctx context.Context, backup io.Reader, r Request) (view.Restored, error) {
+	restored, err := records.RestoreAll(ctx, e.from, backup, records.Author(r))
+	return restored, prefixed(err)
+}
+
+// prefixed marks an error, which may be nil, as one of this package.
+func prefixed(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("conch: %w", err)
+}

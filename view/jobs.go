@@ -1,0 +1,24 @@
+package view
+
+import "time"
+
+// Jobs lists the jobs of a cluster.
+type Jobs struct {
+	Peer   string    `json:"peer"`   // the peer that asked the others
+	At     time.Time `json:"at"`     // by the wall clock of Peer
+	Jobs   []Job     `json:"jobs"`   // sorted by name
+	Silent []Silent  `json:"silent"` // voters that have not answered, sorted by name
+	// Incomplete says why jobs or their latest runs may be missing. It is empty if none are,
+	// which can be so although some voters are silent.
+	Incomplete string `json:"incomplete,omitempty"`
+}
+
+// Restored says what a restore has done with the locks of a backup.
+type Restored struct {
+	Changed   int `json:"changed"`   // how many have got a note or runs
+	Unchanged int `json:"unchanged"` // how many lacked nothing
+	// Kept lists the locks that have another note than the backup, and keep it.
+	Kept []string `json:"kept"`
+	// Busy lists the locks that lack something, and were held by others for too long.
+	Busy []string `json:"busy"`
+}
