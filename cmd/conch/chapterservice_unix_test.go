@@ -146,7 +146,7 @@ func TestChaptersSeeing(t *testing.T) {
 		longtest.Skip(t)
 	}
 	t.Parallel()
-	keepConsoles(t, "../../docs/seeing.md", 4, shellAtB(t))
+	keepConsoles(t, "../../docs/seeing.md", 8, shellAtB(t))
 }
 
 // And in docs/jobs.md.

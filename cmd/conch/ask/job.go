@@ -104,7 +104,7 @@ func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, u
 		}()
 	}
 	defer close(over)
-	result = j.program.Run(ctx, hold, environment(hold)...)
+	result = j.program.Run(ctx, hold, append(environment(hold), heldAtEnv+"="+j.options.local.addr)...)
 	exit.LendSignals(ctx, false)
 	result.Ours = result.Ours || exit.SentToUs(ctx, result.Signal)
 	failed := j.options.once.record(hold, result, j.options.say)

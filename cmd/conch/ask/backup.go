@@ -1,0 +1,174 @@
+package ask
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/view"
+)
+
+// backupTime is how long a peer may take for a backup or a restore.
+const backupTime = time.Hour
+
+// backupOptions are the flags of conch backup and conch restore.
+type backupOptions struct {
+	authorFlags
+	viewOptions
+	file string // the argument
+}
+
+func (o *backupOptions) add(cmd *cobra.Command, run func(context.Context, *cobra.Command, *client.Client) error) {
+	o.local.add(cmd)
+	o.addAuthor(cmd)
+	cmd.Args = cobra.MatchAll(cobra.ExactArgs(1), o.checkAuthor, func(_ *cobra.Command, args []string) error {
+		if o.file = args[0]; o.file == "" {
+			return errors.New("the name of the file is empty")
+		}
+		return nil
+	})
+	cmd.RunE = o.local.asking(func(cmd *cobra.Command, c *client.Client) error {
+		if _, err := within(cmd.Context(), c.Status); err != nil {
+			return noAnswer(c, err)
+		}
+		ctx, cancel := context.WithTimeoutCause(cmd.Context(), backupTime, lateError(backupTime))
+		defer cancel()
+		return recordsFailed(cmd, c, run(ctx, cmd, c), exit.False)
+	})
+}
+
+// Backup returns conch backup.
+func Backup() *cobra.Command {
+	var o backupOptions
+	cmd := &cobra.Command{
+		Use:   "backup FILE",
+		Short: "Save the notes and job records of the cluster to a file",
+		Long: "Save the notes and job records of a running cluster to FILE, or to the standard output if\n" +
+			"that is -. The command takes no locks. The file has all that was confirmed when it began.\n" +
+			"If too few voters answer to be sure of that, it fails and leaves FILE as it was.\n\n" +
+			"The exit code is 1 if there is no backup, 69 if no peer answers, and 77 if the rules do\n" +
+			"not let you see all locks.",
+		Example: "  conch backup /var/backups/conch.backup",
+	}
+	o.add(cmd, o.runBackup)
+	return cmd
+}
+
+func (o *backupOptions) runBackup(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
+	var locks int
+	save := func(w io.Writer) (err error) {
+		locks, err = c.Backup(ctx, w, o.request)
+		return err
+	}
+	if o.file == "-" {
+		return save(cmd.OutOrStdout())
+	}
+	regular, err := replaceFile(o.file, save)
+	if err == nil && regular { // Anything else may be the standard output.
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: saved the records of %s\n", o.file, countLocks(locks))
+	}
+	return err
+}
+
+// replaceFile replaces a file, whole or not at all, by one that only this user can read. If the path
+// leads to a pipe or a device, it writes to that.
+func replaceFile(path string, write func(io.Writer) error) (regular bool, err error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		f, err := os.OpenFile(path, os.O_WRONLY, 0)
+		if err != nil {
+			return false, err
+		}
+		return false, cmp.Or(write(f), f.Close())
+	}
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	f, err := os.CreateTemp(filepath.Dir(path), ".conch-backup-*")
+	if err != nil {
+		return true, fmt.Errorf("%s cannot be written: %w", path, cmp.Or(errors.Unwrap(err), err))
+	}
+	if err = cmp.Or(write(f), f.Sync(), f.Close()); err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err != nil {
+		_ = os.Remove(f.Name()) // The first error says more.
+		return true, err
+	}
+	if dir, err := os.Open(filepath.Dir(path)); err == nil {
+		defer dir.Close()
+		_ = dir.Sync() // Not all systems can sync a directory.
+	}
+	return true, nil
+}
+
+// Restore returns conch restore.
+func Restore() *cobra.Command {
+	var o backupOptions
+	cmd := &cobra.Command{
+		Use:   "restore FILE",
+		Short: "Bring saved notes and job records into the cluster",
+		Long: "Bring a file of conch backup, or the standard input if FILE is -, into a running cluster.\n" +
+			"All voters must be up. A damaged file changes nothing.\n\n" +
+			"All later tokens are higher than those of the saved cluster. Each lock gets the runs that\n" +
+			"it lacks, and the note if it has none. Nothing is replaced, so the command can be repeated.\n" +
+			"It does bring back what was removed or forgotten since the backup.\n\n" +
+			"The exit code is 1 if it has failed, 69 if no peer answers, 73 if some locks were in use\n" +
+			"and are left to do, and 77 if the rules do not let you take all locks.",
+		Example: "  conch restore /var/backups/conch.backup",
+	}
+	o.add(cmd, o.runRestore)
+	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
+	return cmd
+}
+
+func (o *backupOptions) runRestore(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
+	var from io.Reader
+	if o.file == "-" {
+		from, o.file = input(cmd), "the standard input"
+	} else {
+		f, err := os.Open(o.file)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		from = f
+	}
+	r, err := c.Restore(ctx, from, o.request)
+	switch {
+	case errors.Is(err, conch.ErrBadBackup):
+		return fmt.Errorf("%s: %w; nothing was changed", o.file, errors.Unwrap(err))
+	case err != nil && r.Changed+r.Unchanged+len(r.Busy) == 0:
+		return err
+	case o.json:
+		return cmp.Or(err, o.encode(cmd.OutOrStdout(), &r))
+	}
+	tellRestored(cmd.OutOrStdout(), &r)
+	return err
+}
+
+func tellRestored(out io.Writer, r *view.Restored) {
+	fmt.Fprintf(out, "restored the records of %s; %d lacked nothing\n", countLocks(r.Changed), r.Unchanged)
+	for _, lock := range r.Kept {
+		fmt.Fprintf(out, "%s keeps its note, which is not that of the backup\n", lock)
+	}
+	for _, lock := range r.Busy {
+		fmt.Fprintf(out, "%s is in use, and was not restored\n", lock)
+	}
+}
+
+func countLocks(n int) string {
+	if n == 1 {
+		return "1 lock"
+	}
+	return fmt.Sprintf("%d locks", n)
+}

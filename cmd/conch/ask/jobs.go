@@ -1,0 +1,116 @@
+package ask
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/view"
+)
+
+// listTime is how long a peer may take to list the jobs. It may have to wait for voters that hang.
+const listTime = time.Minute
+
+// Jobs returns conch jobs.
+func Jobs() *cobra.Command {
+	var o viewOptions
+	cmd := &cobra.Command{
+		Use:   "jobs [PREFIX]",
+		Short: "List the jobs of the whole cluster, and how their last runs went",
+		Long: "Print each lock under which a job has run with --every or --once: its last success and\n" +
+			"failure, and whether it runs now or is overdue. A job is overdue when one of its periods\n" +
+			"has ended without a success since the last one. With PREFIX, print only the locks whose\n" +
+			"names begin with it. The command takes no locks.\n\n" +
+			"The exit code is 2 if the list may be incomplete, because too few voters answer. It is\n" +
+			"69 if no peer answers.",
+		Example: "  conch jobs\n  conch jobs billing/ --json",
+		Args: cobra.MatchAll(cobra.MaximumNArgs(1), func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				o.lock = args[0]
+			}
+			return algo.CheckText("the prefix", o.lock)
+		}),
+		RunE: o.local.asking(o.runJobs),
+	}
+	o.local.add(cmd)
+	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
+	cmd.AddCommand(forgetCommand())
+	return cmd
+}
+
+func (o *viewOptions) runJobs(cmd *cobra.Command, c *client.Client) error {
+	ctx, cancel := context.WithTimeoutCause(cmd.Context(), listTime, lateError(listTime))
+	defer cancel()
+	list, err := c.Jobs(ctx, o.lock)
+	if err != nil {
+		return recordsFailed(cmd, c, err, exit.False)
+	}
+	out := bufio.NewWriter(cmd.OutOrStdout())
+	switch {
+	case o.json:
+		err = o.encode(out, &list)
+	case len(list.Jobs) == 0 && o.lock != "":
+		fmt.Fprintf(out, "no job is known whose name begins with %q\n", o.lock)
+	case len(list.Jobs) == 0:
+		fmt.Fprintln(out, "no job is known")
+	default:
+		err = show.Jobs(out, &list)
+	}
+	if !o.json && list.Incomplete == "" {
+		show.Silent(out, &view.View{At: list.At, Silent: list.Silent})
+	}
+	if err = cmp.Or(err, out.Flush()); err == nil && list.Incomplete != "" {
+		return exit.With(exit.Unknown, fmt.Errorf("the list may be incomplete: %s", list.Incomplete))
+	}
+	return err
+}
+
+// forgetCommand returns conch jobs forget.
+func forgetCommand() *cobra.Command {
+	var o editOptions
+	var key string
+	cmd := &cobra.Command{
+		Use:   "forget NAME [KEY]",
+		Short: "Let a job run again, or remove its record",
+		Long: "Forget that the run with KEY was done under a lock, so that it runs again. conch why NAME\n" +
+			"lists the keys. Without KEY, forget all runs: conch jobs no longer lists the job, and its\n" +
+			"room at the voters is free. The lock's note stays.\n\n" + editHelp +
+			"It is 1 if there was nothing to forget.",
+		Example: "  conch jobs forget invoices 2026-12 --reason 'the prices were wrong'",
+		Args: cobra.MatchAll(cobra.RangeArgs(1, 2), o.check, func(_ *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				return nil
+			}
+			key = args[1]
+			return conch.CheckKey(key) // An unset variable must not stand for all keys.
+		}),
+		RunE: o.running(func(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
+			found, err := c.Forget(ctx, o.lock, o.token, key, o.request)
+			switch {
+			case err != nil:
+				return err
+			case !found && key != "":
+				return exit.With(exit.False, fmt.Errorf("lock %q remembers no run with the key %q; conch why lists its keys", o.lock, key))
+			case !found:
+				return exit.With(exit.False, fmt.Errorf("lock %q remembers no runs", o.lock))
+			case key != "":
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s is forgotten, and can run again\n", o.lock, key)
+			default:
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: all runs are forgotten\n", o.lock)
+			}
+			return err
+		}),
+	}
+	o.add(cmd)
+	o.addAuthor(cmd)
+	return cmd
+}
