@@ -98,6 +98,17 @@ build_conch() {
 	algorithms=$(conch __complete peer --algorithm '' 2>/dev/null | grep -v '^:')
 }
 
+# test_python FILE... runs tests of the Python package. They mostly wait for leases, so several
+# files run at a time.
+test_python() {
+	need_pytest
+	build_conch
+	export CONCH_BINARY=$tmp/bin/conch PYTHONDONTWRITEBYTECODE=1
+	printf '%s\n' "$@" | timeout --foreground 30m xargs -n 1 -P 4 sh -c '
+		out=$("$0" -m pytest -q -p no:cacheprovider "$1" 2>&1) || { echo "$out"; exit 1; }
+		echo "$1: $(echo "$out" | tail -n 1)"' "$python"
+}
+
 # demo PEERS ALGORITHM [FLAG...] runs real peers and checks their traces.
 demo() {
 	local dir=$tmp/demo args=(--peers "$1" --algorithm "${@:2}")

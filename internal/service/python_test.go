@@ -21,7 +21,7 @@ func TestPythonGoesOn(t *testing.T) {
 	if err != nil {
 		t.Skip("there is no python3 to try the Python client with")
 	}
-	if _, err := os.Stat("../../examples/python/conch.py"); err != nil { // go test runs again when it has changed
+	if _, err := os.ReadDir("../../clients/python/src/conch"); err != nil { // go test runs again when it has changed
 		t.Fatal(err)
 	}
 	peer := join(t)

@@ -18,8 +18,8 @@ import (
 	"github.com/conchlock/conch/internal/lab/loopback"
 )
 
-// python is a program that uses examples/python/conch.py. It reads from its input
-// when it is to go on.
+// python is a program for the conch.py of the first releases, which the package in clients/python
+// must still run. It reads from its input when it is to go on.
 type python struct {
 	*exec.Cmd
 	in     io.WriteCloser
@@ -67,50 +67,6 @@ func (p *python) ends(t *testing.T) {
 	}
 }
 
-func TestPythonIsShort(t *testing.T) {
-	t.Parallel()
-	code, err := os.ReadFile("../../../examples/python/conch.py")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if n := bytes.Count(code, []byte("\n")); n > 125 {
-		t.Errorf("conch.py has %d lines", n)
-	}
-}
-
-// A Python program numbers its notes, asks again if its turn has passed during a pause, and
-// works with a peer that knows neither punctual nor sequence.
-func TestPythonLateCalls(t *testing.T) {
-	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	p := startPython(t, addr, `
-class Paused(Conch):
-    first = None
-    def call(self, name, *args, **fields):
-        answer = super().call(name, *args, **fields)
-        if name == "Acquire" and not self.first:
-            self.first, answer["lease"]["length"] = int(answer["lease"]["token"]), "0s"
-        return answer
-c = Paused()
-with c.lock("x") as hold:
-    print("asked again:", hold.token > c.first)
-    hold.set_note(b"first")
-    hold.set_note(b"second")
-    try: hold.ask("SetNote", 30, sequence=1)
-    except ConchError as e: print(e.code, hold.note())
-class Unknown(Conch):
-    def call(self, name, *args, **fields):
-        return super().call(name, *args, **{"unknown" if k in ("punctual", "sequence") else k: v for k, v in fields.items()})
-with Unknown().lock("x") as hold:
-    hold.set_note(b"third")
-    print(hold.note())
-`)
-	p.says(t, "asked again: True")
-	p.says(t, "aborted b'second'")
-	p.says(t, "b'third'")
-	p.ends(t)
-}
-
 // A Python program holds a lock for much longer than a lease lasts, with a token that
 // grows, and gives it back; who waits too long is told.
 func TestPythonLocks(t *testing.T) {
@@ -138,8 +94,7 @@ except ConchError as e: print(e.code)
 try: c.lock("a\nb")
 except ConchError as e: print(e.code)
 hold = c.lock("x")
-try: hold.release(); hold.release()
-except Lost as e: print(e)
+hold.release(); hold.release()
 try:
     with c.lock("x"): raise KeyError("of the program itself")
 except KeyError as e: print(e)
@@ -158,7 +113,6 @@ except ConchError as e: print(e.code)
 	p.says(t, "shared True")
 	p.says(t, "failed_precondition")
 	p.says(t, "invalid_argument")
-	p.says(t, "lock 'x' was lost while it was held")
 	p.says(t, "'of the program itself'")
 	p.says(t, "not_found")
 	if r := startLock(t, addr, "x", "--wait", "5s", "--", "true"); r.end() != 0 {
@@ -214,7 +168,7 @@ try:
             hold.check()
             if before > hold.end_ns - 50_000_000: print("it is not told in time")
             time.sleep(0.01)
-except Lost as e: print(e)
+except Lost as e: print(str(e).split(":")[0])
 try: Conch()
 except ConchError as e: print(str(e).split(" at ")[0])
 `)

@@ -1,0 +1,56 @@
+"""Locks of a Conch cluster: a mutex for programs on different machines.
+
+    import conch
+
+    with conch.Conch() as peers, peers.lock("nightly", wait=10) as hold:
+        hold.check()                    # raises Lost before the lease can end
+        save(report, token=hold.token)  # the resource can refuse an older token
+
+`Conch` is for threads, and `AsyncConch` for asyncio. Both ask a running `conch peer`.
+"""
+
+import base64
+import contextlib
+import http.client
+import json
+import os
+import socket
+import tempfile
+import threading
+import time
+import uuid
+
+from ._address import default_addr, process
+from ._asyncio import AsyncConch, AsyncHold, LockRequest
+from ._blocking import Conch, Hold
+from ._clock import now_ns
+from ._errors import Closed, ConchError, Denied, Done, Lost, NoPeer, NotAcquired, OtherCluster
+from ._leaders import Leader
+from ._tenure import Asked
+from ._tls import TLS
+
+__all__ = [
+    "TLS",
+    "Asked",
+    "AsyncConch",
+    "AsyncHold",
+    "Closed",
+    "Conch",
+    "ConchError",
+    "Denied",
+    "Done",
+    "Hold",
+    "Leader",
+    "LockRequest",
+    "Lost",
+    "NoPeer",
+    "NotAcquired",
+    "OtherCluster",
+    "default_addr",
+    "now_ns",
+    "process",
+]
+
+# Programs for the single file conch.py got these modules with `from conch import *`.
+__all__ += ["base64", "contextlib", "http", "json", "os"]
+__all__ += ["socket", "tempfile", "threading", "time", "uuid"]

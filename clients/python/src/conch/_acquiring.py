@@ -1,0 +1,124 @@
+"""Waits for a lock, through broken connections, restarts and changes of the peer."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import uuid
+
+from ._client import OPEN_TIME, Client
+from ._clock import backoff, format_duration, now, now_ns
+from ._errors import ConchError, NoPeer, NotAcquired, is_temporary
+from ._http import BROKEN
+from ._link import Message
+from ._session import TELL_TIME, Session
+from ._tenure import Tenure
+
+_GRACE = OPEN_TIME  # After the caller's time is over, a peer has this long to answer.
+# A connection may die unnoticed, so Acquire is repeated this often. It keeps its place.
+_REPEAT_TIME = 5.0
+
+
+class _AskAgain(ConchError):
+    """The request is over, and the caller has never seen a hold."""
+
+    code = "unavailable"
+
+
+async def acquire(client: Client, want: Message, end: float) -> Tenure:
+    """Return a hold of the lock. Even if the time is over, a lock that is free is granted."""
+    pauses, last = backoff(1.0), max(end, now()) + _GRACE
+    while True:
+        client.check_open()
+        session = None
+        try:
+            timeout = last - now()
+            session = await client.changes.unless(lambda: client.closing, client.session(), timeout)
+            request = {"requestId": uuid.uuid4().hex, **want}
+            return await _request(client, session, request, end, last)
+        except ConchError as error:
+            client.check_open()
+            if not is_temporary(error) and error.name != "REVOKED":
+                raise
+            gone = isinstance(error, NoPeer) and not (session and session.retired)
+            if now() >= (end if gone else last):
+                raise _too_late(want["lock"], error) from None
+        await client.changes.until(
+            lambda: client.closing, min(next(pauses), max(end - now(), 0.02))
+        )
+
+
+def _too_late(lock: str, error: ConchError) -> ConchError:
+    if isinstance(error, NoPeer):
+        return NoPeer(str(error))
+    return NotAcquired(f"lock {lock!r} was not acquired in time: {error}")
+
+
+async def _request(
+    client: Client, session: Session, request: Message, end: float, last: float
+) -> Tenure:
+    """Make one request in one session. Unless it returns a hold, the request is cancelled."""
+    hold = None
+    try:
+        granted = await _await_grant(client, session, request, end, last)
+        # Nothing is awaited from here until the hold is in its session, where close finds it.
+        taken = Tenure(client, session, request, granted)
+        if client.closing or session.retired or taken.has_ended():
+            raise _AskAgain("its turn has passed")
+        hold = taken
+        hold.start()
+        if client.settings.eager:
+            await client.changes.until(lambda: taken.ticket or _is_fixed(taken), session.term)
+            if hold.has_ended():
+                raise _AskAgain("its hold has ended at once")
+        return hold
+    except NotAcquired as error:
+        cancelled = session.tell("Cancel", requestId=request["requestId"])
+        await asyncio.wait([cancelled], timeout=TELL_TIME)
+        raise _not_acquired(request["lock"], error, cancelled) from None
+    except BaseException:
+        if hold:
+            hold.release()
+        else:
+            session.tell("Cancel", requestId=request["requestId"])
+        raise
+
+
+def _is_fixed(hold: Tenure) -> bool:
+    return hold.refused or hold.has_ended()
+
+
+def _not_acquired(lock: str, error: NotAcquired, cancelled: asyncio.Future[Message]) -> NotAcquired:
+    """Add what the request was waiting for, if the peer has said so."""
+    waiting = cancelled.result().get("waiting") if cancelled.done() else None
+    if not waiting:
+        return error
+    explained = NotAcquired(f"lock {lock!r} was not acquired in time: {waiting}")
+    explained.name = error.name
+    return explained
+
+
+async def _await_grant(
+    client: Client, session: Session, request: Message, end: float, last: float
+) -> Message:
+    pauses = backoff(session.pause)
+
+    def is_over() -> bool:
+        return client.closing or session.retired
+
+    while True:
+        wait = format_duration(end - now())
+        timeout = min(_REPEAT_TIME, last - now())
+        asking = session.call("Acquire", None, wait=wait, askedNs=now_ns(), **request)
+        try:
+            granted: Message = (await client.changes.unless(is_over, asking, timeout))["lease"]
+            return granted
+        except ConchError as error:
+            if not is_temporary(error) or is_over() or now() >= last:
+                raise
+            if isinstance(error.__cause__, BROKEN) and now() >= end:
+                # The connection has failed. Only another peer is worth the rest of the grace.
+                with contextlib.suppress(NoPeer):
+                    await client.session(other_than=session)
+                raise
+        await client.changes.until(is_over, next(pauses))

@@ -1,0 +1,126 @@
+"""Where peers serve, and how this process names itself to them."""
+
+from __future__ import annotations
+
+import codecs
+import ipaddress
+import os
+import re
+import stat
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+
+from ._errors import ConchError
+
+UNIX = "unix:"
+ADDR_FILE = Path("/etc/conch/addr")
+
+_HOST_PORT = re.compile(r"(?:\[([\w:.%-]+)\]|([\w.-]+)):([0-9]{1,5})")
+
+
+def default_addr() -> str:
+    """Return the address that a client uses if it is given none.
+
+    That is $CONCH_ADDR, the address in /etc/conch/addr, or the user's own socket. The choice never
+    depends on which peers are running, because they may be of different clusters.
+    """
+    if addr := os.environ.get("CONCH_ADDR"):
+        return addr
+    own = _own_socket()
+    try:
+        addr = read_text(ADDR_FILE).strip()
+    except (FileNotFoundError, NotADirectoryError, PermissionError):
+        return UNIX + own
+    except OSError as error:
+        raise ConchError(f"cannot read the default address: {error}") from error
+    if len(addr.splitlines()) != 1:
+        raise ConchError(f"{ADDR_FILE}: write one line with an address, or remove the file")
+    if _is_another_peer(own, split(addr)):
+        raise ConchError(
+            f"two peers could be meant: {ADDR_FILE} has {addr}, and your own peer has {UNIX}{own}. "
+            "Set CONCH_ADDR to one of them"
+        )
+    return addr
+
+
+def _user() -> int:
+    return -1 if sys.platform == "win32" else os.getuid()
+
+
+def _own_socket() -> str:
+    if runtime := os.environ.get("XDG_RUNTIME_DIR"):
+        return os.path.join(runtime, "conch", "conch.sock")
+    if _user() == 0:
+        return "/run/conch/conch.sock"
+    return os.path.join(tempfile.gettempdir(), f"conch-{_user()}", "conch.sock")
+
+
+def _is_another_peer(path: str, addrs: list[str]) -> bool:
+    """Report whether path is a socket of this user that none of the addresses leads to."""
+    if not os.path.lexists(path):
+        return False
+    info = os.lstat(path)
+    sockets = [addr.removeprefix(UNIX) for addr in addrs if addr.startswith(UNIX)]
+    named = any(os.path.exists(other) and os.path.samefile(other, path) for other in sockets)
+    return stat.S_ISSOCK(info.st_mode) and info.st_uid == _user() and not named
+
+
+def read_text(path: Path) -> str:
+    """Read a text file, which may have a byte-order mark."""
+    data = path.read_bytes()
+    wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    return data.decode("utf-16" if wide else "utf-8-sig", errors="replace")
+
+
+def split(addr: str | Sequence[str]) -> list[str]:
+    """Return the distinct addresses in a sequence or a comma-separated list, and check them."""
+    addrs = _split_list(addr) if isinstance(addr, str) else list(addr)
+    for one in addrs:
+        if one == UNIX or not one.startswith(UNIX):
+            host_and_port(one)
+    return list(dict.fromkeys(addrs))
+
+
+def _split_list(text: str) -> list[str]:
+    """Split at commas, except for those in the path of a socket."""
+    if text.startswith(UNIX) and os.path.lexists(text.removeprefix(UNIX)):
+        return [text]
+    addrs: list[str] = []
+    for part in text.split(","):
+        one = part.lstrip()
+        begins = not one or one.startswith(UNIX) or _HOST_PORT.fullmatch(one)
+        if addrs and addrs[-1].startswith(UNIX) and not begins:
+            addrs[-1] += "," + part
+        else:
+            addrs.append(one)
+    return addrs
+
+
+def host_and_port(addr: str) -> tuple[str, int]:
+    """Split HOST:PORT."""
+    match = _HOST_PORT.fullmatch(addr)
+    if not match or not 0 < int(match[3]) < 65536:
+        raise ConchError(f"address {addr!r}: write HOST:PORT or unix:PATH")
+    return match[1] or match[2], int(match[3])
+
+
+def is_remote(addr: str) -> bool:
+    """Report whether an address may be that of another machine."""
+    if addr.startswith(UNIX):
+        return False
+    host, _ = host_and_port(addr)
+    try:
+        return not ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host.lower() != "localhost"
+
+
+def process() -> str:
+    """Name this process so that its peer can notice when it exits, or return "" if it cannot."""
+    try:
+        boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+        return f"{boot} {os.readlink('/proc/self/ns/pid')} {os.getpid()}"
+    except OSError:
+        return ""

@@ -1,0 +1,227 @@
+"""The interface for asyncio. Conch and Hold describe the arguments and the errors."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import ssl
+import sys
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator, Sequence
+from datetime import timedelta
+from types import TracebackType
+from typing import Any, TypeVar
+
+from . import _jobs, _leaders, _loop
+from ._base import UNFINISHED, BaseConch, BaseHold, leave, request_for
+from ._errors import Lost
+from ._jobs import WAIT
+from ._leaders import Leader
+from ._link import Message
+from ._tenure import Tenure
+from ._tls import TLS
+
+T = TypeVar("T")
+
+
+class AsyncConch(BaseConch):
+    """A connection to a cluster for asyncio, with the arguments of `Conch`.
+
+    `async with` opens a session, and raises NoPeer if no peer answers. Otherwise the first call
+    opens it. Any task of any event loop can use the client, and every call can be cancelled.
+    """
+
+    def __init__(
+        self,
+        addr: str | Sequence[str] | None = None,
+        ttl: float | None = None,
+        label: str = "python",
+        *,
+        tls: TLS | ssl.SSLContext | None = None,
+        alone: bool = False,
+        eager: bool = False,
+    ):
+        super().__init__(addr, ttl, label, tls, alone, eager)
+
+    def lock(
+        self,
+        name: str,
+        wait: float | None = None,
+        label: str = "",
+        shared: bool = False,
+        slots: int = 0,
+        take: int = 1,
+        *,
+        once: str | None = None,
+        every: str | timedelta | None = None,
+        at: str | timedelta | None = None,
+        zone: str | None = None,
+    ) -> LockRequest:
+        """Wait for a lock, as `Conch.lock` does. Use the result with `async with` or `await`.
+
+        A task that is cancelled while it waits leaves no request and no hold behind.
+        """
+        run = _jobs.run_of(once, every, at, zone, label)
+        return LockRequest(self._lock(request_for(name, label, shared, slots, take), wait, run))
+
+    async def _lock(self, want: Message, wait: float | None, run: _jobs.Run | None) -> AsyncHold:
+        try:
+            tenure = await _loop.run_async(self._acquiring(want, wait, run), undo=leave)
+        finally:
+            if run:
+                run.log_warnings()
+        return AsyncHold(self, tenure)
+
+    async def lead(
+        self, name: str, work: Callable[[AsyncHold], Awaitable[T]], *, label: str = ""
+    ) -> T:
+        """Await work whenever this program leads, as `Conch.lead` does. A loss cancels it."""
+        while True:
+            hold = await self._lock(request_for(name, label, leads=True), None, None)
+            try:
+                async with hold:
+                    return await work(hold)
+            except Lost as error:
+                if not hold._was_ended_by(error):
+                    raise
+
+    async def leader(self, name: str) -> Leader | None:
+        """Return who holds a lock, or None if nobody does, as far as is known."""
+        return await _loop.run_async(functools.partial(_leaders.leader, self._client, name))
+
+    async def watch_leader(self, name: str) -> AsyncGenerator[Leader | None, None]:
+        """Yield what `leader` returns, and again whenever it changes. A slow reader skips some."""
+        feed = _leaders.Feed(self._client, name)
+        try:
+            while True:
+                yield await _loop.run_async(feed.next)
+        finally:
+            feed.close()
+
+    async def aclose(self) -> None:
+        """Give back all locks and cancel all requests. Holders see Lost, and waiters Closed."""
+        await _loop.finish_async(self._closing())
+
+    async def __aenter__(self) -> AsyncConch:
+        await _loop.run_async(self._client.session)
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        await self.aclose()
+
+
+class LockRequest(Coroutine[Any, Any, "AsyncHold"]):
+    """The result of `AsyncConch.lock`: a coroutine that `async with` can also use."""
+
+    def __init__(self, acquiring: Coroutine[Any, Any, AsyncHold]):
+        self._acquiring = acquiring
+
+    def __await__(self) -> Generator[Any, Any, AsyncHold]:
+        return self._acquiring.__await__()
+
+    def send(self, value: Any) -> Any:
+        """Run the coroutine until it next waits."""
+        return self._acquiring.send(value)
+
+    def throw(self, *error: Any) -> Any:
+        """Raise an exception in the coroutine."""
+        return self._acquiring.throw(*error)
+
+    def close(self) -> None:
+        """Give the request up."""
+        self._acquiring.close()
+
+    async def __aenter__(self) -> AsyncHold:
+        self._hold = await self._acquiring
+        return await self._hold.__aenter__()
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        await self._hold.__aexit__(kind, error, traceback)
+
+
+class AsyncHold(BaseHold):
+    """A lock that is held. `async with` gives it back.
+
+    If the hold is lost during an `async with` block, the block is cancelled, and the statement
+    raises Lost. That takes effect at the next await, so `check` still helps code that blocks.
+
+    Attributes:
+        conch: The client that has acquired it.
+    """
+
+    def __init__(self, conch: AsyncConch, tenure: Tenure):
+        super().__init__(tenure)
+        self.conch = conch
+        self._block: asyncio.Task[Any] | None = None  # It is inside the async with statement.
+        self._cancelling = 0  # It had been cancelled so often when it entered.
+        self._cancelled = False
+
+    async def wait(self, timeout: float | None = None) -> bool:
+        """Sleep until the hold ends, or for timeout seconds. Report whether it has ended."""
+        return await _loop.run_async(self._ending(timeout))
+
+    async def note(self, wait: float = WAIT) -> bytes:
+        """Return the note that a holder has left last, or b"" if there is none."""
+        return await _loop.run_async(functools.partial(self._own().memo.note, wait))
+
+    async def set_note(self, note: bytes, wait: float = WAIT) -> None:
+        """Leave up to 4096 bytes for later holders. After an error, they may see either note."""
+        await _loop.run_async(functools.partial(self._own().memo.set_note, note, wait))
+
+    async def complete(self, key: str | None = None, wait: float = WAIT) -> None:
+        """Record that the run with the key has succeeded: by default, that of once or every."""
+        await _loop.run_async(self._completing(key, wait))
+
+    async def downgrade(self, *, slots: int = 0, take: int = 1) -> None:
+        """Become a reader, as `Hold.downgrade` does. Cancelling the call does not undo it."""
+        await _loop.run_async(self._downgrading(slots, take))
+
+    async def release(self) -> None:
+        """Give the lock back, as `Hold.release` does. Cancelling the call does not keep it."""
+        await self._leave(UNFINISHED)
+
+    async def _leave(self, failure: str | None) -> None:
+        self._block = None
+        if not self._tenure.lease.is_inherited():
+            await _loop.finish_async(functools.partial(leave, self._tenure, failure))
+
+    async def __aenter__(self) -> AsyncHold:
+        if self._is_lost():  # The block must not run.
+            await self.release()
+        self.check()
+        self._block = task = asyncio.current_task()
+        if task and sys.version_info >= (3, 11):
+            self._cancelling = task.cancelling()
+        ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        ended.add_done_callback(self._cancel_block)
+        ending = self._ending(None)
+
+        async def watch() -> None:
+            await ending()
+            _loop.resolve(ended, None)
+
+        _loop.post(lambda: _loop.spawn(watch()))
+        return self
+
+    def _cancel_block(self, ended: object) -> None:
+        if self._block and self._is_lost():
+            self._cancelled = self._block.cancel()
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        only_ours = self._cancelled
+        if self._cancelled and sys.version_info >= (3, 11) and (task := asyncio.current_task()):
+            only_ours = task.uncancel() <= self._cancelling
+        with contextlib.suppress(*[Lost] if error else []):
+            await self._leave(_jobs.failure_of(error))
+        if only_ours and isinstance(error, asyncio.CancelledError):
+            raise self._tenure.error() from error

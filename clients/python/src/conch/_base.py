@@ -1,0 +1,197 @@
+"""What the blocking and the asyncio interface have in common."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import os
+import ssl
+import threading
+import weakref
+from collections.abc import Awaitable, Callable, Sequence
+
+from . import _address, _loop
+from ._acquiring import acquire
+from ._client import DEFAULT_TTL, Client, Settings
+from ._clock import now
+from ._errors import Lost
+from ._jobs import Run, complete
+from ._link import Message
+from ._tenure import CLOSED, RELEASED, Asked, Tenure
+from ._tls import TLS, Credentials
+
+UNFINISHED = "the lock was released before the run was completed"
+
+
+class BaseConch:
+    """The settings of a client, and its life in this process and in forked ones."""
+
+    def __init__(
+        self,
+        addr: str | Sequence[str] | None,
+        ttl: float | None,
+        label: str,
+        tls: TLS | ssl.SSLContext | None,
+        alone: bool,
+        eager: bool,
+    ):
+        addrs = _address.split(addr or _address.default_addr())
+        if tls is None and any(map(_address.is_remote, addrs)):
+            tls = TLS.from_environment()
+        over_tcp = any(not one.startswith(_address.UNIX) for one in addrs)
+        credentials = Credentials(tls) if tls and over_tcp else None
+        self.addr = ",".join(addrs)
+        self.ttl = DEFAULT_TTL if ttl is None else ttl
+        self.label = label
+        self.closed = False
+        self._settings = Settings(addrs, credentials, ttl, label, alone, eager)
+        self._clients: dict[int, Client] = {}
+        self._closer: int | None = None  # It is the thread that has called close.
+        # Every hold refers to its client, so a client is only collected when it holds nothing.
+        # At exit, other threads or child processes may still work, so the leases must run out.
+        finalizer = weakref.finalize(self, _close_later, self._clients)
+        finalizer.atexit = False  # type: ignore[misc, unused-ignore]
+
+    @property
+    def _client(self) -> Client:
+        """The state for this process. A forked child has sessions of its own."""
+        pid = os.getpid()
+        client = self._clients.get(pid) or self._clients.setdefault(pid, Client(self._settings))
+        if self.closed:
+            client.closing = True
+        return client
+
+    def _closing(self) -> Callable[[], Awaitable[None]]:
+        if not self.closed:
+            self.closed, self._closer = True, threading.get_ident()
+        return self._client.close
+
+    def _acquiring(
+        self, want: Message, wait: float | None, run: Run | None
+    ) -> Callable[[], Awaitable[Tenure]]:
+        if wait is not None and math.isnan(wait):
+            raise ValueError("wait is not a number")
+        if run and want["share"]:
+            raise ValueError("once and every need the whole lock, not a share")
+        client, end = self._client, math.inf if wait is None else now() + wait
+
+        async def take() -> Tenure:
+            tenure = await acquire(client, want, end)
+            tenure.owner, tenure.run = self, run
+            return tenure
+
+        return (lambda: run.begin(take, end)) if run else take
+
+
+def _close_later(clients: dict[int, Client]) -> None:
+    if client := clients.get(os.getpid()):
+        _loop.post(client.close)
+
+
+def request_for(
+    name: str, label: str, shared: bool = False, slots: int = 0, take: int = 1, leads: bool = False
+) -> Message:
+    """Return the fields of Acquire that say what is wanted."""
+    if take != 1 and not (shared or slots):
+        raise ValueError("take is a number of slots, and slots is missing")
+    share = {"take": take, "of": slots} if shared or slots else None
+    return {"lock": name, "label": label, "share": share, "leads": leads}
+
+
+class BaseHold:
+    """The part of a hold that never waits.
+
+    Attributes:
+        lock: The name of the lock.
+        token: The fencing token. It is larger than that of every earlier hold of the lock.
+        lowest: The lowest token of the holds that may share the lock with this one. A resource
+            that several use at a time refuses only tokens below it.
+    """
+
+    def __init__(self, tenure: Tenure):
+        self.lock, self.token, self.lowest = tenure.lock, tenure.token, tenure.lowest
+        self._tenure = tenure
+
+    def __repr__(self) -> str:
+        state = self._tenure.lease.cause() or "held"
+        return f"<{type(self).__name__} of {self.lock!r} with token {self.token}: {state}>"
+
+    def left(self) -> float:
+        """Return the seconds for which the lock is certainly held, less a margin to stop in.
+
+        Each renewal raises the value. Once it is 0, the hold has ended for good.
+        """
+        return self._tenure.lease.left()
+
+    def check(self) -> None:
+        """Raise Lost if the hold has ended. It only reads the clock, so call it often."""
+        if self._tenure.has_ended():
+            raise self._tenure.error()
+
+    @property
+    def asked(self) -> Asked | None:
+        """Who has asked the holder to give way (`conch ask`), or None if nobody has."""
+        return self._tenure.asked
+
+    @property
+    def key(self) -> str | None:
+        """The key of the run, if the lock was acquired with once or every."""
+        return self._tenure.run.key if self._tenure.run else None
+
+    def _is_lost(self) -> bool:
+        return self._tenure.lease.cause() not in (None, RELEASED)
+
+    def _was_ended_by(self, error: Lost) -> bool:
+        """Report whether an exception is about this hold, and not about another one."""
+        return (error.lock, error.token) == (self.lock, self.token)
+
+    def _own(self) -> Tenure:
+        """Return the state for a call. In a forked child, raise Lost instead."""
+        if self._tenure.lease.is_inherited():
+            raise self._tenure.error()
+        return self._tenure
+
+    def _completing(self, key: str | None, wait: float) -> Callable[[], Awaitable[None]]:
+        tenure, run = self._own(), self._tenure.run
+        if run and key in (None, run.key):
+            return lambda: run.complete(tenure, wait)
+        if key is None:
+            raise ValueError("give a key, or acquire the lock with once or every")
+        return lambda: complete(tenure, key, wait)
+
+    def _downgrading(self, slots: int, take: int) -> Callable[[], Awaitable[None]]:
+        memo = self._own().memo
+        return lambda: _loop.urgently(memo.downgrade({"take": take, "of": slots}))
+
+    def _ending(self, timeout: float | None) -> Callable[[], Awaitable[bool]]:
+        tenure = self._tenure
+        if tenure.has_ended():
+            return lambda: asyncio.sleep(0, True)
+        return lambda: tenure.changes.until(tenure.has_ended, timeout)
+
+
+def leave(
+    tenure: Tenure, failure: str | None = UNFINISHED, closed: bool = False
+) -> Awaitable[None]:
+    """Record the result of the run, if there is one, and give the lock back.
+
+    The result raises Lost if the hold has not lasted. The argument closed says that the holder
+    has closed the client itself, which is no loss.
+    """
+    return _loop.urgently(_leave(tenure, failure, closed))
+
+
+async def _leave(tenure: Tenure, failure: str | None, closed: bool) -> None:
+    if tenure.has_left:
+        return
+    tenure.has_left = True
+    try:
+        if tenure.run:
+            await tenure.run.finish(tenure, failure)
+    finally:
+        lost_there = await tenure.release()
+    cause = tenure.lease.cause()
+    if cause != RELEASED and not (closed and cause == CLOSED):
+        raise tenure.error()
+    if lost_there:
+        raise tenure.error("the peer has ended the hold")

@@ -1,0 +1,249 @@
+"""The interface for threads."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import ssl
+import threading
+from collections.abc import Callable, Generator, Sequence
+from datetime import timedelta
+from types import TracebackType
+from typing import Any, TypeVar
+
+from . import _executor, _jobs, _leaders, _loop
+from ._base import UNFINISHED, BaseConch, BaseHold, leave, request_for
+from ._errors import Lost
+from ._jobs import WAIT
+from ._leaders import Leader
+from ._link import Message
+from ._tenure import Tenure
+from ._tls import TLS
+
+T = TypeVar("T")
+
+
+class Conch(BaseConch):
+    """A connection to a cluster, through one peer at a time. Threads can share it.
+
+    It opens a session at once, and raises NoPeer if no peer answers. Close it, or use it in a
+    with statement. One that nothing refers to and that holds no lock closes itself.
+
+    Args:
+        addr: unix:PATH or HOST:PORT. Several addresses of one cluster are given as a list, or
+            with commas between them. The default is that of `default_addr`.
+        ttl: The seconds for which the peer keeps this program's holds and requests without
+            hearing from it: 1 to 3600, and 15 by default. If it is set below the TTL of the
+            peers, holds move only when their peer is stopped in good order, or with eager.
+        label: Describes this program to people who ask who holds a lock.
+        tls: The certificate for HOST:PORT. For another machine, the default is in the
+            environment; see `TLS.from_environment`.
+        alone: Promises that nothing this program does under a lock outlives its process. If it
+            dies, a peer on the same Linux machine then frees its locks at once.
+        eager: Makes `lock` return only when the hold can outlive its peer, which it otherwise
+            can after 50 ms.
+    """
+
+    def __init__(
+        self,
+        addr: str | Sequence[str] | None = None,
+        ttl: float | None = None,
+        label: str = "python",
+        *,
+        tls: TLS | ssl.SSLContext | None = None,
+        alone: bool = False,
+        eager: bool = False,
+    ):
+        super().__init__(addr, ttl, label, tls, alone, eager)
+        _loop.run(self._client.session)
+
+    def lock(
+        self,
+        name: str,
+        wait: float | None = None,
+        label: str = "",
+        shared: bool = False,
+        slots: int = 0,
+        take: int = 1,
+        *,
+        once: str | None = None,
+        every: str | timedelta | None = None,
+        at: str | timedelta | None = None,
+        zone: str | None = None,
+    ) -> Hold:
+        """Wait for a lock, and return the hold. It lasts until it is released or lost.
+
+        Locks are not reentrant: a second call for the same name waits for the first hold.
+
+        Args:
+            name: The name of the lock.
+            wait: The most seconds to wait. With 0, the lock is taken only if it is free.
+            label: Describes this hold to people, in place of the client's label.
+            shared: Shares the lock with any number of other readers.
+            slots: Shares the lock with others that take at most so many slots together.
+            take: The number of slots that this hold takes.
+            once: Takes the lock only if no run with this key has succeeded under it. A with
+                block that ends without an exception records the success.
+            every: Like once, with the present period as the key: "day", "week", "month", or a
+                length such as "90m", "7d" or a timedelta.
+            at: The time of day at which the periods begin, such as "03:00".
+            zone: The zone of "day", "week" and "month", such as "Europe/Berlin", or else UTC.
+
+        Raises:
+            NotAcquired: The time is over. After any exception, the lock is not held.
+            NoPeer: The time is over, and no peer answers.
+            Done: The run has succeeded before.
+        """
+        run = _jobs.run_of(once, every, at, zone, label)
+        return self._lock(request_for(name, label, shared, slots, take), wait, run)
+
+    def _lock(self, want: Message, wait: float | None, run: _jobs.Run | None) -> Hold:
+        acquiring = self._acquiring(want, wait, run)
+        tenure = None
+        try:
+            try:
+                tenure = _loop.run(acquiring, undo=leave)
+            finally:
+                if run:
+                    run.log_warnings()
+            hold, give_back = Hold(self, tenure), functools.partial(leave, tenure)
+            _executor.release_if_unwanted(hold, lambda: _loop.post(give_back))
+            return hold
+        except BaseException:
+            if tenure:
+                _loop.post(functools.partial(leave, tenure))
+            raise
+
+    def lead(self, name: str, work: Callable[[Hold], T], *, label: str = "") -> T:
+        """Call work whenever this program leads, that is, holds the lock.
+
+        The function must return, or raise Lost, when its hold has ended. The program then becomes
+        a candidate again. If it returns while it leads, the lead is given up, and its result is
+        returned.
+        """
+        while True:
+            hold = self._lock(request_for(name, label, leads=True), None, None)
+            try:
+                with hold:
+                    return work(hold)
+            except Lost as error:
+                if not hold._was_ended_by(error):
+                    raise
+
+    def leader(self, name: str) -> Leader | None:
+        """Return who holds a lock, or None if nobody does, as far as is known."""
+        return _loop.run(functools.partial(_leaders.leader, self._client, name))
+
+    def watch_leader(self, name: str) -> Generator[Leader | None, None, None]:
+        """Yield what `leader` returns, and again whenever it changes. A slow reader skips some."""
+        feed = _leaders.Feed(self._client, name)
+        try:
+            while True:
+                yield _loop.run(feed.next)
+        finally:
+            feed.close()
+
+    def close(self) -> None:
+        """Give back all locks and cancel all requests. Holders see Lost, and waiters Closed."""
+        _loop.finish(self._closing())
+
+    def __enter__(self) -> Conch:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+    @property
+    def session(self) -> str | None:
+        """The name of the present session, for `call`. Keep it secret."""
+        current = self._client.current
+        return current.id if current else None
+
+    def call(self, name: str, timeout: float | None = 5.0, **fields: object) -> dict[str, Any]:
+        """Call a method of the service Locks with the fields of its JSON request."""
+        client = self._client
+
+        async def call() -> dict[str, Any]:
+            session = client.current or await client.session()
+            return await session.link.call("Locks/" + name, timeout, **fields)
+
+        return _loop.run(call)
+
+
+class Hold(BaseHold):
+    """A lock that is held. A with statement gives it back.
+
+    The hold is renewed in the background, and moves to another peer if its own fails. Nothing can
+    interrupt a thread, so call `check` before each step that must not happen without the lock.
+
+    Attributes:
+        conch: The client that has acquired it.
+    """
+
+    def __init__(self, conch: Conch, tenure: Tenure):
+        super().__init__(tenure)
+        self.conch = conch
+
+    def wait(self, timeout: float | None = None) -> bool:
+        """Sleep until the hold ends, or for timeout seconds. Report whether it has ended."""
+        return _loop.run(self._ending(timeout))
+
+    def note(self, wait: float = WAIT) -> bytes:
+        """Return the note that a holder has left last, or b"" if there is none."""
+        return _loop.run(functools.partial(self._own().memo.note, wait))
+
+    def set_note(self, note: bytes, wait: float = WAIT) -> None:
+        """Leave up to 4096 bytes for later holders. After an error, they may see either note."""
+        _loop.run(functools.partial(self._own().memo.set_note, note, wait))
+
+    def done(self, key: str, wait: float = WAIT) -> bool:
+        """Report whether the key is among the latest 100 successful runs. Prefer lock(once=key)."""
+        return _loop.run(functools.partial(_jobs.is_done, self._own(), key, wait))
+
+    def complete(self, key: str | None = None, wait: float = WAIT) -> None:
+        """Record that the run with the key has succeeded: by default, that of once or every."""
+        _loop.run(self._completing(key, wait))
+
+    def downgrade(self, *, slots: int = 0, take: int = 1) -> None:
+        """Become a reader, or keep so many slots, without letting a writer in between.
+
+        Act as a sharer from this call on, unless it raises a ConchError other than Lost.
+        """
+        _loop.run(self._downgrading(slots, take))
+
+    def release(self) -> None:
+        """Give the lock back. Raise Lost if the hold had ended before, so others may have had it.
+
+        A second call does nothing, and neither does one in a forked child.
+        """
+        self._leave(UNFINISHED)
+
+    def _leave(self, failure: str | None) -> None:
+        if not self._tenure.lease.is_inherited():
+            closed = self.conch._closer == threading.get_ident()
+            _loop.finish(functools.partial(leave, self._tenure, failure, closed))
+
+    def __enter__(self) -> Hold:
+        if self._is_lost():  # The block must not run.
+            self.release()
+        self.check()
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        # The exception that ends the block says more than the loss.
+        with contextlib.suppress(*[Lost] if error else []):
+            self._leave(_jobs.failure_of(error))
+
+    @property
+    def end_ns(self) -> int:
+        """When the lease ends by `now_ns`, or 0 if the hold has ended. Prefer `left`."""
+        return int(self._tenure.lease.deadline * 1e9) if self.left() else 0
+
+    def ask(self, name: str, wait: float, **fields: object) -> dict[str, Any]:
+        """Call a method of the service Locks that is about this hold and waits for the voters."""
+        return _loop.run(functools.partial(self._own().memo.call, name, wait, fields))

@@ -1,0 +1,163 @@
+"""Finds the places at which peers serve, and makes sure that they are of one cluster."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import ipaddress
+import socket
+import threading
+
+from ._address import UNIX, host_and_port
+from ._errors import ConchError, NoPeer, OtherCluster
+from ._http import Target
+from ._link import Link, Message
+from ._loop import resolve, spawn
+from ._tls import Credentials
+
+_FIRST_LOOKUP_TIME = 5.0
+# The outage that makes a hold move may affect the name server, so earlier results will do.
+_NEXT_LOOKUP_TIME = 0.05
+_SURVEY_TIME = 0.25  # An address that does not answer delays the first session this long.
+
+
+class Member:
+    """What the peer at an address has said about itself and its cluster."""
+
+    def __init__(self, addr: str, roll: Message):
+        peer = roll.get("self", {})
+        self.addr = addr
+        self.name: str = peer.get("name", "")
+        self.run = (self.name, peer.get("incarnation"))
+        self.cluster: str = roll.get("cluster", "")
+        self.ready = not roll.get("unready")
+        self.voters = {p["name"]: p for p in [peer, *roll.get("others", [])] if p.get("voter")}
+
+    def __str__(self) -> str:
+        voters = [f"{name}={v.get('addr', '?')}" for name, v in sorted(self.voters.items())]
+        return (
+            f"peer {self.name} at {self.addr} is in cluster {self.cluster!r} ({', '.join(voters)})"
+        )
+
+    def has_names_of(self, other: Member) -> bool:
+        """Report whether two peers name their cluster and its voters alike."""
+        return self.cluster == other.cluster and self.voters.keys() == other.voters.keys()
+
+    def knows_voter_of(self, other: Member) -> bool:
+        """Report whether two peers know a common voter, by its address or its incarnation."""
+        return not self.voters or any(
+            voter.get(key) and voter[key] == other.voters.get(name, {}).get(key)
+            for name, voter in self.voters.items()
+            for key in ("addr", "incarnation")
+        )
+
+    def may_be_with(self, other: Member) -> bool:
+        """Report whether two peers may be of one cluster.
+
+        Names do not show that, since many clusters keep the default. But two peers that both
+        reach a majority know a common voter.
+        """
+        both_ready = self.ready and other.ready
+        return self.has_names_of(other) and (not both_ready or self.knows_voter_of(other))
+
+    def succeeds(self, old: Member) -> bool:
+        """Report whether this peer may take the place of one that was met earlier."""
+        if self.addr != old.addr:
+            return self.may_be_with(old)
+        # Behind one address, the voters may have moved, or the peer may have a new configuration.
+        same_peer = (self.name, self.cluster) == (old.name, old.cluster)
+        return self.addr.startswith(UNIX) or self.has_names_of(old) or same_peer
+
+
+class Cluster:
+    """The addresses of a client, and what it has learned about them."""
+
+    def __init__(self, addrs: list[str], credentials: Credentials | None):
+        self._addrs, self._credentials = addrs, credentials
+        self._ips: dict[str, list[str]] = {}
+        self._lookups: dict[str, asyncio.Future[list[str]]] = {}
+        self._known: Member | None = None
+
+    def link(self, target: Target) -> Link:
+        """Return a link with connections of its own. The caller must close it."""
+        return Link(target, self._credentials)
+
+    async def targets(self) -> list[Target]:
+        """List the places to try. A host name stands for all its IP addresses."""
+        hosts = [addr for addr in self._addrs if not addr.startswith(UNIX)]
+        if lookups := [self._look_up(addr) for addr in hosts]:
+            await asyncio.wait(lookups, timeout=_NEXT_LOOKUP_TIME)
+            while not self._list() and (running := [f for f in lookups if not f.done()]):
+                first = asyncio.FIRST_COMPLETED
+                done, _ = await asyncio.wait(running, timeout=_FIRST_LOOKUP_TIME, return_when=first)
+                if not done:
+                    break
+        targets = self._list()
+        if not targets:
+            raise NoPeer(f"no peer answers at {','.join(hosts)}: the host was not found")
+        if self._known is None and len(targets) > 1:
+            await self._survey(targets)
+        return targets
+
+    def _list(self) -> list[Target]:
+        for addr, lookup in self._lookups.items():
+            if lookup.done() and lookup.result():
+                self._ips[addr] = lookup.result()
+        return [
+            Target(addr, ip)
+            for addr in self._addrs
+            for ip in ([""] if addr.startswith(UNIX) else self._ips.get(addr, []))
+        ]
+
+    def _look_up(self, addr: str) -> asyncio.Future[list[str]]:
+        if addr in self._lookups and not self._lookups[addr].done():
+            return self._lookups[addr]
+        self._list()  # It keeps the result of the lookup that is replaced.
+        found = self._lookups[addr] = asyncio.get_running_loop().create_future()
+        host, _ = host_and_port(addr)
+        try:
+            found.set_result([str(ipaddress.ip_address(host))])
+        except ValueError:
+            # The threads of asyncio's own lookups would keep the process from exiting.
+            try:
+                threading.Thread(target=lambda: resolve(found, _ips_of(host)), daemon=True).start()
+            except RuntimeError:
+                found.set_result([])
+        return found
+
+    async def _survey(self, targets: list[Target]) -> None:
+        """Compare all peers, so that a wrong address shows now and not on the day it is needed."""
+        members: list[Member] = []
+
+        async def ask(target: Target) -> None:
+            with contextlib.suppress(ConchError), contextlib.closing(self.link(target)) as link:
+                answer = await link.call("Peers/Get", _SURVEY_TIME)
+                members.append(Member(target.addr, answer.get("roll", {})))
+
+        await asyncio.wait([spawn(ask(target)) for target in targets])
+        for i, member in enumerate(members):
+            for earlier in members[:i]:
+                if not member.may_be_with(earlier):
+                    raise _other_cluster(earlier, member)
+
+    def admit(self, member: Member) -> None:
+        """Raise an error if a peer is, or may be, of another cluster than the earlier ones."""
+        known = self._known
+        if known and not member.succeeds(known):
+            raise _other_cluster(known, member)
+        if known and known.ready and member.addr != known.addr and not member.knows_voter_of(known):
+            raise NoPeer(f"the peer at {member.addr} is not ready, and may be of another cluster")
+        if not known or member.ready:
+            self._known = member
+
+
+def _ips_of(host: str) -> list[str]:
+    try:
+        found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+    except (OSError, UnicodeError):
+        return []
+    return list(dict.fromkeys(str(place[0]) for *_, place in found))
+
+
+def _other_cluster(a: Member, b: Member) -> OtherCluster:
+    return OtherCluster(f"{a}, but {b}; give only addresses of one cluster")

@@ -1,0 +1,72 @@
+"""The exceptions of the package."""
+
+from __future__ import annotations
+
+
+class ConchError(Exception):
+    """The base of all errors of this package.
+
+    Attributes:
+        code: The peer's error code, such as "invalid_argument", or None if no peer has answered.
+        name: The name that tells errors with one code apart, such as "OTHER_LIMIT", or None.
+    """
+
+    code: str | None = None
+    name: str | None = None
+
+
+class NoPeer(ConchError):
+    """No peer has answered. A call that was sent may still have an effect."""
+
+
+class OtherCluster(ConchError):
+    """The addresses lead to peers of different clusters."""
+
+
+class Denied(ConchError):
+    """The rules of the peer do not allow the call. It had no effect."""
+
+    code = "permission_denied"
+
+
+class Closed(ConchError):
+    """The client was closed."""
+
+    code = "not_found"
+
+
+class NotAcquired(ConchError):
+    """The lock was not granted in time, or the voters did not confirm its note in time."""
+
+    code = "deadline_exceeded"
+
+
+class Lost(ConchError):
+    """The hold has ended, or is about to. Stop the work that relies on it.
+
+    Attributes:
+        lock: The name of the lock.
+        token: The fencing token of the hold.
+    """
+
+    lock: str | None = None
+    token: int | None = None
+
+
+class Done(ConchError):
+    """The run for which the lock was wanted has succeeded before. The lock is not held."""
+
+
+def refusal(code: str, message: str, name: str | None = None) -> ConchError:
+    """Return the exception for an error that a peer has sent."""
+    kinds: dict[str | None, type[ConchError]] = {kind.code: kind for kind in (Denied, NotAcquired)}
+    error = kinds.get(code, ConchError)(message)
+    error.code, error.name = code, name
+    return error
+
+
+def is_temporary(error: ConchError) -> bool:
+    """Report whether the call may succeed when it is repeated, in its session or in a new one."""
+    if isinstance(error, Closed):
+        return False
+    return isinstance(error, NoPeer) or error.code in ("unavailable", "not_found")

@@ -1,0 +1,149 @@
+"""Jobs that run once for a key or a period. The peer makes the keys, so all languages agree."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+import logging
+import os
+import re
+import socket
+import sys
+from collections.abc import Awaitable, Callable
+
+from ._clock import format_duration, now
+from ._errors import ConchError, Done, Lost
+from ._link import Message
+from ._tenure import Tenure
+
+WAIT = 30.0  # By default, the voters have this long to confirm a note or a run.
+_FAIL_WAIT = 2.0  # A program that has failed should not be held up for long.
+# Others cannot get the lock while a run waits to begin, but a voter may have to reboot. A lock that
+# is granted at the last moment still gets its answer.
+_MIN_BEGIN_WAIT, _MAX_BEGIN_WAIT = 5.0, 60.0
+_TIME_OF_DAY = re.compile(r"([01]?[0-9]|2[0-3]):([0-5][0-9])")
+
+
+def run_of(
+    once: str | None,
+    every: str | datetime.timedelta | None,
+    at: str | datetime.timedelta | None,
+    zone: str | None,
+    label: str,
+) -> Run | None:
+    """Return the run that the arguments of lock describe, or None if they describe none."""
+    if every is None and (at is not None or zone is not None):
+        raise ValueError("at and zone describe the periods of every, and every is missing")
+    if once is not None and every is not None:
+        raise ValueError("once and every contradict each other: use only one")
+    if once is None and every is None:
+        return None
+    if isinstance(every, datetime.timedelta):
+        every = format_duration(every.total_seconds())
+    run = {
+        "key": once,
+        "by": _cut(label or f"{socket.gethostname()}, process {os.getpid()}", 80),
+        "program": _cut(os.path.basename(sys.argv[0]) if sys.argv else "", 48),
+        # A caller that waits into the next period must not repeat what was done in its own.
+        "at": datetime.datetime.now(datetime.timezone.utc).isoformat(),
+    }
+    return Run({"run": run, "every": every, "offset": _offset(at), "zone": zone})
+
+
+def _offset(at: str | datetime.timedelta | None) -> str | None:
+    if at is None:
+        return None
+    if isinstance(at, datetime.timedelta):
+        return f"{at.total_seconds():.6f}s"
+    if not (match := _TIME_OF_DAY.fullmatch(at)):
+        raise ValueError(f'at={at!r}: write a time of day, such as "03:00", or give a timedelta')
+    return format_duration(3600 * int(match[1]) + 60 * int(match[2]))
+
+
+def _cut(text: str, size: int) -> str:
+    """Make one line of at most so many bytes."""
+    line = "".join(c if c.isprintable() else " " for c in text)
+    return line.encode()[:size].decode(errors="ignore").strip()
+
+
+class Run:
+    """The work for which a lock is acquired with once or every."""
+
+    def __init__(self, request: Message):
+        self.key = ""
+        self._request = request
+        self._warnings: list[str] = []
+        self._completed = False
+
+    async def begin(self, take: Callable[[], Awaitable[Tenure]], end: float) -> Tenure:
+        """Acquire the lock and record that the run has begun, or raise Done."""
+        while True:
+            hold = await take()
+            try:
+                await self._begin(hold, end)
+                return hold
+            except ConchError as error:
+                await hold.release()
+                if not isinstance(error, Lost):  # Otherwise the majority was gone for a while.
+                    raise
+            except BaseException:
+                hold.release()
+                raise
+
+    async def _begin(self, hold: Tenure, end: float) -> None:
+        wait = min(max(end - now(), _MIN_BEGIN_WAIT), _MAX_BEGIN_WAIT)
+        try:
+            answer = await hold.memo.change("Begin", wait, lambda: self._request)
+        except ConchError as error:
+            key = self._request["run"]["key"]
+            if error.code != "unimplemented" or not key:
+                raise
+            # An older peer only lists the latest successful runs.
+            answer = {"key": key, "done": await is_done(hold, key, wait) and key}
+        self.key = answer["key"]
+        self._warnings += [f"lock {hold.lock!r}: {text}" for text in answer.get("warnings", [])]
+        if why := answer.get("done"):
+            raise Done(f"lock {hold.lock!r}: done already: {why}")
+
+    def log_warnings(self) -> None:
+        """Log what the peer has warned of. A handler may block, so the caller's thread does it."""
+        for warning in self._warnings:
+            logging.getLogger("conch").warning("%s", warning)
+
+    async def complete(self, hold: Tenure, wait: float) -> None:
+        """Record that the run has succeeded."""
+        if self._completed:
+            return
+        try:
+            await complete(hold, self.key, wait)
+        except ConchError as error:
+            error.args = (f"the run succeeded, but is not recorded and may run again: {error}",)
+            raise
+        self._completed = True
+
+    async def finish(self, hold: Tenure, failure: str | None) -> None:
+        """Record the result of the run, unless it was completed before."""
+        if failure is None:
+            await self.complete(hold, WAIT)
+        elif not self._completed:
+            with contextlib.suppress(ConchError):  # The run then shows as interrupted.
+                await hold.memo.change("Fail", _FAIL_WAIT, lambda: {"error": _cut(failure, 160)})
+
+
+def failure_of(error: BaseException | None) -> str | None:
+    """Describe the exception that has ended a with block, if one has."""
+    if error is None:
+        return None
+    with contextlib.suppress(Exception):  # The lock must be given back even if __str__ fails.
+        return f"{type(error).__name__}: {error}".removesuffix(": ")
+    return type(error).__name__
+
+
+async def is_done(hold: Tenure, key: str, wait: float) -> bool:
+    """Report whether the lock lists a successful run with the key."""
+    return any(run["key"] == key for run in (await hold.memo.recall(wait)).get("runs", []))
+
+
+async def complete(hold: Tenure, key: str, wait: float) -> None:
+    """Record a successful run with the key."""
+    await hold.memo.change("Complete", wait, lambda: {"run": {"key": key}})

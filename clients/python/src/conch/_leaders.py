@@ -1,0 +1,137 @@
+"""Finds out who holds a lock."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import os
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from ._client import OPEN_TIME, Client
+from ._clock import backoff
+from ._errors import ConchError, is_temporary
+from ._link import Message
+from ._loop import post, start
+from ._session import Session
+from ._waiting import Interrupted
+
+
+@dataclass(frozen=True)
+class Leader:
+    """The holder of a lock, as the peers have reported it. It may have changed since.
+
+    Attributes:
+        peer: The name of the peer through which it holds the lock.
+        token: The fencing token of its hold.
+        label: How it has described itself.
+        note: The note that it has set during this hold, such as its address.
+        silent: Its peer no longer answers, so this is what the peer said last.
+    """
+
+    peer: str
+    token: int
+    label: str
+    note: bytes
+    silent: bool
+
+
+def _leader_in(answer: Message) -> Leader | None:
+    for lock in answer.get("view", {}).get("locks", []):
+        if holder := lock.get("holder"):
+            memo = lock.get("memo", {})
+            own = memo.get("noteToken") == holder["token"]
+            note = base64.b64decode(memo.get("note", "")) if own else b""
+            label, silent = holder.get("label", ""), holder.get("silent", False)
+            return Leader(holder["peer"], int(holder["token"]), label, note, silent)
+    return None
+
+
+def _check(client: Client, lock: str) -> None:
+    client.check_open()
+    if not lock:  # To the peer, no name means all locks.
+        raise ValueError("a lock needs a name")
+
+
+async def leader(client: Client, lock: str) -> Leader | None:
+    """Return who holds a lock now."""
+    _check(client, lock)
+    session = await client.session()
+    try:
+        return await _get(client, session, lock)
+    except ConchError as error:
+        if not is_temporary(error):
+            raise
+        try:
+            session = await client.session(other_than=session)
+        except ConchError:
+            raise error from None
+    return await _get(client, session, lock)
+
+
+async def _get(client: Client, session: Session, lock: str) -> Leader | None:
+    asking = session.link.call("Views/Get", OPEN_TIME, lock=lock)
+    return _leader_in(await client.changes.unless(lambda: session.retired, asking))
+
+
+async def watch(client: Client, lock: str, tell: Callable[[Leader | None], None]) -> None:
+    """Call tell with the leader at first and at every change, until the client is closed."""
+    told: list[Leader | None] = []
+    pauses = backoff(1.0)
+
+    def receive(answer: Message) -> None:
+        leader = _leader_in(answer)
+        if told != [leader]:
+            told[:] = [leader]
+            tell(leader)
+
+    while True:
+        _check(client, lock)
+        try:
+            await _watch_at(client, await client.session(), lock, receive)
+        except Interrupted:
+            pauses = backoff(1.0)
+        except ConchError as error:
+            if not is_temporary(error):
+                raise
+        await asyncio.sleep(next(pauses))
+
+
+async def _watch_at(
+    client: Client, session: Session, lock: str, receive: Callable[[Message], None]
+) -> None:
+    # A connection may die unnoticed, so the watch is renewed from time to time.
+    watching = session.link.stream("Views/Watch", receive, lock=lock)
+    await client.changes.unless(lambda: session.retired, watching, session.ttl)
+
+
+class Feed:
+    """Hands a watch over to a reader that may be slow, and then gets only the latest leader."""
+
+    def __init__(self, client: Client, lock: str):
+        self._client, self._lock = client, lock
+        self._unread: list[Leader | None] = []
+        self._watching: asyncio.Future[None] | None = None
+
+    async def next(self) -> Leader | None:
+        """Wait for a leader that the reader has not seen."""
+        if self._client.pid != os.getpid():
+            raise ConchError("the watch belongs to the process that this one was forked from")
+        changes = self._client.changes
+        if not self._watching:
+            self._watching = start(watch(self._client, self._lock, self._put))
+            self._watching.add_done_callback(lambda _: changes.announce())
+        watching = self._watching
+        await changes.until(lambda: self._unread or watching.done())
+        if watching.done():
+            watching.result()
+        return self._unread.pop()
+
+    def _put(self, leader: Leader | None) -> None:
+        self._unread = [leader]
+        self._client.changes.announce()
+
+    def close(self) -> None:
+        """End the watch. Any thread may call it."""
+        if self._client.pid == os.getpid():
+            post(lambda: self._watching and self._watching.cancel())

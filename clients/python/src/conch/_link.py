@@ -1,0 +1,161 @@
+"""Calls of the service, as JSON over connections that are reused."""
+
+from __future__ import annotations
+
+import json
+import re
+import struct
+from collections.abc import Callable
+from typing import Any
+
+from ._errors import ConchError, NoPeer, refusal
+from ._http import BROKEN, Connection, Target
+from ._tls import Credentials
+from ._waiting import Interrupted, within
+
+Message = dict[str, Any]
+
+_MAX_IDLE = 8
+_MAX_DETOURS = 12  # So many connections may lead to other peers behind a load balancer.
+_ENVELOPE = struct.Struct(">BI")  # Each message of a stream begins with flags and its length.
+_LAST_MESSAGE = 2
+
+# Older peers refuse these fields, and the client works without them.
+_NEWER_FIELD = re.compile(r'unknown field "(alone|leads|lost|moves|process|punctual|sequence)"')
+
+
+class Link:
+    """Makes calls to one target, each over a connection that no other call is using."""
+
+    def __init__(self, target: Target, credentials: Credentials | None):
+        self.target, self._credentials = target, credentials
+        self._idle: list[Connection] = []
+        self._unknown: set[tuple[str, str]] = set()
+        self._closed = False
+
+    async def call(self, method: str, timeout: float | None, /, **fields: object) -> Message:
+        """Call a method, such as "Locks/Open". It may be sent twice, so it must be repeatable."""
+        try:
+            return await within(timeout, self._call(method, fields))
+        except Interrupted:
+            self._drop_idle()  # They may be just as dead.
+            raise self._no_peer("the call has timed out") from None
+
+    async def _call(self, method: str, fields: Message) -> Message:
+        # A field that is None or False has its default, and older peers may not know it.
+        fields = {key: v for key, v in fields.items() if v is not None and v is not False}
+        while True:
+            known = {key: v for key, v in fields.items() if (method, key) not in self._unknown}
+            try:
+                return await self._send(method, json.dumps(known).encode())
+            except ConchError as error:
+                newer = _NEWER_FIELD.search(str(error))
+                if error.code != "invalid_argument" or not newer or newer[1] not in known:
+                    raise
+                self._unknown.add((method, newer[1]))
+
+    async def _send(self, method: str, body: bytes) -> Message:
+        for _ in range(_MAX_DETOURS):
+            reused = self._idle.pop() if self._idle else None
+            try:
+                connection = reused or await Connection.open(self.target, self._credentials)
+                return await self._exchange(connection, method, body)
+            except BROKEN as error:
+                self._drop_idle()
+                if not reused:  # Otherwise the peer may only have closed an idle connection.
+                    raise self._no_peer(error) from error
+            except ConchError as error:
+                if error.name != "OTHER_PEER":
+                    raise
+        raise self._no_peer("its connections lead to other peers than that of the session")
+
+    async def _exchange(self, connection: Connection, method: str, body: bytes) -> Message:
+        reusable = False
+        try:
+            status = await connection.post("/conch.v1." + method, "application/json", body)
+            text = await connection.read()
+            if status == 200:
+                answer = _parse(text)
+                reusable = True
+                return answer
+            error = _failure(status, text)
+            reusable = error.name != "OTHER_PEER"
+            raise error
+        finally:
+            wanted = not self._closed and len(self._idle) < _MAX_IDLE
+            if reusable and wanted and connection.is_reusable():
+                self._idle.append(connection)
+            else:
+                connection.close()
+
+    async def stream(self, method: str, tell: Callable[[Message], None], **fields: object) -> None:
+        """Call a method that sends many answers, and pass each to tell."""
+        request = json.dumps(fields).encode()
+        request = _ENVELOPE.pack(0, len(request)) + request
+        try:
+            connection = await Connection.open(self.target, self._credentials)
+            try:
+                path = "/conch.v1." + method
+                status = await connection.post(path, "application/connect+json", request)
+                if status != 200:
+                    raise _failure(status, await connection.read())
+                await _read_stream(connection, tell)
+            finally:
+                connection.close()
+        except BROKEN as error:
+            raise self._no_peer(error) from error
+
+    def close(self) -> None:
+        """Close the idle connections, and the others when their calls end."""
+        self._closed = True
+        self._drop_idle()
+
+    def _drop_idle(self) -> None:
+        while self._idle:
+            self._idle.pop().close()
+
+    def _no_peer(self, why: object) -> NoPeer:
+        if isinstance(why, (FileNotFoundError, ConnectionRefusedError)):
+            why = "start one with conch peer, or give the address of a running one (CONCH_ADDR)"
+        elif isinstance(why, EOFError):
+            why = "the connection was closed"
+        return NoPeer(f"no peer answers at {self.target.addr}: {why}")
+
+
+async def _read_stream(connection: Connection, tell: Callable[[Message], None]) -> None:
+    received = b""
+    async for piece in connection.body():
+        received += piece
+        while len(received) >= _ENVELOPE.size:
+            flags, length = _ENVELOPE.unpack_from(received)
+            end = _ENVELOPE.size + length
+            if len(received) < end:
+                break
+            message, received = _parse(received[_ENVELOPE.size : end]), received[end:]
+            if not flags & _LAST_MESSAGE:
+                tell(message)
+            elif "error" in message:
+                raise _decode(message["error"])
+
+
+def _parse(text: bytes) -> Message:
+    message = json.loads(text)
+    if not isinstance(message, dict):
+        raise ValueError("the answer is not a JSON object")
+    return message
+
+
+def _failure(status: int, text: bytes) -> ConchError:
+    """Return the error that a peer has sent. Raise ValueError if the answer is not a peer's."""
+    try:
+        return _decode(_parse(text))
+    except (ValueError, KeyError):
+        if status == 404:
+            return refusal("unimplemented", "the peer runs an older version of Conch; upgrade it")
+        raise ValueError(f"HTTP status {status}: {text[:200].decode(errors='replace')!r}") from None
+
+
+def _decode(error: Message) -> ConchError:
+    details = [d for d in error.get("details", []) if d.get("type") == "conch.v1.Failure"]
+    name = details[0].get("debug", {}).get("name") if details else None
+    return refusal(error["code"], error.get("message") or error["code"], name)

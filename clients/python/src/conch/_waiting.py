@@ -1,0 +1,111 @@
+"""Ways for a task to wait: for a condition, for work, or for the first of several attempts."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import math
+from collections.abc import Callable, Coroutine, Sequence
+from typing import Any, TypeVar
+
+from ._errors import ConchError, NoPeer
+from ._loop import start
+
+T = TypeVar("T")
+Condition = Callable[[], object]
+
+_HEAD_START = 0.15
+
+
+class Interrupted(NoPeer):
+    """Work was cancelled before its peer had answered."""
+
+
+class Changes:
+    """Lets tasks wait for conditions on the state of one client."""
+
+    def __init__(self) -> None:
+        self._waiting: dict[asyncio.Future[None], Condition] = {}
+
+    def announce(self) -> None:
+        """Wake the tasks whose conditions hold. Call it after every change of the state."""
+        for met, condition in list(self._waiting.items()):
+            if not met.done() and condition():
+                met.set_result(None)
+
+    async def until(self, condition: Condition, timeout: float | None = None) -> bool:
+        """Wait until a condition holds or the time is over, and report whether it holds."""
+        if not condition():
+            await self._wait(condition, timeout)
+        return bool(condition())
+
+    async def unless(
+        self, condition: Condition, work: Coroutine[Any, Any, T], timeout: float | None = None
+    ) -> T:
+        """Return the result of work, or raise Interrupted if the condition or the time is first."""
+        task = start(work)
+        try:
+            if not condition():
+                await self._wait(condition, timeout, task)
+            if not task.done():
+                raise Interrupted("no peer has answered in time")
+            return task.result()
+        finally:
+            task.cancel()
+
+    async def _wait(
+        self, condition: Condition, timeout: float | None, *others: asyncio.Future[Any]
+    ) -> None:
+        met = asyncio.get_running_loop().create_future()
+        self._waiting[met] = condition
+        timeout = None if timeout == math.inf else timeout
+        try:
+            await asyncio.wait([met, *others], timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            del self._waiting[met]
+
+
+async def within(timeout: float | None, work: Coroutine[Any, Any, T]) -> T:
+    """Return the result of work, or raise Interrupted when the time is over.
+
+    Before Python 3.12, asyncio.wait_for can swallow the cancellation of its caller.
+    """
+    return await Changes().unless(lambda: False, work, timeout)
+
+
+async def race(attempts: Sequence[Callable[[], Coroutine[Any, Any, T]]], timeout: float) -> T:
+    """Start the attempts in order, each with a head start, and return the first result.
+
+    A slow attempt keeps its chance, and meanwhile all are made again, so that none has to wait for
+    TCP to repeat a lost packet. The race fails when all were made and none is left.
+    """
+    clock = asyncio.get_running_loop().time
+    end = clock() + timeout
+    running: set[asyncio.Task[T]] = set()
+    errors: list[ConchError] = []
+    try:
+        for started, attempt in enumerate(itertools.cycle(attempts), 1):
+            running.add(start(attempt()))
+            turn = clock() + _HEAD_START * (1 + (started - 1) // len(attempts))
+            while running and clock() < turn:
+                done, running = await asyncio.wait(
+                    running, timeout=turn - clock(), return_when=asyncio.FIRST_COMPLETED
+                )
+                for task in done:
+                    try:
+                        return task.result()
+                    except ConchError as error:
+                        errors.append(error)
+                if started < len(attempts):
+                    break
+            if started >= len(attempts) and not running or clock() >= end:
+                break
+    finally:
+        for task in running:
+            task.cancel()
+    for refusal in errors:
+        if not isinstance(refusal, NoPeer):
+            raise refusal
+    if running:
+        raise Interrupted("no peer has answered in time")
+    raise NoPeer("; ".join(dict.fromkeys(map(str, errors))))

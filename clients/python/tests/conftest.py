@@ -1,0 +1,105 @@
+"""Fixtures. The peers are those of $CONCH_BINARY, or else of a binary that is built here."""
+
+import concurrent.futures
+import contextlib
+import logging
+import os
+import subprocess
+import tempfile
+import uuid
+
+import pytest
+from peers import ROOT, Cluster
+from proxy import Proxy
+
+import conch
+
+BINARY = os.environ.get("CONCH_BINARY")
+DEEP = os.environ.get("CONCH_TESTS") == "deep"
+for variable in [name for name in os.environ if name.startswith("CONCH_")]:
+    del os.environ[variable]
+
+
+@pytest.fixture(scope="session")
+def binary(tmp_path_factory):
+    if BINARY:
+        return BINARY
+    path = tmp_path_factory.mktemp("bin") / "conch"
+    subprocess.run(["go", "build", "-o", path, "./cmd/conch"], cwd=ROOT, check=True)
+    return path
+
+
+@contextlib.contextmanager
+def running(binary, names, *flags):
+    with tempfile.TemporaryDirectory() as directory:  # The path of a socket must be short.
+        cluster = Cluster(binary, directory, names, flags)
+        try:
+            cluster.start(*names)
+            yield cluster
+        finally:
+            cluster.stop()
+
+
+@pytest.fixture(scope="session")
+def cluster(binary):
+    """Three peers that all tests share. Their leases are so long that no lock is freed by one."""
+    with running(binary, "abc", "--ttl", "60s") as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def cleanup():
+    with contextlib.ExitStack() as stack:
+        yield stack
+
+
+@pytest.fixture
+def new_cluster(binary, cleanup):
+    """Start peers that the test may stop."""
+    return lambda names, *flags: cleanup.enter_context(running(binary, names, *flags))
+
+
+@pytest.fixture
+def connect(cleanup):
+    return lambda *args, **options: cleanup.enter_context(conch.Conch(*args, **options))
+
+
+@pytest.fixture
+def one(cluster, connect):
+    return connect(cluster.addr["a"])
+
+
+@pytest.fixture
+def other(cluster, connect):
+    return connect(cluster.addr["b"])
+
+
+@pytest.fixture
+def new_proxy(cleanup):
+    return lambda *upstreams: cleanup.enter_context(contextlib.closing(Proxy(*upstreams)))
+
+
+@pytest.fixture
+def proxy(cluster, new_proxy):
+    return new_proxy(cluster.tcp["a"])
+
+
+@pytest.fixture
+def name():
+    """The name of a lock that no other test uses."""
+    return "lock-" + uuid.uuid4().hex[:8]
+
+
+@pytest.fixture
+def background():
+    """Call a function in another thread, and return its future."""
+    pool = concurrent.futures.ThreadPoolExecutor(32)
+    yield pool.submit
+    pool.shutdown(wait=False)
+
+
+@pytest.fixture(autouse=True)
+def no_bugs_in_the_background(caplog):
+    yield
+    records = caplog.get_records("call") + caplog.records
+    assert [r.getMessage() for r in records if r.levelno >= logging.ERROR] == []

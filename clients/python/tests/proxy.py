@@ -1,0 +1,108 @@
+"""A proxy between a client and real peers that can hold back, lose and repeat calls."""
+
+import contextlib
+import http.client
+import http.server
+import itertools
+import json
+import threading
+
+from peers import LONG, until
+
+
+class Call:
+    """One request. A rule decides whether and when the peer gets it."""
+
+    def __init__(self, path, fields, upstream):
+        self.path, self.fields, self.upstream = path, fields, upstream
+        self.method = path.rpartition("/")[2]
+
+    def forward(self):
+        """Send it to the peer, and return the status and the answer."""
+        with contextlib.closing(http.client.HTTPConnection(self.upstream, timeout=LONG)) as peer:
+            headers = {"Content-Type": "application/json"}
+            peer.request("POST", self.path, json.dumps(self.fields), headers)
+            response = peer.getresponse()
+            return response.status, json.loads(response.read())
+
+
+class Proxy(http.server.ThreadingHTTPServer):
+    """It gives its connections to the peers in turn, as a TCP load balancer does.
+
+    rules maps a method to a function that takes a Call. The function returns the status and the
+    answer, or None to break the connection.
+    """
+
+    def __init__(self, *upstreams):
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.addr = f"127.0.0.1:{self.server_address[1]}"
+        self.upstreams = itertools.cycle(upstreams)
+        self.rules, self.calls, self.connections = {}, [], 0
+        self.closing = threading.Event()
+        self._thread = threading.Thread(target=self.serve_forever, args=(0.01,))
+        self._thread.start()
+
+    def once(self, method, rule):
+        """Apply a rule to the next call of a method only."""
+
+        def first(call):
+            self.rules.pop(method, None)
+            return rule(call)
+
+        self.rules[method] = first
+
+    def hang(self, call):
+        """A rule: the peer never gets the call, and the client never gets an answer."""
+        self.closing.wait()
+
+    def seen(self, method):
+        return [call for call in self.calls if call.method == method]
+
+    def await_call(self, method, n=1):
+        return until(lambda: self.seen(method)[n - 1 :], f"call {n} of {method}")[0]
+
+    def handle_error(self, request, address):
+        pass  # Clients and peers break connections on purpose.
+
+    def close(self):
+        self.closing.set()
+        self.shutdown()
+        self._thread.join()
+        self.server_close()
+
+
+def lose_answer(call):
+    """A rule: the peer gets the call, but the connection breaks before the answer."""
+    call.forward()
+
+
+def lose_call(call):
+    """A rule: the connection breaks before the peer gets the call."""
+
+
+class _Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def setup(self):
+        super().setup()
+        self.server.connections += 1
+        self.upstream = next(self.server.upstreams)
+
+    def do_POST(self):
+        fields = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        call, rules = Call(self.path, fields, self.upstream), self.server.rules
+        rule = rules.get(call.method) or rules.get("*") or Call.forward
+        self.server.calls.append(call)
+        answer = None if self.server.closing.is_set() else rule(call)
+        if answer is None:
+            self.close_connection = True
+            return
+        body = json.dumps(answer[1]).encode()
+        self.send_response(answer[0])
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *args):
+        pass

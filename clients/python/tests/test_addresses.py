@@ -1,0 +1,82 @@
+"""Addresses, and what answers at them."""
+
+import socket
+
+import pytest
+
+import conch
+from conch import _address
+
+
+@pytest.mark.parametrize(
+    ("text", "addrs"),
+    [
+        ("a:1, b.example:2,[::1]:3,a:1", ["a:1", "b.example:2", "[::1]:3"]),
+        ("unix:/x,y/s,unix:/z,h:1", ["unix:/x,y/s", "unix:/z", "h:1"]),
+    ],
+)
+def test_lists(text, addrs):
+    assert _address.split(text) == addrs
+
+
+@pytest.mark.parametrize("addr", ["here", "unix:", "a:0", "a:1,", "/s.sock", "http://a:1", "::1"])
+def test_bad_addresses(addr):
+    with pytest.raises(conch.ConchError, match="write HOST:PORT or unix:PATH"):
+        conch.Conch(addr)
+
+
+def test_the_default_address(monkeypatch, tmp_path):
+    file, own = tmp_path / "addr", tmp_path / "conch" / "conch.sock"
+    monkeypatch.setattr(_address, "ADDR_FILE", file)
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
+    assert conch.default_addr() == f"unix:{own}"
+    file.write_text("")
+    with pytest.raises(conch.ConchError, match="write one line"):
+        conch.default_addr()
+    file.write_text("a:1\r\n", encoding="utf-16")
+    assert conch.default_addr() == "a:1"
+    own.parent.mkdir()
+    monkeypatch.chdir(own.parent)
+    with socket.socket(socket.AF_UNIX) as peer:
+        peer.bind(own.name)
+    with pytest.raises(conch.ConchError, match="two peers could be meant"):
+        conch.default_addr()
+    file.write_text(f"unix:{own}")
+    assert conch.default_addr() == f"unix:{own}"
+    monkeypatch.setenv("CONCH_ADDR", "b:2")
+    assert conch.default_addr() == "b:2"
+
+
+def test_no_peer(tmp_path):
+    with pytest.raises(conch.NoPeer, match=r"no peer answers at unix:.*/a: .*/b: ") as caught:
+        conch.Conch([f"unix:{tmp_path}/a", f"unix:{tmp_path}/b"])
+    assert caught.value.code is None
+
+
+@pytest.mark.parametrize("answer", [(200, {}), (200, []), (502, "bad gateway"), (500, {}), None])
+def test_something_else_answers(proxy, answer):
+    proxy.rules["*"] = lambda call: answer
+    with pytest.raises(conch.NoPeer, match=proxy.addr):
+        conch.Conch(proxy.addr)
+
+
+def test_addresses_that_are_dead_or_silent_are_passed(cluster, proxy, connect, tmp_path):
+    proxy.rules["*"] = proxy.hang
+    client = connect([f"unix:{tmp_path}/none", proxy.addr, cluster.addr["c"]])
+    assert client.session.endswith(".c")
+
+
+def test_addresses_of_two_clusters(cluster, new_cluster, proxy, connect, name, monkeypatch):
+    monkeypatch.setattr("conch._cluster._SURVEY_TIME", 30)
+    stranger = new_cluster("abc")
+    with pytest.raises(conch.OtherCluster, match="give only addresses of one cluster"):
+        conch.Conch([cluster.addr["a"], stranger.addr["b"]])
+
+    # A stranger that was down at the start is recognized when it is needed.
+    stranger.signal("b", 15)
+    stranger.processes["b"].wait()
+    client = connect([proxy.addr, stranger.addr["b"]], ttl=3)
+    stranger.start("b")
+    proxy.rules["*"] = lambda call: None
+    with pytest.raises(conch.OtherCluster):
+        client.lock(name)

@@ -1,0 +1,145 @@
+"""Jobs that run once, beside conch lock."""
+
+import asyncio
+import datetime
+import logging
+
+import pytest
+from proxy import lose_answer, lose_call
+
+import conch
+
+
+def command_is_done(cluster, name, *flags):
+    result = cluster.run("lock", name, *flags, "--code-done", "9", "--", "true", at="c")
+    assert result.returncode in (0, 9), result.stderr
+    return result.returncode == 9
+
+
+def test_once(cluster, one, other, name):
+    with one.lock(name, once="2026-12", label="the sender") as hold:
+        assert hold.key == "2026-12"
+    with pytest.raises(conch.Done, match="the sender"):
+        other.lock(name, once="2026-12")
+    assert command_is_done(cluster, name, "--once", "2026-12")
+    assert not command_is_done(cluster, name, "--once", "2027-01")
+    with pytest.raises(conch.Done):
+        one.lock(name, once="2027-01")
+
+
+def test_done_and_complete(one, name):
+    with one.lock(name) as hold:
+        assert not hold.done("k") and hold.key is None
+        hold.complete("k")
+        assert hold.done("k")
+        with pytest.raises(ValueError):
+            hold.complete()
+
+
+@pytest.mark.parametrize(
+    "error", [KeyError("row 17\nof é" * 50), KeyboardInterrupt(), SystemExit()]
+)
+def test_a_run_that_fails_leaves_its_key_open(one, name, error):
+    with pytest.raises(type(error)), one.lock(name, once="k"):
+        raise error
+    with one.lock(name) as hold:
+        assert hold.ask("Recall", 30)["memo"]["failed"]["error"].startswith(type(error).__name__)
+    one.lock(name, once="k").release()  # Without complete, that is no success either.
+    hold = one.lock(name, once="k")
+    hold.complete()
+    hold.release()
+    with pytest.raises(conch.Done):
+        one.lock(name, once="k")
+
+
+def test_a_run_that_loses_its_lock_is_not_recorded(cluster, one, name, caplog):
+    with pytest.raises(conch.Lost, match="may run again"), one.lock(name, once="k") as hold:
+        cluster.run("unlock", "--force", name, "--reason", "stuck")
+        hold.wait()
+    with caplog.at_level(logging.WARNING, "conch"), one.lock(name, once="k"):
+        assert name in caplog.text  # The peer warns that it may run for the second time.
+
+
+def test_a_run_that_is_cancelled_is_not_recorded(cluster, name):
+    async def main():
+        async with conch.AsyncConch(cluster.addr["a"]) as client:
+
+            async def job():
+                async with client.lock(name, once="k"):
+                    asyncio.current_task().cancel()
+                    await asyncio.sleep(0)
+
+            await asyncio.wait([asyncio.create_task(job())])
+            async with client.lock(name, once="k"):
+                pass
+            with pytest.raises(conch.Done):
+                await client.lock(name, once="k")
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("rule", [lose_call, lose_answer])
+def test_records_are_repeated(proxy, connect, name, rule):
+    client = connect(proxy.addr)
+    proxy.once("Begin", rule)
+    proxy.once("Complete", rule)
+    with client.lock(name, once="k"):
+        pass
+    with pytest.raises(conch.Done):
+        client.lock(name, once="k")
+
+
+def test_once_at_a_peer_without_begin(proxy, connect, name):
+    proxy.rules["Begin"] = proxy.rules["Fail"] = lambda call: (404, "404 page not found")
+    client = connect(proxy.addr)
+    with client.lock(name, once="k"):
+        pass
+    with pytest.raises(conch.Done):
+        client.lock(name, once="k")
+    with pytest.raises(conch.ConchError, match="older version"):
+        client.lock(name, every="day")
+
+
+@pytest.mark.parametrize(
+    ("every", "flags", "zone"),
+    [
+        (datetime.timedelta(days=1), ["--every", "24h"], None),
+        ("7d", ["--every", "168h"], None),
+        ("day", ["--every", "day"], None),
+        ("week", ["--every", "week", "--zone", "Etc/GMT-3"], "Etc/GMT-3"),
+        ("month", ["--every", "month", "--zone", "Europe/Berlin"], "Europe/Berlin"),
+    ],
+)
+def test_periods_have_the_keys_of_the_command(cluster, one, name, every, flags, zone):
+    # No period ends during the test if they begin half a day from now.
+    at = f"{datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=12):%H:%M}"
+    assert not command_is_done(cluster, name + "-go", *flags, "--at", at)
+    with one.lock(name, every=every, at=at, zone=zone) as hold:
+        assert [run["key"] for run in cluster.why(name + "-go")["runs"]] == [hold.key]
+    assert command_is_done(cluster, name, *flags, "--at", at)
+
+
+def test_the_period_is_that_of_the_call_and_not_of_the_grant(proxy, connect, name):
+    granted = []
+    now = datetime.datetime.now
+    proxy.once("Acquire", lambda call: granted.append(now().astimezone()) or call.forward())
+    connect(proxy.addr).lock(name, every="day").release()
+    assert datetime.datetime.fromisoformat(proxy.seen("Begin")[0].fields["run"]["at"]) <= granted[0]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "error", "text"),
+    [
+        ({"once": "k", "every": "day"}, ValueError, "contradict"),
+        ({"at": "03:00"}, ValueError, "every is missing"),
+        ({"every": "day", "at": "3 am"}, ValueError, "time of day"),
+        ({"once": "k", "shared": True}, ValueError, "whole lock"),
+        ({"once": ""}, conch.ConchError, "key is empty"),
+        ({"every": "daily"}, conch.ConchError, "day, week, month"),
+        ({"every": "day", "zone": "Nowhere"}, conch.ConchError, "not known"),
+    ],
+)
+def test_bad_arguments(one, name, arguments, error, text):
+    with pytest.raises(error, match=text):
+        one.lock(name, **arguments)
+    one.lock(name, wait=10).release()

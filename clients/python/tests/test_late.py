@@ -1,0 +1,181 @@
+"""Calls and answers that are lost, late or repeated."""
+
+import threading
+
+import pytest
+from peers import LONG, SOON, until
+from proxy import lose_answer, lose_call
+
+import conch
+from conch import _clock
+
+
+def lose(proxy, method, n, rule=lose_call):
+    """Apply a rule to the next n calls of a method."""
+    last = len(proxy.seen(method)) + n
+    proxy.rules[method] = lambda c: rule(c) if len(proxy.seen(method)) <= last else c.forward()
+
+
+@pytest.mark.parametrize("rule", [lose_call, lose_answer])
+@pytest.mark.parametrize("method", ["Acquire", "Ticket", "SetNote", "Recall", "Release"])
+def test_calls_are_repeated(proxy, connect, other, name, method, rule):
+    client = connect(proxy.addr, eager=True)
+    lose(proxy, method, 5, rule)
+    with client.lock(name) as hold:
+        hold.set_note(b"row 17")
+        assert hold.note() == b"row 17"
+    other.lock(name, SOON).release()
+
+
+def test_a_waiter_keeps_its_place(cluster, proxy, connect, one, name, background):
+    broken = threading.Event()
+    proxy.once("Acquire", lambda call: background(call.forward) and broken.wait(LONG) and None)
+    with one.lock(name):
+        first = background(connect(proxy.addr).lock, name)
+        cluster.await_waiters(name, 1)
+        second = background(one.lock, name)
+        cluster.await_waiters(name, 2)
+        broken.set()
+        proxy.await_call("Acquire", 2)
+    first.result(SOON).release()
+    second.result(LONG).release()
+
+
+def test_a_grant_over_a_dead_connection_is_fetched(proxy, connect, name, monkeypatch):
+    monkeypatch.setattr("conch._acquiring._REPEAT_TIME", 0.3)
+    proxy.once("Acquire", lambda call: proxy.hang(call.forward()))
+    connect(proxy.addr).lock(name, SOON).release()
+
+
+def test_a_request_that_was_given_up_takes_no_lock_later(proxy, connect, other, name):
+    client = connect(proxy.addr)
+    proxy.rules["Acquire"] = lose_call
+    lose(proxy, "Cancel", 4)
+    with pytest.raises(conch.NoPeer):
+        client.lock(name, 0.05)
+    proxy.await_call("Cancel", 5)
+    until(lambda: proxy.seen("Acquire")[0].forward()[1].get("code") == "canceled")
+    other.lock(name, SOON).release()
+
+
+def test_a_release_that_a_proxy_refuses_is_repeated(proxy, connect, other, name):
+    lose(proxy, "Release", 3, lambda call: (404, "no route"))
+    lose(proxy, "Cancel", 3, lambda call: (404, "no route"))
+    client = connect(proxy.addr, ttl=30)
+    client.lock(name).release()
+    other.lock(name, SOON).release()
+
+
+def test_a_wait_that_ends_as_its_call_is_repeated(one, other, name, monkeypatch):
+    monkeypatch.setattr("conch._acquiring._REPEAT_TIME", 0.2)
+    with one.lock(name), pytest.raises(conch.NotAcquired):
+        other.lock(name, 0.2)
+
+
+def test_a_late_acquire_takes_no_lock(proxy, connect, name):
+    connect(proxy.addr).lock(name).release()
+    assert proxy.seen("Acquire")[0].forward()[1]["code"] == "unavailable"
+
+
+def test_a_grant_that_comes_too_late_is_not_used(proxy, connect, name):
+    tokens = []
+
+    def expired(call):
+        status, answer = call.forward()
+        tokens.append(int(answer["lease"]["token"]))
+        answer["lease"]["length"] = "0s"
+        return status, answer
+
+    proxy.once("Acquire", expired)
+    with connect(proxy.addr).lock(name, SOON) as hold:
+        assert hold.token > tokens[0]
+
+
+def test_a_late_note_does_not_replace_a_later_one(proxy, connect, name):
+    with connect(proxy.addr).lock(name) as hold:
+        hold.set_note(b"first")
+        hold.set_note(b"second")
+        proxy.seen("SetNote")[0].forward()
+        assert hold.note() == b"second"
+
+
+def test_an_old_answer_does_not_end_a_new_hold(proxy, connect, name):
+    granted, answered = threading.Event(), threading.Event()
+
+    def slow(call):
+        answer = call.forward()
+        answered.set()
+        granted.wait(LONG)
+        return answer
+
+    proxy.once("KeepAlive", slow)
+    client = connect(proxy.addr, ttl=6)
+    answered.wait(LONG)
+    with client.lock(name) as hold:
+        granted.set()
+        proxy.await_call("KeepAlive", 2)
+        hold.check()
+
+
+def test_a_lease_counts_from_the_request(proxy, connect, name, monkeypatch):
+    real = _clock.now_ns
+
+    def slow(call):
+        answer = call.forward()
+        monkeypatch.setattr(_clock, "now_ns", lambda: real() + 10**10)
+        return answer
+
+    proxy.rules["KeepAlive"] = proxy.rules["Ticket"] = proxy.hang
+    proxy.once("Acquire", slow)
+    assert 0 < connect(proxy.addr).lock(name).left() < 5
+
+
+def test_a_hold_is_lost_after_the_machine_has_slept(proxy, connect, other, name, monkeypatch):
+    hold, real = connect(proxy.addr).lock(name), _clock.now_ns
+    with monkeypatch.context() as asleep:
+        asleep.setattr(_clock, "now_ns", lambda: real() + 10**11)
+        with pytest.raises(conch.Lost, match="not renewed"):
+            hold.check()
+    proxy.await_call("KeepAlive", len(proxy.seen("KeepAlive")) + 1)
+    assert hold.left() == 0  # The peer's renewals do not revive it.
+    with pytest.raises(conch.Lost), hold:
+        pytest.fail("the block runs")
+    other.lock(name, SOON).release()
+
+
+def test_a_holder_that_is_cut_off_knows_before_another_enters(proxy, connect, other, name):
+    hold = connect(proxy.addr, ttl=2).lock(name)
+    proxy.rules["*"] = proxy.hang
+    with other.lock(name, LONG):
+        assert hold.left() == 0
+
+
+def test_a_lost_hold_is_given_back_without_release(proxy, connect, name):
+    hold = connect(proxy.addr, ttl=2).lock(name)
+    proxy.rules["KeepAlive"] = lose_call
+    assert hold.wait(LONG)
+    assert proxy.await_call("Release").fields["lost"]
+
+
+def test_a_downgrade_without_an_answer_ends_the_hold(proxy, connect, name):
+    hold = connect(proxy.addr, ttl=2).lock(name)
+    proxy.rules["Downgrade"] = lose_call
+    with pytest.raises(conch.Lost, match="downgrade"):
+        hold.downgrade()
+    assert hold.left() == 0
+
+
+def test_a_peer_without_the_newer_fields(proxy, connect, other, name):
+    def older(call):
+        for field in {"moves", "punctual", "sequence"} & set(call.fields):
+            message = f'unmarshal message: proto: (line 1:2): unknown field "{field}"'
+            return 400, {"code": "invalid_argument", "message": message}
+        return call.forward()
+
+    proxy.rules["*"] = older
+    with connect(proxy.addr, eager=True).lock(name) as hold:
+        hold.set_note(b"row 17")
+    # Such a peer takes a late Acquire for a new request, unless that was cancelled.
+    assert proxy.await_call("Cancel") and not proxy.seen("Ticket")
+    with other.lock(name, SOON) as hold:
+        assert hold.note() == b"row 17"

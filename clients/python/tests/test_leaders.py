@@ -1,0 +1,82 @@
+"""Leaders, and those who look for them."""
+
+import asyncio
+import contextlib
+import signal
+
+import pytest
+from peers import LONG, until
+
+import conch
+
+
+def test_the_leader_and_its_note(one, other, name):
+    assert other.leader(name) is None
+    with one.lock(name, label="first") as hold:
+        hold.set_note(b"10.0.0.1:80")
+        until(lambda: other.leader(name).note)
+        assert other.leader(name) == conch.Leader("a", hold.token, "first", b"10.0.0.1:80", False)
+    with one.lock(name):
+        assert other.leader(name).note == b""  # That is the address of the leader before.
+    with pytest.raises(ValueError):
+        other.leader("")
+
+
+def test_a_leader_that_loses_the_lead_is_a_candidate_again(cluster, one, name):
+    tokens = []
+
+    def work(hold):
+        tokens.append(hold.token)
+        assert cluster.why(name)["holder"]["leads"]
+        if len(tokens) < 3:
+            cluster.run("unlock", "--force", name, "--reason", "next")
+            hold.wait(LONG)
+        if len(tokens) == 1:
+            hold.check()
+        return len(tokens)
+
+    assert one.lead(name, work) == 3
+
+
+def test_the_loss_of_another_lock_ends_lead(one, name):
+    def work(hold):
+        with one.lock(name + "-inner") as inner:
+            pass
+        inner.check()
+
+    with pytest.raises(conch.Lost, match="inner"):
+        one.lead(name, work)
+
+
+def test_async_leaders(cluster, name):
+    tokens = []
+
+    async def main():
+        async def work(hold):
+            tokens.append(hold.token)
+            async for leader in client.watch_leader(name):
+                if leader and leader.token == hold.token:
+                    break
+            if len(tokens) == 1:
+                cluster.run("unlock", "--force", name, "--reason", "next")
+                await asyncio.sleep(LONG)
+            return await client.leader(name)
+
+        async with conch.AsyncConch(cluster.addr["a"]) as client:
+            return await client.lead(name, work)
+
+    assert asyncio.run(main()).token == tokens[1]
+
+
+def test_a_watch_outlives_its_peer(new_cluster, connect):
+    cluster = new_cluster("abc")
+    watcher, candidate = connect([cluster.addr["a"], cluster.addr["b"]]), connect(cluster.addr["c"])
+    with contextlib.closing(watcher.watch_leader("x")) as leaders:
+        assert next(leaders) is None
+        cluster.signal(watcher.session.rpartition(".")[2], signal.SIGKILL)
+        with candidate.lock("x") as hold:
+            assert next(leaders).token == hold.token
+        assert next(leaders) is None
+        watcher.close()
+        with pytest.raises(conch.Closed):
+            next(leaders)

@@ -1,0 +1,60 @@
+"""Deliberate mistakes. Each breaks one rule, and a test must notice.
+
+Usually this only checks that the edits still apply. CONCH_TESTS=deep makes them.
+"""
+
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+from conftest import DEEP
+from peers import ROOT
+
+PACKAGE = ROOT / "clients/python"
+
+# The test that must fail, the module, its text, and what replaces that.
+MISTAKES = [
+    ("close_ends_holds", "_client", "hold.release(CLOSED)", "hold.leg.session.remove(hold)"),
+    ("a_lease_counts_from", "_lease", 'int(lease.get("askedNs", 0)) / 1e9', "_clock.now()"),
+    ("machine_has_slept", "_lease", "return 0.0 if self._causes else left", "return max(0, left)"),
+    ("a_forked_child", "_lease", "        if self.is_inherited():", "        if False:"),
+    ("comes_too_late", "_acquiring", " or taken.has_ended()", ""),
+    ("a_cancelled_waiter", "_loop", "            self._task.cancel()\n", ""),
+    ("grant_for_a_cancelled", "_loop", "self._undo(task.result())", "pass"),
+    ("whose_task_was_cancelled", "_executor", "if future.cancelled():", "if False:"),
+    ("locks_that_are_in_use", "_executor", "if future.cancelled():", "if True:"),
+    ("without_a_reference", "_base", "tenure.run = self, run", "tenure.run = None, run"),
+    ("an_old_answer", "_session", "if hold.leg not in known:", "if False:"),
+    ("a_proxy_refuses", "_session", 'if error.code == "invalid_argument":', "if error.code:"),
+    ("a_late_note", "_memo", ', "sequence": self._next()}', "}"),
+    (
+        "downgrade_without_an_answer",
+        "_memo",
+        "if once and error.code in _WITHOUT_EFFECT",
+        "if True",
+    ),
+    ("keeps_a_downgrade", "_moving", "share=hold.kept", "share=None"),
+    ("it_was_let_go", "_moving", ' or answer.get("ended")', ""),
+    ("takes_no_lease_from", "_moving", "    old.session.holds.discard(hold)\n", ""),
+    ("two_clusters", "_cluster", "if known and not member.succeeds(known):", "if False:"),
+    ("strangers_are_refused", "_tls", "raise ssl.SSLError(0, objection)", "pass"),
+    ("a_loss_cancels", "_asyncio", "self._cancelled = self._block.cancel()", "pass"),
+    ("a_run_that_fails", "_jobs", "if failure is None:", "if True:"),
+]
+
+
+@pytest.mark.parametrize(("test", "module", "old", "new"), MISTAKES, ids=[m[0] for m in MISTAKES])
+def test_mistakes(binary, tmp_path, test, module, old, new):
+    text = (PACKAGE / f"src/conch/{module}.py").read_text()
+    assert text.count(old) == 1
+    if not DEEP:
+        return
+    shutil.copytree(PACKAGE / "src", tmp_path / "src")
+    (tmp_path / f"src/conch/{module}.py").write_text(text.replace(old, new))
+    command = [sys.executable, "-m", "pytest", "-x", "-k", f"{test} and not test_mistakes"]
+    command += ["-o", f"pythonpath={tmp_path}/src", "-p", "no:cacheprovider"]
+    env = {**os.environ, "CONCH_BINARY": str(binary)}
+    result = subprocess.run(command, cwd=PACKAGE, env=env, capture_output=True, text=True)
+    assert result.returncode == pytest.ExitCode.TESTS_FAILED, result.stdout

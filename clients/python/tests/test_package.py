@@ -1,0 +1,77 @@
+"""The package as people get it: installed, from examples/python, and as its page shows it."""
+
+import ast
+import asyncio
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from peers import ROOT, output
+
+PACKAGE = ROOT / "clients/python"
+PROGRAM = """
+import conch, sys
+with conch.Conch(sys.argv[1]).lock(sys.argv[2]): print(conch.__file__)
+"""
+
+
+def run(*command, cwd):
+    result = subprocess.run(command, cwd=cwd, capture_output=True, text=True)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def pip(*args, cwd):
+    offline = "--no-index", "--no-build-isolation", "--no-cache-dir"
+    run(sys.executable, "-m", "pip", "--isolated", *args, *offline, cwd=cwd)
+
+
+@pytest.mark.parametrize("way", ["wheel", "git"])
+def test_it_installs(cluster, name, tmp_path, way):
+    shutil.copytree(PACKAGE, tmp_path / "clients/python", ignore=shutil.ignore_patterns(".*"))
+    if way == "wheel":
+        pip("wheel", "./clients/python", cwd=tmp_path)
+        (source,) = tmp_path.glob("conchlock-*-py3-none-any.whl")
+    else:
+        git = "git", "-c", "user.name=test", "-c", "user.email=test@example.org"
+        for command in ["init"], ["add", "."], ["commit", "--no-gpg-sign", "-m", "test"]:
+            run(*git, *command, cwd=tmp_path)
+        source = f"git+{tmp_path.as_uri()}#subdirectory=clients/python"
+    site = tmp_path / "site"
+    pip("install", "--no-compile", "--target", site, source, cwd=tmp_path)
+    assert (site / "conch/py.typed").exists()
+    assert output(PROGRAM, cluster.addr["a"], name, PYTHONPATH=site).startswith(str(site))
+
+
+def test_examples_python_offers_the_same_source(cluster, name):
+    file = output(PROGRAM, cluster.addr["a"], name, PYTHONPATH=ROOT / "examples/python")
+    assert Path(file.strip()) == PACKAGE / "src/conch/__init__.py"
+
+
+def test_the_examples_of_the_page(cluster, tmp_path, monkeypatch):
+    pages = (ROOT / "docs/python.md").read_text() + (PACKAGE / "README.md").read_text()
+    examples = re.findall(r"^```python\n(.*?)^```", pages, re.M | re.S)
+    monkeypatch.setenv("CONCH_ADDR", cluster.addr["a"])
+    monkeypatch.chdir(tmp_path)
+    for command in "init", "issue billing --program":
+        run(cluster.binary, "tls", *command.split(), cwd=tmp_path)
+    called = []
+
+    def work(name):
+        return lambda *args, **options: called.append(name)
+
+    async def fetch():
+        called.append("fetch")
+
+    program = {name: work(name) for name in ("save", "send", "read", "serve")}
+    program.update(fetch=fetch, rows=[1], asyncio=asyncio)
+    for example in examples:
+        # The addresses of other machines become that of a peer here.
+        example = re.sub(r'"\w\.example\.org:7420"', repr(cluster.addr["b"]), example)
+        code = compile(example, "example", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
+        if (coroutine := eval(code, program)) is not None:
+            asyncio.run(coroutine)
+    program["peers"].close()
+    assert set(called) == {"save", "send", "read", "serve", "fetch"}
