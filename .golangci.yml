@@ -107,6 +107,7 @@ linters:
             - github.com/conchlock/conch/internal/lab/
             - github.com/conchlock/conch/internal/local
             - github.com/conchlock/conch/internal/page
+            - github.com/conchlock/conch/internal/period
             - github.com/conchlock/conch/internal/plain
             - github.com/conchlock/conch/internal/rules
             - github.com/conchlock/conch/internal/service
