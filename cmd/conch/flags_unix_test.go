@@ -53,9 +53,11 @@ var alwaysUsed = map[string]string{
 	"explain":    "lock json follow entry",
 	"diagram":    "output lock entry upkeep json",
 	"report":     "output html summary title author repository lock json",
+	"tls show":   "json",
 	"tls init":   "dir days",
 	"tls issue":  "dir program renew",
 
+	"rules check":                 "json",
 	"trace shiviz|trace perfetto": "output json",
 }
 

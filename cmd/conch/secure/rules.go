@@ -1,7 +1,9 @@
 package secure
 
 import (
+	"encoding/json"
 	"fmt"
+	"io"
 	"strings"
 	"text/tabwriter"
 
@@ -74,6 +76,7 @@ const rulesExamples = `  # Everybody goes on as before, but only operators end t
 
 func checkRules() *cobra.Command {
 	var who, lock string
+	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "check FILE [--who WHO --lock NAME]",
 		Short: "Report all errors in a file of rules, or explain what they decide",
@@ -87,15 +90,16 @@ func checkRules() *cobra.Command {
 			if (who == "") != (lock == "") {
 				return exit.Usage("--who and --lock go together, as in --who user:backup --lock nightly-report")
 			}
-			return runCheckRules(cmd, args[0], who, lock)
+			return runCheckRules(cmd, args[0], who, lock, asJSON)
 		},
 	}
-	cmd.Flags().StringVar(&who, "who", "", "explain what this one may do: user:NAME, program:NAME, peer:NAME or anyone")
+	cmd.Flags().StringVar(&who, "who", "", "explain what this user or program may do: user:NAME, program:NAME, peer:NAME or anyone")
 	cmd.Flags().StringVar(&lock, "lock", "", "with --who: the name of the lock")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the warnings and decisions as JSON")
 	return cmd
 }
 
-func runCheckRules(cmd *cobra.Command, path, who, lock string) error {
+func runCheckRules(cmd *cobra.Command, path, who, lock string, asJSON bool) error {
 	text, err := tomlfile.Read(path)
 	if err != nil {
 		return err
@@ -107,25 +111,64 @@ func runCheckRules(cmd *cobra.Command, path, who, lock string) error {
 	for _, warning := range warnings {
 		fmt.Fprintf(cmd.ErrOrStderr(), "conch: %s\n", warning)
 	}
-	if who == "" {
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is correct\n", path)
-		return err
+	result := checked{File: path, Warnings: append([]string{}, warnings...)}
+	if who != "" {
+		if err := result.decide(set, who, lock); err != nil {
+			return err
+		}
 	}
+	if asJSON {
+		return json.NewEncoder(cmd.OutOrStdout()).Encode(result)
+	}
+	return result.write(cmd.OutOrStdout())
+}
+
+// checked is what conch rules check says of a correct file.
+type checked struct {
+	File      string     `json:"file"`
+	Warnings  []string   `json:"warnings"`
+	Who       string     `json:"who,omitempty"`
+	Lock      string     `json:"lock,omitempty"`
+	Decisions []decision `json:"decisions,omitempty"`
+}
+
+// decision says whether an action is allowed, and by the rule in which line.
+type decision struct {
+	Action  string `json:"action"`
+	Allowed bool   `json:"allowed"`
+	Line    int    `json:"line,omitempty"`
+}
+
+// decide finds out what somebody may do with a lock.
+func (c *checked) decide(set *rules.Set, who, lock string) error {
 	identity, err := rules.Named(who)
 	if err != nil {
 		return exit.Usage("--who: %w", err)
 	}
-	if lock, err = algo.LockName(lock); err != nil {
+	if c.Lock, err = algo.LockName(lock); err != nil {
 		return exit.Usage("--lock: %w", err)
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s and lock %s:\n", called(identity), lock)
-	table := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+	c.Who = called(identity)
 	for i, word := range rules.Words {
-		decision := "no"
-		if line := set.Why(identity, 1<<i, lock); line != 0 {
-			decision = fmt.Sprintf("yes, by the rule in line %d", line)
+		line := set.Why(identity, 1<<i, c.Lock)
+		c.Decisions = append(c.Decisions, decision{word, line != 0, line})
+	}
+	return nil
+}
+
+func (c *checked) write(out io.Writer) error {
+	if c.Who == "" {
+		_, err := fmt.Fprintf(out, "%s is correct\n", c.File)
+		return err
+	}
+	fmt.Fprintf(out, "%s and lock %s:\n", c.Who, c.Lock)
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	for _, d := range c.Decisions {
+		text := "no"
+		if d.Allowed {
+			text = fmt.Sprintf("yes, by the rule in line %d", d.Line)
 		}
-		fmt.Fprintf(table, "  %s\t%s\n", word, decision)
+		fmt.Fprintf(table, "  %s\t%s\n", d.Action, text)
 	}
 	return table.Flush()
 }

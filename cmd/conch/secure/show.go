@@ -3,6 +3,7 @@ package secure
 import (
 	"cmp"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +22,7 @@ import (
 // showCommand returns conch tls show.
 func showCommand() *cobra.Command {
 	var s certs.Settings
+	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "show FILE ...",
 		Short: "Say what certificates are for, until when, and whether they fit",
@@ -32,17 +34,18 @@ func showCommand() *cobra.Command {
 			"  conch tls show /etc/conch/*.pem\n" +
 			"  conch tls show tls.crt --names '{peer}.example.org'",
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, paths []string) error { return runShow(cmd, s, paths) },
+		RunE: func(cmd *cobra.Command, paths []string) error { return runShow(cmd, s, paths, asJSON) },
 	}
 	f := cmd.Flags()
 	f.StringVar(&s.CA, "ca", "", "file with the authorities to trust (default: ca.pem or ca.crt next to each file)")
 	f.StringVar(&s.Key, "key", "", "file with the key (default: as for --tls-key of conch peer)")
 	f.StringVar(&s.Domain, "domain", "", "the trust domains to accept, as --tls-domain of conch peer (default: $CONCH_TLS_DOMAIN)")
 	f.StringVar(&s.Names, "names", "", "where certificates have their names, as --tls-names of conch peer (default: $CONCH_TLS_NAMES)")
+	f.BoolVar(&asJSON, "json", false, "print one JSON object per file, each on a line")
 	return cmd
 }
 
-func runShow(cmd *cobra.Command, s certs.Settings, paths []string) error {
+func runShow(cmd *cobra.Command, s certs.Settings, paths []string, asJSON bool) error {
 	if s.Domain == "" && s.Names == "" {
 		s.Domain, s.Names = os.Getenv("CONCH_TLS_DOMAIN"), os.Getenv("CONCH_TLS_NAMES")
 	}
@@ -56,20 +59,20 @@ func runShow(cmd *cobra.Command, s certs.Settings, paths []string) error {
 		case err != nil && !certs.HasKey(s.Cert):
 			return err
 		}
-		t := newTable(cmd.OutOrStdout(), s.Cert)
+		t := &table{File: s.Cert, Fits: true, Checks: []row{}}
 		switch {
 		case err != nil:
-			fmt.Fprintln(t, "  a private key; whether it fits is said of its certificate")
+			t.PrivateKey = true
 		case r.OnlyAuthorities():
 			t.authorities(r, now)
 		default:
 			issued = true
 			t.certificate(r, s.Key != "", now)
 		}
-		if err := t.Flush(); err != nil {
+		if err := t.write(cmd.OutOrStdout(), asJSON); err != nil {
 			return err
 		}
-		fits = fits && !t.failed
+		fits = fits && t.Fits
 	}
 	if !issued {
 		exit.Ignored(cmd, "on keys and authorities", "ca", "key", "domain", "names")
@@ -82,23 +85,42 @@ func runShow(cmd *cobra.Command, s certs.Settings, paths []string) error {
 
 // table says what one file has.
 type table struct {
-	*tabwriter.Writer
-	failed bool
+	File       string    `json:"file"`
+	Fits       bool      `json:"fits"` // All checks have passed.
+	PrivateKey bool      `json:"private_key,omitempty"`
+	Until      time.Time `json:"until,omitzero"` // A certificate or its authority ends then.
+	Checks     []row     `json:"checks"`
 }
 
-func newTable(out io.Writer, path string) *table {
-	t := &table{Writer: tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)}
-	fmt.Fprintln(t, path)
-	return t
+// row is the result of one check.
+type row struct {
+	Name string `json:"name"`
+	OK   bool   `json:"ok"`
+	Text string `json:"text"`
 }
 
-// say writes a row with the error or, without one, the text. It leaves out an empty row.
+func (t *table) write(out io.Writer, asJSON bool) error {
+	if asJSON {
+		return json.NewEncoder(out).Encode(t)
+	}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, t.File)
+	if t.PrivateKey {
+		fmt.Fprintln(w, "  a private key; whether it fits is said of its certificate")
+	}
+	for _, r := range t.Checks {
+		fmt.Fprintf(w, "  %s\t%s\n", r.Name, r.Text)
+	}
+	return w.Flush()
+}
+
+// say adds a row with the error or, without one, the text. It leaves out an empty row.
 func (t *table) say(name string, err error, text string) {
 	if err != nil {
-		t.failed, text = true, err.Error()
+		t.Fits, text = false, err.Error()
 	}
 	if text != "" {
-		fmt.Fprintf(t, "  %s\t%s\n", name, text)
+		t.Checks = append(t.Checks, row{name, err == nil, text})
 	}
 }
 
@@ -112,6 +134,7 @@ func (t *table) authorities(r *certs.Report, now time.Time) {
 
 func (t *table) certificate(r *certs.Report, keyNamed bool, now time.Time) {
 	leaf := r.Chain[0]
+	t.Until = r.Period.Until.NotAfter
 	t.say("for", r.Naming, r.Identity.String())
 	t.say("domain", nil, printable(r.Domain))
 	t.say("hosts", nil, printable(strings.Join(hostsOf(leaf), ", ")))

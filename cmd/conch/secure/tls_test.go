@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"encoding/json"
 	"crypto/x509"
 	"os"
 	"path/filepath"
@@ -52,6 +53,33 @@ func TestIssue(t *testing.T) {
 		if err != nil || info.Mode().Perm() != 0o600 {
 			t.Errorf("the key of %s: mode %v, %v", name, info.Mode(), err)
 		}
+	}
+}
+
+// With --json, each file has a line, and a check that fails is named.
+func TestShowJSON(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for _, line := range []string{"init --dir DIR", "issue a b --dir DIR"} {
+		if code, _, stderr := runTLS(t, dir, line); code != exit.OK {
+			t.Fatal(stderr)
+		}
+	}
+	code, stdout, stderr := runTLS(t, dir, "show DIR/a.pem DIR/b.pem --key DIR/a-key.pem --json")
+	var failed []string
+	for line := range strings.Lines(stdout) {
+		var got table
+		if err := json.Unmarshal([]byte(line), &got); err != nil || got.Until.IsZero() || got.Fits != (filepath.Base(got.File) == "a.pem") {
+			t.Errorf("%v: %s", err, line)
+		}
+		for _, r := range got.Checks {
+			if !r.OK {
+				failed = append(failed, filepath.Base(got.File)+" "+r.Name)
+			}
+		}
+	}
+	if code != exit.False || strings.Join(failed, ",") != "b.pem key" {
+		t.Errorf("exit %d, and %q fail: %s%s", code, failed, stdout, stderr)
 	}
 }
 
