@@ -304,10 +304,10 @@ func (c *Config) complete() (Peers, error) {
 	}
 	c.TTL = cmp.Or(c.TTL, DefaultTTL)
 	if c.TTL < MinTTL {
-		return nil, wrong("TTL", "%s is too short, the least is %s", c.TTL, MinTTL)
+		return nil, wrong("TTL", "%s is too short, the minimum is %s", c.TTL, MinTTL)
 	}
 	if c.TTL > MaxTTL {
-		return nil, wrong("TTL", "%s is too long, the most is %s", c.TTL, MaxTTL)
+		return nil, wrong("TTL", "%s is too long, the maximum is %s", c.TTL, MaxTTL)
 	}
 	if err := c.Tuning.complete(c.TTL); err != nil {
 		return nil, err

@@ -108,7 +108,7 @@ paths:
     post:
       operationId: Locks.Acquire
       tags: [conch.v1.Locks]
-      description: "Acquire waits for a lock. With the request_id of a wish that is open, or was\ngranted, it is that wish: so it can be called again after a broken connection.\nWhile it is under way the session does not end. NOT_FOUND: the session has\nended. DEADLINE_EXCEEDED: the lock was not to be had in that time; the wish is given up.\nUNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,\nand its asked_ns is not new."
+      description: "Acquire waits for a lock. With the request_id of a request that is open, or was\ngranted, it is that request: so it can be called again after a broken connection.\nWhile it is under way the session does not end. NOT_FOUND: the session has\nended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.\nUNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,\nand its asked_ns is not new."
       requestBody:
         required: true
         content:
@@ -129,7 +129,7 @@ paths:
     post:
       operationId: Locks.Cancel
       tags: [conch.v1.Locks]
-      description: "Cancel gives a wish up, or gives back what it was granted. It may be repeated. A call\nof Acquire with this request_id that comes later opens none."
+      description: "Cancel cancels a request, or gives back what it was granted. It may be repeated. A call\nof Acquire with this request_id that comes later opens none."
       requestBody:
         required: true
         content:
@@ -402,7 +402,7 @@ paths:
     post:
       operationId: Views.End
       tags: [conch.v1.Views]
-      description: "End ends a hold: its program is told, and the lock goes on when that has left, or\nwhen its lease has ended. Errors as for Ask."
+      description: "End ends a hold: its program is told, and the lock is free when it has left, or\nwhen its lease has ended. Errors as for Ask."
       requestBody:
         required: true
         content:
@@ -1022,7 +1022,7 @@ components:
         session:
           type: string
         requestId:
-          description: "chosen by the program, new for each wish: at most 64 bytes"
+          description: "chosen by the program, new for each request: at most 64 bytes"
           type: string
         lock:
           type: string
@@ -1367,7 +1367,7 @@ components:
           description: "all, if empty"
           type: string
         session:
-          description: "A wish of this session, whose place in the queue is told, too."
+          description: "A request of this session, whose place in the queue is told, too."
           type: string
         requestId:
           type: string
@@ -1377,7 +1377,7 @@ components:
         view:
           $ref: "#/components/schemas/View"
         place:
-          description: "of that wish, from 1; 0 if it is not known"
+          description: "of that request, from 1; 0 if it is not known"
           type: integer
           format: uint32
     View:

@@ -45,9 +45,9 @@ type Schedule struct {
 func Fixed(every, at time.Duration) (Schedule, error) {
 	switch {
 	case every < shortest:
-		return Schedule{}, fmt.Errorf("a period of %s is too short, the least is %s", brief(every), shortest)
+		return Schedule{}, fmt.Errorf("a period of %s is too short, the minimum is %s", brief(every), shortest)
 	case every > longest:
-		return Schedule{}, fmt.Errorf("a period of %s is too long, the most is %s", brief(every), brief(longest))
+		return Schedule{}, fmt.Errorf("a period of %s is too long, the maximum is %s", brief(every), brief(longest))
 	case at < 0:
 		return Schedule{}, fmt.Errorf("a period cannot begin at %s: give the time since midnight", at)
 	}

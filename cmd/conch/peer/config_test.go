@@ -145,7 +145,7 @@ func TestConfigCheck(t *testing.T) {
 		{"all at once",
 			"nmae = \"a\"\nttl = \"1ms\"\nvoters = \"a\"\ndrift = 1.5\ntrace = \"yes\"\n[peers]\na = \"127.0.0.1\"\nB = 7\n[tls]\nkey = 1\n", "--name a",
 			"F:1: nmae: there is no such key; did you mean name?\n" +
-				"F:2: ttl 1ms: the least is 100ms\n" +
+				"F:2: ttl 1ms: the minimum is 100ms\n" +
 				"F:3: voters: write a list of texts, as in [\"a\", \"b\"]\n" +
 				"F:4: drift: write a whole number, without quotes\n" +
 				"F:5: trace: write true or false, without quotes\n" +
@@ -184,7 +184,7 @@ func TestConfigCheck(t *testing.T) {
 func TestConfigCheckPlaces(t *testing.T) {
 	t.Parallel()
 	checkAll(t, []checked{
-		{"a negative ttl", "ttl = \"-5s\"\n" + right, "", "F:1: ttl -5s: the least is 100ms"},
+		{"a negative ttl", "ttl = \"-5s\"\n" + right, "", "F:1: ttl -5s: the minimum is 100ms"},
 		{"pairs", "log-level = \"loud\"\nlog-format = \"xml\"\nadmin = \"here\"\nadmin-locks = -1\n" + right, "",
 			"F:1: log-level \"loud\": use info, warn, error, or off\n" +
 				"F:2: log-format \"xml\": use text or json\n" +
@@ -229,8 +229,8 @@ func TestConfigOfPeer(t *testing.T) {
 		want       string
 	}{
 		{"nme = \"a\"\n" + peers, "", exit.Misused, "F:1: nme: there is no such key"},
-		{"ttl = \"1ms\"\n" + peers, "", exit.Misused, "F:1: ttl 1ms: the least is 100ms"},
-		{"ttl = \"1s\"\n" + peers, "--ttl 1ms", exit.Misused, "conch: --ttl 1ms: the least is 100ms"},
+		{"ttl = \"1ms\"\n" + peers, "", exit.Misused, "F:1: ttl 1ms: the minimum is 100ms"},
+		{"ttl = \"1s\"\n" + peers, "--ttl 1ms", exit.Misused, "conch: --ttl 1ms: the minimum is 100ms"},
 		{"voters = [\"b\"]\n" + peers, "", exit.Misused, "F:1: voters: \"b\" is not among the peers (a)"},
 		{"cluster = \"" + strings.Repeat("x", 201) + "\"\n" + peers, "", exit.Misused, "F:1: cluster: it has 201 bytes"},
 		{"voters = [\"b\"]\n" + peers, "--voters c", exit.Misused, "conch: --voters: \"c\" is not among the peers (a)"},

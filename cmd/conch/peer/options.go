@@ -101,7 +101,7 @@ func (o *Options) check(cmd *cobra.Command) error {
 	most := cmp.Or(o.TTL, conch.DefaultTTL) / 3
 	switch {
 	case o.TTL != 0 && o.TTL < conch.MinTTL:
-		wrong.add("ttl", " %s: the least is %s", o.TTL, conch.MinTTL)
+		wrong.add("ttl", " %s: the minimum is %s", o.TTL, conch.MinTTL)
 	case o.Tuning.Linger < 0 || o.Tuning.Linger > most:
 		wrong.add("linger", " %s: at most a third of the TTL, %s", o.Tuning.Linger, most)
 	}

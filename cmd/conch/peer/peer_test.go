@@ -92,7 +92,7 @@ func TestBadPeerUsage(t *testing.T) {
 		{"peer --name a --join 127.0.0.1:1 --voters a --serf-advertise :1", exit.Misused, "--serf-advertise: address \":1\" has no host"},
 		{"peer --name a --peer a=127.0.0.1:1 --keyring keys", exit.Misused, "--keyring goes with --join or --serf-addr"},
 		{"peer --name a --peers-file peers.txt --network wan", exit.Misused, "--network goes with --join or --serf-addr"},
-		{"peer --name a --peer a=127.0.0.1:1 --ttl 1ms", exit.Misused, "--ttl 1ms: the least is 100ms"},
+		{"peer --name a --peer a=127.0.0.1:1 --ttl 1ms", exit.Misused, "--ttl 1ms: the minimum is 100ms"},
 		{"peer --name a --peer a=127.0.0.1:1 --linger 2s", exit.Misused, "--linger 2s: at most a third of the TTL, 1.66"},
 		{"peer --name a --peer a=127.0.0.1:1 --drift -3", exit.Misused, "--drift -3: from 1 to 100000"},
 		{"peer --name a --peer a=127.0.0.1:1 --algorithm luck", exit.Misused, `no algorithm is called "luck"`},

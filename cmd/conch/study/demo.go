@@ -125,7 +125,7 @@ func (o *demoOptions) completeFaults() error {
 	case o.Kill > 0 && o.Peers < 3:
 		return exit.Usage("--kill needs --peers 3 or more, because only a minority is killed at a time")
 	case o.TTL != 0 && o.TTL < conch.MinTTL:
-		return exit.Usage("--ttl %s: the least is %s", o.TTL, conch.MinTTL)
+		return exit.Usage("--ttl %s: the minimum is %s", o.TTL, conch.MinTTL)
 	}
 	if o.TTL == 0 && (o.crash || o.Kill > 0 || o.Discovery == "serf") {
 		o.TTL = demoKillTTL

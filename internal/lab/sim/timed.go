@@ -109,7 +109,7 @@ const roundTrips = 4
 func (t Timed) Validate() error {
 	switch {
 	case t.TTL < minTTL || t.TTL > algo.Duration(time.Hour):
-		return fmt.Errorf("a lease of %v: the least is %v, the most 1h", time.Duration(t.TTL), time.Duration(minTTL))
+		return fmt.Errorf("a lease of %v: the minimum is %v, the most 1h", time.Duration(t.TTL), time.Duration(minTTL))
 	case t.Open && (t.Voters < 1 || !t.Leases):
 		return fmt.Errorf("only with leases, and if it is said how many vote, can others come and go")
 	case t.Length < 0:

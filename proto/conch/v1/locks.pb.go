@@ -709,7 +709,7 @@ func (*CloseResponse) Descriptor() ([]byte, []int) {
 type AcquireRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Session   string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
-	RequestId string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"` // chosen by the program, new for each wish: at most 64 bytes
+	RequestId string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"` // chosen by the program, new for each request: at most 64 bytes
 	Lock      string                 `protobuf:"bytes,3,opt,name=lock,proto3" json:"lock,omitempty"`
 	Wait      *durationpb.Duration   `protobuf:"bytes,4,opt,name=wait,proto3" json:"wait,omitempty"`   // at most so long; for ever if absent
 	Try       bool                   `protobuf:"varint,5,opt,name=try,proto3" json:"try,omitempty"`    // only if it is to be had soon: as TryLock of the library

@@ -116,7 +116,7 @@ func (x *GetViewResponse) GetView() *View {
 type WatchViewRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Lock  string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"` // all, if empty
-	// A wish of this session, whose place in the queue is told, too.
+	// A request of this session, whose place in the queue is told, too.
 	Session       string `protobuf:"bytes,2,opt,name=session,proto3" json:"session,omitempty"`
 	RequestId     string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -177,7 +177,7 @@ func (x *WatchViewRequest) GetRequestId() string {
 type WatchViewResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	View          *View                  `protobuf:"bytes,1,opt,name=view,proto3" json:"view,omitempty"`
-	Place         uint32                 `protobuf:"varint,2,opt,name=place,proto3" json:"place,omitempty"` // of that wish, from 1; 0 if it is not known
+	Place         uint32                 `protobuf:"varint,2,opt,name=place,proto3" json:"place,omitempty"` // of that request, from 1; 0 if it is not known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

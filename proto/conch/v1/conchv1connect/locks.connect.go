@@ -188,14 +188,14 @@ type LocksClient interface {
 	Watch(context.Context, *v1.WatchSessionRequest) (LocksWatchClientStream, error)
 	// Close ends a session, and gives back what it holds and wants.
 	Close(context.Context, *v1.CloseRequest) (*v1.CloseResponse, error)
-	// Acquire waits for a lock. With the request_id of a wish that is open, or was
-	// granted, it is that wish: so it can be called again after a broken connection.
+	// Acquire waits for a lock. With the request_id of a request that is open, or was
+	// granted, it is that request: so it can be called again after a broken connection.
 	// While it is under way the session does not end. NOT_FOUND: the session has
-	// ended. DEADLINE_EXCEEDED: the lock was not to be had in that time; the wish is given up.
+	// ended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.
 	// UNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,
 	// and its asked_ns is not new.
 	Acquire(context.Context, *v1.AcquireRequest) (*v1.AcquireResponse, error)
-	// Cancel gives a wish up, or gives back what it was granted. It may be repeated. A call
+	// Cancel cancels a request, or gives back what it was granted. It may be repeated. A call
 	// of Acquire with this request_id that comes later opens none.
 	Cancel(context.Context, *v1.CancelRequest) (*v1.CancelResponse, error)
 	// Release gives a lock back. It may be repeated: it never ends another hold than
@@ -286,14 +286,14 @@ type LocksHandler interface {
 	Watch(context.Context, *v1.WatchSessionRequest, LocksWatchServerStream) error
 	// Close ends a session, and gives back what it holds and wants.
 	Close(context.Context, *v1.CloseRequest) (*v1.CloseResponse, error)
-	// Acquire waits for a lock. With the request_id of a wish that is open, or was
-	// granted, it is that wish: so it can be called again after a broken connection.
+	// Acquire waits for a lock. With the request_id of a request that is open, or was
+	// granted, it is that request: so it can be called again after a broken connection.
 	// While it is under way the session does not end. NOT_FOUND: the session has
-	// ended. DEADLINE_EXCEEDED: the lock was not to be had in that time; the wish is given up.
+	// ended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.
 	// UNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,
 	// and its asked_ns is not new.
 	Acquire(context.Context, *v1.AcquireRequest) (*v1.AcquireResponse, error)
-	// Cancel gives a wish up, or gives back what it was granted. It may be repeated. A call
+	// Cancel cancels a request, or gives back what it was granted. It may be repeated. A call
 	// of Acquire with this request_id that comes later opens none.
 	Cancel(context.Context, *v1.CancelRequest) (*v1.CancelResponse, error)
 	// Release gives a lock back. It may be repeated: it never ends another hold than

@@ -79,7 +79,7 @@ type ViewsClient interface {
 	// with another token; UNAVAILABLE: the holder's peer does not answer. Nobody was asked
 	// then.
 	Ask(context.Context, *v1.AskRequest) (*v1.AskResponse, error)
-	// End ends a hold: its program is told, and the lock goes on when that has left, or
+	// End ends a hold: its program is told, and the lock is free when it has left, or
 	// when its lease has ended. Errors as for Ask.
 	End(context.Context, *v1.EndRequest) (*v1.EndResponse, error)
 }
@@ -121,7 +121,7 @@ type ViewsHandler interface {
 	// with another token; UNAVAILABLE: the holder's peer does not answer. Nobody was asked
 	// then.
 	Ask(context.Context, *v1.AskRequest) (*v1.AskResponse, error)
-	// End ends a hold: its program is told, and the lock goes on when that has left, or
+	// End ends a hold: its program is told, and the lock is free when it has left, or
 	// when its lease has ended. Errors as for Ask.
 	End(context.Context, *v1.EndRequest) (*v1.EndResponse, error)
 }
