@@ -20,7 +20,7 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 	{"a status has all locks", "SeenLocks", "peers.go", "!p.access.allows(who, rules.See, l.GetName())", "!p.access.allows(who, rules.See, l.GetName()) && l == nil"},
 	{"strangers see the peers", "Stranger", "access.go", "a.rules().Named(who)", "(a.rules().Named(who) || a.rules() != nil)"},
 	{"who watches goes on for ever", "UserAtSocket", "views.go", "		if err := v.sessions.access.checkLook(ctx, lock); err != nil {\n			return err\n		}\n		v.", "		v."},
-	{"a certificate says nothing", "CertifiedProgram", "caller.go", "c.who = certified(&state)", "_ = certified(&state)"},
+	{"a certificate says nothing", "CertifiedProgram", "caller.go", "c.who = certified(secure)", "_ = certified(secure)"},
 	{"a peer passes for a program", "CertifiedProgram", "caller.go", "return rules.Peer(id.Name)", "return rules.Program(id.Name)"},
 	{"a hold lapses before its lease ends", "TestSilentHolder", "silent.go", "return w.told\n", "return w.told - 1e6\n"},
 	{"the hold of any program lapses", "TestSilentWaiters", "silent.go", "w.told != 0 && s.punctual", "w.told != 0"},
