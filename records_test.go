@@ -117,8 +117,8 @@ func TestJobsAreListed(t *testing.T) {
 				t.Errorf("prefix %q: %s %+v", prefix, names, list)
 			}
 		}
-		if list, _ := jobsOf(t, k, "audit"); list.Jobs[0].Success.Key != "2" {
-			t.Errorf("an old record is shown: %+v", list.Jobs[0].Success)
+		if list, _ := jobsOf(t, k, "audit"); len(list.Jobs) != 1 || list.Jobs[0].Success.Key != "2" {
+			t.Errorf("an old record is shown: %+v", list.Jobs)
 		}
 
 		c.Stop("c")

@@ -96,6 +96,7 @@ func TestRestoreRaisesTokens(t *testing.T) {
 						old.Crash(voter)
 						old.Restart(voter)
 					}
+					old.Settle()
 					_ = holdOf(t, old.Peer("c").Mutex("no memo")).Unlock()
 				}
 				last, busy := holdOf(t, old.Peer("c").Mutex("no memo")).Token(), holdOf(t, c.Peer("b").Mutex("busy"))

@@ -193,6 +193,7 @@ type Input struct {
 	KnewMe      bool        // Contact: From knew an earlier incarnation of this peer
 	Forgets     bool        // Contact: From runs a version that keeps no memos and shares no locks
 	NoTickets   bool        // Contact: From runs a version without tickets
+	NoDrops     bool        // Contact: From runs a version that erases no memos
 	Ticket      *Ticket     // Issue, Resume
 	Memo        *Memo       // Write, without a number; Stored
 	Share       Share       // Acquire, Downgrade, Join

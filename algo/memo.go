@@ -10,6 +10,9 @@ type Memo struct {
 	// never had a memo.
 	Number Token
 	Text   string // at most MaxMemo bytes; empty if the memo was removed
+	// Erase is set only in a Store and its Stored. The empty memo with this number is to go from the
+	// disk, unless a newer one has replaced it.
+	Erase bool
 }
 
 // GoString is for comparing outputs and messages, which point to memos.

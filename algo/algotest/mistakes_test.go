@@ -80,6 +80,7 @@ func (m mistake) checks() map[string]overlay.Tests {
 		"random":   in(".", suite+"^random$"),
 		"open":     in(".", suite+"^open$"),
 		"memos":    in(".", suite+"^memos$"),
+		"removed":  in(".", suite+"^memos$/^removed$"),
 		"shares":   in(".", suite+"^shares$"),
 		"swarm":    in(".", suite+"^swarm$"),
 		"moves":    in(".", suite+"^moves$"),

@@ -19,6 +19,8 @@ func together(peers []algo.Seen, messages []algo.InFlight) error {
 // older says what a peer makes of a message if its version keeps no memos.
 func older(m algo.Message) algo.Message {
 	switch m := m.(type) {
+	case relay.Drop, relay.Probe:
+		panic("an earlier version is sent a " + m.Kind())
 	case relay.Fetch, relay.Memos:
 		return nil
 	case relay.Vote:

@@ -110,6 +110,18 @@ func (s Suite) memos(t *testing.T) {
 			}
 		}
 	})
+	t.Run("removed", func(t *testing.T) {
+		for seed := range seeds / 10 {
+			r := sim.Changing{Algorithm: s.Algorithm, New: s.New, Seed: seed, TTL: s.TTL, Older: s.Older, Invariant: s.Invariant, Removes: true}
+			if f := r.Run(); f != nil {
+				t.Fatalf("removed memos, seed %d: %v\n\n%s", seed, f, f.Scenario())
+			}
+		}
+		s.playTimed(t, "removed memos that move", func(r sim.Timed) sim.Timed {
+			r.Removes = true
+			return r.Moving()
+		}, seeds/300)
+	})
 	t.Run("explore", func(t *testing.T) {
 		explore(t, "memos", s.memoExplorers())
 	})

@@ -79,7 +79,7 @@ func (l *lock) handle(in *algo.Input) {
 		l.candidate.cancel()
 	case algo.Read:
 		if l.owner.inside {
-			l.owner.memo.read(l.owner.support)
+			l.owner.read()
 		} else {
 			l.stays.read(in.Token)
 		}
@@ -154,6 +154,8 @@ func (l *lock) receive(from int, m algo.Message) {
 		l.voter.ledger.remove(m.Number)
 	case Check:
 		l.voter.receiveCheck(from, m)
+	case Drop:
+		l.voter.receiveDrop(m)
 	case Stays:
 		l.owner.receiveStays(m)
 	}

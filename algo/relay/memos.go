@@ -187,8 +187,12 @@ func (p *Process) receiveMemos(from int, m Memos) {
 	}
 }
 
-// stored takes note that a memo is on disk or, without a lock, that all of them are.
+// stored takes note that a memo is on disk, or erased or, without a lock, that all of them are.
 func (p *Process) stored(in algo.Input) {
+	if in.Lock != "" && in.Memo.Erase {
+		p.forgetMemo(in.Lock, in.Memo.Number)
+		return
+	}
 	if in.Lock != "" {
 		p.memos.put(in.Lock, *in.Memo)
 		p.lock(in.Lock).step(in)

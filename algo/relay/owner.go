@@ -65,7 +65,7 @@ func (o *owner) win() bool {
 	deadline := agreed(o.voters, func(v int) algo.Instant { return c.live(v).deadline })
 	o.take(c.own, offer-1, ceiling, deadline, c.sharers)
 	for i, b := range c.ballots {
-		o.support[i] = support{ceiling: b.ceiling, deadline: b.deadline}
+		o.support[i] = support{ceiling: b.ceiling, deadline: b.deadline, vouched: b.deadline}
 	}
 	o.memo.recover(c.ballots, o.support)
 	o.informStays()

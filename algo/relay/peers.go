@@ -14,6 +14,8 @@ type peer struct {
 	stranger    bool   // it knew no earlier incarnation of this peer; of itself: its last one did not crash
 	forgets     bool   // its version keeps no memos
 	noTickets   bool   // its version has no tickets
+	noDrops     bool   // its version erases no memos
+	probed      uint64 // the latest round in which it has answered a PROBE (rule 52)
 	newborn     []Life // to whom it has said to be newborn (rule 7); nil: to nobody
 	source
 }
@@ -56,6 +58,7 @@ func (p *Process) link(in algo.Input) {
 		}
 		who.incarnation, who.stranger = in.Incarnation, !in.KnewMe
 		who.forgets, who.noTickets, who.source = in.Forgets, in.Forgets || in.NoTickets, source{}
+		who.noDrops = in.Forgets || in.NoDrops
 		p.again = false // what it says now may be news to the others
 		p.tellNewborn(i, again)
 		p.begin()

@@ -11,13 +11,15 @@ import (
 
 // holder is one of three voters, and inside. What it stores is on disk at once.
 type holder struct {
-	t       *testing.T
-	process algo.Process
-	now     algo.Instant
-	clock   algo.Time
-	term    algo.Stamp
-	answers []algo.Output // what it was told about the memo
-	renew   relay.Renew   // the last one that it sent
+	t        *testing.T
+	process  algo.Process
+	now      algo.Instant
+	clock    algo.Time
+	term     algo.Stamp
+	slowDisk bool            // Nothing is on it until the test says so.
+	answers  []algo.Output   // what it was told about the memo
+	drops    []algo.PeerName // whom it has sent a DROP
+	renew    relay.Renew     // the last one that it sent
 }
 
 // newHolder enters with the vote of b, which says this about the memo.
@@ -47,11 +49,15 @@ func (h *holder) step(in algo.Input) {
 				h.term = m.Stamp
 			case relay.Renew:
 				h.renew = m
+			case relay.Drop:
+				h.drops = append(h.drops, o.To)
 			}
 		case algo.Written, algo.Refused, algo.Shown:
 			h.answers = append(h.answers, o)
 		case algo.Store:
-			h.step(algo.Input{Kind: algo.Stored, Lock: o.Lock, Memo: o.Memo})
+			if !h.slowDisk {
+				h.step(algo.Input{Kind: algo.Stored, Lock: o.Lock, Memo: o.Memo})
+			}
 		}
 	}
 }
@@ -102,5 +108,27 @@ func TestRefusedIsFoundLater(t *testing.T) {
 	}
 	if !h.told(algo.Shown) {
 		t.Errorf("the answers are %v: who reads waits as long as the voters are full", h.answers)
+	}
+}
+
+// A voter says that it has the memo, loses its disk, and supports the term again before the holder's own
+// disk is done. Only that one has the memo then.
+func TestIgnoresWordOfLostDisk(t *testing.T) {
+	h := newHolder(t, nil)
+	h.slowDisk = true
+	h.step(algo.Input{Kind: algo.Write, Memo: &algo.Memo{Text: "new"}})
+	written := h.renew.Memo.Memo
+	h.renewed("b", relay.Recall{Kind: relay.Kept, Memo: algo.Memo{Number: written.Number}})
+	h.step(algo.Input{Kind: algo.Contact, From: "b", Incarnation: 2})
+	for _, voter := range []algo.PeerName{"c", "c", "b"} {
+		h.now = h.now.Add(ttl * 2 / 3)
+		h.step(algo.Input{Kind: algo.Tick})
+		h.receive(voter, relay.Renewed{Term: h.term, Ceiling: 1 << 18, Lease: relay.Lease{Asked: h.renew.Now, Length: ttl}, Now: 1})
+	}
+	if h.step(algo.Input{Kind: algo.Stored, Memo: &written}); h.told(algo.Written) {
+		t.Error("one disk has the memo, and it counts as confirmed")
+	}
+	if h.renewed("b", relay.Recall{Kind: relay.Kept, Memo: algo.Memo{Number: written.Number}}); !h.told(algo.Written) {
+		t.Error("two disks have the memo, and it is not confirmed")
 	}
 }

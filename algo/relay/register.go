@@ -162,7 +162,7 @@ func (r *register) hear(from int, m *Recall, support []support) {
 	if m == nil || r.state == confirmed || r.state == unknown && m.Kind == Kept {
 		return
 	}
-	r.said[from] = *m
+	r.said[from], support[from].vouched = *m, support[from].deadline
 	r.settle(support)
 }
 
@@ -203,11 +203,11 @@ func (r *register) learn() {
 }
 
 // confirm counts the voters that have the memo, or a newer one, on disk (rule 21). One whose
-// support has ended may have lost its disk since it said so.
+// support has ended may have lost its disk since it said so, even if it supports the term again.
 func (r *register) confirm(support []support) {
 	has := func(v int) bool {
 		s := &r.said[v]
-		return (s.Kind == Newest || s.Kind == Kept) && s.Number >= r.value.Number && support[v].deadline > r.now
+		return (s.Kind == Newest || s.Kind == Kept) && s.Number >= r.value.Number && support[v].vouched > r.now
 	}
 	switch {
 	case r.value.Number == 0 || r.voters.majority(has):

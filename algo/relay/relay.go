@@ -78,6 +78,7 @@ type Process struct {
 	memos    memos // on disk
 	failing  bool  // The disk takes no more memos (rule 27).
 	recovery
+	erasures
 
 	// Of the present step.
 	now  algo.Instant
@@ -98,6 +99,7 @@ func New(s algo.Setup) algo.Process {
 		locks:       make(map[string]*lock),
 		now:         s.Now,
 		recovery:    recovery{blank: s.Blank},
+		erasures:    erasures{round: 1},
 	}
 	for _, m := range s.Memos {
 		p.memos.put(m.Lock, m.Memo)
@@ -169,6 +171,7 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 		p.lock(in.Lock).step(in)
 	}
 	p.fetch()
+	p.erase()
 	out, p.out = p.out, nil
 	return out
 }
@@ -183,6 +186,8 @@ func (p *Process) receive(from int, in algo.Input) {
 		p.receiveFetch(from, m)
 	case Memos:
 		p.receiveMemos(from, m)
+	case Probe:
+		p.receiveProbe(from, m)
 	default:
 		p.lock(in.Lock).step(in)
 	}
@@ -232,6 +237,9 @@ func (p *Process) Wake() algo.Instant {
 	}
 	if p.blank && p.votes && !p.asks && !p.stopped {
 		at = min(at, p.abstains)
+	}
+	if len(p.doomed) > 0 {
+		at = min(at, p.doomed[0].due)
 	}
 	return at
 }

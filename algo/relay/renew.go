@@ -7,7 +7,9 @@ type support struct {
 	ceiling  algo.Token
 	deadline algo.Instant
 	eldest   algo.Stamp
-	receipt  // of its latest RENEWED
+	vouched  algo.Instant // Its word about the memo counts until then: the deadline that came with it.
+	kept     algo.Token   // Its latest word is that it has this empty memo.
+	receipt               // of its latest RENEWED
 }
 
 // renew asks every voter for more time and numbers, again every TTL/6 until
@@ -89,6 +91,7 @@ func (o *owner) receiveRenewed(from int, m Renewed) {
 	o.room.hear(from, &m)
 	o.memo.hear(from, m.Memo, o.support)
 	o.informStays()
+	o.hearKept(from, m.Memo)
 }
 
 // extendStays lets this peer's sharers stay as long as the term lasts (rule 30).

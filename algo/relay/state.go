@@ -14,7 +14,7 @@ func (p *Process) Clone() algo.Process {
 	c.peers = slices.Clone(p.peers)
 	c.locks = make(map[string]*lock, len(p.locks))
 	c.wakes = make(wakes, len(p.wakes))
-	c.memos.list = slices.Clone(p.memos.list)
+	c.memos.list, c.doomed = slices.Clone(p.memos.list), slices.Clone(p.doomed)
 	for name, l := range p.locks {
 		m := l.clone(&c)
 		c.locks[name] = m
@@ -68,13 +68,18 @@ func (p *Process) AppendState(dst []byte) []byte {
 		e.memo(m.Memo)
 	}
 	e.text("")
+	e.numbers(int64(p.erased), int64(p.round), int64(len(p.doomed)))
+	for _, d := range p.doomed {
+		e.text(d.lock)
+		e.numbers(int64(d.number), int64(d.due))
+	}
 	for i, o := range p.peers {
 		if p.open {
 			e.text(string(p.names[i]))
 		}
 		e.numbers(int64(o.incarnation))
-		e.flags(o.up, o.stranger, o.forgets, o.asked, o.owed, o.noTickets)
-		e.numbers(int64(o.said))
+		e.flags(o.up, o.stranger, o.forgets, o.asked, o.owed, o.noTickets, o.noDrops)
+		e.numbers(int64(o.said), int64(o.probed))
 		for _, life := range o.newborn {
 			e.text(string(life.Peer))
 			e.numbers(int64(life.Incarnation))
@@ -122,7 +127,7 @@ func (h *carried) append(e *encoder) {
 	e.numbers(int64(h.phase), int64(h.since), int64(h.deadline), int64(h.due), int64(h.number), int64(h.ceiling))
 	for _, v := range h.voters {
 		e.flags(h.sure[v])
-		e.numbers(int64(h.checked[v]), int64(h.granted[v]), int64(h.support[v].ceiling), int64(h.support[v].deadline))
+		e.numbers(int64(h.checked[v]), int64(h.granted[v]), int64(h.support[v].ceiling), int64(h.support[v].deadline), int64(h.support[v].vouched))
 	}
 	h.memo.append(e)
 }
@@ -183,7 +188,7 @@ func (o *owner) append(e *encoder) {
 	e.stamp(o.term)
 	e.numbers(int64(o.number), int64(o.ceiling), int64(o.deadline), int64(o.rest), int64(o.asked), int64(o.patience))
 	for _, s := range o.support {
-		e.numbers(int64(s.ceiling), int64(s.deadline), int64(s.asked), int64(s.got))
+		e.numbers(int64(s.ceiling), int64(s.deadline), int64(s.asked), int64(s.got), int64(s.kept), int64(s.vouched))
 		e.stamp(s.eldest)
 	}
 	o.room.append(e)

@@ -194,6 +194,9 @@ func (v *voter) receiveRenew(from int, m Renew) {
 	case v.latest.after(m.Term, m.Number):
 		v.upkeep(from, Renewed{Term: m.Term, Lease: Lease{Asked: m.Now}, Now: v.now}, whyOver)
 	case v.grants() && (v.vote.term.IsZero() || v.vote.term == m.Term): // rules 4 and 7
+		if !v.trusts(from, m) {
+			m.Memo = nil
+		}
 		v.renewVote(c, m)
 	case v.claim.term.IsZero() || m.Number >= v.claim.number:
 		v.claim = c

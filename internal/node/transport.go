@@ -66,6 +66,7 @@ type Contact struct {
 	KnewMe      bool             // it has known an earlier incarnation of this peer, and has not removed it since
 	Forgets     bool             // its version keeps no memos
 	NoTickets   bool             // its version has no tickets
+	NoDrops     bool             // its version erases no memos
 	Link        Link
 }
 

@@ -31,9 +31,12 @@ func (s *State) Store(list []algo.LockMemo) error {
 			return err
 		}
 		for _, m := range list {
-			if m.Lock == "" {
+			switch {
+			case m.Lock == "":
 				err = tx.Bucket(bucket).Delete(keyBlank)
-			} else {
+			case m.Erase:
+				err = erase(b, m)
+			default:
 				err = storeNewer(b, m)
 			}
 			if err != nil {
@@ -49,6 +52,14 @@ func storeNewer(b *bbolt.Bucket, m algo.LockMemo) error {
 		return nil
 	}
 	return b.Put([]byte(m.Lock), append(binary.BigEndian.AppendUint64(nil, uint64(m.Number)), m.Text...))
+}
+
+// erase deletes an empty memo, unless a newer one has replaced it.
+func erase(b *bbolt.Bucket, m algo.LockMemo) error {
+	if old := b.Get([]byte(m.Lock)); len(old) != 8 || binary.BigEndian.Uint64(old) != uint64(m.Number) {
+		return nil
+	}
+	return b.Delete([]byte(m.Lock))
 }
 
 // readMemos reads what is stored.

@@ -47,6 +47,13 @@ func TestMemos(t *testing.T) {
 	wantMemos(t, dir, false, memo("x", 7, long), memo("y", 3, "third"))
 	store(t, dir, memo("y", 9, "")) // removed, which is something to remember
 	wantMemos(t, dir, false, memo("x", 7, long), memo("y", 9, ""))
+	erase := func(lock string, number algo.Token) algo.LockMemo {
+		return algo.LockMemo{Lock: lock, Memo: algo.Memo{Number: number, Erase: true}}
+	}
+	store(t, dir, erase("x", 7), erase("y", 8), erase("z", 1)) // Only the empty memo with that number goes.
+	wantMemos(t, dir, false, memo("x", 7, long), memo("y", 9, ""))
+	store(t, dir, erase("y", 9))
+	wantMemos(t, dir, false, memo("x", 7, long))
 }
 
 // A directory that Open makes may stand for one that was lost, until the peer has all that

@@ -61,7 +61,10 @@ func (d *disk) Store(list []algo.LockMemo) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, m := range list {
-		if m.Lock != "" && m.Number > d.memos[m.Lock].Number {
+		switch old := d.memos[m.Lock].Number; {
+		case m.Erase && m.Number == old:
+			delete(d.memos, m.Lock)
+		case !m.Erase && m.Lock != "" && m.Number > old:
 			d.memos[m.Lock] = m
 		}
 	}

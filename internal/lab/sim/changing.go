@@ -2,6 +2,7 @@ package sim
 
 import (
 	"math/rand/v2"
+	"slices"
 
 	"github.com/conchlock/conch/algo"
 )
@@ -17,6 +18,9 @@ type Changing struct {
 	TTL       algo.Duration
 	Older     func(algo.Message) algo.Message // as in Config; nil: no peer is older
 	Invariant algo.Invariant
+	// Removes is as in Config. All voters are then in reach more often, since memos are erased only
+	// then, and links stay slow for longer. Numbers are raised now and then, as by a restore.
+	Removes bool
 }
 
 // changing is a run under way.
@@ -31,7 +35,7 @@ func (r Changing) config(rng *rand.Rand) Config {
 	c := Config{
 		Algorithm: r.Algorithm, New: r.New, Peers: Names([]int{1, 2, 3, 3, 3, 3, 4, 5}[rng.IntN(8)]),
 		TTL: r.TTL, Linger: r.TTL / algo.Duration(3+rng.IntN(20)), Drift: defaultDrift, Forget: true,
-		Memos: true, Blank: rng.IntN(3) == 0, Invariant: r.Invariant,
+		Memos: true, Removes: r.Removes, Blank: rng.IntN(3) == 0, Invariant: r.Invariant,
 	}
 	if len(c.Peers) > 3 && rng.IntN(2) == 0 {
 		c.Voters = c.Peers[:3]
@@ -59,7 +63,11 @@ func (r Changing) Run() *Failure {
 
 // turn lets somebody enter, and leave in one way or another.
 func (x *changing) turn() {
-	x.draw()
+	if x.net.Removes {
+		x.rest()
+	} else {
+		x.draw()
+	}
 	for a := range x.reach {
 		for b := range x.reach {
 			if x.reach[a] && !x.reach[b] && x.rng.IntN(2) == 0 {
@@ -84,6 +92,10 @@ func (x *changing) turn() {
 	if holder < 0 {
 		return
 	}
+	if x.net.Removes && x.rng.IntN(4) > 0 {
+		x.finish(uint8(holder))
+		return
+	}
 	for range x.rng.IntN(4) {
 		x.net.try(Step{Op: []Op{Write, Read}[x.rng.IntN(2)], Peer: uint8(holder)})
 		if x.rng.IntN(2) == 0 {
@@ -105,6 +117,54 @@ func (x *changing) draw() {
 	x.reach[x.rng.IntN(len(x.reach))] = true
 }
 
+// rest lets a lease pass now and then, and draws anew, but changes less than draw.
+func (x *changing) rest() {
+	if x.rng.IntN(3) > 0 {
+		x.calm()
+		x.net.try(Step{Op: Pass, Time: x.net.TTL + x.net.TTL/10})
+		x.calm()
+	}
+	for i := range x.reach {
+		x.reach[i] = x.rng.IntN(10) > 0
+		for j := range x.reach {
+			x.slow[i][j] = x.slow[i][j] && x.net.memos[0].last%2 == 1 && x.rng.IntN(8) > 0
+		}
+		if x.rng.IntN(20) == 0 && !x.net.isOld(i) {
+			x.net.try(Step{Op: Raise, Peer: uint8(i)})
+		}
+	}
+	x.calm()
+}
+
+// finish lets a holder read, write and leave in good order. A text may stay behind on one of its links.
+func (x *changing) finish(holder uint8) {
+	x.net.try(Step{Op: Read, Peer: holder})
+	x.calm()
+	for range x.rng.IntN(4)/3 + 1 {
+		if x.net.memos[0].last%2 == 0 && x.rng.IntN(4) > 0 {
+			x.slow[holder][x.rng.IntN(len(x.reach))] = true
+		}
+		x.net.try(Step{Op: Write, Peer: holder})
+		x.calm()
+	}
+	x.net.try(Step{Op: Release, Peer: holder})
+}
+
+// calm takes steps until only time or a holder can bring anything new, but not too many.
+func (x *changing) calm() {
+	var all []Step
+	x.some(100, func() bool {
+		all = x.net.Enabled(all[:0])
+		return !slices.ContainsFunc(all, x.takesPart)
+	})
+}
+
+// takesPart reports whether a step is one that those in reach take by themselves.
+func (x *changing) takesPart(s Step) bool {
+	late := s.Op == Deliver && x.slow[s.Peer][s.Other]
+	return s.fair() && s.Op != Release && x.reach[s.Peer] && (!s.Op.pairwise() || x.reach[s.Other]) && !late
+}
+
 // some takes up to so many steps of those that take part, in any order.
 func (x *changing) some(most int, until func() bool) {
 	var all, fair []Step
@@ -114,8 +174,7 @@ func (x *changing) some(most int, until func() bool) {
 		}
 		all, fair = x.net.Enabled(all[:0]), fair[:0]
 		for _, s := range all {
-			late := s.Op == Deliver && x.slow[s.Peer][s.Other]
-			if s.fair() && s.Op != Release && x.reach[s.Peer] && (!s.Op.pairwise() || x.reach[s.Other]) && !late {
+			if x.takesPart(s) {
 				fair = append(fair, s)
 			}
 		}

@@ -20,6 +20,7 @@ type local struct {
 	number      [maxLocks]algo.Token   // of a hold
 	deadline    [maxLocks]algo.Instant // of a hold, by this peer's clock
 	floor       algo.Token             // on its disk
+	least       algo.Token             // This incarnation enters only with higher numbers.
 	disk                               // with memos
 	asks        [maxLocks]question     // about a memo, while inside
 	behind      algo.Duration          // by how much its clock is behind, since it runs on another machine
@@ -249,7 +250,9 @@ func (p *local) expect(in *algo.Input, locks []string, lock int) {
 		in.Token = p.tokenOf(lock)
 		p.asks[lock].reads = true
 	case algo.Write:
-		p.asks[lock].writes = idOf(in.Memo)
+		p.asks[lock].writes = idOf(in.Memo) + 1
+	case algo.Raise:
+		p.least = max(p.least, in.Token)
 	case algo.Stored:
 		p.sync(lock)
 	}
@@ -289,6 +292,8 @@ func (p *local) hold(lock int, o algo.Output, in algo.Input) error {
 		return nil
 	case o.Kind == algo.Enter && p.phase[lock] != waiting:
 		return fmt.Errorf("%s enters without a request", p.name)
+	case o.Kind == algo.Enter && p.least > 0 && o.Token <= p.least:
+		return fmt.Errorf("%s enters with %d, and was to use only numbers above %d", p.name, o.Token, p.least)
 	case o.Kind == algo.Extend && p.phase[lock] != inside:
 		return fmt.Errorf("%s may stay where it is not", p.name)
 	case o.Deadline <= in.Now || o.Deadline < p.deadline[lock]:

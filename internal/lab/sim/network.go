@@ -35,19 +35,20 @@ type Config struct {
 
 	// The rest is for algorithms that know time. Without a TTL none passes.
 
-	Voters []algo.PeerName // all peers if empty
-	Open   bool            // peers without a vote come and go: nobody knows of them before there is contact
-	TTL    algo.Duration
-	Linger algo.Duration
-	Tick   algo.Duration   // what passes in a Pass that names no time
-	Drift  int64           // the bound that peers are told, in parts per million
-	Rates  []int64         // how much faster each peer's clock runs, in parts per million; 0 if absent
-	Turns  algo.Duration   // after so long, clocks that ran fast run slow, and back; 0: never
-	Offset []algo.Duration // what each peer's clock reads at the start; 0 if absent
-	Forget bool            // a restart forgets the Lamport clock, too
-	Memos  bool            // holders read and write memos, which are lost with a disk
-	Parts  uint32          // callers ask for parts of locks as well, out of so many; 0: only for whole locks
-	Blank  bool            // peers that are new do not know that they are, and may have had memos
+	Voters  []algo.PeerName // all peers if empty
+	Open    bool            // peers without a vote come and go: nobody knows of them before there is contact
+	TTL     algo.Duration
+	Linger  algo.Duration
+	Tick    algo.Duration   // what passes in a Pass that names no time
+	Drift   int64           // the bound that peers are told, in parts per million
+	Rates   []int64         // how much faster each peer's clock runs, in parts per million; 0 if absent
+	Turns   algo.Duration   // after so long, clocks that ran fast run slow, and back; 0: never
+	Offset  []algo.Duration // what each peer's clock reads at the start; 0 if absent
+	Forget  bool            // a restart forgets the Lamport clock, too
+	Memos   bool            // holders read and write memos, which are lost with a disk
+	Parts   uint32          // callers ask for parts of locks as well, out of so many; 0: only for whole locks
+	Removes bool            // every second memo that is written is empty, so that voters erase it
+	Blank   bool            // peers that are new do not know that they are, and may have had memos
 	// Wall makes an empty disk start from the microseconds that have passed, as in the
 	// runtime, so that tokens which outrun that clock go back. Explorers do not know it.
 	Wall bool

@@ -81,7 +81,7 @@ func (n *Network) doProgram(s Step) (Event, error) {
 		p.lease = lease{}
 		p.send(algo.Input{Kind: algo.Release})
 	case writes:
-		p.send(algo.Input{Kind: algo.Write, Memo: n.memos[p.lock].next()})
+		p.send(algo.Input{Kind: algo.Write, Memo: n.memos[p.lock].next(n.Removes)})
 	case reads:
 		p.send(algo.Input{Kind: algo.Read})
 	case downgrades:

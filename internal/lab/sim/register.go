@@ -19,7 +19,7 @@ type disk struct {
 // question is what a holder wants to know.
 type question struct {
 	reads  bool
-	writes uint64 // the memo that it writes; 0 for none
+	writes uint64 // one more than idOf the memo that it writes; 0 for none
 }
 
 // restarted returns what the next incarnation finds: nothing, if the disk is lost.
@@ -55,16 +55,19 @@ func (d *disk) keep(o algo.Output) {
 func (d *disk) sync(lock int) {
 	m := d.syncs[0].Memo
 	d.syncs = d.syncs[1:]
-	if lock < 0 {
+	switch {
+	case lock < 0:
 		d.blank = false
-	} else if m.Number > d.stored[lock].Number {
+	case m.Erase && m.Number == d.stored[lock].Number:
+		d.stored[lock] = algo.Memo{}
+	case !m.Erase && m.Number > d.stored[lock].Number:
 		d.stored[lock] = m
 	}
 }
 
 func (d *disk) append(b []byte) []byte {
 	memo := func(lock string, m algo.Memo) {
-		b = appendString(appendString(binary.AppendUvarint(b, uint64(m.Number)), m.Text), lock)
+		b = appendString(appendString(binary.AppendUvarint(b, uint64(m.Number)<<1|one(m.Erase)), m.Text), lock)
 	}
 	for _, m := range d.stored {
 		memo("", m)
@@ -89,13 +92,15 @@ type register struct {
 	least uint64 // the newest that was confirmed or shown
 }
 
-// next returns the memo of the next Write.
-func (r *register) next() *algo.Memo {
-	r.last++
+// next returns the memo of the next Write. With removes, those with even numbers are empty.
+func (r *register) next(removes bool) *algo.Memo {
+	if r.last++; removes && r.last%2 == 0 {
+		return new(algo.Memo)
+	}
 	return &algo.Memo{Text: strconv.FormatUint(r.last, 10)}
 }
 
-// idOf returns which Write a memo is of, 0 if there was none.
+// idOf returns which Write a memo is of, 0 if it is empty.
 func idOf(m *algo.Memo) uint64 {
 	id, _ := strconv.ParseUint(m.Text, 10, 64)
 	return id
@@ -110,8 +115,8 @@ func (p *local) hear(lock int, o algo.Output) error {
 		return fmt.Errorf("%s hears of the memo, and is not inside", p.name)
 	case read && !q.reads || !read && q.writes == 0:
 		return fmt.Errorf("%s hears of the memo, and has not asked", p.name)
-	case o.Kind == algo.Written && idOf(o.Memo) != q.writes:
-		return fmt.Errorf("%s has written memo %d, and hears of %s", p.name, q.writes, o.Memo.Text)
+	case o.Kind == algo.Written && idOf(o.Memo)+1 != q.writes:
+		return fmt.Errorf("%s has written memo %d, and hears of %s", p.name, q.writes-1, o.Memo.Text)
 	case read:
 		q.reads = false
 	default:
@@ -125,6 +130,15 @@ func (p *local) hear(lock int, o algo.Output) error {
 func (n *Network) answer(i, lock int, o algo.Output) error {
 	r := &n.memos[n.lockAt(lock)]
 	id := idOf(o.Memo)
+	switch {
+	case id != 0 || !n.Removes:
+	case o.Kind == algo.Written && o.Ticket == nil && r.last%2 == 0:
+		id = r.last
+	case r.least < r.last:
+		id = r.least + r.least%2 // It stands for the earliest removal that it can be.
+	case r.least%2 == 0:
+		id = r.least
+	}
 	if id < r.least {
 		return fmt.Errorf("%s is told that the memo is %d, and %d was confirmed or shown before", n.names[i], id, r.least)
 	}

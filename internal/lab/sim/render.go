@@ -72,15 +72,17 @@ func (n *Network) Tell(e Event) string {
 	case Leave:
 		fmt.Fprintf(&b, "%d %s takes %s for gone\n", e.Input.Time, who, other)
 	case Write:
-		fmt.Fprintf(&b, "%d %s writes memo %s%s\n", e.Input.Time, who, e.Input.Memo.Text, of)
+		fmt.Fprintf(&b, "%d %s writes %s%s\n", e.Input.Time, who, memoText(e.Input.Memo), of)
 	case Read:
 		fmt.Fprintf(&b, "%d %s reads the memo%s\n", e.Input.Time, who, of)
 	case Sync:
 		what := "that it has all there is"
 		if e.Input.Lock != "" {
-			what = "memo " + e.Input.Memo.Text + of
+			what = memoText(e.Input.Memo) + of
 		}
 		fmt.Fprintf(&b, "%d %s has on its disk %s\n", e.Input.Time, who, what)
+	case Raise:
+		fmt.Fprintf(&b, "%d %s is to use only numbers above %d\n", e.Input.Time, who, e.Input.Token)
 	case Fail:
 		fmt.Fprintf(&b, "%d %s cannot write to its disk\n", e.Input.Time, who)
 	case Wake:
@@ -161,9 +163,9 @@ func (n *Network) tellOutput(b *strings.Builder, o algo.Output) {
 			b.WriteString("    has all the memos that there are\n")
 			return
 		}
-		fmt.Fprintf(b, "    stores memo %s%s as number %d\n", o.Memo.Text, of, o.Memo.Number)
+		fmt.Fprintf(b, "    stores %s%s as number %d\n", memoText(o.Memo), of, o.Memo.Number)
 	case algo.Written:
-		fmt.Fprintf(b, "    has written memo %s%s\n", o.Memo.Text, of)
+		fmt.Fprintf(b, "    has written %s%s\n", memoText(o.Memo), of)
 	case algo.Shown:
 		fmt.Fprintf(b, "    sees %s%s\n", cmp.Or(o.Memo.Text, "no memo"), of)
 	case algo.Unsure:
@@ -173,6 +175,16 @@ func (n *Network) tellOutput(b *strings.Builder, o algo.Output) {
 	case algo.Refused:
 		fmt.Fprintf(b, "    has not written the memo%s: there is no room\n", of)
 	}
+}
+
+func memoText(m *algo.Memo) string {
+	switch {
+	case m.Erase:
+		return "nothing in place of the empty memo"
+	case m.Text == "":
+		return "an empty memo"
+	}
+	return "memo " + m.Text
 }
 
 // partOf says how much of a section a caller wants, unless that is all of it.

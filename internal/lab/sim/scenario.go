@@ -49,6 +49,8 @@ import (
 //	wall clock          before peers: an empty disk starts from the microseconds that have passed
 //	memos kept          before peers: holders read and write memos, which are lost with a disk
 //	memos blank         the same, and new peers do not know that they are new
+//	memos removed       after one of these: every second memo that is written is empty
+//	raise A             A is told to use only numbers far above all earlier ones
 //	write A [LOCK]      A, which is inside, writes the next memo
 //	read A [LOCK]       A, which is inside, reads the memo
 //	sync A              the first memo that A was told to store is on its disk
@@ -131,7 +133,11 @@ func (s *Scenario) setUp(cmd string, args []string) (err error) {
 	case "wall":
 		s.config.Wall = args[0] == "clock"
 	case "memos":
-		s.config.Memos, s.config.Blank = true, args[0] == "blank"
+		if args[0] == "removed" {
+			s.config.Removes = true
+		} else {
+			s.config.Memos, s.config.Blank = true, args[0] == "blank"
+		}
 	case "open":
 		s.config.Open = args[0] == "cluster"
 	case "voters":
@@ -379,6 +385,9 @@ func (f *Failure) Scenario() string {
 	}
 	if f.Config.Memos {
 		b.WriteString(map[bool]string{true: "memos blank\n", false: "memos kept\n"}[f.Config.Blank])
+	}
+	if f.Config.Removes {
+		b.WriteString("memos removed\n")
 	}
 	list("rates", f.Config.Rates)
 	if f.Config.Turns > 0 {

@@ -34,11 +34,12 @@ const (
 	Stray                   // a caller of the process that Peer ran before its last Wipe asks for Lock, gives up or leaves
 	Program                 // a holder with a ticket acts, or a peer does on its behalf
 	Fail                    // the disk of Peer refuses the first memo that it was told to store, for now
+	Raise                   // Peer is told to use only numbers far above all earlier ones
 )
 
 var opNames = [...]string{Request: "request", Cancel: "cancel", Release: "release", Deliver: "deliver",
 	Contact: "contact", Restart: "restart", Lose: "lose", Wipe: "wipe", Replace: "replace",
-	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass", Stray: "stray", Program: "program", Fail: "fail"}
+	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass", Stray: "stray", Program: "program", Fail: "fail", Raise: "raise"}
 
 func (o Op) String() string { return opNames[o] }
 
@@ -88,8 +89,8 @@ func (n *Network) Format(s Step) string {
 	return line + formatShare(s.Share)
 }
 
-// Enabled appends every step that is possible now, in a fixed order. It leaves out Stray, Fail
-// and Program, except that carriers let go while a network settles.
+// Enabled appends every step that is possible now, in a fixed order. It leaves out Stray, Fail,
+// Raise and Program, except that carriers let go while a network settles.
 func (n *Network) Enabled(dst []Step) []Step {
 	for i := range n.peers {
 		p := uint8(i)
@@ -269,12 +270,14 @@ func (n *Network) Do(s Step) (Event, error) {
 	case Downgrade:
 		in.Kind, in.Share = algo.Downgrade, s.Share
 	case Write:
-		in.Kind, in.Memo = algo.Write, n.memos[n.lockAt(int(s.Lock))].next()
+		in.Kind, in.Memo = algo.Write, n.memos[n.lockAt(int(s.Lock))].next(n.Removes)
 	case Read:
 		in.Kind = algo.Read
 	case Sync:
 		first := n.peers[i].syncs[0]
 		in = algo.Input{Kind: algo.Stored, Lock: first.Lock, Memo: &first.Memo}
+	case Raise:
+		in = algo.Input{Kind: algo.Raise, Token: n.wallClock() - min(n.wallClock(), 1<<35)} // An empty disk starts higher.
 	case Fail:
 		in = algo.Input{Kind: algo.Unstored}
 	case Deliver:

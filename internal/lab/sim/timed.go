@@ -25,6 +25,7 @@ type Timed struct {
 	Open      bool // the others come and go; only with Voters and Leases
 	Locks     int  // how many are wanted; one if 0
 	Memos     bool // holders write and read memos, and never see an older one than was seen; only with Leases
+	Removes   bool // as in Config
 	Shares    bool // callers share locks; only with Leases
 	Leases    bool // holds end with their leases; else peers rely on Lamport clocks that survive a restart
 	TTL       algo.Duration
@@ -139,7 +140,7 @@ func (t Timed) plan(rng *rand.Rand) timedPlan {
 	p := timedPlan{delay: t.Delay, load: t.Load}
 	c := &p.config
 	*c = Config{Algorithm: t.Algorithm, New: t.New, Peers: Names(t.Peers), TTL: t.TTL, Drift: t.Drift,
-		Linger: t.Linger, Forget: t.Leases, Wall: t.Leases, Memos: t.Memos, Blank: t.Memos && t.Seed%2 == 0, Invariant: t.Invariant}
+		Linger: t.Linger, Forget: t.Leases, Wall: t.Leases, Memos: t.Memos, Removes: t.Removes, Blank: t.Memos && t.Seed%2 == 0, Invariant: t.Invariant}
 	c.Locks = []string{"x", "y", "z"}[:min(maxLocks, max(1, t.Locks))]
 	if t.Shares {
 		c.Parts, c.Locks = 2+uint32(t.Seed%2), []string{"x", "x+", "x++"}[:1+t.Seed/2%3]

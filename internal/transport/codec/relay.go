@@ -39,6 +39,8 @@ func relayKinds() []*kind {
 		message(33, "relay", stays),
 		message(34, "relay", check),
 		message(35, "relay", checkAnswer),
+		message(36, "relay", drop),
+		lockless(message(37, "relay", probe)),
 	}
 }
 
@@ -147,6 +149,17 @@ func length(c *Coder, id protowire.Number, v *algo.Duration) {
 
 func fetch(c *Coder, m relay.Fetch) relay.Fetch {
 	optional(c, 1, "after", &m.After, lock)
+	return m
+}
+
+func drop(c *Coder, m relay.Drop) relay.Drop {
+	number(c, 1, "number", &m.Number)
+	return m
+}
+
+func probe(c *Coder, m relay.Probe) relay.Probe {
+	integer(c, 1, &m.Round)
+	boolean(c, 2, &m.Echo)
 	return m
 }
 

@@ -28,7 +28,7 @@ func shareSamples() []node.Packet {
 		relay.Stayed{Number: most, Lease: lease},
 		relay.Wait{Number: most, Incarnation: stamp.Incarnation},
 		relay.Wait{Number: most, Incarnation: stamp.Incarnation, Share: algo.Share{Take: 3, Of: 3}},
-		relay.Left{Number: most},
+		relay.Left{Number: most}, relay.Drop{Number: most},
 		relay.Stays{Number: most, Share: share},
 	} {
 		packets = append(packets, node.Packet{Number: 1<<64 - 1, Time: algo.MaxTime, Lock: strings.Repeat("é", 100), Message: m, Upkeep: true})

@@ -12,12 +12,14 @@ import (
 // Version is the version of the protocol; VersionMin is the oldest that is
 // still spoken.
 const (
-	Version    = 3
+	Version    = 4
 	VersionMin = 1
 	// versionMemos is the first version whose peers keep memos.
 	versionMemos = 2
 	// versionTickets is the first version whose peers know tickets.
 	versionTickets = 3
+	// versionDrops is the first version whose peers erase empty memos.
+	versionDrops = 4
 )
 
 const (

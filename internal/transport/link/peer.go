@@ -159,7 +159,7 @@ func (p *peer) newLinkLocked(session uint64) {
 	p.reason = "" // Contact sounds like up: if it stays down, that is news
 	p.t.handler.Contact(node.Contact{
 		Peer: p.name, Incarnation: p.known, Clock: p.clock, KnewMe: p.knewMe, Link: l,
-		Forgets: p.version < versionMemos, NoTickets: p.version < versionTickets,
+		Forgets: p.version < versionMemos, NoTickets: p.version < versionTickets, NoDrops: p.version < versionDrops,
 	})
 }
 

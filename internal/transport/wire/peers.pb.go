@@ -949,6 +949,8 @@ type Packet struct {
 	//	*Packet_RelayStays
 	//	*Packet_RelayCheck
 	//	*Packet_RelayChecked
+	//	*Packet_RelayDrop
+	//	*Packet_RelayProbe
 	//	*Packet_LamportRequest
 	//	*Packet_LamportAck
 	//	*Packet_LamportRelease
@@ -1259,6 +1261,24 @@ func (x *Packet) GetRelayChecked() *RelayChecked {
 	return nil
 }
 
+func (x *Packet) GetRelayDrop() *RelayDrop {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayDrop); ok {
+			return x.RelayDrop
+		}
+	}
+	return nil
+}
+
+func (x *Packet) GetRelayProbe() *RelayProbe {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayProbe); ok {
+			return x.RelayProbe
+		}
+	}
+	return nil
+}
+
 func (x *Packet) GetLamportRequest() *LamportRequest {
 	if x != nil {
 		if x, ok := x.Message.(*Packet_LamportRequest); ok {
@@ -1498,6 +1518,14 @@ type Packet_RelayChecked struct {
 	RelayChecked *RelayChecked `protobuf:"bytes,35,opt,name=relay_checked,json=relayChecked,proto3,oneof"`
 }
 
+type Packet_RelayDrop struct {
+	RelayDrop *RelayDrop `protobuf:"bytes,36,opt,name=relay_drop,json=relayDrop,proto3,oneof"`
+}
+
+type Packet_RelayProbe struct {
+	RelayProbe *RelayProbe `protobuf:"bytes,37,opt,name=relay_probe,json=relayProbe,proto3,oneof"`
+}
+
 type Packet_LamportRequest struct {
 	LamportRequest *LamportRequest `protobuf:"bytes,30,opt,name=lamport_request,json=lamportRequest,proto3,oneof"`
 }
@@ -1607,6 +1635,10 @@ func (*Packet_RelayStays) isPacket_Message() {}
 func (*Packet_RelayCheck) isPacket_Message() {}
 
 func (*Packet_RelayChecked) isPacket_Message() {}
+
+func (*Packet_RelayDrop) isPacket_Message() {}
+
+func (*Packet_RelayProbe) isPacket_Message() {}
 
 func (*Packet_LamportRequest) isPacket_Message() {}
 
@@ -3872,6 +3904,103 @@ func (x *RelayMemos) GetBlank() bool {
 	return false
 }
 
+// RelayDrop and RelayProbe go only to peers that speak version 4 or later.
+type RelayDrop struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // of an empty memo that all voters have
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayDrop) Reset() {
+	*x = RelayDrop{}
+	mi := &file_peers_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayDrop) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayDrop) ProtoMessage() {}
+
+func (x *RelayDrop) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayDrop.ProtoReflect.Descriptor instead.
+func (*RelayDrop) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *RelayDrop) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+type RelayProbe struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Round         uint64                 `protobuf:"varint,1,opt,name=round,proto3" json:"round,omitempty"`
+	Echo          bool                   `protobuf:"varint,2,opt,name=echo,proto3" json:"echo,omitempty"` // it is the answer
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayProbe) Reset() {
+	*x = RelayProbe{}
+	mi := &file_peers_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayProbe) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayProbe) ProtoMessage() {}
+
+func (x *RelayProbe) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayProbe.ProtoReflect.Descriptor instead.
+func (*RelayProbe) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *RelayProbe) GetRound() uint64 {
+	if x != nil {
+		return x.Round
+	}
+	return 0
+}
+
+func (x *RelayProbe) GetEcho() bool {
+	if x != nil {
+		return x.Echo
+	}
+	return false
+}
+
 type RelayMemo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
@@ -3883,7 +4012,7 @@ type RelayMemo struct {
 
 func (x *RelayMemo) Reset() {
 	*x = RelayMemo{}
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3895,7 +4024,7 @@ func (x *RelayMemo) String() string {
 func (*RelayMemo) ProtoMessage() {}
 
 func (x *RelayMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3908,7 +4037,7 @@ func (x *RelayMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemo.ProtoReflect.Descriptor instead.
 func (*RelayMemo) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{49}
+	return file_peers_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RelayMemo) GetLock() string {
@@ -3940,7 +4069,7 @@ type RaymondRequest struct {
 
 func (x *RaymondRequest) Reset() {
 	*x = RaymondRequest{}
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3952,7 +4081,7 @@ func (x *RaymondRequest) String() string {
 func (*RaymondRequest) ProtoMessage() {}
 
 func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3965,7 +4094,7 @@ func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondRequest.ProtoReflect.Descriptor instead.
 func (*RaymondRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{50}
+	return file_peers_proto_rawDescGZIP(), []int{52}
 }
 
 type RaymondPrivilege struct {
@@ -3976,7 +4105,7 @@ type RaymondPrivilege struct {
 
 func (x *RaymondPrivilege) Reset() {
 	*x = RaymondPrivilege{}
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3988,7 +4117,7 @@ func (x *RaymondPrivilege) String() string {
 func (*RaymondPrivilege) ProtoMessage() {}
 
 func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4001,7 +4130,7 @@ func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondPrivilege.ProtoReflect.Descriptor instead.
 func (*RaymondPrivilege) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{51}
+	return file_peers_proto_rawDescGZIP(), []int{53}
 }
 
 type NaimiTrehelRequest struct {
@@ -4013,7 +4142,7 @@ type NaimiTrehelRequest struct {
 
 func (x *NaimiTrehelRequest) Reset() {
 	*x = NaimiTrehelRequest{}
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4025,7 +4154,7 @@ func (x *NaimiTrehelRequest) String() string {
 func (*NaimiTrehelRequest) ProtoMessage() {}
 
 func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4038,7 +4167,7 @@ func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelRequest.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{52}
+	return file_peers_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *NaimiTrehelRequest) GetPeer() string {
@@ -4056,7 +4185,7 @@ type NaimiTrehelToken struct {
 
 func (x *NaimiTrehelToken) Reset() {
 	*x = NaimiTrehelToken{}
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4068,7 +4197,7 @@ func (x *NaimiTrehelToken) String() string {
 func (*NaimiTrehelToken) ProtoMessage() {}
 
 func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4081,7 +4210,7 @@ func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelToken.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{53}
+	return file_peers_proto_rawDescGZIP(), []int{55}
 }
 
 type MaekawaRequest struct {
@@ -4093,7 +4222,7 @@ type MaekawaRequest struct {
 
 func (x *MaekawaRequest) Reset() {
 	*x = MaekawaRequest{}
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4105,7 +4234,7 @@ func (x *MaekawaRequest) String() string {
 func (*MaekawaRequest) ProtoMessage() {}
 
 func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4118,7 +4247,7 @@ func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRequest.ProtoReflect.Descriptor instead.
 func (*MaekawaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{54}
+	return file_peers_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *MaekawaRequest) GetStamp() *Stamp {
@@ -4137,7 +4266,7 @@ type MaekawaLocked struct {
 
 func (x *MaekawaLocked) Reset() {
 	*x = MaekawaLocked{}
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4149,7 +4278,7 @@ func (x *MaekawaLocked) String() string {
 func (*MaekawaLocked) ProtoMessage() {}
 
 func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4162,7 +4291,7 @@ func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaLocked.ProtoReflect.Descriptor instead.
 func (*MaekawaLocked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{55}
+	return file_peers_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *MaekawaLocked) GetStamp() *Stamp {
@@ -4181,7 +4310,7 @@ type MaekawaInquire struct {
 
 func (x *MaekawaInquire) Reset() {
 	*x = MaekawaInquire{}
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4193,7 +4322,7 @@ func (x *MaekawaInquire) String() string {
 func (*MaekawaInquire) ProtoMessage() {}
 
 func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4206,7 +4335,7 @@ func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaInquire.ProtoReflect.Descriptor instead.
 func (*MaekawaInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{56}
+	return file_peers_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *MaekawaInquire) GetStamp() *Stamp {
@@ -4225,7 +4354,7 @@ type MaekawaFailed struct {
 
 func (x *MaekawaFailed) Reset() {
 	*x = MaekawaFailed{}
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4237,7 +4366,7 @@ func (x *MaekawaFailed) String() string {
 func (*MaekawaFailed) ProtoMessage() {}
 
 func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4250,7 +4379,7 @@ func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaFailed.ProtoReflect.Descriptor instead.
 func (*MaekawaFailed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{57}
+	return file_peers_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MaekawaFailed) GetStamp() *Stamp {
@@ -4269,7 +4398,7 @@ type MaekawaRelinquish struct {
 
 func (x *MaekawaRelinquish) Reset() {
 	*x = MaekawaRelinquish{}
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4281,7 +4410,7 @@ func (x *MaekawaRelinquish) String() string {
 func (*MaekawaRelinquish) ProtoMessage() {}
 
 func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4294,7 +4423,7 @@ func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelinquish.ProtoReflect.Descriptor instead.
 func (*MaekawaRelinquish) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{58}
+	return file_peers_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *MaekawaRelinquish) GetStamp() *Stamp {
@@ -4313,7 +4442,7 @@ type MaekawaRelease struct {
 
 func (x *MaekawaRelease) Reset() {
 	*x = MaekawaRelease{}
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4325,7 +4454,7 @@ func (x *MaekawaRelease) String() string {
 func (*MaekawaRelease) ProtoMessage() {}
 
 func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4338,7 +4467,7 @@ func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelease.ProtoReflect.Descriptor instead.
 func (*MaekawaRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{59}
+	return file_peers_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *MaekawaRelease) GetStamp() *Stamp {
@@ -4416,7 +4545,7 @@ const file_peers_proto_rawDesc = "" +
 	"\aleaving\x18\x02 \x01(\bR\aleaving\x12\x1a\n" +
 	"\brenewing\x18\x03 \x01(\bR\brenewing\"9\n" +
 	"\x05Batch\x120\n" +
-	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xef\x16\n" +
+	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xea\x17\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x12\n" +
@@ -4461,7 +4590,11 @@ const file_peers_proto_rawDesc = "" +
 	"relayStays\x12=\n" +
 	"\vrelay_check\x18\" \x01(\v2\x1a.conch.peers.v1.RelayCheckH\x00R\n" +
 	"relayCheck\x12C\n" +
-	"\rrelay_checked\x18# \x01(\v2\x1c.conch.peers.v1.RelayCheckedH\x00R\frelayChecked\x12I\n" +
+	"\rrelay_checked\x18# \x01(\v2\x1c.conch.peers.v1.RelayCheckedH\x00R\frelayChecked\x12:\n" +
+	"\n" +
+	"relay_drop\x18$ \x01(\v2\x19.conch.peers.v1.RelayDropH\x00R\trelayDrop\x12=\n" +
+	"\vrelay_probe\x18% \x01(\v2\x1a.conch.peers.v1.RelayProbeH\x00R\n" +
+	"relayProbe\x12I\n" +
 	"\x0flamport_request\x18\x1e \x01(\v2\x1e.conch.peers.v1.LamportRequestH\x00R\x0elamportRequest\x12=\n" +
 	"\vlamport_ack\x18\x1f \x01(\v2\x1a.conch.peers.v1.LamportAckH\x00R\n" +
 	"lamportAck\x12I\n" +
@@ -4646,7 +4779,13 @@ const file_peers_proto_rawDesc = "" +
 	"RelayMemos\x12/\n" +
 	"\x05memos\x18\x01 \x03(\v2\x19.conch.peers.v1.RelayMemoR\x05memos\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
-	"\x05blank\x18\x03 \x01(\bR\x05blank\"K\n" +
+	"\x05blank\x18\x03 \x01(\bR\x05blank\"#\n" +
+	"\tRelayDrop\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\"6\n" +
+	"\n" +
+	"RelayProbe\x12\x14\n" +
+	"\x05round\x18\x01 \x01(\x04R\x05round\x12\x12\n" +
+	"\x04echo\x18\x02 \x01(\bR\x04echo\"K\n" +
 	"\tRelayMemo\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x12\n" +
@@ -4684,7 +4823,7 @@ func file_peers_proto_rawDescGZIP() []byte {
 }
 
 var file_peers_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_peers_proto_goTypes = []any{
 	(Refused_Cause)(0),            // 0: conch.peers.v1.Refused.Cause
 	(RelayChecked_Verdict)(0),     // 1: conch.peers.v1.RelayChecked.Verdict
@@ -4738,17 +4877,19 @@ var file_peers_proto_goTypes = []any{
 	(*RelayRecall)(nil),           // 49: conch.peers.v1.RelayRecall
 	(*RelayFetch)(nil),            // 50: conch.peers.v1.RelayFetch
 	(*RelayMemos)(nil),            // 51: conch.peers.v1.RelayMemos
-	(*RelayMemo)(nil),             // 52: conch.peers.v1.RelayMemo
-	(*RaymondRequest)(nil),        // 53: conch.peers.v1.RaymondRequest
-	(*RaymondPrivilege)(nil),      // 54: conch.peers.v1.RaymondPrivilege
-	(*NaimiTrehelRequest)(nil),    // 55: conch.peers.v1.NaimiTrehelRequest
-	(*NaimiTrehelToken)(nil),      // 56: conch.peers.v1.NaimiTrehelToken
-	(*MaekawaRequest)(nil),        // 57: conch.peers.v1.MaekawaRequest
-	(*MaekawaLocked)(nil),         // 58: conch.peers.v1.MaekawaLocked
-	(*MaekawaInquire)(nil),        // 59: conch.peers.v1.MaekawaInquire
-	(*MaekawaFailed)(nil),         // 60: conch.peers.v1.MaekawaFailed
-	(*MaekawaRelinquish)(nil),     // 61: conch.peers.v1.MaekawaRelinquish
-	(*MaekawaRelease)(nil),        // 62: conch.peers.v1.MaekawaRelease
+	(*RelayDrop)(nil),             // 52: conch.peers.v1.RelayDrop
+	(*RelayProbe)(nil),            // 53: conch.peers.v1.RelayProbe
+	(*RelayMemo)(nil),             // 54: conch.peers.v1.RelayMemo
+	(*RaymondRequest)(nil),        // 55: conch.peers.v1.RaymondRequest
+	(*RaymondPrivilege)(nil),      // 56: conch.peers.v1.RaymondPrivilege
+	(*NaimiTrehelRequest)(nil),    // 57: conch.peers.v1.NaimiTrehelRequest
+	(*NaimiTrehelToken)(nil),      // 58: conch.peers.v1.NaimiTrehelToken
+	(*MaekawaRequest)(nil),        // 59: conch.peers.v1.MaekawaRequest
+	(*MaekawaLocked)(nil),         // 60: conch.peers.v1.MaekawaLocked
+	(*MaekawaInquire)(nil),        // 61: conch.peers.v1.MaekawaInquire
+	(*MaekawaFailed)(nil),         // 62: conch.peers.v1.MaekawaFailed
+	(*MaekawaRelinquish)(nil),     // 63: conch.peers.v1.MaekawaRelinquish
+	(*MaekawaRelease)(nil),        // 64: conch.peers.v1.MaekawaRelease
 }
 var file_peers_proto_depIdxs = []int32{
 	5,   // 0: conch.peers.v1.Frame.hello:type_name -> conch.peers.v1.Hello
@@ -4786,80 +4927,82 @@ var file_peers_proto_depIdxs = []int32{
 	45,  // 32: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
 	47,  // 33: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
 	48,  // 34: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
-	21,  // 35: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
-	22,  // 36: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
-	23,  // 37: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
-	24,  // 38: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
-	25,  // 39: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
-	53,  // 40: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
-	54,  // 41: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
-	55,  // 42: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
-	56,  // 43: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
-	57,  // 44: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
-	58,  // 45: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
-	59,  // 46: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
-	60,  // 47: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
-	61,  // 48: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
-	62,  // 49: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
-	15,  // 50: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
-	13,  // 51: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 52: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 53: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
-	26,  // 54: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
-	29,  // 55: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
-	13,  // 56: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
-	39,  // 57: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 58: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 59: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
-	27,  // 60: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
-	49,  // 61: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 62: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
-	13,  // 63: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
-	13,  // 64: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
-	13,  // 65: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
-	49,  // 66: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
-	46,  // 67: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
-	13,  // 68: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
-	27,  // 69: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
-	13,  // 70: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
-	49,  // 71: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 72: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
-	13,  // 73: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
-	13,  // 74: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
-	46,  // 75: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
-	13,  // 76: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
-	27,  // 77: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
-	13,  // 78: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
-	49,  // 79: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 80: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
-	30,  // 81: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
-	39,  // 82: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 83: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
-	39,  // 84: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
-	46,  // 85: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
-	27,  // 86: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
-	39,  // 87: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
-	39,  // 88: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 89: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
-	39,  // 90: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
-	46,  // 91: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
-	46,  // 92: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
-	1,   // 93: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
-	2,   // 94: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
-	52,  // 95: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
-	13,  // 96: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 97: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 98: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 99: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 100: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 101: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
-	3,   // 102: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
-	4,   // 103: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
-	103, // [103:104] is the sub-list for method output_type
-	102, // [102:103] is the sub-list for method input_type
-	102, // [102:102] is the sub-list for extension type_name
-	102, // [102:102] is the sub-list for extension extendee
-	0,   // [0:102] is the sub-list for field type_name
+	52,  // 35: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
+	53,  // 36: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
+	21,  // 37: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
+	22,  // 38: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
+	23,  // 39: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
+	24,  // 40: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
+	25,  // 41: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
+	55,  // 42: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
+	56,  // 43: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
+	57,  // 44: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
+	58,  // 45: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
+	59,  // 46: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
+	60,  // 47: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
+	61,  // 48: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
+	62,  // 49: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
+	63,  // 50: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
+	64,  // 51: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
+	15,  // 52: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
+	13,  // 53: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 54: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 55: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
+	26,  // 56: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
+	29,  // 57: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
+	13,  // 58: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
+	39,  // 59: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 60: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 61: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
+	27,  // 62: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
+	49,  // 63: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 64: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
+	13,  // 65: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
+	13,  // 66: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
+	13,  // 67: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
+	49,  // 68: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
+	46,  // 69: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
+	13,  // 70: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
+	27,  // 71: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
+	13,  // 72: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
+	49,  // 73: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 74: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
+	13,  // 75: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
+	13,  // 76: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
+	46,  // 77: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
+	13,  // 78: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
+	27,  // 79: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
+	13,  // 80: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
+	49,  // 81: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 82: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
+	30,  // 83: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
+	39,  // 84: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 85: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
+	39,  // 86: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
+	46,  // 87: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
+	27,  // 88: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
+	39,  // 89: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
+	39,  // 90: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 91: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
+	39,  // 92: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
+	46,  // 93: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
+	46,  // 94: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
+	1,   // 95: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
+	2,   // 96: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
+	54,  // 97: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
+	13,  // 98: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 99: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 100: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 101: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 102: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 103: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
+	3,   // 104: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
+	4,   // 105: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
+	105, // [105:106] is the sub-list for method output_type
+	104, // [104:105] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_peers_proto_init() }
@@ -4904,6 +5047,8 @@ func file_peers_proto_init() {
 		(*Packet_RelayStays)(nil),
 		(*Packet_RelayCheck)(nil),
 		(*Packet_RelayChecked)(nil),
+		(*Packet_RelayDrop)(nil),
+		(*Packet_RelayProbe)(nil),
 		(*Packet_LamportRequest)(nil),
 		(*Packet_LamportAck)(nil),
 		(*Packet_LamportRelease)(nil),
@@ -4926,7 +5071,7 @@ func file_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peers_proto_rawDesc), len(file_peers_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   60,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,146 @@
+package relay
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// An empty memo stands in for a removed one, so that no older memo comes back (rule 24). This file
+// lets it go for good (rules 50 to 52). TestErasureModel explores these rules, and shows what happens
+// without each of them.
+
+// Drop tells a voter that all voters have the empty memo with this number on disk.
+type Drop struct{ Number algo.Token }
+
+// Probe is sent back as an echo, behind all that was on the link. It is about no single lock.
+type Probe struct {
+	Round uint64
+	Echo  bool
+}
+
+// Kind implements algo.Message.
+func (Drop) Kind() string { return "drop" }
+
+// Kind implements algo.Message.
+func (Probe) Kind() string { return "probe" }
+
+// AppendFields implements algo.Message.
+func (m Drop) AppendFields(dst []algo.Field) []algo.Field {
+	return append(dst, algo.Field{Key: "number", Value: strconv.FormatUint(uint64(m.Number), 10)})
+}
+
+// AppendFields implements algo.Message.
+func (m Probe) AppendFields(dst []algo.Field) []algo.Field {
+	return append(dst, algo.Field{Key: "round", Value: strconv.FormatUint(m.Round, 10)}, algo.Field{Key: "echo", Value: strconv.FormatBool(m.Echo)})
+}
+
+// erasures is a voter's part in letting empty memos go.
+type erasures struct {
+	doomed []doomed   // in the order of their times
+	erased algo.Token // the highest number of a memo that this incarnation has erased
+	round  uint64     // It starts at 1, and grows with each erasure.
+}
+
+// doomed is an empty memo that is erased at a certain time.
+type doomed struct {
+	lock   string
+	number algo.Token
+	due    algo.Instant
+}
+
+func isEmpty(m algo.Memo) bool { return m.Number > 0 && m.Text == "" }
+
+// mayDrop reports whether this owner's memo is an empty one that all voters could erase.
+func (o *owner) mayDrop() bool {
+	return isEmpty(o.memo.value) && o.voters.all(func(v int) bool { return o.reaches(v) && !o.peers[v].noDrops })
+}
+
+// read asks for the memo. An empty one goes to all voters again, since one of them may have been
+// absent when it was written (rule 50).
+func (o *owner) read() {
+	if o.memo.state == confirmed && o.memo.draft == nil && o.mayDrop() {
+		o.memo.set(version{o.memo.value, unconfirmed})
+	}
+	o.memo.read(o.support)
+}
+
+// hearKept counts a voter that has the empty memo, and sends DROP once all have it (rule 50). A word
+// counts only for the support that came with it: after that, the voter may have lost its disk.
+func (o *owner) hearKept(from int, m *Recall) {
+	number := o.memo.value.Number
+	if s := &o.support[from]; m != nil && m.Kind == Kept && m.Number == number && isEmpty(o.memo.value) {
+		s.kept, s.vouched = number, s.deadline
+	} else if m != nil {
+		s.kept = 0
+	}
+	has := func(v int) bool { return o.support[v].kept == number && o.support[v].vouched > o.now }
+	if o.memo.state != confirmed || !o.mayDrop() || !o.voters.all(has) {
+		return
+	}
+	o.memo.set(version{})
+	for _, v := range o.voters {
+		o.upkeep(v, Drop{number}, whyDrop)
+	}
+}
+
+// receiveDrop begins the wait for earlier carriers, which may believe in their holds for another TTL
+// (rule 51).
+func (v *voter) receiveDrop(m Drop) {
+	if v.votes && v.memos.get(v.name) == (algo.Memo{Number: m.Number}) && m.Number > 0 {
+		v.doomed = append(v.doomed, doomed{v.name, m.Number, v.now.Add(v.ttl + v.slack(v.ttl))})
+	}
+}
+
+// erase erases the memos whose time has come (rule 51). Older memos may still be on their way to a blank
+// voter, and a peer of an earlier version answers no PROBE.
+func (p *Process) erase() {
+	for len(p.doomed) > 0 && p.doomed[0].due <= p.now {
+		d := p.doomed[0]
+		p.doomed = p.doomed[1:]
+		if !p.blank && !p.stopped && !slices.ContainsFunc(p.peers, func(o peer) bool { return o.noDrops }) {
+			p.out = append(p.out, algo.Output{Kind: algo.Store, Lock: d.lock, Memo: &algo.Memo{Number: d.number, Erase: true}})
+		}
+	}
+}
+
+// forgetMemo takes note that an empty memo is gone from the disk, unless a newer one has replaced it.
+func (p *Process) forgetMemo(lock string, number algo.Token) {
+	if i, found := p.memos.find(lock); found && p.memos.list[i].Number == number {
+		p.memos.size -= memoSize + len(lock)
+		p.memos.list = slices.Delete(p.memos.list, i, i+1)
+		p.erased, p.round = max(p.erased, number), p.round+1
+	}
+}
+
+// trusts reports whether the memo of a RENEW is surely none that an erased one had replaced. If not, it
+// probes the link, and the sender repeats the memo (rule 52).
+func (v *voter) trusts(from int, m Renew) bool {
+	doubt := v.erased
+	if m.Ticket != nil { // A voter that has lost its disk has not waited for earlier carriers.
+		doubt = max(doubt, v.unknown)
+	}
+	switch o := &v.peers[from]; {
+	case m.Memo == nil || m.Memo.Kind == Unknown || m.Memo.Number >= doubt || v.memos.get(v.name).Number > 0:
+	case from != v.me && o.probed != v.round && !o.noDrops:
+		v.tell(from, Probe{Round: v.round}, whyProbe)
+		return false
+	}
+	return true
+}
+
+// receiveProbe answers a PROBE, or takes note of the answer.
+func (p *Process) receiveProbe(from int, m Probe) {
+	if m.Echo {
+		p.peers[from].probed = m.Round
+	} else {
+		p.tell(from, Probe{Round: m.Round, Echo: true}, whyEcho)
+	}
+}
+
+var (
+	whyDrop  = algo.Reason{Text: "all voters know that the memo is removed, so they can forget it"}
+	whyProbe = algo.Reason{Text: "a memo may be older than one that it has erased, so it checks that the link is not behind"}
+	whyEcho  = algo.Reason{Text: "answers behind all that it has sent before"}
+)
