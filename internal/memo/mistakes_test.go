@@ -12,7 +12,7 @@ func TestMistakes(t *testing.T) {
 	t.Parallel()
 	for _, m := range []struct{ what, tests, file, old, new string }{
 		{"a period behind the horizon runs", "BacklogOfPeriods", "attempt.go", "if m.tooOld(key) {", "if false {"},
-		{"a dropped key leaves no fingerprint", "BacklogOfKeys", "forgotten.go", "list = append(list, fingerprint(key))", ""},
+		{"a dropped key leaves no fingerprint", "BacklogOfKeys", "forgotten.go", "m.keepLowest(slices.Concat(f.GetFingerprints(), fingerprint(key)))", ""},
 		{"the horizon passes a period that lasts", "TwoLengths", "forgotten.go", "ok && !p.End().After(now) && (end.IsZero() || p.End().Before(end))", "ok && end.IsZero()"},
 		{"earlier versions drop nothing", "EarlierVersion", "forgotten.go", "if bytes.Equal(f.GetNewest(), newest) {", "if true {"},
 		{"no room is reserved for the result", "Room", "attempt.go", "m.kept.Padding = make([]byte, lacks)", ""},
