@@ -18,6 +18,7 @@ import (
 type Source interface {
 	Watch(ctx context.Context, lock string, tell func(view.View) error) error
 	WatchPeers(ctx context.Context, tell func(conch.Status) error) error
+	Jobs(ctx context.Context, prefix string) (view.Jobs, error)
 }
 
 // News is a line of the stream: what one of the sources has just said. One of its fields is
@@ -26,6 +27,7 @@ type News struct {
 	Source int        `json:"source"` // its number
 	View   *view.View `json:"view,omitempty"`
 	Peer   *Peer      `json:"peer,omitempty"`
+	Jobs   *view.Jobs `json:"jobs,omitempty"`
 	Gone   string     `json:"gone,omitempty"` // why it does not answer
 }
 
@@ -48,6 +50,7 @@ type Link struct {
 const (
 	retry    = time.Second      // before a source that does not answer is asked again
 	patience = 10 * time.Second // with a browser that does not read
+	jobsRest = 2 * time.Second  // the least time between two questions about jobs
 )
 
 // Handler answers with a stream of News, as server-sent events. It ends with the request.
@@ -77,6 +80,7 @@ func Handler(sources ...Source) http.Handler {
 					return s.WatchPeers(ctx, func(s conch.Status) error { return tell(News{Source: i, Peer: peerOf(s)}) })
 				})
 			})
+			asking.Go(func() { pollJobs(ctx, i, s, tell) })
 		}
 		w.Header().Set("Content-Type", "text/event-stream")
 		w.Header().Set("Cache-Control", "no-store")
@@ -107,6 +111,31 @@ func again(ctx context.Context, i int, tell func(News) error, ask func() error) 
 		select {
 		case <-ctx.Done():
 		case <-time.After(retry):
+		}
+	}
+}
+
+// pollJobs tells the jobs until the context ends: the more there are, the less often. A source
+// that cannot list them, such as an older peer, may still tell of locks.
+func pollJobs(ctx context.Context, i int, s Source, tell func(News) error) {
+	for {
+		began := time.Now()
+		within, cancel := context.WithTimeout(ctx, patience)
+		jobs, err := s.Jobs(within, "")
+		cancel()
+		rest := jobsRest
+		if err != nil {
+			jobs = view.Jobs{Incomplete: err.Error()}
+		} else {
+			rest = max(rest, 10*time.Since(began))
+		}
+		if tell(News{Source: i, Jobs: &jobs}) != nil {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(rest):
 		}
 	}
 }

@@ -44,6 +44,10 @@ func (f *flaky) WatchPeers(ctx context.Context, tell func(conch.Status) error) e
 	return ctx.Err()
 }
 
+func (f *flaky) Jobs(context.Context, string) (view.Jobs, error) {
+	return view.Jobs{}, errors.New("too old for that")
+}
+
 // A peer that does not answer is said to be gone, and asked again. Nothing is left behind when
 // the browser goes.
 func TestHandler(t *testing.T) {
@@ -54,6 +58,7 @@ func TestHandler(t *testing.T) {
 		for _, want := range []string{
 			`data: {"source":0,"gone":"connection refused"}`,
 			`"peer":{"name":"a","voter":false,"algorithm":"","links":[{"name":"b","voter":false,"up":false,"reason":"no contact yet"}]}`,
+			`"incomplete":"too old for that"`,
 			`"locks":[{"name":"\u003cb\u003e"`,
 		} {
 			if !strings.Contains(w.Body.String(), want) {

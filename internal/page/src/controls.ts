@@ -52,7 +52,7 @@ export class Controls {
   // key knows the arrows, the space bar and the letters of the peers.
   private key(e: KeyboardEvent): void {
     const on = e.target as Element;
-    if (e.ctrlKey || e.altKey || e.metaKey || on.matches("select, input[type=number], input[type=text]")) {
+    if (e.ctrlKey || e.altKey || e.metaKey || on.matches("select, input[type=number], input[type=text], input[type=search]")) {
       return;
     }
     const slider = on.matches("input[type=range]");
@@ -66,6 +66,9 @@ export class Controls {
     let act: (() => void) | undefined = keys[e.key];
     if (slider && e.key !== " " || e.key === " " && on.matches("button, a, input[type=checkbox]")) {
       return;
+    }
+    if (this.store.source?.kind === "live" && !on.closest(".scene, .time") && !e.key.startsWith("Arrow")) {
+      return; // These keys scroll through the tables.
     }
     const peer = e.key.length === 1 ? e.key.charCodeAt(0) - 97 : -1;
     if (!act && peer >= 0 && peer < (this.store.frame?.peers.length ?? 0)) {

@@ -24,6 +24,31 @@ export function s<K extends keyof SVGElementTagNameMap>(tag: K, attributes: Attr
   return fill(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
 }
 
+// patch makes an element look like another one, and keeps those of its nodes that it can. So
+// the focus, a selection and a click that is under way survive. Listeners are not copied.
+export function patch(old: Element, next: Element): void {
+  for (const name of new Set([...old.getAttributeNames(), ...next.getAttributeNames()])) {
+    const value = next.getAttribute(name);
+    if (value === null) {
+      old.removeAttribute(name);
+    } else if (value !== old.getAttribute(name)) {
+      old.setAttribute(name, value);
+    }
+  }
+  const [have, want] = [[...old.childNodes], [...next.childNodes]];
+  have.slice(want.length).forEach((node) => node.remove());
+  want.forEach((node, i) => {
+    const there = have[i];
+    if (!there) {
+      old.append(node);
+    } else if (there instanceof Element && node instanceof Element && there.tagName === node.tagName) {
+      patch(there, node);
+    } else if (!there.isEqualNode(node)) {
+      there.replaceWith(node);
+    }
+  });
+}
+
 // get finds what the page is known to have.
 export function get<E extends Element = HTMLElement>(selector: string): E {
   const found = document.querySelector<E>(selector);

@@ -1,44 +1,7 @@
+import { type Holder, holders, type Jobs, type Lock, type News, peersOf, type Status, type View } from "./cluster.js";
 import type { Source } from "./source.js";
 import type { Frame, Link, Peer } from "./types.js";
 import { list, place } from "./words.js";
-
-// What internal/page/live sends: the views are those of Go package view.
-
-export interface Holder {
-  peer: string;
-  token: number;
-  label?: string;
-  since: string;
-  deadline?: string;
-  ended?: string;
-  silent?: boolean;
-}
-
-export interface Lock {
-  name: string;
-  holder?: Holder;
-  waiters: { peer: string; label?: string; waits_for?: string[] }[];
-  more: number;
-}
-
-interface View {
-  at: string;
-  locks: Lock[] | null;
-  silent: { peer: string; reason: string }[] | null;
-}
-
-interface Status {
-  name: string;
-  algorithm: string;
-  links: { name: string; up: boolean; reason?: string }[];
-}
-
-interface News {
-  source: number;
-  view?: View;
-  peer?: Status;
-  gone?: string;
-}
 
 const kept = 2000; // frames
 
@@ -47,12 +10,15 @@ const kept = 2000; // frames
 export class Live implements Source {
   readonly kind = "live";
   frames: Frame[] = [];
-  locks: Lock[] = [];
+  view?: View;
+  jobs?: Jobs;
+  status?: Status; // of the peer whose view this is
   gone = ""; // why nothing is known now
   algorithm = "";
 
   private at = 0; // the clock of the peer that was asked, when its view came
   private came = 0; // the clock of this machine then
+  private held: Holder[] = []; // the holders in the last frame
   private silent = new Map<string, string>();
   private statuses: Status[] = [];
   private away: string[] = []; // by source: why it does not answer; empty if it does
@@ -77,6 +43,10 @@ export class Live implements Source {
     clearInterval(this.timer);
   }
 
+  get locks(): Lock[] {
+    return this.view?.locks ?? [];
+  }
+
   address(): string {
     return `live/${encodeURIComponent(this.lock)}`;
   }
@@ -89,6 +59,13 @@ export class Live implements Source {
   }
 
   private take(n: News): void {
+    if (n.jobs) { // These come from a peer that does not answer, too, and say so.
+      if (n.source === this.away.indexOf("")) {
+        this.jobs = n.jobs;
+        this.refresh();
+      }
+      return;
+    }
     this.away[n.source] = n.gone ?? "";
     const first = this.away.findIndex((why) => why === ""); // of those that answer, the one to believe
     this.gone = first < 0 ? `No answer: ${n.gone}. The page tries again.` : "";
@@ -96,8 +73,9 @@ export class Live implements Source {
       this.statuses[n.source] = n.peer;
       this.algorithm = n.peer.algorithm;
     }
+    this.status = this.statuses[first];
     if (n.view && n.source === first) {
-      this.locks = n.view.locks ?? [];
+      this.view = n.view;
       this.silent = new Map((n.view.silent ?? []).map((p) => [p.peer, p.reason]));
       this.at = Date.parse(n.view.at);
       this.came = Date.now();
@@ -106,16 +84,18 @@ export class Live implements Source {
     this.refresh();
   }
 
-  // left is how many seconds a holder's lease still lasts.
-  left(h: Holder): number | undefined {
-    return h.deadline ? (Date.parse(h.deadline) - this.at - (Date.now() - this.came)) / 1000 : undefined;
+  // age returns the seconds since a time, by the clock of the peer that was asked.
+  age(time: string): number {
+    return (this.at + (Date.now() - this.came) - Date.parse(time)) / 1000;
   }
 
   // refresh brings the last frame up to date, or adds one if something has happened.
   private refresh(): void {
-    const frame = this.frame();
+    const lock = this.locks.find((l) => l.name === this.lock);
+    const frame = this.frame(lock);
     const last = this.frames[this.frames.length - 1];
-    const news = last ? changes(last, frame, this.lock) : [];
+    const news = last ? changes(last, frame, this.lock, this.held, holders(lock)) : [];
+    this.held = holders(lock);
     if (last && news.length === 0) {
       this.frames[this.frames.length - 1] = { ...frame, what: last.what, then: last.then, actor: last.actor };
       this.changed(0, 0);
@@ -132,8 +112,7 @@ export class Live implements Source {
     this.changed(1, dropped);
   }
 
-  private frame(): Frame {
-    const lock = this.locks.find((l) => l.name === this.lock);
+  private frame(lock?: Lock): Frame {
     const names = new Set(this.silent.keys());
     for (const s of this.statuses.filter((s) => s)) {
       names.add(s.name);
@@ -142,28 +121,30 @@ export class Live implements Source {
     const sorted = [...names].sort();
     const peers = sorted.map((name) => this.peer(name, lock));
     const links: Link[] = this.statuses.flatMap((s) => s.links.filter((l) => !l.up).map((l) => ({ from: sorted.indexOf(s.name), to: sorted.indexOf(l.name), noticed: true })));
-    const holder = lock?.holder;
     const can = this.steers ? peers.map((p, i) => abilities(this.conditions[p.name], String.fromCharCode(97 + i))).join(" ") : "";
     return {
       step: "", what: "The page watches this cluster.", actor: -1, peers, links, messages: [], entries: 0, counted: 0, upkeep: 0, can,
-      verdict: { ok: this.gone === "", text: this.gone || (this.lock === "" ? "No lock is in use." : holder ? `${holder.peer} holds ${this.lock}.` : `Nobody holds ${this.lock}.`) },
+      verdict: { ok: this.gone === "", text: this.gone || holding(this.lock, lock) },
     };
   }
 
   private peer(name: string, lock?: Lock): Peer {
     const reason = this.silent.get(name);
     const condition = this.conditions[name] === "paused" ? "paused" : reason === undefined ? "running" : "dead";
-    const holder = lock?.holder;
-    if (holder?.peer === name) {
-      const left = this.left(holder);
+    const here = holders(lock).filter((h) => h.peer === name);
+    const holder = here[0];
+    if (holder) {
+      const left = holder.deadline ? -this.age(holder.deadline) : undefined;
+      const times = here.length > 1 ? ` ${here.length} times` : "";
+      const labels = here.flatMap((h) => h.label ?? []).slice(0, 3).join("; ") + (here.length > 3 ? "; …" : "");
       const until = left === undefined ? "" : ` Its lease ends in ${Math.max(0, left).toFixed(0)} s unless it is renewed.`;
-      return { name, condition, phase: "inside", token: holder.token, lease: left, why: `It holds the lock${holder.label ? `: ${holder.label}` : ""}.${until}` };
+      return { name, condition, phase: "inside", token: holder.token, lease: left, why: `It holds the lock${times}${labels ? `: ${labels}` : ""}.${until}` };
     }
     const at = lock?.waiters.findIndex((w) => w.peer === name) ?? -1;
     const waiter = lock?.waiters[at];
     if (waiter) {
-      const whom = waiter.waits_for?.length ? ` It waits for ${list(waiter.waits_for)}` : " It waits";
-      return { name, condition, phase: "waiting", why: `${place(at + 1)} in the queue.${whom}${waiter.label ? `: ${waiter.label}` : ""}.` };
+      const whom = waiter.waits_for?.length ? ` It waits for ${list(waiter.waits_for)}.` : "";
+      return { name, condition, phase: "waiting", why: `${place(at + 1)} in the queue${waiter.label ? `: ${waiter.label}` : ""}.${whom}` };
     }
     return { name, condition, phase: "idle", why: reason === undefined ? "It does not want the lock." : `It does not answer: ${reason}.` };
   }
@@ -189,14 +170,20 @@ function abilities(condition: Peer["condition"] = "running", letter: string): st
   return ops.map((op) => op + letter).join(" ");
 }
 
-// has reports whether any peer holds the lock with a token. A hold keeps its token when it moves.
-function has(frame: Frame, token: Peer["token"]): boolean {
-  return frame.peers.some((p) => p.phase === "inside" && p.token === token);
+// holding says who holds a lock.
+function holding(name: string, lock?: Lock): string {
+  const peers = peersOf(holders(lock));
+  if (peers.length === 0) {
+    return name === "" ? "No lock is in use." : `Nobody holds ${name}.`;
+  }
+  return `${list(peers)} ${peers.length === 1 ? "holds" : "hold"} ${name}.`;
 }
 
-// changes says what has happened between two frames.
-function changes(a: Frame, b: Frame, lock: string): { peer: number; text: string }[] {
+// changes says in whole sentences what has happened between two frames, whose lock had the
+// holders was and are. A hold keeps its token when it moves.
+function changes(a: Frame, b: Frame, lock: string, was: Holder[], are: Holder[]): { peer: number; text: string }[] {
   const news: { peer: number; text: string }[] = [];
+  const [then, now] = [was, are].map((all) => new Map(all.map((h) => [h.token, h.peer])));
   b.peers.forEach((p, peer) => {
     const before = a.peers.find((q) => q.name === p.name);
     const tell = (text: string): void => void news.push({ peer, text: `${p.name} ${text}` });
@@ -207,10 +194,13 @@ function changes(a: Frame, b: Frame, lock: string): { peer: number; text: string
     if (before.condition !== p.condition) {
       tell({ running: "answers again.", paused: "is paused.", dead: "does not answer." }[p.condition]);
     }
-    if (p.phase === "inside" && (before.phase !== "inside" || before.token !== p.token)) {
-      tell(has(a, p.token) ? `has taken over ${lock}, with the same token ${p.token}.` : `has got ${lock}, with token ${p.token}.`);
-    } else if (before.phase === "inside" && p.phase !== "inside" && !has(b, before.token)) {
-      tell(`no longer holds ${lock}.`);
+    const got = are.filter((h) => h.peer === p.name && then.get(h.token) !== p.name);
+    for (const { token } of got) {
+      tell(then.has(token) ? `has taken over ${lock}, with the same token ${token}.` : `has got ${lock}, with token ${token}.`);
+    }
+    const ended = was.filter((h) => h.peer === p.name && !now.has(h.token));
+    if (ended.length > 0 && got.length === 0) {
+      tell(p.phase === "inside" ? `no longer holds ${lock} with ${list(ended.map((h) => `token ${h.token}`))}.` : `no longer holds ${lock}.`);
     }
     if (p.phase === "waiting" && before.phase === "idle") {
       tell(`waits for ${lock}.`);

@@ -4,8 +4,8 @@ import { Diagram } from "./diagram.js";
 import { get, still } from "./dom.js";
 import { type Engine, httpEngine, wasmEngine } from "./engine.js";
 import { Live } from "./live.js";
-import { Locks } from "./locks.js";
 import { Menu } from "./menu.js";
+import { Overview } from "./overview.js";
 import { Panel } from "./panel.js";
 import { Playground, Recording } from "./source.js";
 import { Stage } from "./stage.js";
@@ -18,7 +18,7 @@ new Controls(store, menu);
 new Stage(store, menu);
 new Panel(store, menu);
 new Diagram(store);
-new Locks(store);
+new Overview(store);
 
 const algorithm = get<HTMLSelectElement>("#algorithm");
 const peers = get<HTMLSelectElement>("#count");

@@ -47,7 +47,7 @@ export class Controls {
     }
     key(e) {
         const on = e.target;
-        if (e.ctrlKey || e.altKey || e.metaKey || on.matches("select, input[type=number], input[type=text]")) {
+        if (e.ctrlKey || e.altKey || e.metaKey || on.matches("select, input[type=number], input[type=text], input[type=search]")) {
             return;
         }
         const slider = on.matches("input[type=range]");
@@ -60,6 +60,9 @@ export class Controls {
         };
         let act = keys[e.key];
         if (slider && e.key !== " " || e.key === " " && on.matches("button, a, input[type=checkbox]")) {
+            return;
+        }
+        if (this.store.source?.kind === "live" && !on.closest(".scene, .time") && !e.key.startsWith("Arrow")) {
             return;
         }
         const peer = e.key.length === 1 ? e.key.charCodeAt(0) - 97 : -1;

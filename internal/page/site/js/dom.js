@@ -19,6 +19,31 @@ export function h(tag, attributes = {}, ...children) {
 export function s(tag, attributes = {}, ...children) {
     return fill(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
 }
+export function patch(old, next) {
+    for (const name of new Set([...old.getAttributeNames(), ...next.getAttributeNames()])) {
+        const value = next.getAttribute(name);
+        if (value === null) {
+            old.removeAttribute(name);
+        }
+        else if (value !== old.getAttribute(name)) {
+            old.setAttribute(name, value);
+        }
+    }
+    const [have, want] = [[...old.childNodes], [...next.childNodes]];
+    have.slice(want.length).forEach((node) => node.remove());
+    want.forEach((node, i) => {
+        const there = have[i];
+        if (!there) {
+            old.append(node);
+        }
+        else if (there instanceof Element && node instanceof Element && there.tagName === node.tagName) {
+            patch(there, node);
+        }
+        else if (!there.isEqualNode(node)) {
+            there.replaceWith(node);
+        }
+    });
+}
 export function get(selector) {
     const found = document.querySelector(selector);
     if (!found) {

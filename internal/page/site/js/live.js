@@ -1,3 +1,4 @@
+import { holders, peersOf } from "./cluster.js";
 import { list, place } from "./words.js";
 const kept = 2000;
 export class Live {
@@ -6,11 +7,14 @@ export class Live {
     changed;
     kind = "live";
     frames = [];
-    locks = [];
+    view;
+    jobs;
+    status;
     gone = "";
     algorithm = "";
     at = 0;
     came = 0;
+    held = [];
     silent = new Map();
     statuses = [];
     away = [];
@@ -34,6 +38,9 @@ export class Live {
         this.stream.close();
         clearInterval(this.timer);
     }
+    get locks() {
+        return this.view?.locks ?? [];
+    }
     address() {
         return `live/${encodeURIComponent(this.lock)}`;
     }
@@ -43,6 +50,13 @@ export class Live {
         this.refresh();
     }
     take(n) {
+        if (n.jobs) {
+            if (n.source === this.away.indexOf("")) {
+                this.jobs = n.jobs;
+                this.refresh();
+            }
+            return;
+        }
         this.away[n.source] = n.gone ?? "";
         const first = this.away.findIndex((why) => why === "");
         this.gone = first < 0 ? `No answer: ${n.gone}. The page tries again.` : "";
@@ -50,8 +64,9 @@ export class Live {
             this.statuses[n.source] = n.peer;
             this.algorithm = n.peer.algorithm;
         }
+        this.status = this.statuses[first];
         if (n.view && n.source === first) {
-            this.locks = n.view.locks ?? [];
+            this.view = n.view;
             this.silent = new Map((n.view.silent ?? []).map((p) => [p.peer, p.reason]));
             this.at = Date.parse(n.view.at);
             this.came = Date.now();
@@ -59,13 +74,15 @@ export class Live {
         }
         this.refresh();
     }
-    left(h) {
-        return h.deadline ? (Date.parse(h.deadline) - this.at - (Date.now() - this.came)) / 1000 : undefined;
+    age(time) {
+        return (this.at + (Date.now() - this.came) - Date.parse(time)) / 1000;
     }
     refresh() {
-        const frame = this.frame();
+        const lock = this.locks.find((l) => l.name === this.lock);
+        const frame = this.frame(lock);
         const last = this.frames[this.frames.length - 1];
-        const news = last ? changes(last, frame, this.lock) : [];
+        const news = last ? changes(last, frame, this.lock, this.held, holders(lock)) : [];
+        this.held = holders(lock);
         if (last && news.length === 0) {
             this.frames[this.frames.length - 1] = { ...frame, what: last.what, then: last.then, actor: last.actor };
             this.changed(0, 0);
@@ -81,8 +98,7 @@ export class Live {
         this.frames.splice(0, dropped);
         this.changed(1, dropped);
     }
-    frame() {
-        const lock = this.locks.find((l) => l.name === this.lock);
+    frame(lock) {
         const names = new Set(this.silent.keys());
         for (const s of this.statuses.filter((s) => s)) {
             names.add(s.name);
@@ -91,27 +107,29 @@ export class Live {
         const sorted = [...names].sort();
         const peers = sorted.map((name) => this.peer(name, lock));
         const links = this.statuses.flatMap((s) => s.links.filter((l) => !l.up).map((l) => ({ from: sorted.indexOf(s.name), to: sorted.indexOf(l.name), noticed: true })));
-        const holder = lock?.holder;
         const can = this.steers ? peers.map((p, i) => abilities(this.conditions[p.name], String.fromCharCode(97 + i))).join(" ") : "";
         return {
             step: "", what: "The page watches this cluster.", actor: -1, peers, links, messages: [], entries: 0, counted: 0, upkeep: 0, can,
-            verdict: { ok: this.gone === "", text: this.gone || (this.lock === "" ? "No lock is in use." : holder ? `${holder.peer} holds ${this.lock}.` : `Nobody holds ${this.lock}.`) },
+            verdict: { ok: this.gone === "", text: this.gone || holding(this.lock, lock) },
         };
     }
     peer(name, lock) {
         const reason = this.silent.get(name);
         const condition = this.conditions[name] === "paused" ? "paused" : reason === undefined ? "running" : "dead";
-        const holder = lock?.holder;
-        if (holder?.peer === name) {
-            const left = this.left(holder);
+        const here = holders(lock).filter((h) => h.peer === name);
+        const holder = here[0];
+        if (holder) {
+            const left = holder.deadline ? -this.age(holder.deadline) : undefined;
+            const times = here.length > 1 ? ` ${here.length} times` : "";
+            const labels = here.flatMap((h) => h.label ?? []).slice(0, 3).join("; ") + (here.length > 3 ? "; …" : "");
             const until = left === undefined ? "" : ` Its lease ends in ${Math.max(0, left).toFixed(0)} s unless it is renewed.`;
-            return { name, condition, phase: "inside", token: holder.token, lease: left, why: `It holds the lock${holder.label ? `: ${holder.label}` : ""}.${until}` };
+            return { name, condition, phase: "inside", token: holder.token, lease: left, why: `It holds the lock${times}${labels ? `: ${labels}` : ""}.${until}` };
         }
         const at = lock?.waiters.findIndex((w) => w.peer === name) ?? -1;
         const waiter = lock?.waiters[at];
         if (waiter) {
-            const whom = waiter.waits_for?.length ? ` It waits for ${list(waiter.waits_for)}` : " It waits";
-            return { name, condition, phase: "waiting", why: `${place(at + 1)} in the queue.${whom}${waiter.label ? `: ${waiter.label}` : ""}.` };
+            const whom = waiter.waits_for?.length ? ` It waits for ${list(waiter.waits_for)}.` : "";
+            return { name, condition, phase: "waiting", why: `${place(at + 1)} in the queue${waiter.label ? `: ${waiter.label}` : ""}.${whom}` };
         }
         return { name, condition, phase: "idle", why: reason === undefined ? "It does not want the lock." : `It does not answer: ${reason}.` };
     }
@@ -131,11 +149,16 @@ function abilities(condition = "running", letter) {
     const ops = { running: ["p", "k"], paused: ["q", "k"], dead: ["s"] }[condition];
     return ops.map((op) => op + letter).join(" ");
 }
-function has(frame, token) {
-    return frame.peers.some((p) => p.phase === "inside" && p.token === token);
+function holding(name, lock) {
+    const peers = peersOf(holders(lock));
+    if (peers.length === 0) {
+        return name === "" ? "No lock is in use." : `Nobody holds ${name}.`;
+    }
+    return `${list(peers)} ${peers.length === 1 ? "holds" : "hold"} ${name}.`;
 }
-function changes(a, b, lock) {
+function changes(a, b, lock, was, are) {
     const news = [];
+    const [then, now] = [was, are].map((all) => new Map(all.map((h) => [h.token, h.peer])));
     b.peers.forEach((p, peer) => {
         const before = a.peers.find((q) => q.name === p.name);
         const tell = (text) => void news.push({ peer, text: `${p.name} ${text}` });
@@ -146,11 +169,13 @@ function changes(a, b, lock) {
         if (before.condition !== p.condition) {
             tell({ running: "answers again.", paused: "is paused.", dead: "does not answer." }[p.condition]);
         }
-        if (p.phase === "inside" && (before.phase !== "inside" || before.token !== p.token)) {
-            tell(has(a, p.token) ? `has taken over ${lock}, with the same token ${p.token}.` : `has got ${lock}, with token ${p.token}.`);
+        const got = are.filter((h) => h.peer === p.name && then.get(h.token) !== p.name);
+        for (const { token } of got) {
+            tell(then.has(token) ? `has taken over ${lock}, with the same token ${token}.` : `has got ${lock}, with token ${token}.`);
         }
-        else if (before.phase === "inside" && p.phase !== "inside" && !has(b, before.token)) {
-            tell(`no longer holds ${lock}.`);
+        const ended = was.filter((h) => h.peer === p.name && !now.has(h.token));
+        if (ended.length > 0 && got.length === 0) {
+            tell(p.phase === "inside" ? `no longer holds ${lock} with ${list(ended.map((h) => `token ${h.token}`))}.` : `no longer holds ${lock}.`);
         }
         if (p.phase === "waiting" && before.phase === "idle") {
             tell(`waits for ${lock}.`);

@@ -32,7 +32,7 @@ export class Panel {
         }
         this.what.textContent = frame.what;
         const actor = frame.peers[frame.actor]?.name ?? "";
-        this.then.replaceChildren(...(frame.then ?? []).map((line) => h("li", {}, h("b", {}, actor), ` ${line}`)));
+        this.then.replaceChildren(...(frame.then ?? []).map((line) => (source.kind === "live" ? h("li", {}, line) : h("li", {}, h("b", {}, actor), ` ${line}`))));
         this.verdict.textContent = frame.verdict.text;
         this.verdict.className = frame.verdict.ok ? "ok" : "broken";
         this.drawPeers(frame);

@@ -23,3 +23,11 @@ export function list(names) {
 export function place(n) {
     return ["First", "Second", "Third"][n - 1] ?? `Number ${n}`;
 }
+export function duration(seconds) {
+    const s = Math.round(Math.max(0, seconds));
+    const [min, hours] = [Math.floor(s / 60), Math.floor(s / 3600)];
+    if (hours >= 48) {
+        return count(Math.floor(hours / 24), "day");
+    }
+    return hours > 0 ? `${hours} h ${min % 60} min` : min > 0 ? `${min} min` : `${s} s`;
+}

@@ -1,0 +1,66 @@
+import { get, h, patch } from "./dom.js";
+const few = 12;
+export class Table {
+    id;
+    none;
+    body;
+    total;
+    note;
+    more;
+    columns;
+    shown = new Map();
+    all = false;
+    constructor(id, none, redraw) {
+        this.id = id;
+        this.none = none;
+        this.body = get(`#${id} tbody`);
+        this.total = get(`#${id} h2 small`);
+        this.columns = [...document.querySelectorAll(`#${id} thead th`)].map((th) => th.textContent ?? "");
+        this.note = h("p", { class: "note" });
+        this.more = h("button", { type: "button", class: "more" });
+        this.more.addEventListener("click", () => {
+            this.all = !this.all;
+            redraw();
+        });
+        get(`#${id}`).append(this.note, this.more);
+    }
+    show(rows, filter, chosen, missing) {
+        const matching = rows.filter((r) => {
+            const text = `${r.name} ${r.words}`.toLowerCase();
+            return filter.every((word) => text.includes(word));
+        });
+        this.draw(this.all ? matching : matching.slice(0, few), chosen);
+        this.total.textContent = filter.length > 0 ? `${matching.length} of ${rows.length}` : String(rows.length);
+        this.note.textContent = missing || (rows.length === 0 ? this.none : matching.length === 0 ? "None matches the filter." : "");
+        patch(this.more, h("button", { type: "button", class: "more", hidden: matching.length <= few }, this.all ? "Show fewer" : `Show all ${matching.length}`));
+        get(`#${this.id} table`).hidden = matching.length === 0;
+    }
+    draw(rows, chosen) {
+        const next = new Map();
+        for (const r of rows) {
+            const name = h("button", { type: "button", "data-lock": r.name, "aria-pressed": String(r.name === chosen) }, r.name);
+            const cells = r.cells().map((parts, i) => h("td", { "data-column": this.columns[i + 1] }, ...parts));
+            const row = h("tr", {}, h("th", { scope: "row" }, name), ...cells);
+            const old = this.shown.get(r.name);
+            if (old) {
+                patch(old, row);
+            }
+            next.set(r.name, old ?? row);
+        }
+        for (const [name, row] of this.shown) {
+            if (!next.has(name)) {
+                row.remove();
+            }
+        }
+        let place = this.body.firstElementChild;
+        for (const row of next.values()) {
+            if (row === place) {
+                place = row.nextElementSibling;
+            }
+            else {
+                this.body.insertBefore(row, place);
+            }
+        }
+        this.shown = next;
+    }
+}

@@ -1,0 +1,92 @@
+// These types describe what internal/page/live sends. Views and jobs are those of Go package view.
+
+export interface Holder {
+  peer: string;
+  token: number;
+  label?: string;
+  since: string;
+  deadline?: string;
+  share?: string;
+  leads?: boolean;
+  ended?: string;
+  silent?: boolean;
+}
+
+export interface Waiter {
+  peer: string;
+  label?: string;
+  since: string;
+  leads?: boolean;
+  waits_for?: string[];
+}
+
+export interface Lock {
+  name: string;
+  holder?: Holder;
+  sharers?: Holder[];
+  waiters: Waiter[];
+  more: number;
+  lent?: { peer: string };
+}
+
+export interface View {
+  peer: string;
+  at: string;
+  locks: Lock[] | null;
+  more: number;
+  silent: { peer: string; reason: string }[] | null;
+  warnings?: { peer: string; text: string }[];
+}
+
+export interface Run {
+  key: string;
+  by: string;
+  at: string;
+  took: number; // in nanoseconds
+}
+
+export interface Job {
+  name: string;
+  schedule?: string;
+  success?: Run;
+  failure?: Run & { exit_code?: number; error: string; count: number };
+  running?: Run;
+  failing: boolean;
+  due?: string;
+  overdue: boolean;
+}
+
+export interface Jobs {
+  jobs: Job[] | null;
+  incomplete?: string;
+}
+
+export interface Status {
+  name: string;
+  voter: boolean;
+  algorithm: string;
+  links: { name: string; voter: boolean; up: boolean; reason?: string }[];
+}
+
+export interface News {
+  source: number;
+  view?: View;
+  peer?: Status;
+  jobs?: Jobs;
+  gone?: string;
+}
+
+// holders lists all holders of a lock, whether they share it or not.
+export function holders(lock?: Lock): Holder[] {
+  return lock?.sharers ?? (lock?.holder ? [lock.holder] : []);
+}
+
+// isLead reports whether a lock decides who leads.
+export function isLead(lock: Lock): boolean {
+  return (lock.holder ?? lock.waiters[0])?.leads === true;
+}
+
+// peersOf lists the peers of holders or waiters, each once.
+export function peersOf(callers: { peer: string }[]): string[] {
+  return [...new Set(callers.map((c) => c.peer))];
+}
