@@ -4,12 +4,17 @@ tools=${XDG_CACHE_HOME:-$HOME/.cache}/conch-ci
 
 has() { command -v "$1" >/dev/null; }
 
-# apt_install PACKAGE... installs Debian packages.
-apt_install() {
+# apt_get ARG... runs apt-get as root.
+apt_get() {
 	local apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=-1)
 	[ "$(id -u)" = 0 ] || apt=(sudo -n "${apt[@]}")
+	"${apt[@]}" "$@"
+}
+
+# apt_install PACKAGE... installs Debian packages.
+apt_install() {
 	echo "installing $*"
-	"${apt[@]}" update && "${apt[@]}" install --no-install-recommends "$@" >/dev/null || {
+	apt_get update && apt_get install --no-install-recommends "$@" >/dev/null || {
 		echo "cannot install $*; install that by hand and try again"
 		return 1
 	}
@@ -69,9 +74,27 @@ need_test_tools() {
 		need haproxy
 		need nft nftables
 		need systemd-analyze systemd
+		need_promtool
 	fi
 	go build -modfile=tools/go.mod -o "$tools/grpcurl/" github.com/fullstorydev/grpcurl/cmd/grpcurl
 	PATH=$tools/grpcurl:$PATH
+}
+
+# need_promtool unpacks promtool from its Debian package. In older releases that is the package
+# of the server, which would be started if it were installed.
+need_promtool() {
+	local dir=$tools/promtool
+	has promtool && return
+	if [ ! -x "$dir/promtool" ]; then
+		echo "installing promtool in $dir"
+		mkdir -p "$dir" "$tmp/promtool"
+		apt_get update && (
+			cd "$tmp/promtool" &&
+				{ apt-get -qq download promtool 2>/dev/null || apt-get -qq download prometheus; } &&
+				dpkg -x ./*.deb . && mv usr/bin/promtool "$dir"
+		) || { echo "cannot install promtool; put it into PATH and try again"; return 1; }
+	fi
+	PATH=$dir:$PATH
 }
 
 # need_module_tools does the same for the other modules.

@@ -32,12 +32,14 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 	for _, c := range m.counted() {
 		c.Describe(to)
 	}
-	for _, d := range []*prometheus.Desc{ready, abstaining, held, wanted, waiting, peerUp, ends, roundTrip, storeUsed, storeLimit, storeFault} {
+	for _, d := range []*prometheus.Desc{ready, abstaining, held, wanted, waiting, peerUp, ends, roundTrip, storeUsed, storeLimit, storeFault,
+		jobsKnown, jobOverdue, jobFailing, jobSucceeded, jobTook} {
 		to <- d
 	}
 }
 
-// Collect implements prometheus.Collector. It asks the peer for its Status once.
+// Collect implements prometheus.Collector. It asks the peer for its Status once. A voter also
+// asks the other voters about jobs, at most every 10 s and for at most 5 s.
 func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	for _, c := range m.counted() {
 		c.Collect(to)
@@ -49,9 +51,7 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 		return // not joined yet
 	}
 	s := peer.Status()
-	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
-		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
-	}
+	gauge := func(d *prometheus.Desc, value float64, labels ...string) { to <- newGauge(d, value, labels...) }
 	gauge(ready, number(peer.Ready() == nil))
 	gauge(abstaining, s.Abstains.Seconds())
 	var holds, wants, calls int
@@ -73,6 +73,9 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 		gauge(storeFault, number(s.Store.Blank), "blank")
 		gauge(storeFault, number(s.Store.Failing), "failing")
 		gauge(storeFault, number(s.Store.DiskLow), "disk_low")
+		for _, metric := range m.jobs.collect(peer, m.limit) {
+			to <- metric
+		}
 	}
 	if !s.CertificateEnds.IsZero() {
 		gauge(ends, float64(s.CertificateEnds.Unix()), s.Name)

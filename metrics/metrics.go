@@ -30,7 +30,7 @@ type Options struct {
 	// first ones seen since the program started. All others are counted together, under
 	// the label Other. Each lock takes about 60 time series. The default is
 	// DefaultLocks. If Locks is negative, no lock has a label of its own, and no lock
-	// name leaves the program.
+	// name leaves the program. The same number of jobs has a label, with four series each.
 	Locks int
 }
 
@@ -40,6 +40,7 @@ type Options struct {
 // methods are safe for concurrent use.
 type Metrics struct {
 	limit int
+	jobs  jobs
 
 	wait, hold, handoff *prometheus.HistogramVec // by lock
 	gaveUp, lost        *prometheus.CounterVec   // by lock

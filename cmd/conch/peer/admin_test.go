@@ -223,23 +223,28 @@ func TestAdminBadUsage(t *testing.T) {
 }
 
 // docs/metrics.md names what a peer's /metrics has, with its labels, and nothing
-// else; and Prometheus's own linter finds nothing wrong with it.
+// else; alerts and dashboard ask only for that; and Prometheus's own linter finds nothing wrong with it.
 func TestMetricsAreDocumented(t *testing.T) {
 	t.Parallel()
 	peers := threePeers(t)
 	authority := certstest.New(t, t.TempDir()) // some metrics are about certificates
+	var other *conch.Peer
 	for _, name := range []string{"b", "c"} {
 		p, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: peers, TLS: conch.TLS{Cert: authority.Peer(t, name)}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer p.Close()
+		other = p
 	}
 	url, _ := adminPeer(t, peers, "--tls-cert", authority.Peer(t, "a"), "--enter-every", "1ms", "--entries", "3", "--lock", `a "b" \c`)
+	if err := other.Mutex("job").Do(t.Context(), func(context.Context, conch.Token) error { return nil }, conch.Once("key")); err != nil {
+		t.Fatal(err)
+	}
 	var body string
-	conchtest.Wait(t, "three entries", func() bool {
+	conchtest.Wait(t, "three entries and the job", func() bool {
 		_, body, _ = get(t, "GET", url+"/metrics")
-		return strings.Contains(body, `conch_lock_hold_seconds_count{lock="a \"b\" \\c"} 3`)
+		return strings.Contains(body, `conch_lock_hold_seconds_count{lock="a \"b\" \\c"} 3`) && strings.Contains(body, `conch_job_overdue{lock="job"} 0`)
 	})
 	problems, err := promlint.New(strings.NewReader(body)).Lint()
 	if err != nil || len(problems) > 0 {
@@ -254,10 +259,8 @@ func TestMetricsAreDocumented(t *testing.T) {
 			t.Errorf("docs/metrics.md asks for %s, which a peer does not have", series)
 		}
 	}
-	for _, bucket := range regexp.MustCompile(`\bconch_\w+_bucket\{le="([^"]*)"\}`).FindAllStringSubmatch(string(text), -1) {
-		if !strings.Contains(body, bucket[0]) || !strings.Contains(bucket[1], ".") {
-			t.Errorf("docs/metrics.md asks for %s, which a peer does not have, or which Prometheus 2 and 3 write differently", bucket[0])
-		}
+	for _, name := range []string{"alerts.yaml", "alerts_test.yaml", "dashboard.json"} {
+		checkQueries(t, "../../../packaging/monitoring/"+name, body)
 	}
 	exposed, described := exposedMetrics(body), describedMetrics(t, string(text))
 	for name, labels := range exposed {
@@ -302,7 +305,7 @@ func exposedMetrics(text string) map[string]string {
 func describedMetrics(t *testing.T, text string) map[string]string {
 	t.Helper()
 	found := make(map[string]string)
-	for _, row := range regexp.MustCompile("(?m)^\\| `(conch_\\w+)` \\|([^|]*)\\| [^|]{20,} \\|.*\\|$").FindAllStringSubmatch(text, -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `(conch_\\w+)` \\|([^|]*)\\| [^|]{20,} \\|$").FindAllStringSubmatch(text, -1) {
 		var labels []string
 		for _, l := range regexp.MustCompile("`(\\w+)`").FindAllStringSubmatch(row[2], -1) {
 			labels = append(labels, l[1])

@@ -1,0 +1,99 @@
+package metrics_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/metrics"
+)
+
+// wantSeries compares all series of the gauges that a sorted list names with that list.
+func wantSeries(t *testing.T, m *metrics.Metrics, want ...string) {
+	t.Helper()
+	registry := prometheus.NewPedanticRegistry()
+	registry.MustRegister(m)
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, f := range families {
+		if !slices.ContainsFunc(want, func(line string) bool { return line[:strings.IndexAny(line, "{ ")] == f.GetName() }) {
+			continue
+		}
+		for _, s := range f.GetMetric() {
+			name := f.GetName()
+			for _, l := range s.GetLabel() {
+				name += fmt.Sprintf("{%s=%q}", l.GetName(), l.GetValue())
+			}
+			got = append(got, fmt.Sprint(name, " ", s.GetGauge().GetValue()))
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+// observed starts three peers, and returns the metrics of a.
+func observed(t *testing.T, o metrics.Options) (*conchtest.Cluster, *metrics.Metrics) {
+	t.Helper()
+	m := metrics.New(o)
+	return conchtest.New(t, 3, func(cfg *conch.Config) {
+		if cfg.Name == "a" {
+			cfg.Observer = m
+		}
+	}), m
+}
+
+// hourly runs a job that takes 8 s and then returns an error, or nil.
+func hourly(t *testing.T, at *conch.Peer, name string, result error) {
+	t.Helper()
+	work := func(context.Context, conch.Token) error { <-time.After(8 * time.Second); return result }
+	if err := at.Mutex(name).Do(t.Context(), work, conch.Every(time.Hour, 0)); !errors.Is(err, result) {
+		t.Fatal(err)
+	}
+}
+
+// A voter reports a job that runs elsewhere. It is overdue only when a whole period has gone
+// without a success, and nothing is claimed without a majority.
+func TestJobMetrics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, m := observed(t, metrics.Options{})
+		hourly(t, c.Peer("b"), "report", nil)
+		<-time.After(110 * time.Minute)
+		wantSeries(t, m, `conch_job_last_success_duration_seconds{lock="report"} 8`, `conch_job_overdue{lock="other"} 0`, `conch_job_overdue{lock="report"} 0`, "conch_jobs_known 1")
+		<-time.After(11 * time.Minute)
+		wantSeries(t, m, `conch_job_overdue{lock="other"} 0`, `conch_job_overdue{lock="report"} 1`)
+		c.Cut("a")
+		<-time.After(time.Minute)
+		wantSeries(t, m, "conch_jobs_known 0")
+		if n := testutil.CollectAndCount(m, "conch_job_overdue"); n != 0 {
+			t.Errorf("%d series about jobs without a majority", n)
+		}
+	})
+}
+
+// However many jobs there are, few have a label: those in trouble first. The rest is counted.
+func TestJobLabelsAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, m := observed(t, metrics.Options{Locks: 2})
+		for i := range 20 {
+			hourly(t, c.Peer("b"), fmt.Sprint("healthy-", i), nil)
+		}
+		for _, name := range []string{"other", "x", "y", "z"} {
+			hourly(t, c.Peer("c"), name, errors.New("no paper"))
+		}
+		wantSeries(t, m, `conch_job_failing{lock="other"} 2`, `conch_job_failing{lock="x"} 1`, `conch_job_failing{lock="y"} 1`)
+	})
+}

@@ -1,0 +1,111 @@
+# Alerts for Conch. Name this file under rule_files in the configuration of Prometheus.
+#
+# Scrape the --admin address of every voter, with one scrape job for each cluster: the label
+# "job" tells clusters apart. After a change, run: promtool test rules alerts_test.yaml
+groups:
+  - name: conch
+    rules:
+      # Dead peers export nothing, and service discovery may drop their targets. The first part
+      # names a cluster that was there during the last day. The second one takes over after that.
+      - alert: ConchClusterDown
+        expr: |
+          (group by (job) (last_over_time(conch_ready[1d])) unless group by (job) (conch_ready))
+          or absent_over_time(conch_ready[1d])
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No peer of the cluster answers Prometheus.
+          description: Check that the peers run, and that their admin addresses can be reached.
+
+      - alert: ConchNoMajority
+        expr: max by (job) (conch_ready) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No peer can acquire locks.
+          description: conch status names the voters that are missing.
+
+      - alert: ConchPeerNotReady
+        expr: conch_ready == 0 and on (job) max by (job) (conch_ready) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The peer at {{ $labels.instance }} cannot acquire locks, although others can.
+          description: conch status on its machine names the voters that it does not reach.
+
+      # Peers without a vote may come and go.
+      - alert: ConchVoterAbsent
+        expr: max by (job, peer) (conch_peer_up{voter="true"}) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No peer reaches voter {{ $labels.peer }}.
+          description: The next failure may cost the majority. conch peers says why it is down.
+
+      # Every voter reports the jobs of the whole cluster. The lock "other" counts those beyond
+      # --admin-locks.
+      - alert: ConchJobOverdue
+        expr: max by (job, lock) (conch_job_overdue) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Job {{ $labels.lock }} has missed a period.
+          description: conch jobs shows its last success and failure. If the job is no longer wanted, use conch jobs forget.
+
+      # Another machine often repeats a failed run at once, and succeeds.
+      - alert: ConchJobFailing
+        expr: max by (job, lock) (conch_job_failing) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The last run of job {{ $labels.lock }} has failed.
+          description: conch jobs shows where it ran, and its exit code.
+
+      - alert: ConchStoreNearlyFull
+        expr: max by (job) (conch_store_used_bytes / conch_store_limit_bytes) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Notes and job records take {{ $value | humanizePercentage }} of the store.
+          description: When it is full, jobs do not run. Make room with conch jobs forget and conch note rm.
+
+      - alert: ConchDiskNearlyFull
+        expr: conch_store_trouble{kind="disk_low"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of the voter at {{ $labels.instance }} has less than 32 MiB left.
+          description: When it is full, the voter stores no notes and job records, and may stop.
+
+      - alert: ConchDiskFailing
+        expr: conch_store_trouble{kind="failing"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The voter at {{ $labels.instance }} cannot write to its disk.
+          description: Jobs do not run unless a majority of the voters can. conch status shows the error.
+
+      - alert: ConchStoreBlank
+        expr: conch_store_trouble{kind="blank"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The voter at {{ $labels.instance }} has an empty store, and cannot fill it.
+          description: Notes and jobs wait. conch status names the voter that has to be started.
+
+      # Others may still know a certificate that its peer has replaced, so the latest end counts.
+      # If certificates last less than a month, use a quarter of their lifetime in place of 14 days.
+      - alert: ConchCertificateEnding
+        expr: max by (job, peer) (conch_certificate_end_timestamp_seconds) - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of peer {{ $labels.peer }} ends in less than 14 days, or has ended.
+          description: After that the peer cannot connect again. Replace it, as with conch tls issue --renew.
+
+      - alert: ConchHoldLost
+        expr: sum by (job, lock) (increase(conch_lock_losses_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A hold of lock {{ $labels.lock }} was lost.
+          description: Its program may have gone on without the lock. Only a fence at the resource stops that.

@@ -1,0 +1,182 @@
+# Each test lists every alert that fires, so none may fire beside those that it names.
+rule_files: [alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: a healthy job takes 8 s each minute, and the other machines wait for it
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
+      - {series: 'conch_peer_up{job="conch", instance="a", peer="b", voter="true"}', values: 1x30}
+      - {series: 'conch_peer_up{job="conch", instance="a", peer="laptop", voter="false"}', values: 0x30}
+      - {series: 'conch_lock_wait_seconds_bucket{job="conch", instance="a", lock="report", le="5"}', values: 0x30}
+      - {series: 'conch_lock_wait_seconds_bucket{job="conch", instance="a", lock="report", le="10"}', values: 0+1x30}
+      - {series: 'conch_lock_wait_seconds_bucket{job="conch", instance="a", lock="report", le="+Inf"}', values: 0+1x30}
+      - {series: 'conch_lock_hold_seconds_sum{job="conch", instance="a", lock="report"}', values: 0+8x30}
+      - {series: 'conch_lock_losses_total{job="conch", instance="a", lock="report"}', values: 0x30}
+      - {series: 'conch_job_overdue{job="conch", instance="a", lock="report"}', values: 0x30}
+      - {series: 'conch_job_failing{job="conch", instance="a", lock="report"}', values: 0x30}
+      - {series: 'conch_store_used_bytes{job="conch", instance="a"}', values: 5000x30}
+      - {series: 'conch_store_limit_bytes{job="conch", instance="a"}', values: 67108864x30}
+      - {series: 'conch_store_trouble{job="conch", instance="a", kind="blank"}', values: 1 0x29}
+      - {series: 'conch_certificate_end_timestamp_seconds{job="conch", instance="a", peer="a"}', values: 31536000x30}
+    promql_expr_test:
+      - expr: &firing count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+
+  - name: the voters are restarted one after the other
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1 stale 0 1x10}
+      - {series: 'conch_ready{job="conch", instance="b"}', values: 1 1 1 stale 0 1x8}
+      - {series: 'conch_peer_up{job="conch", instance="b", peer="a", voter="true"}', values: 1 0 1 stale 1x9}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 4m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
+
+  - name: all peers die, and those of another cluster do not
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x5 stale}
+      - {series: 'conch_ready{job="conch", instance="b"}', values: 1x5 stale}
+      - {series: 'conch_ready{job="staging", instance="s"}', values: 1x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 7m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="ConchClusterDown", job="conch"}', value: 1}
+      - expr: *firing
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="ConchClusterDown", job="conch"}', value: 1}
+
+  - name: no peer has answered for a day
+    interval: 1m
+    input_series: []
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="ConchClusterDown"}', value: 1}
+
+  - name: two of three voters die
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1 0x10}
+      - {series: 'conch_peer_up{job="conch", instance="a", peer="b", voter="true"}', values: 1 0x10}
+      - {series: 'conch_peer_up{job="conch", instance="a", peer="c", voter="true"}', values: 1 0x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="ConchNoMajority", job="conch"}', value: 1}
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="ConchNoMajority", job="conch"}', value: 1}
+          - {labels: '{alertname="ConchVoterAbsent", job="conch", peer="b"}', value: 1}
+          - {labels: '{alertname="ConchVoterAbsent", job="conch", peer="c"}', value: 1}
+
+  - name: c is cut off, and takes the others for absent
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
+      - {series: 'conch_ready{job="conch", instance="c"}', values: 0x10}
+      - {series: 'conch_peer_up{job="conch", instance="a", peer="b", voter="true"}', values: 1x10}
+      - {series: 'conch_peer_up{job="conch", instance="a", peer="c", voter="true"}', values: 0x10}
+      - {series: 'conch_peer_up{job="conch", instance="c", peer="b", voter="true"}', values: 0x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="ConchPeerNotReady", job="conch", instance="c"}', value: 1}
+          - {labels: '{alertname="ConchVoterAbsent", job="conch", peer="c"}', value: 1}
+
+  - name: one job is overdue, one keeps failing, and one fails and is repeated
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
+      - {series: 'conch_job_overdue{job="conch", instance="a", lock="report"}', values: 0 1x30}
+      - {series: 'conch_job_overdue{job="conch", instance="b", lock="report"}', values: 0 1x30}
+      - {series: 'conch_job_failing{job="conch", instance="a", lock="backup"}', values: 1x30}
+      - {series: 'conch_job_failing{job="conch", instance="a", lock="mail"}', values: 1x9 0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="ConchJobOverdue", job="conch", lock="report"}', value: 1}
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="ConchJobOverdue", job="conch", lock="report"}', value: 1}
+          - {labels: '{alertname="ConchJobFailing", job="conch", lock="backup"}', value: 1}
+
+  - name: the store fills up
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
+      - {series: 'conch_store_used_bytes{job="conch", instance="a"}', values: 70+1x30}
+      - {series: 'conch_store_limit_bytes{job="conch", instance="a"}', values: 100x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="ConchStoreNearlyFull", job="conch"}', value: 1}
+
+  - name: each voter has other trouble with its store
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
+      - {series: 'conch_store_trouble{job="conch", instance="a", kind="disk_low"}', values: 1x10}
+      - {series: 'conch_store_trouble{job="conch", instance="b", kind="failing"}', values: 1x10}
+      - {series: 'conch_store_trouble{job="conch", instance="c", kind="blank"}', values: 1x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="ConchDiskNearlyFull", job="conch", instance="a", kind="disk_low"}', value: 1}
+          - {labels: '{alertname="ConchDiskFailing", job="conch", instance="b", kind="failing"}', value: 1}
+          - {labels: '{alertname="ConchStoreBlank", job="conch", instance="c", kind="blank"}', value: 1}
+
+  - name: two certificates end in a week, and a has replaced its own
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
+      - {series: 'conch_certificate_end_timestamp_seconds{job="conch", instance="a", peer="a"}', values: 31536000x10}
+      - {series: 'conch_certificate_end_timestamp_seconds{job="conch", instance="b", peer="a"}', values: 604800x10}
+      - {series: 'conch_certificate_end_timestamp_seconds{job="conch", instance="b", peer="b"}', values: 604800x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="ConchCertificateEnding", job="conch", peer="b"}', value: 1}
+
+  - name: a hold is lost
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
+      - {series: 'conch_lock_losses_total{job="conch", instance="a", lock="ledger"}', values: 0x5 1x24}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="ConchHoldLost", job="conch", lock="ledger"}', value: 1}
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
