@@ -33,7 +33,7 @@ func (c *cluster) wantRefused(h *node.Hold, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), limit)
 	defer cancel()
 	if err := h.Remember(ctx, func(m *memo.Memo) error { return m.SetNote([]byte("refused"), h.Token()) }); !errors.Is(err, fault.ErrNotesFull) {
-		c.t.Errorf("a note that no majority can store: %v", err)
+		c.t.Fatalf("a note that no majority can store: %v", err)
 	}
 }
 
