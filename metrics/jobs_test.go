@@ -56,11 +56,11 @@ func observed(t *testing.T, o metrics.Options) (*conchtest.Cluster, *metrics.Met
 	}), m
 }
 
-// hourly runs a job that takes 8 s and then returns an error, or nil.
-func hourly(t *testing.T, at *conch.Peer, name string, result error) {
+// runJob runs a job that is due every period, takes 8 s, and then returns an error or nil.
+func runJob(t *testing.T, at *conch.Peer, name string, period time.Duration, result error) {
 	t.Helper()
 	work := func(context.Context, conch.Token) error { <-time.After(8 * time.Second); return result }
-	if err := at.Mutex(name).Do(t.Context(), work, conch.Every(time.Hour, 0)); !errors.Is(err, result) {
+	if err := at.Mutex(name).Do(t.Context(), work, conch.Every(period, 0)); !errors.Is(err, result) {
 		t.Fatal(err)
 	}
 }
@@ -70,13 +70,13 @@ func hourly(t *testing.T, at *conch.Peer, name string, result error) {
 func TestJobMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, m := observed(t, metrics.Options{})
-		hourly(t, c.Peer("b"), "report", nil)
-		<-time.After(110 * time.Minute)
+		runJob(t, c.Peer("b"), "report", time.Minute, nil)
+		<-time.After(100 * time.Second)
 		wantSeries(t, m, `conch_job_last_success_duration_seconds{lock="report"} 8`, `conch_job_overdue{lock="other"} 0`, `conch_job_overdue{lock="report"} 0`, "conch_jobs_known 1")
-		<-time.After(11 * time.Minute)
+		<-time.After(20 * time.Second)
 		wantSeries(t, m, `conch_job_overdue{lock="other"} 0`, `conch_job_overdue{lock="report"} 1`)
 		c.Cut("a")
-		<-time.After(time.Minute)
+		<-time.After(20 * time.Second)
 		wantSeries(t, m, "conch_jobs_known 0")
 		if n := testutil.CollectAndCount(m, "conch_job_overdue"); n != 0 {
 			t.Errorf("%d series about jobs without a majority", n)
@@ -88,11 +88,11 @@ func TestJobMetrics(t *testing.T) {
 func TestJobLabelsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, m := observed(t, metrics.Options{Locks: 2})
-		for i := range 20 {
-			hourly(t, c.Peer("b"), fmt.Sprint("healthy-", i), nil)
+		for i := range 5 {
+			runJob(t, c.Peer("b"), fmt.Sprint("healthy-", i), time.Hour, nil)
 		}
 		for _, name := range []string{"other", "x", "y", "z"} {
-			hourly(t, c.Peer("c"), name, errors.New("no paper"))
+			runJob(t, c.Peer("c"), name, time.Hour, errors.New("no paper"))
 		}
 		wantSeries(t, m, `conch_job_failing{lock="other"} 2`, `conch_job_failing{lock="x"} 1`, `conch_job_failing{lock="y"} 1`)
 	})

@@ -4,6 +4,7 @@ import type { Frame, Link, Peer } from "./types.js";
 import { list, place } from "./words.js";
 
 const kept = 2000; // frames
+const pause = 100; // News of so many milliseconds is drawn at once, so that a slow machine keeps up.
 
 // Live is a running cluster, seen through one lock. Each change of that lock, of a link or of
 // a peer is a frame.
@@ -24,7 +25,8 @@ export class Live implements Source {
   private away: string[] = []; // by source: why it does not answer; empty if it does
   private conditions: Record<string, Peer["condition"]> = {};
   private readonly stream = new EventSource("api/live");
-  private timer = setInterval(() => this.refresh(), 1000);
+  private soon?: number; // the timer of the next refresh
+  private timer = setInterval(() => this.refreshSoon(), 1000);
 
   // Changed is told how many frames were added at the end, and dropped at the start.
   constructor(public lock: string, private readonly steers: boolean, private readonly changed: (added: number, dropped: number) => void) {
@@ -41,6 +43,7 @@ export class Live implements Source {
   close(): void {
     this.stream.close();
     clearInterval(this.timer);
+    clearTimeout(this.soon);
   }
 
   get locks(): Lock[] {
@@ -62,7 +65,7 @@ export class Live implements Source {
     if (n.jobs) { // These come from a peer that does not answer, too, and say so.
       if (n.source === this.away.indexOf("")) {
         this.jobs = n.jobs;
-        this.refresh();
+        this.refreshSoon();
       }
       return;
     }
@@ -81,7 +84,14 @@ export class Live implements Source {
       this.came = Date.now();
       this.lock ||= this.locks[0]?.name ?? "";
     }
-    this.refresh();
+    this.refreshSoon();
+  }
+
+  private refreshSoon(): void {
+    this.soon ??= setTimeout(() => {
+      this.soon = undefined;
+      this.refresh();
+    }, pause);
   }
 
   // age returns the seconds since a time, by the clock of the peer that was asked.

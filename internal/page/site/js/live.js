@@ -1,6 +1,7 @@
 import { holders, peersOf } from "./cluster.js";
 import { list, place } from "./words.js";
 const kept = 2000;
+const pause = 100;
 export class Live {
     lock;
     steers;
@@ -20,7 +21,8 @@ export class Live {
     away = [];
     conditions = {};
     stream = new EventSource("api/live");
-    timer = setInterval(() => this.refresh(), 1000);
+    soon;
+    timer = setInterval(() => this.refreshSoon(), 1000);
     constructor(lock, steers, changed) {
         this.lock = lock;
         this.steers = steers;
@@ -37,6 +39,7 @@ export class Live {
     close() {
         this.stream.close();
         clearInterval(this.timer);
+        clearTimeout(this.soon);
     }
     get locks() {
         return this.view?.locks ?? [];
@@ -53,7 +56,7 @@ export class Live {
         if (n.jobs) {
             if (n.source === this.away.indexOf("")) {
                 this.jobs = n.jobs;
-                this.refresh();
+                this.refreshSoon();
             }
             return;
         }
@@ -72,7 +75,13 @@ export class Live {
             this.came = Date.now();
             this.lock ||= this.locks[0]?.name ?? "";
         }
-        this.refresh();
+        this.refreshSoon();
+    }
+    refreshSoon() {
+        this.soon ??= setTimeout(() => {
+            this.soon = undefined;
+            this.refresh();
+        }, pause);
     }
     age(time) {
         return (this.at + (Date.now() - this.came) - Date.parse(time)) / 1000;

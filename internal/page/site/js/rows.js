@@ -63,7 +63,7 @@ function failureCell({ failure, failing }, age) {
     if (!failure) {
         return [h("span", { class: "dim" }, "none")];
     }
-    const how = failure.error || `exit code ${failure.exit_code ?? 0}`;
+    const how = failure.exit_code ? `exit code ${failure.exit_code}` : failure.error;
     const again = failure.count > 1 ? `, ${failure.count} in a row` : "";
     return [h("span", { class: failing ? "" : "dim" }, `${duration(age(failure.at))} ago: ${how}${again}`), h("small", {}, `by ${failure.by}`)];
 }
