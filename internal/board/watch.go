@@ -16,6 +16,8 @@ import (
 const (
 	// pace is the least time between two views, or two reports.
 	pace = 50 * time.Millisecond
+	// maxRest is the most time between them, if something has changed.
+	maxRest = 2 * time.Second
 	// firstTime is how long the first view waits for the peers that should answer.
 	firstTime = time.Second
 	// retryTime is after how long a peer that did not answer is asked again.
@@ -48,8 +50,9 @@ func Follow(ctx context.Context, l Local, lock string, tell func(Report) error) 
 }
 
 // restAfter is how long there is no other report, or view, after one that took so long: a
-// peer with many locks is not to be busy with showing them.
-func restAfter(took time.Duration) time.Duration { return max(pace, 50*took) }
+// peer with many locks is not to be busy with showing them. The rest is bounded, because the
+// time may have passed while the process stood still.
+func restAfter(took time.Duration) time.Duration { return min(max(pace, 50*took), maxRest) }
 
 // watch looks at one lock, or at all, for as long as somebody wants to know.
 type watch struct {
