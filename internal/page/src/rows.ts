@@ -71,7 +71,7 @@ function stateCell(job: Job, states: string[], age: Age): Cell {
     job.schedule && `every ${job.schedule}`,
     job.overdue && job.due && `${duration(age(job.due))} late`,
   ].filter(Boolean);
-  const badges = (states.length > 0 ? states : ["done"]).map((s: string): Node => badge(tones[s] ?? "good", s));
+  const badges = (states.length > 0 ? states : ["ok"]).map((s: string): Node => badge(tones[s] ?? "good", s));
   return [...badges, h("small", {}, facts.join("; "))];
 }
 

@@ -264,7 +264,7 @@ function caption(p: Peer): string {
     return "dead";
   }
   if (p.phase === "inside") {
-    return p.token ? `token ${p.token}` : "inside";
+    return p.token ? `token ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside"; // A real token is too wide.
   }
   return p.phase === "waiting" ? "waits" : p.clock === undefined ? "" : `clock ${p.clock}`;
 }

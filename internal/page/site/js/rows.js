@@ -50,7 +50,7 @@ function stateCell(job, states, age) {
         job.schedule && `every ${job.schedule}`,
         job.overdue && job.due && `${duration(age(job.due))} late`,
     ].filter(Boolean);
-    const badges = (states.length > 0 ? states : ["done"]).map((s) => badge(tones[s] ?? "good", s));
+    const badges = (states.length > 0 ? states : ["ok"]).map((s) => badge(tones[s] ?? "good", s));
     return [...badges, h("small", {}, facts.join("; "))];
 }
 function successCell({ success }, age) {

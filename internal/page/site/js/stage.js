@@ -224,7 +224,7 @@ function caption(p) {
         return "dead";
     }
     if (p.phase === "inside") {
-        return p.token ? `token ${p.token}` : "inside";
+        return p.token ? `token ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside";
     }
     return p.phase === "waiting" ? "waits" : p.clock === undefined ? "" : `clock ${p.clock}`;
 }
