@@ -12,7 +12,6 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/lockname"
 )
 
 // shareFlags say how much of the lock a command takes, and which other locks it needs.
@@ -54,12 +53,17 @@ func (o *shareFlags) check(cmd *cobra.Command) error {
 
 // warnTwice warns if --and names the command's own lock, which is then taken whole.
 func (o *shareFlags) warnTwice(cmd *cobra.Command, name string) {
-	for _, other := range o.and {
-		if other, _ = algo.LockName(other); other == name {
-			exit.Ignored(cmd, fmt.Sprintf("with --and %s, which takes the whole lock", name), "shared", "slots", "take")
-			return
-		}
+	if o.also(name) {
+		exit.Ignored(cmd, fmt.Sprintf("with --and %s, which takes the whole lock", name), "shared", "slots", "take")
 	}
+}
+
+// also reports whether --and names a lock, in any spelling.
+func (o *shareFlags) also(lock string) bool {
+	return slices.ContainsFunc(o.and, func(typed string) bool {
+		name, err := algo.LockName(typed)
+		return err == nil && name == lock
+	})
 }
 
 // partly reports whether the command leaves room for others.
@@ -68,7 +72,7 @@ func (o *shareFlags) partly() bool { return o.shared || o.take < o.slots }
 // of returns how much the command takes of one of its locks.
 func (o *shareFlags) of(lock string) algo.Share {
 	switch {
-	case slices.ContainsFunc(o.and, func(other string) bool { return lockname.Normal(other) == lock }):
+	case o.also(lock):
 	case o.shared:
 		return algo.Share{Take: 1, Of: algo.Many}
 	case o.slots > 0:
