@@ -22,7 +22,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/metrics"
@@ -191,7 +190,7 @@ func adminHandler(peer *conch.Peer, from prometheus.Gatherer) *http.ServeMux {
 // since a load balancer would take the peer away from programs that only need locks.
 func readyText(peer *conch.Peer) string {
 	const ready = "locks can be had here"
-	if warning := env.Standing(peer).(conch.Status).Store.Warning; warning != "" {
+	if warning := peer.Status().Store.Warning; warning != "" {
 		return ready + "; warning: " + warning
 	}
 	return ready

@@ -1,11 +1,16 @@
 package peer
 
 import (
+	"net/http"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/conchtest"
 )
 
 // checkQueries demands that a peer, whose /metrics is body, has every series that a file names,
@@ -38,5 +43,24 @@ func checkQueries(t *testing.T, file, body string) {
 				t.Errorf("%s asks for the label %s, which %s does not have", file, label, s[2])
 			}
 		}
+	}
+}
+
+// A voter whose store cannot serve jobs stays ready, and says so in the answer and in a metric.
+func TestReadyWarnsOfStore(t *testing.T) {
+	t.Parallel()
+	peers := threePeers(t) // The cluster is new, and c never comes.
+	b, err := conch.Join(t.Context(), conch.Config{Name: "b", Peers: peers, TTL: time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Close()
+	url, _ := adminPeer(t, peers, "--ttl", "1s")
+	conchtest.Wait(t, "the warning", func() bool {
+		code, body, _ := get(t, "GET", url+"/readyz")
+		return code == http.StatusOK && strings.Contains(body, "; warning: its store is empty, so notes and jobs wait for voter c")
+	})
+	if _, body, _ := get(t, "GET", url+"/metrics"); !strings.Contains(body, `conch_store_trouble{kind="blank"} 1`) {
+		t.Errorf("the metrics do not say so:\n%s", body)
 	}
 }
