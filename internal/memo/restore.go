@@ -6,12 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/conchlock/conch/algo"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
-
-// BegunBy returns the token of the hold whose run has no result yet, or 0.
-func (m *Memo) BegunBy() algo.Token { return algo.Token(m.kept.GetBegun().GetToken()) }
 
 // Restore adds what m lacks of a saved memo, and replaces nothing: the numbers and clocks of two
 // clusters cannot tell which note is the newer one. Kept reports that m has another note.

@@ -81,6 +81,12 @@ type listing struct {
 	*Cluster
 	list view.Jobs
 	open map[string]openRun // by lock
+	text []byte             // It is used for one memo after the other.
+}
+
+func (l *listing) summarize(kept algo.LockMemo) (memo.Summary, error) {
+	l.text = append(l.text[:0], kept.Text...)
+	return memo.Summarize(l.text)
 }
 
 // openRun is a run that has begun and has no result. It runs if its hold lasts.
@@ -91,7 +97,7 @@ type openRun struct {
 
 // add adds a job if the memo has one. It takes a run without a result for one that goes on.
 func (l *listing) add(kept algo.LockMemo) {
-	m, err := memo.Decode([]byte(kept.Text))
+	m, err := l.summarize(kept)
 	switch {
 	case err != nil:
 		l.list.Incomplete = fmt.Sprintf("lock %q: %v", kept.Lock, err)
@@ -154,7 +160,7 @@ func (l *listing) correct(kept algo.LockMemo) {
 	if !open {
 		return
 	}
-	m, err := memo.Decode([]byte(kept.Text))
+	m, err := l.summarize(kept)
 	if err != nil {
 		return
 	}

@@ -436,6 +436,8 @@ func TestVersions(t *testing.T) {
 		f.b.Wait("a", "contact", func(p *linktest.Peer) bool { return p.Link != nil })
 		if got := f.b.Peer("a").Latest; got.Forgets != want.forgets || got.NoTickets != want.noTickets {
 			t.Errorf("version %d: forgets %t, no tickets %t", version, got.Forgets, got.NoTickets)
+		} else if got.NoDrops != (version < 4) {
+			t.Errorf("version %d: no drops %t", version, got.NoDrops)
 		}
 	}
 }
