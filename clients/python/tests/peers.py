@@ -93,6 +93,7 @@ class Cluster:
 def program(code, *args, **env):
     """Run a Python program with pipes. It must exit with 0 and print no error."""
     env = {**os.environ, "PYTHONPATH": str(SOURCE), **env}
+    code = f"import signal; signal.alarm({2 * LONG})\n{code}"  # One that hangs is ended.
     command = [sys.executable, "-u", "-W", "ignore::DeprecationWarning", "-c", code, *args]
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     with subprocess.Popen(command, env=env, text=True, **pipes) as process:

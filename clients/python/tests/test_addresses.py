@@ -3,6 +3,7 @@
 import socket
 
 import pytest
+from peers import LONG
 
 import conch
 from conch import _address
@@ -79,4 +80,4 @@ def test_addresses_of_two_clusters(cluster, new_cluster, proxy, connect, name, m
     stranger.start("b")
     proxy.rules["*"] = lambda call: None
     with pytest.raises(conch.OtherCluster):
-        client.lock(name)
+        client.lock(name, LONG)

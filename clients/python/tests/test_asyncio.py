@@ -32,6 +32,16 @@ def test_async_with_and_await(cluster, name):
     asyncio.run(main())
 
 
+def test_async_with_on_a_blocking_client_keeps_no_lock(one, other, name):
+    async def main():
+        async with one.lock(name):
+            pass
+
+    with pytest.raises(TypeError, match="use AsyncConch"):
+        asyncio.run(main())
+    other.lock(name, SOON).release()
+
+
 def test_many_tasks_take_turns(cluster, name):
     inside = []
 

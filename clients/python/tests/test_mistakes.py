@@ -37,7 +37,7 @@ MISTAKES = [
     ),
     ("keeps_a_downgrade", "_moving", "share=hold.kept", "share=None"),
     ("it_was_let_go", "_moving", ' or answer.get("ended")', ""),
-    ("takes_no_lease_from", "_moving", "    old.session.holds.discard(hold)\n", ""),
+    ("lock_through_another_peer", "_moving", "if hold.ticket and not lost", "if False"),
     ("two_clusters", "_cluster", "if known and not member.succeeds(known):", "if False:"),
     ("strangers_are_refused", "_tls", "raise ssl.SSLError(0, objection)", "pass"),
     ("a_loss_cancels", "_asyncio", "self._cancelled = self._block.cancel()", "pass"),

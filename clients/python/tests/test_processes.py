@@ -15,7 +15,7 @@ with client.lock(sys.argv[2]) as hold:
     hold.wait(0.1)
     child = FORK()
     if child == 0:
-        print("child:", hold.left(), hold.wait())
+        print("child:", hold.left(), hold.wait(0))
         try: hold.set_note(b"child")
         except conch.Lost: print("no note")
         with client.lock(sys.argv[2] + "-child", wait=30): print("its own lock")

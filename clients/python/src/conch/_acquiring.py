@@ -68,7 +68,7 @@ async def _request(
         hold = taken
         hold.start()
         if client.settings.eager:
-            await client.changes.until(lambda: taken.ticket or _is_fixed(taken), session.term)
+            await hold.changes.until(lambda: taken.ticket or _is_fixed(taken), session.term)
             if hold.has_ended():
                 raise _AskAgain("its hold has ended at once")
         return hold

@@ -9,7 +9,7 @@ import threading
 from collections.abc import Callable, Generator, Sequence
 from datetime import timedelta
 from types import TracebackType
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import _executor, _jobs, _leaders, _loop
 from ._base import UNFINISHED, BaseConch, BaseHold, leave, request_for
@@ -238,6 +238,15 @@ class Hold(BaseHold):
         # The exception that ends the block says more than the loss.
         with contextlib.suppress(*[Lost] if error else []):
             self._leave(_jobs.failure_of(error))
+
+    if not TYPE_CHECKING:
+
+        async def __aenter__(self):
+            self.release()  # The lock is taken by now, and nobody else could give it back.
+            raise TypeError("Conch blocks the event loop: use AsyncConch with async with")
+
+        async def __aexit__(self, *error):
+            pass
 
     @property
     def end_ns(self) -> int:

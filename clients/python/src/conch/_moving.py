@@ -31,7 +31,7 @@ async def roam(hold: Tenure) -> None:
     if not settings.eager:
         await hold.changes.until(lambda: first.retired, SHORT_HOLD)
     hold.lasts = True
-    hold.changes.announce()
+    hold.client.changes.announce()
     if not first.moves:
         return
     # A ticket could keep others waiting for longer than the TTL that the program has chosen.
@@ -96,8 +96,9 @@ async def _destination(hold: Tenure) -> Session | None:
         return leg.ended is not None or hold.overdue != overdue
 
     await hold.changes.until(lambda: changed() or leg.session.retired, overdue - now())
-    with contextlib.suppress(Interrupted):
-        return await hold.changes.unless(changed, _find(hold, leg.session))
+    if not changed():
+        with contextlib.suppress(Interrupted):
+            return await hold.changes.unless(changed, _find(hold, leg.session))
     return None
 
 
@@ -123,8 +124,9 @@ def _begin_leg(hold: Tenure, session: Session) -> Leg:
     )
     if old.session is not session or not old.pending:  # A peer that keeps refusing gets no more.
         hold.expect_renewal()
-    old.session.holds.discard(hold)
-    session.holds.add(hold)
+    session.add(hold)
+    if old.session is not session:
+        old.session.remove(hold)
     hold.changes.announce()
     return hold.leg
 

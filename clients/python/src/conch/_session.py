@@ -85,7 +85,15 @@ class Session:
 
     def retire(self) -> None:
         """Send waiters and new requests to another session."""
-        self.retired = True
+        if not self.retired:
+            self.retired = True
+            for hold in self.holds:
+                hold.changes.announce()
+        self._changes.announce()
+
+    def add(self, hold: Tenure) -> None:
+        """Take in a hold that was granted or is to be resumed."""
+        self.holds.add(hold)
         self._changes.announce()
 
     def remove(self, hold: Tenure) -> None:
@@ -117,7 +125,8 @@ class Session:
 
     async def _keep_alive(self) -> None:
         while not self.ended:
-            await asyncio.sleep(_MIN_INTERVAL)
+            # Each answer lists all holds, so a session with many must not get one for each renewal.
+            await asyncio.sleep(_MIN_INTERVAL + min(len(self.holds) / 2000, self.term / 32))
             # Older peers do not say how long leases are, so the holds are asked, too.
             interval = min(self.ttl / 3, self.term / 2, _MAX_INTERVAL)
             while not self._doubted and not self._listens():
@@ -174,7 +183,7 @@ class Session:
         answer = await self.call("KeepAlive", timeout, askedNs=asked, **waits)
         self._shown, self._doubted = max(self._shown, asked / 1e9), False
         if answer.get("stopping"):
-            self.retired = True
+            self.retire()
         leases, ended = (
             {(entry["lock"], int(entry["token"])): entry for entry in answer.get(field, [])}
             for field in ("leases", "ended")

@@ -15,6 +15,7 @@ from ._link import Message
 from ._loop import spawn, urgently
 from ._memo import Memo
 from ._session import TELL_TIME, Session
+from ._waiting import Changes
 
 if TYPE_CHECKING:
     from ._client import Client
@@ -51,7 +52,8 @@ class Tenure:
     """The state behind a Hold. Other threads may read it; only the package's thread changes it."""
 
     def __init__(self, client: Client, session: Session, request: Message, granted: Message):
-        self.client, self.changes, self.request = client, client.changes, request
+        self.client, self.request = client, request
+        self.changes = Changes()  # They include the retirement of its session.
         self.lock: str = granted["lock"]
         self.token = int(granted["token"])
         self.lowest = int(granted.get("lowest", self.token))
@@ -76,9 +78,8 @@ class Tenure:
 
     def start(self) -> None:
         """Let the session renew the hold, and look after it until it is given back."""
-        self.leg.session.holds.add(self)
+        self.leg.session.add(self)
         self._tasks = [spawn(self._expire()), spawn(_moving.roam(self))]
-        self.changes.announce()
 
     def has_ended(self) -> bool:
         """Report whether the program can no longer rely on the hold."""
@@ -109,6 +110,7 @@ class Tenure:
         self.lease.extend(end_of(granted))
         self._due = now() + self.lease.left() / 3
         self._note_asked(granted)
+        self.changes.announce()
 
     def expect_renewal(self) -> None:
         """Set the time by which the next lease must have come. Peers renew six times in a term."""

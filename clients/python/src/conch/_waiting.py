@@ -22,7 +22,7 @@ class Interrupted(NoPeer):
 
 
 class Changes:
-    """Lets tasks wait for conditions on the state of one client."""
+    """Lets tasks wait for conditions on the state of one client or one hold."""
 
     def __init__(self) -> None:
         self._waiting: dict[asyncio.Future[None], Condition] = {}
