@@ -90,7 +90,8 @@ def test_records_are_repeated(proxy, connect, name, rule):
 
 
 def test_once_at_a_peer_without_begin(proxy, connect, name):
-    proxy.rules["Begin"] = proxy.rules["Fail"] = lambda call: (404, "404 page not found")
+    unknown = {"code": "unimplemented", "message": 'procedure "Begin" not registered'}
+    proxy.rules["Begin"] = lambda call: (501, unknown)
     client = connect(proxy.addr)
     with client.lock(name, once="k"):
         pass

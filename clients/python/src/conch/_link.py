@@ -19,6 +19,7 @@ _MAX_IDLE = 8
 _MAX_DETOURS = 12  # So many connections may lead to other peers behind a load balancer.
 _ENVELOPE = struct.Struct(">BI")  # Each message of a stream begins with flags and its length.
 _LAST_MESSAGE = 2
+_OLDER = "the peer runs an older version of Conch, which cannot do that; upgrade it"
 
 # Older peers refuse these fields, and the client works without them.
 _NEWER_FIELD = re.compile(r'unknown field "(alone|leads|lost|moves|process|punctual|sequence)"')
@@ -151,11 +152,14 @@ def _failure(status: int, text: bytes) -> ConchError:
         return _decode(_parse(text))
     except (ValueError, KeyError):
         if status == 404:
-            return refusal("unimplemented", "the peer runs an older version of Conch; upgrade it")
+            return refusal("unimplemented", _OLDER)
         raise ValueError(f"HTTP status {status}: {text[:200].decode(errors='replace')!r}") from None
 
 
 def _decode(error: Message) -> ConchError:
     details = [d for d in error.get("details", []) if d.get("type") == "conch.v1.Failure"]
     name = details[0].get("debug", {}).get("name") if details else None
-    return refusal(error["code"], error.get("message") or error["code"], name)
+    message = error.get("message") or error["code"]
+    if error["code"] == "unimplemented" and message.endswith("not registered"):
+        message = f"{_OLDER} ({message})"
+    return refusal(error["code"], message, name)
