@@ -31,6 +31,7 @@ const (
 	jobCommands  = "lock x|lead y"
 	peerCommands = "peer --config a.toml|config check a.toml"
 	viewCommands = "locks|why x|peers|leader x"
+	editCommands = "jobs forget z|note set z text|note rm z"
 )
 
 // alwaysUsed lists the flags that take effect whatever else a valid command line has.
@@ -41,6 +42,11 @@ var alwaysUsed = map[string]string{
 	peerCommands: "config name voters listen algorithm cluster ttl drift dir tls-cert socket serve admin trace-dir log-format log-level enter-every",
 	viewCommands: "addr watch json",
 	"status":     "addr json",
+	editCommands: "addr by reason wait",
+	"jobs":       "addr json",
+	"note get":   "addr wait",
+	"backup":     "addr by reason",
+	"restore":    "addr by reason json",
 	"ask|unlock": "addr by reason json",
 	"unlock":     "force",
 	"ui":         "addr also listen no-browser",
@@ -86,6 +92,9 @@ var flagCases = []flagCase{
 	{commands: jobCommands + "|status|locks|why x|peers|ui --no-browser", args: tlsArgs, warned: tlsFlags},
 	{commands: "leader z|ask z|unlock z --force --reason r", args: tlsArgs, warned: tlsFlags, code: exit.False},
 	{commands: jobCommands + "|status|locks|why x|peers|ui --no-browser|leader z|ask z|unlock z --force --reason r", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
+	{commands: "jobs|note set y text|note rm y|backup saved|restore saved", args: tlsArgs, warned: tlsFlags},
+	{commands: "jobs forget z|note get z", args: tlsArgs, warned: tlsFlags, code: exit.False},
+	{commands: editCommands + "|jobs|note get z|backup saved|restore saved", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
 	{commands: "unlock z --force --reason r", args: "--token 0", warned: "token", code: exit.False},
 	{commands: "lock x", args: "--code-done 3", warned: "code-done"},
 	{commands: "lock x", args: "--code-done 3 --once key --and p --and q --label same --label same"},
@@ -95,6 +104,8 @@ var flagCases = []flagCase{
 	{commands: "lock x", args: "--try --wait 1s", refused: "wait"},
 	{commands: "lock x", args: "--once key --every 1h", refused: "once every"},
 	{commands: "lock x", args: "--at 03:00", refused: "at"},
+	{commands: "lock x", args: "--zone Europe/Berlin", refused: "zone"},
+	{commands: "lock x", args: "--program report", warned: "program"},
 	{commands: "lock x", args: "--take 2", refused: "take"},
 
 	{commands: peerCommands, args: "--linger 1s --socket-mode 0660 --rules rules.toml --trace --trace-dir ."},
