@@ -32,7 +32,7 @@ func (p *Peer) Jobs(ctx context.Context, prefix string) (view.Jobs, error) {
 //
 // If the token is 0, Forget takes the lock, and waits for it until ctx ends. Otherwise it acts within
 // the hold that has this token, at any peer, and fails with ErrNotHeld if there is none. That is meant
-// for the processes that a holder has started, while the holder changes nothing itself.
+// for the processes that a holder has started.
 //
 // This peer records the request in its audit log, as EndHold does. It needs r.By.
 func (p *Peer) Forget(ctx context.Context, lock string, token Token, key string, r Request) (bool, error) {
@@ -82,7 +82,7 @@ type editor struct{ from records.Source }
 // openRecords connects the peer to the records of the others.
 func (p *Peer) openRecords() {
 	p.records = &records.Cluster{
-		Self: p.name, Voters: p.identity.Voters(), Node: p.node, Locks: (*own)(p),
+		Self: p.name, Voters: p.identity.Voters(), Node: p.node, Locks: (*own)(p), Clock: p.env.Clock, TTL: algo.Duration(p.identity.TTL),
 		Remote: p.links.Records(records.Local{Node: p.node}), Look: p.board.Look, Audit: p.audit,
 	}
 }

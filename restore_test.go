@@ -76,6 +76,12 @@ func TestRestoreRaisesTokens(t *testing.T) {
 			_ = h.Unlock()
 			return c.Peer("b").Mutex("busy")
 		},
+		"passed": func(c *conchtest.Cluster, h *conch.Hold) *conch.Mutex {
+			c.Heal()
+			c.Settle()
+			time.AfterFunc(time.Second, func() { _ = h.Unlock() })
+			return c.Peer("d").Mutex("busy")
+		},
 		"absent": func(c *conchtest.Cluster, _ *conch.Hold) *conch.Mutex {
 			c.Heal()
 			return c.Peer("d").Mutex("no memo")
@@ -139,6 +145,9 @@ func TestRestoreOfVersion1(t *testing.T) {
 			t.Errorf("with a clock that is years behind: %v", err)
 		}
 		wantNote(t, k, "import", "")
+		if token := holdOf(t, k.Mutex("x")).Token(); int64(token) > time.Now().UnixMicro() {
+			t.Errorf("the token %d is ahead of the clock", token)
+		}
 	})
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(30 * 365 * 24 * time.Hour)

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -18,8 +19,11 @@ import (
 )
 
 // Recall implements locker.Hold.
-func (h *hold) Recall(ctx context.Context) (*memo.Memo, error) {
-	m, err := h.recall(ctx)
+func (h *hold) Recall(ctx context.Context) (*memo.Memo, error) { return h.recallInto(ctx, nil) }
+
+// recallInto is Recall, and also stores the memo's digest unless that is nil. Older peers have none.
+func (h *hold) recallInto(ctx context.Context, digest *[]byte) (*memo.Memo, error) {
+	m, err := h.recall(ctx, digest)
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +32,7 @@ func (h *hold) Recall(ctx context.Context) (*memo.Memo, error) {
 
 // recall reads the memo. A sharer keeps it: nobody changes it meanwhile, and after a move the peer
 // cannot read it.
-func (h *hold) recall(ctx context.Context) (*conchv1.Memo, error) {
+func (h *hold) recall(ctx context.Context, digest *[]byte) (*conchv1.Memo, error) {
 	h.c.mu.Lock()
 	m, shares := h.note, !h.share.Whole()
 	h.c.mu.Unlock()
@@ -36,7 +40,10 @@ func (h *hold) recall(ctx context.Context) (*conchv1.Memo, error) {
 		return proto.CloneOf(m), cmp.Or(h.Err(), context.Cause(ctx))
 	}
 	err := h.call(ctx, conch.ErrNotesUnsupported, func(ctx context.Context, l *leg) error {
-		answer, err := l.s.link().calls.Recall(ctx, &conchv1.RecallRequest{Session: l.s.id, Lock: h.lock, Token: uint64(h.token), Wait: waits(ctx)})
+		answer, err := l.s.link().calls.Recall(ctx, &conchv1.RecallRequest{Session: l.s.id, Lock: h.lock, Token: uint64(h.token), Wait: waits(ctx), Digest: digest != nil})
+		if digest != nil {
+			*digest = answer.GetDigest()
+		}
 		m = cmp.Or(answer.GetMemo(), new(conchv1.Memo))
 		return err
 	})
@@ -56,27 +63,42 @@ func (h *hold) recall(ctx context.Context) (*conchv1.Memo, error) {
 func (h *hold) readNote(ctx context.Context) *conchv1.Memo {
 	ctx, cancel := context.WithTimeout(ctx, h.first.s.term/3)
 	defer cancel()
-	m, _ := h.recall(ctx)
+	m, _ := h.recall(ctx, nil)
 	return m
 }
 
-// Remember implements locker.Hold.
+// Remember implements locker.Hold. It begins anew if somebody with the hold's token has changed the memo
+// meanwhile.
 func (h *hold) Remember(ctx context.Context, change func(*memo.Memo) error) error {
-	return memo.Access{Recall: h.Recall, Keep: h.keep, Turn: h.Turn()}.Change(ctx, change)
+	var digest []byte
+	access := memo.Access{
+		Recall: func(ctx context.Context) (*memo.Memo, error) { return h.recallInto(ctx, &digest) },
+		Keep:   func(ctx context.Context, m *memo.Memo) error { return h.keep(ctx, m, digest) },
+		Turn:   h.Turn(),
+	}
+	for {
+		if err := access.Change(ctx, change); !errors.Is(err, memo.ErrStale) {
+			return err
+		}
+	}
 }
 
-func (h *hold) keep(ctx context.Context, m *memo.Memo) error {
+func (h *hold) keep(ctx context.Context, m *memo.Memo, digest []byte) error {
 	var sequence uint64
-	err := h.call(ctx, conch.ErrNotesUnsupported, func(ctx context.Context, l *leg) error {
+	var answer *conchv1.RememberResponse
+	err := h.call(ctx, conch.ErrNotesUnsupported, func(ctx context.Context, l *leg) (err error) {
 		h.c.mu.Lock()
 		sequence = h.sequence.Add(1)
 		h.written = sequence
 		h.c.mu.Unlock()
-		_, err := l.s.link().calls.Remember(ctx, &conchv1.RememberRequest{
-			Session: l.s.id, Lock: h.lock, Token: uint64(h.token), Memo: m.Message(), Wait: waits(ctx), Sequence: sequence,
+		answer, err = l.s.link().calls.Remember(ctx, &conchv1.RememberRequest{
+			Session: l.s.id, Lock: h.lock, Token: uint64(h.token), Memo: m.Message(), Wait: waits(ctx), Sequence: sequence, Digest: digest,
 		})
 		return err
 	})
+	if err == nil && answer.GetStale() {
+		return memo.ErrStale
+	}
 	if err == nil {
 		h.c.mu.Lock()
 		defer h.c.mu.Unlock()

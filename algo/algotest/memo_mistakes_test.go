@@ -154,7 +154,7 @@ var memoMistakes = []mistake{
 	},
 	{
 		what: "an owner does not skip to the least number",
-		file: "relay/enter.go",
+		file: "relay/owner.go",
 		old:  "o.number = max(o.number, o.least)",
 		new:  "",
 		by:   "removed",

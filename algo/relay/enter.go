@@ -30,7 +30,6 @@ func (o *owner) enterAgain() bool {
 // takeTurn serves this peer's open request, or gets the time, the number and the room for it.
 func (o *owner) takeTurn() bool {
 	c := o.candidate
-	o.number = max(o.number, o.least) // rule 49
 	switch {
 	case !o.mayEnter():
 		return o.renew()

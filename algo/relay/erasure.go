@@ -89,7 +89,9 @@ func (o *owner) hearKept(from int, m *Recall) {
 // (rule 51).
 func (v *voter) receiveDrop(m Drop) {
 	if v.votes && v.memos.get(v.name) == (algo.Memo{Number: m.Number}) && m.Number > 0 {
-		v.doomed = append(v.doomed, doomed{v.name, m.Number, v.now.Add(v.ttl + v.slack(v.ttl))})
+		due := v.now.Add(v.ttl + v.slack(v.ttl))
+		due = due.Add(v.ttl - algo.Duration(due)%v.ttl) // Erasures come in batches, so PROBEs get through between them.
+		v.doomed = append(v.doomed, doomed{v.name, m.Number, due})
 	}
 }
 

@@ -69,6 +69,7 @@ var (
 // An earlier carrier may send an older memo for another TTL, and that may arrive at any time.
 func TestIgnoresOlderMemoAfterDrop(t *testing.T) {
 	e := newEraser(false, algo.Input{})
+	e.pass(ttl / 2)
 	e.receive(relay.Drop{Number: removal.Number})
 	if e.pass(ttl - 1); e.memo() != removal {
 		t.Fatalf("within a TTL, it has %#v", e.memo())
@@ -85,6 +86,24 @@ func TestIgnoresOlderMemoAfterDrop(t *testing.T) {
 	e.receive(relay.Probe{Round: probe.Round, Echo: true})
 	if e.offer(oldMemo, nil); e.memo() != oldMemo { // A long term of another lock may have such a low number.
 		t.Errorf("after the echo, it has %#v", e.memo())
+	}
+}
+
+// Each erasure makes earlier echoes worthless, so there must be pauses however often memos are removed.
+func TestErasuresComeInBatches(t *testing.T) {
+	e := newEraser(false, algo.Input{})
+	batches := 0
+	for i := range 40 {
+		lock := string(rune('A' + i))
+		e.step(algo.Input{Kind: algo.Stored, Lock: lock, Memo: &removal})
+		e.step(algo.Input{Kind: algo.Receive, Lock: lock, From: "b", Message: relay.Drop{Number: removal.Number}})
+		before := e.process.(*relay.Process).Stock().Used
+		if e.pass(ttl / 10); e.process.(*relay.Process).Stock().Used < before {
+			batches++
+		}
+	}
+	if batches == 0 || batches > 4 {
+		t.Errorf("it has erased %d times in 4 TTLs", batches)
 	}
 }
 

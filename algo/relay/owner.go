@@ -118,6 +118,9 @@ func (o *owner) lose() {
 
 // act does what an owner does next. It reports whether it has done anything.
 func (o *owner) act() bool {
+	if o.owns && !o.inside {
+		o.number = max(o.number, o.least) // rule 49
+	}
 	switch {
 	case !o.owns:
 		return false

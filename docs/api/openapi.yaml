@@ -1121,11 +1121,18 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        digest:
+          description: "The response is to have one."
+          type: boolean
     RecallResponse:
       type: object
       properties:
         memo:
           $ref: "#/components/schemas/Memo"
+        digest:
+          description: "It stands for this content of the memo, in a RememberRequest."
+          type: string
+          contentEncoding: base64
     SetNoteRequest:
       type: object
       properties:
@@ -1270,8 +1277,16 @@ components:
           description: "See SetNoteRequest."
           type: string
           format: uint64
+        digest:
+          description: "If it is given, the memo is replaced only if it is still the one that was read."
+          type: string
+          contentEncoding: base64
     RememberResponse:
       type: object
+      properties:
+        stale:
+          description: "The memo is no longer that of the digest, and was not replaced."
+          type: boolean
     DowngradeRequest:
       type: object
       properties:
@@ -1619,7 +1634,7 @@ components:
         author:
           $ref: "#/components/schemas/Author"
         token:
-          description: "With the token of the lock's holder, the change is made within that hold, which must not make\none of its own at the same time. Without one, the peer takes the lock for the change."
+          description: "With the token of the lock's holder, the change is made within that hold.\nWithout one, the peer takes the lock for the change."
           type: string
           format: uint64
         wait:

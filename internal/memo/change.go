@@ -1,6 +1,10 @@
 package memo
 
-import "context"
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+)
 
 // Access is how the holder of a lock reads and replaces what it remembers.
 type Access struct {
@@ -25,4 +29,14 @@ func (a Access) Change(ctx context.Context, change func(*Memo) error) error {
 		return err
 	}
 	return a.Keep(ctx, m)
+}
+
+// ErrStale means that a memo has changed since it was read.
+var ErrStale = errors.New("the memo has changed since it was read")
+
+// Digest returns bytes that change with the content of m.
+func (m *Memo) Digest() []byte {
+	encoded, _ := m.Encode() // It was decoded, so it can be encoded.
+	sum := sha256.Sum256(encoded)
+	return sum[:]
 }

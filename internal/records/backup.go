@@ -216,7 +216,7 @@ func (c *Cluster) restore(ctx context.Context, s Saved, by Author) (o outcome) {
 		o.changed, o.kept = m.Restore(saved)
 		return o.changed, nil
 	}
-	if text, err := c.read(ctx, s.Lock); err == nil {
+	if text, confirmed, err := c.read(ctx, s.Lock); err == nil && confirmed {
 		if m, err := memo.Decode([]byte(text)); err == nil {
 			if o.changed, o.kept = m.Restore(saved); !o.changed {
 				return o
@@ -252,19 +252,23 @@ func (c *Cluster) raise(ctx context.Context, above algo.Token) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, restoreTime)
 	defer cancel()
-	if err := c.Node.Raise(ctx, above); err != nil {
-		return failure(c.Self, err)
+	others := slices.DeleteFunc(append(peers, node.PeerStatus{Name: c.Self}), func(p node.PeerStatus) bool { return slices.Contains(c.Voters, p.Name) })
+	var guests []algo.PeerName
+	for _, p := range others {
+		guests = append(guests, p.Name)
 	}
-	errs := make([]error, len(peers))
-	var all sync.WaitGroup
-	for i, p := range peers {
-		all.Go(func() { errs[i] = c.Remote(p.Name).Raise(ctx, above) })
-	}
-	all.Wait()
-	still := concerned() // A peer without a vote may have left meanwhile.
-	for i, p := range peers {
-		if errs[i] != nil && slices.ContainsFunc(still, func(q node.PeerStatus) bool { return q.Name == p.Name }) {
-			return failure(p.Name, errs[i])
+	for _, group := range [][]algo.PeerName{c.Voters, guests} { // Only the voters check the token against their clocks.
+		errs := make([]error, len(group))
+		var all sync.WaitGroup
+		for i, peer := range group {
+			all.Go(func() { errs[i] = c.store(peer).Raise(ctx, above) })
+		}
+		all.Wait()
+		still := concerned() // A peer without a vote may have left meanwhile.
+		for i, peer := range group {
+			if errs[i] != nil && (peer == c.Self || slices.ContainsFunc(still, func(p node.PeerStatus) bool { return p.Name == peer })) {
+				return failure(peer, errs[i])
+			}
 		}
 	}
 	return nil

@@ -67,7 +67,7 @@ func (c *Cluster) Edit(ctx context.Context, e Edit, by Author) (r Result, err er
 	switch {
 	case e.Token != 0:
 		r, err = c.atHolder(ctx, e)
-		if errors.Is(err, fault.ErrNoteUncertain) { // A sharer cannot tell, but nobody writes beside it.
+		if errors.Is(err, fault.ErrNoteUncertain) && e.Kind == ReadNote { // A sharer cannot tell, but nobody writes beside it.
 			return c.readNote(ctx, e.Lock)
 		}
 		return r, err
@@ -96,7 +96,7 @@ func (e Edit) String() string {
 }
 
 func (c *Cluster) readNote(ctx context.Context, lock string) (Result, error) {
-	text, err := c.read(ctx, lock)
+	text, _, err := c.read(ctx, lock)
 	if err != nil {
 		return Result{}, err
 	}

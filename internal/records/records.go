@@ -43,6 +43,8 @@ type Cluster struct {
 	Voters []algo.PeerName
 	Node   *node.Node
 	Locks  locker.Source
+	Clock  func() algo.Instant // It counts leases.
+	TTL    algo.Duration
 	// Remote returns the store of another peer.
 	Remote func(algo.PeerName) Store
 	// Look is board.Board.Look.

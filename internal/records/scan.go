@@ -19,6 +19,9 @@ import (
 // pageTime is how long a voter may take for a page.
 const pageTime = 3 * time.Second
 
+// pageTries is how often a page is read at most.
+const pageTries = 3
+
 var errSlow = fmt.Errorf("no answer within %s", pageTime)
 
 // scan reads the newest memos of the voters, a page at a time, in the order of their locks.
@@ -33,6 +36,7 @@ type scan struct {
 	silent  map[algo.PeerName]view.Silent // These voters are not asked again.
 	doubt   error                         // It says why a confirmed memo may be missing, or is nil.
 	highest algo.Token
+	copies  map[string]int // It counts, for the locks of the last page, the voters that have the newest memo.
 }
 
 func (c *Cluster) scan(q algo.Query) *scan {
@@ -54,7 +58,27 @@ type answer struct {
 
 // next returns the next memos, without those that were removed. There may be none although the
 // scan is not done.
+//
+// Voters erase an empty memo a TTL after all of them have it (rule 51 of relay). So if a page takes that
+// long, a text that only some have listed may have been removed before, and the page is read again.
 func (s *scan) next(ctx context.Context) ([]algo.LockMemo, error) {
+	for tries, q := 1, s.query; ; tries++ {
+		began := s.Clock()
+		list, err := s.page(ctx)
+		disputed := slices.ContainsFunc(list, func(m algo.LockMemo) bool { return s.copies[m.Lock] < len(s.Voters)-len(s.silent) })
+		if !disputed || s.Clock().Sub(began) < s.TTL {
+			return list, err
+		}
+		if tries == pageTries {
+			s.doubt = fault.Errorf(fault.ErrIncomplete, "the voters differ, and take longer than a TTL to answer")
+			return list, nil
+		}
+		s.query = q
+	}
+}
+
+// page is one try of next.
+func (s *scan) page(ctx context.Context) ([]algo.LockMemo, error) {
 	own, err := s.Node.List(s.query) // It fails if this peer is closed, or its locks have no memos.
 	if err != nil {
 		return nil, err
@@ -83,6 +107,14 @@ func (s *scan) next(ctx context.Context) ([]algo.LockMemo, error) {
 		answers = append(answers, answer{Page: own, voter: s.Self})
 	}
 	s.advance(answers)
+	s.copies = make(map[string]int, len(newest))
+	for _, a := range answers {
+		for _, m := range a.List {
+			if m.Number == newest[m.Lock].Number {
+				s.copies[m.Lock]++
+			}
+		}
+	}
 	var list []algo.LockMemo
 	for _, lock := range slices.Sorted(maps.Keys(newest)) {
 		if m := newest[lock]; m.Text != "" && (s.done || lock <= s.query.After) {
@@ -169,12 +201,13 @@ func (s *scan) silentVoters() []view.Silent {
 	return list
 }
 
-// read returns the text of a lock's memo. It is no older than the last one that was confirmed.
-func (c *Cluster) read(ctx context.Context, lock string) (string, error) {
+// read returns the text of a lock's memo. It is no older than the last one that was confirmed. It
+// reports whether there is a text that a majority has.
+func (c *Cluster) read(ctx context.Context, lock string) (text string, confirmed bool, err error) {
 	s := c.scan(algo.Query{Prefix: lock, Exact: true})
 	list, err := s.next(ctx)
 	if err = cmp.Or(err, s.doubt); err != nil || len(list) == 0 {
-		return "", err
+		return "", false, err
 	}
-	return list[0].Text, nil
+	return list[0].Text, s.copies[lock] > len(c.Voters)/2, nil
 }

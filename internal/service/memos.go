@@ -92,6 +92,9 @@ func (l *locks) Recall(ctx context.Context, r *conchv1.RecallRequest) (*conchv1.
 		if err == nil {
 			answer.Memo = m.Message()
 		}
+		if err == nil && r.GetDigest() {
+			answer.Digest = m.Digest()
+		}
 		return err
 	})
 	return answer, err
@@ -114,13 +117,21 @@ func (l *locks) Remember(ctx context.Context, r *conchv1.RememberRequest) (*conc
 	if err != nil {
 		return nil, invalid("%v", err)
 	}
+	answer := &conchv1.RememberResponse{}
 	err = l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
-		return w.remember(ctx, r.GetSequence(), func(m *memo.Memo) error {
+		err := w.remember(ctx, r.GetSequence(), func(m *memo.Memo) error {
+			if len(r.GetDigest()) > 0 && !bytes.Equal(r.GetDigest(), m.Digest()) && !bytes.Equal(next.Digest(), m.Digest()) {
+				return memo.ErrStale
+			}
 			m.Replace(next)
 			return nil
 		})
+		if answer.Stale = errors.Is(err, memo.ErrStale); answer.GetStale() {
+			return nil
+		}
+		return err
 	})
-	return &conchv1.RememberResponse{}, err
+	return answer, err
 }
 
 // waiting lists the unary calls that may wait for other peers.

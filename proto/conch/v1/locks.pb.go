@@ -1130,8 +1130,9 @@ type RecallRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Session       string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
 	Lock          string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
-	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"` // of the hold
-	Wait          *durationpb.Duration   `protobuf:"bytes,4,opt,name=wait,proto3" json:"wait,omitempty"`    // at most so long; as long as the hold lasts if absent
+	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`    // of the hold
+	Wait          *durationpb.Duration   `protobuf:"bytes,4,opt,name=wait,proto3" json:"wait,omitempty"`       // at most so long; as long as the hold lasts if absent
+	Digest        bool                   `protobuf:"varint,10,opt,name=digest,proto3" json:"digest,omitempty"` // The response is to have one.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1194,9 +1195,17 @@ func (x *RecallRequest) GetWait() *durationpb.Duration {
 	return nil
 }
 
+func (x *RecallRequest) GetDigest() bool {
+	if x != nil {
+		return x.Digest
+	}
+	return false
+}
+
 type RecallResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Memo          *Memo                  `protobuf:"bytes,1,opt,name=memo,proto3" json:"memo,omitempty"`
+	Digest        []byte                 `protobuf:"bytes,10,opt,name=digest,proto3" json:"digest,omitempty"` // It stands for this content of the memo, in a RememberRequest.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1234,6 +1243,13 @@ func (*RecallResponse) Descriptor() ([]byte, []int) {
 func (x *RecallResponse) GetMemo() *Memo {
 	if x != nil {
 		return x.Memo
+	}
+	return nil
+}
+
+func (x *RecallResponse) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
 	}
 	return nil
 }
@@ -1767,6 +1783,7 @@ type RememberRequest struct {
 	Memo          *Memo                  `protobuf:"bytes,4,opt,name=memo,proto3" json:"memo,omitempty"`
 	Wait          *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`          // as in RecallRequest
 	Sequence      uint64                 `protobuf:"varint,6,opt,name=sequence,proto3" json:"sequence,omitempty"` // See SetNoteRequest.
+	Digest        []byte                 `protobuf:"bytes,7,opt,name=digest,proto3" json:"digest,omitempty"`      // If it is given, the memo is replaced only if it is still the one that was read.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1843,8 +1860,16 @@ func (x *RememberRequest) GetSequence() uint64 {
 	return 0
 }
 
+func (x *RememberRequest) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
 type RememberResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stale         bool                   `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"` // The memo is no longer that of the digest, and was not replaced.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1877,6 +1902,13 @@ func (x *RememberResponse) ProtoReflect() protoreflect.Message {
 // Deprecated: Use RememberResponse.ProtoReflect.Descriptor instead.
 func (*RememberResponse) Descriptor() ([]byte, []int) {
 	return file_conch_v1_locks_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *RememberResponse) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
 }
 
 type DowngradeRequest struct {
@@ -2355,14 +2387,18 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x0fReleaseResponse\x12\x14\n" +
 	"\x05ended\x18\x01 \x01(\bR\x05ended\x12\x12\n" +
 	"\x04lost\x18\x02 \x01(\bR\x04lost\x12\x15\n" +
-	"\x06let_go\x18\x03 \x01(\bR\x05letGo\"\x82\x01\n" +
+	"\x06let_go\x18\x03 \x01(\bR\x05letGo\"\x9a\x01\n" +
 	"\rRecallRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12-\n" +
-	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"4\n" +
+	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x16\n" +
+	"\x06digest\x18\n" +
+	" \x01(\bR\x06digest\"L\n" +
 	"\x0eRecallResponse\x12\"\n" +
-	"\x04memo\x18\x01 \x01(\v2\x0e.conch.v1.MemoR\x04memo\"\xb3\x01\n" +
+	"\x04memo\x18\x01 \x01(\v2\x0e.conch.v1.MemoR\x04memo\x12\x16\n" +
+	"\x06digest\x18\n" +
+	" \x01(\fR\x06digest\"\xb3\x01\n" +
 	"\x0eSetNoteRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
@@ -2398,15 +2434,17 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x1f\n" +
 	"\x03run\x18\x04 \x01(\v2\r.conch.v1.RunR\x03run\x12-\n" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\x12\n" +
-	"\x10CompleteResponse\"\xc4\x01\n" +
+	"\x10CompleteResponse\"\xdc\x01\n" +
 	"\x0fRememberRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\"\n" +
 	"\x04memo\x18\x04 \x01(\v2\x0e.conch.v1.MemoR\x04memo\x12-\n" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n" +
-	"\bsequence\x18\x06 \x01(\x04R\bsequence\"\x12\n" +
-	"\x10RememberResponse\"\x99\x01\n" +
+	"\bsequence\x18\x06 \x01(\x04R\bsequence\x12\x16\n" +
+	"\x06digest\x18\a \x01(\fR\x06digest\"(\n" +
+	"\x10RememberResponse\x12\x14\n" +
+	"\x05stale\x18\x01 \x01(\bR\x05stale\"\x99\x01\n" +
 	"\x10DowngradeRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +

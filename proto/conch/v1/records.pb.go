@@ -219,8 +219,8 @@ type ForgetRequest struct {
 	Lock   string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
 	Key    string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"` // of the run; all runs, if empty
 	Author *Author                `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
-	// With the token of the lock's holder, the change is made within that hold, which must not make
-	// one of its own at the same time. Without one, the peer takes the lock for the change.
+	// With the token of the lock's holder, the change is made within that hold.
+	// Without one, the peer takes the lock for the change.
 	Token         uint64               `protobuf:"varint,4,opt,name=token,proto3" json:"token,omitempty"`
 	Wait          *durationpb.Duration `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"` // for the lock and the voters; without a limit if absent
 	unknownFields protoimpl.UnknownFields
