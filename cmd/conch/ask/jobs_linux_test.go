@@ -123,7 +123,7 @@ func memoryOf(b *testing.B, pid int, name string) (kB float64) {
 // cpuOf returns the CPU time that some processes have used.
 func cpuOf(b *testing.B, pids []int) (used time.Duration) {
 	for _, pid := range pids {
-		var user, system time.Duration // in hundredths of a second
+		var user, system int64 // in hundredths of a second
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		if err != nil {
 			b.Fatal(err)
@@ -132,7 +132,7 @@ func cpuOf(b *testing.B, pids []int) (used time.Duration) {
 		if _, err := fmt.Sscan(string(fields[11])+" "+string(fields[12]), &user, &system); err != nil {
 			b.Fatal(err)
 		}
-		used += (user + system) * 10 * time.Millisecond
+		used += time.Duration(user+system) * 10 * time.Millisecond
 	}
 	return used
 }

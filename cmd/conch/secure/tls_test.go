@@ -1,8 +1,8 @@
 package secure
 
 import (
-	"encoding/json"
 	"crypto/x509"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"runtime"
