@@ -96,7 +96,7 @@ func TestNoteDuringTheHoldersChange(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := threeVoters(t)
-		h, err := c.Client("a").Acquire(t.Context(), "x", locker.Request{})
+		h, err := locker.Source(c.Client("a")).Acquire(t.Context(), "x", locker.Request{})
 		if err != nil {
 			t.Fatal(err)
 		}

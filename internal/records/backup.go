@@ -230,7 +230,7 @@ func (c *Cluster) restore(ctx context.Context, s Saved, by Author) (o outcome) {
 		o.err = err
 		return o
 	}
-	defer h.Release()
+	defer func() { _ = h.Release() }() // A change that was confirmed stays.
 	writing, cancel := context.WithTimeout(ctx, restoreTime)
 	defer cancel()
 	o.err = change(writing, h, merge)

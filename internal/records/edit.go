@@ -78,7 +78,7 @@ func (c *Cluster) Edit(ctx context.Context, e Edit, by Author) (r Result, err er
 	if err != nil {
 		return Result{}, err
 	}
-	defer h.Release() // A change that was confirmed stays, even if the hold is lost by now.
+	defer func() { _ = h.Release() }() // A change that was confirmed stays, even if the hold is lost by now.
 	return e.within(ctx, h)
 }
 
