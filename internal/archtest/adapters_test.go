@@ -40,7 +40,9 @@ func adapters(t *testing.T) []string {
 
 // The go command ignores the replace directives of a dependency. So an adapter must require a
 // version of the main module that exists: a tag, or a commit of this history with its time.
+// A branch may still be rebased, so this is checked before a release.
 func TestAdaptersRequireARealVersion(t *testing.T) {
+	longtest.SkipUnlessDeep(t)
 	required := regexp.MustCompile(`(?m)^\t` + regexp.QuoteMeta(mainModule) + ` (\S+?(?:(\d{14})-([0-9a-f]{12}))?)$`)
 	for _, file := range adapters(t) {
 		text, err := os.ReadFile(file)
