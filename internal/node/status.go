@@ -77,15 +77,6 @@ func (n *Node) standing() (s Status) {
 	return s
 }
 
-// wall says when an instant is by the wall clock, which read at when this peer's
-// clock read now; the zero time if it is never.
-func wall(i algo.Instant, at time.Time, now algo.Instant) time.Time {
-	if i == algo.Never {
-		return time.Time{}
-	}
-	return at.Add(time.Duration(i.Sub(now)))
-}
-
 // missing lists, sorted, for whom a lock's open request waits: the peers whose
 // messages it needs and, of an algorithm without leases, those that are down,
 // since sooner or later it needs every peer.
