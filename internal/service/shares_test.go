@@ -127,7 +127,7 @@ func TestOneShareOfWish(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.Share = nil
-		if _, err := calls.Acquire(t.Context(), r); connect.CodeOf(err) != connect.CodeInvalidArgument || !strings.Contains(err.Error(), "take a new one") {
+		if _, err := calls.Acquire(t.Context(), r); connect.CodeOf(err) != connect.CodeInvalidArgument || !strings.Contains(err.Error(), "use a new one") {
 			t.Errorf("got %v", err)
 		}
 	})
