@@ -17,11 +17,15 @@ func TestManyNotes(t *testing.T) {
 	longtest.Skip(t)
 	peers := socketCluster(t, 3, "")
 	note := bytes.Repeat([]byte("n"), conch.MaxNote)
+	locks := 5000
+	if testing.Short() { // With the race detector, that many would keep a small machine busy for a whole lease.
+		locks = 500
+	}
 	all := func(p *conch.Peer, do func(*conch.Hold) error) {
 		t.Helper()
 		errs := make(chan error, 1)
 		var callers sync.WaitGroup
-		for i := range 5000 {
+		for i := range locks {
 			callers.Go(func() {
 				hold, err := p.Mutex(fmt.Sprint("lock ", i)).Lock(t.Context())
 				if err == nil {
