@@ -99,7 +99,11 @@ func TestHoldMoves(t *testing.T) {
 // phases runs a test at moments that cover the first renewals of a hold.
 func phases(t *testing.T, f failure, test func(*testing.T, *network, *conch.Hold)) {
 	t.Helper()
-	for phase := time.Duration(0); phase < ttl/3; phase += longtest.Pick(415*time.Millisecond, 83*time.Millisecond, 7*time.Millisecond) {
+	step := longtest.Pick(415*time.Millisecond, 83*time.Millisecond, 7*time.Millisecond)
+	if testing.Short() { // The race detector finds nothing new in more phases.
+		step = 415 * time.Millisecond
+	}
+	for phase := time.Duration(0); phase < ttl/3; phase += step {
 		inNetwork(t, fmt.Sprint(f.name, "/", f.hosts, "/", phase), func(t *testing.T, n *network) {
 			hold := must(n.client(f.hosts, client.Config{TTL: 10 * time.Second, Eager: true}).Mutex("x").Lock(t.Context()))
 			n.rival()
