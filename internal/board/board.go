@@ -105,7 +105,7 @@ func (b *Board) Watch(ctx context.Context, lock string, tell func(view.View) err
 		changed := w.next()
 		began := time.Now()
 		v := w.view()
-		rest := restAfter(time.Since(began))
+		rest := restAfter(lock, time.Since(began))
 		if err := tell(v); err != nil {
 			return err
 		}

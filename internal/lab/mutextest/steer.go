@@ -52,6 +52,9 @@ func manyReaders(t *testing.T, s []Source) {
 
 // looksAmongWaiters checks that waiters that watch their progress do not shut operators out.
 func looksAmongWaiters(t *testing.T, s []Source) {
+	if testing.Short() {
+		t.Skip("with the race detector, 256 watchers would starve the tests beside them; leave out -short")
+	}
 	const watchLimit = 256
 	stuck := lock(t, s[1], "stuck")
 	ctx, cancel := context.WithCancel(t.Context())
