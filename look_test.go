@@ -70,9 +70,11 @@ func TestLook(t *testing.T) {
 			until(t, peers[0], "x", "the first waits", func(l view.Lock) bool { return len(l.Waiters) == 1 })
 			waitFor(t, peers[0], "x", conch.WithLabel("second"))
 			for _, p := range peers {
-				l := until(t, p, "x", "both wait", func(l view.Lock) bool { return len(l.Waiters) == 2 && len(l.Waiters[0].WaitsFor) > 0 })
+				l := until(t, p, "x", "one holds and both wait", func(l view.Lock) bool {
+					return l.Holder != nil && len(l.Waiters) == 2 && len(l.Waiters[0].WaitsFor) > 0
+				})
 				h := l.Holder
-				if h == nil || h.Peer != "b" || h.Token != uint64(hold.Token()) || h.Label != "the holder" || h.Trace != "00-1-2-01" || h.Deadline.IsZero() != (algorithm != "relay") {
+				if h.Peer != "b" || h.Token != uint64(hold.Token()) || h.Label != "the holder" || h.Trace != "00-1-2-01" || h.Deadline.IsZero() != (algorithm != "relay") {
 					t.Errorf("%s sees the holder %+v", p.Name(), h)
 				}
 				// The view may have been faster than the request, whose stamp then is no

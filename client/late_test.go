@@ -127,7 +127,11 @@ func TestExpiredHoldIsCancelled(t *testing.T) {
 // the programs and of the network, but not the order of goroutines within one instant.
 func TestRandomLateCalls(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(longtest.Pick(10, 40, 1000)) {
+	seeds := longtest.Pick[uint64](10, 40, 1000)
+	if testing.Short() {
+		seeds = 10
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := &lateRun{slowNet: newSlowNet(t), writes: make(map[*conch.Hold]bool), done: make(map[string]bool)}
