@@ -79,11 +79,20 @@ func toldBy(demo, story string) bool {
 	return legend != "" && strings.Contains(demo, legend) && strings.Contains(demo, told)
 }
 
+// briefTTL returns the TTL of demos that wait for leases to end. With -short it is longer, since
+// peers under the race detector cannot keep up with a short one on a small machine.
+func briefTTL() string {
+	if testing.Short() {
+		return "3s"
+	}
+	return "300ms"
+}
+
 // Without --explain a demo fits a screen: a lane for each peer, the verdict, and what to go
 // on with.
 func TestDemoSummary(t *testing.T) {
 	t.Parallel()
-	code, out, stderr := runConch(t, "demo", "--crash", "--kill", "2", "--peers", "5", "--ttl", "300ms", "--dir", filepath.Join(t.TempDir(), "run"))
+	code, out, stderr := runConch(t, "demo", "--crash", "--kill", "2", "--peers", "5", "--ttl", briefTTL(), "--dir", filepath.Join(t.TempDir(), "run"))
 	if code != exit.OK || strings.Count(out, "\n") > 25 {
 		t.Errorf("exit %d, %s%s", code, out, stderr)
 	}
@@ -118,7 +127,7 @@ func TestDemoKills(t *testing.T) {
 			exits       int
 			crash, kill int
 		}{
-			{"--peers 4 --entries 3 --crash --kill 2 --seed 6 --ttl 300ms --discovery flags", 12, 1, 2},
+			{"--peers 4 --entries 3 --crash --kill 2 --seed 6 --ttl " + briefTTL() + " --discovery flags", 12, 1, 2},
 			{"--crash --seed 1", 9, 1, 0},
 			{"--crash --seed 2 --ttl 500ms", 9, 1, 0},
 			{"--peers 5 --entries 2 --kill 3 --seed 5 --ttl 300ms", 10, 0, 3},

@@ -25,6 +25,9 @@ import (
 // others wait. The jobs use the socket of one peer each, or TLS through HAProxy.
 func TestRollingRestarts(t *testing.T) {
 	longtest.Skip(t)
+	if testing.Short() {
+		t.Skip("a peer has to restart within two seconds, which the race detector does not allow; leave out -short")
+	}
 	for _, way := range []string{"socket", "haproxy"} {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
