@@ -145,6 +145,11 @@ const (
 	// Raise means that the holds that begin from now on, at this peer or in a term that it votes
 	// for, must have tokens above Token.
 	Raise
+	// Adopt means that Configuration is in force, and on this peer's disk together with a
+	// Setup.Bound that covers its TTL. Versions may be skipped. One that is not newer is ignored.
+	// A new member of a closed cluster has its first Contact after this input. For one that is
+	// removed, it stands for a Leave.
+	Adopt
 )
 
 var inputNames = [...]string{
@@ -170,6 +175,7 @@ var inputNames = [...]string{
 	Revoke:    "revoke",
 	Unstored:  "unstored",
 	Raise:     "raise",
+	Adopt:     "adopt",
 }
 
 // String returns the kind as a lower-case word.
@@ -198,6 +204,8 @@ type Input struct {
 	Memo        *Memo       // Write, without a number; Stored
 	Share       Share       // Acquire, Downgrade, Join
 	Token       Token       // of a hold that shares the lock or is carried; may be 0 for any other
+
+	Configuration *Configuration // Adopt
 }
 
 // OutputKind is the kind of an Output.

@@ -50,6 +50,11 @@ type Setup struct {
 	// Blank means that the disk is empty, either because the peer is new, or because what
 	// it has stored was lost.
 	Blank bool
+	// Configuration is the latest one that this peer has adopted, or nil in version 0. It takes the
+	// place of Others, Voters and TTL.
+	Configuration *Configuration
+	// ID is that of this peer's directory. In version 0 only a Founder casts its vote.
+	ID MemberID
 }
 
 // Promise is a promise of one incarnation that the next one has to keep.
