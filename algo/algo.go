@@ -200,6 +200,7 @@ type Input struct {
 	Forgets     bool        // Contact: From runs a version that keeps no memos and shares no locks
 	NoTickets   bool        // Contact: From runs a version without tickets
 	NoDrops     bool        // Contact: From runs a version that erases no memos
+	Legacy      bool        // Contact: From speaks a version of the link protocol below 5
 	Ticket      *Ticket     // Issue, Resume
 	Memo        *Memo       // Write, without a number; Stored
 	Share       Share       // Acquire, Downgrade, Join

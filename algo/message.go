@@ -33,3 +33,11 @@ func (r Reason) String() string {
 	}
 	return strings.Replace(r.Text, "%", r.About.String(), 1)
 }
+
+// Extended is a Message that version 5 of the link protocol has added or extended. The
+// simulator uses it to play peers of the versions before.
+type Extended interface {
+	// Legacy returns the message as such a peer reads it, which is without the added fields.
+	// It returns nil if the message must never be sent to such a peer.
+	Legacy() Message
+}

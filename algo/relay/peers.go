@@ -15,6 +15,7 @@ type peer struct {
 	forgets     bool   // its version keeps no memos
 	noTickets   bool   // its version has no tickets
 	noDrops     bool   // its version erases no memos
+	legacy      bool   // it speaks a version of the link protocol below 5
 	probed      uint64 // the latest round in which it has answered a PROBE (rule 52)
 	newborn     []Life // to whom it has said to be newborn (rule 7); nil: to nobody
 	source
@@ -58,7 +59,7 @@ func (p *Process) link(in algo.Input) {
 		}
 		who.incarnation, who.stranger = in.Incarnation, !in.KnewMe
 		who.forgets, who.noTickets, who.source = in.Forgets, in.Forgets || in.NoTickets, source{}
-		who.noDrops = in.Forgets || in.NoDrops
+		who.noDrops, who.legacy = in.Forgets || in.NoDrops, in.Legacy
 		p.again = false // what it says now may be news to the others
 		p.tellNewborn(i, again)
 		p.begin()

@@ -78,7 +78,7 @@ func (p *Process) AppendState(dst []byte) []byte {
 			e.text(string(p.names[i]))
 		}
 		e.numbers(int64(o.incarnation))
-		e.flags(o.up, o.stranger, o.forgets, o.asked, o.owed, o.noTickets, o.noDrops)
+		e.flags(o.up, o.stranger, o.forgets, o.asked, o.owed, o.noTickets, o.noDrops, o.legacy)
 		e.numbers(int64(o.said), int64(o.probed))
 		for _, life := range o.newborn {
 			e.text(string(life.Peer))
@@ -269,11 +269,11 @@ func (e *encoder) stamp(s algo.Stamp) {
 }
 
 func (e *encoder) flags(list ...bool) {
-	var b byte
+	var b uint64
 	for i, f := range list {
 		if f {
 			b |= 1 << i
 		}
 	}
-	*e = append(*e, b)
+	*e = binary.AppendUvarint(*e, b)
 }

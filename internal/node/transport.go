@@ -67,6 +67,7 @@ type Contact struct {
 	Forgets     bool             // its version keeps no memos
 	NoTickets   bool             // its version has no tickets
 	NoDrops     bool             // its version erases no memos
+	Legacy      bool             // it speaks a version of the link protocol below 5
 	Link        Link
 }
 

@@ -423,7 +423,7 @@ func TestRenewsInVain(t *testing.T) {
 
 // The node learns what an older peer cannot read, so that it is never sent.
 func TestVersions(t *testing.T) {
-	for version, want := range map[uint32]struct{ forgets, noTickets bool }{1: {true, true}, 2: {false, true}, 3: {}, 4: {}} {
+	for version, want := range map[uint32]struct{ forgets, noTickets bool }{1: {true, true}, 2: {false, true}, 3: {}, 4: {}, 5: {}} {
 		hello := new(fake).hello()
 		hello.Version = version
 		f := newFake(t, func(_ *wire.Hello, stream wire.Peers_LinkServer) error {
@@ -436,8 +436,8 @@ func TestVersions(t *testing.T) {
 		f.b.Wait("a", "contact", func(p *linktest.Peer) bool { return p.Link != nil })
 		if got := f.b.Peer("a").Latest; got.Forgets != want.forgets || got.NoTickets != want.noTickets {
 			t.Errorf("version %d: forgets %t, no tickets %t", version, got.Forgets, got.NoTickets)
-		} else if got.NoDrops != (version < 4) {
-			t.Errorf("version %d: no drops %t", version, got.NoDrops)
+		} else if got.NoDrops != (version < 4) || got.Legacy != (version < 5) {
+			t.Errorf("version %d: no drops %t, legacy %t", version, got.NoDrops, got.Legacy)
 		}
 	}
 }

@@ -47,6 +47,7 @@ func (r Changing) config(rng *rand.Rand) Config {
 			c.Olds = c.Peers[len(c.Peers)-1:]
 		}
 	}
+	c.drawLegacy(r.Seed)
 	return c
 }
 

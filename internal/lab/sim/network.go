@@ -56,6 +56,9 @@ type Config struct {
 	// their version keeps no memos; nil for nothing. Explorers do not know it.
 	Older func(algo.Message) algo.Message
 	Olds  []algo.PeerName
+	// Legacy lists the peers that speak version 4 of the link protocol. Both ends of their
+	// links are told so, and their messages pass through algo.Extended.
+	Legacy []algo.PeerName
 	// Invariant, if not nil, is checked after every step.
 	Invariant algo.Invariant
 }

@@ -72,6 +72,9 @@ func (r Random) plan(rng *rand.Rand) plan {
 	if r.Shares {
 		r.share(&p, rng)
 	}
+	if r.TTL > 0 {
+		p.config.drawLegacy(r.Seed)
+	}
 	return p
 }
 

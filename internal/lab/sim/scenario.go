@@ -44,6 +44,7 @@ import (
 //	leave A B           A takes B, which has no vote, for gone; of an open cluster
 //	ttl 12s             before peers: leases last so long, and time can pass
 //	voters A B ...      before peers, if not everybody votes
+//	legacy A ...        before peers: these speak version 4 of the link protocol
 //	open cluster        before peers: those without a vote come and go
 //	rates 0 -300 ...    before peers: how much faster their clocks run, in parts per million
 //	wall clock          before peers: an empty disk starts from the microseconds that have passed
@@ -91,7 +92,7 @@ func (s *Scenario) Exec(line string) (string, error) {
 		return "", fmt.Errorf("the run has ended: %w", s.net.broken)
 	}
 	switch cmd, args := words[0], words[1:]; cmd {
-	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall":
+	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall", "legacy":
 		if s.net != nil {
 			return "", fmt.Errorf("%s: the peers have started already", cmd)
 		}
@@ -140,6 +141,10 @@ func (s *Scenario) setUp(cmd string, args []string) (err error) {
 		}
 	case "open":
 		s.config.Open = args[0] == "cluster"
+	case "legacy":
+		for _, a := range args {
+			s.config.Legacy = append(s.config.Legacy, algo.PeerName(a))
+		}
 	case "voters":
 		s.config.Voters = nil
 		for _, a := range args {
@@ -380,6 +385,7 @@ func (f *Failure) Scenario() string {
 		b.WriteString("wall clock\n")
 	}
 	list("voters", f.Config.Voters)
+	list("legacy", f.Config.Legacy)
 	if f.Config.Open {
 		b.WriteString("open cluster\n")
 	}

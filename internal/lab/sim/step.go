@@ -348,6 +348,7 @@ func (n *Network) contact(i, j int) (in algo.Input, sent algo.Time) {
 		Incarnation: other.incarnation,
 		KnewMe:      back.first != 0 && back.first < n.peers[i].incarnation,
 		Forgets:     n.isOld(j),
+		Legacy:      n.isLegacy(n.names[i], n.names[j]),
 	}, other.born
 }
 
@@ -379,9 +380,7 @@ func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) 
 		case o.Kind == algo.Floor && o.Token >= forgedNumber:
 			err = fmt.Errorf("%s raises its floor to a token that is made up", n.names[i])
 		case o.Kind == algo.Send:
-			if k := n.translate(i, o.To, packets[0]); k != nil {
-				err = n.send(i, o.To, k)
-			}
+			err = n.transmit(i, o.To, packets[0])
 			packets = packets[1:]
 		case o.Kind == algo.Enter:
 			err = n.enter(n.peers[i], slices.Index(n.locks, o.Lock), o)

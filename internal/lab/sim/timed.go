@@ -145,6 +145,9 @@ func (t Timed) plan(rng *rand.Rand) timedPlan {
 	if t.Shares {
 		c.Parts, c.Locks = 2+uint32(t.Seed%2), []string{"x", "x+", "x++"}[:1+t.Seed/2%3]
 	}
+	if t.Leases && t.Faults != 0 {
+		c.drawLegacy(t.Seed)
+	}
 	if t.Voters > 0 {
 		c.Voters, c.Open = c.Peers[:t.Voters], t.Open
 	}

@@ -12,7 +12,7 @@ import (
 // Version is the version of the protocol; VersionMin is the oldest that is
 // still spoken.
 const (
-	Version    = 4
+	Version    = 5
 	VersionMin = 1
 	// versionMemos is the first version whose peers keep memos.
 	versionMemos = 2
@@ -20,6 +20,8 @@ const (
 	versionTickets = 3
 	// versionDrops is the first version whose peers erase empty memos.
 	versionDrops = 4
+	// versionLegacy is the last version whose peers are legacy peers (see algo.Extended).
+	versionLegacy = 4
 )
 
 const (

@@ -160,6 +160,7 @@ func (p *peer) newLinkLocked(session uint64) {
 	p.t.handler.Contact(node.Contact{
 		Peer: p.name, Incarnation: p.known, Clock: p.clock, KnewMe: p.knewMe, Link: l,
 		Forgets: p.version < versionMemos, NoTickets: p.version < versionTickets, NoDrops: p.version < versionDrops,
+		Legacy: p.version <= versionLegacy,
 	})
 }
 
