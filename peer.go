@@ -62,6 +62,9 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
+	if err := p.noteVoters(kept, logger); err != nil {
+		return err
+	}
 	if err := p.holdBack(ctx, cfg, kept, logger); err != nil {
 		return err
 	}
@@ -114,6 +117,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		return errors.Join(err, links.Close())
 	}
 	p.watching.Go(func() { p.watch(outdated) })
+	p.watching.Go(func() { p.shortenBound(kept, promised(cfg), logger) })
 	p.audit = audit.New(cfg.Name, cfg.Dir, logger)
 	seen := local{p.node, p.audit}
 	p.board = board.New(p.name, seen, links.Views(seen))

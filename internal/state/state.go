@@ -159,7 +159,7 @@ func (s *State) begin(tx *bbolt.Tx, name algo.PeerName, at Moment) error {
 	}
 	return errors.Join(
 		put(b, keyIncarnation, incarnation+1),
-		put(b, keyBound, uint64(max(s.bound, at.Bound))), // it never shrinks: nobody knows how old the longest promise is
+		put(b, keyBound, uint64(max(s.bound, at.Bound))), // Nobody knows how old the longest promise is. See Shorten.
 	)
 }
 

@@ -1,0 +1,101 @@
+package state
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// This file deals with settings that were changed while the cluster was stopped.
+
+// keyVoters has, as JSON, the lists of voters under which the peer has run since it last had all
+// its memos. The latest list comes last. Directories of earlier versions lack it.
+var keyVoters = []byte("voters")
+
+// LossError says that voters were taken away that may be the only ones with some memo.
+type LossError struct {
+	Before, Now []algo.PeerName
+}
+
+func (e *LossError) Error() string {
+	gone := slices.DeleteFunc(slices.Clone(e.Before), func(v algo.PeerName) bool { return slices.Contains(e.Now, v) })
+	return fmt.Sprintf("the voters were %s and are now %s, so notes and job records that only %s have are lost",
+		commas(e.Before), commas(e.Now), commas(gone))
+}
+
+func commas(names []algo.PeerName) string {
+	var list []string
+	for _, name := range names {
+		list = append(list, string(name))
+	}
+	return strings.Join(list, ", ")
+}
+
+// NoteVoters records the voters of this incarnation, which are sorted. If the last one had others,
+// a memo may no longer be on a majority. The peer is then blank, until it has asked all voters.
+//
+// That finds every memo only if each former majority still has a voter. Otherwise NoteVoters fails
+// with a *LossError and changes nothing. If the peer has never stored a memo, the cluster is
+// unlikely to have any, and the loss is only returned as a risk.
+func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *LossError, err error) {
+	if s.file == nil {
+		return nil, nil
+	}
+	changed := false
+	err = s.file.update(func(tx *bbolt.Tx) error {
+		b := tx.Bucket(bucket)
+		var past [][]algo.PeerName
+		if text := b.Get(keyVoters); text != nil {
+			if err := json.Unmarshal(text, &past); err != nil {
+				return fmt.Errorf("%s is damaged (%w); %s", keyVoters, err, mend)
+			}
+		}
+		if !s.blank || !slices.Contains(voters, self) {
+			past = past[max(0, len(past)-1):]
+		}
+		if changed = len(past) > 0 && !slices.Equal(past[len(past)-1], voters); changed {
+			if risk = loss(past, voters); risk != nil && len(s.memos) > 0 && slices.Contains(voters, self) {
+				return risk
+			}
+			if err := b.Put(keyBlank, []byte{1}); err != nil {
+				return err
+			}
+		}
+		past = slices.DeleteFunc(past, func(list []algo.PeerName) bool { return slices.Equal(list, voters) })
+		text, err := json.Marshal(append(past, voters))
+		if err != nil {
+			return err
+		}
+		return b.Put(keyVoters, text)
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.blank = s.blank || changed
+	return risk, nil
+}
+
+// loss returns the first of the past lists of which a whole majority no longer votes, or nil.
+func loss(past [][]algo.PeerName, voters []algo.PeerName) *LossError {
+	for _, before := range past {
+		gone := slices.DeleteFunc(slices.Clone(before), func(v algo.PeerName) bool { return slices.Contains(voters, v) })
+		if len(gone) > len(before)/2 {
+			return &LossError{Before: before, Now: voters}
+		}
+	}
+	return nil
+}
+
+// Shorten lowers the Bound of the next incarnation. The caller vouches that no promise of an
+// earlier incarnation binds any longer, and that none of this one binds for longer than bound.
+func (s *State) Shorten(bound algo.Duration) error {
+	if s.file == nil {
+		return nil
+	}
+	return s.file.update(func(tx *bbolt.Tx) error { return put(tx.Bucket(bucket), keyBound, uint64(bound)) })
+}
