@@ -10,13 +10,14 @@ import (
 
 // Frame is a run after one of its steps, with all that the page shows.
 type Frame struct {
-	Step     string    `json:"step"`            // as in the word of the run; empty at the start
-	What     string    `json:"what"`            // happened, in one sentence
-	Then     []string  `json:"then,omitempty"`  // what the peer did, and why
-	Actor    int       `json:"actor"`           // the peer that it happened to; -1: none
-	Got      int       `json:"got,omitempty"`   // the message that was delivered
-	Peers    []Peer    `json:"peers"`           // sorted by name
-	Messages []Message `json:"messages"`        // on their way
+	Step     string    `json:"step"`           // as in the word of the run; empty at the start
+	What     string    `json:"what"`           // happened, in one sentence
+	Then     []string  `json:"then,omitempty"` // what the peer did, and why
+	Actor    int       `json:"actor"`          // the peer that it happened to; -1: none
+	Got      int       `json:"got,omitempty"`  // the message that was delivered
+	Peers    []Peer    `json:"peers"`          // sorted by name
+	Messages []Message `json:"messages"`       // on their way; nil if Change has them
+	Change   *Change   `json:"change,omitempty"`
 	Links    []Link    `json:"links,omitempty"` // that have something wrong with them
 	Resource Resource  `json:"resource"`
 	Verdict  Verdict   `json:"verdict"`
@@ -83,11 +84,6 @@ func (w *world) frame(at int) Frame {
 	for i := range w.peers {
 		f.Peers[i] = w.peer(i)
 	}
-	for _, u := range w.net.Underway(nil) {
-		l := w.sent[u.ID]
-		f.Messages = append(f.Messages, Message{ID: l.id, From: u.From, To: u.To, Kind: u.Message.Kind(), Says: says(u.Message), Why: l.why,
-			Time: uint64(u.Time), Sent: l.step, Upkeep: l.upkeep, Late: w.link(u.From, u.To).late})
-	}
 	for i := range w.peers {
 		for j := range w.peers {
 			if l := (Link{From: i, To: j, Cut: w.link(i, j).cut, Noticed: i != j && w.net.SeesDown(i, j)}); l.Cut || l.Noticed {
@@ -110,15 +106,6 @@ func (w *world) frame(at int) Frame {
 		}
 	}
 	return f
-}
-
-// says writes the fields of a message.
-func says(m algo.Message) string {
-	var said []string
-	for _, f := range m.AppendFields(nil) {
-		said = append(said, f.Key+" "+f.Value)
-	}
-	return strings.Join(said, ", ")
 }
 
 func (w *world) peer(i int) Peer {

@@ -21,6 +21,7 @@ func play(t *testing.T, word string) Run {
 	if err != nil || r.Wrong != "" {
 		t.Fatalf("%s: %v %s", word, err, r.Wrong)
 	}
+	applyChanges(r.Frames)
 	return r
 }
 

@@ -61,6 +61,10 @@ func (p *Player) Play(word string, from int) (Run, error) {
 	}
 	for at := len(p.steps) + 1; at <= len(steps); at++ {
 		s := steps[at-1]
+		if len(p.world.sent) > MaxMessages {
+			r.Wrong = fmt.Sprintf("This run was not played from step %d on: at most %d messages may be on their way.", at, MaxMessages)
+			break
+		}
 		if err := p.world.refuse(s); err != nil {
 			r.Wrong = fmt.Sprintf("Step %d of this run is not possible here: %v.", at, err)
 			break
@@ -69,6 +73,7 @@ func (p *Player) Play(word string, from int) (Run, error) {
 		p.steps = append(p.steps, s)
 		if at >= from {
 			f := p.world.frame(at)
+			f.list(p.world, at, e.gone, at == from)
 			f.tell(p.world, s, e)
 			r.Frames = append(r.Frames, f)
 		}

@@ -22,9 +22,10 @@ import (
 
 // Bounds on a run.
 const (
-	MinPeers = 2
-	MaxPeers = 9
-	MaxSteps = 5000
+	MinPeers    = 2
+	MaxPeers    = 9
+	MaxSteps    = 5000
+	MaxMessages = 4000 // on their way at one time
 )
 
 // Setup is what a run begins with.

@@ -183,7 +183,8 @@ func unless(ok bool, reason string) string {
 // event is what came of a step.
 type event struct {
 	sim.Event
-	got int // the message that was delivered; 0: none
+	got  int   // the message that was delivered; 0: none
+	gone []int // the messages that are no longer on their way
 }
 
 // do takes a step that is possible, the number at of the run.
@@ -220,8 +221,7 @@ func (w *world) do(s Step, at int) event {
 	e, err := w.net.Do(t)
 	w.broken = err
 	w.note(t.Actor(), e.Outputs)
-	w.post(t.Actor(), at, e.Outputs)
-	return event{e, got}
+	return event{e, got, w.post(t.Actor(), at, e.Outputs)}
 }
 
 // oldest is the number of the message that is next on a link.
@@ -259,8 +259,8 @@ func (w *world) note(i int, outputs []algo.Output) {
 }
 
 // post numbers the messages that a peer has just sent. On each link they are the last
-// ones, in the order of the outputs.
-func (w *world) post(i, at int, outputs []algo.Output) {
+// ones, in the order of the outputs. It returns the numbers of those that are gone.
+func (w *world) post(i, at int, outputs []algo.Output) (gone []int) {
 	var why [MaxPeers][]algo.Output
 	for _, o := range outputs {
 		if o.Kind == algo.Send {
@@ -278,8 +278,14 @@ func (w *world) post(i, at int, outputs []algo.Output) {
 			l = letter{id: w.letters, step: at, why: o.Why.String(), upkeep: o.Upkeep}
 		}
 		known[u.ID] = l
+		delete(w.sent, u.ID)
 	}
+	for _, l := range w.sent {
+		gone = append(gone, l.id)
+	}
+	slices.Sort(gone)
 	w.sent = known
+	return gone
 }
 
 func number(p algo.PeerName) int { return int(p[0] - 'a') }

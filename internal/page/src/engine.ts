@@ -1,4 +1,4 @@
-import type { Run } from "./types.js";
+import type { Change, Message, Run } from "./types.js";
 
 // Engine plays runs. It returns the frames from a number on.
 export interface Engine {
@@ -10,7 +10,21 @@ function read(answer: string): Run {
   if (run.error) {
     throw new Error(run.error);
   }
+  run.frames.forEach((frame, k) => {
+    if (frame.change) {
+      frame.messages = changed(run.frames[k - 1].messages, frame.change);
+    }
+  });
   return run;
+}
+
+// changed returns the messages of the next frame. Frames share the messages that stay the same.
+function changed(before: Message[], change: Change): Message[] {
+  const gone = new Set(change.gone);
+  return [...before.filter((m) => !gone.has(m.id)), ...(change.sent ?? [])].map((m) => {
+    const late = change.late?.some((l) => l.from === m.from && l.to === m.to) ?? false;
+    return late === (m.late ?? false) ? m : { ...m, late };
+  });
 }
 
 // httpEngine is in the process that serves the page.

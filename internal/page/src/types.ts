@@ -9,6 +9,7 @@ export interface Frame {
   got?: number;
   peers: Peer[];
   messages: Message[];
+  change?: Change;
   links?: Link[];
   resource?: Resource;
   verdict: Verdict;
@@ -42,6 +43,14 @@ export interface Message {
   sent: number;
   upkeep?: boolean;
   late?: boolean;
+}
+
+// Change is how the messages of a frame differ from those of the frame before. The engine
+// sends it in place of a long list.
+export interface Change {
+  gone?: number[];
+  sent?: Message[];
+  late?: Link[];
 }
 
 export interface Link {

@@ -3,7 +3,19 @@ function read(answer) {
     if (run.error) {
         throw new Error(run.error);
     }
+    run.frames.forEach((frame, k) => {
+        if (frame.change) {
+            frame.messages = changed(run.frames[k - 1].messages, frame.change);
+        }
+    });
     return run;
+}
+function changed(before, change) {
+    const gone = new Set(change.gone);
+    return [...before.filter((m) => !gone.has(m.id)), ...(change.sent ?? [])].map((m) => {
+        const late = change.late?.some((l) => l.from === m.from && l.to === m.to) ?? false;
+        return late === (m.late ?? false) ? m : { ...m, late };
+    });
 }
 export const httpEngine = {
     async play(word, from) {
