@@ -32,10 +32,7 @@ func (f file) Peers() (Peers, error) {
 	if info.IsDir() {
 		return nil, fmt.Errorf("peers file %s is a directory", f)
 	}
-	if info.Size() > maxFile {
-		return nil, fmt.Errorf("peers file %s has %d bytes; is it the right file?", f, info.Size())
-	}
-	text, err := os.ReadFile(string(f))
+	text, err := plain.ReadFile(string(f), maxFile)
 	if err != nil {
 		return nil, fmt.Errorf("peers file: %w", err)
 	}

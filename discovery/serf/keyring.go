@@ -53,7 +53,7 @@ func (k *keyring) read() ([][]byte, error) {
 	if runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
 		k.said.once("keyring mode", fmt.Sprintf("keyring %s can be read or changed by others on this machine: chmod 600", k.path))
 	}
-	text, err := os.ReadFile(k.path)
+	text, err := plain.ReadFile(k.path, maxKeyringFile)
 	if err != nil {
 		return nil, fmt.Errorf("keyring: %w", err)
 	}

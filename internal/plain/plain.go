@@ -5,12 +5,32 @@ package plain
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
+	"os"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
+
+// ReadFile returns the bytes of a file that has at most limit of them. It reads no further, so
+// a pipe or a device without an end is refused, too.
+func ReadFile(path string, limit int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, limit+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case int64(len(data)) > limit:
+		return nil, fmt.Errorf("%s has more than %d bytes; is it the right file?", path, limit)
+	}
+	return data, nil
+}
 
 // Text returns the text of a file in UTF-8, without a mark, and with ends of lines that
 // bytes.Lines finds: where only carriage returns end lines, those become line feeds. All

@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
@@ -20,21 +18,7 @@ import (
 const MaxSize = 64 << 10
 
 // Read returns the bytes of a file.
-func Read(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
-	switch {
-	case err != nil:
-		return nil, err
-	case len(text) > MaxSize:
-		return nil, fmt.Errorf("%s has more than %d bytes; is it the right file?", path, MaxSize)
-	}
-	return text, nil
-}
+func Read(path string) ([]byte, error) { return plain.ReadFile(path, MaxSize) }
 
 // Parse returns a file's text in UTF-8, and its values. Errors have the form NAME:LINE:
 // reason.
