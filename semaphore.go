@@ -24,7 +24,8 @@ var (
 //
 // Everybody who uses the semaphore at the same time must give the same size; see ErrLimit.
 // Callers get in in the order in which they asked, as far as the algorithm knows it: small
-// requests do not overtake a large one.
+// requests do not overtake a large one. At most 1000 callers are inside at one time, however
+// much room is left.
 type Semaphore struct {
 	whole *Mutex
 	size  int

@@ -14,6 +14,9 @@ type Share struct{ Take, Of uint32 }
 // Many is the Of of a lock that any number of holders can share, like readers.
 const Many = math.MaxUint32
 
+// MaxSharers is how many holders can share a lock at one time. Further ones wait.
+const MaxSharers = 1000
+
 // Whole reports whether the share leaves nothing for others.
 func (s Share) Whole() bool { return s.Take >= s.Of }
 

@@ -10,7 +10,7 @@ import (
 // All sharers of a lock are named in one message. So there are at most maxInside of them,
 // and a voter remembers at most maxKnown, including those that have left without a word.
 const (
-	maxInside = 1000
+	maxInside = algo.MaxSharers
 	maxKnown  = 2000
 )
 

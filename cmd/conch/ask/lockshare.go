@@ -25,7 +25,7 @@ type shareFlags struct {
 func (o *shareFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&o.shared, "shared", false, "share the lock with others that use --shared, as readers do; without it, a command has the lock alone")
-	f.IntVar(&o.slots, "slots", 0, "let this many commands hold the lock at the same time; all that use it at a time must give the same number")
+	f.IntVar(&o.slots, "slots", 0, "let this many commands hold the lock at the same time, up to 1000; all that use it at a time must give the same number")
 	f.IntVar(&o.take, "take", 1, "with --slots: how many slots the command takes")
 	f.StringArrayVar(&o.and, "and", nil, "hold this lock as well; can be repeated. Locks are acquired in the order of their names, so commands that need the same locks do not block each other")
 }
@@ -47,6 +47,9 @@ func (o *shareFlags) check(cmd *cobra.Command) error {
 		if _, err := algo.LockName(name); err != nil {
 			return exit.Usage("--and: %w", err)
 		}
+	}
+	if o.slots/max(o.take, 1) > algo.MaxSharers {
+		exit.Warn(cmd, "--slots %d: at most %d commands hold a lock at the same time, and further ones wait although slots are free", o.slots, algo.MaxSharers)
 	}
 	return nil
 }

@@ -97,3 +97,15 @@ func TestLockShareFlags(t *testing.T) {
 		}
 	}
 }
+
+// More slots than a lock can have holders are accepted, and the command says what to expect.
+func TestMoreSlotsThanHolders(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	for flags, warned := range map[string]bool{"--slots 1001": true, "--slots 1000": false, "--slots 2000 --take 2": false} {
+		r := startLock(t, addr, strings.Fields("pool "+flags+" -- true")...)
+		if code := r.end(); code != 0 || strings.Contains(r.err.String(), "at most 1000") != warned {
+			t.Errorf("%s: exit %d, %s", flags, code, r.err.String())
+		}
+	}
+}
