@@ -30,6 +30,11 @@ func (h *Hold) Token() Token { return Token(h.inner.Token()) }
 // stop.
 func (h *Hold) Deadline() time.Time { return h.inner.Deadline() }
 
+// TTL returns how long the lease lasts at most after a renewal. It follows the TTL of the
+// cluster, which may change during the hold. With package client, it is at most the TTL of the
+// session. Time left until the Deadline is best compared with this.
+func (h *Hold) TTL() time.Duration { return h.inner.TTL() }
+
 // Context returns a context that ends when the hold does. Its cause is context.Canceled
 // after Unlock, ErrClosed if the peer was closed, and ErrLost if the hold was lost. A
 // lost hold's context ends shortly before the lease can end.

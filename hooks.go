@@ -3,6 +3,7 @@ package conch
 import (
 	"context"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/locker"
@@ -15,6 +16,7 @@ func init() { //nolint:gochecknoinits // See internal/env/hooks.go.
 	env.Join = func(ctx context.Context, cfg any, on env.Peer) (any, error) { return join(ctx, cfg.(Config), on) }
 	env.Of = func(peer any) env.Peer { return peer.(*Peer).env }
 	env.Standing = func(peer any) any { return peer.(*Peer).status(peer.(*Peer).node.Standing()) }
+	env.TTL = func(peer any) func() algo.Duration { return peer.(*Peer).node.TTL }
 	env.Queue = func(peer any) locker.Queue { return (*own)(peer.(*Peer)) }
 	env.Locks = func(from locker.Source) any { return locks{from} }
 	env.Board = func(peer any) board.Source { return peer.(*Peer).holders().from }

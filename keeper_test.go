@@ -76,6 +76,7 @@ type kept struct {
 
 func (h *kept) Token() algo.Token          { return h.token }
 func (h *kept) Lowest() algo.Token         { return h.token }
+func (h *kept) TTL() time.Duration         { return conch.DefaultTTL }
 func (h *kept) Downgrade(algo.Share) error { return nil }
 func (h *kept) Share() algo.Share          { return algo.Share{} }
 func (h *kept) Release() error {

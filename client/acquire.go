@@ -155,7 +155,7 @@ func (h *hold) awaitTicket(ctx context.Context) error {
 	case <-h.prepared:
 	case <-h.Context().Done():
 	case <-ctx.Done():
-	case <-time.After(h.first.s.term):
+	case <-time.After(h.first.s.term()):
 	}
 	return h.Err()
 }

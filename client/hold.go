@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -78,11 +79,13 @@ func (h *hold) accept(from *leg, l *conchv1.Lease) {
 	if from != h.leg || l == nil {
 		return
 	}
-	// Two reports of the same lease differ by the delays of their calls.
-	if renewed := until(l).Sub(h.Until()) > algo.Duration(from.s.term/100); renewed {
+	// Two reports of the same lease differ by the delays of their calls. After the TTL was lowered,
+	// a renewal may end before the lease that the hold has.
+	if renewed := until(l).Sub(min(h.Until(), cmp.Or(from.until, algo.Never))) > algo.Duration(from.s.term()/100); renewed {
 		h.expect(from.s, h.c.clock())
 		h.announce()
 	}
+	from.until = until(l)
 	if from.granted() {
 		h.obstacle.Store(nil)
 	}
@@ -94,8 +97,8 @@ func (h *hold) accept(from *leg, l *conchv1.Lease) {
 func (h *hold) extend(deadline algo.Instant) {
 	now := h.c.clock()
 	left := deadline.Sub(now)
-	term := max(algo.Duration(h.term.Load()), left)
-	if h.Extend(deadline, lease.Margin(min(algo.Duration(h.leg.s.ttl), term)), now) {
+	term := min(max(algo.Duration(h.term.Load()), left), algo.Duration(h.leg.s.term()))
+	if h.Extend(deadline, lease.Margin(term), now) {
 		h.term.Store(int64(term))
 		h.heard.Store(int64(now))
 		h.due = now.Add(left / 3)
@@ -104,6 +107,13 @@ func (h *hold) extend(deadline algo.Instant) {
 
 // Token implements locker.Hold.
 func (h *hold) Token() algo.Token { return h.token }
+
+// TTL implements locker.Hold.
+func (h *hold) TTL() time.Duration {
+	h.c.mu.Lock()
+	defer h.c.mu.Unlock()
+	return h.leg.s.term()
+}
 
 // NotRenewed implements lease.Hold.
 func (h *hold) NotRenewed(now algo.Instant) error {

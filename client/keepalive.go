@@ -23,7 +23,7 @@ const (
 )
 
 // pause is the longest time between two attempts on which a hold depends.
-func (s *session) pause() time.Duration { return max(s.term/50, 100*time.Millisecond) }
+func (s *session) pause() time.Duration { return max(s.term()/50, 100*time.Millisecond) }
 
 // keepAlive keeps the session alive and brings the leases of its holds up to date. It closes
 // the session when that is no longer needed, unless the client is closed first.
@@ -67,12 +67,12 @@ func (s *session) unused() bool {
 func (s *session) next() (due, wait time.Duration) {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
-	s.wakes = s.shown.Add(algo.Duration(min(s.ttl/3, s.term/2)))
+	s.wakes = s.shown.Add(algo.Duration(min(s.ttl/3, s.term()/2)))
 	for h := range s.holds {
 		switch {
 		case h.Cause() != nil && !(h.roaming && h.released): // Release has to learn of a dead peer.
 		case h.roaming && s.moves:
-			s.wakes, wait = s.shown, min(s.term/5, s.ttl/8)
+			s.wakes, wait = s.shown, min(s.term()/5, s.ttl/8)
 		case h.leg.granted():
 			s.wakes = min(s.wakes, h.due)
 		}
@@ -98,7 +98,7 @@ func (s *session) check(wait time.Duration) {
 			answered()
 		}
 	})
-	sleep(trying, max(s.term/4, wait+s.pause()))
+	sleep(trying, max(s.term()/4, wait+s.pause()))
 	if ctx.Err() != nil {
 		return
 	}
@@ -193,6 +193,9 @@ func (s *session) refresh(ctx context.Context, l *link, wait time.Duration) erro
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s.shown, s.doubted = max(s.shown, asked), false
+	if ttl := answer.GetPeersTtl().AsDuration(); ttl > 0 {
+		s.follow(ttl)
+	}
 	if answer.GetStopping() {
 		s.retire()
 		s.age(0)

@@ -61,7 +61,7 @@ func (h *hold) recall(ctx context.Context, digest *[]byte) (*conchv1.Memo, error
 // readNote reads the memo ahead of a move, and returns nil if it cannot. The hold matters more
 // than its note, so the time is limited.
 func (h *hold) readNote(ctx context.Context) *conchv1.Memo {
-	ctx, cancel := context.WithTimeout(ctx, h.first.s.term/3)
+	ctx, cancel := context.WithTimeout(ctx, h.first.s.term()/3)
 	defer cancel()
 	m, _ := h.recall(ctx, nil)
 	return m

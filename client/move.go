@@ -18,10 +18,11 @@ import (
 // the next move. The client's mutex protects it.
 type leg struct {
 	s       *session
-	move    uint64     // It is 0 where the hold has entered.
-	share   algo.Share // Resume has asked for it.
-	pending bool       // Resume has not been answered.
-	ended   error      // It says why the peer no longer renews the hold.
+	move    uint64       // It is 0 where the hold has entered.
+	share   algo.Share   // Resume has asked for it.
+	pending bool         // Resume has not been answered.
+	until   algo.Instant // The latest lease from the peer ends then.
+	ended   error        // It says why the peer no longer renews the hold.
 }
 
 // granted reports whether the peer has the hold, as far as the program knows.
@@ -108,7 +109,7 @@ func (h *hold) prepare(ctx context.Context) bool {
 	}
 	issued := h.askTicket(ctx)
 	close(h.prepared)
-	for !issued && sleep(ctx, h.first.s.term/4) {
+	for !issued && sleep(ctx, h.first.s.term()/4) {
 		issued = h.askTicket(ctx)
 	}
 	return issued
@@ -139,7 +140,7 @@ func (h *hold) askTicket(ctx context.Context) bool {
 // expect sets the time by which the next renewal must have arrived. Peers renew six times in a
 // lease. The caller holds c.mu.
 func (h *hold) expect(s *session, now algo.Instant) {
-	h.overdue = now.Add(algo.Duration(s.term/6 + max(s.term/16, shortHold)))
+	h.overdue = now.Add(algo.Duration(s.term()/6 + max(s.term()/16, shortHold)))
 }
 
 // destination waits until the hold has to move, and returns the session to move to. It returns
@@ -238,5 +239,5 @@ func (h *hold) refused(l *leg, err error) time.Duration {
 	}
 	h.overdue = min(h.overdue, h.c.clock().Add(algo.Duration(l.s.pause())))
 	h.announce()
-	return l.s.pause() + l.s.term/4
+	return l.s.pause() + l.s.term()/4
 }

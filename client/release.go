@@ -117,7 +117,7 @@ func (c *Client) endHolds() {
 			}
 			l, away := h.leg, !h.leg.granted()
 			work.Go(func() {
-				ctx, cancel := context.WithTimeout(c.ctx, s.term/2)
+				ctx, cancel := context.WithTimeout(c.ctx, s.term()/2)
 				defer cancel()
 				if h.giveBackAnywhere(ctx, l, away) != nil {
 					c.mu.Lock()

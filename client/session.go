@@ -30,9 +30,9 @@ type session struct {
 	c     *Client
 	id    string
 	ttl   time.Duration
-	term  time.Duration // No lease is longer.
-	moves bool          // The peer knows tickets and keep-alives that wait.
-	brief bool          // Its holds get tickets only when the peer stops. See Config.TTL.
+	limit atomic.Int64 // See term.
+	moves bool         // The peer knows tickets and keep-alives that wait.
+	brief bool         // Its holds get tickets only when the peer stops. See Config.TTL.
 	via   atomic.Pointer[link]
 	news  chan struct{} // It tells keepAlive to look again at what is due.
 
@@ -62,7 +62,7 @@ func newSession(c *Client, l *link, opened *conchv1.OpenResponse) *session {
 		c: c, id: opened.GetSession(), ttl: opened.GetTtl().AsDuration(), moves: opened.GetRoll() != nil,
 		news: make(chan struct{}, 1), holds: make(map[*hold]bool), over: make(map[farewell]bool), shown: c.clock(),
 	}
-	s.term = min(s.ttl, cmp.Or(opened.GetRoll().GetTtl().AsDuration(), s.ttl))
+	s.follow(cmp.Or(opened.GetRoll().GetTtl().AsDuration(), s.ttl))
 	s.brief = c.cfg.TTL != 0 && !c.cfg.Eager && s.ttl < opened.GetRoll().GetTtl().AsDuration()
 	s.via.Store(l)
 	s.ctx, s.stop = context.WithCancel(c.ctx)
@@ -71,6 +71,21 @@ func newSession(c *Client, l *link, opened *conchv1.OpenResponse) *session {
 }
 
 func (s *session) link() *link { return s.via.Load() }
+
+// term returns the length of the longest lease that the peer grants now.
+func (s *session) term() time.Duration { return time.Duration(s.limit.Load()) }
+
+// follow takes note of the TTL of the peers. The caller holds c.mu, unless the session is new.
+func (s *session) follow(ttl time.Duration) {
+	term := int64(min(s.ttl, ttl))
+	if s.limit.Swap(term) == term {
+		return
+	}
+	for h := range s.holds {
+		h.expect(s, s.c.clock())
+		h.announce()
+	}
+}
 
 // wish returns the id of a new request.
 func (s *session) wish() string {

@@ -954,6 +954,12 @@ components:
         stopping:
           description: "The peer is stopping. Get a ticket for each hold in leases, and resume it."
           type: boolean
+        peersTtl:
+          description: "The TTL of the peers, as in Roll. An operator may change it while the session lasts."
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
     Ended:
       type: object
       description: "Ended says why a hold has ended."

@@ -11,6 +11,7 @@ import (
 )
 
 func (r *runner) look(now time.Time) (order, time.Time) {
+	r.watch.ttl = r.hold.TTL()
 	return r.watch.look(now, earlier(r.hold.Deadline(), r.limit), r.hold.Context().Err() != nil)
 }
 

@@ -76,6 +76,8 @@ func (h *leaseHold) Context() context.Context {
 	return h.ctx
 }
 
+func (h *leaseHold) TTL() time.Duration { return 0 }
+
 func (h *leaseHold) Deadline() time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -20,7 +20,8 @@ const maxMargin = 250 * time.Millisecond
 // comes in, so that each case can be tried.
 type watch struct {
 	killAfter time.Duration
-	longest   time.Duration // the longest the lease was seen to last
+	ttl       time.Duration // as Hold.TTL
+	longest   time.Duration // the longest the lease was seen to last, and at most ttl
 	asked     time.Time     // when the order became finish; zero if it is carryOn
 }
 
@@ -30,6 +31,9 @@ func (w *watch) look(now, deadline time.Time, ended bool) (order, time.Time) {
 	leased := !deadline.IsZero()
 	if leased {
 		w.longest = max(w.longest, deadline.Sub(now))
+	}
+	if w.ttl > 0 {
+		w.longest = min(w.longest, w.ttl)
 	}
 	grace := max(w.margin(), min(w.killAfter, w.longest/3))
 	if begin := deadline.Add(-grace); !ended && (!leased || now.Before(begin)) {

@@ -115,3 +115,18 @@ func TestWatchLasts(t *testing.T) {
 		}
 	}
 }
+
+func TestWatchFollowsShorterTTL(t *testing.T) {
+	now := time.Unix(0, 0)
+	w := watch{killAfter: 5 * time.Second, ttl: 30 * time.Second}
+	deadline := now.Add(w.ttl)
+	_, now = w.look(now, deadline, false)
+	w.ttl = time.Second
+	for range 3 {
+		what, next := w.look(now, deadline, false)
+		if what != carryOn || deadline.Sub(next) != w.ttl/3 {
+			t.Fatalf("with %s left: order %d, next look %s before the deadline", deadline.Sub(now), what, deadline.Sub(next))
+		}
+		now, deadline = next, next.Add(w.ttl)
+	}
+}

@@ -3,6 +3,7 @@ package env
 import (
 	"context"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/records"
@@ -22,6 +23,8 @@ var (
 	Crash func(peer any, cause error)
 	// Standing returns the conch.Status of a *conch.Peer without its locks, which may be many.
 	Standing func(peer any) any
+	// TTL returns a function that reads the TTL in force at a *conch.Peer, without any mutex.
+	TTL func(peer any) func() algo.Duration
 	// Queue returns the source of a *conch.Peer's locks.
 	Queue func(peer any) locker.Queue
 	// Locks returns a value whose methods Mutex, RWMutex and Semaphore are those of a

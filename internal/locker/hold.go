@@ -15,6 +15,8 @@ type Hold interface {
 	// Lowest is the lowest token of the holds that may have been inside when this one
 	// entered.
 	Lowest() algo.Token
+	// TTL is how long the lease lasts at most after a renewal from now on.
+	TTL() time.Duration
 	// Share is how much of the lock the hold has now.
 	Share() algo.Share
 	// Downgrade keeps only a share of the lock, and lets others in beside it.

@@ -107,8 +107,9 @@ func (l *locks) KeepAlive(ctx context.Context, r *conchv1.KeepAliveRequest) (*co
 	if wait := r.GetWait().AsDuration(); wait > 0 {
 		s.awaitNews(ctx, wait, l.done)
 	}
+	ttl := s.pace()
 	leases, ended := s.leases()
-	return &conchv1.KeepAliveResponse{Leases: leases, Ended: ended, Stopping: l.sessions.isClosed()}, nil
+	return &conchv1.KeepAliveResponse{Leases: leases, Ended: ended, Stopping: l.sessions.isClosed(), PeersTtl: durationpb.New(ttl)}, nil
 }
 
 // Close implements conchv1connect.LocksHandler.

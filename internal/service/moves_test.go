@@ -293,7 +293,7 @@ func TestMistakesOfMoves(t *testing.T) {
 		{"a peer without a directory does, too", "SurvivesAllPeers", "sessions.go", "max(s.all.outlived, end)", "0"},
 		{"the end of a session is an unlock", "HoldMoves", "sessions.go", "s.abandon(w, errEnded, lost)", "s.giveBack(w, errEnded, lost)"},
 		{"the death of any process is an unlock", "HoldMoves", "caller.go", "if s.alone {", "if true {"},
-		{"a silent program keeps its hold", "IsNotResumed", "silent.go", "s.all.ttl / 2", "s.all.ttl * 2"},
+		{"a silent program keeps its hold", "IsNotResumed", "silent.go", "s.patience() / 2", "s.patience() * 2"},
 		{"a stop waits for holds with tickets", "TicketWhileStopping", "drain.go", "if !w.letGo {", "if true {"},
 		{"renewals are not pushed", "NotesMove", "moves.go", "m.Renewed = s.refresh", "m.Renewed = func() {}"},
 		{"a call from before the move is admitted", "NotesMove", "wishes.go", "sequence: r.first", ""},

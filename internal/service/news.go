@@ -79,7 +79,7 @@ const maxGather = 20 * time.Millisecond
 // awaitNews returns when there is news or after wait, and well before the program would count
 // as silent.
 func (s *session) awaitNews(ctx context.Context, wait time.Duration, stop <-chan struct{}) {
-	wait = min(wait, s.ttl/4, time.Duration(s.all.ttl)/4)
+	wait = min(wait, s.ttl/4, time.Duration(s.all.ttl())/4)
 	gather := min(wait/16, maxGather)
 	select {
 	case <-time.After(gather):

@@ -42,9 +42,9 @@ type sessions struct {
 	queue   locker.Queue
 	clock   func() algo.Instant
 	access  access
-	ttl     algo.Duration // no lease is told for longer: so long a peer waits after a crash
-	name    string        // It is the name of the peer, and ends the ids of all sessions.
-	run     string        // begins the ids of all sessions, and is new whenever the peer is started
+	ttl     func() algo.Duration // no lease is told for longer: so long a peer waits after a crash
+	name    string               // It is the name of the peer, and ends the ids of all sessions.
+	run     string               // begins the ids of all sessions, and is new whenever the peer is started
 
 	mu       sync.Mutex
 	byID     map[string]*session
@@ -80,6 +80,7 @@ type session struct {
 	punctual bool          // See OpenRequest.
 	moves    bool          // See OpenRequest.
 	heard    algo.Instant  // The latest call arrived then.
+	paced    algo.Duration // The program times its calls by this TTL of the peers. See patience.
 	lapsed   bool          // A hold has lapsed since that call.
 	process  *local.Caller // the client's process, if its end can be noticed; else nil
 	alone    bool          // nothing that this does under a lock outlives it
@@ -110,7 +111,7 @@ var (
 func newSessions(peer *conch.Peer) *sessions {
 	status := peer.Status()
 	return &sessions{
-		peer: peer, cluster: status.Cluster, queue: env.Queue(peer), clock: env.Of(peer).Clock, run: rand.Text()[:8], ttl: algo.Duration(status.TTL),
+		peer: peer, cluster: status.Cluster, queue: env.Queue(peer), clock: env.Of(peer).Clock, run: rand.Text()[:8], ttl: env.TTL(peer),
 		name: status.Name, byID: make(map[string]*session), released: make(chan struct{}, 1), warn: func(string) {},
 	}
 }
@@ -129,7 +130,7 @@ func (a *sessions) open(ctx context.Context, ttl time.Duration, label string) (*
 	}
 	a.byID[s.id] = s
 	s.timer = time.AfterFunc(clock.Timer(ttl), s.expire)
-	s.heard = a.clock()
+	s.heard, s.paced = a.clock(), a.ttl()
 	s.live(s.heard)
 	s.armed = s.expires
 	return s, nil
@@ -278,7 +279,7 @@ func (s *session) leases() (list []*conchv1.Lease, ended []*conchv1.Ended) {
 // before: a pause since then makes the lease shorter, not longer.
 func (s *session) lease(w *wish, now algo.Instant) *conchv1.Lease {
 	at := time.Now()
-	end := now.Add(s.all.ttl)
+	end := now.Add(s.all.ttl())
 	if deadline := w.hold.Deadline(); !deadline.IsZero() {
 		end = min(end, now.Add(algo.Duration(deadline.Sub(at))))
 	}

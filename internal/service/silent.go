@@ -20,13 +20,28 @@ func (s *session) lapses(w *wish) algo.Instant {
 	switch {
 	case w.ticket != "" && (w.letGo || w.calls > 0):
 	case w.ticket != "": // The next holder waits for a whole lease after that.
-		return max(w.left, s.heard).Add(s.all.ttl / 2)
+		return max(w.left, s.heard).Add(s.patience() / 2)
 	case w.told != 0 && s.punctual:
 		return w.told
 	case w.told == 0 && w.calls == 0: // The program does not know of the hold, and is not asking.
-		return max(w.left, s.heard).Add(s.all.ttl)
+		return max(w.left, s.heard).Add(s.patience())
 	}
 	return algo.Never
+}
+
+// patience returns the TTL by which the program's silence is judged. A shorter TTL counts only
+// once the program has been told of it. The caller holds all.mu.
+func (s *session) patience() algo.Duration { return max(s.paced, s.all.ttl()) }
+
+// pace returns the TTL of the peers, for an answer to the program. If it is news, the program's
+// silence counts from now.
+func (s *session) pace() time.Duration {
+	s.all.mu.Lock()
+	defer s.all.mu.Unlock()
+	if ttl := s.all.ttl(); ttl != s.paced {
+		s.paced, s.heard = ttl, s.all.clock()
+	}
+	return time.Duration(s.paced)
 }
 
 // skips reports whether the program is known to be silent when the turn of its request

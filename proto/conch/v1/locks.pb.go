@@ -309,7 +309,9 @@ type KeepAliveResponse struct {
 	Leases []*Lease `protobuf:"bytes,1,rep,name=leases,proto3" json:"leases,omitempty"`
 	Ended  []*Ended `protobuf:"bytes,2,rep,name=ended,proto3" json:"ended,omitempty"` // those that have ended and were not given back yet, for a while
 	// The peer is stopping. Get a ticket for each hold in leases, and resume it.
-	Stopping      bool `protobuf:"varint,3,opt,name=stopping,proto3" json:"stopping,omitempty"`
+	Stopping bool `protobuf:"varint,3,opt,name=stopping,proto3" json:"stopping,omitempty"`
+	// The TTL of the peers, as in Roll. An operator may change it while the session lasts.
+	PeersTtl      *durationpb.Duration `protobuf:"bytes,10,opt,name=peers_ttl,json=peersTtl,proto3" json:"peers_ttl,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -363,6 +365,13 @@ func (x *KeepAliveResponse) GetStopping() bool {
 		return x.Stopping
 	}
 	return false
+}
+
+func (x *KeepAliveResponse) GetPeersTtl() *durationpb.Duration {
+	if x != nil {
+		return x.PeersTtl
+	}
+	return nil
 }
 
 // Ended says why a hold has ended.
@@ -2329,11 +2338,13 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x10KeepAliveRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x19\n" +
 	"\basked_ns\x18\x02 \x01(\x03R\aaskedNs\x12-\n" +
-	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\x7f\n" +
+	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\xb7\x01\n" +
 	"\x11KeepAliveResponse\x12'\n" +
 	"\x06leases\x18\x01 \x03(\v2\x0f.conch.v1.LeaseR\x06leases\x12%\n" +
 	"\x05ended\x18\x02 \x03(\v2\x0f.conch.v1.EndedR\x05ended\x12\x1a\n" +
-	"\bstopping\x18\x03 \x01(\bR\bstopping\"\x9e\x01\n" +
+	"\bstopping\x18\x03 \x01(\bR\bstopping\x126\n" +
+	"\tpeers_ttl\x18\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\bpeersTtl\"\x9e\x01\n" +
 	"\x05Ended\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x16\n" +
@@ -2553,62 +2564,63 @@ var file_conch_v1_locks_proto_depIdxs = []int32{
 	35, // 3: conch.v1.KeepAliveRequest.wait:type_name -> google.protobuf.Duration
 	6,  // 4: conch.v1.KeepAliveResponse.leases:type_name -> conch.v1.Lease
 	5,  // 5: conch.v1.KeepAliveResponse.ended:type_name -> conch.v1.Ended
-	35, // 6: conch.v1.Lease.length:type_name -> google.protobuf.Duration
-	35, // 7: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 8: conch.v1.AcquireRequest.share:type_name -> conch.v1.Share
-	6,  // 9: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
-	35, // 10: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
-	37, // 11: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
-	35, // 12: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
-	38, // 13: conch.v1.BeginRequest.run:type_name -> conch.v1.Run
-	35, // 14: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
-	35, // 15: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
-	35, // 16: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
-	38, // 17: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
-	35, // 18: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
-	37, // 19: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
-	35, // 20: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 21: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
-	6,  // 22: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
-	0,  // 23: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
-	6,  // 24: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
-	1,  // 25: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
-	3,  // 26: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
-	7,  // 27: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
-	9,  // 28: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
-	11, // 29: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
-	13, // 30: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
-	15, // 31: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
-	17, // 32: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
-	19, // 33: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
-	21, // 34: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
-	23, // 35: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
-	25, // 36: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
-	27, // 37: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
-	29, // 38: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
-	31, // 39: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
-	33, // 40: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
-	2,  // 41: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
-	4,  // 42: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
-	8,  // 43: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
-	10, // 44: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
-	12, // 45: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
-	14, // 46: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
-	16, // 47: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
-	18, // 48: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
-	20, // 49: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
-	22, // 50: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
-	24, // 51: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
-	26, // 52: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
-	28, // 53: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
-	30, // 54: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
-	32, // 55: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
-	34, // 56: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
-	41, // [41:57] is the sub-list for method output_type
-	25, // [25:41] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	35, // 6: conch.v1.KeepAliveResponse.peers_ttl:type_name -> google.protobuf.Duration
+	35, // 7: conch.v1.Lease.length:type_name -> google.protobuf.Duration
+	35, // 8: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	0,  // 9: conch.v1.AcquireRequest.share:type_name -> conch.v1.Share
+	6,  // 10: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
+	35, // 11: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
+	37, // 12: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
+	35, // 13: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
+	38, // 14: conch.v1.BeginRequest.run:type_name -> conch.v1.Run
+	35, // 15: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
+	35, // 16: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
+	35, // 17: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
+	38, // 18: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
+	35, // 19: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
+	37, // 20: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
+	35, // 21: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
+	0,  // 22: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
+	6,  // 23: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
+	0,  // 24: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
+	6,  // 25: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
+	1,  // 26: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
+	3,  // 27: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
+	7,  // 28: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
+	9,  // 29: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
+	11, // 30: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
+	13, // 31: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
+	15, // 32: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
+	17, // 33: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
+	19, // 34: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
+	21, // 35: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
+	23, // 36: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
+	25, // 37: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
+	27, // 38: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
+	29, // 39: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
+	31, // 40: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
+	33, // 41: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
+	2,  // 42: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
+	4,  // 43: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
+	8,  // 44: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
+	10, // 45: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
+	12, // 46: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
+	14, // 47: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
+	16, // 48: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
+	18, // 49: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
+	20, // 50: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
+	22, // 51: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
+	24, // 52: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
+	26, // 53: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
+	28, // 54: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
+	30, // 55: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
+	32, // 56: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
+	34, // 57: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
+	42, // [42:58] is the sub-list for method output_type
+	26, // [26:42] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_locks_proto_init() }

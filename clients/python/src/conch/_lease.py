@@ -27,9 +27,14 @@ class Lease:
 
     def __init__(self, deadline: float, term: float):
         self.deadline = deadline
-        self._margin = min(term / 16, _MAX_MARGIN)
+        self._margin = _MAX_MARGIN
         self._causes: list[str] = []  # Appending is atomic, and only the first one counts.
         self._pid = os.getpid()
+        self.set_term(term)
+
+    def set_term(self, term: float) -> None:
+        """Make the margin small enough for leases of this length."""
+        self._margin = min(self._margin, term / 16)
 
     def is_inherited(self) -> bool:
         """Report whether the lease belongs to the process that this one was forked from."""

@@ -35,17 +35,23 @@ class Session:
         self.id: str = opened["session"]
         self.ttl = parse_duration(opened["ttl"])
         self.moves = "roll" in opened  # The peer knows tickets and keep-alives that wait.
-        self.peers_ttl = parse_duration(opened.get("roll", {}).get("ttl", opened["ttl"]))
-        self.term = min(self.ttl, self.peers_ttl)  # No lease is longer.
-        self.pause = max(self.term / 50, 0.1)  # It lies between attempts on which a hold depends.
-        self.patience = max(self.term / 4, TELL_TIME)  # After it, a connection may be dead.
         self.holds: set[Tenure] = set()
+        self._follow(parse_duration(opened.get("roll", {}).get("ttl", opened["ttl"])))
         self.retired = self.ended = self.closed = False
 
         self._client, self._changes = client, client.changes
         self._shown = now()  # The latest keep-alive that was answered was sent then.
         self._doubted = False  # The next keep-alive is due at once.
         self._farewells: set[asyncio.Future[Message]] = set()
+
+    def _follow(self, peers_ttl: float) -> None:
+        """Take note of the TTL of the peers, which an operator may change."""
+        self.peers_ttl = peers_ttl
+        self.term = min(self.ttl, peers_ttl)  # No new lease is longer.
+        self.pause = max(self.term / 50, 0.1)  # It lies between attempts on which a hold depends.
+        self.patience = max(self.term / 4, TELL_TIME)  # After it, a connection may be dead.
+        for hold in self.holds:
+            hold.expect_renewal()
 
     async def call(self, method: str, timeout: float | None, /, **fields: object) -> Message:
         """Call a method of Locks in this session, and draw the conclusions if it fails."""
@@ -182,6 +188,8 @@ class Session:
         waits = {"wait": format_duration(wait)} if wait else {}
         answer = await self.call("KeepAlive", timeout, askedNs=asked, **waits)
         self._shown, self._doubted = max(self._shown, asked / 1e9), False
+        if "peersTtl" in answer and (ttl := parse_duration(answer["peersTtl"])) != self.peers_ttl:
+            self._follow(ttl)
         if answer.get("stopping"):
             self.retire()
         leases, ended = (

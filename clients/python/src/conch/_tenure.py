@@ -42,6 +42,7 @@ class Leg:
     share: Message | None = None  # Resume has asked for it.
     pending: bool = False  # Resume has not been answered.
     ended: str | None = None  # It says why the peer no longer renews the hold.
+    until: float = math.inf  # The latest lease from the peer ends then.
 
     def is_granted(self) -> bool:
         """Report whether the peer has the hold, as far as the program knows."""
@@ -103,8 +104,11 @@ class Tenure:
         if leg is not self.leg:
             return
         # Two reports of the same lease differ by the delays of their calls.
-        if end_of(granted) - self.lease.deadline > leg.session.term / 100:
+        # After the TTL was lowered, a renewal may end before the lease that the hold has.
+        if end_of(granted) - min(self.lease.deadline, leg.until) > leg.session.term / 100:
             self.expect_renewal()
+        leg.until = end_of(granted)
+        self.lease.set_term(leg.session.term)
         if leg.is_granted():
             self.obstacle = None
         self.lease.extend(end_of(granted))
