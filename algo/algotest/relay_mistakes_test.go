@@ -7,7 +7,7 @@ var relayMistakes = []mistake{
 		what: "m1 a voter moves to a lower stamp at once",
 		file: "relay/voter.go",
 		old:  "return v.inquire(first)",
-		new:  "if first >= 0 && v.queue.waiting[first].stamp.Compare(v.vote.term) < 0 {\nv.voteFor(first)\nreturn true\n}\nreturn v.inquire(first)",
+		new:  "if first >= 0 && v.queue.of(first).stamp.Compare(v.vote.term) < 0 {\nv.voteFor(first)\nreturn true\n}\nreturn v.inquire(first)",
 		by:   "random explorer",
 	},
 	{

@@ -114,7 +114,7 @@ func (c *candidate) receiveVote(from int, m Vote) {
 		return
 	}
 	if c.ballots == nil {
-		c.ballots = make([]ballot, len(c.names))
+		c.ballots = make([]ballot, c.seats())
 	}
 	c.ballots[from] = ballot{offer: m.Offer, ceiling: m.Ceiling, deadline: c.deadlineOf(m.Lease), memo: c.heard(from, m.Memo)}
 	c.sharers.merge(c.Process, m.Inside...)

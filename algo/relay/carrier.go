@@ -44,8 +44,8 @@ func (c *carrier) each(f func(*carried)) {
 func (c *carrier) add(t algo.Ticket, p phase, deadline algo.Instant) *carried {
 	h := &carried{
 		carrier: c, ticket: t, phase: p, since: c.now, deadline: deadline, hasTerm: t.Share.Whole(),
-		checked: make([]algo.Verdict, len(c.names)), sure: make([]bool, len(c.names)),
-		support: make([]support, len(c.names)), granted: make([]algo.Instant, len(c.names)),
+		checked: make([]algo.Verdict, c.seats()), sure: make([]bool, c.seats()),
+		support: make([]support, c.seats()), granted: make([]algo.Instant, c.seats()),
 		memo: register{scope: c.scope, holder: t.Number},
 	}
 	h.memo.set(version{state: unknown})

@@ -32,8 +32,8 @@ func (l *lock) check() error {
 	case c.waits() && !c.mayAnswer(c.own) && !winner:
 		return fmt.Errorf("invariant 4: asks with %v, after %v won", c.own, c.won)
 	}
-	for i, w := range l.queue.waiting {
-		if s := w.stamp; !s.IsZero() && (s.Peer != l.names[i] || s.Incarnation != l.peers[i].incarnation || l.queue.isServed(s)) {
+	for _, w := range l.queue.waiting {
+		if s := w.stamp; s.Peer != l.names[w.peer] || s.Incarnation != l.peers[w.peer].incarnation || l.queue.isServed(s) {
 			return fmt.Errorf("invariant 5: %v is said to wait", s)
 		}
 	}

@@ -51,8 +51,8 @@ func (o *owner) takeTurn() bool {
 // there may be no room for it beside that caller.
 func (o *owner) wouldDelay(j joined) bool {
 	taken := o.room.taken() + uint64(j.share.Take)
-	for i, w := range o.queue.waiting {
-		if w.stamp.IsZero() || i == o.me || w.stamp.Compare(j.stamp) > 0 {
+	for _, w := range o.queue.waiting {
+		if w.peer == o.me || w.stamp.Compare(j.stamp) > 0 {
 			continue
 		}
 		if w.share.Of != j.share.Of {

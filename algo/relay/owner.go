@@ -41,7 +41,7 @@ type tenure struct {
 func (o *owner) take(term Term, number, ceiling algo.Token, deadline algo.Instant, inside sharerList) {
 	o.tenure = tenure{
 		owns: true, term: term, number: number, ceiling: ceiling, deadline: deadline,
-		support: make([]support, len(o.names)), asked: o.now.Add(-o.ttl),
+		support: make([]support, o.seats()), asked: o.now.Add(-o.ttl),
 	}
 	o.seen = number
 	o.candidate.first, o.candidate.passed = o.candidate.waits(), 0 // rule 16: whoever else waits
@@ -90,7 +90,7 @@ func (o *owner) receiveToken(from int, m Token) {
 		return
 	}
 	o.informStays()
-	if i := o.index(m.Next.Stamp.Peer); i >= 0 && i != o.me && later(m.Next.Stamp, o.queue.waiting[i].stamp) {
+	if i := o.index(m.Next.Stamp.Peer); i >= 0 && i != o.me && later(m.Next.Stamp, o.queue.of(i).stamp) {
 		o.voter.receiveRequest(i, m.Next)
 	}
 }
@@ -142,7 +142,7 @@ func (o *owner) act() bool {
 		return o.prepare(next)
 	default:
 		// Only the waiter itself marks its request as served, since the token may be lost (rule 17).
-		w := o.queue.waiting[next]
+		w := o.queue.of(next)
 		o.queue.remove(next)
 		o.pass(next, w.receipt, algo.Reason{Text: whyPass, About: w.stamp})
 		return true
@@ -227,10 +227,10 @@ func (o *owner) pass(to int, r receipt, why algo.Reason) {
 // that the receiver may not have heard it (rule 13).
 func (o *owner) newest(to int) Request {
 	i := o.queue.lowestBut(to)
-	if i < 0 || o.now.Sub(o.queue.waiting[i].got) >= o.ttl/64 {
+	if i < 0 || o.now.Sub(o.queue.of(i).got) >= o.ttl/64 {
 		return Request{}
 	}
-	w := &o.queue.waiting[i]
+	w := o.queue.of(i)
 	return Request{Stamp: w.stamp, Now: w.asked, Share: w.share}
 }
 

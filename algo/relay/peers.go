@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -28,6 +29,22 @@ func (p *Process) index(name algo.PeerName) int {
 	}
 	return -1
 }
+
+// votersFirst sorts names in place, and puts the voters before the others.
+func votersFirst(names, voters []algo.PeerName) []algo.PeerName {
+	rank := func(name algo.PeerName) int {
+		if slices.Contains(voters, name) {
+			return 0
+		}
+		return 1
+	}
+	slices.SortFunc(names, func(a, b algo.PeerName) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a, b)) })
+	return names
+}
+
+// seats returns the length of a list that has a place for each voter's index. Voters come
+// first, so such lists stay short however many other peers there are.
+func (p *Process) seats() int { return slices.Max(p.voters) + 1 }
 
 // reaches reports whether the link to a peer is up.
 func (p *Process) reaches(i int) bool { return p.peers[i].up }
@@ -79,9 +96,6 @@ func (p *Process) join(name algo.PeerName) int {
 		i = len(p.names)
 		p.names = append(slices.Clip(p.names), "") // clones share it
 		p.peers = append(p.peers, peer{})
-		for _, l := range p.locks {
-			l.queue.waiting = append(l.queue.waiting, request{})
-		}
 	}
 	p.place(name, i)
 	return i
@@ -139,6 +153,7 @@ func (p *Process) newborn() []Life {
 		}
 		to[i] = Life{Peer: p.names[i], Incarnation: o.incarnation}
 	}
+	slices.SortFunc(to, func(a, b Life) int { return cmp.Compare(a.Peer, b.Peer) })
 	return to
 }
 

@@ -7,18 +7,38 @@ import (
 	"github.com/conchlock/conch/algo"
 )
 
-// queue is what a peer knows about the requests for one lock (rule 17).
+// queue is what a peer knows about the requests for one lock (rule 17). Its size depends on
+// the number of waiters, not on that of the cluster.
 type queue struct {
 	*Process
-	waiting []request // each peer's latest, by peer; this peer's own among them
+	waiting []request // each peer's latest, sorted by stamp; this peer's own among them
 	served  Served
 }
 
 // request is a REQUEST as it arrived.
 type request struct {
+	peer  int
 	stamp algo.Stamp // zero: none
 	share algo.Share
 	receipt
+}
+
+// find returns the place of a peer's request in waiting, or -1.
+func (q *queue) find(i int) int {
+	for k := range q.waiting {
+		if q.waiting[k].peer == i {
+			return k
+		}
+	}
+	return -1
+}
+
+// of returns the request of peer i. It is zero if there is none.
+func (q *queue) of(i int) request {
+	if k := q.find(i); k >= 0 {
+		return q.waiting[k]
+	}
+	return request{}
 }
 
 // add queues a request, or refreshes it. It reports false if the request is not the
@@ -27,25 +47,29 @@ func (q *queue) add(from int, m Request) bool {
 	if m.Stamp.Peer != q.names[from] || m.Stamp.Incarnation != q.peers[from].incarnation || q.isServed(m.Stamp) {
 		return false
 	}
-	q.waiting[from] = request{m.Stamp, m.Share, receipt{asked: m.Now, got: q.now}}
+	q.remove(from)
+	k, _ := slices.BinarySearchFunc(q.waiting, m.Stamp, func(w request, s algo.Stamp) int { return w.stamp.Compare(s) })
+	q.waiting = slices.Insert(q.waiting, k, request{peer: from, stamp: m.Stamp, share: m.Share, receipt: receipt{asked: m.Now, got: q.now}})
 	return true
 }
 
 // remove forgets a peer's request until its next refresh.
-func (q *queue) remove(i int) { q.waiting[i] = request{} }
+func (q *queue) remove(i int) {
+	if k := q.find(i); k >= 0 {
+		q.waiting = slices.Delete(q.waiting, k, k+1)
+	}
+}
 
 // expire forgets the requests that were not refreshed for a TTL.
 func (q *queue) expire() {
-	for i := range q.waiting {
-		if w := &q.waiting[i]; !w.stamp.IsZero() && w.got.Add(q.ttl) <= q.now {
-			q.remove(i)
+	for k := len(q.waiting) - 1; k >= 0; k-- {
+		if q.waiting[k].got.Add(q.ttl) <= q.now {
+			q.waiting = slices.Delete(q.waiting, k, k+1)
 		}
 	}
 }
 
-func (q *queue) empty() bool {
-	return !slices.ContainsFunc(q.waiting, func(w request) bool { return !w.stamp.IsZero() })
-}
+func (q *queue) empty() bool { return len(q.waiting) == 0 }
 
 // lowest returns the peer whose request is first, or -1. A request counts only while an
 // answer would reach its peer.
@@ -53,19 +77,18 @@ func (q *queue) lowest() int { return q.lowestBut(-1) }
 
 // lowestBut leaves one peer out.
 func (q *queue) lowestBut(one int) int {
-	first := -1
-	for i := range q.waiting {
-		if w := &q.waiting[i]; !w.stamp.IsZero() && q.reaches(i) && i != one && q.precedes(w.stamp, first) {
-			first = i
+	for k := range q.waiting {
+		if i := q.waiting[k].peer; q.reaches(i) && i != one {
+			return i
 		}
 	}
-	return first
+	return -1
 }
 
 // precedes reports whether a stamp is lower than the request of peer i. Every stamp is if
 // i is -1.
 func (q *queue) precedes(s algo.Stamp, i int) bool {
-	return i < 0 || s.Compare(q.waiting[i].stamp) < 0
+	return i < 0 || s.Compare(q.of(i).stamp) < 0
 }
 
 // later says that s is a later request than t of the same peer (section 3).
@@ -98,7 +121,7 @@ func (q *queue) serve(ended ...algo.Stamp) {
 		} else {
 			q.served = slices.Insert(q.served, i, s)
 		}
-		if !later(q.waiting[peer].stamp, s) {
+		if !later(q.of(peer).stamp, s) {
 			q.remove(peer)
 		}
 	}
@@ -113,9 +136,7 @@ func (q *queue) dropServed(name algo.PeerName) {
 }
 
 func (q *queue) setAlarm(a *alarm) {
-	for i := range q.waiting {
-		if w := &q.waiting[i]; !w.stamp.IsZero() {
-			a.set(w.got.Add(q.ttl))
-		}
+	for k := range q.waiting {
+		a.set(q.waiting[k].got.Add(q.ttl))
 	}
 }

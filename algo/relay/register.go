@@ -38,7 +38,7 @@ const (
 func (r *register) set(v version) {
 	r.version, r.said = v, nil
 	if v.state != confirmed {
-		r.said = make([]Recall, len(r.names))
+		r.said = make([]Recall, r.seats())
 	}
 }
 

@@ -105,7 +105,7 @@ func New(s algo.Setup) algo.Process {
 		p.memos.put(m.Lock, m.Memo)
 	}
 	p.open = s.Open
-	p.names = slices.Sorted(slices.Values(append(slices.Clone(s.Others), s.Self)))
+	p.names = votersFirst(append(slices.Clone(s.Others), s.Self), s.Voters)
 	p.places = make(map[algo.PeerName]int, len(p.names))
 	for i, name := range p.names {
 		p.places[name] = i
@@ -250,7 +250,6 @@ func (p *Process) lock(name string) *lock {
 	if l == nil {
 		l = &lock{scope: scope{name: name}, voter: voter{base: p.folded}, stays: stays{doubt: p.doubted}, place: -1}
 		l.connect(p)
-		l.queue.waiting = make([]request, len(p.names))
 		l.candidate.won = algo.Stamp{Time: max(p.time, 1) - 1, Peer: p.self, Incarnation: p.incarnation} // section 6
 		p.locks[name] = l
 	}

@@ -97,7 +97,7 @@ func (r *room) hear(from int, m *Renewed) {
 		case said.Left > 0:
 			r.merge(r.Process, said)
 		case m.Lease.Asked >= s.Until:
-			denied := make([]algo.Instant, len(r.names))
+			denied := make([]algo.Instant, r.seats())
 			copy(denied, s.denied)
 			denied[from] = r.deadlineOf(m.Lease)
 			s.denied = denied

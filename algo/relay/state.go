@@ -133,6 +133,7 @@ func (h *carried) append(e *encoder) {
 }
 
 func (q *queue) append(e *encoder) {
+	e.numbers(int64(len(q.waiting)))
 	for _, w := range q.waiting {
 		e.stamp(w.stamp)
 		e.numbers(int64(w.asked), int64(w.got), int64(w.share.Take), int64(w.share.Of))

@@ -42,7 +42,7 @@ func (h *stays) add(number algo.Token, share algo.Share, term Term, deadline alg
 	h.doubt = min(h.doubt, number-1) // A higher doubt is about another lock.
 	h.list = append(h.list, stay{
 		number: number, share: share, term: term, deadline: deadline,
-		asked: h.now.Add(-h.ttl), granted: make([]algo.Instant, len(h.names)),
+		asked: h.now.Add(-h.ttl), granted: make([]algo.Instant, h.seats()),
 	})
 }
 

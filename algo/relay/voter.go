@@ -56,7 +56,7 @@ type claim struct {
 func (v *voter) expire() {
 	if old := &v.vote; !old.term.IsZero() && old.expiry <= v.now {
 		v.base = max(v.base, old.ceiling) // rule 1: its numbers may have been used
-		if i := v.index(old.term.Peer); i >= 0 && v.queue.waiting[i].stamp == old.term {
+		if i := v.index(old.term.Peer); i >= 0 && v.queue.of(i).stamp == old.term {
 			v.queue.remove(i) // rule 6: until its next refresh
 		}
 		v.vote = vote{}
@@ -92,7 +92,7 @@ func (v *voter) voteFor(i int) {
 	v.base = max(v.base, v.unknown)
 	v.base = max(v.base, v.least) // rule 49
 	v.ballot++
-	v.vote = vote{term: v.queue.waiting[i].stamp, ballot: v.ballot, ceiling: v.base + 1 + block, expiry: v.now.Add(v.ttl), owner: i}
+	v.vote = vote{term: v.queue.of(i).stamp, ballot: v.ballot, ceiling: v.base + 1 + block, expiry: v.now.Add(v.ttl), owner: i}
 	v.promise(v.vote.ceiling)
 	v.send(i, v.message(i), whyVote)
 }
@@ -101,7 +101,7 @@ func (v *voter) voteFor(i int) {
 func (v *voter) message(i int) Vote {
 	return Vote{
 		Term: v.vote.term, Ballot: v.vote.ballot, Offer: v.base + 1, Ceiling: v.vote.ceiling,
-		Lease: v.queue.waiting[i].lease(v.vote.expiry), Memo: v.recall(), Inside: v.ledger.report(v.now),
+		Lease: v.queue.of(i).lease(v.vote.expiry), Memo: v.recall(), Inside: v.ledger.report(v.now),
 	}
 }
 
@@ -117,7 +117,7 @@ func (v *voter) receiveRequest(from int, m Request) {
 // inquire asks for the vote back, once per ballot, while a lower stamp or a
 // claim waits (rule 3). A term that is renewed has won and would not answer.
 func (v *voter) inquire(first int) bool {
-	contested := !v.claim.term.IsZero() || first >= 0 && v.queue.waiting[first].stamp.Compare(v.vote.term) < 0
+	contested := !v.claim.term.IsZero() || first >= 0 && v.queue.of(first).stamp.Compare(v.vote.term) < 0
 	if v.vote.inquired || v.vote.renewed || !contested {
 		return false
 	}
@@ -223,7 +223,7 @@ func (v *voter) renewVote(c claim, m Renew) {
 // owner's own is none: if it is not served, the owner knows best.
 func (v *voter) eldest(owner int) algo.Stamp {
 	if i := v.queue.lowestBut(owner); i >= 0 {
-		return v.queue.waiting[i].stamp
+		return v.queue.of(i).stamp
 	}
 	return algo.Stamp{}
 }
