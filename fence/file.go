@@ -86,7 +86,8 @@ func (f *File) Path() string { return f.path }
 // Do implements Store. A new highest token is on disk before write begins, so that a
 // crash cannot make the fence forget it. This takes a sync of a file and of its
 // directory. A token that was seen before takes only the sync of the directory, which
-// then has nothing to write.
+// then has nothing to write. On a small virtual machine that is 0.7 ms and 0.09 ms
+// (go test ./fence -run '^$' -bench Do).
 func (f *File) Do(ctx context.Context, lock string, token Token, write func() error) error {
 	return f.keeper.do(ctx, f.path, lock, token, write)
 }

@@ -72,6 +72,10 @@ func CreateTable(ctx context.Context, db *sql.DB) error {
 // If tx is rolled back, the highest token is rolled back with it. Transactions that use
 // the same lock wait for each other; those of different locks do not. Transactions that
 // check several locks should do so in a fixed order.
+//
+// A holder that is paused inside tx blocks newer tokens until tx ends. TCP does not notice
+// that, because the kernel still answers. So limit how long a transaction may be idle, and
+// give the callers that wait a context with a deadline.
 func Check(ctx context.Context, tx *sql.Tx, lock string, token Token) error {
 	h, err := check(ctx, lock, token)
 	if err != nil {

@@ -15,7 +15,41 @@
 // be known when the lock is requested, and the hold has not begun by then.
 //
 // Locks of a conch.Peer and of package client are traced in the same way and can link
-// to each other. Programs that do not import this package have no cost.
+// to each other. A waiter learns its holder's span after it has waited for 50 ms, and then
+// of at most 20 changes a second, so short waits and holds have no link. At most the first
+// eight holders are recorded. A span that is not a valid traceparent is not linked.
+//
+// # Attributes
+//
+// Both spans have these:
+//
+//	conch.lock.name     the lock
+//	conch.lock.outcome  of the wait: entered; of the hold: unlocked, lost or closed; of both,
+//	                    without the lock: not acquired (TryLock), gave up, closed or failed
+//
+// All outcomes but entered, unlocked and not acquired set the span's status to error.
+//
+// The span "conch.lock" has the events "asked" and "lost", and these attributes:
+//
+//	conch.lock.token    the fencing token
+//	conch.hold.seconds  the time from the entry to Unlock
+//	conch.asked.by      in the event: who has asked the holder to give way
+//	conch.asked.reason  in the event: why they have asked
+//	conch.lost.reason   in the event: why the hold was lost
+//
+// The span "conch.wait" has an event "held" for each recorded holder, and these attributes:
+//
+//	conch.wait.place    the place in the queue, from 1, when it was first known
+//	conch.wait.holders  how many holds were seen, recorded or not
+//	conch.holder.peer   the peer of the first holder; in links and events, that of their holder
+//	conch.holder.token  in links and events: the token of that hold
+//	conch.holder.label  in links and events: its label
+//
+// # Cost
+//
+// Recording a call takes 6 µs, most of it in the SDK. A call that is not sampled takes 0.4 µs
+// longer than without this package, and others do not see its span (go test ./tracing -run
+// '^$' -bench .). Programs that do not import this package have no cost.
 package tracing
 
 import (

@@ -342,13 +342,9 @@ func TestDo(t *testing.T) {
 	}
 }
 
-// docs/metrics.md has all attributes, and no others.
+// The package comment has all attributes, and no others.
 func TestAttributesAreDocumented(t *testing.T) {
 	source, err := os.ReadFile("tracing.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	doc, err := os.ReadFile("../docs/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -359,8 +355,8 @@ func TestAttributesAreDocumented(t *testing.T) {
 		slices.Sort(keys)
 		return slices.Compact(keys)
 	}
-	has, says := set(`attribute\.Key\("(.*)"\)`, source), set("`(conch\\.[a-z]+\\.[a-z]+)`", doc)
+	has, says := set(`attribute\.Key\("(.*)"\)`, source), set(`(?m)^//\t(conch\.[a-z]+\.[a-z]+) `, source)
 	if len(has) < 5 || !slices.Equal(has, says) {
-		t.Errorf("the package has %v, its page %v", has, says)
+		t.Errorf("the package has %v, its comment %v", has, says)
 	}
 }

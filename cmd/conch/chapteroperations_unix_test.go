@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -14,9 +13,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/loopback"
 )
 
-const operationsPage = "../../docs/operations.md"
-
-// Commands in docs/operations.md print what it says they do, with real peers.
+// Commands in docs/deploy.md and docs/operations.md print what these say they do, with real peers.
 func TestChaptersOperations(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -25,10 +22,6 @@ func TestChaptersOperations(t *testing.T) {
 		t.Skip("it crashes peers, and waits for leases")
 	}
 	t.Parallel()
-	text, err := os.ReadFile(operationsPage)
-	if err != nil {
-		t.Fatal(err)
-	}
 	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
 	if err != nil {
 		t.Fatal(err)
@@ -57,14 +50,6 @@ func TestChaptersOperations(t *testing.T) {
 	}
 	shell := newShell(t, "PATH="+dir+":"+os.Getenv("PATH"))
 	shell("cd " + dir)
-	blocks := 0
-	got := consoles.ReplaceAllStringFunc(string(text), func(block string) string {
-		commands := consoles.FindStringSubmatch(block)[2]
-		blocks++
-		return strings.Replace(block, commands, runConsole(shell, commands), 1)
-	})
-	if blocks != 4 {
-		t.Errorf("%s has %d consoles", operationsPage, blocks)
-	}
-	keep(t, operationsPage, got)
+	keepConsoles(t, "../../docs/deploy.md", 1, shell)
+	keepConsoles(t, "../../docs/operations.md", 3, shell)
 }

@@ -20,8 +20,6 @@ import (
 	"github.com/conchlock/conch/internal/lab/longtest"
 )
 
-const servicePage = "../../docs/service.md"
-
 var (
 	consoles = regexp.MustCompile("(?s)<!-- run( grpcurl)? -->\n```console\n(.*?)```\n")
 	// varying is what is new in each run: names of sessions, tokens, times, how long
@@ -106,8 +104,10 @@ func TestChaptersService(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("there is no curl to try the calls with")
 	}
-	_, addr := conchtest.Alone(t)
-	keepConsoles(t, servicePage, 5, newShell(t, "SOCKET="+strings.TrimPrefix(addr, "unix:")))
+	for page, least := range map[string]int{"../../docs/service.md": 3, "testdata/service.md": 7} {
+		_, addr := conchtest.Alone(t)
+		keepConsoles(t, page, least, newShell(t, "SOCKET="+strings.TrimPrefix(addr, "unix:")))
+	}
 }
 
 // keepConsoles runs the consoles of a page, and wants what they print to be there.
@@ -146,7 +146,7 @@ func TestChaptersSeeing(t *testing.T) {
 		longtest.Skip(t)
 	}
 	t.Parallel()
-	keepConsoles(t, "../../docs/seeing.md", 8, shellAtB(t))
+	keepConsoles(t, "../../docs/seeing.md", 4, shellAtB(t))
 }
 
 // And in docs/jobs.md.
@@ -157,16 +157,18 @@ func TestChaptersJobs(t *testing.T) {
 	t.Parallel()
 	shell := shellAtB(t)
 	shell("cd ../..")
-	keepConsoles(t, "../../docs/jobs.md", 3, shell)
+	keepConsoles(t, "../../docs/jobs.md", 5, shell)
 }
 
-// And in docs/sharing.md.
+// And in docs/sharing.md and docs/notes.md.
 func TestChaptersSharing(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
 	}
 	t.Parallel()
-	keepConsoles(t, "../../docs/sharing.md", 1, shellAtB(t))
+	shell := shellAtB(t)
+	keepConsoles(t, "../../docs/sharing.md", 1, shell)
+	keepConsoles(t, "../../docs/notes.md", 2, shell)
 }
 
 // shellAtB starts three peers, and a shell on the machine of b; $A is the socket of a.

@@ -69,13 +69,13 @@ func TestOlderPeers(t *testing.T) {
 }
 
 func TestNamesAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/service.md")
+	page, err := os.ReadFile("../../docs/protocol.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, k := range kinds {
 		if row := fmt.Sprintf("| `%s` | `%s` |", k.name, k.code); !strings.Contains(string(page), row) {
-			t.Errorf("docs/service.md lacks the row %s", row)
+			t.Errorf("docs/protocol.md lacks the row %s", row)
 		}
 	}
 }

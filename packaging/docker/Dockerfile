@@ -1,4 +1,4 @@
-# An image with one static program and nothing else; docs/operations.md says how to use it.
+# An image with one static program and nothing else; docs/deploy.md says how to use it.
 #   docker build -f packaging/docker/Dockerfile -t conch:local .
 FROM golang:1.26 AS build
 WORKDIR /src

@@ -72,7 +72,7 @@ func manualSteps(t *testing.T, source string) map[string]string {
 		"manual/crontab": regexp.MustCompile(`(?m)^0 3 \* \* \* +conch lock .*\n`).FindString(read(t, source, "README.md")),
 	}
 	marked := regexp.MustCompile("(?s)<!-- machine: (\\w+) -->\n```\n(.*?)```")
-	for _, block := range marked.FindAllStringSubmatch(read(t, source, "docs/operations.md"), -1) {
+	for _, block := range marked.FindAllStringSubmatch(read(t, source, "docs/deploy.md"), -1) {
 		steps["manual/"+block[1]] = block[2]
 	}
 	return steps
