@@ -29,7 +29,7 @@ type edit struct{ file, old, new string }
 
 // everyMistake lists them all, relay's last.
 func everyMistake() []mistake {
-	return slices.Concat(mistakes, classicsMistakes, maekawaMistakes, treeMistakes, relayMistakes, memoMistakes, shareMistakes, swarmMistakes, moveMistakes)
+	return slices.Concat(mistakes, classicsMistakes, maekawaMistakes, treeMistakes, relayMistakes, memoMistakes, shareMistakes, swarmMistakes, moveMistakes, bundleMistakes)
 }
 
 // TestMistakes checks that every mistake still applies. At the deep level it makes each one, and
@@ -84,6 +84,7 @@ func (m mistake) checks() map[string]overlay.Tests {
 		"shares":   in(".", suite+"^shares$"),
 		"swarm":    in(".", suite+"^swarm$"),
 		"moves":    in(".", suite+"^moves$"),
+		"bundles":  in(".", "^TestBundles$"),
 		"script":   in(".", "^TestScripts$"),
 		"explorer": in(".", suite+"^explore$"),
 		"scenario": in(".", "^TestScenarios$/^("+cmp.Or(m.stories, about+"|epoch")+")$"),

@@ -331,7 +331,7 @@ var relayMistakes = []mistake{
 	{
 		what: "m44 an owner does not renew when a link comes up",
 		file: "relay/renew.go",
-		old:  "if o.owns && o.voters.contains(i) {",
+		old:  "if o.owns && o.voters.contains(i) && !o.inBundle() {",
 		new:  "if false {",
 		by:   "live",
 	},

@@ -19,6 +19,7 @@ type carried struct {
 	sure     []bool         // by peer: it has confirmed the forced end twice
 	granted  []algo.Instant // by peer: until when that voter lets it stay as a sharer
 	memo     register
+	seat     *Member // in a bundle, or nil
 
 	hasTerm bool       // it relies on its term: it has the whole lock, or was downgraded just now
 	number  algo.Token // no carrier has used a higher one
@@ -51,8 +52,9 @@ func (h *carried) act() bool {
 		h.emit(algo.Output{Kind: algo.Unsure, Token: h.ticket.Number})
 	case h.downgraded():
 		h.endTerm()
-	case h.needsMemo() && h.memo.mayAsk() || h.now >= h.due:
+	case h.needsMemo() && h.memo.mayAsk() || h.now >= h.due && !h.inBundle():
 		h.ask()
+		h.seat = h.enlist(h.seat, h.routine())
 	default:
 		return false
 	}

@@ -57,6 +57,9 @@ func (s *snapshot) check() (err error) {
 		}
 	}
 	for i := range s.messages {
+		if all, ok := s.messages[i].Message.(RenewedAll); ok {
+			err = cmp.Or(err, s.checkGrants(s.messages[i], all))
+		}
 		if f := &s.messages[i]; err == nil && f.Lock == s.name {
 			if err = s.checkGrant(f); err == nil {
 				err = s.checkEnd(f)
@@ -186,6 +189,17 @@ func (s *snapshot) checkGrant(f *algo.InFlight) error {
 		}
 	}
 	return nil
+}
+
+// checkGrants is checkGrant for the answers that a RENEWED-ALL stands for (rule 62).
+func (s *snapshot) checkGrants(f algo.InFlight, all RenewedAll) (err error) {
+	for _, m := range s.site(f.To).granted(&all) {
+		if m.Lock == s.name {
+			f.Message = m.answer(&all)
+			err = cmp.Or(err, s.checkGrant(&f))
+		}
+	}
+	return err
 }
 
 // checkEnd checks that a message in flight ends nothing that a peer relies on.

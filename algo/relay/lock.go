@@ -177,7 +177,7 @@ func (l *lock) acquire(share algo.Share) {
 // token is here, and otherwise for each of them.
 func (l *lock) keepStays() bool {
 	if l.owner.owns {
-		return l.stays.needTime() && l.owner.renew()
+		return l.stays.needTime() && l.owner.prolong()
 	}
 	return l.stays.renew()
 }

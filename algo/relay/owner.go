@@ -34,6 +34,7 @@ type tenure struct {
 	rest     algo.Instant // while nobody waits: when to give the token up; 0: not yet known
 	asked    algo.Instant // when it last asked for a renewal
 	patience algo.Instant // until when it keeps the token for sharers that lack the memo; 0: none has
+	seat     *Member      // in a bundle, or nil
 }
 
 // take makes this peer the owner of a term. Its own holds that have ended are struck from
@@ -127,7 +128,7 @@ func (o *owner) act() bool {
 	case o.seek():
 		return true
 	case o.inside:
-		return (o.deadline.Sub(o.now) < o.ttl/2 || o.ceiling-o.number < block/2) && o.renew() // rule 12
+		return o.deadline.Sub(o.now) < o.ttl/2 && o.prolong() || o.ceiling-o.number < block/2 && o.renew() // rule 12
 	case o.awaitsMemo() && (o.next() != o.me || o.starves()):
 		return false
 	case !o.candidate.first && o.starves(): // rule 13

@@ -20,6 +20,7 @@ type peer struct {
 	probed      uint64 // the latest round in which it has answered a PROBE (rule 52)
 	newborn     []Life // to whom it has said to be newborn (rule 7); nil: to nobody
 	source
+	bundleLink
 }
 
 // index returns the place of a peer in names, or -1.
@@ -77,9 +78,13 @@ func (p *Process) link(in algo.Input) {
 		who.incarnation, who.stranger = in.Incarnation, !in.KnewMe
 		who.forgets, who.noTickets, who.source = in.Forgets, in.Forgets || in.NoTickets, source{}
 		who.noDrops, who.legacy = in.Forgets || in.NoDrops, in.Legacy
+		who.bundleLink = bundleLink{}
 		p.again = false // what it says now may be news to the others
 		p.tellNewborn(i, again)
 		p.begin()
+	}
+	if who.up && p.voters.contains(i) {
+		p.hastenBundles()
 	}
 	for _, l := range p.sorted() {
 		if in.Kind == algo.Contact && !again {

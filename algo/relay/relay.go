@@ -16,7 +16,8 @@
 //	stays      the peer's own holds that share the lock (rule 30)
 //	carrier    renews the holds that have tickets; the voter keeps their stubs (rules 41 to 47)
 //
-// Type quorum counts voters for all of them.
+// Type quorum counts voters for all of them. A bundle renews the holds of many locks together
+// (rules 60 to 62).
 package relay
 
 import (
@@ -79,6 +80,7 @@ type Process struct {
 	failing  bool  // The disk takes no more memos (rule 27).
 	recovery
 	erasures
+	bundler
 
 	// Of the present step.
 	now  algo.Instant
@@ -100,6 +102,7 @@ func New(s algo.Setup) algo.Process {
 		now:         s.Now,
 		recovery:    recovery{blank: s.Blank},
 		erasures:    erasures{round: 1},
+		bundler:     bundler{bundling: Bundling{Locks: 16, Members: MaxMembers}},
 	}
 	for _, m := range s.Memos {
 		p.memos.put(m.Lock, m.Memo)
@@ -153,6 +156,7 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 		for len(p.wakes) > 0 && p.wakes[0].wake <= p.now {
 			p.wakes[0].step(algo.Input{})
 		}
+		p.renewBundles()
 	case algo.Stop:
 		p.stop()
 	case algo.Raise:
@@ -188,6 +192,10 @@ func (p *Process) receive(from int, in algo.Input) {
 		p.receiveMemos(from, m)
 	case Probe:
 		p.receiveProbe(from, m)
+	case RenewAll:
+		p.receiveRenewAll(from, m)
+	case RenewedAll:
+		p.receiveRenewedAll(from, m)
 	default:
 		p.lock(in.Lock).step(in)
 	}
@@ -231,9 +239,9 @@ func (p *Process) grants() bool { return p.votes && !p.stopped && p.now >= p.abs
 
 // Wake implements algo.Process.
 func (p *Process) Wake() algo.Instant {
-	at := algo.Never
+	at := p.nextRound()
 	if len(p.wakes) > 0 {
-		at = p.wakes[0].wake
+		at = min(at, p.wakes[0].wake)
 	}
 	if p.blank && p.votes && !p.asks && !p.stopped {
 		at = min(at, p.abstains)

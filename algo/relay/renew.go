@@ -45,7 +45,7 @@ func (o *owner) askVoters() {
 // renewAgain lets an owner ask at once when a voter is within reach again: it may need
 // the renewal, or have been away for longer than its clock says (rule 12).
 func (o *owner) renewAgain(i int) {
-	if o.owns && o.voters.contains(i) {
+	if o.owns && o.voters.contains(i) && !o.inBundle() {
 		o.asked = o.now.Add(-o.ttl)
 		o.upkeep(i, o.renewal(), whyRenewAgain)
 	}

@@ -12,6 +12,7 @@ import (
 func (p *Process) Clone() algo.Process {
 	c := *p
 	c.peers = slices.Clone(p.peers)
+	c.unshareBundles()
 	c.locks = make(map[string]*lock, len(p.locks))
 	c.wakes = make(wakes, len(p.wakes))
 	c.memos.list, c.doomed = slices.Clone(p.memos.list), slices.Clone(p.doomed)
@@ -85,6 +86,7 @@ func (p *Process) AppendState(dst []byte) []byte {
 			e.numbers(int64(life.Incarnation))
 		}
 	}
+	p.appendBundles(&e)
 	for _, name := range slices.Sorted(maps.Keys(p.locks)) {
 		e.text(name)
 		p.locks[name].append(&e)
@@ -130,6 +132,7 @@ func (h *carried) append(e *encoder) {
 		e.numbers(int64(h.checked[v]), int64(h.granted[v]), int64(h.support[v].ceiling), int64(h.support[v].deadline), int64(h.support[v].vouched))
 	}
 	h.memo.append(e)
+	h.seat.append(e)
 }
 
 func (q *queue) append(e *encoder) {
@@ -194,6 +197,7 @@ func (o *owner) append(e *encoder) {
 	}
 	o.room.append(e)
 	o.memo.append(e)
+	o.seat.append(e)
 }
 
 func (r *register) append(e *encoder) {
@@ -235,6 +239,7 @@ func (s *stay) append(e *encoder) {
 	for _, g := range s.granted {
 		e.numbers(int64(g))
 	}
+	s.seat.append(e)
 	e.flags(s.memo != nil, s.reads)
 	if s.memo != nil {
 		e.memo(*s.memo)

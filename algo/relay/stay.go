@@ -25,6 +25,7 @@ type stay struct {
 	callers  []int          // the peers that want to know when it leaves; never changed, but replaced
 	memo     *algo.Memo     // nil until the memo is confirmed
 	reads    bool           // a Read waits
+	seat     *Member        // in a bundle, or nil
 }
 
 // find returns the stay with that number, or nil.
@@ -101,16 +102,18 @@ func (h *stays) needTime() bool {
 func (h *stays) renew() bool {
 	for i := range h.list {
 		s := &h.list[i]
-		if s.deadline.Sub(h.now) >= h.ttl/2 || h.now < s.asked.Add(h.ttl/6) {
+		if s.deadline.Sub(h.now) >= h.ttl/2 || h.now < s.asked.Add(h.ttl/6) || h.inBundle(s) {
 			continue
 		}
 		s.asked = h.now
+		number := s.number
 		var m algo.Message = Stay{Term: s.term, Number: s.number, Share: s.share, Now: h.now}
 		for _, v := range h.voters {
 			if h.reaches(v) && !h.peers[v].forgets {
 				h.upkeep(v, m, whyStay)
 			}
 		}
+		h.takeSeat(number)
 		return true
 	}
 	return false

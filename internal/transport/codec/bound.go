@@ -32,6 +32,13 @@ func Bound(m algo.Message) int {
 		n += ticketSize(m.Ticket)
 	case relay.Check, relay.Checked:
 		n += 2 * numberSize
+	case relay.RenewAll:
+		n += len(m.Left) * numberSize
+		for i := range m.Joined {
+			n += 2*plainSize + len(m.Joined[i].Lock)
+		}
+	case relay.RenewedAll:
+		n += len(m.Except) * numberSize
 	case relay.Newborn:
 		n += len(m.To) * stampSize
 	case relay.Fetch:

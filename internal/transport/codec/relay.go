@@ -41,6 +41,8 @@ func relayKinds() []*kind {
 		message(35, "relay", checkAnswer),
 		message(36, "relay", drop),
 		lockless(message(37, "relay", probe)),
+		lockless(message(63, "relay", renewAll)),
+		lockless(message(64, "relay", renewedAll)),
 	}
 }
 
@@ -262,8 +264,8 @@ func sharers(c *Coder, id protowire.Number, list *[]relay.Sharer) {
 	sorted(c, "inside", *list, func(s relay.Sharer) algo.Token { return s.Number })
 }
 
-// packed is the layout of the tokens of sharers, one varint after the other.
-func packed(c *Coder, list []algo.Token) []algo.Token {
+// packed is the layout of tokens or serial numbers, one varint after the other.
+func packed[T ~uint64](c *Coder, list []T) []T {
 	if !c.decodes {
 		for _, t := range list {
 			c.out = protowire.AppendVarint(c.out, uint64(t))
@@ -276,7 +278,7 @@ func packed(c *Coder, list []algo.Token) []algo.Token {
 			c.refuse("it is not a list of at most %d tokens", maxSharers)
 			break
 		}
-		list, b = append(list, algo.Token(t)), b[n:]
+		list, b = append(list, T(t)), b[n:]
 	}
 	return list
 }

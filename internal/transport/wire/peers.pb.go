@@ -951,6 +951,8 @@ type Packet struct {
 	//	*Packet_RelayChecked
 	//	*Packet_RelayDrop
 	//	*Packet_RelayProbe
+	//	*Packet_RelayRenewAll
+	//	*Packet_RelayRenewedAll
 	//	*Packet_LamportRequest
 	//	*Packet_LamportAck
 	//	*Packet_LamportRelease
@@ -1279,6 +1281,24 @@ func (x *Packet) GetRelayProbe() *RelayProbe {
 	return nil
 }
 
+func (x *Packet) GetRelayRenewAll() *RelayRenewAll {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayRenewAll); ok {
+			return x.RelayRenewAll
+		}
+	}
+	return nil
+}
+
+func (x *Packet) GetRelayRenewedAll() *RelayRenewedAll {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayRenewedAll); ok {
+			return x.RelayRenewedAll
+		}
+	}
+	return nil
+}
+
 func (x *Packet) GetLamportRequest() *LamportRequest {
 	if x != nil {
 		if x, ok := x.Message.(*Packet_LamportRequest); ok {
@@ -1526,6 +1546,14 @@ type Packet_RelayProbe struct {
 	RelayProbe *RelayProbe `protobuf:"bytes,37,opt,name=relay_probe,json=relayProbe,proto3,oneof"`
 }
 
+type Packet_RelayRenewAll struct {
+	RelayRenewAll *RelayRenewAll `protobuf:"bytes,63,opt,name=relay_renew_all,json=relayRenewAll,proto3,oneof"`
+}
+
+type Packet_RelayRenewedAll struct {
+	RelayRenewedAll *RelayRenewedAll `protobuf:"bytes,64,opt,name=relay_renewed_all,json=relayRenewedAll,proto3,oneof"`
+}
+
 type Packet_LamportRequest struct {
 	LamportRequest *LamportRequest `protobuf:"bytes,30,opt,name=lamport_request,json=lamportRequest,proto3,oneof"`
 }
@@ -1639,6 +1667,10 @@ func (*Packet_RelayChecked) isPacket_Message() {}
 func (*Packet_RelayDrop) isPacket_Message() {}
 
 func (*Packet_RelayProbe) isPacket_Message() {}
+
+func (*Packet_RelayRenewAll) isPacket_Message() {}
+
+func (*Packet_RelayRenewedAll) isPacket_Message() {}
 
 func (*Packet_LamportRequest) isPacket_Message() {}
 
@@ -4001,6 +4033,252 @@ func (x *RelayProbe) GetEcho() bool {
 	return false
 }
 
+// RelayRenewAll and RelayRenewedAll go only to peers that speak version 5 or later. They stand
+// for the RelayRenew or RelayStay of each member of a bundle, and for the answers.
+type RelayRenewAll struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bundle        uint64                 `protobuf:"varint,1,opt,name=bundle,proto3" json:"bundle,omitempty"`
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Base          uint64                 `protobuf:"varint,3,opt,name=base,proto3" json:"base,omitempty"`        // the version to which the changes apply; 0 has no members
+	Left          []uint64               `protobuf:"varint,4,rep,packed,name=left,proto3" json:"left,omitempty"` // serial numbers, ascending
+	Joined        []*RelayMember         `protobuf:"bytes,5,rep,name=joined,proto3" json:"joined,omitempty"`     // by ascending serial numbers
+	Now           int64                  `protobuf:"varint,6,opt,name=now,proto3" json:"now,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayRenewAll) Reset() {
+	*x = RelayRenewAll{}
+	mi := &file_peers_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayRenewAll) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayRenewAll) ProtoMessage() {}
+
+func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayRenewAll.ProtoReflect.Descriptor instead.
+func (*RelayRenewAll) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *RelayRenewAll) GetBundle() uint64 {
+	if x != nil {
+		return x.Bundle
+	}
+	return 0
+}
+
+func (x *RelayRenewAll) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *RelayRenewAll) GetBase() uint64 {
+	if x != nil {
+		return x.Base
+	}
+	return 0
+}
+
+func (x *RelayRenewAll) GetLeft() []uint64 {
+	if x != nil {
+		return x.Left
+	}
+	return nil
+}
+
+func (x *RelayRenewAll) GetJoined() []*RelayMember {
+	if x != nil {
+		return x.Joined
+	}
+	return nil
+}
+
+func (x *RelayRenewAll) GetNow() int64 {
+	if x != nil {
+		return x.Now
+	}
+	return 0
+}
+
+type RelayMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Serial        uint64                 `protobuf:"varint,1,opt,name=serial,proto3" json:"serial,omitempty"`
+	Lock          string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
+	Term          *Stamp                 `protobuf:"bytes,3,opt,name=term,proto3" json:"term,omitempty"`
+	Number        uint64                 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"`
+	Share         *RelayShare            `protobuf:"bytes,5,opt,name=share,proto3" json:"share,omitempty"` // only if it stands for a RelayStay
+	Ticket        *RelayTicket           `protobuf:"bytes,6,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayMember) Reset() {
+	*x = RelayMember{}
+	mi := &file_peers_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayMember) ProtoMessage() {}
+
+func (x *RelayMember) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayMember.ProtoReflect.Descriptor instead.
+func (*RelayMember) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *RelayMember) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *RelayMember) GetLock() string {
+	if x != nil {
+		return x.Lock
+	}
+	return ""
+}
+
+func (x *RelayMember) GetTerm() *Stamp {
+	if x != nil {
+		return x.Term
+	}
+	return nil
+}
+
+func (x *RelayMember) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *RelayMember) GetShare() *RelayShare {
+	if x != nil {
+		return x.Share
+	}
+	return nil
+}
+
+func (x *RelayMember) GetTicket() *RelayTicket {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
+}
+
+type RelayRenewedAll struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bundle        uint64                 `protobuf:"varint,1,opt,name=bundle,proto3" json:"bundle,omitempty"`
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // 0: the voter does not have the base
+	Lease         *Lease                 `protobuf:"bytes,3,opt,name=lease,proto3" json:"lease,omitempty"`
+	Except        []uint64               `protobuf:"varint,4,rep,packed,name=except,proto3" json:"except,omitempty"` // serial numbers, ascending
+	Now           int64                  `protobuf:"varint,5,opt,name=now,proto3" json:"now,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayRenewedAll) Reset() {
+	*x = RelayRenewedAll{}
+	mi := &file_peers_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayRenewedAll) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayRenewedAll) ProtoMessage() {}
+
+func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayRenewedAll.ProtoReflect.Descriptor instead.
+func (*RelayRenewedAll) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *RelayRenewedAll) GetBundle() uint64 {
+	if x != nil {
+		return x.Bundle
+	}
+	return 0
+}
+
+func (x *RelayRenewedAll) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *RelayRenewedAll) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+func (x *RelayRenewedAll) GetExcept() []uint64 {
+	if x != nil {
+		return x.Except
+	}
+	return nil
+}
+
+func (x *RelayRenewedAll) GetNow() int64 {
+	if x != nil {
+		return x.Now
+	}
+	return 0
+}
+
 type RelayMemo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
@@ -4012,7 +4290,7 @@ type RelayMemo struct {
 
 func (x *RelayMemo) Reset() {
 	*x = RelayMemo{}
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4024,7 +4302,7 @@ func (x *RelayMemo) String() string {
 func (*RelayMemo) ProtoMessage() {}
 
 func (x *RelayMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4037,7 +4315,7 @@ func (x *RelayMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemo.ProtoReflect.Descriptor instead.
 func (*RelayMemo) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{51}
+	return file_peers_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RelayMemo) GetLock() string {
@@ -4069,7 +4347,7 @@ type RaymondRequest struct {
 
 func (x *RaymondRequest) Reset() {
 	*x = RaymondRequest{}
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4081,7 +4359,7 @@ func (x *RaymondRequest) String() string {
 func (*RaymondRequest) ProtoMessage() {}
 
 func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4094,7 +4372,7 @@ func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondRequest.ProtoReflect.Descriptor instead.
 func (*RaymondRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{52}
+	return file_peers_proto_rawDescGZIP(), []int{55}
 }
 
 type RaymondPrivilege struct {
@@ -4105,7 +4383,7 @@ type RaymondPrivilege struct {
 
 func (x *RaymondPrivilege) Reset() {
 	*x = RaymondPrivilege{}
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4117,7 +4395,7 @@ func (x *RaymondPrivilege) String() string {
 func (*RaymondPrivilege) ProtoMessage() {}
 
 func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4130,7 +4408,7 @@ func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondPrivilege.ProtoReflect.Descriptor instead.
 func (*RaymondPrivilege) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{53}
+	return file_peers_proto_rawDescGZIP(), []int{56}
 }
 
 type NaimiTrehelRequest struct {
@@ -4142,7 +4420,7 @@ type NaimiTrehelRequest struct {
 
 func (x *NaimiTrehelRequest) Reset() {
 	*x = NaimiTrehelRequest{}
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4154,7 +4432,7 @@ func (x *NaimiTrehelRequest) String() string {
 func (*NaimiTrehelRequest) ProtoMessage() {}
 
 func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4167,7 +4445,7 @@ func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelRequest.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{54}
+	return file_peers_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *NaimiTrehelRequest) GetPeer() string {
@@ -4185,7 +4463,7 @@ type NaimiTrehelToken struct {
 
 func (x *NaimiTrehelToken) Reset() {
 	*x = NaimiTrehelToken{}
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4197,7 +4475,7 @@ func (x *NaimiTrehelToken) String() string {
 func (*NaimiTrehelToken) ProtoMessage() {}
 
 func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4210,7 +4488,7 @@ func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelToken.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{55}
+	return file_peers_proto_rawDescGZIP(), []int{58}
 }
 
 type MaekawaRequest struct {
@@ -4222,7 +4500,7 @@ type MaekawaRequest struct {
 
 func (x *MaekawaRequest) Reset() {
 	*x = MaekawaRequest{}
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4234,7 +4512,7 @@ func (x *MaekawaRequest) String() string {
 func (*MaekawaRequest) ProtoMessage() {}
 
 func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4247,7 +4525,7 @@ func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRequest.ProtoReflect.Descriptor instead.
 func (*MaekawaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{56}
+	return file_peers_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MaekawaRequest) GetStamp() *Stamp {
@@ -4266,7 +4544,7 @@ type MaekawaLocked struct {
 
 func (x *MaekawaLocked) Reset() {
 	*x = MaekawaLocked{}
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4278,7 +4556,7 @@ func (x *MaekawaLocked) String() string {
 func (*MaekawaLocked) ProtoMessage() {}
 
 func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4291,7 +4569,7 @@ func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaLocked.ProtoReflect.Descriptor instead.
 func (*MaekawaLocked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{57}
+	return file_peers_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *MaekawaLocked) GetStamp() *Stamp {
@@ -4310,7 +4588,7 @@ type MaekawaInquire struct {
 
 func (x *MaekawaInquire) Reset() {
 	*x = MaekawaInquire{}
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4322,7 +4600,7 @@ func (x *MaekawaInquire) String() string {
 func (*MaekawaInquire) ProtoMessage() {}
 
 func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4335,7 +4613,7 @@ func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaInquire.ProtoReflect.Descriptor instead.
 func (*MaekawaInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{58}
+	return file_peers_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *MaekawaInquire) GetStamp() *Stamp {
@@ -4354,7 +4632,7 @@ type MaekawaFailed struct {
 
 func (x *MaekawaFailed) Reset() {
 	*x = MaekawaFailed{}
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4366,7 +4644,7 @@ func (x *MaekawaFailed) String() string {
 func (*MaekawaFailed) ProtoMessage() {}
 
 func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4379,7 +4657,7 @@ func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaFailed.ProtoReflect.Descriptor instead.
 func (*MaekawaFailed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{59}
+	return file_peers_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *MaekawaFailed) GetStamp() *Stamp {
@@ -4398,7 +4676,7 @@ type MaekawaRelinquish struct {
 
 func (x *MaekawaRelinquish) Reset() {
 	*x = MaekawaRelinquish{}
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4410,7 +4688,7 @@ func (x *MaekawaRelinquish) String() string {
 func (*MaekawaRelinquish) ProtoMessage() {}
 
 func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4423,7 +4701,7 @@ func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelinquish.ProtoReflect.Descriptor instead.
 func (*MaekawaRelinquish) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{60}
+	return file_peers_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *MaekawaRelinquish) GetStamp() *Stamp {
@@ -4442,7 +4720,7 @@ type MaekawaRelease struct {
 
 func (x *MaekawaRelease) Reset() {
 	*x = MaekawaRelease{}
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4454,7 +4732,7 @@ func (x *MaekawaRelease) String() string {
 func (*MaekawaRelease) ProtoMessage() {}
 
 func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4467,7 +4745,7 @@ func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelease.ProtoReflect.Descriptor instead.
 func (*MaekawaRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{61}
+	return file_peers_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *MaekawaRelease) GetStamp() *Stamp {
@@ -4545,7 +4823,7 @@ const file_peers_proto_rawDesc = "" +
 	"\aleaving\x18\x02 \x01(\bR\aleaving\x12\x1a\n" +
 	"\brenewing\x18\x03 \x01(\bR\brenewing\"9\n" +
 	"\x05Batch\x120\n" +
-	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xea\x17\n" +
+	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\x82\x19\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x12\n" +
@@ -4594,7 +4872,9 @@ const file_peers_proto_rawDesc = "" +
 	"\n" +
 	"relay_drop\x18$ \x01(\v2\x19.conch.peers.v1.RelayDropH\x00R\trelayDrop\x12=\n" +
 	"\vrelay_probe\x18% \x01(\v2\x1a.conch.peers.v1.RelayProbeH\x00R\n" +
-	"relayProbe\x12I\n" +
+	"relayProbe\x12G\n" +
+	"\x0frelay_renew_all\x18? \x01(\v2\x1d.conch.peers.v1.RelayRenewAllH\x00R\rrelayRenewAll\x12M\n" +
+	"\x11relay_renewed_all\x18@ \x01(\v2\x1f.conch.peers.v1.RelayRenewedAllH\x00R\x0frelayRenewedAll\x12I\n" +
 	"\x0flamport_request\x18\x1e \x01(\v2\x1e.conch.peers.v1.LamportRequestH\x00R\x0elamportRequest\x12=\n" +
 	"\vlamport_ack\x18\x1f \x01(\v2\x1a.conch.peers.v1.LamportAckH\x00R\n" +
 	"lamportAck\x12I\n" +
@@ -4785,7 +5065,27 @@ const file_peers_proto_rawDesc = "" +
 	"\n" +
 	"RelayProbe\x12\x14\n" +
 	"\x05round\x18\x01 \x01(\x04R\x05round\x12\x12\n" +
-	"\x04echo\x18\x02 \x01(\bR\x04echo\"K\n" +
+	"\x04echo\x18\x02 \x01(\bR\x04echo\"\xb0\x01\n" +
+	"\rRelayRenewAll\x12\x16\n" +
+	"\x06bundle\x18\x01 \x01(\x04R\x06bundle\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x12\n" +
+	"\x04base\x18\x03 \x01(\x04R\x04base\x12\x12\n" +
+	"\x04left\x18\x04 \x03(\x04R\x04left\x123\n" +
+	"\x06joined\x18\x05 \x03(\v2\x1b.conch.peers.v1.RelayMemberR\x06joined\x12\x10\n" +
+	"\x03now\x18\x06 \x01(\x03R\x03now\"\xe3\x01\n" +
+	"\vRelayMember\x12\x16\n" +
+	"\x06serial\x18\x01 \x01(\x04R\x06serial\x12\x12\n" +
+	"\x04lock\x18\x02 \x01(\tR\x04lock\x12)\n" +
+	"\x04term\x18\x03 \x01(\v2\x15.conch.peers.v1.StampR\x04term\x12\x16\n" +
+	"\x06number\x18\x04 \x01(\x04R\x06number\x120\n" +
+	"\x05share\x18\x05 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\x123\n" +
+	"\x06ticket\x18\x06 \x01(\v2\x1b.conch.peers.v1.RelayTicketR\x06ticket\"\x9a\x01\n" +
+	"\x0fRelayRenewedAll\x12\x16\n" +
+	"\x06bundle\x18\x01 \x01(\x04R\x06bundle\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12+\n" +
+	"\x05lease\x18\x03 \x01(\v2\x15.conch.peers.v1.LeaseR\x05lease\x12\x16\n" +
+	"\x06except\x18\x04 \x03(\x04R\x06except\x12\x10\n" +
+	"\x03now\x18\x05 \x01(\x03R\x03now\"K\n" +
 	"\tRelayMemo\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x12\n" +
@@ -4823,7 +5123,7 @@ func file_peers_proto_rawDescGZIP() []byte {
 }
 
 var file_peers_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_peers_proto_goTypes = []any{
 	(Refused_Cause)(0),            // 0: conch.peers.v1.Refused.Cause
 	(RelayChecked_Verdict)(0),     // 1: conch.peers.v1.RelayChecked.Verdict
@@ -4879,17 +5179,20 @@ var file_peers_proto_goTypes = []any{
 	(*RelayMemos)(nil),            // 51: conch.peers.v1.RelayMemos
 	(*RelayDrop)(nil),             // 52: conch.peers.v1.RelayDrop
 	(*RelayProbe)(nil),            // 53: conch.peers.v1.RelayProbe
-	(*RelayMemo)(nil),             // 54: conch.peers.v1.RelayMemo
-	(*RaymondRequest)(nil),        // 55: conch.peers.v1.RaymondRequest
-	(*RaymondPrivilege)(nil),      // 56: conch.peers.v1.RaymondPrivilege
-	(*NaimiTrehelRequest)(nil),    // 57: conch.peers.v1.NaimiTrehelRequest
-	(*NaimiTrehelToken)(nil),      // 58: conch.peers.v1.NaimiTrehelToken
-	(*MaekawaRequest)(nil),        // 59: conch.peers.v1.MaekawaRequest
-	(*MaekawaLocked)(nil),         // 60: conch.peers.v1.MaekawaLocked
-	(*MaekawaInquire)(nil),        // 61: conch.peers.v1.MaekawaInquire
-	(*MaekawaFailed)(nil),         // 62: conch.peers.v1.MaekawaFailed
-	(*MaekawaRelinquish)(nil),     // 63: conch.peers.v1.MaekawaRelinquish
-	(*MaekawaRelease)(nil),        // 64: conch.peers.v1.MaekawaRelease
+	(*RelayRenewAll)(nil),         // 54: conch.peers.v1.RelayRenewAll
+	(*RelayMember)(nil),           // 55: conch.peers.v1.RelayMember
+	(*RelayRenewedAll)(nil),       // 56: conch.peers.v1.RelayRenewedAll
+	(*RelayMemo)(nil),             // 57: conch.peers.v1.RelayMemo
+	(*RaymondRequest)(nil),        // 58: conch.peers.v1.RaymondRequest
+	(*RaymondPrivilege)(nil),      // 59: conch.peers.v1.RaymondPrivilege
+	(*NaimiTrehelRequest)(nil),    // 60: conch.peers.v1.NaimiTrehelRequest
+	(*NaimiTrehelToken)(nil),      // 61: conch.peers.v1.NaimiTrehelToken
+	(*MaekawaRequest)(nil),        // 62: conch.peers.v1.MaekawaRequest
+	(*MaekawaLocked)(nil),         // 63: conch.peers.v1.MaekawaLocked
+	(*MaekawaInquire)(nil),        // 64: conch.peers.v1.MaekawaInquire
+	(*MaekawaFailed)(nil),         // 65: conch.peers.v1.MaekawaFailed
+	(*MaekawaRelinquish)(nil),     // 66: conch.peers.v1.MaekawaRelinquish
+	(*MaekawaRelease)(nil),        // 67: conch.peers.v1.MaekawaRelease
 }
 var file_peers_proto_depIdxs = []int32{
 	5,   // 0: conch.peers.v1.Frame.hello:type_name -> conch.peers.v1.Hello
@@ -4929,80 +5232,87 @@ var file_peers_proto_depIdxs = []int32{
 	48,  // 34: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
 	52,  // 35: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
 	53,  // 36: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
-	21,  // 37: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
-	22,  // 38: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
-	23,  // 39: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
-	24,  // 40: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
-	25,  // 41: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
-	55,  // 42: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
-	56,  // 43: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
-	57,  // 44: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
-	58,  // 45: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
-	59,  // 46: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
-	60,  // 47: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
-	61,  // 48: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
-	62,  // 49: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
-	63,  // 50: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
-	64,  // 51: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
-	15,  // 52: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
-	13,  // 53: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 54: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 55: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
-	26,  // 56: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
-	29,  // 57: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
-	13,  // 58: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
-	39,  // 59: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 60: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 61: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
-	27,  // 62: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
-	49,  // 63: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 64: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
-	13,  // 65: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
-	13,  // 66: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
-	13,  // 67: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
-	49,  // 68: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
-	46,  // 69: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
-	13,  // 70: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
-	27,  // 71: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
-	13,  // 72: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
-	49,  // 73: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 74: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
-	13,  // 75: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
-	13,  // 76: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
-	46,  // 77: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
-	13,  // 78: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
-	27,  // 79: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
-	13,  // 80: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
-	49,  // 81: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 82: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
-	30,  // 83: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
-	39,  // 84: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 85: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
-	39,  // 86: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
-	46,  // 87: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
-	27,  // 88: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
-	39,  // 89: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
-	39,  // 90: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 91: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
-	39,  // 92: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
-	46,  // 93: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
-	46,  // 94: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
-	1,   // 95: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
-	2,   // 96: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
-	54,  // 97: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
-	13,  // 98: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 99: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 100: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 101: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 102: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 103: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
-	3,   // 104: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
-	4,   // 105: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
-	105, // [105:106] is the sub-list for method output_type
-	104, // [104:105] is the sub-list for method input_type
-	104, // [104:104] is the sub-list for extension type_name
-	104, // [104:104] is the sub-list for extension extendee
-	0,   // [0:104] is the sub-list for field type_name
+	54,  // 37: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
+	56,  // 38: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
+	21,  // 39: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
+	22,  // 40: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
+	23,  // 41: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
+	24,  // 42: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
+	25,  // 43: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
+	58,  // 44: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
+	59,  // 45: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
+	60,  // 46: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
+	61,  // 47: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
+	62,  // 48: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
+	63,  // 49: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
+	64,  // 50: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
+	65,  // 51: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
+	66,  // 52: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
+	67,  // 53: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
+	15,  // 54: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
+	13,  // 55: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 56: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 57: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
+	26,  // 58: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
+	29,  // 59: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
+	13,  // 60: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
+	39,  // 61: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 62: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 63: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
+	27,  // 64: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
+	49,  // 65: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 66: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
+	13,  // 67: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
+	13,  // 68: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
+	13,  // 69: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
+	49,  // 70: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
+	46,  // 71: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
+	13,  // 72: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
+	27,  // 73: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
+	13,  // 74: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
+	49,  // 75: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 76: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
+	13,  // 77: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
+	13,  // 78: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
+	46,  // 79: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
+	13,  // 80: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
+	27,  // 81: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
+	13,  // 82: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
+	49,  // 83: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 84: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
+	30,  // 85: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
+	39,  // 86: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 87: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
+	39,  // 88: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
+	46,  // 89: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
+	27,  // 90: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
+	39,  // 91: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
+	39,  // 92: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 93: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
+	39,  // 94: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
+	46,  // 95: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
+	46,  // 96: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
+	1,   // 97: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
+	2,   // 98: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
+	57,  // 99: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
+	55,  // 100: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
+	13,  // 101: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
+	39,  // 102: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
+	46,  // 103: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
+	27,  // 104: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
+	13,  // 105: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 106: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 107: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 108: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 109: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 110: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
+	3,   // 111: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
+	4,   // 112: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
+	112, // [112:113] is the sub-list for method output_type
+	111, // [111:112] is the sub-list for method input_type
+	111, // [111:111] is the sub-list for extension type_name
+	111, // [111:111] is the sub-list for extension extendee
+	0,   // [0:111] is the sub-list for field type_name
 }
 
 func init() { file_peers_proto_init() }
@@ -5049,6 +5359,8 @@ func file_peers_proto_init() {
 		(*Packet_RelayChecked)(nil),
 		(*Packet_RelayDrop)(nil),
 		(*Packet_RelayProbe)(nil),
+		(*Packet_RelayRenewAll)(nil),
+		(*Packet_RelayRenewedAll)(nil),
 		(*Packet_LamportRequest)(nil),
 		(*Packet_LamportAck)(nil),
 		(*Packet_LamportRelease)(nil),
@@ -5071,7 +5383,7 @@ func file_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peers_proto_rawDesc), len(file_peers_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   62,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

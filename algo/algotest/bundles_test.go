@@ -1,0 +1,49 @@
+package algotest_test
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay"
+	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/lab/sim"
+)
+
+// TestBundles plays the runs of the swarm and of moves with peers that bundle every hold that
+// they can, and with holds that last for several leases.
+func TestBundles(t *testing.T) {
+	for name, draw := range map[string]func(sim.Timed) sim.Timed{"swarm": sim.Timed.Swarm, "moves": sim.Timed.Moving} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			answers := 0
+			count := func(peers []algo.Seen, messages []algo.InFlight) error {
+				for _, f := range messages {
+					if _, ok := f.Message.(relay.RenewedAll); ok {
+						answers++
+					}
+				}
+				return relay.CheckTogether(peers, messages)
+			}
+			seeds := longtest.Pick[uint64](8, 40, 20_000)
+			if testing.Short() && longtest.Wanted() {
+				seeds = 300 // That is enough for the deliberate mistakes.
+			}
+			for seed := range seeds {
+				rng := rand.New(rand.NewPCG(seed, 6))
+				r := draw(sim.Timed{
+					Algorithm: "relay", New: relay.Bundling{Members: 1 + rng.IntN(4)}.New, Seed: seed, TTL: ttl, Invariant: count,
+					Leases: true, Open: true, Memos: true, Shares: true, Faults: sim.AllFaults,
+				})
+				r.Locks, r.Length = 1+rng.IntN(3), max(r.Length, 6*r.TTL)
+				r.Load.Work = sim.Span{Least: r.TTL / 4, Most: r.TTL * algo.Duration(1+rng.IntN(3))}
+				if _, f := r.Run(); f != nil {
+					t.Fatalf("seed %d: %v\n%s\n%s", seed, f, r.Plan(), f.Scenario())
+				}
+			}
+			if answers == 0 {
+				t.Error("no bundle was renewed")
+			}
+		})
+	}
+}

@@ -1,0 +1,321 @@
+package relay
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// A bundle renews many long holds with one message to each voter (rules 60 to 62). That is
+// only a shorter way to write their single messages. The receiver gives these to its locks one
+// by one, so no other rule knows of bundles.
+
+// MaxMembers is the number of holds that fit into a bundle. It bounds the size of a message.
+const MaxMembers = 2048
+
+// Bundling says when a peer puts its holds into bundles. Peers need not agree on it.
+type Bundling struct {
+	Locks   int // A peer that knows fewer locks renews singly, so that traces show each lock's messages.
+	Members int // A bundle has at most so many, which must not be above MaxMembers.
+}
+
+// New returns the process of one incarnation. Simulated clusters have so few locks that they
+// need lower limits than those of the function New.
+func (b Bundling) New(s algo.Setup) algo.Process {
+	p := New(s).(*Process)
+	p.bundling = b
+	return p
+}
+
+// bundler is the part of a process that has its bundles.
+type bundler struct {
+	bundling Bundling
+	bundles  []bundle
+	serial   uint64 // It counts the changes of all bundles.
+}
+
+// bundle is a set of holds that are renewed together.
+type bundle struct {
+	members []*Member    // They are in the order of their serial numbers.
+	version uint64       // It is the serial number of the latest change.
+	asked   uint64       // It is the version of the latest round.
+	due     algo.Instant // The next round begins then. It is Never without members.
+}
+
+// bundleLink is what the two ends of a link have told each other, by the number of the bundle.
+type bundleLink struct {
+	told   map[uint64]uint64 // The other peer has these versions of this peer's bundles.
+	copies map[uint64]bundleCopy
+}
+
+// bundleCopy is a bundle of another peer. It is never changed, but replaced.
+type bundleCopy struct {
+	version uint64
+	members []Member
+}
+
+// period returns the time between two rounds that a member needs (rule 61).
+func (p *Process) period(m *Member) algo.Duration {
+	if m.Ticket != (algo.Ticket{}) {
+		return p.ttl / 6 // Its program expects that (rule 44).
+	}
+	return p.ttl / 3
+}
+
+// joinBundle adds a member to the first bundle that has room.
+func (p *Process) joinBundle(lock string, r Routine) *Member {
+	i := slices.IndexFunc(p.bundles, func(b bundle) bool { return len(b.members) < p.bundling.Members })
+	if i < 0 {
+		i, p.bundles = len(p.bundles), append(p.bundles, bundle{due: algo.Never})
+	}
+	p.serial++
+	b, m := &p.bundles[i], &Member{Serial: p.serial, Lock: lock, Routine: r}
+	b.members, b.version, b.due = append(b.members, m), p.serial, min(b.due, p.now.Add(p.period(m)))
+	return m
+}
+
+// hastenBundles lets all bundles ask at the next Tick, as single holds do when a voter is within
+// reach again (rule 18).
+func (p *Process) hastenBundles() {
+	for i := range p.bundles {
+		if b := &p.bundles[i]; len(b.members) > 0 {
+			b.due = min(b.due, p.now)
+		}
+	}
+}
+
+// nextRound returns when the first bundle is due, or Never.
+func (p *Process) nextRound() algo.Instant {
+	due := algo.Never
+	for i := range p.bundles {
+		due = min(due, p.bundles[i].due)
+	}
+	return due
+}
+
+// renewBundles begins the rounds that are due. The locks have looked at the clock before.
+func (p *Process) renewBundles() {
+	for i := range p.bundles {
+		if p.bundles[i].due <= p.now {
+			p.renewBundle(i)
+		}
+	}
+}
+
+// renewBundle asks all voters for more time for the members of a bundle (rule 61).
+func (p *Process) renewBundle(i int) {
+	last := p.bundles[i].asked
+	gone := p.prune(&p.bundles[i])
+	b := p.bundles[i]
+	for _, v := range p.voters {
+		if v != p.me && p.reaches(v) && !p.peers[v].legacy {
+			p.askAll(v, uint64(i), last, gone)
+		}
+	}
+	// These steps come last, since they may end holds and add members.
+	for _, m := range b.members {
+		if l := p.locks[m.Lock]; p.votes && l != nil && l.confirmSeat(m) {
+			l.step(algo.Input{Kind: algo.Receive, From: p.self, Message: m.question(p.now)})
+		}
+	}
+	for _, m := range gone {
+		if l := p.locks[m.Lock]; l != nil {
+			l.step(algo.Input{}) // The hold may have to ask by itself now.
+		}
+	}
+}
+
+// prune prepares a round. It removes and returns the members that no longer stand for what
+// their holds would ask.
+func (p *Process) prune(b *bundle) (gone []*Member) {
+	b.due = algo.Never
+	b.members = slices.DeleteFunc(b.members, func(m *Member) bool {
+		if l := p.locks[m.Lock]; l == nil || !l.confirmSeat(m) {
+			gone = append(gone, m)
+			return true
+		}
+		b.due = min(b.due, p.now.Add(p.period(m)))
+		return false
+	})
+	if len(gone) > 0 {
+		p.serial++
+		b.version = p.serial
+	}
+	b.asked = b.version
+	return gone
+}
+
+// askAll sends a voter the changes since the last round, or all members if it has missed that.
+func (p *Process) askAll(voter int, number, last uint64, gone []*Member) {
+	b, link := &p.bundles[number], &p.peers[voter].bundleLink
+	m := RenewAll{Bundle: number, Version: b.version, Now: p.now}
+	told, hasCopy := link.told[number]
+	if told == last {
+		m.Base = last
+	}
+	for _, member := range gone {
+		if member.Serial <= m.Base {
+			m.Left = append(m.Left, member.Serial)
+		}
+	}
+	for _, member := range b.members[b.upTo(m.Base):] {
+		m.Joined = append(m.Joined, *member)
+	}
+	if delete(link.told, number); len(b.members) > 0 {
+		put(&link.told, number, b.version)
+	} else if !hasCopy {
+		return
+	}
+	p.sendUpkeep(voter, m, whyRenewAll)
+}
+
+// upTo returns how many of the members had joined by a version.
+func (b *bundle) upTo(version uint64) int {
+	n, found := slices.BinarySearchFunc(b.members, version, func(m *Member, v uint64) int { return cmp.Compare(m.Serial, v) })
+	if found {
+		n++
+	}
+	return n
+}
+
+// receiveRenewAll takes each member's message as if it had come singly. It leaves out the
+// answers that RENEWED-ALL stands for (rule 62).
+func (p *Process) receiveRenewAll(from int, m RenewAll) {
+	members, known := p.peers[from].update(&m)
+	if !known {
+		p.sendUpkeep(from, RenewedAll{Bundle: m.Bundle}, whyNoBundle)
+	}
+	if len(members) == 0 {
+		return
+	}
+	all := RenewedAll{Bundle: m.Bundle, Version: m.Version, Lease: Lease{Asked: m.Now, Length: p.ttl}, Now: p.now}
+	for i := range members {
+		member, before := &members[i], len(p.out)
+		p.receive(from, algo.Input{Kind: algo.Receive, Lock: member.Lock, From: p.names[from], Message: member.question(m.Now)})
+		k := slices.IndexFunc(p.out[before:], func(o algo.Output) bool {
+			return o.To == p.names[from] && member.answeredBy(o.Message, all.Lease)
+		})
+		if k >= 0 {
+			p.out = slices.Delete(p.out, before+k, before+k+1)
+		} else {
+			all.Except = append(all.Except, member.Serial)
+		}
+	}
+	p.sendUpkeep(from, all, whyRenewedAll)
+}
+
+// update applies the changes to the copy of a bundle, and returns its members. It reports
+// false if it has no copy to which they apply.
+func (l *bundleLink) update(m *RenewAll) (members []Member, known bool) {
+	old := l.copies[m.Bundle]
+	delete(l.copies, m.Bundle)
+	if m.Base == 0 {
+		old = bundleCopy{}
+	}
+	if old.version != m.Base {
+		return nil, false
+	}
+	if members = old.members; len(m.Left)+len(m.Joined) > 0 {
+		members = slices.DeleteFunc(slices.Concat(members, m.Joined), func(member Member) bool { return among(m.Left, member.Serial) })
+	}
+	if len(members) > MaxMembers {
+		return nil, false
+	}
+	if len(members) > 0 {
+		put(&l.copies, m.Bundle, bundleCopy{m.Version, members})
+	}
+	return members, true
+}
+
+// receiveRenewedAll takes the answer to each member as if it had come singly (rule 62).
+func (p *Process) receiveRenewedAll(from int, m RenewedAll) {
+	if m.Version == 0 {
+		delete(p.peers[from].told, m.Bundle)
+	}
+	for _, member := range p.granted(&m) {
+		p.receive(from, algo.Input{Kind: algo.Receive, Lock: member.Lock, From: p.names[from], Message: member.answer(&m)})
+	}
+}
+
+// granted returns the members that a RENEWED-ALL answers. One that has joined after that version
+// was not asked for. One that has left since misses its answer.
+func (p *Process) granted(m *RenewedAll) []*Member {
+	if m.Bundle >= uint64(len(p.bundles)) {
+		return nil
+	}
+	b := &p.bundles[m.Bundle]
+	asked := slices.Clone(b.members[:b.upTo(m.Version)])
+	return slices.DeleteFunc(asked, func(member *Member) bool { return among(m.Except, member.Serial) })
+}
+
+// sendUpkeep sends another peer a message that is about no single lock.
+func (p *Process) sendUpkeep(to int, m algo.Message, why algo.Reason) {
+	p.out = append(p.out, algo.Output{Kind: algo.Send, To: p.names[to], Message: m, Upkeep: true, Why: why})
+}
+
+func among(sorted []uint64, serial uint64) bool {
+	_, found := slices.BinarySearch(sorted, serial)
+	return found
+}
+
+// put adds an entry to a map that may be nil.
+func put[V any](m *map[uint64]V, key uint64, value V) {
+	if *m == nil {
+		*m = make(map[uint64]V)
+	}
+	(*m)[key] = value
+}
+
+// unshareBundles gives a clone bundles of its own.
+func (p *Process) unshareBundles() {
+	unshare(&p.bundles)
+	for i := range p.bundles {
+		unshare(&p.bundles[i].members)
+	}
+	for i := range p.peers {
+		l := &p.peers[i].bundleLink
+		l.told, l.copies = maps.Clone(l.told), maps.Clone(l.copies)
+	}
+}
+
+// appendBundles encodes the bundles of this peer, and its copies of others.
+func (p *Process) appendBundles(e *encoder) {
+	e.numbers(int64(p.serial), int64(len(p.bundles)))
+	for _, b := range p.bundles {
+		e.numbers(int64(b.version), int64(b.asked), int64(b.due), int64(len(b.members)))
+		for _, m := range b.members {
+			m.append(e)
+		}
+	}
+	for i := range p.peers {
+		l := &p.peers[i].bundleLink
+		if len(l.told)+len(l.copies) == 0 {
+			continue
+		}
+		e.numbers(int64(i), int64(len(l.told)), int64(len(l.copies)))
+		for _, number := range slices.Sorted(maps.Keys(l.told)) {
+			e.numbers(int64(number), int64(l.told[number]))
+		}
+		for _, number := range slices.Sorted(maps.Keys(l.copies)) {
+			c := l.copies[number]
+			e.numbers(int64(number), int64(c.version), int64(len(c.members)))
+			for k := range c.members {
+				c.members[k].append(e)
+			}
+		}
+	}
+	e.numbers(-1)
+}
+
+// append encodes a member, which may be nil.
+func (m *Member) append(e *encoder) {
+	if e.flags(m != nil); m == nil {
+		return
+	}
+	e.text(m.Lock)
+	e.stamp(m.Term)
+	e.ticket(m.Ticket)
+	e.numbers(int64(m.Serial), int64(m.Number), int64(m.Share.Take), int64(m.Share.Of))
+}

@@ -1,0 +1,108 @@
+package relay
+
+import "github.com/conchlock/conch/algo"
+
+// This file has a hold's side of its bundle (rule 60). A hold has a seat, which is the member
+// that stands for it, or nil. While that member is just what the hold would ask, the hold does
+// not ask for time by itself.
+
+// bundled reports whether a seat stands for a routine.
+func (s *scope) bundled(seat *Member, r Routine) bool {
+	return seat != nil && seat.Routine == r && s.mayBundle()
+}
+
+// mayBundle reports whether all voters know bundles, and no RELEASE waits to be passed on
+// with the next renewal (rule 45).
+func (s *scope) mayBundle() bool {
+	return s.now >= s.loopback.voter.stubs.passBy && s.voters.all(func(v int) bool { return !s.peers[v].legacy })
+}
+
+// enlist returns the seat of a hold that has just asked for time by itself.
+func (s *scope) enlist(seat *Member, r Routine) *Member {
+	switch {
+	case s.bundled(seat, r):
+		return seat
+	case r == Routine{} || len(s.locks) < s.bundling.Locks || !s.mayBundle():
+		return nil
+	}
+	return s.joinBundle(s.name, r)
+}
+
+// confirmSeat reports whether a member still stands for a hold. If not, that hold loses its seat.
+func (l *lock) confirmSeat(m *Member) bool {
+	confirm := func(seat **Member, r Routine) bool {
+		if !l.bundled(m, r) {
+			*seat = nil
+		}
+		return *seat != nil
+	}
+	if l.owner.seat == m {
+		return confirm(&l.owner.seat, l.owner.routine())
+	}
+	for i := range l.stays.list {
+		if s := &l.stays.list[i]; s.seat == m {
+			return confirm(&s.seat, l.stays.routine(s))
+		}
+	}
+	for _, h := range l.carrier.list {
+		if h.seat == m {
+			return confirm(&h.seat, h.routine())
+		}
+	}
+	return false
+}
+
+// routine returns what an owner asks while its peer is inside.
+func (o *owner) routine() Routine {
+	if !o.owns || !o.inside && len(o.stays.list) == 0 {
+		return Routine{}
+	}
+	m := o.renewal()
+	if m.Memo != nil || len(m.Gone) > 0 {
+		return Routine{}
+	}
+	return Routine{Term: m.Term, Number: m.Number}
+}
+
+func (o *owner) inBundle() bool { return o.seat != nil && o.bundled(o.seat, o.routine()) }
+
+// prolong renews for holds that are short of time, unless a bundle does that.
+func (o *owner) prolong() bool {
+	if o.inBundle() || !o.renew() {
+		return false
+	}
+	o.seat = o.enlist(o.seat, o.routine())
+	return true
+}
+
+// routine returns what a sharer asks while the token is elsewhere.
+func (h *stays) routine(s *stay) Routine {
+	if h.loopback.owner.owns {
+		return Routine{}
+	}
+	return Routine{Term: s.term, Number: s.number, Share: s.share}
+}
+
+func (h *stays) inBundle(s *stay) bool { return s.seat != nil && h.bundled(s.seat, h.routine(s)) }
+
+// takeSeat enlists a sharer that has just asked, unless this peer's own voter has ended it.
+func (h *stays) takeSeat(number algo.Token) {
+	if s := h.find(number); s != nil {
+		s.seat = h.enlist(s.seat, h.routine(s))
+	}
+}
+
+// routine returns what a carrier asks once the hold has settled down.
+func (h *carried) routine() Routine {
+	t := h.ticket
+	switch {
+	case h.phase != held || h.revoked || !h.voters.all(func(v int) bool { return h.hasChecked(v) || !h.reaches(v) }):
+	case t.Share.Whole() && h.memo.question(h.needsMemo()) == nil:
+		return Routine{Term: t.Term, Number: h.number, Ticket: t}
+	case !t.Share.Whole() && !h.hasTerm:
+		return Routine{Term: t.Term, Number: t.Number, Share: t.Share, Ticket: t}
+	}
+	return Routine{}
+}
+
+func (h *carried) inBundle() bool { return h.seat != nil && h.bundled(h.seat, h.routine()) }
