@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -50,6 +51,19 @@ func TestChaptersOperations(t *testing.T) {
 	}
 	shell := newShell(t, "PATH="+dir+":"+os.Getenv("PATH"))
 	shell("cd " + dir)
-	keepConsoles(t, "../../docs/deploy.md", 1, shell)
-	keepConsoles(t, "../../docs/operations.md", 3, shell)
+	blocks := 0
+	for _, page := range []string{"../../docs/deploy.md", "../../docs/operations.md"} {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		keep(t, page, consoles.ReplaceAllStringFunc(string(text), func(block string) string {
+			commands := consoles.FindStringSubmatch(block)[2]
+			blocks++
+			return strings.Replace(block, commands, runConsole(shell, commands), 1)
+		}))
+	}
+	if blocks != 4 {
+		t.Errorf("the pages have %d consoles", blocks)
+	}
 }

@@ -160,7 +160,7 @@ func TestChaptersJobs(t *testing.T) {
 	keepConsoles(t, "../../docs/jobs.md", 5, shell)
 }
 
-// And in docs/sharing.md and docs/notes.md.
+// And in docs/sharing.md, docs/notes.md and docs/commands.md.
 func TestChaptersSharing(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -169,6 +169,7 @@ func TestChaptersSharing(t *testing.T) {
 	shell := shellAtB(t)
 	keepConsoles(t, "../../docs/sharing.md", 1, shell)
 	keepConsoles(t, "../../docs/notes.md", 2, shell)
+	keepConsoles(t, "../../docs/commands.md", 1, shell)
 }
 
 // shellAtB starts three peers, and a shell on the machine of b; $A is the socket of a.

@@ -36,21 +36,21 @@ const (
 
 // alwaysUsed lists the flags that take effect whatever else a valid command line has.
 var alwaysUsed = map[string]string{
-	jobCommands:  "shell command-only kill-after label on-ask ttl",
+	jobCommands:  "shell command-only kill-after label on-ask ttl json",
 	"lock":       "try and code-not-acquired code-lost",
 	"lead":       "note",
-	peerCommands: "config name voters listen algorithm cluster ttl drift dir tls-cert socket serve admin trace-dir log-format log-level enter-every",
+	peerCommands: "config name voters listen algorithm cluster ttl drift dir tls-cert socket serve admin trace-dir log-format log-level enter-every json",
 	viewCommands: "addr watch json",
 	"status":     "addr json",
-	editCommands: "addr by reason wait",
+	editCommands: "addr by reason wait json",
 	"jobs":       "addr json",
-	"note get":   "addr wait",
+	"note get":   "addr wait json",
 	"backup":     "addr by reason",
 	"restore":    "addr by reason json",
 	"ask|unlock": "addr by reason json",
 	"unlock":     "force",
-	"ui":         "addr also listen no-browser",
-	"play":       "site",
+	"ui":         "addr also listen no-browser json",
+	"play":       "site json",
 	"demo":       "peers algorithm discovery seed dir ttl report json play",
 	"sim":        "seed runs algorithm peers ttl duration delay json",
 	"compare":    "algorithms seed deaths",
@@ -60,9 +60,10 @@ var alwaysUsed = map[string]string{
 	"diagram":    "output lock entry upkeep json",
 	"report":     "output html summary title author repository lock json",
 	"tls show":   "json",
-	"tls init":   "dir days",
-	"tls issue":  "dir program renew",
+	"tls init":   "dir days json",
+	"tls issue":  "dir program renew json",
 
+	"config print|keyring init|keyring rotate|manual": "json",
 	"rules check":                 "json",
 	"trace shiviz|trace perfetto": "output json",
 }
@@ -96,6 +97,7 @@ var flagCases = []flagCase{
 	{commands: "jobs forget z|note get z", args: tlsArgs, warned: tlsFlags, code: exit.False},
 	{commands: editCommands + "|jobs|note get z|backup saved|restore saved", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
 	{commands: "unlock z --force --reason r", args: "--token 0", warned: "token", code: exit.False},
+	{commands: "backup -", args: "--json", warned: "json"},
 	{commands: "lock x", args: "--code-done 3", warned: "code-done"},
 	{commands: "lock x", args: "--code-done 3 --once key --and p --and q --label same --label same"},
 	{commands: "lock x", args: "-w 1m --wait 2m", warned: "wait"},
@@ -295,7 +297,7 @@ func runIn(t *testing.T, dir, peerDir, line string) (code int, stdout, stderr st
 		t.Fatal(err)
 	}
 	stdout, _ = bufio.NewReader(out).ReadString('\n')
-	stopped := stdout != "" && slices.Contains([]string{"peer", "lead", "ui"}, args[0]) && cmd.Process.Signal(syscall.SIGTERM) == nil
+	stopped := stdout != "" && slices.Contains([]string{"peer", "lead", "ui", "play"}, args[0]) && cmd.Process.Signal(syscall.SIGTERM) == nil
 	if _, err := io.Copy(io.Discard, out); err != nil {
 		t.Error(err)
 	}

@@ -9,11 +9,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
 )
 
 // manualCommand returns conch manual. It is hidden, because only packagers need it.
 func manualCommand() *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:    "manual DIR",
 		Short:  "Write the manual pages into a directory, dated $SOURCE_DATE_EPOCH if that is set",
 		Hidden: true,
@@ -24,9 +26,14 @@ func manualCommand() *cobra.Command {
 			}
 			walk(cmd.Root(), toMarkdown)
 			release, _, _ := strings.Cut(version(), ",")
-			return writePages(cmd.Root(), doc.GenManHeader{Source: "Conch " + release, Manual: "Conch Manual"}, args[0])
+			if err := writePages(cmd.Root(), doc.GenManHeader{Source: "Conch " + release, Manual: "Conch Manual"}, args[0]); err != nil {
+				return err
+			}
+			return exit.Result(cmd, map[string]any{"dir": args[0]}, "")
 		},
 	}
+	exit.AddJSON(cmd, "dir")
+	return cmd
 }
 
 // usageMark stands before the text of a flag until its page is written.

@@ -61,6 +61,7 @@ func Backup() *cobra.Command {
 		Example: "  conch backup /var/backups/conch.backup",
 	}
 	o.add(cmd, o.runBackup)
+	exit.AddJSON(cmd, "file and locks, which is their number")
 	return cmd
 }
 
@@ -70,14 +71,21 @@ func (o *backupOptions) runBackup(ctx context.Context, cmd *cobra.Command, c *cl
 		locks, err = c.Backup(ctx, w, o.request)
 		return err
 	}
+	var regular bool
+	var err error
 	if o.file == "-" {
-		return save(cmd.OutOrStdout())
+		err = save(cmd.OutOrStdout())
+	} else {
+		regular, err = replaceFile(o.file, save)
 	}
-	regular, err := replaceFile(o.file, save)
-	if err == nil && regular { // Anything else may be the standard output.
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: saved the records of %s\n", o.file, countLocks(locks))
+	if err != nil {
+		return err
 	}
-	return err
+	if !regular { // It may be the standard output.
+		exit.Ignored(cmd, "without a regular file: nothing is printed but the backup, which is JSON itself", "json")
+		return nil
+	}
+	return exit.Result(cmd, map[string]any{"file": o.file, "locks": locks}, "%s: saved the records of %s\n", o.file, countLocks(locks))
 }
 
 // replaceFile replaces a file, whole or not at all, by one that only this user can read. If the path

@@ -15,6 +15,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/command"
 )
@@ -54,6 +55,8 @@ func (o *lockOptions) addJob(cmd *cobra.Command) {
 	o.peer.AddCluster(cmd)
 	f.Lookup("ttl").Usage = fmt.Sprintf("how long the peer waits for a sign of life from this process; if it is killed or paused, others wait up to 1.5 times the cluster's TTL, or this time if it is set below that TTL; with --name, the TTL of the cluster, the same at all peers (default: %s; with --name, %s)", lockTTL, conch.DefaultTTL)
 	o.local.add(cmd)
+	o.teller = teller{cmd}
+	exit.AddEvents(cmd, "print events on stderr, one JSON object per line: acquired, asked, lost, ended, done, warning and exit")
 	cmd.ValidArgsFunction = completeLocks
 }
 
@@ -69,7 +72,6 @@ type lockJob struct {
 func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, error) {
 	exit.ListenAsJob(cmd.Context())
 	j := &lockJob{options: o, asks: make(chan syscall.Signal)}
-	o.say = func(text string) { fmt.Fprintf(cmd.ErrOrStderr(), "conch %s: %s\n", cmd.Name(), text) }
 	spec := command.Spec{Args: words, Shell: o.shell, CommandOnly: o.commandOnly, KillAfter: o.killAfter, Signals: j.asks, Warn: o.say, Keeper: []string{keeperCommand}, Timer: clock.Timer}
 	spec.Service, spec.Reloads = o.service, func() bool { return exit.Reloads(cmd.Context()) }
 	spec.Listening = func() { exit.LendSignals(cmd.Context(), true) }
@@ -104,6 +106,7 @@ func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, u
 		}()
 	}
 	defer close(over)
+	j.options.acquired(hold)
 	result = j.program.Run(ctx, hold, append(environment(hold), heldAtEnv+"="+j.options.local.addr)...)
 	exit.LendSignals(ctx, false)
 	result.Ours = result.Ours || exit.SentToUs(ctx, result.Signal)
@@ -111,6 +114,7 @@ func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, u
 	if unlocked = hold.Unlock(); failed {
 		unlocked = nil // the user knows
 	}
+	j.options.ended(hold, result, unlocked)
 	return result, unlocked
 }
 
@@ -124,7 +128,7 @@ func (j *lockJob) asked(hold *conch.Hold, over <-chan struct{}) {
 	if reason != "" {
 		text += ": " + reason
 	}
-	j.options.say(text)
+	j.options.tell(show.Event{Kind: "asked", Lock: hold.Lock(), Token: uint64(hold.Token()), By: by, Reason: reason, Message: text})
 	if j.options.askSignal != 0 {
 		select {
 		case j.asks <- j.options.askSignal:

@@ -103,14 +103,13 @@ func forgetCommand() *cobra.Command {
 			case !found:
 				return exit.With(exit.False, fmt.Errorf("lock %q remembers no runs", o.lock))
 			case key != "":
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s is forgotten, and can run again\n", o.lock, key)
-			default:
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: all runs are forgotten\n", o.lock)
+				return exit.Result(cmd, map[string]any{"lock": o.lock, "key": key}, "%s: %s is forgotten, and can run again\n", o.lock, key)
 			}
-			return err
+			return exit.Result(cmd, map[string]any{"lock": o.lock}, "%s: all runs are forgotten\n", o.lock)
 		}),
 	}
 	o.add(cmd)
 	o.addAuthor(cmd)
+	exit.AddJSON(cmd, "lock and, if one was given, key")
 	return cmd
 }

@@ -86,7 +86,7 @@ func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) err
 	defer func() { from.Close() }()
 	pauses := backoff.Backoff{Min: leadPauseMin, Max: leadPauseMax}
 	for {
-		hold, err := o.acquire(cmd.Context(), from, name, cmd.ErrOrStderr())
+		hold, err := o.acquire(cmd.Context(), from, name)
 		if errors.Is(err, errPeerEnded) && cmd.Context().Err() == nil { // it was killed, say
 			from.Close()
 			next, err := o.open(cmd, name)
@@ -99,7 +99,7 @@ func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) err
 		if err != nil {
 			return o.notAcquired(cmd.Context(), name, err)
 		}
-		o.say(fmt.Sprintf("this machine leads %s, with token %d", name, hold.Token()))
+		o.comment("this machine leads %s, with token %d", name, hold.Token())
 		began := time.Now()
 		var noting sync.WaitGroup // while voters are missing, that takes longer than the command should wait
 		if note != "" {
@@ -115,11 +115,11 @@ func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) err
 		case resigns(cmd.Context(), result):
 			return o.end(hold, result, unlocked)
 		case result.Lost, errors.Is(unlocked, conch.ErrLost):
-			o.say(fmt.Sprintf("the lead of %s was lost%s; this machine is a candidate again", name, why(hold.Hold)))
+			o.comment("the lead of %s was lost%s; this machine is a candidate again", name, why(hold.Hold))
 			continue
 		}
 		pause := leadPause(&pauses, time.Since(began))
-		o.say(fmt.Sprintf("%s; this machine is a candidate again in %s", howEnded(result), pause))
+		o.comment("%s; this machine is a candidate again in %s", howEnded(result), pause)
 		select {
 		case <-time.After(pause):
 		case <-cmd.Context().Done():

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"syscall"
 	"time"
 
@@ -54,7 +53,7 @@ type lockOptions struct {
 	trace           string         // the span in which it runs, as in a traceparent header
 	once            onceFlags
 	share           shareFlags
-	say             func(text string) // to the user, after the name of the command; set by prepare
+	teller
 }
 
 // Lock returns conch lock.
@@ -167,10 +166,11 @@ func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 	if err != nil {
 		return err
 	}
-	hold, err := o.acquire(cmd.Context(), from, name, cmd.ErrOrStderr())
+	hold, err := o.acquire(cmd.Context(), from, name)
 	if errors.Is(err, conch.ErrDone) {
 		from.Close()
-		return o.once.done(cmd.ErrOrStderr(), err, o.say)
+		o.record(show.Event{Kind: "done", Lock: name, Key: o.once.key, Message: unprefixed(err).Error()})
+		return o.once.done(o.terminal(), err, o.say)
 	} else if err != nil {
 		return errors.Join(o.notAcquired(cmd.Context(), name, err), from.Close())
 	}
@@ -249,7 +249,7 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 const tryAll = time.Second
 
 // acquire waits for the lock and for those of --and, for as long as the flags say.
-func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string, out io.Writer) (*held, error) {
+func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string) (*held, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	if p, ok := from.(*part); ok {
@@ -268,7 +268,7 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	if o.service {
 		options = append(options, conch.AsLeader())
 	}
-	if !o.try && show.IsTerminal(out) {
+	if out := o.terminal(); !o.try && show.IsTerminal(out) {
 		line := newWaitLine(out, name)
 		defer line.end()
 		options = append(options, conch.WithProgress(line.tell))

@@ -75,7 +75,7 @@ func (o *lockOptions) takePart(ctx context.Context, cmd *cobra.Command, name str
 
 // joinJobs gets a part in the peer at a place, and begins a session with it.
 func (o *lockOptions) joinJobs(ctx context.Context, cmd *cobra.Command, place *peer.Place) (*part, error) {
-	shared, err := place.Join(ctx, cmd.ErrOrStderr())
+	shared, err := place.Join(ctx, o.log())
 	if err != nil {
 		return nil, err
 	}

@@ -2,10 +2,12 @@ package ask
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -30,6 +32,26 @@ func Note() *cobra.Command {
 	return cmd
 }
 
+// noteKeys completes the help of --json.
+const noteKeys = "lock, note (as text; left out unless it is UTF-8) and base64"
+
+// printNote prints a note as JSON. Without --json it prints nothing.
+func printNote(cmd *cobra.Command, lock string, note []byte) error {
+	value := map[string]any{"lock": lock, "base64": base64.StdEncoding.EncodeToString(note)}
+	if utf8.Valid(note) {
+		value["note"] = string(note)
+	}
+	return exit.Result(cmd, value, "")
+}
+
+// setNote replaces the note, or removes it.
+func (o *editOptions) setNote(ctx context.Context, cmd *cobra.Command, c *client.Client, note []byte) error {
+	if err := c.SetNote(ctx, o.lock, o.token, note, o.request); err != nil {
+		return err
+	}
+	return printNote(cmd, o.lock, note)
+}
+
 func noteGet() *cobra.Command {
 	var o editOptions
 	cmd := &cobra.Command{
@@ -46,6 +68,10 @@ func noteGet() *cobra.Command {
 			note, err := c.Note(ctx, o.lock, o.token)
 			switch out := cmd.OutOrStdout(); {
 			case err != nil:
+			case exit.JSON(cmd):
+				if err = printNote(cmd, o.lock, note); err == nil && len(note) == 0 {
+					err = exit.With(exit.False, nil)
+				}
 			case len(note) == 0 && show.IsTerminal(out):
 				err = exit.With(exit.False, fmt.Errorf("lock %q has no note", o.lock))
 			case len(note) == 0:
@@ -60,14 +86,15 @@ func noteGet() *cobra.Command {
 	}
 	o.add(cmd)
 	o.changes = false
+	exit.AddJSON(cmd, noteKeys)
 	return cmd
 }
 
 func noteSet() *cobra.Command {
 	var o editOptions
 	var note []byte
-	set := o.running(func(ctx context.Context, _ *cobra.Command, c *client.Client) error {
-		return c.SetNote(ctx, o.lock, o.token, note, o.request)
+	set := o.running(func(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
+		return o.setNote(ctx, cmd, c, note)
 	})
 	cmd := &cobra.Command{
 		Use:   "set NAME [TEXT]",
@@ -85,6 +112,7 @@ func noteSet() *cobra.Command {
 	}
 	o.add(cmd)
 	o.addAuthor(cmd)
+	exit.AddJSON(cmd, noteKeys)
 	return cmd
 }
 
@@ -123,11 +151,12 @@ func noteRemove() *cobra.Command {
 		Short: "Remove the note of a lock",
 		Long:  "Remove the note of a lock, if it has one. What it remembers about runs stays.\n\n" + strings.TrimSpace(editHelp),
 		Args:  cobra.MatchAll(cobra.ExactArgs(1), o.check),
-		RunE: o.running(func(ctx context.Context, _ *cobra.Command, c *client.Client) error {
-			return c.SetNote(ctx, o.lock, o.token, nil, o.request)
+		RunE: o.running(func(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
+			return o.setNote(ctx, cmd, c, nil)
 		}),
 	}
 	o.add(cmd)
 	o.addAuthor(cmd)
+	exit.AddJSON(cmd, noteKeys)
 	return cmd
 }

@@ -61,7 +61,7 @@ func (o *viewOptions) peers(ctx context.Context, c *client.Client, out io.Writer
 	if err != nil {
 		return err
 	}
-	return o.encode(out, rollOf(s, why, time.Now()))
+	return o.encode(out, show.RollOf(s, why, time.Now()))
 }
 
 // unready says why a peer is not ready to give locks; nothing if it is.

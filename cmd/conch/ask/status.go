@@ -44,9 +44,9 @@ func (o *viewOptions) runStatus(cmd *cobra.Command, c *client.Client) error {
 	}
 	if o.json {
 		err = o.encode(out, struct {
-			Roll roll       `json:"peers"`
+			Roll show.Roll  `json:"peers"`
 			View *view.View `json:"view"`
-		}{rollOf(&s, why, v.At), &v})
+		}{show.RollOf(&s, why, v.At), &v})
 	} else {
 		err = show.Status(show.Fit(out), &s, why, &v)
 	}

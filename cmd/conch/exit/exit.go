@@ -72,12 +72,17 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	cmd, err := root.ExecuteContextC(ctx)
-	if err == nil {
-		return OK, 0
-	}
 	exit, ok := errors.AsType[Error](err)
-	if !ok { // cobra has found it, before the command began its work
+	if err != nil && !ok { // cobra has found it, before the command began its work
 		exit = Error{Code: Misused, Err: err}
+	}
+	if events(cmd) {
+		last := show.Event{Kind: "exit", Code: &exit.Code}
+		if exit.Err != nil {
+			last.Message = exit.Err.Error()
+		}
+		last.Print(stderr)
+		return exit.Code, exit.Signal
 	}
 	if exit.Err != nil {
 		fmt.Fprintf(show.Fit(stderr), "conch: %v\n", exit.Err)

@@ -22,6 +22,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/metrics"
@@ -141,7 +142,8 @@ func (a *admin) serve(peer *conch.Peer, rules *ruleKeeper, logger *slog.Logger, 
 	if a.secure {
 		scheme = "https"
 	}
-	out.printf("%s serves metrics and health at %s://%s: %s", peer.Name(), scheme, a.listener.Addr(), paths)
+	at := scheme + "://" + a.listener.Addr().String()
+	out.tell(show.Event{Kind: "admin", Peer: peer.Name(), Addr: at}, "%s serves metrics and health at %s: %s", peer.Name(), at, paths)
 }
 
 // Close ends what is under way, and gives the address back.

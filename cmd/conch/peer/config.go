@@ -25,7 +25,7 @@ type config struct {
 }
 
 // notInFile are the flags that are no keys.
-func notInFile(flag string) bool { return flag == "config" || flag == "help" }
+func notInFile(flag string) bool { return flag == "config" || flag == "help" || flag == "json" }
 
 // addConfig adds the flag, and reads the file before cobra looks at what is missing.
 func (o *Options) addConfig(cmd *cobra.Command) {

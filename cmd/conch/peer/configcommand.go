@@ -27,15 +27,21 @@ func ConfigCommand() *cobra.Command {
 			return exit.Usage("use conch config check FILE or conch config print")
 		},
 	}
-	cmd.AddCommand(configCheckCommand(), &cobra.Command{
+	template := &cobra.Command{
 		Use:     "print",
 		Short:   "Print a configuration file with every key, its meaning, and its default",
 		Example: "  conch config print > conch.toml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printConfig(cmd.OutOrStdout(), command(new(Options)).Flags())
+			flags := command(new(Options)).Flags()
+			if exit.JSON(cmd) {
+				return exit.Result(cmd, map[string]any{"keys": configKeys(flags)}, "")
+			}
+			return printConfig(cmd.OutOrStdout(), flags)
 		},
-	})
+	}
+	exit.AddJSON(template, "keys, each with name, type, default (as written in the file) and meaning")
+	cmd.AddCommand(configCheckCommand(), template)
 	return cmd
 }
 
@@ -53,25 +59,43 @@ func configCheckCommand() *cobra.Command {
 		"  conch config check cluster.toml --name a"
 	cmd.Args = cobra.ExactArgs(1)
 	cmd.Flags().Lookup("config").Hidden = true
+	exit.AddJSON(cmd, "file, correct, errors and, for a correct file, peer and cluster")
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if o.config.path != "" {
 			return exit.Usage("--config: give only the file, as in conch config check %s", o.config.path)
 		}
 		o.config.path = args[0]
-		return o.checkConfig(cmd)
+		return incorrect(cmd, args[0], o.checkConfig(cmd))
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		_, warnings, err := o.readRules()
 		if err != nil {
-			return wrongRules(err)
+			return incorrect(cmd, args[0], wrongRules(err))
 		}
 		for _, warning := range warnings {
 			exit.Warn(cmd, "%s", warning)
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is correct: peer %s of cluster %s\n", args[0], o.Name, cmp.Or(o.Cluster, "conch"))
-		return err
+		v := verdict{File: args[0], Correct: true, Errors: []string{}, Peer: o.Name, Cluster: cmp.Or(o.Cluster, "conch")}
+		return exit.Result(cmd, v, "%s is correct: peer %s of cluster %s\n", v.File, v.Peer, v.Cluster)
 	}
 	return cmd
+}
+
+// verdict is what conch config check prints with --json.
+type verdict struct {
+	File    string   `json:"file"`
+	Correct bool     `json:"correct"`
+	Errors  []string `json:"errors"`
+	Peer    string   `json:"peer,omitempty"`
+	Cluster string   `json:"cluster,omitempty"`
+}
+
+// incorrect returns what is wrong with a file, and prints it first if the user has given --json.
+func incorrect(cmd *cobra.Command, file string, wrong error) error {
+	if wrong == nil {
+		return nil
+	}
+	return errors.Join(wrong, exit.Result(cmd, verdict{File: file, Errors: strings.Split(wrong.Error(), "\n")}, ""))
 }
 
 // checkConfig finds all that is wrong with the file.
@@ -110,21 +134,36 @@ func (o *Options) checkConfig(cmd *cobra.Command) error {
 	return nil
 }
 
+// configKey describes a key of the configuration file.
+type configKey struct {
+	Name    string `json:"name"`
+	Type    string `json:"type"`
+	Default string `json:"default"`
+	Meaning string `json:"meaning"`
+}
+
+// configKeys returns the keys in the order in which their flags were added.
+func configKeys(flags *pflag.FlagSet) (keys []configKey) {
+	flags.SortFlags = false
+	flags.VisitAll(func(flag *pflag.Flag) {
+		if !notInFile(flag.Name) {
+			keys = append(keys, configKey{flag.Name, flag.Value.Type(), inFile(flag), flag.Usage})
+		}
+	})
+	return keys
+}
+
 // printConfig writes a configuration file with all keys, none of them in force.
 func printConfig(out io.Writer, flags *pflag.FlagSet) error {
 	var text strings.Builder
 	comment(&text, "Configuration of a peer, read by conch peer --config FILE.")
-	comment(&text, "Each key is the flag of that name, and one on the command line wins over it. "+
-		"Needed are name, and one of peers-file, peer, [peers], join and serf-addr. Times are written with their unit, as in \"5s\".")
-	flags.SortFlags = false
-	flags.VisitAll(func(flag *pflag.Flag) {
-		if notInFile(flag.Name) {
-			return
-		}
+	comment(&text, "Each key is the flag of that name, and a flag on the command line overrides it. "+
+		"A peer needs name, and one of peers-file, peer, [peers], join and serf-addr. Times are written with their unit, as in \"5s\".")
+	for _, key := range configKeys(flags) {
 		text.WriteString("\n")
-		comment(&text, flag.Usage)
-		fmt.Fprintf(&text, "# %s = %s\n", flag.Name, inFile(flag))
-	})
+		comment(&text, key.Meaning)
+		fmt.Fprintf(&text, "# %s = %s\n", key.Name, key.Default)
+	}
 	text.WriteString("\n")
 	comment(&text, "The peers, instead of peers-file or peer. This table must come last.")
 	text.WriteString("# [peers]\n# a = \"10.0.0.1:7400\"\n# b = \"10.0.0.2:7400\"\n# c = \"10.0.0.3:7400\"\n")

@@ -89,7 +89,7 @@ func (c *console) lock(ctx context.Context, name string) {
 	ctx, cancel := context.WithCancel(ctx)
 	l := &typedLock{cancel: cancel}
 	c.locks[name] = l
-	c.out.printf("%s: waiting", name)
+	c.out.tell(show.Event{Kind: "waiting", Lock: name}, "%s: waiting", name)
 	go c.wait(ctx, name, l)
 }
 
@@ -100,19 +100,24 @@ func (c *console) wait(ctx context.Context, name string, l *typedLock) {
 	defer c.mu.Unlock()
 	switch {
 	case errors.Is(err, context.Canceled):
-		c.out.printf("%s: gave up", name)
+		c.out.tell(show.Event{Kind: "cancelled", Lock: name}, "%s: gave up", name)
 	case err != nil:
-		c.out.printf("%v", err)
+		c.out.tell(show.Event{Kind: "cancelled", Lock: name}, "%v", err)
 	case ctx.Err() != nil: // entered and given up at the same moment
 		hold.Unlock()
-		c.out.printf("%s: gave up", name)
+		c.out.tell(show.Event{Kind: "cancelled", Lock: name}, "%s: gave up", name)
 	default:
 		l.hold = hold
 		context.AfterFunc(hold.Context(), func() { c.ended(name, l) })
-		c.out.printf("%s: entered after %s, token %d", name, time.Since(asked).Round(100*time.Microsecond), hold.Token())
+		c.out.tell(eventOf("acquired", hold), "%s: entered after %s, token %d", name, time.Since(asked).Round(100*time.Microsecond), hold.Token())
 		return
 	}
 	delete(c.locks, name)
+}
+
+// eventOf returns an event about a hold.
+func eventOf(kind string, hold *conch.Hold) show.Event {
+	return show.Event{Kind: kind, Lock: hold.Lock(), Token: uint64(hold.Token())}
 }
 
 // ended says that a hold is lost, if that is how it has ended. Nobody here works
@@ -122,7 +127,7 @@ func (c *console) ended(name string, l *typedLock) {
 	defer c.mu.Unlock()
 	if err := l.hold.Unlock(); c.locks[name] == l && errors.Is(err, conch.ErrLost) {
 		delete(c.locks, name)
-		c.out.printf("%s: %v", name, err)
+		c.out.tell(eventOf("lost", l.hold), "%s: %v", name, err)
 	}
 }
 
@@ -139,10 +144,10 @@ func (c *console) unlock(name string) {
 		delete(c.locks, name)
 		l.cancel()
 		if err := l.hold.Unlock(); err != nil {
-			c.out.printf("%s: %v", name, err)
+			c.out.tell(eventOf("lost", l.hold), "%s: %v", name, err)
 			return
 		}
-		c.out.printf("%s: left", name)
+		c.out.tell(eventOf("released", l.hold), "%s: left", name)
 	}
 }
 
@@ -166,5 +171,6 @@ func (c *console) show(ctx context.Context, verb, name string) {
 	case "why":
 		show.Why(&text, &v, name)
 	}
-	c.out.printf("%s", strings.TrimSuffix(text.String(), "\n"))
+	e := show.Event{Kind: verb, Lock: name, Peers: new(show.RollOf(&s, unready, v.At)), View: &v}
+	c.out.tell(e, "%s", strings.TrimSuffix(text.String(), "\n"))
 }

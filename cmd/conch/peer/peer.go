@@ -19,13 +19,18 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/trace"
 )
 
 // Command returns conch peer.
-func Command() *cobra.Command { return command(new(Options)) }
+func Command() *cobra.Command {
+	cmd := command(new(Options))
+	exit.AddEvents(cmd, "print events on stdout, one JSON object per line, and make json the default of --log-format")
+	return cmd
+}
 
 func command(o *Options) *cobra.Command {
 	cmd := &cobra.Command{
@@ -98,6 +103,9 @@ func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
 // runPeer runs a peer until it is interrupted or cannot go on.
 func runPeer(cmd *cobra.Command, o *Options) error {
 	hangUps := reloads(cmd.Context())
+	if exit.JSON(cmd) && !cmd.Flags().Changed("log-format") {
+		o.logFormat = "json"
+	}
 	if err := o.verify(cmd); err != nil {
 		return o.config.locate(err)
 	}
@@ -143,8 +151,8 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 	if err != nil {
 		return errors.Join(err, peer.Close(), admin.Close())
 	}
-	out := &lines{w: cmd.OutOrStdout()}
-	out.printf("%s listens on %s; type help for the commands", peer.Name(), peer.Addr())
+	out := &lines{w: cmd.OutOrStdout(), json: exit.JSON(cmd)}
+	out.tell(show.Event{Kind: "listening", Peer: peer.Name(), Addr: peer.Addr()}, "%s listens on %s; type help for the commands", peer.Name(), peer.Addr())
 	admin.serve(peer, rules, notices.Logger(), out)
 
 	console := &console{peer: peer, out: out, quit: cancel, locks: make(map[string]*typedLock)}
@@ -198,12 +206,23 @@ func (o *Options) joinAlone(ctx context.Context) (*conch.Peer, error) {
 
 // lines writes whole lines from several goroutines.
 type lines struct {
-	mu sync.Mutex
-	w  io.Writer
+	mu   sync.Mutex
+	w    io.Writer
+	json bool
 }
 
+// printf prints a text that has nothing more to say to a program.
 func (l *lines) printf(format string, args ...any) {
+	l.tell(show.Event{Kind: "message"}, format, args...)
+}
+
+// tell prints a text or, with --json, an event that has the text as its message.
+func (l *lines) tell(e show.Event, format string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fmt.Fprintf(show.Fit(l.w), format+"\n", args...)
+	if e.Message = fmt.Sprintf(format, args...); l.json {
+		e.Print(l.w)
+		return
+	}
+	fmt.Fprintln(show.Fit(l.w), e.Message)
 }

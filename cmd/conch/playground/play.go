@@ -35,7 +35,10 @@ func Play(ui *cobra.Command) *cobra.Command {
 				if len(args) > 0 {
 					exit.Warn(cmd, "the moment has no effect with --site: add #%s to the address of the page", args[0])
 				}
-				return writeSite(cmd.Context(), cmd.OutOrStdout(), o.site)
+				if err := writeSite(cmd.Context(), o.site); err != nil {
+					return err
+				}
+				return exit.Result(cmd, map[string]any{"dir": o.site}, "%s has the page; any web server can serve it\n", o.site)
 			}
 			moment := ""
 			if len(args) > 0 {
@@ -49,6 +52,7 @@ func Play(ui *cobra.Command) *cobra.Command {
 	}
 	o.Add(cmd)
 	f := cmd.Flags()
+	f.Lookup("json").Usage += "; with --site, the key is dir"
 	f.StringVar(&o.site, "site", "", "write the page and its engine into this new or empty directory, as a static site")
 	f.StringVar(&o.addr, "addr", "", "show the running cluster of the peer at this address instead, as conch ui does")
 	return cmd
@@ -56,7 +60,7 @@ func Play(ui *cobra.Command) *cobra.Command {
 
 // hand lets ui do the work, with the flags that both have.
 func (o *options) hand(cmd, ui *cobra.Command, args []string) error {
-	for _, name := range []string{"addr", "listen", "no-browser"} {
+	for _, name := range []string{"addr", "listen", "no-browser", "json"} {
 		if err := ui.Flags().Set(name, cmd.Flag(name).Value.String()); err != nil {
 			return err
 		}

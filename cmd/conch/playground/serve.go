@@ -27,6 +27,7 @@ func (s *Serving) Add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.listen, "listen", "127.0.0.1:0", "loopback address to serve the page at; port 0 takes a free one")
 	f.BoolVar(&s.noBrowser, "no-browser", false, "only print the address")
+	cmd.Flags().Bool("json", false, "print the address as JSON, with the key url")
 }
 
 // ShowPeers shows the cluster as these peers see it, and of it a lock, if one is named, until
@@ -46,7 +47,9 @@ func (s *Serving) serve(cmd *cobra.Command, c page.Config, moment string, api ht
 	secret, handler := guarded(l.Addr().String(), page.Handler(c), api)
 	server := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second}
 	address := url.URL{Scheme: "http", Host: l.Addr().String(), Path: "/" + secret + "/", Fragment: moment}
-	fmt.Fprintln(cmd.OutOrStdout(), address.String())
+	if err := exit.Result(cmd, map[string]any{"url": address.String()}, "%s\n", &address); err != nil {
+		return errors.Join(err, l.Close())
+	}
 	if !s.noBrowser {
 		openBrowser(address.String())
 	}

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -22,7 +21,7 @@ import (
 const engine = "github.com/conchlock/conch/internal/lab/play/wasm"
 
 // writeSite writes the page into a directory, with the engine compiled for the browser.
-func writeSite(ctx context.Context, out io.Writer, dir string) error {
+func writeSite(ctx context.Context, dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("--site: %w", err)
 	}
@@ -48,11 +47,7 @@ func writeSite(ctx context.Context, out io.Writer, dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := writeJSON(filepath.Join(dir, "files.json"), files); err != nil {
-		return err
-	}
-	fmt.Fprintf(out, "%s has the page; any web server can serve it\n", dir)
-	return nil
+	return writeJSON(filepath.Join(dir, "files.json"), files)
 }
 
 // buildEngine compiles the engine, compresses it, and copies what Go needs in a browser.

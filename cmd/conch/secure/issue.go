@@ -44,6 +44,7 @@ func issueCommand() *cobra.Command {
 	f.BoolVar(&o.renew, "renew", false, "replace certificates that are there already, for the same names")
 	f.StringSliceVar(&o.hosts, "host", nil, "a host name or IP address of the machine, for curl and browsers that ask this peer; Conch ignores it without --tls-names; may be repeated")
 	f.IntVar(&o.days, "days", certificateDays, "how long they are valid")
+	exit.AddJSON(cmd, "file, key, kind, name and until, on one line for each certificate")
 	return cmd
 }
 
@@ -110,8 +111,8 @@ func (o *issueOptions) issue(cmd *cobra.Command, authority *certs.Authority, id 
 	if err := write(path, files, o.renew); err != nil {
 		return exists(err, "--renew replaces it")
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s, %s: %s, until %s\n", path, certs.KeyFile(path), id, date(until))
-	return err
+	w := written{File: path, Key: certs.KeyFile(path), Kind: string(id.Kind), Name: id.Name, Until: stored(until)}
+	return exit.Result(cmd, w, "%s, %s: %s, until %s\n", path, w.Key, id, date(until))
 }
 
 // authority reads the one that issues.

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -30,12 +29,13 @@ func Keyring() *cobra.Command {
 			return exit.Usage("use conch keyring init FILE or conch keyring rotate FILE")
 		},
 	}
-	cmd.AddCommand(&cobra.Command{
+	first := &cobra.Command{
 		Use:   "init FILE",
 		Short: "Make a file with a new key",
 		Args:  cobra.ExactArgs(1),
 		RunE:  func(cmd *cobra.Command, args []string) error { return initKeyring(cmd, args[0]) },
-	}, &cobra.Command{
+	}
+	rotation := &cobra.Command{
 		Use:   "rotate FILE",
 		Short: "Take the next of three steps to a new key",
 		Long: "Take the next of three steps to a new key. No peer misses a message on the way:\n\n" +
@@ -46,7 +46,10 @@ func Keyring() *cobra.Command {
 			"next one. Comments in the file say which step comes next.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return rotateKeyring(cmd, args[0]) },
-	})
+	}
+	exit.AddJSON(first, "file")
+	exit.AddJSON(rotation, "file and step, which is 1, 2 or 3")
+	cmd.AddCommand(first, rotation)
 	return cmd
 }
 
@@ -62,8 +65,7 @@ func initKeyring(cmd *cobra.Command, path string) error {
 	if err := create(path, []byte(text), 0o600); err != nil {
 		return exists(err, "conch keyring rotate replaces its key")
 	}
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s has a new key; copy the file to every peer, and keep it secret\n", path)
-	return err
+	return exit.Result(cmd, map[string]any{"file": path}, "%s has a new key; copy the file to every peer, and keep it secret\n", path)
 }
 
 func rotateKeyring(cmd *cobra.Command, path string) error {
@@ -78,15 +80,14 @@ func rotateKeyring(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	lines, done := rotate(strings.Split(strings.TrimRight(string(plain.Text(text)), "\r\n"), "\n"), newKey())
+	lines, step, done := rotate(strings.Split(strings.TrimRight(string(plain.Text(text)), "\r\n"), "\n"), newKey())
 	if err := overwrite(path, []byte(strings.Join(lines, "\n")+"\n")); err != nil {
 		return err
 	}
 	if err := usable(); err != nil { // it had as many keys as it may have
 		return errors.Join(err, overwrite(path, text))
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", path, done)
-	return err
+	return exit.Result(cmd, map[string]any{"file": path, "step": step}, "%s: step %d of 3: %s\n", path, step, done)
 }
 
 // Comments behind a key that say what comes next.
@@ -96,7 +97,7 @@ const (
 )
 
 // rotate takes the next step with the lines of a keyring, and says which it was.
-func rotate(lines []string, fresh string) (rotated []string, done string) {
+func rotate(lines []string, fresh string) (rotated []string, step int, done string) {
 	isKey := func(line string) bool {
 		key, _, _ := strings.Cut(line, "#")
 		return strings.TrimSpace(key) != ""
@@ -106,11 +107,11 @@ func rotate(lines []string, fresh string) (rotated []string, done string) {
 	}
 	const then = "copy the file to every peer, wait for 10 seconds, and run this again"
 	if slices.ContainsFunc(lines, marked(old)) {
-		return slices.DeleteFunc(lines, marked(old)), "step 3 of 3: the old key is removed; copy the file to every peer"
+		return slices.DeleteFunc(lines, marked(old)), 3, "the old key is removed; copy the file to every peer"
 	}
 	at := slices.IndexFunc(lines, marked(next))
 	if at < 0 {
-		return append(lines, fresh+" "+next), "step 1 of 3: a new key decrypts, and does not encrypt yet; " + then
+		return append(lines, fresh+" "+next), 1, "a new key decrypts, and does not encrypt yet; " + then
 	}
 	key, _, _ := strings.Cut(lines[at], "#")
 	lines = slices.Delete(lines, at, at+1)
@@ -120,5 +121,5 @@ func rotate(lines []string, fresh string) (rotated []string, done string) {
 			lines[i] = strings.TrimSpace(line) + " " + old
 		}
 	}
-	return slices.Insert(lines, max(first, 0), strings.TrimSpace(key)), "step 2 of 3: the new key encrypts; " + then
+	return slices.Insert(lines, max(first, 0), strings.TrimSpace(key)), 2, "the new key encrypts; " + then
 }

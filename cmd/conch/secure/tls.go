@@ -4,7 +4,6 @@
 package secure
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -61,7 +60,8 @@ func initCommand() *cobra.Command {
 				return exit.Usage("--days %d: use 1 to %d", days, maxDays)
 			}
 			now := time.Now()
-			files, err := certs.NewAuthority(now, now.Add(time.Duration(days)*day))
+			until := now.Add(time.Duration(days) * day)
+			files, err := certs.NewAuthority(now, until)
 			if err != nil {
 				return err
 			}
@@ -72,15 +72,28 @@ func initCommand() *cobra.Command {
 			if err := write(path, files, false); err != nil {
 				return exists(err, "to replace an authority, make the new one in another directory; docs/security.md has the steps")
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: an authority until %s; every machine needs this file\n%s: its key; keep it secret, and on this machine\n",
-				path, date(now.Add(time.Duration(days)*day)), certs.KeyFile(path))
-			return err
+			return exit.Result(cmd, written{File: path, Key: certs.KeyFile(path), Until: stored(until)},
+				"%s: an authority until %s; every machine needs this file\n%s: its key; keep it secret, and on this machine\n",
+				path, date(until), certs.KeyFile(path))
 		},
 	}
 	addDir(cmd, &dir)
 	cmd.Flags().IntVar(&days, "days", authorityDays, "how long it is valid")
+	exit.AddJSON(cmd, "file, key and until")
 	return cmd
 }
+
+// written is what --json says of a new certificate.
+type written struct {
+	File  string    `json:"file"`
+	Key   string    `json:"key"` // It is the name of the key's file.
+	Kind  string    `json:"kind,omitempty"`
+	Name  string    `json:"name,omitempty"`
+	Until time.Time `json:"until"`
+}
+
+// stored returns a time as a certificate has it.
+func stored(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
 func addDir(cmd *cobra.Command, dir *string) {
 	cmd.Flags().StringVar(dir, "dir", ".", "directory for the files")

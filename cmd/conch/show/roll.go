@@ -1,17 +1,16 @@
-package ask
+package show
 
 import (
 	"strconv"
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/view"
 )
 
-// roll is a peer's status as --json prints it, which programs read: like the message of that
+// Roll is a peer's status as --json prints it, which programs read: like the message of that
 // name of the service, where it is JSON.
-type roll struct {
+type Roll struct {
 	Self      rollPeer   `json:"self"`
 	Others    []rollPeer `json:"others"`
 	Listen    string     `json:"listen"`
@@ -46,16 +45,17 @@ func (s seconds) MarshalText() ([]byte, error) {
 	return append(strconv.AppendFloat(nil, time.Duration(s).Seconds(), 'f', -1, 64), 's'), nil
 }
 
-func rollOf(s *conch.Status, unready string, at time.Time) roll {
+// RollOf returns a status for --json. The text unready says why the peer is not ready, if it is not.
+func RollOf(s *conch.Status, unready string, at time.Time) Roll {
 	var all []rollPeer
-	for _, p := range show.Everybody(s) {
+	for _, p := range Everybody(s) {
 		to := rollPeer{Name: p.Name, Addr: p.Addr, Voter: p.Voter, Incarnation: p.Incarnation, Up: p.Up, Since: p.Since, Reason: p.Reason, Suspected: p.Suspected, CertificateEnds: p.CertificateEnds}
 		if p.RoundTrip > 0 {
 			to.RoundTrip = new(seconds(p.RoundTrip))
 		}
 		all = append(all, to)
 	}
-	return roll{
+	return Roll{
 		Self: all[0], Others: all[1:], Listen: s.Listen, Gossip: s.Gossip, Abstains: seconds(s.Abstains),
 		Algorithm: s.Algorithm, Cluster: s.Cluster, Unready: unready, At: at.UTC(), Store: s.Store,
 	}
