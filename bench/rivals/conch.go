@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -16,11 +18,11 @@ func conchEmbedded() system {
 	return system{
 		name:    "Conch in the program",
 		promise: "one holder at a time, with fencing tokens; a lock goes straight to the next waiter. Leases of 5 s are renewed, and kept in memory by a majority",
-		peers:   true,
-		serve: func(string) (servers, []string, error) {
-			at, err := addresses(processes)
+		serve: func(_ string, n *network) (servers, []string, error) {
+			at, err := n.addresses(processes)
 			return nil, at, err
 		},
+		readers: conchReaders,
 		join: func(at []string, process int, ttl time.Duration) (func() (locker, error), error) {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 			defer cancel()
@@ -40,7 +42,7 @@ func conchEmbedded() system {
 func conchServed() system {
 	return system{
 		name:    "Conch through a peer",
-		promise: "the same, with three `conch peer` and package `client`",
+		promise: "the same, with three `conch peer` and package `client`. Holds that last have tickets, so they outlive their peer",
 		serve:   serveConch,
 		join: func(at []string, process int, ttl time.Duration) (func() (locker, error), error) {
 			return func() (locker, error) {
@@ -54,7 +56,38 @@ func conchServed() system {
 	}
 }
 
-func conchName(i int) string { return string(rune('a' + i)) }
+// conchReaders starts a cluster of its own, in which three of the peers vote.
+func conchReaders(ctx context.Context, n *network, _ []string) ([]reader, error) {
+	at, err := n.addresses(machines)
+	if err != nil {
+		return nil, err
+	}
+	var readers []reader
+	for i := range at {
+		peer, err := conch.Join(ctx, conch.Config{Name: conchName(i), Peers: conchPeers(n.from(i, at)), Voters: []string{conchName(0), conchName(1), conchName(2)}})
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { _ = peer.Close() })
+		readers = append(readers, func(ctx context.Context) (func() error, error) {
+			hold, err := peer.RWMutex("read").RLock(ctx)
+			return hold.Unlock, err
+		})
+	}
+	// A peer's first lock also waits for its links.
+	for _, read := range readers {
+		unlock, err := read(ctx)
+		if err == nil {
+			err = unlock()
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return readers, nil
+}
+
+func conchName(i int) string { return fmt.Sprint("p", i) }
 
 func conchPeers(at []string) conch.Peers {
 	peers := conch.Peers{}
@@ -89,14 +122,14 @@ func dialConch(socket string, ttl time.Duration) (*client.Client, error) {
 }
 
 // serveConch builds the command and starts three peers.
-func serveConch(dir string) (servers, []string, error) {
+func serveConch(dir string, n *network) (servers, []string, error) {
 	program := filepath.Join(dir, "conch")
 	build := exec.Command("go", "build", "-o", program, "./cmd/conch")
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {
 		return nil, nil, fmt.Errorf("go build ./cmd/conch: %w\n%s", err, out)
 	}
-	at, err := addresses(processes)
+	at, err := n.addresses(processes)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -106,7 +139,7 @@ func serveConch(dir string) (servers, []string, error) {
 		name := conchName(i)
 		socket := filepath.Join(dir, name+".sock")
 		args := []string{program, "peer", "--name", name, "--socket", socket, "--dir", filepath.Join(dir, name), "--log-level", "warn"}
-		for peer, addr := range conchPeers(at) {
+		for peer, addr := range conchPeers(n.from(i, at)) {
 			args = append(args, "--peer", peer+"="+addr)
 		}
 		p, err := start(dir, args...)
@@ -147,6 +180,14 @@ func (c conchClient) Lock(ctx context.Context, lock string) error {
 		c.held[lock] = hold
 	}
 	return err
+}
+
+func (c conchClient) Taken(ctx context.Context, lock string) error {
+	_, err := c.mutex(lock).TryLock(ctx)
+	if errors.Is(err, conch.ErrNotAcquired) {
+		return nil
+	}
+	return cmp.Or(err, errFree)
 }
 
 func (c conchClient) Unlock(lock string) error {

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -9,6 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+	recipe "go.etcd.io/etcd/client/v3/experimental/recipes"
 	"go.etcd.io/etcd/server/v3/etcdmain"
 	"go.uber.org/zap"
 )
@@ -16,10 +19,11 @@ import (
 func etcd() system {
 	return system{
 		name:    "etcd",
-		promise: "one holder at a time, with revisions as fencing tokens, in the order of requests. Three servers with their default settings, which write to disk; concurrency.Mutex, a session for each client, whose lease of 60 s is renewed",
+		promise: "one holder at a time, with revisions as fencing tokens, in the order of requests. Three servers with their default settings, which write to disk; concurrency.Mutex, a session for each client, whose lease of 60 s is renewed. Readers use its recipe RWMutex",
 		serve:   serveEtcd,
-		join: func(at []string, _ int, ttl time.Duration) (func() (locker, error), error) {
-			return func() (locker, error) { return dialEtcd(at, ttl) }, nil
+		readers: etcdReaders,
+		join: func(at []string, site int, ttl time.Duration) (func() (locker, error), error) {
+			return func() (locker, error) { return dialEtcd(at[site], ttl) }, nil
 		},
 	}
 }
@@ -29,21 +33,22 @@ func etcdMain(args []string) error {
 	return nil
 }
 
-func serveEtcd(dir string) (servers, []string, error) {
-	at, err := addresses(6)
+func serveEtcd(dir string, n *network) (servers, []string, error) {
+	at, err := n.addresses(6)
 	if err != nil {
 		return nil, nil, err
 	}
 	peers, clients := at[:3], at[3:]
+	advertised := n.from(elsewhere, peers)
 	var cluster []string
-	for i, addr := range peers {
+	for i, addr := range advertised {
 		cluster = append(cluster, fmt.Sprintf("n%d=http://%s", i, addr))
 	}
 	var list servers
 	for i := range peers {
 		peer, at, name := "http://"+peers[i], "http://"+clients[i], fmt.Sprint("n", i)
 		p, err := startSelf(dir, "etcd", "--name", name, "--data-dir", filepath.Join(dir, name), "--log-level", "error",
-			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--listen-client-urls", at, "--advertise-client-urls", at,
+			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", "http://"+advertised[i], "--listen-client-urls", at, "--advertise-client-urls", at,
 			"--initial-cluster", strings.Join(cluster, ","))
 		if err != nil {
 			return list, nil, err
@@ -67,15 +72,30 @@ func serveEtcd(dir string) (servers, []string, error) {
 	})
 }
 
+// etcdReaders spreads the clients evenly over the servers. Three of them are at the servers' sites.
+func etcdReaders(ctx context.Context, n *network, at []string) ([]reader, error) {
+	var readers []reader
+	for i := range machines {
+		c, err := dialEtcd(n.from(i, at)[i%len(at)], 0)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { _ = c.session.Client().Close() })
+		m := recipe.NewRWMutex(c.session, "/read")
+		readers = append(readers, func(context.Context) (func() error, error) { return m.RUnlock, m.RLock() })
+	}
+	return readers, nil
+}
+
 type etcdClient struct {
 	session *concurrency.Session
 	held    held[*concurrency.Mutex]
 }
 
-func dialEtcd(at []string, ttl time.Duration) (locker, error) {
-	c, err := clientv3.New(clientv3.Config{Endpoints: at, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
+func dialEtcd(addr string, ttl time.Duration) (etcdClient, error) {
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{addr}, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
 	if err != nil {
-		return nil, err
+		return etcdClient{}, err
 	}
 	var options []concurrency.SessionOption
 	if ttl > 0 {
@@ -92,6 +112,14 @@ func (c etcdClient) Lock(ctx context.Context, lock string) error {
 		c.held[lock] = m
 	}
 	return err
+}
+
+func (c etcdClient) Taken(ctx context.Context, lock string) error {
+	err := concurrency.NewMutex(c.session, "/lock/"+lock).TryLock(ctx)
+	if errors.Is(err, concurrency.ErrLocked) {
+		return nil
+	}
+	return cmp.Or(err, errFree)
 }
 
 func (c etcdClient) Unlock(lock string) error {

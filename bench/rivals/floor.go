@@ -16,9 +16,10 @@ import (
 // floor is a stream of gRPC to another process that sends back what it gets. A round trip of
 // a small message is the unit in which times are told.
 type floor struct {
-	server *process
-	conn   *grpc.ClientConn
-	stream grpc.ClientStream
+	network *network
+	server  *process
+	conn    *grpc.ClientConn
+	stream  grpc.ClientStream
 }
 
 var floorStream = grpc.StreamDesc{StreamName: "Echo", ServerStreams: true, ClientStreams: true, Handler: echo}
@@ -50,7 +51,7 @@ func floorMain() error {
 	return s.Serve(l)
 }
 
-func startFloor() (*floor, error) {
+func startFloor(trip time.Duration) (*floor, error) {
 	server, err := startSelf("", "floor")
 	if err != nil {
 		return nil, err
@@ -59,8 +60,11 @@ func startFloor() (*floor, error) {
 	if _, err := fmt.Fscanln(server.out, &addr); err != nil {
 		return nil, err
 	}
-	f := &floor{server: server}
-	if f.conn, err = grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {
+	f := &floor{network: newNetwork(trip), server: server}
+	if err := f.network.expose(addr); err != nil {
+		return nil, err
+	}
+	if f.conn, err = grpc.NewClient(f.network.from(elsewhere, []string{addr})[0], grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {
 		return nil, err
 	}
 	f.stream, err = f.conn.NewStream(context.Background(), &floorStream, "/Floor/Echo")
@@ -70,21 +74,14 @@ func startFloor() (*floor, error) {
 func (f *floor) stop() {
 	f.conn.Close()
 	f.server.stop()
+	f.network.close()
 }
 
 // roundTrip measures for a moment.
-func (f *floor) roundTrip() (time.Duration, error) { return f.measure(300*time.Millisecond, 0) }
-
-// restedTrip measures when both sides have rested as before a hand-over.
-func (f *floor) restedTrip() (time.Duration, error) { return f.measure(time.Second, restMin) }
-
-func (f *floor) measure(length, rest time.Duration) (time.Duration, error) {
+func (f *floor) roundTrip() (time.Duration, error) {
 	m, back := wrapperspb.Bytes(make([]byte, 32)), new(wrapperspb.BytesValue)
 	var times []time.Duration
-	for end := time.Now().Add(length); time.Now().Before(end); {
-		if rest > 0 {
-			time.Sleep(rest + time.Duration(len(times)%11)*time.Millisecond)
-		}
+	for end := time.Now().Add(300 * time.Millisecond); time.Now().Before(end); {
 		began := time.Now()
 		if err := f.stream.SendMsg(m); err != nil {
 			return 0, err

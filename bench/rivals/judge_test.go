@@ -1,6 +1,9 @@
 package main
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -48,15 +51,53 @@ func TestRewrite(t *testing.T) {
 	}
 }
 
-// Conch is compared with the best of the other services, and never with itself.
-func TestLead(t *testing.T) {
-	measured := func(name string, took ...float64) result {
-		return result{system: system{name: name}, figures: map[string][]float64{handMicro: took}}
+// Conch's worse case is compared with the better case of the best other service, never with
+// Conch, and all times are divided by one floor.
+func TestTable(t *testing.T) {
+	measured := func(name string, brief, rested float64) *cluster {
+		return &cluster{system: system{name: name}, figures: map[string][]float64{handBrief: {brief}, handRested: {rested}}}
 	}
-	b := bench{results: []result{measured("Conch here", 1), measured("Conch there", 9, 2, 4), measured("slow", 50), measured("quick", 12)}}
-	for i, want := range []string{"12", "3.00", "", ""} {
-		if got := b.lead(&b.results[i], handMicro, func(took float64) float64 { return 1 / took }); got != want {
-			t.Errorf("%s: %q, want %q", b.results[i].name, got, want)
+	d := distance{floor: []float64{1, 2, 9}, clusters: []*cluster{measured("Conch here", 1, 2), measured("Conch there", 4, 3), measured("slow", 50, 40), measured("quick", 300, 12)}}
+	for _, want := range []string{handRested + ", in round trips | 1 | 1.50 | 20 | 6 |\n", "service** | 6 | 3 |  |  |\n"} {
+		if got := d.table(); !strings.Contains(got, want) || strings.Contains(got, tryTaken) {
+			t.Errorf("want %q, and no row without figures:\n%s", want, got)
+		}
+	}
+}
+
+func TestMetric(t *testing.T) {
+	const output = "BenchmarkScaleLocksLater-2 1 9 lost\nBenchmarkScaleLocks-2 \t 1\t 5 ns/op\t 7.5 lost\nPASS\n"
+	if got, err := (metric{benchmark: "BenchmarkScaleLocks", unit: "lost"}).find(output); got != 7.5 || err != nil {
+		t.Errorf("got %v, %v", got, err)
+	}
+	if _, err := (metric{benchmark: "BenchmarkScaleLocks", unit: "bytes"}).find(output); err == nil {
+		t.Error("a metric that was not reported is found")
+	}
+}
+
+// Only another site goes through the proxy, which passes on and counts the bytes of both directions.
+func TestNetwork(t *testing.T) {
+	n := newNetwork(time.Millisecond)
+	defer n.close()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		_, _ = w.Write(body)
+	}))
+	defer server.Close()
+	at := []string{server.Listener.Addr().String()}
+	if err := n.expose(at[0]); err != nil {
+		t.Fatal(err)
+	}
+	text := strings.Repeat("conch", 20_000)
+	for _, site := range []int{0, elsewhere} {
+		answer, err := server.Client().Post("http://"+n.from(site, at)[0], "text/plain", strings.NewReader(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := io.ReadAll(answer.Body)
+		_ = answer.Body.Close()
+		if counted := n.bytes.Load(); err != nil || string(got) != text || (counted > int64(2*len(text))) != (site == elsewhere) {
+			t.Errorf("site %d: %d bytes came back, %d were counted: %v", site, len(got), counted, err)
 		}
 	}
 }

@@ -3,12 +3,11 @@
 //
 //	cd bench/rivals && go run .
 //
-// Servers and clients are processes of their own, on loopback. A service that is not installed
-// (redis-server, Debian's zookeeper) is left out.
+// Servers and clients are processes of their own, on loopback, where proxies add round trips of
+// 1 ms and 40 ms. A service that is not installed (redis-server, Debian's zookeeper) is left out.
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -39,9 +38,10 @@ func run(args []string) error {
 		}
 	}
 	f := flag.NewFlagSet("rivals", flag.ContinueOnError)
-	only := f.String("only", "", "measure these services alone, with commas between them, and print the table")
-	rounds := f.Int("rounds", 5, "how often each scenario runs")
-	length := f.Duration("length", 2*time.Second, "how long a scenario runs")
+	only := f.String("only", "", "measure these services alone, with commas between them, and leave the page as it is")
+	apart := f.Duration("apart", -1, "measure with this round trip alone (0, 1ms or 40ms), and leave the page as it is")
+	rounds := f.Int("rounds", 3, "how often each scenario runs")
+	length := f.Duration("length", time.Second, "how long a scenario runs")
 	page := f.String("page", "../../docs/performance.md", "the page that has the table")
 	if err := f.Parse(args); err != nil {
 		return err
@@ -49,27 +49,37 @@ func run(args []string) error {
 	if f.NArg() > 0 || *rounds < 1 || *length < 100*time.Millisecond {
 		return fmt.Errorf("use flags only, with at least one round of 100ms")
 	}
-	b := &bench{rounds: *rounds, length: *length}
-	for _, s := range systems() {
-		if *only != "" && !slices.Contains(strings.Split(*only, ","), s.name) {
-			continue
-		}
-		err := b.measure(s)
-		switch {
-		case errors.Is(err, errMissing):
-			fmt.Fprintf(os.Stderr, "%s is left out: %v\n", s.name, err)
-		case err != nil:
-			return fmt.Errorf("%s: %w", s.name, err)
-		}
-	}
-	if len(b.results) == 0 {
-		return fmt.Errorf("-only %s: no service of that name was measured", *only)
-	}
+	b := &bench{rounds: *rounds, length: *length, systems: systems()}
 	if *only != "" {
-		fmt.Print(b.table())
+		b.systems = nil
+		for name := range strings.SplitSeq(*only, ",") {
+			s, err := find(name)
+			if err != nil {
+				return fmt.Errorf("-only: %w", err)
+			}
+			b.systems = append(b.systems, s)
+		}
+	}
+	var tables strings.Builder
+	all := slices.DeleteFunc(distances(), func(d *distance) bool { return *apart >= 0 && d.trip != *apart })
+	if len(all) == 0 {
+		return fmt.Errorf("-apart %v: use 0, 1ms or 40ms", *apart)
+	}
+	for _, d := range all {
+		if err := b.measure(d); err != nil {
+			return err
+		}
+		fmt.Println(d.table())
+		tables.WriteString(d.table() + "\n")
+	}
+	if *only != "" || *apart >= 0 {
 		return nil
 	}
-	return rewrite(*page, b.table())
+	large, err := scale()
+	if err != nil {
+		return err
+	}
+	return rewrite(*page, tables.String()+large+"\n"+b.notes(all[0].clusters))
 }
 
 // numbers parses arguments that are numbers.

@@ -20,6 +20,7 @@ func olricMembers() system {
 	return system{
 		name:    "Olric",
 		promise: "a lock as good as the member that keeps it: with the default settings there is one copy, in memory. No fencing tokens, and no order: a waiter tries again every 10 ms. Without a lease, the lock of a client that dies stays locked",
+		oneSite: true,
 		serve:   serveOlric,
 		join: func(at []string, _ int, ttl time.Duration) (func() (locker, error), error) {
 			return func() (locker, error) {
@@ -59,8 +60,8 @@ func olricMain(args []string) error {
 	return member.Start()
 }
 
-func serveOlric(dir string) (servers, []string, error) {
-	at, err := addresses(6)
+func serveOlric(dir string, n *network) (servers, []string, error) {
+	at, err := n.addresses(6)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -82,20 +82,6 @@ func (list servers) await(ready func() error) error {
 	}
 }
 
-// addresses returns free addresses on loopback.
-func addresses(n int) ([]string, error) {
-	var list []string
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close()
-		list = append(list, l.Addr().String())
-	}
-	return list, nil
-}
-
 func port(addr string) string {
 	_, port, _ := net.SplitHostPort(addr)
 	return port

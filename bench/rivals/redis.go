@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,9 +16,10 @@ import (
 
 func redisServers() system {
 	return system{
-		name:    "Redis with redsync",
-		promise: "one holder at a time as long as the clocks and pauses of all stay within the lease; no fencing tokens, and no order. Three servers with their default settings, in memory; redsync's own, with which a lease of 8 s is not renewed, and a waiter asks again after 50 to 250 ms",
-		serve:   serveRedis,
+		name:       "Redis with redsync",
+		promise:    "one holder at a time as long as the clocks and pauses of all stay within the lease; no fencing tokens, and no order. Three servers with their default settings, in memory; redsync's own, with which a lease of 8 s is not renewed, and a waiter asks again after 50 to 250 ms",
+		noRenewals: true,
+		serve:      serveRedis,
 		join: func(at []string, _ int, ttl time.Duration) (func() (locker, error), error) {
 			return func() (locker, error) {
 				var pools []redispool.Pool
@@ -30,11 +32,11 @@ func redisServers() system {
 	}
 }
 
-func serveRedis(dir string) (servers, []string, error) {
+func serveRedis(dir string, n *network) (servers, []string, error) {
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", errMissing, err)
 	}
-	at, err := addresses(3)
+	at, err := n.addresses(3)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -80,6 +82,14 @@ func (c redisClient) Lock(ctx context.Context, lock string) error {
 			return err
 		}
 	}
+}
+
+func (c redisClient) Taken(ctx context.Context, lock string) error {
+	err := c.locks.NewMutex(lock).TryLockContext(ctx)
+	if errors.As(err, new(*redsync.ErrTaken)) {
+		return nil
+	}
+	return cmp.Or(err, errFree)
 }
 
 func (c redisClient) Unlock(lock string) error {

@@ -8,16 +8,21 @@ import (
 
 // system is a lock service.
 type system struct {
-	name    string
-	promise string        // what it promises, and how it was set up
-	peers   bool          // the processes of the clients are its servers
-	warm    time.Duration // for how long it is used first, since its servers compile as they run
+	name       string
+	promise    string        // what it promises, and how it was set up
+	warm       time.Duration // for how long it is used first, since its servers compile as they run
+	oneSite    bool          // Its servers tell the clients their own addresses, which bypasses the proxies.
+	noTry      bool          // Its lockers are not triers.
+	noRenewals bool          // Its locks end by themselves, so holding them takes no messages.
 	// serve starts the servers, with their files in a directory, and returns what join needs.
 	// Without servers it returns addresses for the clients' processes.
-	serve func(dir string) (servers, []string, error)
+	serve func(dir string, n *network) (servers, []string, error)
 	// join is called once in each process of clients, and returns a function that makes one.
 	// The lease of a lock has the length ttl, or the service's own if that is 0.
 	join func(at []string, process int, ttl time.Duration) (func() (locker, error), error)
+	// readers returns a reader of one lock for each of the machines, which are all a round trip
+	// away from each other. They last until ctx ends. It is nil if that is not measured.
+	readers func(ctx context.Context, n *network, at []string) ([]reader, error)
 }
 
 // locker is a program that takes locks. It has connections of its own.
@@ -25,6 +30,14 @@ type locker interface {
 	Lock(ctx context.Context, lock string) error
 	Unlock(lock string) error
 }
+
+// trier is a locker that can ask without waiting for the holder.
+type trier interface {
+	// Taken tries to get a lock that another client holds, and fails unless it is told so.
+	Taken(ctx context.Context, lock string) error
+}
+
+var errFree = errors.New("a lock that another client holds was granted")
 
 // errMissing says that a service is not installed.
 var errMissing = errors.New("it is not installed")

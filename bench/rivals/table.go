@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"runtime"
 	"slices"
@@ -9,19 +10,28 @@ import (
 	"time"
 )
 
-// The figures, as the table calls them.
+// The figures, as the tables call them.
 const (
-	firstLock   = "`Lock` of a lock that was never used, in round trips"
-	lockAgain   = "`Lock` and `Unlock` of the same free lock, in round trips"
-	handOver    = "hand-over to a client that has waited for 10 to 20 ms, in round trips"
-	handRested  = "the same, in round trips after such a rest"
-	handMicro   = "the same, in µs"
+	firstLock   = "`Lock` of a lock that was never used"
+	lockAgain   = "`Lock` and `Unlock` of the same free lock"
+	handBrief   = "hand-over to a client that has waited for 10 to 20 ms"
+	handRested  = "hand-over to a client that has waited for 175 ms or more"
+	tryTaken    = "`TryLock` of a lock that is held elsewhere"
+	readerWait  = "a reader among 33 machines that read"
 	handOvers   = "10 clients, one lock: hand-overs a second"
 	fairness    = "the same: Jain's fairness index"
 	longestWait = "the same: longest wait, in ms"
 	ownLocks    = "16 clients with 4 locks each: pairs a second"
 	randomLocks = "16 clients, any of 64 locks: pairs a second"
 	crashed     = "holder killed, with a lease of 2 s: seconds until the next one enters"
+	upkeepHeld  = "kB a second between the sites while 10,000 locks are held"
+	upkeepIdle  = "the same without locks"
+)
+
+var (
+	// times are the figures that the tables give in round trips.
+	times  = []string{firstLock, lockAgain, handBrief, handRested, tryTaken, readerWait}
+	others = []string{handOvers, fairness, longestWait, ownLocks, randomLocks, crashed, upkeepHeld, upkeepIdle}
 )
 
 func quantile(times []time.Duration, q float64) time.Duration {
@@ -29,60 +39,82 @@ func quantile(times []time.Duration, q float64) time.Duration {
 	return times[min(len(times)-1, int(q*float64(len(times))))]
 }
 
-func micro(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
-
-// table is what was measured, as Markdown: the median of the rounds, and their range.
-func (b *bench) table() string {
+// table is what was measured, as Markdown: the median of the rounds, and their range. All
+// times are divided by the same floor, so that the order of the services is that of their times.
+func (d *distance) table() string {
 	var t strings.Builder
-	line := func(first string, cell func(r *result) string) {
-		fmt.Fprintf(&t, "| %s |", first)
-		for i := range b.results {
-			fmt.Fprintf(&t, " %s |", cell(&b.results[i]))
+	line := func(first string, cell func(c *cluster) string) {
+		var cells []string
+		for _, c := range d.clusters {
+			cells = append(cells, cell(c))
 		}
-		t.WriteByte('\n')
+		if strings.Join(cells, "") != "" {
+			fmt.Fprintf(&t, "| %s | %s |\n", first, strings.Join(cells, " | "))
+		}
 	}
-	line("", func(r *result) string { return r.name })
-	fmt.Fprintf(&t, "|---|%s\n", strings.Repeat("---|", len(b.results)))
-	line("a round trip in the same run, in µs", func(r *result) string { return spread(r.floor) })
-	line("the same after a rest of 10 to 20 ms", func(r *result) string { return spread(r.rested) })
-	for _, figure := range []string{firstLock, lockAgain, handOver, handRested, handMicro, handOvers, fairness, longestWait, ownLocks, randomLocks, crashed} {
-		line(figure, func(r *result) string { return spread(r.figures[figure]) })
+	if len(d.floor) == 0 {
+		return ""
 	}
-	line("**times the hand-overs a second of the best other service**", func(r *result) string { return b.lead(r, handOvers, func(rate float64) float64 { return rate }) })
-	line("**times as fast as the best other service after a rest**", func(r *result) string { return b.lead(r, handMicro, func(took float64) float64 { return 1 / took }) })
-	fmt.Fprintf(&t, "\nMedians with their range (%d rounds), on %s with %d cores, %s. What each one promises, and how it was set up:\n\n", b.rounds, runtime.GOOS, runtime.NumCPU(), runtime.Version())
-	for _, r := range b.results {
-		fmt.Fprintf(&t, "- **%s**: %s.\n", r.name, r.promise)
+	title := "on loopback"
+	if d.trip > 0 {
+		title = fmt.Sprintf("%d ms apart", d.trip.Milliseconds())
 	}
+	line(fmt.Sprintf("%s: a round trip takes %s µs", title, spread(d.floor, float64(time.Microsecond))), func(c *cluster) string { return c.name })
+	fmt.Fprintf(&t, "|---|%s\n", strings.Repeat("---|", len(d.clusters)))
+	for _, figure := range times {
+		line(figure+", in round trips", func(c *cluster) string { return spread(c.figures[figure], median(d.floor)) })
+	}
+	for _, figure := range others {
+		line(figure, func(c *cluster) string { return spread(c.figures[figure], 1) })
+	}
+	line("**times as fast at a hand-over as the best case of any other service**", func(c *cluster) string { return d.lead(c, handBrief, handRested) })
 	return t.String()
 }
 
-// lead says how many times as fast Conch is as the best other service, by the medians of a figure.
-// It is empty for the other services, and if none was measured.
-func (b *bench) lead(r *result, figure string, speed func(float64) float64) string {
-	best := 0.0
-	for _, other := range b.results {
-		if !other.isConch() {
-			best = max(best, speed(median(other.figures[figure])))
+// lead says how many times as fast Conch is in its worse case as the best other service in its
+// better one, by the medians of some times. It is empty for the other services, and if none was measured.
+func (d *distance) lead(c *cluster, figures ...string) string {
+	best, own := math.Inf(1), 0.0
+	for _, other := range d.clusters {
+		for _, figure := range figures {
+			switch took := other.figures[figure]; {
+			case len(took) == 0:
+			case other == c:
+				own = max(own, median(took))
+			case !other.isConch():
+				best = min(best, median(took))
+			}
 		}
 	}
-	if !r.isConch() || best == 0 {
+	if !c.isConch() || math.IsInf(best, 1) {
 		return ""
 	}
-	return number(speed(median(r.figures[figure])) / best)
+	return number(best / own)
+}
+
+// notes says on what the services ran, and what they promise.
+func (b *bench) notes(measured []*cluster) string {
+	text := fmt.Sprintf("Medians with their range (%d rounds), on %s with %d cores, %s. What each one promises, and how it was set up:\n\n", b.rounds, runtime.GOOS, runtime.NumCPU(), runtime.Version())
+	for _, c := range measured {
+		text += fmt.Sprintf("- **%s**: %s.\n", c.name, c.promise)
+	}
+	return text
 }
 
 func (s system) isConch() bool { return strings.HasPrefix(s.name, "Conch") }
 
 func median(list []float64) float64 { return slices.Sorted(slices.Values(list))[len(list)/2] }
 
-// spread writes the median and the range.
-func spread(list []float64) string {
-	least, most := number(slices.Min(list)), number(slices.Max(list))
+// spread writes the median and the range, in a unit.
+func spread(list []float64, unit float64) string {
+	if len(list) == 0 {
+		return ""
+	}
+	least, most := number(slices.Min(list)/unit), number(slices.Max(list)/unit)
 	if least == most {
 		return least
 	}
-	return fmt.Sprintf("%s (%s to %s)", number(median(list)), least, most)
+	return fmt.Sprintf("%s (%s to %s)", number(median(list)/unit), least, most)
 }
 
 // number writes what matters of a number.
@@ -91,7 +123,7 @@ func number(x float64) string {
 	case x >= 1000:
 		s := fmt.Sprintf("%.0f", x/100)
 		return s[:len(s)-1] + "," + s[len(s)-1:] + "00"
-	case x >= 10:
+	case x >= 10 || x == math.Trunc(x):
 		return fmt.Sprintf("%.0f", x)
 	case x >= 0.1:
 		return fmt.Sprintf("%.2f", x)

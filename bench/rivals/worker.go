@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -13,8 +14,8 @@ import (
 
 // task is what a process of clients is to do, one after the other.
 type task struct {
-	Do      string // lock, unlock, again, first, or many
-	Clients []int  // by number in this process; lock, unlock, again and first have one
+	Do      string // lock, unlock, try, again, first, many, lock all, or unlock all
+	Clients []int  // by number in this process; lock, unlock, try, again and first have one
 	Lock    string
 	Locks   int  // many: so many, any of which a client takes; 0: the one lock
 	Own     bool // many: a client takes the locks that nobody else takes
@@ -25,7 +26,7 @@ type task struct {
 type outcome struct {
 	Err        string
 	Start, End int64
-	Times      []time.Duration // again: of each pair; first: of each Lock
+	Times      []time.Duration // again: of each pair; first and try: of each call
 	Loops      []loop
 }
 
@@ -95,22 +96,50 @@ func (t *task) run(clients []locker, process int, o *outcome) error {
 		return c.Unlock(t.Lock)
 	case "again", "first":
 		return t.pairs(c, o)
+	case "try":
+		return t.tries(c.(trier), o)
 	case "many":
 		o.Loops = make([]loop, len(t.Clients))
-		errs := make(chan error, len(t.Clients))
-		var all sync.WaitGroup
-		for i, k := range t.Clients {
-			all.Go(func() { errs <- t.loop(clients[k], process+k*processes, &o.Loops[i]) })
-		}
-		all.Wait()
-		for range t.Clients {
-			if err := <-errs; err != nil {
-				return err
-			}
-		}
-		return nil
+		return t.each(func(i, k int) error { return t.loop(clients[k], process+k*processes, &o.Loops[i]) })
+	case "lock all", "unlock all":
+		return t.each(func(i, k int) error { return t.all(clients[k], i) })
 	}
 	return fmt.Errorf("nobody knows how to %s", t.Do)
+}
+
+// each calls f for all clients of the task at once, with their place in it and their number.
+func (t *task) each(f func(i, k int) error) error {
+	errs := make([]error, len(t.Clients))
+	var all sync.WaitGroup
+	for i, k := range t.Clients {
+		all.Go(func() { errs[i] = f(i, k) })
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}
+
+// all locks or unlocks the part of the locks that belongs to the client at place i.
+func (t *task) all(c locker, i int) (err error) {
+	for ; i < t.Locks && err == nil; i += len(t.Clients) {
+		if lock := t.Lock + strconv.Itoa(i); t.Do == "lock all" {
+			err = c.Lock(context.Background(), lock)
+		} else {
+			err = c.Unlock(lock)
+		}
+	}
+	return err
+}
+
+// tries asks for a lock that another client holds, again and again.
+func (t *task) tries(c trier, o *outcome) error {
+	for end := time.Now().Add(t.Length); time.Now().Before(end); {
+		began := time.Now()
+		if err := c.Taken(context.Background(), t.Lock); err != nil {
+			return err
+		}
+		o.Times = append(o.Times, time.Since(began))
+	}
+	return nil
 }
 
 // pairs locks and unlocks, one lock again and again or each time another one.

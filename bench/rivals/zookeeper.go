@@ -20,25 +20,26 @@ func zookeeper() system {
 		name:    "ZooKeeper",
 		promise: "one holder at a time, in the order of requests; no fencing tokens in this client. Three servers with the settings of Debian's package, which write to disk; go-zookeeper, with a session of 10 s for each client",
 		warm:    15 * time.Second,
+		noTry:   true,
 		serve:   serveZookeeper,
-		join: func(at []string, _ int, ttl time.Duration) (func() (locker, error), error) {
+		join: func(at []string, site int, ttl time.Duration) (func() (locker, error), error) {
 			if ttl == 0 {
 				ttl = 10 * time.Second
 			}
 			return func() (locker, error) {
-				c, err := dialZookeeper(at, ttl)
+				c, err := dialZookeeper(at[site:site+1], ttl)
 				return zkClient{c, held[*zk.Lock]{}}, err
 			}, nil
 		},
 	}
 }
 
-func serveZookeeper(dir string) (servers, []string, error) {
+func serveZookeeper(dir string, n *network) (servers, []string, error) {
 	_, err := exec.LookPath("java")
 	if _, missing := os.Stat(zkJar); errors.Join(err, missing) != nil {
 		return nil, nil, fmt.Errorf("%w: %w", errMissing, errors.Join(err, missing))
 	}
-	at, err := addresses(9)
+	at, err := n.addresses(9)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -47,7 +48,7 @@ func serveZookeeper(dir string) (servers, []string, error) {
 		home := filepath.Join(dir, fmt.Sprint("zookeeper", i))
 		config := fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%s\nclientPortAddress=127.0.0.1\nminSessionTimeout=2000\nadmin.enableServer=false\n", home, port(at[i]))
 		for j := range 3 {
-			config += fmt.Sprintf("server.%d=%s:%s\n", j+1, at[3+j], port(at[6+j]))
+			config += fmt.Sprintf("server.%d=%s:%s\n", j+1, n.from(i, at[3:6])[j], port(n.from(i, at[6:])[j]))
 		}
 		file := filepath.Join(home, "zoo.cfg")
 		if err := errors.Join(os.Mkdir(home, 0o755), os.WriteFile(file, []byte(config), 0o644), os.WriteFile(filepath.Join(home, "myid"), fmt.Append(nil, i+1), 0o644)); err != nil {

@@ -1,0 +1,123 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	heldLocks = 10_000
+	machines  = 33
+)
+
+// upkeep counts the bytes between the sites while one of them holds many locks.
+func (b *bench) upkeep(c *cluster, _ int) error {
+	if c.noRenewals {
+		return nil
+	}
+	count := func(figure string) {
+		time.Sleep(5 * b.length) // The locks that were just used come to rest.
+		before, length := c.network.bytes.Load(), 10*b.length
+		time.Sleep(length)
+		c.add(figure, float64(c.network.bytes.Load()-before)/1000/length.Seconds())
+	}
+	count(upkeepIdle)
+	all := task{Do: "lock all", Lock: "held", Locks: heldLocks}
+	for k := range perProcess {
+		all.Clients = append(all.Clients, k)
+	}
+	if _, err := c.workers[0].do(all); err != nil {
+		return err
+	}
+	count(upkeepHeld)
+	all.Do = "unlock all" // This fails if a lock was lost.
+	_, err := c.workers[0].do(all)
+	return err
+}
+
+// reader takes a lock for reading, and returns the function that unlocks it.
+type reader func(ctx context.Context) (unlock func() error, err error)
+
+// readers times how long a reader waits while many machines read, each for 10 ms at a time.
+func (b *bench) readers(c *cluster, _ int) error {
+	if c.readers == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute+10*b.length)
+	defer cancel()
+	readers, err := c.readers(ctx, c.network, c.at)
+	if err != nil {
+		return err
+	}
+	times, errs := make([][]time.Duration, len(readers)), make([]error, len(readers))
+	end := time.Now().Add(10 * b.length)
+	var all sync.WaitGroup
+	for i, read := range readers {
+		all.Go(func() {
+			for errs[i] == nil && time.Now().Before(end) {
+				began := time.Now()
+				unlock, err := read(ctx)
+				if errs[i] = err; err == nil {
+					times[i] = append(times[i], time.Since(began))
+					time.Sleep(10 * time.Millisecond)
+					errs[i] = unlock()
+				}
+			}
+		})
+	}
+	all.Wait()
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	// Each machine counts once, so one that enters often does not hide the others.
+	var medians []time.Duration
+	for _, own := range times {
+		medians = append(medians, quantile(own, 0.5))
+	}
+	c.add(readerWait, float64(quantile(medians, 0.5)))
+	return nil
+}
+
+// metric is a figure that a benchmark of package bench reports.
+type metric struct{ label, benchmark, unit string }
+
+// scaleMetrics are the figures that only Conch has.
+var scaleMetrics = []metric{}
+
+// scale runs the benchmarks of large clusters, and returns their table.
+func scale() (string, error) {
+	run := exec.Command("go", "test", "./bench", "-run", "^$", "-bench", "^BenchmarkScale", "-benchtime", "1x", "-timeout", "30m")
+	run.Dir, run.Stderr = "../..", os.Stderr
+	out, err := run.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w\n%s", run, err, out)
+	}
+	table := "| large clusters, on loopback | Conch |\n|---|---|\n"
+	for _, m := range scaleMetrics {
+		value, err := m.find(string(out))
+		if err != nil {
+			return "", err
+		}
+		table += fmt.Sprintf("| %s | %s |\n", m.label, number(value))
+	}
+	return table, nil
+}
+
+// find reads the metric from the output of go test.
+func (m metric) find(output string) (float64, error) {
+	for line := range strings.Lines(output) {
+		fields := strings.Fields(line)
+		if at := slices.Index(fields, m.unit); at > 1 && strings.Split(fields[0], "-")[0] == m.benchmark {
+			return strconv.ParseFloat(fields[at-1], 64)
+		}
+	}
+	return 0, fmt.Errorf("%s has not reported %s:\n%s", m.benchmark, m.unit, output)
+}
