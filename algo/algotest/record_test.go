@@ -30,6 +30,9 @@ type listed struct {
 //	go test ./algo/algotest -run Recordings -rewrite
 func TestRecordings(t *testing.T) {
 	rewrite := flag.Lookup("rewrite").Value.String() == "true" // Package datadriven defines the flag.
+	if err := overlay.Check(mistake{also: unchecked}.edits()[1:]); err != nil {
+		t.Errorf("no run could be recorded: %v", err)
+	}
 	var list []listed
 	for _, r := range rules {
 		algorithm, _, _ := strings.Cut(r.run, "/")

@@ -17,7 +17,7 @@ const (
 // unchecked keeps the checks quiet that look into the machines, so that a run goes on until
 // everybody can see what is wrong.
 var unchecked = []edit{
-	{"../internal/lab/play/world.go", "true, together", "true, nil"},
+	{"../internal/lab/play/world.go", "true, roster.Invariant(s.Algorithm)", "true, nil"},
 	{"../internal/lab/sim/local.go", "if r.err = p.process.Check(); r.err == nil {", "if false {"},
 }
 
