@@ -252,6 +252,9 @@ const (
 	Rejected
 	// Voided answers the Revoke of the hold with Token: a majority of the voters refuses its ticket.
 	Voided
+	// Connect means that a link to To would be of use for the next TTL. Two peers without a vote
+	// have one only on demand. Nothing relies on it, and To may be a peer that is not known.
+	Connect
 )
 
 // Output is one result of an input. Why explains it to people. Traces record it, so
@@ -260,7 +263,7 @@ type Output struct {
 	Kind OutputKind
 	Lock string // set by the Process
 
-	To      PeerName // Send; Note: the peer that was held back, if any
+	To      PeerName // Send, Connect; Note: the peer that was held back, if any
 	Message Message  // Send
 	Late    bool     // Send: it is not urgent, and may wait for a moment to travel with others
 	Upkeep  bool     // Send: no entry needs it; it keeps a lease or a request alive, or ends one

@@ -352,7 +352,7 @@ var relayMistakes = []mistake{
 	{
 		what: "m47 voters are newborn where others come and go",
 		file: "relay/peers.go",
-		old:  "	if p.open {\n		return nil",
+		old:  "	if !p.mayBeNewborn() {\n		return nil",
 		new:  "	if false {\n		return nil",
 		by:   "scenario",
 	},

@@ -103,7 +103,7 @@ var shareMistakes = []mistake{
 	{
 		what: "m91 no sharer is asked to say when it leaves",
 		file: "relay/room.go",
-		old:  "r.send(to, Wait{Number: s.Number, Incarnation: s.Incarnation, Share: wants}, whyWait)",
+		old:  "r.send(to, m, whyWait)",
 		new:  "",
 		by:   "scenario", stories: "relay-shares",
 	},
@@ -213,13 +213,13 @@ var shareMistakes = []mistake{
 	{
 		what: "m107 a sharer is not asked again over a new link",
 		file: "relay/lock.go",
-		old:  "l.owner.room.callAgain(in.From)",
+		old:  "l.owner.room.linked(i)",
 		new:  "",
 		by:   "scenario", stories: "relay-shares",
 	},
 	{
 		what: "m120 another incarnation is asked about a sharer",
-		file: "relay/room.go", old: " || r.peers[to].incarnation != s.Incarnation", new: "",
+		file: "relay/room.go", old: " && p.peers[to].incarnation == incarnation", new: "",
 		by: "unit",
 	},
 	{

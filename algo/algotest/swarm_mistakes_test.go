@@ -15,7 +15,7 @@ var swarmMistakes = []mistake{
 		file: "relay/stay.go",
 		old:  "return incarnation == h.incarnation &&",
 		new:  "return (incarnation == h.incarnation || h.peers[h.me].stranger) &&",
-		also: []edit{{"relay/room.go", " || r.peers[to].incarnation != s.Incarnation {", " {"}},
+		also: []edit{{"relay/room.go", " && p.peers[to].incarnation == incarnation", ""}},
 		by:   "swarm",
 	},
 	{

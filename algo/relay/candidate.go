@@ -16,6 +16,7 @@ type candidate struct {
 	sharers sharerList   // those that the votes for own have named
 	refresh algo.Instant // when to send own again
 	told    bool         // own has been sent
+	fresh   bool         // own is a guest's, and so new that it may get another stamp (rule 58)
 	first   bool         // own brought the token here, and goes first
 	won     Term         // the last term it won
 	passed  algo.Instant // when this peer has passed the token on; 0: it has not, or has it again
@@ -48,7 +49,16 @@ func (c *candidate) stamp() algo.Stamp {
 	return algo.Stamp{Time: c.time, Peer: c.self, Incarnation: c.incarnation}
 }
 
-// ask opens a request with a new stamp and tells everybody.
+// request returns the REQUEST for the open request.
+func (c *candidate) request() Request { return Request{Stamp: c.own, Now: c.now, Share: c.wants} }
+
+// tells reports whether peer i is told of this peer's requests (rule 57). The peer to which it has
+// passed the token would otherwise hear of them a hop later.
+func (c *candidate) tells(i int) bool {
+	return i == c.me || c.hears(i) || i == c.heir && c.passed != 0 && c.reaches(i)
+}
+
+// ask opens a request with a new stamp and tells the others.
 func (c *candidate) ask(upkeep bool) {
 	c.own, c.ballots, c.told = c.stamp(), nil, false
 	c.tellAll(upkeep)
@@ -61,7 +71,7 @@ func (c *candidate) join(share algo.Share) {
 	}
 }
 
-// tellAll sends the open request to every peer, itself included. A candidate that
+// tellAll sends the open request to all that are told of it, itself included. A candidate that
 // cannot win keeps still, and is forgotten (rule 18).
 func (c *candidate) tellAll(upkeep bool) {
 	c.refresh = c.now.Add(c.ttl / 4)
@@ -69,10 +79,10 @@ func (c *candidate) tellAll(upkeep bool) {
 		return
 	}
 	c.told = true
-	var m algo.Message = Request{Stamp: c.own, Now: c.now, Share: c.wants} // one piece of memory for all
+	var m algo.Message = c.request() // one piece of memory for all
 	passed := c.passed != 0 && c.now.Sub(c.passed) < passTime
 	for i := range c.names {
-		if c.reaches(i) || !upkeep { // what else is sent to a peer that is down would only pile up
+		if (c.reaches(i) || !upkeep) && c.tells(i) { // what else is sent to a peer that is down would only pile up
 			c.post(i, algo.Output{Message: m, Upkeep: upkeep, Late: passed && i != c.heir, Why: whyAsks})
 		}
 	}
@@ -88,8 +98,8 @@ func (c *candidate) linked(i int) {
 	case !c.waits():
 	case !c.told:
 		c.tellAll(false)
-	case c.canWin():
-		c.upkeep(i, Request{Stamp: c.own, Now: c.now, Share: c.wants}, whyRefresh)
+	case c.canWin() && c.tells(i):
+		c.upkeep(i, c.request(), whyRefresh)
 	}
 }
 
@@ -104,6 +114,7 @@ func (c *candidate) unlinked() {
 // repeat refreshes the open request when that is due, since peers forget it after a TTL.
 func (c *candidate) repeat() {
 	if c.waits() && c.refresh <= c.now {
+		c.fresh = false
 		c.tellAll(c.told)
 	}
 }
@@ -189,7 +200,9 @@ func (c *candidate) cancel() {
 		return
 	}
 	for i := range c.names {
-		c.send(i, Cancel{Stamp: own}, whyCancel)
+		if c.tells(i) {
+			c.send(i, Cancel{Stamp: own}, whyCancel)
+		}
 	}
 }
 
@@ -205,7 +218,7 @@ func (c *candidate) askAgain() {
 // close marks the open request as ended (rule 17).
 func (c *candidate) close() {
 	c.queue.serve(c.own)
-	c.own, c.ballots, c.first = algo.Stamp{}, nil, false
+	c.own, c.ballots, c.first, c.fresh = algo.Stamp{}, nil, false, false
 }
 
 // tidy drops what belonged to a request that has ended.

@@ -271,13 +271,13 @@ func (h *carried) confirmEnd(from int, m Checked) {
 func (h *carried) knowsEnd(voter int) bool { return h.checked[voter] == algo.Revoked }
 
 // unlock ends the hold because its program is out (rule 45). An owner may have asked an
-// earlier carrier about a sharer, so LEFT goes to every peer.
+// earlier carrier about a sharer, so LEFT goes to all that hear requests, and on from the voters.
 func (h *carried) unlock() {
 	h.drop()
 	if !h.ticket.Share.Whole() {
 		h.revoke()
 		for i := range h.peers {
-			if h.reaches(i) && !h.peers[i].forgets {
+			if h.reaches(i) && !h.peers[i].forgets && (i == h.me || h.hears(i)) {
 				h.send(i, Left{Number: h.ticket.Number}, whyLeft)
 			}
 		}

@@ -60,6 +60,9 @@ func (o *owner) wouldDelay(j joined) bool {
 		}
 		taken += uint64(w.share.Take)
 	}
+	if e := o.hearsay.first(); e != nil && e.stamp.Compare(j.stamp) < 0 {
+		return true // More may wait behind that one.
+	}
 	return taken > uint64(j.share.Of)
 }
 

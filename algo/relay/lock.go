@@ -25,6 +25,7 @@ func (l *lock) connect(p *Process) {
 	s, o := &l.scope, &l.owner
 	s.Process, s.queue.Process, s.loopback = p, p, l
 	l.voter.scope, l.voter.ledger.scope, l.candidate.scope, l.stays.scope = s, s, s, s
+	s.hearsay.scope = s
 	o.scope, o.room.scope, o.memo.scope = s, s, s
 	o.voter, o.candidate, o.stays = &l.voter, &l.candidate, &l.stays
 	l.carrier.scope, l.voter.stubs.scope = s, s
@@ -49,6 +50,10 @@ func (l *lock) step(in algo.Input) {
 	for l.voter.elect() || l.owner.win() || l.owner.act() || l.keepStays() || l.carrier.act() {
 	}
 	l.stays.answer(l.owner.owns && !l.owner.memo.refused())
+	l.voter.usher()
+	if l.owner.owns || l.candidate.waits() {
+		l.hearsay.connect()
+	}
 	l.voter.tidy()
 	l.candidate.tidy()
 	l.schedule()
@@ -68,6 +73,7 @@ func (l *lock) expire() {
 	l.owner.expire()
 	l.voter.expire()
 	l.queue.expire()
+	l.hearsay.expire()
 	l.candidate.repeat()
 }
 
@@ -107,7 +113,7 @@ func (l *lock) handle(in *algo.Input) {
 		l.voter.inquireAgain(i)
 		l.owner.renewAgain(i)
 		l.carrier.linked(i)
-		l.owner.room.callAgain(in.From)
+		l.owner.room.linked(i)
 	case algo.Up:
 		i := l.index(in.From)
 		l.candidate.linked(i)
@@ -124,9 +130,13 @@ func (l *lock) handle(in *algo.Input) {
 // receive handles a message.
 func (l *lock) receive(from int, m algo.Message) {
 	l.carrier.receive(from, m)
+	l.receiveStar(from, m)
 	switch m := m.(type) {
 	case Request:
-		l.voter.receiveRequest(from, m)
+		known := l.queue.of(from).stamp == m.Stamp
+		if l.voter.receiveRequest(from, m); !known {
+			l.voter.greet(from)
+		}
 	case Cancel:
 		l.voter.receiveCancel(from, m)
 	case Vote:
@@ -170,6 +180,7 @@ func (l *lock) acquire(share algo.Share) {
 	if !l.owner.enterAgain() {
 		l.owner.room.callAgain("")
 		l.candidate.ask(false)
+		l.candidate.fresh = !l.votes
 	}
 }
 
@@ -186,6 +197,7 @@ func (l *lock) keepStays() bool {
 // one may be on another machine, and have another clock (section 2).
 func (l *lock) dropOld(i int) {
 	l.queue.remove(i)
+	l.hearsay.drop(func(e rumor) bool { return e.voter == i })
 	if l.voter.claim.from == i {
 		l.voter.claim = claim{}
 	}
@@ -211,13 +223,15 @@ func (l *lock) waitsFor() []algo.PeerName {
 
 // idle says that nothing is lost if the lock is forgotten.
 func (l *lock) idle() bool {
-	return l.owner.idle() && l.voter.idle() && !l.candidate.waits() && len(l.stays.list)+len(l.carrier.list) == 0 && l.queue.empty()
+	return l.owner.idle() && l.voter.idle() && !l.candidate.waits() && len(l.stays.list)+len(l.carrier.list) == 0 &&
+		l.queue.empty() && len(l.hearsay.list) == 0
 }
 
 // nextWake returns the next instant at which the clock changes anything.
 func (l *lock) nextWake() algo.Instant {
 	a := alarm{now: l.now, at: algo.Never}
 	l.queue.setAlarm(&a)
+	l.hearsay.setAlarm(&a)
 	l.voter.setAlarm(&a)
 	l.candidate.setAlarm(&a)
 	l.owner.setAlarm(&a)

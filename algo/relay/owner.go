@@ -91,6 +91,7 @@ func (o *owner) receiveToken(from int, m Token) {
 		return
 	}
 	o.informStays()
+	o.report()
 	if i := o.index(m.Next.Stamp.Peer); i >= 0 && i != o.me && later(m.Next.Stamp, o.queue.of(i).stamp) {
 		o.voter.receiveRequest(i, m.Next)
 	}
@@ -131,6 +132,8 @@ func (o *owner) act() bool {
 		return o.deadline.Sub(o.now) < o.ttl/2 && o.prolong() || o.ceiling-o.number < block/2 && o.renew() // rule 12
 	case o.awaitsMemo() && (o.next() != o.me || o.starves()):
 		return false
+	case o.successor() != nil: // rule 58
+		return o.passAlong(*o.successor())
 	case !o.candidate.first && o.starves(): // rule 13
 		return o.turnTo(o.closest())
 	}
@@ -231,8 +234,7 @@ func (o *owner) newest(to int) Request {
 	if i < 0 || o.now.Sub(o.queue.of(i).got) >= o.ttl/64 {
 		return Request{}
 	}
-	w := o.queue.of(i)
-	return Request{Stamp: w.stamp, Now: w.asked, Share: w.share}
+	return o.queue.of(i).message()
 }
 
 // lingers keeps a token that nobody waits for, for a while (rule 14), and as long as this

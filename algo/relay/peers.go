@@ -12,13 +12,14 @@ import (
 type peer struct {
 	incarnation algo.Incarnation // 0: no contact yet
 	up          bool
-	stranger    bool   // it knew no earlier incarnation of this peer; of itself: its last one did not crash
-	forgets     bool   // its version keeps no memos
-	noTickets   bool   // its version has no tickets
-	noDrops     bool   // its version erases no memos
-	legacy      bool   // it speaks a version of the link protocol below 5
-	probed      uint64 // the latest round in which it has answered a PROBE (rule 52)
-	newborn     []Life // to whom it has said to be newborn (rule 7); nil: to nobody
+	lost        algo.Instant // when its link went down; 0 while it is up
+	stranger    bool         // it knew no earlier incarnation of this peer; of itself: its last one did not crash
+	forgets     bool         // its version keeps no memos
+	noTickets   bool         // its version has no tickets
+	noDrops     bool         // its version erases no memos
+	legacy      bool         // it speaks a version of the link protocol below 5
+	probed      uint64       // the latest round in which it has answered a PROBE (rule 52)
+	newborn     []Life       // to whom it has said to be newborn (rule 7); nil: to nobody
 	source
 	bundleLink
 }
@@ -69,7 +70,9 @@ func (p *Process) link(in algo.Input) {
 		return
 	}
 	who := &p.peers[i]
-	who.up = in.Kind != algo.Down
+	if who.up, who.lost = in.Kind != algo.Down, 0; !who.up {
+		who.lost = p.now
+	}
 	again := who.incarnation == in.Incarnation
 	if in.Kind == algo.Contact {
 		if !again {
@@ -81,12 +84,13 @@ func (p *Process) link(in algo.Input) {
 		who.bundleLink = bundleLink{}
 		p.again = false // what it says now may be news to the others
 		p.tellNewborn(i, again)
+		p.meetGuests(i)
 		p.begin()
 	}
 	if who.up && p.voters.contains(i) {
 		p.hastenBundles()
 	}
-	for _, l := range p.sorted() {
+	for _, l := range p.concerned(i) {
 		if in.Kind == algo.Contact && !again {
 			l.dropOld(i) // before a vote or a claim of it is granted
 		}
@@ -114,7 +118,7 @@ func (p *Process) leave(in algo.Input) {
 		return
 	}
 	p.peers[i] = peer{} // so that nothing is sent to it
-	for _, l := range p.sorted() {
+	for _, l := range p.concerned(i) {
 		l.dropOld(i)
 		l.step(in)
 	}
@@ -148,7 +152,7 @@ func (p *Process) tellNewborn(i int, again bool) {
 // an earlier incarnation of this one, and the last one did not crash; else nil. In an
 // open cluster nobody can say so of all peers.
 func (p *Process) newborn() []Life {
-	if p.open {
+	if !p.mayBeNewborn() {
 		return nil // somebody who is not known here may have relied on it
 	}
 	to := make([]Life, len(p.peers))

@@ -21,7 +21,11 @@ type request struct {
 	stamp algo.Stamp // zero: none
 	share algo.Share
 	receipt
+	seat
 }
+
+// message returns the request as it came.
+func (w request) message() Request { return Request{Stamp: w.stamp, Now: w.asked, Share: w.share} }
 
 // find returns the place of a peer's request in waiting, or -1.
 func (q *queue) find(i int) int {
@@ -47,9 +51,15 @@ func (q *queue) add(from int, m Request) bool {
 	if m.Stamp.Peer != q.names[from] || m.Stamp.Incarnation != q.peers[from].incarnation || q.isServed(m.Stamp) {
 		return false
 	}
+	since := q.now
+	if old := q.of(from); old.stamp == m.Stamp {
+		since = old.since
+	}
 	q.remove(from)
 	k, _ := slices.BinarySearchFunc(q.waiting, m.Stamp, func(w request, s algo.Stamp) int { return w.stamp.Compare(s) })
-	q.waiting = slices.Insert(q.waiting, k, request{peer: from, stamp: m.Stamp, share: m.Share, receipt: receipt{asked: m.Now, got: q.now}})
+	q.waiting = slices.Insert(q.waiting, k, request{
+		peer: from, stamp: m.Stamp, share: m.Share, receipt: receipt{asked: m.Now, got: q.now}, seat: seat{since: since},
+	})
 	return true
 }
 
@@ -105,12 +115,17 @@ func (q *queue) servedAt(name algo.PeerName) (int, bool) {
 	return slices.BinarySearchFunc(q.served, name, func(s algo.Stamp, n algo.PeerName) int { return cmp.Compare(s.Peer, n) })
 }
 
-// serve marks requests as ended, and forgets them.
+// maxServed bounds the list of requests that have ended, which travels with the token. One that is
+// missing from it costs at most a needless handoff.
+const maxServed = 128
+
+// serve marks requests as ended, and forgets them. A guest also notes those of peers that it has
+// not met, since voters may have passed them on.
 func (q *queue) serve(ended ...algo.Stamp) {
 	copied := false
 	for _, s := range ended {
 		peer := q.index(s.Peer)
-		if peer < 0 || q.isServed(s) {
+		if peer < 0 && q.votes || q.isServed(s) || peer >= 0 && q.reaches(peer) && s.Incarnation > q.peers[peer].incarnation {
 			continue
 		}
 		if !copied {
@@ -124,6 +139,10 @@ func (q *queue) serve(ended ...algo.Stamp) {
 		if !later(q.of(peer).stamp, s) {
 			q.remove(peer)
 		}
+	}
+	for len(q.served) > maxServed {
+		k := slices.Index(q.served, slices.MinFunc(q.served, algo.Stamp.Compare))
+		q.served = slices.Delete(q.served, k, k+1)
 	}
 }
 

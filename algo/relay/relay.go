@@ -13,6 +13,7 @@
 //	candidate  asks for a term (rules 8 to 10)
 //	owner      has the token (rules 11 to 16), and with it the room of the sharers and
 //	           the register of the memo
+//	hearsay    the requests that voters have passed on to a peer without a vote (rule 58)
 //	stays      the peer's own holds that share the lock (rule 30)
 //	carrier    renews the holds that have tickets; the voter keeps their stubs (rules 41 to 47)
 //

@@ -111,7 +111,7 @@ func (o *owner) extendStays() {
 
 // starves reports whether a voter knows a waiter that the owner may never hear (rule 13).
 // One is enough: the majorities of the two may have only that voter in common.
-func (o *owner) starves() bool { return o.voters.count(o.knowsElder) > 0 }
+func (o *owner) starves() bool { return o.voters.count(o.knowsElder) > 0 || o.hearsay.first() != nil }
 
 // knowsElder reports whether another voter has named a waiter that goes before all that the
 // owner knows.

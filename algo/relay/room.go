@@ -45,20 +45,37 @@ func (r *room) fits(wants algo.Share) bool {
 	return r.taken()+uint64(wants.Take) <= uint64(wants.Of) && len(r.sharerList) < maxInside
 }
 
-// call asks a sharer, once, to say when it leaves (rule 29). It reports whether it has.
-// Another incarnation of its peer is not asked, since older versions would vouch for it.
+// call asks a sharer, once, to say when it leaves (rule 29). It reports whether it has. A guest
+// that does not reach the sharer asks through the voters (rule 59).
 func (r *room) call(number algo.Token, wants algo.Share) bool {
 	s := r.find(number)
 	if s == nil || s.called {
 		return false
 	}
-	to := r.index(s.Peer)
-	if to < 0 || !r.reaches(to) || r.peers[to].forgets || r.peers[to].incarnation != s.Incarnation {
-		return false
+	m := Wait{Number: s.Number, Incarnation: s.Incarnation, Share: wants}
+	if to := r.index(s.Peer); r.mayCall(to, s.Incarnation) {
+		s.called = true
+		r.send(to, m, whyWait)
+		return true
 	}
-	s.called = true
-	r.send(to, Wait{Number: s.Number, Incarnation: s.Incarnation, Share: wants}, whyWait)
-	return true
+	s.called = !r.votes && r.tellVoters(algo.Output{Message: Call{Peer: s.Peer, Wait: m}, Why: whyWait})
+	return s.called
+}
+
+// mayCall reports whether a peer can be asked about a hold of that incarnation. Another
+// incarnation is not asked, since older versions would vouch for it.
+func (p *Process) mayCall(to int, incarnation algo.Incarnation) bool {
+	return to >= 0 && p.reaches(to) && !p.peers[to].forgets && p.peers[to].incarnation == incarnation
+}
+
+// linked lets call ask again over the new link to peer i. A guest may have asked any sharer
+// through a voter.
+func (r *room) linked(i int) {
+	if !r.votes && r.voters.contains(i) && !r.peers[i].legacy {
+		r.callAgain("")
+	} else {
+		r.callAgain(r.names[i])
+	}
 }
 
 // callAgain lets call ask everybody once more, for another request; or only the sharers of

@@ -8,6 +8,7 @@ type scope struct {
 	*Process
 	name     string
 	queue    queue
+	hearsay  hearsay
 	loopback *lock // receives what this peer sends to itself
 }
 
@@ -28,7 +29,7 @@ func (s *scope) post(to int, o algo.Output) {
 	case to < 0:
 	case to == s.me:
 		s.loopback.receive(s.me, o.Message)
-	case s.peers[to].incarnation != 0:
+	case s.peers[to].incarnation != 0 && !s.spares(to, o.Message):
 		o.Kind, o.To = algo.Send, s.names[to]
 		s.emit(o)
 	}

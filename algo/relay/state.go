@@ -31,6 +31,7 @@ func (l *lock) clone(p *Process) *lock {
 	m := new(*l)
 	m.connect(p)
 	unshare(&m.queue.waiting)
+	unshare(&m.hearsay.list)
 	unshare(&m.voter.ledger.sharerList)
 	unshare(&m.candidate.ballots)
 	unshare(&m.candidate.joined)
@@ -80,7 +81,7 @@ func (p *Process) AppendState(dst []byte) []byte {
 		}
 		e.numbers(int64(o.incarnation))
 		e.flags(o.up, o.stranger, o.forgets, o.asked, o.owed, o.noTickets, o.noDrops, o.legacy)
-		e.numbers(int64(o.said), int64(o.probed))
+		e.numbers(int64(o.said), int64(o.probed), int64(o.lost))
 		for _, life := range o.newborn {
 			e.text(string(life.Peer))
 			e.numbers(int64(life.Incarnation))
@@ -97,6 +98,7 @@ func (p *Process) AppendState(dst []byte) []byte {
 // append encodes a lock.
 func (l *lock) append(e *encoder) {
 	l.queue.append(e)
+	l.hearsay.append(e)
 	l.voter.append(e)
 	l.candidate.append(e)
 	l.owner.append(e)
@@ -140,6 +142,10 @@ func (q *queue) append(e *encoder) {
 	for _, w := range q.waiting {
 		e.stamp(w.stamp)
 		e.numbers(int64(w.asked), int64(w.got), int64(w.share.Take), int64(w.share.Of))
+		if q.votes && q.hasGuests() {
+			e.numbers(int64(w.since), int64(w.told))
+			e.flags(w.early)
+		}
 	}
 	e.numbers(int64(len(q.served)))
 	for _, s := range q.served {
@@ -154,7 +160,7 @@ func (v *voter) append(e *encoder) {
 	e.stamp(v.latest.term)
 	e.stamp(v.claim.term)
 	e.numbers(int64(v.latest.number), int64(v.claim.number), int64(v.claim.from), int64(v.claim.asked), int64(v.claim.got))
-	e.numbers(int64(v.vote.move), int64(v.claim.move))
+	e.numbers(int64(v.vote.move), int64(v.claim.move), int64(v.vote.took))
 	v.ledger.append(e)
 	d := &v.ledger.denied
 	e.numbers(int64(d.ballot), int64(d.number), int64(len(d.sharers)))
@@ -166,7 +172,12 @@ func (v *voter) append(e *encoder) {
 func (c *candidate) append(e *encoder) {
 	e.stamp(c.own)
 	e.stamp(c.won)
-	e.flags(c.first, c.told)
+	e.flags(c.first, c.told, c.fresh)
+	if c.passed != 0 && !c.voters.contains(c.heir) {
+		e.numbers(int64(c.heir))
+	} else {
+		e.numbers(-1)
+	}
 	e.numbers(int64(c.refresh), int64(c.wants.Take), int64(c.wants.Of), int64(len(c.ballots)), int64(len(c.joined)))
 	for _, b := range c.ballots {
 		e.numbers(int64(b.offer), int64(b.ceiling), int64(b.deadline))

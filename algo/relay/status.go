@@ -42,6 +42,15 @@ func (p *Process) WaitsFor(name string) []algo.PeerName {
 	return l.waitsFor()
 }
 
+// Asks returns the stamp of this peer's open request for a lock, which gives its place in line.
+// It is zero if there is none.
+func (p *Process) Asks(lock string) algo.Stamp {
+	if l := p.locks[lock]; l != nil {
+		return l.candidate.own
+	}
+	return algo.Stamp{}
+}
+
 // register returns the register of the hold that has the whole lock here, or the owner's.
 func (l *lock) register() (r *register, needed bool) {
 	for _, h := range l.carrier.list {

@@ -38,9 +38,10 @@ type vote struct {
 	ceiling  algo.Token
 	expiry   algo.Instant
 	inquired bool
-	renewed  bool   // it has won: its owner renews it
-	owner    int    // the peer that had the token last, as far as this voter knows
-	move     uint64 // the latest move of a carried hold that has renewed it
+	renewed  bool       // it has won: its owner renews it
+	owner    int        // the peer that had the token last, as far as this voter knows
+	move     uint64     // the latest move of a carried hold that has renewed it
+	took     algo.Token // the number in the latest TOOK
 }
 
 // claim is a renewal that has to wait for another term's vote to end.

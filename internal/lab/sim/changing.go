@@ -48,6 +48,7 @@ func (r Changing) config(rng *rand.Rand) Config {
 		}
 	}
 	c.drawLegacy(r.Seed)
+	c.drawLinking(r.Seed)
 	return c
 }
 

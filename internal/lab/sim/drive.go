@@ -222,6 +222,9 @@ func (d *driver) do(s Step) {
 		if o.Kind == algo.Send {
 			d.post(i, slices.Index(d.net.names, o.To))
 		}
+		if d.net.Linking == OnDemand && (o.Kind == algo.Send || o.Kind == algo.Connect) {
+			d.refreshPair(i, slices.Index(d.net.names, o.To))
+		}
 		if d.plan == nil && (o.Kind == algo.Shown || o.Kind == algo.Unsure) {
 			d.noteRead(i, o)
 		}
@@ -283,10 +286,10 @@ func (d *driver) refreshPair(i, j int) {
 		d.refreshArrival(i, j)
 		there, back, p := d.links[d.arrival(i, j)], d.links[d.arrival(j, i)], d.net.pair(i, j)
 		cut := there.cut+back.cut > 0 || d.halted(i) || d.halted(j)
-		d.refresh(d.contact(i, j), p.link != p.now && !cut, 1)
+		d.refresh(d.contact(i, j), p.link != p.now && !cut && !d.net.dormant(i, j), 1)
 		// Who hears nothing for a while believes the worst, and who is not
 		// heard, too, if it expects answers.
-		down := back.cut > 0 || d.halted(j) || there.cut > 0 && !there.deaf
+		down := back.cut > 0 || d.halted(j) || there.cut > 0 && !there.deaf || d.net.dormant(i, j)
 		patience := d.net.TTL / 5
 		if !down {
 			patience = 1

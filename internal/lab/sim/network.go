@@ -59,6 +59,8 @@ type Config struct {
 	// Legacy lists the peers that speak version 4 of the link protocol. Both ends of their
 	// links are told so, and their messages pass through algo.Extended.
 	Legacy []algo.PeerName
+	// Linking says when two peers without a vote have a link.
+	Linking Linking
 	// Invariant, if not nil, is checked after every step.
 	Invariant algo.Invariant
 }
@@ -101,11 +103,12 @@ type Network struct {
 
 // pair is one peer's side of its links to another.
 type pair struct {
-	queue []queued         // on their way to the other
-	now   uint32           // number of the present link; the same on both sides
-	link  uint32           // the link this side has had contact on; 0: none yet
-	first algo.Incarnation // the first incarnation of the other that this one has known; 0: none yet
-	down  bool             // this side believes that the link is down
+	queue  []queued         // on their way to the other
+	now    uint32           // number of the present link; the same on both sides
+	link   uint32           // the link this side has had contact on; 0: none yet
+	first  algo.Incarnation // the first incarnation of the other that this one has known; 0: none yet
+	down   bool             // this side believes that the link is down
+	wanted bool             // as in OnDemand; the same on both sides
 }
 
 // queued is a packet on a link.
@@ -235,6 +238,7 @@ func (n *Network) restart(i int, wiped bool, last *stop) error {
 // until its receiver has contact on the next.
 func (n *Network) cut(i, j int) {
 	there, back := n.pair(i, j), n.pair(j, i)
+	n.demand(i, n.names[j], false)
 	there.now++
 	back.now++
 	there.keep(back.link)
@@ -285,6 +289,7 @@ func (n *Network) send(i int, to algo.PeerName, k *packet) error {
 	if j < 0 || j == i {
 		return fmt.Errorf("%s sends to %q", n.names[i], to)
 	}
+	n.demand(i, to, true)
 	p, back := n.pair(i, j), n.pair(j, i)
 	switch {
 	case p.link == 0:

@@ -74,6 +74,7 @@ func (r Random) plan(rng *rand.Rand) plan {
 	}
 	if r.TTL > 0 {
 		p.config.drawLegacy(r.Seed)
+		p.config.drawLinking(r.Seed)
 	}
 	return p
 }

@@ -156,6 +156,8 @@ func (n *Network) tellOutput(b *strings.Builder, o algo.Output) {
 		fmt.Fprintf(b, "    rejects move %d of hold %d: %v\n", o.Ticket.Move, o.Token, o.Verdict)
 	case algo.Floor:
 		fmt.Fprintf(b, "    writes the floor %d\n", o.Token)
+	case algo.Connect:
+		fmt.Fprintf(b, "    asks for a link to %s\n", o.To)
 	case algo.Note:
 		fmt.Fprintf(b, "    %s\n", o.Why)
 	case algo.Store:

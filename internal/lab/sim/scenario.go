@@ -45,6 +45,7 @@ import (
 //	ttl 12s             before peers: leases last so long, and time can pass
 //	voters A B ...      before peers, if not everybody votes
 //	legacy A ...        before peers: these speak version 4 of the link protocol
+//	links demand        before peers: those without a vote link to each other on demand; or never
 //	open cluster        before peers: those without a vote come and go
 //	rates 0 -300 ...    before peers: how much faster their clocks run, in parts per million
 //	wall clock          before peers: an empty disk starts from the microseconds that have passed
@@ -92,7 +93,7 @@ func (s *Scenario) Exec(line string) (string, error) {
 		return "", fmt.Errorf("the run has ended: %w", s.net.broken)
 	}
 	switch cmd, args := words[0], words[1:]; cmd {
-	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall", "legacy":
+	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall", "legacy", "links":
 		if s.net != nil {
 			return "", fmt.Errorf("%s: the peers have started already", cmd)
 		}
@@ -141,6 +142,8 @@ func (s *Scenario) setUp(cmd string, args []string) (err error) {
 		}
 	case "open":
 		s.config.Open = args[0] == "cluster"
+	case "links":
+		s.config.Linking, err = parseLinking(args[0])
 	case "legacy":
 		for _, a := range args {
 			s.config.Legacy = append(s.config.Legacy, algo.PeerName(a))
@@ -386,6 +389,9 @@ func (f *Failure) Scenario() string {
 	}
 	list("voters", f.Config.Voters)
 	list("legacy", f.Config.Legacy)
+	if f.Config.Linking != Always {
+		fmt.Fprintf(&b, "links %v\n", f.Config.Linking)
+	}
 	if f.Config.Open {
 		b.WriteString("open cluster\n")
 	}

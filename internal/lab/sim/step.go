@@ -222,6 +222,8 @@ func (n *Network) refusePair(s Step) string {
 		return "nothing new to learn"
 	case (s.Op == Down || s.Op == Up) && (n.TTL == 0 || p.link == 0 || p.down == (s.Op == Down)):
 		return "nothing new to learn"
+	case (s.Op == Contact || s.Op == Up) && n.dormant(int(s.Peer), int(s.Other)):
+		return "neither of them has a vote, and they have no link"
 	case s.Op == Leave && (!n.Open || n.votes(int(s.Other))):
 		return "it is there for good"
 	case s.Op == Leave && p.link == 0:
@@ -297,6 +299,7 @@ func (n *Network) Do(s Step) (Event, error) {
 		in = algo.Input{Kind: algo.Up, From: n.names[j]}
 		if s.Op == Down {
 			in.Kind = algo.Down
+			n.demand(i, in.From, len(n.pair(i, j).queue)+len(n.pair(j, i).queue) > 0)
 		}
 	case Leave:
 		n.leave(i, j)
@@ -382,6 +385,8 @@ func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) 
 		case o.Kind == algo.Send:
 			err = n.transmit(i, o.To, packets[0])
 			packets = packets[1:]
+		case o.Kind == algo.Connect:
+			n.demand(i, o.To, true)
 		case o.Kind == algo.Enter:
 			err = n.enter(n.peers[i], slices.Index(n.locks, o.Lock), o)
 		case o.Kind == algo.Written || o.Kind == algo.Shown:

@@ -147,6 +147,7 @@ func (t Timed) plan(rng *rand.Rand) timedPlan {
 	}
 	if t.Leases && t.Faults != 0 {
 		c.drawLegacy(t.Seed)
+		c.drawLinking(t.Seed)
 	}
 	if t.Voters > 0 {
 		c.Voters, c.Open = c.Peers[:t.Voters], t.Open

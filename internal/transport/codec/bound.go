@@ -28,6 +28,10 @@ func Bound(m algo.Message) int {
 		n += stampSize + len(m.Inside)*plainSize + recallSize(m.Memo)
 	case relay.Release:
 		n += len(m.Served)*stampSize + ticketSize(m.Ticket)
+	case relay.Took:
+		n += len(m.Served) * stampSize
+	case relay.Next, relay.Call:
+		n += 2 * numberSize
 	case relay.Stay:
 		n += ticketSize(m.Ticket)
 	case relay.Check, relay.Checked:

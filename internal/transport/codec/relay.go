@@ -41,6 +41,10 @@ func relayKinds() []*kind {
 		message(35, "relay", checkAnswer),
 		message(36, "relay", drop),
 		lockless(message(37, "relay", probe)),
+		message(58, "relay", next),
+		message(59, "relay", behind),
+		message(62, "relay", took),
+		message(90, "relay", call),
 		lockless(message(63, "relay", renewAll)),
 		lockless(message(64, "relay", renewedAll)),
 	}

@@ -30,6 +30,9 @@ func shareSamples() []node.Packet {
 		relay.Wait{Number: most, Incarnation: stamp.Incarnation, Share: algo.Share{Take: 3, Of: 3}},
 		relay.Left{Number: most}, relay.Drop{Number: most},
 		relay.Stays{Number: most, Share: share},
+		relay.Call{Peer: stamp.Peer, Wait: relay.Wait{Number: most, Incarnation: stamp.Incarnation, Share: share}},
+		relay.Next{Request: relay.Request{Stamp: stamp, Now: maxInstant, Share: share}, Now: maxInstant},
+		relay.Took{Term: stamp, Number: most, Served: relay.Served{stamp}}, relay.Behind{Stamp: stamp},
 	} {
 		packets = append(packets, node.Packet{Number: 1<<64 - 1, Time: algo.MaxTime, Lock: strings.Repeat("é", 100), Message: m, Upkeep: true})
 	}

@@ -155,7 +155,7 @@ func (x RelayChecked_Verdict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayChecked_Verdict.Descriptor instead.
 func (RelayChecked_Verdict) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{45, 0}
+	return file_peers_proto_rawDescGZIP(), []int{49, 0}
 }
 
 type RelayRecall_Kind int32
@@ -216,7 +216,7 @@ func (x RelayRecall_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayRecall_Kind.Descriptor instead.
 func (RelayRecall_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{46, 0}
+	return file_peers_proto_rawDescGZIP(), []int{50, 0}
 }
 
 // Frame is what the caller sends: one hello, then the others.
@@ -454,6 +454,7 @@ type Hello struct {
 	DriftPpm      int64                  `protobuf:"varint,15,opt,name=drift_ppm,json=driftPpm,proto3" json:"drift_ppm,omitempty"`             // bound on the difference of two clocks' rates
 	Open          bool                   `protobuf:"varint,16,opt,name=open,proto3" json:"open,omitempty"`                                     // peers without a vote come and go, and members are the voters
 	Floor         uint64                 `protobuf:"varint,17,opt,name=floor,proto3" json:"floor,omitempty"`                                   // sessions with the other begin above it
+	Idle          bool                   `protobuf:"varint,58,opt,name=idle,proto3" json:"idle,omitempty"`                                     // it only dials back, and does not need the link itself
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -605,6 +606,13 @@ func (x *Hello) GetFloor() uint64 {
 		return x.Floor
 	}
 	return 0
+}
+
+func (x *Hello) GetIdle() bool {
+	if x != nil {
+		return x.Idle
+	}
+	return false
 }
 
 type Member struct {
@@ -817,6 +825,7 @@ type Beat struct {
 	Ask           bool                   `protobuf:"varint,1,opt,name=ask,proto3" json:"ask,omitempty"`           // for an ack at once
 	Leaving       bool                   `protobuf:"varint,2,opt,name=leaving,proto3" json:"leaving,omitempty"`   // the caller ends its links in good order
 	Renewing      bool                   `protobuf:"varint,3,opt,name=renewing,proto3" json:"renewing,omitempty"` // with leaving: only this stream, and it opens another one at once
+	Idle          bool                   `protobuf:"varint,58,opt,name=idle,proto3" json:"idle,omitempty"`        // the caller does not need the link itself
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -868,6 +877,13 @@ func (x *Beat) GetLeaving() bool {
 func (x *Beat) GetRenewing() bool {
 	if x != nil {
 		return x.Renewing
+	}
+	return false
+}
+
+func (x *Beat) GetIdle() bool {
+	if x != nil {
+		return x.Idle
 	}
 	return false
 }
@@ -951,6 +967,10 @@ type Packet struct {
 	//	*Packet_RelayChecked
 	//	*Packet_RelayDrop
 	//	*Packet_RelayProbe
+	//	*Packet_RelayNext
+	//	*Packet_RelayBehind
+	//	*Packet_RelayTook
+	//	*Packet_RelayCall
 	//	*Packet_RelayRenewAll
 	//	*Packet_RelayRenewedAll
 	//	*Packet_LamportRequest
@@ -1281,6 +1301,42 @@ func (x *Packet) GetRelayProbe() *RelayProbe {
 	return nil
 }
 
+func (x *Packet) GetRelayNext() *RelayNext {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayNext); ok {
+			return x.RelayNext
+		}
+	}
+	return nil
+}
+
+func (x *Packet) GetRelayBehind() *RelayBehind {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayBehind); ok {
+			return x.RelayBehind
+		}
+	}
+	return nil
+}
+
+func (x *Packet) GetRelayTook() *RelayTook {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayTook); ok {
+			return x.RelayTook
+		}
+	}
+	return nil
+}
+
+func (x *Packet) GetRelayCall() *RelayCall {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayCall); ok {
+			return x.RelayCall
+		}
+	}
+	return nil
+}
+
 func (x *Packet) GetRelayRenewAll() *RelayRenewAll {
 	if x != nil {
 		if x, ok := x.Message.(*Packet_RelayRenewAll); ok {
@@ -1546,6 +1602,22 @@ type Packet_RelayProbe struct {
 	RelayProbe *RelayProbe `protobuf:"bytes,37,opt,name=relay_probe,json=relayProbe,proto3,oneof"`
 }
 
+type Packet_RelayNext struct {
+	RelayNext *RelayNext `protobuf:"bytes,58,opt,name=relay_next,json=relayNext,proto3,oneof"`
+}
+
+type Packet_RelayBehind struct {
+	RelayBehind *RelayBehind `protobuf:"bytes,59,opt,name=relay_behind,json=relayBehind,proto3,oneof"`
+}
+
+type Packet_RelayTook struct {
+	RelayTook *RelayTook `protobuf:"bytes,62,opt,name=relay_took,json=relayTook,proto3,oneof"`
+}
+
+type Packet_RelayCall struct {
+	RelayCall *RelayCall `protobuf:"bytes,90,opt,name=relay_call,json=relayCall,proto3,oneof"`
+}
+
 type Packet_RelayRenewAll struct {
 	RelayRenewAll *RelayRenewAll `protobuf:"bytes,63,opt,name=relay_renew_all,json=relayRenewAll,proto3,oneof"`
 }
@@ -1667,6 +1739,14 @@ func (*Packet_RelayChecked) isPacket_Message() {}
 func (*Packet_RelayDrop) isPacket_Message() {}
 
 func (*Packet_RelayProbe) isPacket_Message() {}
+
+func (*Packet_RelayNext) isPacket_Message() {}
+
+func (*Packet_RelayBehind) isPacket_Message() {}
+
+func (*Packet_RelayTook) isPacket_Message() {}
+
+func (*Packet_RelayCall) isPacket_Message() {}
 
 func (*Packet_RelayRenewAll) isPacket_Message() {}
 
@@ -3461,6 +3541,218 @@ func (x *RelayWait) GetShare() *RelayShare {
 	return nil
 }
 
+// RelayCall asks a voter to pass a wait on to the peer of a sharer.
+type RelayCall struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
+	Wait          *RelayWait             `protobuf:"bytes,2,opt,name=wait,proto3" json:"wait,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayCall) Reset() {
+	*x = RelayCall{}
+	mi := &file_peers_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayCall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayCall) ProtoMessage() {}
+
+func (x *RelayCall) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayCall.ProtoReflect.Descriptor instead.
+func (*RelayCall) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *RelayCall) GetPeer() string {
+	if x != nil {
+		return x.Peer
+	}
+	return ""
+}
+
+func (x *RelayCall) GetWait() *RelayWait {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+// RelayNext is a request that a voter passes on to a peer without a vote.
+type RelayNext struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Request       *RelayRequest          `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
+	NowNs         int64                  `protobuf:"varint,2,opt,name=now_ns,json=nowNs,proto3" json:"now_ns,omitempty"` // the voter's clock
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayNext) Reset() {
+	*x = RelayNext{}
+	mi := &file_peers_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayNext) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayNext) ProtoMessage() {}
+
+func (x *RelayNext) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayNext.ProtoReflect.Descriptor instead.
+func (*RelayNext) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *RelayNext) GetRequest() *RelayRequest {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *RelayNext) GetNowNs() int64 {
+	if x != nil {
+		return x.NowNs
+	}
+	return 0
+}
+
+// RelayBehind says that requests with higher stamps have come before this one.
+type RelayBehind struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stamp         *Stamp                 `protobuf:"bytes,1,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayBehind) Reset() {
+	*x = RelayBehind{}
+	mi := &file_peers_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayBehind) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayBehind) ProtoMessage() {}
+
+func (x *RelayBehind) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayBehind.ProtoReflect.Descriptor instead.
+func (*RelayBehind) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *RelayBehind) GetStamp() *Stamp {
+	if x != nil {
+		return x.Stamp
+	}
+	return nil
+}
+
+// RelayTook tells a voter that the sender has received the token.
+type RelayTook struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Term          *Stamp                 `protobuf:"bytes,1,opt,name=term,proto3" json:"term,omitempty"`
+	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	Served        []*Stamp               `protobuf:"bytes,3,rep,name=served,proto3" json:"served,omitempty"` // sorted by peer
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayTook) Reset() {
+	*x = RelayTook{}
+	mi := &file_peers_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayTook) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayTook) ProtoMessage() {}
+
+func (x *RelayTook) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayTook.ProtoReflect.Descriptor instead.
+func (*RelayTook) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *RelayTook) GetTerm() *Stamp {
+	if x != nil {
+		return x.Term
+	}
+	return nil
+}
+
+func (x *RelayTook) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *RelayTook) GetServed() []*Stamp {
+	if x != nil {
+		return x.Served
+	}
+	return nil
+}
+
 type RelayLeft struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -3470,7 +3762,7 @@ type RelayLeft struct {
 
 func (x *RelayLeft) Reset() {
 	*x = RelayLeft{}
-	mi := &file_peers_proto_msgTypes[41]
+	mi := &file_peers_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3482,7 +3774,7 @@ func (x *RelayLeft) String() string {
 func (*RelayLeft) ProtoMessage() {}
 
 func (x *RelayLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[41]
+	mi := &file_peers_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3495,7 +3787,7 @@ func (x *RelayLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayLeft.ProtoReflect.Descriptor instead.
 func (*RelayLeft) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{41}
+	return file_peers_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RelayLeft) GetNumber() uint64 {
@@ -3515,7 +3807,7 @@ type RelayStays struct {
 
 func (x *RelayStays) Reset() {
 	*x = RelayStays{}
-	mi := &file_peers_proto_msgTypes[42]
+	mi := &file_peers_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3527,7 +3819,7 @@ func (x *RelayStays) String() string {
 func (*RelayStays) ProtoMessage() {}
 
 func (x *RelayStays) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[42]
+	mi := &file_peers_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3540,7 +3832,7 @@ func (x *RelayStays) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayStays.ProtoReflect.Descriptor instead.
 func (*RelayStays) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{42}
+	return file_peers_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RelayStays) GetNumber() uint64 {
@@ -3571,7 +3863,7 @@ type RelayTicket struct {
 
 func (x *RelayTicket) Reset() {
 	*x = RelayTicket{}
-	mi := &file_peers_proto_msgTypes[43]
+	mi := &file_peers_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3583,7 +3875,7 @@ func (x *RelayTicket) String() string {
 func (*RelayTicket) ProtoMessage() {}
 
 func (x *RelayTicket) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[43]
+	mi := &file_peers_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3596,7 +3888,7 @@ func (x *RelayTicket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTicket.ProtoReflect.Descriptor instead.
 func (*RelayTicket) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{43}
+	return file_peers_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RelayTicket) GetTerm() *Stamp {
@@ -3647,7 +3939,7 @@ type RelayCheck struct {
 
 func (x *RelayCheck) Reset() {
 	*x = RelayCheck{}
-	mi := &file_peers_proto_msgTypes[44]
+	mi := &file_peers_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3659,7 +3951,7 @@ func (x *RelayCheck) String() string {
 func (*RelayCheck) ProtoMessage() {}
 
 func (x *RelayCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[44]
+	mi := &file_peers_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3672,7 +3964,7 @@ func (x *RelayCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCheck.ProtoReflect.Descriptor instead.
 func (*RelayCheck) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{44}
+	return file_peers_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RelayCheck) GetTicket() *RelayTicket {
@@ -3715,7 +4007,7 @@ type RelayChecked struct {
 
 func (x *RelayChecked) Reset() {
 	*x = RelayChecked{}
-	mi := &file_peers_proto_msgTypes[45]
+	mi := &file_peers_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3727,7 +4019,7 @@ func (x *RelayChecked) String() string {
 func (*RelayChecked) ProtoMessage() {}
 
 func (x *RelayChecked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[45]
+	mi := &file_peers_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3740,7 +4032,7 @@ func (x *RelayChecked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayChecked.ProtoReflect.Descriptor instead.
 func (*RelayChecked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{45}
+	return file_peers_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RelayChecked) GetTicket() *RelayTicket {
@@ -3783,7 +4075,7 @@ type RelayRecall struct {
 
 func (x *RelayRecall) Reset() {
 	*x = RelayRecall{}
-	mi := &file_peers_proto_msgTypes[46]
+	mi := &file_peers_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3795,7 +4087,7 @@ func (x *RelayRecall) String() string {
 func (*RelayRecall) ProtoMessage() {}
 
 func (x *RelayRecall) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[46]
+	mi := &file_peers_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3808,7 +4100,7 @@ func (x *RelayRecall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRecall.ProtoReflect.Descriptor instead.
 func (*RelayRecall) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{46}
+	return file_peers_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RelayRecall) GetKind() RelayRecall_Kind {
@@ -3841,7 +4133,7 @@ type RelayFetch struct {
 
 func (x *RelayFetch) Reset() {
 	*x = RelayFetch{}
-	mi := &file_peers_proto_msgTypes[47]
+	mi := &file_peers_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3853,7 +4145,7 @@ func (x *RelayFetch) String() string {
 func (*RelayFetch) ProtoMessage() {}
 
 func (x *RelayFetch) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[47]
+	mi := &file_peers_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3866,7 +4158,7 @@ func (x *RelayFetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayFetch.ProtoReflect.Descriptor instead.
 func (*RelayFetch) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{47}
+	return file_peers_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RelayFetch) GetAfter() string {
@@ -3887,7 +4179,7 @@ type RelayMemos struct {
 
 func (x *RelayMemos) Reset() {
 	*x = RelayMemos{}
-	mi := &file_peers_proto_msgTypes[48]
+	mi := &file_peers_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3899,7 +4191,7 @@ func (x *RelayMemos) String() string {
 func (*RelayMemos) ProtoMessage() {}
 
 func (x *RelayMemos) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[48]
+	mi := &file_peers_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3912,7 +4204,7 @@ func (x *RelayMemos) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemos.ProtoReflect.Descriptor instead.
 func (*RelayMemos) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{48}
+	return file_peers_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RelayMemos) GetMemos() []*RelayMemo {
@@ -3946,7 +4238,7 @@ type RelayDrop struct {
 
 func (x *RelayDrop) Reset() {
 	*x = RelayDrop{}
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3958,7 +4250,7 @@ func (x *RelayDrop) String() string {
 func (*RelayDrop) ProtoMessage() {}
 
 func (x *RelayDrop) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3971,7 +4263,7 @@ func (x *RelayDrop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayDrop.ProtoReflect.Descriptor instead.
 func (*RelayDrop) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{49}
+	return file_peers_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RelayDrop) GetNumber() uint64 {
@@ -3991,7 +4283,7 @@ type RelayProbe struct {
 
 func (x *RelayProbe) Reset() {
 	*x = RelayProbe{}
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4003,7 +4295,7 @@ func (x *RelayProbe) String() string {
 func (*RelayProbe) ProtoMessage() {}
 
 func (x *RelayProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4016,7 +4308,7 @@ func (x *RelayProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayProbe.ProtoReflect.Descriptor instead.
 func (*RelayProbe) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{50}
+	return file_peers_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RelayProbe) GetRound() uint64 {
@@ -4049,7 +4341,7 @@ type RelayRenewAll struct {
 
 func (x *RelayRenewAll) Reset() {
 	*x = RelayRenewAll{}
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4061,7 +4353,7 @@ func (x *RelayRenewAll) String() string {
 func (*RelayRenewAll) ProtoMessage() {}
 
 func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4074,7 +4366,7 @@ func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{51}
+	return file_peers_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RelayRenewAll) GetBundle() uint64 {
@@ -4133,7 +4425,7 @@ type RelayMember struct {
 
 func (x *RelayMember) Reset() {
 	*x = RelayMember{}
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4145,7 +4437,7 @@ func (x *RelayMember) String() string {
 func (*RelayMember) ProtoMessage() {}
 
 func (x *RelayMember) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4158,7 +4450,7 @@ func (x *RelayMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMember.ProtoReflect.Descriptor instead.
 func (*RelayMember) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{52}
+	return file_peers_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RelayMember) GetSerial() uint64 {
@@ -4216,7 +4508,7 @@ type RelayRenewedAll struct {
 
 func (x *RelayRenewedAll) Reset() {
 	*x = RelayRenewedAll{}
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4228,7 +4520,7 @@ func (x *RelayRenewedAll) String() string {
 func (*RelayRenewedAll) ProtoMessage() {}
 
 func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4241,7 +4533,7 @@ func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewedAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewedAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{53}
+	return file_peers_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RelayRenewedAll) GetBundle() uint64 {
@@ -4290,7 +4582,7 @@ type RelayMemo struct {
 
 func (x *RelayMemo) Reset() {
 	*x = RelayMemo{}
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4302,7 +4594,7 @@ func (x *RelayMemo) String() string {
 func (*RelayMemo) ProtoMessage() {}
 
 func (x *RelayMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4315,7 +4607,7 @@ func (x *RelayMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemo.ProtoReflect.Descriptor instead.
 func (*RelayMemo) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{54}
+	return file_peers_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RelayMemo) GetLock() string {
@@ -4347,7 +4639,7 @@ type RaymondRequest struct {
 
 func (x *RaymondRequest) Reset() {
 	*x = RaymondRequest{}
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4359,7 +4651,7 @@ func (x *RaymondRequest) String() string {
 func (*RaymondRequest) ProtoMessage() {}
 
 func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4372,7 +4664,7 @@ func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondRequest.ProtoReflect.Descriptor instead.
 func (*RaymondRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{55}
+	return file_peers_proto_rawDescGZIP(), []int{59}
 }
 
 type RaymondPrivilege struct {
@@ -4383,7 +4675,7 @@ type RaymondPrivilege struct {
 
 func (x *RaymondPrivilege) Reset() {
 	*x = RaymondPrivilege{}
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4395,7 +4687,7 @@ func (x *RaymondPrivilege) String() string {
 func (*RaymondPrivilege) ProtoMessage() {}
 
 func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4408,7 +4700,7 @@ func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondPrivilege.ProtoReflect.Descriptor instead.
 func (*RaymondPrivilege) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{56}
+	return file_peers_proto_rawDescGZIP(), []int{60}
 }
 
 type NaimiTrehelRequest struct {
@@ -4420,7 +4712,7 @@ type NaimiTrehelRequest struct {
 
 func (x *NaimiTrehelRequest) Reset() {
 	*x = NaimiTrehelRequest{}
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4432,7 +4724,7 @@ func (x *NaimiTrehelRequest) String() string {
 func (*NaimiTrehelRequest) ProtoMessage() {}
 
 func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4445,7 +4737,7 @@ func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelRequest.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{57}
+	return file_peers_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *NaimiTrehelRequest) GetPeer() string {
@@ -4463,7 +4755,7 @@ type NaimiTrehelToken struct {
 
 func (x *NaimiTrehelToken) Reset() {
 	*x = NaimiTrehelToken{}
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4475,7 +4767,7 @@ func (x *NaimiTrehelToken) String() string {
 func (*NaimiTrehelToken) ProtoMessage() {}
 
 func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4488,7 +4780,7 @@ func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelToken.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{58}
+	return file_peers_proto_rawDescGZIP(), []int{62}
 }
 
 type MaekawaRequest struct {
@@ -4500,7 +4792,7 @@ type MaekawaRequest struct {
 
 func (x *MaekawaRequest) Reset() {
 	*x = MaekawaRequest{}
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4512,7 +4804,7 @@ func (x *MaekawaRequest) String() string {
 func (*MaekawaRequest) ProtoMessage() {}
 
 func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4525,7 +4817,7 @@ func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRequest.ProtoReflect.Descriptor instead.
 func (*MaekawaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{59}
+	return file_peers_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *MaekawaRequest) GetStamp() *Stamp {
@@ -4544,7 +4836,7 @@ type MaekawaLocked struct {
 
 func (x *MaekawaLocked) Reset() {
 	*x = MaekawaLocked{}
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4556,7 +4848,7 @@ func (x *MaekawaLocked) String() string {
 func (*MaekawaLocked) ProtoMessage() {}
 
 func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4569,7 +4861,7 @@ func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaLocked.ProtoReflect.Descriptor instead.
 func (*MaekawaLocked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{60}
+	return file_peers_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *MaekawaLocked) GetStamp() *Stamp {
@@ -4588,7 +4880,7 @@ type MaekawaInquire struct {
 
 func (x *MaekawaInquire) Reset() {
 	*x = MaekawaInquire{}
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4600,7 +4892,7 @@ func (x *MaekawaInquire) String() string {
 func (*MaekawaInquire) ProtoMessage() {}
 
 func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4613,7 +4905,7 @@ func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaInquire.ProtoReflect.Descriptor instead.
 func (*MaekawaInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{61}
+	return file_peers_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *MaekawaInquire) GetStamp() *Stamp {
@@ -4632,7 +4924,7 @@ type MaekawaFailed struct {
 
 func (x *MaekawaFailed) Reset() {
 	*x = MaekawaFailed{}
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4644,7 +4936,7 @@ func (x *MaekawaFailed) String() string {
 func (*MaekawaFailed) ProtoMessage() {}
 
 func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4657,7 +4949,7 @@ func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaFailed.ProtoReflect.Descriptor instead.
 func (*MaekawaFailed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{62}
+	return file_peers_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *MaekawaFailed) GetStamp() *Stamp {
@@ -4676,7 +4968,7 @@ type MaekawaRelinquish struct {
 
 func (x *MaekawaRelinquish) Reset() {
 	*x = MaekawaRelinquish{}
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4688,7 +4980,7 @@ func (x *MaekawaRelinquish) String() string {
 func (*MaekawaRelinquish) ProtoMessage() {}
 
 func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4701,7 +4993,7 @@ func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelinquish.ProtoReflect.Descriptor instead.
 func (*MaekawaRelinquish) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{63}
+	return file_peers_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *MaekawaRelinquish) GetStamp() *Stamp {
@@ -4720,7 +5012,7 @@ type MaekawaRelease struct {
 
 func (x *MaekawaRelease) Reset() {
 	*x = MaekawaRelease{}
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4732,7 +5024,7 @@ func (x *MaekawaRelease) String() string {
 func (*MaekawaRelease) ProtoMessage() {}
 
 func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4745,7 +5037,7 @@ func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelease.ProtoReflect.Descriptor instead.
 func (*MaekawaRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{64}
+	return file_peers_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *MaekawaRelease) GetStamp() *Stamp {
@@ -4770,7 +5062,7 @@ const file_peers_proto_rawDesc = "" +
 	"\arefused\x18\x02 \x01(\v2\x17.conch.peers.v1.RefusedH\x00R\arefused\x12-\n" +
 	"\x05ready\x18\x03 \x01(\v2\x15.conch.peers.v1.ReadyH\x00R\x05ready\x12'\n" +
 	"\x03ack\x18\x04 \x01(\v2\x13.conch.peers.v1.AckH\x00R\x03ackB\b\n" +
-	"\x06answer\"\xde\x03\n" +
+	"\x06answer\"\xf2\x03\n" +
 	"\x05Hello\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x1f\n" +
 	"\vversion_min\x18\x02 \x01(\rR\n" +
@@ -4790,7 +5082,8 @@ const file_peers_proto_rawDesc = "" +
 	"\rknown_process\x18\x0e \x01(\x04R\fknownProcess\x12\x1b\n" +
 	"\tdrift_ppm\x18\x0f \x01(\x03R\bdriftPpm\x12\x12\n" +
 	"\x04open\x18\x10 \x01(\bR\x04open\x12\x14\n" +
-	"\x05floor\x18\x11 \x01(\x04R\x05floor\"2\n" +
+	"\x05floor\x18\x11 \x01(\x04R\x05floor\x12\x12\n" +
+	"\x04idle\x18: \x01(\bR\x04idle\"2\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05votes\x18\x02 \x01(\rR\x05votes\"\xbc\x02\n" +
@@ -4817,13 +5110,14 @@ const file_peers_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x1a\n" +
 	"\breceived\x18\x02 \x01(\x04R\breceived\"!\n" +
 	"\x03Ack\x12\x1a\n" +
-	"\breceived\x18\x01 \x01(\x04R\breceived\"N\n" +
+	"\breceived\x18\x01 \x01(\x04R\breceived\"b\n" +
 	"\x04Beat\x12\x10\n" +
 	"\x03ask\x18\x01 \x01(\bR\x03ask\x12\x18\n" +
 	"\aleaving\x18\x02 \x01(\bR\aleaving\x12\x1a\n" +
-	"\brenewing\x18\x03 \x01(\bR\brenewing\"9\n" +
+	"\brenewing\x18\x03 \x01(\bR\brenewing\x12\x12\n" +
+	"\x04idle\x18: \x01(\bR\x04idle\"9\n" +
 	"\x05Batch\x120\n" +
-	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\x82\x19\n" +
+	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xf8\x1a\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x12\n" +
@@ -4872,7 +5166,14 @@ const file_peers_proto_rawDesc = "" +
 	"\n" +
 	"relay_drop\x18$ \x01(\v2\x19.conch.peers.v1.RelayDropH\x00R\trelayDrop\x12=\n" +
 	"\vrelay_probe\x18% \x01(\v2\x1a.conch.peers.v1.RelayProbeH\x00R\n" +
-	"relayProbe\x12G\n" +
+	"relayProbe\x12:\n" +
+	"\n" +
+	"relay_next\x18: \x01(\v2\x19.conch.peers.v1.RelayNextH\x00R\trelayNext\x12@\n" +
+	"\frelay_behind\x18; \x01(\v2\x1b.conch.peers.v1.RelayBehindH\x00R\vrelayBehind\x12:\n" +
+	"\n" +
+	"relay_took\x18> \x01(\v2\x19.conch.peers.v1.RelayTookH\x00R\trelayTook\x12:\n" +
+	"\n" +
+	"relay_call\x18Z \x01(\v2\x19.conch.peers.v1.RelayCallH\x00R\trelayCall\x12G\n" +
 	"\x0frelay_renew_all\x18? \x01(\v2\x1d.conch.peers.v1.RelayRenewAllH\x00R\rrelayRenewAll\x12M\n" +
 	"\x11relay_renewed_all\x18@ \x01(\v2\x1f.conch.peers.v1.RelayRenewedAllH\x00R\x0frelayRenewedAll\x12I\n" +
 	"\x0flamport_request\x18\x1e \x01(\v2\x1e.conch.peers.v1.LamportRequestH\x00R\x0elamportRequest\x12=\n" +
@@ -5008,7 +5309,19 @@ const file_peers_proto_rawDesc = "" +
 	"\tRelayWait\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x120\n" +
-	"\x05share\x18\x03 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\"#\n" +
+	"\x05share\x18\x03 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\"N\n" +
+	"\tRelayCall\x12\x12\n" +
+	"\x04peer\x18\x01 \x01(\tR\x04peer\x12-\n" +
+	"\x04wait\x18\x02 \x01(\v2\x19.conch.peers.v1.RelayWaitR\x04wait\"Z\n" +
+	"\tRelayNext\x126\n" +
+	"\arequest\x18\x01 \x01(\v2\x1c.conch.peers.v1.RelayRequestR\arequest\x12\x15\n" +
+	"\x06now_ns\x18\x02 \x01(\x03R\x05nowNs\":\n" +
+	"\vRelayBehind\x12+\n" +
+	"\x05stamp\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x05stamp\"}\n" +
+	"\tRelayTook\x12)\n" +
+	"\x04term\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x04term\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\x12-\n" +
+	"\x06served\x18\x03 \x03(\v2\x15.conch.peers.v1.StampR\x06served\"#\n" +
 	"\tRelayLeft\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\"V\n" +
 	"\n" +
@@ -5123,7 +5436,7 @@ func file_peers_proto_rawDescGZIP() []byte {
 }
 
 var file_peers_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
+var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
 var file_peers_proto_goTypes = []any{
 	(Refused_Cause)(0),            // 0: conch.peers.v1.Refused.Cause
 	(RelayChecked_Verdict)(0),     // 1: conch.peers.v1.RelayChecked.Verdict
@@ -5169,30 +5482,34 @@ var file_peers_proto_goTypes = []any{
 	(*RelayStay)(nil),             // 41: conch.peers.v1.RelayStay
 	(*RelayStayed)(nil),           // 42: conch.peers.v1.RelayStayed
 	(*RelayWait)(nil),             // 43: conch.peers.v1.RelayWait
-	(*RelayLeft)(nil),             // 44: conch.peers.v1.RelayLeft
-	(*RelayStays)(nil),            // 45: conch.peers.v1.RelayStays
-	(*RelayTicket)(nil),           // 46: conch.peers.v1.RelayTicket
-	(*RelayCheck)(nil),            // 47: conch.peers.v1.RelayCheck
-	(*RelayChecked)(nil),          // 48: conch.peers.v1.RelayChecked
-	(*RelayRecall)(nil),           // 49: conch.peers.v1.RelayRecall
-	(*RelayFetch)(nil),            // 50: conch.peers.v1.RelayFetch
-	(*RelayMemos)(nil),            // 51: conch.peers.v1.RelayMemos
-	(*RelayDrop)(nil),             // 52: conch.peers.v1.RelayDrop
-	(*RelayProbe)(nil),            // 53: conch.peers.v1.RelayProbe
-	(*RelayRenewAll)(nil),         // 54: conch.peers.v1.RelayRenewAll
-	(*RelayMember)(nil),           // 55: conch.peers.v1.RelayMember
-	(*RelayRenewedAll)(nil),       // 56: conch.peers.v1.RelayRenewedAll
-	(*RelayMemo)(nil),             // 57: conch.peers.v1.RelayMemo
-	(*RaymondRequest)(nil),        // 58: conch.peers.v1.RaymondRequest
-	(*RaymondPrivilege)(nil),      // 59: conch.peers.v1.RaymondPrivilege
-	(*NaimiTrehelRequest)(nil),    // 60: conch.peers.v1.NaimiTrehelRequest
-	(*NaimiTrehelToken)(nil),      // 61: conch.peers.v1.NaimiTrehelToken
-	(*MaekawaRequest)(nil),        // 62: conch.peers.v1.MaekawaRequest
-	(*MaekawaLocked)(nil),         // 63: conch.peers.v1.MaekawaLocked
-	(*MaekawaInquire)(nil),        // 64: conch.peers.v1.MaekawaInquire
-	(*MaekawaFailed)(nil),         // 65: conch.peers.v1.MaekawaFailed
-	(*MaekawaRelinquish)(nil),     // 66: conch.peers.v1.MaekawaRelinquish
-	(*MaekawaRelease)(nil),        // 67: conch.peers.v1.MaekawaRelease
+	(*RelayCall)(nil),             // 44: conch.peers.v1.RelayCall
+	(*RelayNext)(nil),             // 45: conch.peers.v1.RelayNext
+	(*RelayBehind)(nil),           // 46: conch.peers.v1.RelayBehind
+	(*RelayTook)(nil),             // 47: conch.peers.v1.RelayTook
+	(*RelayLeft)(nil),             // 48: conch.peers.v1.RelayLeft
+	(*RelayStays)(nil),            // 49: conch.peers.v1.RelayStays
+	(*RelayTicket)(nil),           // 50: conch.peers.v1.RelayTicket
+	(*RelayCheck)(nil),            // 51: conch.peers.v1.RelayCheck
+	(*RelayChecked)(nil),          // 52: conch.peers.v1.RelayChecked
+	(*RelayRecall)(nil),           // 53: conch.peers.v1.RelayRecall
+	(*RelayFetch)(nil),            // 54: conch.peers.v1.RelayFetch
+	(*RelayMemos)(nil),            // 55: conch.peers.v1.RelayMemos
+	(*RelayDrop)(nil),             // 56: conch.peers.v1.RelayDrop
+	(*RelayProbe)(nil),            // 57: conch.peers.v1.RelayProbe
+	(*RelayRenewAll)(nil),         // 58: conch.peers.v1.RelayRenewAll
+	(*RelayMember)(nil),           // 59: conch.peers.v1.RelayMember
+	(*RelayRenewedAll)(nil),       // 60: conch.peers.v1.RelayRenewedAll
+	(*RelayMemo)(nil),             // 61: conch.peers.v1.RelayMemo
+	(*RaymondRequest)(nil),        // 62: conch.peers.v1.RaymondRequest
+	(*RaymondPrivilege)(nil),      // 63: conch.peers.v1.RaymondPrivilege
+	(*NaimiTrehelRequest)(nil),    // 64: conch.peers.v1.NaimiTrehelRequest
+	(*NaimiTrehelToken)(nil),      // 65: conch.peers.v1.NaimiTrehelToken
+	(*MaekawaRequest)(nil),        // 66: conch.peers.v1.MaekawaRequest
+	(*MaekawaLocked)(nil),         // 67: conch.peers.v1.MaekawaLocked
+	(*MaekawaInquire)(nil),        // 68: conch.peers.v1.MaekawaInquire
+	(*MaekawaFailed)(nil),         // 69: conch.peers.v1.MaekawaFailed
+	(*MaekawaRelinquish)(nil),     // 70: conch.peers.v1.MaekawaRelinquish
+	(*MaekawaRelease)(nil),        // 71: conch.peers.v1.MaekawaRelease
 }
 var file_peers_proto_depIdxs = []int32{
 	5,   // 0: conch.peers.v1.Frame.hello:type_name -> conch.peers.v1.Hello
@@ -5221,98 +5538,107 @@ var file_peers_proto_depIdxs = []int32{
 	37,  // 23: conch.peers.v1.Packet.relay_release:type_name -> conch.peers.v1.RelayRelease
 	38,  // 24: conch.peers.v1.Packet.relay_token:type_name -> conch.peers.v1.RelayToken
 	28,  // 25: conch.peers.v1.Packet.relay_newborn:type_name -> conch.peers.v1.RelayNewborn
-	50,  // 26: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
-	51,  // 27: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
+	54,  // 26: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
+	55,  // 27: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
 	41,  // 28: conch.peers.v1.Packet.relay_stay:type_name -> conch.peers.v1.RelayStay
 	42,  // 29: conch.peers.v1.Packet.relay_stayed:type_name -> conch.peers.v1.RelayStayed
 	43,  // 30: conch.peers.v1.Packet.relay_wait:type_name -> conch.peers.v1.RelayWait
-	44,  // 31: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
-	45,  // 32: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
-	47,  // 33: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
-	48,  // 34: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
-	52,  // 35: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
-	53,  // 36: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
-	54,  // 37: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
-	56,  // 38: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
-	21,  // 39: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
-	22,  // 40: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
-	23,  // 41: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
-	24,  // 42: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
-	25,  // 43: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
-	58,  // 44: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
-	59,  // 45: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
-	60,  // 46: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
-	61,  // 47: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
-	62,  // 48: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
-	63,  // 49: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
-	64,  // 50: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
-	65,  // 51: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
-	66,  // 52: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
-	67,  // 53: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
-	15,  // 54: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
-	13,  // 55: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 56: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 57: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
-	26,  // 58: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
-	29,  // 59: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
-	13,  // 60: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
-	39,  // 61: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 62: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 63: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
-	27,  // 64: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
-	49,  // 65: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 66: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
-	13,  // 67: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
-	13,  // 68: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
-	13,  // 69: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
-	49,  // 70: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
-	46,  // 71: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
-	13,  // 72: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
-	27,  // 73: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
-	13,  // 74: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
-	49,  // 75: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 76: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
-	13,  // 77: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
-	13,  // 78: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
-	46,  // 79: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
-	13,  // 80: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
-	27,  // 81: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
-	13,  // 82: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
-	49,  // 83: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 84: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
-	30,  // 85: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
-	39,  // 86: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 87: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
-	39,  // 88: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
-	46,  // 89: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
-	27,  // 90: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
-	39,  // 91: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
-	39,  // 92: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 93: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
-	39,  // 94: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
-	46,  // 95: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
-	46,  // 96: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
-	1,   // 97: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
-	2,   // 98: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
-	57,  // 99: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
-	55,  // 100: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
-	13,  // 101: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
-	39,  // 102: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
-	46,  // 103: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
-	27,  // 104: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
-	13,  // 105: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 106: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 107: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 108: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 109: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 110: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
-	3,   // 111: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
-	4,   // 112: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
-	112, // [112:113] is the sub-list for method output_type
-	111, // [111:112] is the sub-list for method input_type
-	111, // [111:111] is the sub-list for extension type_name
-	111, // [111:111] is the sub-list for extension extendee
-	0,   // [0:111] is the sub-list for field type_name
+	48,  // 31: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
+	49,  // 32: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
+	51,  // 33: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
+	52,  // 34: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
+	56,  // 35: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
+	57,  // 36: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
+	45,  // 37: conch.peers.v1.Packet.relay_next:type_name -> conch.peers.v1.RelayNext
+	46,  // 38: conch.peers.v1.Packet.relay_behind:type_name -> conch.peers.v1.RelayBehind
+	47,  // 39: conch.peers.v1.Packet.relay_took:type_name -> conch.peers.v1.RelayTook
+	44,  // 40: conch.peers.v1.Packet.relay_call:type_name -> conch.peers.v1.RelayCall
+	58,  // 41: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
+	60,  // 42: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
+	21,  // 43: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
+	22,  // 44: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
+	23,  // 45: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
+	24,  // 46: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
+	25,  // 47: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
+	62,  // 48: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
+	63,  // 49: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
+	64,  // 50: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
+	65,  // 51: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
+	66,  // 52: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
+	67,  // 53: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
+	68,  // 54: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
+	69,  // 55: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
+	70,  // 56: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
+	71,  // 57: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
+	15,  // 58: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
+	13,  // 59: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 60: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 61: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
+	26,  // 62: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
+	29,  // 63: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
+	13,  // 64: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
+	39,  // 65: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 66: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 67: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
+	27,  // 68: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
+	53,  // 69: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 70: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
+	13,  // 71: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
+	13,  // 72: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
+	13,  // 73: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
+	53,  // 74: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
+	50,  // 75: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
+	13,  // 76: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
+	27,  // 77: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
+	13,  // 78: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
+	53,  // 79: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 80: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
+	13,  // 81: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
+	13,  // 82: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
+	50,  // 83: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
+	13,  // 84: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
+	27,  // 85: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
+	13,  // 86: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
+	53,  // 87: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 88: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
+	30,  // 89: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
+	39,  // 90: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 91: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
+	39,  // 92: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
+	50,  // 93: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
+	27,  // 94: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
+	39,  // 95: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
+	43,  // 96: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
+	30,  // 97: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
+	13,  // 98: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 99: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
+	13,  // 100: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
+	39,  // 101: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 102: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
+	39,  // 103: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
+	50,  // 104: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
+	50,  // 105: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
+	1,   // 106: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
+	2,   // 107: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
+	61,  // 108: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
+	59,  // 109: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
+	13,  // 110: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
+	39,  // 111: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
+	50,  // 112: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
+	27,  // 113: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
+	13,  // 114: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 115: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 116: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 117: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 118: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 119: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
+	3,   // 120: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
+	4,   // 121: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
+	121, // [121:122] is the sub-list for method output_type
+	120, // [120:121] is the sub-list for method input_type
+	120, // [120:120] is the sub-list for extension type_name
+	120, // [120:120] is the sub-list for extension extendee
+	0,   // [0:120] is the sub-list for field type_name
 }
 
 func init() { file_peers_proto_init() }
@@ -5359,6 +5685,10 @@ func file_peers_proto_init() {
 		(*Packet_RelayChecked)(nil),
 		(*Packet_RelayDrop)(nil),
 		(*Packet_RelayProbe)(nil),
+		(*Packet_RelayNext)(nil),
+		(*Packet_RelayBehind)(nil),
+		(*Packet_RelayTook)(nil),
+		(*Packet_RelayCall)(nil),
 		(*Packet_RelayRenewAll)(nil),
 		(*Packet_RelayRenewedAll)(nil),
 		(*Packet_LamportRequest)(nil),
@@ -5383,7 +5713,7 @@ func file_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peers_proto_rawDesc), len(file_peers_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   65,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

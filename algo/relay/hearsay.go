@@ -1,0 +1,148 @@
+package relay
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// hearsay is what a guest knows from the voters about those that wait behind it (rule 58). It may
+// have no link to them, and may never have met them, so these requests are not in its queue.
+type hearsay struct {
+	*scope
+	list []rumor // at most one for each waiter and voter, in the order of their arrival
+}
+
+// rumor is a request that a voter has passed on. The clock readings of the waiter and of the voter
+// were both taken before it arrived here, so a lease can count from either (section 2).
+type rumor struct {
+	stamp  algo.Stamp
+	share  algo.Share
+	direct receipt // for a lease to the waiter
+	voter  int
+	via    receipt // for a lease to the voter
+	sought bool    // a link to the waiter has been asked for
+}
+
+// add notes a request that a voter has passed on.
+func (h *hearsay) add(from int, m Next) {
+	r := m.Request
+	if !h.voters.contains(from) || r.Stamp.Peer == h.self {
+		return
+	}
+	h.drop(func(e rumor) bool {
+		return e.stamp.Peer == r.Stamp.Peer && (e.voter == from || later(r.Stamp, e.stamp))
+	})
+	h.list = append(h.list, rumor{
+		stamp: r.Stamp, share: r.Share, direct: receipt{asked: r.Now, got: h.now},
+		voter: from, via: receipt{asked: m.Now, got: h.now},
+	})
+}
+
+func (h *hearsay) drop(is func(rumor) bool) { h.list = slices.DeleteFunc(h.list, is) }
+
+// expire forgets the requests that have ended, or were not passed on again for a TTL.
+func (h *hearsay) expire() {
+	h.drop(func(e rumor) bool { return e.via.got.Add(h.ttl) <= h.now || h.queue.isServed(e.stamp) })
+}
+
+// route returns the peer to which the token goes for a request, and the receipt for its lease. That
+// is the waiter if there is a link to its very incarnation, or else the voter, or -1.
+func (h *hearsay) route(e *rumor) (int, receipt) {
+	if i := h.index(e.stamp.Peer); i >= 0 && h.reaches(i) && h.peers[i].incarnation == e.stamp.Incarnation {
+		return i, e.direct
+	}
+	if h.reaches(e.voter) {
+		return e.voter, e.via
+	}
+	return -1, receipt{}
+}
+
+// first returns the lowest request that the token can reach, if it goes before all in the queue.
+func (h *hearsay) first() (first *rumor) {
+	for k := range h.list {
+		e := &h.list[k]
+		if to, _ := h.route(e); to >= 0 && !h.queue.isServed(e.stamp) && (first == nil || e.stamp.Compare(first.stamp) < 0) {
+			first = e
+		}
+	}
+	if first != nil && !h.queue.precedes(first.stamp, h.queue.lowest()) {
+		return nil
+	}
+	return first
+}
+
+// connect asks for links to the waiters, since this peer has the token or expects it. A token that
+// has left at once needs none.
+func (h *hearsay) connect() {
+	for k := range h.list {
+		if e := &h.list[k]; !e.sought && !h.voters.contains(h.index(e.stamp.Peer)) {
+			e.sought = true
+			h.connectTo(e.stamp.Peer)
+		}
+	}
+}
+
+func (h *hearsay) setAlarm(a *alarm) {
+	for k := range h.list {
+		a.set(h.list[k].via.got.Add(h.ttl))
+	}
+}
+
+func (h *hearsay) append(e *encoder) {
+	e.numbers(int64(len(h.list)))
+	for _, w := range h.list {
+		e.stamp(w.stamp)
+		e.numbers(int64(w.share.Take), int64(w.share.Of), int64(w.direct.asked), int64(w.voter), int64(w.via.asked), int64(w.via.got))
+		e.flags(w.sought)
+	}
+}
+
+// successor returns the passed-on request that is served next, or nil. A RENEWED may have named
+// a still lower one (rule 13).
+func (o *owner) successor() *rumor {
+	e := o.hearsay.first()
+	if e == nil || o.candidate.first {
+		return nil
+	}
+	if v := o.closest(); v >= 0 && o.support[v].eldest.Compare(e.stamp) < 0 {
+		return nil
+	}
+	return e
+}
+
+// passAlong sends the token on its way to a waiter of which only voters have told, and forgets
+// that request.
+func (o *owner) passAlong(e rumor) bool {
+	to, r := o.hearsay.route(&e)
+	if !o.mayPass(to) {
+		return o.prepare(to)
+	}
+	why := algo.Reason{Text: whyTurns, About: e.stamp}
+	if o.names[to] == e.stamp.Peer {
+		why.Text = whyPass
+	}
+	o.hearsay.drop(func(other rumor) bool { return other.stamp == e.stamp })
+	o.pass(to, r, why)
+	return true
+}
+
+// report tells the voters that the token has come to this guest.
+func (o *owner) report() {
+	if !o.votes {
+		o.tellVoters(algo.Output{Message: Took{Term: o.term, Number: o.number, Served: o.queue.served}, Upkeep: true, Late: true, Why: whyTook})
+	}
+}
+
+// receiveBehind gives a new request a stamp above those that the voter knows, since its message has
+// moved the Lamport clock. That happens once for a request, which otherwise keeps its place.
+func (c *candidate) receiveBehind(from int, m Behind) {
+	switch {
+	case m.Stamp != c.own || !c.waits() || !c.voters.contains(from):
+	case c.fresh && c.ballots == nil && !c.first:
+		c.cancel()
+		c.ask(true)
+	default:
+		c.upkeep(from, c.request(), whyQueues)
+	}
+}
