@@ -146,7 +146,8 @@ const (
 	// for, must have tokens above Token.
 	Raise
 	// Adopt means that Configuration is in force, and on this peer's disk together with a
-	// Setup.Bound that covers its TTL. Versions may be skipped. One that is not newer is ignored.
+	// Setup.Bound that covers its TTL and the one before. Bound may fall to its TTL once the peer
+	// has settled (see Adopter). Versions may be skipped. One that is not newer is ignored.
 	// A new member of a closed cluster has its first Contact after this input. For one that is
 	// removed, it stands for a Leave.
 	Adopt
@@ -230,7 +231,8 @@ const (
 	Note
 	// Store means that Memo has to be kept on disk for Lock, in place of an older one. A
 	// Stored with the same Lock and Memo says when it is there. Stores are carried out in
-	// their order. One without a lock says that Setup.Blank no longer applies.
+	// their order. One without a lock says that Setup.Blank no longer applies or, if its Memo has
+	// Erase, that all memos are to go, and that it applies again.
 	Store
 	// Written means that a majority has the memo of the latest Write on disk.
 	Written

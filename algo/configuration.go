@@ -67,8 +67,9 @@ func (c Configuration) GoString() string {
 // Adopter is a Process whose configuration can change while locks are held. It accepts the input
 // Adopt.
 type Adopter interface {
-	// Settles returns the instant from which this voter may take part in the choice of the next
-	// version: no lease of the version before is left then. It is Never until the voter has the
-	// memos of that version on disk, and for a peer without a vote. It changes only in a Step.
+	// Settles returns the instant from which this peer is ready for the next version: a voter may
+	// take part in its choice, and any other peer may get a vote by it. No lease of an earlier version
+	// is left then. It is Never until a majority is in the present version, and a voter has their
+	// memos on disk. It changes only in a Step.
 	Settles() Instant
 }

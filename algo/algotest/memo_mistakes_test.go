@@ -124,7 +124,7 @@ var memoMistakes = []mistake{
 	{
 		what: "m73 fewer voters than it takes are asked for the newest memo",
 		file: "relay/register.go",
-		old:  "!r.voters.inEveryMajority(knows)",
+		old:  "!r.informed(knows)",
 		new:  "r.voters.count(knows) == 0",
 		by:   "memos",
 	},
@@ -176,7 +176,7 @@ var memoMistakes = []mistake{
 	{
 		what: "a voter erases at once",
 		file: "relay/erasure.go",
-		old:  "v.now.Add(v.ttl + v.slack(v.ttl))",
+		old:  "v.now.Add(v.longest() + v.slack(v.longest()))",
 		new:  "v.now",
 		by:   "unit",
 	},

@@ -54,7 +54,7 @@ var moveMistakes = []mistake{
 	{
 		what: "t8 a stub ends before the lease",
 		file: "relay/stubs.go",
-		old:  "s.now.Add(2 * s.ttl)",
+		old:  "s.now.Add(2*s.longest())",
 		new:  "s.now.Add(s.ttl / 4)",
 		by:   "moves",
 	},
@@ -145,7 +145,7 @@ var moveMistakes = []mistake{
 	{
 		what: "t21 a carrier renews too seldom",
 		file: "relay/carried.go",
-		old:  "h.due = h.now.Add(h.ttl / 6)",
+		old:  "h.due = h.now.Add(h.retry())",
 		new:  "h.due = h.now.Add(h.ttl)",
 		by:   "script",
 	},

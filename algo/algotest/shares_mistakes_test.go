@@ -234,7 +234,7 @@ var shareMistakes = []mistake{
 	},
 	{
 		what: "m123 a sharer's time grows with each handoff",
-		file: "relay/sharers.go", old: "s.Left), p.ttl)", new: "s.Left), 4*p.ttl)",
+		file: "relay/sharers.go", old: "s.Left), p.longest())", new: "s.Left), 4*p.ttl)",
 		by: "unit",
 	},
 	{

@@ -16,6 +16,11 @@ func (s Suite) moves(t *testing.T) {
 	s.playTimed(t, "moves", sim.Timed.Moving, [...]uint64{Quick: 15, Brief: 2000, Usual: 2000, Deep: 200_000}[s.Effort])
 }
 
+// voters plays such runs while voters, members and the TTL change.
+func (s Suite) voters(t *testing.T) {
+	s.playTimed(t, "voters", sim.Timed.Reconfiguring, [...]uint64{Quick: 15, Brief: 150, Usual: 150, Deep: 100_000}[s.Effort])
+}
+
 // playTimed plays the run that draw makes of each seed, with everything allowed.
 func (s Suite) playTimed(t *testing.T, what string, draw func(sim.Timed) sim.Timed, seeds uint64) {
 	for seed := range seeds {

@@ -58,8 +58,8 @@ type bundleCopy struct {
 
 // period returns the time between two rounds that a member needs (rule 61).
 func (p *Process) period(m *Member) algo.Duration {
-	if m.Ticket != (algo.Ticket{}) {
-		return p.ttl / 6 // Its program expects that (rule 44).
+	if m.Ticket != (algo.Ticket{}) || p.changing() {
+		return p.retry() // Its program expects that (rule 44), or a new voter may not know it yet (rule V6).
 	}
 	return p.ttl / 3
 }

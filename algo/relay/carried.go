@@ -15,6 +15,7 @@ type carried struct {
 	deadline algo.Instant   // of the lease; before the first one, of the attempt to resume
 	due      algo.Instant   // when to ask the voters again; 0: at once
 	revoked  bool           // it is not renewed any more
+	voided   bool           // its forced end has been reported
 	checked  []algo.Verdict // by peer
 	sure     []bool         // by peer: it has confirmed the forced end twice
 	granted  []algo.Instant // by peer: until when that voter lets it stay as a sharer
@@ -75,7 +76,7 @@ func (h *carried) needsMemo() bool {
 
 // ask sends the voters what the hold needs from them, and again every TTL/6 (rule 44).
 func (h *carried) ask() {
-	h.due = h.now.Add(h.ttl / 6)
+	h.due = h.now.Add(h.retry())
 	if h.revoked {
 		h.revoke()
 		return
@@ -130,7 +131,7 @@ func (h *carried) receiveChecked(from int, m Checked) {
 	h.number = max(h.number, m.Highest)
 	if slices.Contains(h.checked, algo.Void) && h.voters.majority(h.hasChecked) {
 		h.lose(algo.Void)
-	} else if h.voters.inEveryMajority(func(v int) bool { return h.checked[v] == algo.Unknown }) {
+	} else if h.informed(func(v int) bool { return h.checked[v] == algo.Unknown }) {
 		h.lose(algo.Unknown)
 	}
 }
@@ -262,7 +263,8 @@ func (h *carried) confirmEnd(from int, m Checked) {
 			h.due = 0
 		}
 	case m.Again && h.knowsEnd(from) && !h.sure[from]:
-		if h.sure[from] = true; h.voters.majority(func(v int) bool { return h.sure[v] }) {
+		if h.sure[from] = true; h.voters.majority(func(v int) bool { return h.sure[v] }) && !h.voided {
+			h.voided = true
 			h.emit(algo.Output{Kind: algo.Voided, Token: h.ticket.Number, Ticket: new(h.ticket)})
 		}
 	}
@@ -277,7 +279,7 @@ func (h *carried) unlock() {
 	if !h.ticket.Share.Whole() {
 		h.revoke()
 		for i := range h.peers {
-			if h.reaches(i) && !h.peers[i].forgets && (i == h.me || h.hears(i)) {
+			if h.peers[i].up && !h.peers[i].forgets && (i == h.me || h.hears(i)) {
 				h.send(i, Left{Number: h.ticket.Number}, whyLeft)
 			}
 		}

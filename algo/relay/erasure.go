@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"math"
 	"slices"
 	"strconv"
 
@@ -89,7 +90,7 @@ func (o *owner) hearKept(from int, m *Recall) {
 // (rule 51).
 func (v *voter) receiveDrop(m Drop) {
 	if v.votes && v.memos.get(v.name) == (algo.Memo{Number: m.Number}) && m.Number > 0 {
-		due := v.now.Add(v.ttl + v.slack(v.ttl))
+		due := v.now.Add(v.longest() + v.slack(v.longest()))
 		due = due.Add(v.ttl - algo.Duration(due)%v.ttl) // Erasures come in batches, so PROBEs get through between them.
 		v.doomed = append(v.doomed, doomed{v.name, m.Number, due})
 	}
@@ -101,7 +102,7 @@ func (p *Process) erase() {
 	for len(p.doomed) > 0 && p.doomed[0].due <= p.now {
 		d := p.doomed[0]
 		p.doomed = p.doomed[1:]
-		if !p.blank && !p.stopped && !slices.ContainsFunc(p.peers, func(o peer) bool { return o.noDrops }) {
+		if !p.blank && !p.copies() && !p.stopped && !slices.ContainsFunc(p.peers, func(o peer) bool { return o.noDrops }) {
 			p.out = append(p.out, algo.Output{Kind: algo.Store, Lock: d.lock, Memo: &algo.Memo{Number: d.number, Erase: true}})
 		}
 	}
@@ -123,8 +124,14 @@ func (v *voter) trusts(from int, m Renew) bool {
 	if m.Ticket != nil { // A voter that has lost its disk has not waited for earlier carriers.
 		doubt = max(doubt, v.unknown)
 	}
+	if v.peers[from].suspect { // rule V12
+		doubt = math.MaxUint64
+	}
 	switch o := &v.peers[from]; {
-	case m.Memo == nil || m.Memo.Kind == Unknown || m.Memo.Number >= doubt || v.memos.get(v.name).Number > 0:
+	case m.Memo == nil || m.Memo.Kind == Unknown:
+	case v.isNew(): // rule V12
+		return false
+	case m.Memo.Number >= doubt || v.memos.get(v.name).Number > 0:
 	case from != v.me && o.probed != v.round && !o.noDrops:
 		v.tell(from, Probe{Round: v.round}, whyProbe)
 		return false
@@ -136,6 +143,7 @@ func (v *voter) trusts(from int, m Renew) bool {
 func (p *Process) receiveProbe(from int, m Probe) {
 	if m.Echo {
 		p.peers[from].probed = m.Round
+		p.peers[from].suspect = p.peers[from].suspect && m.Round != p.round
 	} else {
 		p.tell(from, Probe{Round: m.Round, Echo: true}, whyEcho)
 	}

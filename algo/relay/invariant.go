@@ -16,7 +16,7 @@ type Seen = algo.Seen
 // peers and the messages in flight. One of them breaks as soon as a promise does, which is
 // long before two holders meet.
 func CheckTogether(peers []Seen, messages []algo.InFlight) error {
-	s := snapshot{peers: peers, messages: messages, voters: make(quorum, 0, len(peers))}
+	s := snapshot{peers: peers, messages: messages, voters: make(quorum, 0, len(peers)), managed: slices.ContainsFunc(peers, isManaged)}
 	locks := make([]string, 0, 16)
 	for i := range peers {
 		p := peers[i].Process.(*Process)
@@ -89,7 +89,7 @@ func (s *snapshot) checkToken(t *token) error {
 	if !s.majority(func(v site) bool { return v.bound(t.term, t.left) }) {
 		return fmt.Errorf("I3: no majority supports %v until its deadline", t)
 	}
-	if !s.majority(func(v site) bool { return v.covers(t.term) >= t.ceiling }) {
+	if !s.majority(func(v site) bool { return max(v.covers(t.term), v.offers) >= t.ceiling }) {
 		return fmt.Errorf("I4: no majority keeps the numbers up to %d for %v", t.ceiling, t)
 	}
 	for i := range s.peers {
@@ -103,7 +103,7 @@ func (s *snapshot) checkToken(t *token) error {
 // checkCounted checks that voter v keeps every promise that peer p counts (I1, I6).
 func checkCounted(p, v site) error {
 	c, o := &p.lock.candidate, &p.lock.owner
-	if c.ballots == nil && !o.owns && len(p.lock.stays.list) == 0 {
+	if c.ballots == nil && !o.owns && len(p.lock.stays.list) == 0 || !p.countsOn(v) {
 		return nil
 	}
 	i := p.index(v.self)
@@ -162,7 +162,7 @@ func (s *snapshot) checkCarried(p site, h *carried) error {
 	for _, k := range s.voters {
 		v := s.site(k)
 		switch i := p.index(v.self); {
-		case v.excused(h.ticket):
+		case v.excused(h.ticket) || !p.countsOn(v):
 		case h.ticket.Share.Whole() && !v.bound(h.ticket.Term, p.until(h.support[i].deadline)):
 			return fmt.Errorf("I1: %s counts support for hold %d that does not bind %s", p.self, h.ticket.Number, v.self)
 		case !v.lists(h.ticket.Number, p.until(h.granted[i])):
@@ -174,6 +174,9 @@ func (s *snapshot) checkCarried(p site, h *carried) error {
 
 // checkGrant checks that a promise in flight binds its voter if it can still be counted.
 func (s *snapshot) checkGrant(f *algo.InFlight) error {
+	if s.managed && !s.site(f.To).countsOn(s.site(f.From)) {
+		return nil
+	}
 	switch m := f.Message.(type) {
 	case Vote:
 		if v, p := s.site(f.From), s.site(f.To); p.asks(m.Term) && !v.bound(m.Term, p.worth(m.Lease)) {
@@ -227,7 +230,7 @@ func (s *snapshot) checkEnd(f *algo.InFlight) error {
 
 // counts reports whether candidate p counts the vote of v that a YIELD gives back.
 func counts(p, v site, m Yield) bool {
-	if !p.asks(m.Term) || p.lock.candidate.ballots == nil || v.lock == nil || v.lock.voter.vote.ballot != m.Ballot {
+	if !p.asks(m.Term) || !p.countsOn(v) || p.lock.candidate.ballots == nil || v.lock == nil || v.lock.voter.vote.ballot != m.Ballot {
 		return false
 	}
 	return p.lock.candidate.ballots[p.index(v.self)].deadline > p.now

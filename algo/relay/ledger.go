@@ -41,9 +41,10 @@ func (g *ledger) grant(from int, m Stay, v *vote) {
 	g.upkeep(from, Stayed{Number: m.Number, Lease: Lease{Asked: m.Now, Length: g.ttl}}, whyStayed)
 }
 
-// record counts a sharer as inside for another TTL.
+// record counts a sharer as inside for another TTL. After a downgrade, its program may still rely on
+// a lease from before the TTL has fallen (rule V9).
 func (g *ledger) record(from int, m Stay) {
-	g.put(algo.Sharer{Number: m.Number, Peer: g.names[from], Incarnation: g.peers[from].incarnation, Share: m.Share, Until: g.now.Add(g.ttl)})
+	g.put(algo.Sharer{Number: m.Number, Peer: g.names[from], Incarnation: g.peers[from].incarnation, Share: m.Share, Until: g.now.Add(g.longest())})
 }
 
 // seals reports whether the vote closes the ledger to sharers of a term. The VOTE has named

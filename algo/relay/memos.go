@@ -103,6 +103,9 @@ type Memos struct {
 
 // source is what a blank voter has got from another voter.
 type source struct {
+	// suspect means that the link may carry a memo that others have erased (rule V12).
+	suspect bool
+
 	asked bool
 	said  sourceKind
 	owed  bool // the other one is blank, too, and waits until this voter is not
@@ -127,6 +130,10 @@ type recovery struct {
 // fetch asks the other voters for their memos, if what was on this voter's disk is lost
 // (rule 25). It begins when no lease can rest any longer on what was there.
 func (p *Process) fetch() {
+	if p.config != nil {
+		p.copyMemos()
+		return
+	}
 	if !p.blank || !p.votes || p.stopped || p.ends || p.now < p.abstains {
 		return
 	}
@@ -162,14 +169,14 @@ func (p *Process) receiveFetch(from int, m Fetch) {
 	}
 	page := p.memos.page(algo.Query{After: m.After})
 	page.Blank = p.blank
-	p.peers[from].owed = p.blank
+	p.peers[from].owed = p.blank && p.config == nil
 	p.tell(from, page, whyFetched)
 }
 
 // receiveMemos stores what another voter has.
 func (p *Process) receiveMemos(from int, m Memos) {
 	o := &p.peers[from]
-	if !p.blank || p.stopped || !p.voters.contains(from) {
+	if wanted := p.copies() || p.blank && p.config == nil; !wanted || p.stopped || !p.voters.contains(from) {
 		return
 	}
 	for i := range m.List {
@@ -189,6 +196,10 @@ func (p *Process) receiveMemos(from int, m Memos) {
 
 // stored takes note that a memo is on disk, or erased or, without a lock, that all of them are.
 func (p *Process) stored(in algo.Input) {
+	if p.wipes {
+		p.wiped(in)
+		return
+	}
 	if in.Lock != "" && in.Memo.Erase {
 		p.forgetMemo(in.Lock, in.Memo.Number)
 		return
@@ -198,7 +209,10 @@ func (p *Process) stored(in algo.Input) {
 		p.lock(in.Lock).step(in)
 		return
 	}
-	p.blank = false
+	if p.config != nil {
+		p.copied()
+	}
+	p.blank, p.ends = false, false
 	for _, l := range p.sorted() {
 		l.step(algo.Input{Kind: algo.Stored})
 	}

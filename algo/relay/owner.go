@@ -126,7 +126,7 @@ func (o *owner) act() bool {
 	switch {
 	case !o.owns:
 		return false
-	case o.seek():
+	case o.seek() || o.unseals() && o.renew():
 		return true
 	case o.inside:
 		return o.deadline.Sub(o.now) < o.ttl/2 && o.prolong() || o.ceiling-o.number < block/2 && o.renew() // rule 12
@@ -284,7 +284,7 @@ func (o *owner) setAlarm(a *alarm) {
 		return
 	}
 	a.set(o.deadline)
-	a.set(o.asked.Add(o.ttl / 6))
+	a.set(o.asked.Add(o.retry()))
 	a.set(o.rest)
 	if o.inside || !o.room.empty() {
 		a.set(o.deadline.Add(-o.ttl/2) + 1)

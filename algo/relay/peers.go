@@ -11,6 +11,8 @@ import (
 // peer is what this peer knows of another.
 type peer struct {
 	incarnation algo.Incarnation // 0: no contact yet
+	version     uint64           // of the configuration, as it has said on this link
+	casts       bool             // it has said that it votes in that version
 	up          bool
 	lost        algo.Instant // when its link went down; 0 while it is up
 	stranger    bool         // it knew no earlier incarnation of this peer; of itself: its last one did not crash
@@ -48,8 +50,8 @@ func votersFirst(names, voters []algo.PeerName) []algo.PeerName {
 // first, so such lists stay short however many other peers there are.
 func (p *Process) seats() int { return slices.Max(p.voters) + 1 }
 
-// reaches reports whether the link to a peer is up.
-func (p *Process) reaches(i int) bool { return p.peers[i].up }
+// reaches reports whether the link to a peer is up, and the two are in the same version (rule V4).
+func (p *Process) reaches(i int) bool { return p.peers[i].up && p.agrees(i) }
 
 // gone says that a request is an earlier incarnation's.
 func (p *Process) gone(s algo.Stamp) bool {
@@ -82,6 +84,8 @@ func (p *Process) link(in algo.Input) {
 		who.forgets, who.noTickets, who.source = in.Forgets, in.Forgets || in.NoTickets, source{}
 		who.noDrops, who.legacy = in.Forgets || in.NoDrops, in.Legacy
 		who.bundleLink = bundleLink{}
+		who.version = 0
+		p.greet(i)
 		p.again = false // what it says now may be news to the others
 		p.tellNewborn(i, again)
 		p.meetGuests(i)

@@ -71,9 +71,9 @@ func (r *register) needs(voter int) bool {
 // canSettle reports whether the voters within reach can confirm the memo. A blank voter
 // soon knows its memos if all voters are there (rule 25).
 func (r *register) canSettle() bool {
-	answers := func(v int) bool { return r.reaches(v) && !r.peers[v].forgets }
+	answers := func(v int) bool { return r.peers[v].up && !r.peers[v].forgets }
 	knows := func(v int) bool { return answers(v) && r.said[v].Kind != Unknown }
-	return r.voters.majority(answers) && (r.state != unknown || r.voters.all(answers) || r.voters.inEveryMajority(knows))
+	return r.voters.majority(answers) && (r.state != unknown || r.voters.all(answers) || r.informed(knows))
 }
 
 // recover takes the newest memo from the votes that have won (rule 23).
@@ -191,7 +191,7 @@ func (r *register) settle(support []support) {
 // of them has every memo that was ever confirmed (rule 23).
 func (r *register) learn() {
 	knows := func(v int) bool { return r.said[v].Kind == Newest }
-	if !r.voters.inEveryMajority(knows) {
+	if !r.informed(knows) {
 		return
 	}
 	r.version, r.due = version{state: unconfirmed}, 0

@@ -82,6 +82,8 @@ type Process struct {
 	recovery
 	erasures
 	bundler
+	adoption
+	copying
 
 	// Of the present step.
 	now  algo.Instant
@@ -91,6 +93,7 @@ type Process struct {
 
 // New returns the process of one incarnation.
 func New(s algo.Setup) algo.Process {
+	s = startFrom(s)
 	p := &Process{
 		self:        s.Self,
 		incarnation: s.Incarnation,
@@ -122,6 +125,7 @@ func New(s algo.Setup) algo.Process {
 	}
 	slices.Sort(p.voters)
 	p.votes = p.voters.contains(p.me)
+	p.resumeVersion(s)
 	if !s.Kept {
 		p.abstains = s.Now.Add(max(s.Bound, p.ttl+p.slack(p.ttl))) // rule 7
 		if s.Blank {
@@ -162,6 +166,8 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 		p.stop()
 	case algo.Raise:
 		p.raise(in.Token)
+	case algo.Adopt:
+		p.adopt(in.Configuration)
 	case algo.Stored:
 		p.failing = false
 		p.stored(in)
@@ -169,7 +175,7 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 		p.failing = true
 	case algo.Receive:
 		from := p.index(in.From)
-		if from >= 0 && from != p.me && p.peers[from].incarnation != 0 {
+		if from >= 0 && from != p.me && p.peers[from].incarnation != 0 && (p.agrees(from) || crosses(in.Message)) {
 			p.receive(from, in)
 		}
 	default:
@@ -187,6 +193,8 @@ func (p *Process) receive(from int, in algo.Input) {
 	case Newborn:
 		p.peers[from].newborn = m.To
 		p.begin()
+	case Adopted:
+		p.receiveAdopted(from, m)
 	case Fetch:
 		p.receiveFetch(from, m)
 	case Memos:
@@ -244,8 +252,11 @@ func (p *Process) Wake() algo.Instant {
 	if len(p.wakes) > 0 {
 		at = min(at, p.wakes[0].wake)
 	}
-	if p.blank && p.votes && !p.asks && !p.stopped {
+	if p.blank && p.votes && !p.asks && !p.stopped && p.config == nil {
 		at = min(at, p.abstains)
+	}
+	if p.mustCopy() {
+		at = min(at, p.now)
 	}
 	if len(p.doomed) > 0 {
 		at = min(at, p.doomed[0].due)

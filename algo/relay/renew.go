@@ -15,7 +15,7 @@ type support struct {
 // renew asks every voter for more time and numbers, again every TTL/6 until
 // there are enough answers (rule 12).
 func (o *owner) renew() bool {
-	if o.now < o.asked.Add(o.ttl/6) {
+	if o.now < o.asked.Add(o.retry()) {
 		return false
 	}
 	o.askVoters()

@@ -65,7 +65,7 @@ func (r *room) call(number algo.Token, wants algo.Share) bool {
 // mayCall reports whether a peer can be asked about a hold of that incarnation. Another
 // incarnation is not asked, since older versions would vouch for it.
 func (p *Process) mayCall(to int, incarnation algo.Incarnation) bool {
-	return to >= 0 && p.reaches(to) && !p.peers[to].forgets && p.peers[to].incarnation == incarnation
+	return to >= 0 && p.peers[to].up && !p.peers[to].forgets && p.peers[to].incarnation == incarnation
 }
 
 // linked lets call ask again over the new link to peer i. A guest may have asked any sharer

@@ -55,7 +55,7 @@ func (r receipt) lease(until algo.Instant) Lease {
 // deadlineOf turns a lease into an instant of this peer's clock (section 2). It returns 0
 // for a lease that no honest peer grants.
 func (p *Process) deadlineOf(m Lease) algo.Instant {
-	if m.Asked > p.now || m.Length < 0 || m.Length > 4*p.ttl {
+	if m.Asked > p.now || m.Length < 0 || m.Length > 4*p.longest() {
 		return 0
 	}
 	return m.Asked.Add(m.Length - p.slack(m.Length))

@@ -16,14 +16,16 @@ type snapshot struct {
 	peers    []Seen
 	messages []algo.InFlight // of all locks
 	voters   quorum          // as indices into peers
+	managed  bool            // The voters differ from peer to peer.
 	tokens   []token
 }
 
 // site is one peer in a snapshot.
 type site struct {
 	*Process
-	lock *lock // nil if the peer has forgotten the lock
-	now  algo.Instant
+	lock   *lock // nil if the peer has forgotten the lock
+	now    algo.Instant
+	offers algo.Token // the floor of the version in which it would vote
 }
 
 // token is relay's token at a peer, or on its way there.
@@ -71,7 +73,7 @@ func (s *snapshot) focus(name string) {
 
 func (s *snapshot) site(i int) site {
 	p := s.peers[i].Process.(*Process)
-	return site{p, p.locks[s.name], s.peers[i].Now}
+	return site{Process: p, lock: p.locks[s.name], now: s.peers[i].Now}
 }
 
 // token returns the token of a term, or nil.
@@ -86,6 +88,9 @@ func (s *snapshot) token(term Term) *token {
 
 // majority reports whether a condition holds at a majority of the voters.
 func (s *snapshot) majority(is func(site) bool) bool {
+	if s.managed {
+		return s.blocks(is)
+	}
 	return 2*s.voters.count(func(v int) bool { return is(s.site(v)) }) > len(s.voters)
 }
 

@@ -67,7 +67,9 @@ func (p *Process) connectTo(name algo.PeerName) {
 }
 
 // mayBeNewborn reports whether this is a cluster whose peers can all meet (rule 7).
-func (p *Process) mayBeNewborn() bool { return !p.open && len(p.names)-len(p.voters) <= maxNewborn }
+func (p *Process) mayBeNewborn() bool {
+	return !p.open && p.config == nil && len(p.names)-len(p.voters) <= maxNewborn
+}
 
 // meetGuests lets a guest seek those that it has not met, once it has met all voters and is new to
 // them. The cluster may be new then.
@@ -86,7 +88,7 @@ func (p *Process) meetGuests(met int) {
 // concerned lists by name the locks to which the link to peer i may matter. Links to guests
 // come and go all the time, and most locks have nothing to do with them.
 func (p *Process) concerned(i int) []*lock {
-	if p.voters.contains(i) {
+	if p.voters.contains(i) || i == p.me {
 		return p.sorted()
 	}
 	var list []*lock

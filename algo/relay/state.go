@@ -65,6 +65,10 @@ func (p *Process) AppendState(dst []byte) []byte {
 	e := encoder(dst)
 	e.numbers(int64(p.incarnation), int64(p.abstains), int64(p.floor), int64(p.folded), int64(p.ballot), int64(p.doubted), int64(p.unknown), int64(p.least), int64(p.outlived))
 	e.flags(p.stopped, p.blank, p.asks, p.again, p.ends)
+	if p.config != nil {
+		e.numbers(int64(p.before), int64(p.lapses), int64(p.endsIn))
+		e.flags(p.fetched, p.wipes)
+	}
 	for _, m := range p.memos.list {
 		e.text(m.Lock)
 		e.memo(m.Memo)
@@ -76,12 +80,12 @@ func (p *Process) AppendState(dst []byte) []byte {
 		e.numbers(int64(d.number), int64(d.due))
 	}
 	for i, o := range p.peers {
-		if p.open {
+		if p.open || p.config != nil {
 			e.text(string(p.names[i]))
 		}
 		e.numbers(int64(o.incarnation))
-		e.flags(o.up, o.stranger, o.forgets, o.asked, o.owed, o.noTickets, o.noDrops, o.legacy)
-		e.numbers(int64(o.said), int64(o.probed), int64(o.lost))
+		e.flags(o.up, o.stranger, o.forgets, o.asked, o.owed, o.noTickets, o.noDrops, o.legacy, o.suspect, o.casts)
+		e.numbers(int64(o.said), int64(o.probed), int64(o.lost), int64(o.version))
 		for _, life := range o.newborn {
 			e.text(string(life.Peer))
 			e.numbers(int64(life.Incarnation))
@@ -127,7 +131,7 @@ func (l *lock) append(e *encoder) {
 
 func (h *carried) append(e *encoder) {
 	e.ticket(h.ticket)
-	e.flags(h.revoked, h.hasTerm)
+	e.flags(h.revoked, h.voided, h.hasTerm)
 	e.numbers(int64(h.phase), int64(h.since), int64(h.deadline), int64(h.due), int64(h.number), int64(h.ceiling))
 	for _, v := range h.voters {
 		e.flags(h.sure[v])

@@ -1,6 +1,10 @@
 package relay
 
-import "github.com/conchlock/conch/algo"
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
 
 // The methods in this file answer questions. They change no state.
 
@@ -97,5 +101,6 @@ func (p *Process) otherVoters(is func(voter int) bool) (list []algo.PeerName) {
 			list = append(list, p.names[v])
 		}
 	}
+	slices.Sort(list)
 	return list
 }

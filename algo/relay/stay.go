@@ -102,7 +102,7 @@ func (h *stays) needTime() bool {
 func (h *stays) renew() bool {
 	for i := range h.list {
 		s := &h.list[i]
-		if s.deadline.Sub(h.now) >= h.ttl/2 || h.now < s.asked.Add(h.ttl/6) || h.inBundle(s) {
+		if s.deadline.Sub(h.now) >= h.ttl/2 || h.now < s.asked.Add(h.retry()) || h.inBundle(s) {
 			continue
 		}
 		s.asked = h.now
@@ -199,6 +199,6 @@ func (h *stays) setAlarm(a *alarm) {
 		s := &h.list[i]
 		a.set(s.deadline)
 		a.set(s.deadline.Add(-h.ttl/2) + 1)
-		a.set(s.asked.Add(h.ttl / 6))
+		a.set(s.asked.Add(h.retry()))
 	}
 }

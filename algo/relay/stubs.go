@@ -98,7 +98,7 @@ func (s *stubs) record(from int, t algo.Ticket) *algo.Stub {
 	if current {
 		stub.Ticket, stub.Carrier, stub.Incarnation = t, s.names[from], s.peers[from].incarnation
 	}
-	stub.Until = s.now.Add(2 * s.ttl)
+	stub.Until = max(stub.Until, s.now.Add(2*s.longest()))
 	return stub
 }
 

@@ -210,12 +210,13 @@ func (v *voter) renewVote(c claim, m Renew) {
 		v.ballot++
 		v.vote = vote{term: c.term, ballot: v.ballot}
 	}
-	v.vote.expiry, v.vote.ceiling = v.now.Add(v.ttl), max(v.vote.ceiling, c.number+block)
+	v.vote.expiry = max(v.vote.expiry, v.now.Add(v.ttl)) // rule V7
+	v.vote.ceiling = max(v.vote.ceiling, c.number+block)
 	v.vote.renewed, v.vote.owner = true, c.from
 	v.vote.move = max(v.vote.move, c.move)
 	v.promise(v.vote.ceiling)
 	v.upkeep(c.from, Renewed{
-		Term: c.term, Ceiling: v.vote.ceiling, Lease: c.lease(v.vote.expiry), Eldest: v.eldest(c.from), Now: v.now,
+		Term: c.term, Ceiling: v.vote.ceiling, Lease: c.lease(v.now.Add(v.ttl)), Eldest: v.eldest(c.from), Now: v.now,
 		Memo: v.store(m.Memo), Inside: v.ledger.answer(v.vote.ballot, c.number, m.Gone),
 	}, whyRenewed)
 }

@@ -61,7 +61,8 @@ type Memory interface {
 	// least t.
 	RaiseFloor(t algo.Token) error
 	// Store makes it safe that the next incarnation's Setup.Memos has these, or newer ones
-	// of the same locks. A memo without a lock ends Setup.Blank. It is called by another
+	// of the same locks. A memo without a lock ends Setup.Blank or, with Erase, removes all memos
+	// and sets it. It is called by another
 	// goroutine than the rest. A node that cannot store a memo goes on without it.
 	Store(list []algo.LockMemo) error
 	// Keep keeps that this incarnation stops in good order, at the instant now, and

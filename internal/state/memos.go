@@ -2,6 +2,7 @@ package state
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"go.etcd.io/bbolt"
@@ -32,6 +33,8 @@ func (s *State) Store(list []algo.LockMemo) error {
 		}
 		for _, m := range list {
 			switch {
+			case m.Lock == "" && m.Erase:
+				b, err = wipe(tx)
 			case m.Lock == "":
 				err = tx.Bucket(bucket).Delete(keyBlank)
 			case m.Erase:
@@ -60,6 +63,14 @@ func erase(b *bbolt.Bucket, m algo.LockMemo) error {
 		return nil
 	}
 	return b.Delete([]byte(m.Lock))
+}
+
+// wipe deletes all memos and makes the peer blank. It returns their new bucket.
+func wipe(tx *bbolt.Tx) (*bbolt.Bucket, error) {
+	if err := errors.Join(tx.DeleteBucket(memos), tx.Bucket(bucket).Put(keyBlank, []byte{1})); err != nil {
+		return nil, err
+	}
+	return tx.CreateBucket(memos)
 }
 
 // readMemos reads what is stored.

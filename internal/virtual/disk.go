@@ -62,6 +62,8 @@ func (d *disk) Store(list []algo.LockMemo) error {
 	defer d.mu.Unlock()
 	for _, m := range list {
 		switch old := d.memos[m.Lock].Number; {
+		case m.Erase && m.Lock == "":
+			clear(d.memos)
 		case m.Erase && m.Number == old:
 			delete(d.memos, m.Lock)
 		case !m.Erase && m.Lock != "" && m.Number > old:

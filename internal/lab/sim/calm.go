@@ -50,9 +50,10 @@ func (c *Calm) Bound(peers int, ttl algo.Duration) algo.Duration {
 
 // play plays the act. Stats, if not nil, is told the longest wait.
 func (c *Calm) play(n *Network, stats *Stats) {
+	n.repeat(Adopt.is)
 	d := newDriver(n, rand.New(rand.NewPCG(c.Seed, 2)), c.Delay, c.Load)
 	d.limit = c.limit
-	bound := c.Bound(len(n.peers), n.TTL)
+	bound := c.Bound(len(n.peers), n.versions.longest)
 	d.begun, d.bound = n.passed, bound
 	var p *partition
 	if len(c.cut) > 0 {

@@ -212,5 +212,8 @@ func (x *changing) end(holder uint8) Step {
 
 // mayLose reports whether memos survive if this disk is lost, too.
 func (n *Network) mayLose(i int) bool {
+	if n.Managed {
+		return n.survives(n.latest(), i)
+	}
 	return !n.votes(i) || n.majority(func(v int) bool { return v != i && !n.peers[v].blank })
 }

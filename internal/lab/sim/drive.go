@@ -20,6 +20,7 @@ import (
 //	n*locks of each caller: it asks, gives up, leaves, or has waited too long
 //	of faults: one begins or ends; and the next one is drawn
 //	of programs: their next round
+//	of the configuration: its next round
 type driver struct {
 	net     *Network
 	rng     *rand.Rand
@@ -39,6 +40,7 @@ type driver struct {
 	faults  [faultSlots]fault
 	stats   *Stats
 	mover   *mover             // nil if holds get no tickets
+	changer *changer           // nil if the configuration is fixed
 	uneven  bool               // as in Timed
 	traffic map[string]traffic // by kind of message
 
@@ -87,7 +89,7 @@ func newDriver(n *Network, rng *rand.Rand, delay Span, load Load) *driver {
 	d := &driver{
 		net: n, rng: rng, delay: delay, load: load,
 		traffic: make(map[string]traffic),
-		agenda:  newAgenda(3*size*size + 2*size + size*locks + faultSlots + 2),
+		agenda:  newAgenda(3*size*size + 2*size + size*locks + faultSlots + 3),
 		peers:   make([]runner, size),
 		links:   make([]channel, size*size),
 		callers: make([]caller, size*locks),
@@ -113,6 +115,7 @@ func (d *driver) syncing(i int) int    { return d.waking(len(d.peers)) + i }
 func (d *driver) calling(c int) int    { return d.syncing(len(d.peers)) + c }
 func (d *driver) failing(f int) int    { return d.calling(len(d.callers)) + f }
 func (d *driver) moving() int          { return d.failing(faultSlots + 1) }
+func (d *driver) changing() int        { return d.moving() + 1 }
 
 // adopt puts on the agenda what follows from the state that the network is in.
 func (d *driver) adopt() {
@@ -188,6 +191,8 @@ func (d *driver) happen(id int) {
 		d.act(id - d.calling(0))
 	case id == d.moving():
 		d.mover.round()
+	case id == d.changing():
+		d.changer.round()
 	default:
 		d.fail(id - d.failing(0))
 	}
@@ -200,17 +205,23 @@ func (d *driver) do(s Step) {
 	}
 	e := d.net.take(s)
 	d.taken++
+	if d.changer != nil {
+		d.changer.judge(e)
+	}
 	if d.net.checkWake(s); d.net.broken != nil {
 		return
 	}
 	i, j := int(s.Peer), int(s.Other)
 	switch s.Op {
-	case Pass, Stray:
+	case Pass, Stray, Answer:
+		return
+	case Change:
+		d.refreshAll()
 		return
 	case Lose:
 		d.refreshPair(i, j)
 		return
-	case Restart, Wipe, Replace:
+	case Restart, Wipe, Replace, Adopt:
 		d.refreshPeer(i)
 	case Deliver:
 		d.refreshArrival(i, j)
@@ -286,7 +297,7 @@ func (d *driver) refreshPair(i, j int) {
 		d.refreshArrival(i, j)
 		there, back, p := d.links[d.arrival(i, j)], d.links[d.arrival(j, i)], d.net.pair(i, j)
 		cut := there.cut+back.cut > 0 || d.halted(i) || d.halted(j)
-		d.refresh(d.contact(i, j), p.link != p.now && !cut && !d.net.dormant(i, j), 1)
+		d.refresh(d.contact(i, j), p.link != p.now && !cut && !d.net.dormant(i, j) && d.net.knows(i, j), 1)
 		// Who hears nothing for a while believes the worst, and who is not
 		// heard, too, if it expects answers.
 		down := back.cut > 0 || d.halted(j) || there.cut > 0 && !there.deaf || d.net.dormant(i, j)

@@ -143,7 +143,7 @@ func (d *driver) resume(i int, kind Faults) {
 		d.do(Step{Op: Restart, Peer: uint8(i)})
 	case Wipes:
 		s := Step{Op: Wipe, Peer: uint8(i)}
-		if d.net.Memos && !d.net.mayLose(i) {
+		if (d.net.Memos || d.net.Managed) && !d.net.mayLose(i) {
 			s.Op = Restart
 		}
 		d.do(s)
@@ -174,7 +174,10 @@ func (d *driver) lose(i, j int) {
 // no vote, from other on.
 func (d *driver) leave(one, other int) {
 	n := len(d.peers)
-	for d.net.votes(other) {
+	for range n {
+		if !d.net.votes(other) {
+			break
+		}
 		other = (other + 1) % n
 	}
 	many := d.rng.IntN(2) == 0

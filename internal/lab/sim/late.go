@@ -55,7 +55,7 @@ func (list links) play(n *Network, d algo.Duration) {
 
 // flows says that a step needs neither time nor anybody's choice.
 func (list links) flows(s Step) bool {
-	return s.fair() && s.Op != Release && !(s.Op == Deliver && slices.Contains(list, [2]int{int(s.Peer), int(s.Other)}))
+	return s.fair() && s.Op != Release && s.Op != Adopt && !(s.Op == Deliver && slices.Contains(list, [2]int{int(s.Peer), int(s.Other)}))
 }
 
 // parseRun reads for how long a network runs.

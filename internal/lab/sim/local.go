@@ -22,6 +22,7 @@ type local struct {
 	floor       algo.Token             // on its disk
 	least       algo.Token             // This incarnation enters only with higher numbers.
 	disk                               // with memos
+	directory                          // in a managed network
 	asks        [maxLocks]question     // about a memo, while inside
 	behind      algo.Duration          // by how much its clock is behind, since it runs on another machine
 	carries     []carry                // explorers have none
@@ -62,7 +63,6 @@ type result struct {
 // start starts the incarnation that follows old's; the first if old has none.
 // Its clock goes on where that of the last one ended: the runtime keeps a
 // ceiling of it on disk. Where peers forget it, only the floor is kept.
-// All have the same TTL for ever, so Setup.Bound says nothing that it does not.
 func (n *Network) start(i int, old *local, wiped bool, last *stop) *local {
 	p := &local{
 		name:        n.names[i],
@@ -97,6 +97,7 @@ func (n *Network) start(i int, old *local, wiped bool, last *stop) *local {
 	if last != nil && last.all {
 		s.Crashed, s.Kept, s.Promises = last.outlived, true, last.promises
 	}
+	n.reopen(i, p, old, wiped, &s)
 	p.process = n.New(s)
 	return p
 }

@@ -137,7 +137,7 @@ func (m *mover) try(p *moverState, what deed, i int) bool {
 		p.out = true
 	case revokes:
 		if p.revoked = true; p.endsBy == 0 && m.hasMajority(i) && m.plan.next > now+m.delay.Most && !m.reconnecting(i) {
-			p.endsBy = now + m.net.TTL*9/8
+			p.endsBy = now + m.net.versions.longest*9/8
 		}
 	}
 	m.do(s)
@@ -157,7 +157,7 @@ func (m *mover) reconnecting(i int) bool {
 // judge checks what a rolling run promises to a program.
 func (m *mover) judge(p *moverState) {
 	if p.voided && p.endsBy == 0 {
-		p.endsBy = m.net.passed + m.net.TTL*9/8
+		p.endsBy = m.net.passed + m.net.versions.longest*9/8
 	}
 	switch believes := m.net.believes(p.program); {
 	case m.net.broken != nil:

@@ -61,6 +61,8 @@ type Config struct {
 	Legacy []algo.PeerName
 	// Linking says when two peers without a vote have a link.
 	Linking Linking
+	// Managed lets voters, members and the TTL change. Explorers do not know it.
+	Managed bool
 	// Invariant, if not nil, is checked after every step.
 	Invariant algo.Invariant
 }
@@ -78,6 +80,7 @@ type Network struct {
 	locks []string
 	memo  *memo // nil unless exploring
 
+	versions versions
 	peers    []*local
 	formers  []former
 	programs []*program
@@ -131,6 +134,7 @@ func NewNetwork(c Config) (*Network, error) {
 	if err := n.valid(); err != nil {
 		return nil, err
 	}
+	n.beginVersions()
 	n.pairs = make([]pair, len(n.names)*len(n.names))
 	for i := range n.pairs {
 		n.pairs[i].now = 1
@@ -186,6 +190,9 @@ func (n *Network) valid() error {
 	}
 	if n.Open && (n.TTL == 0 || len(n.Voters) == 0) {
 		return fmt.Errorf("an open network has leases, and says who votes")
+	}
+	if n.Managed && (n.TTL == 0 || len(n.Legacy)+len(n.Olds) > 0) {
+		return fmt.Errorf("a managed network has leases, and no peers of earlier versions")
 	}
 	if n.TTL != 0 && n.TTL < minTTL {
 		return fmt.Errorf("a TTL is at least %v, not %v", time.Duration(minTTL), time.Duration(n.TTL))
@@ -271,7 +278,7 @@ func (n *Network) voters() []algo.PeerName {
 func (n *Network) majority(ok func(voter int) bool) bool {
 	count := 0
 	for v := range n.peers {
-		if n.votes(v) && ok(v) {
+		if n.casts(v) && ok(v) {
 			count++
 		}
 	}

@@ -164,7 +164,7 @@ func (d *driver) connected(i, j int) bool {
 
 // hasMajority reports whether peer i is connected to a majority of the voters.
 func (d *driver) hasMajority(i int) bool {
-	return d.net.majority(func(v int) bool { return d.connected(i, v) })
+	return d.net.isMember(i) && d.net.majority(func(v int) bool { return d.connected(i, v) })
 }
 
 // partitioned reports whether a link is cut or a peer is halted.

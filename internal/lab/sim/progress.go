@@ -33,7 +33,7 @@ func (d *driver) blame(i int, how string) {
 // connected to a majority of voters that know their memos, and a lease has passed since
 // the links last changed.
 func (d *driver) mustGetMemo(i int) bool {
-	return d.plan == nil && d.net.Memos && d.net.passed >= d.begun+d.net.TTL &&
+	return d.plan == nil && d.net.Memos && d.net.isMember(i) && d.net.passed >= d.begun+d.net.versions.longest &&
 		d.net.majority(func(v int) bool { return d.connected(i, v) && !d.net.peers[v].blank })
 }
 

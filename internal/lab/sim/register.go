@@ -56,6 +56,8 @@ func (d *disk) sync(lock int) {
 	m := d.syncs[0].Memo
 	d.syncs = d.syncs[1:]
 	switch {
+	case lock < 0 && m.Erase:
+		d.stored, d.blank = [maxLocks]algo.Memo{}, true
 	case lock < 0:
 		d.blank = false
 	case m.Erase && m.Number == d.stored[lock].Number:

@@ -79,8 +79,12 @@ func (n *Network) Tell(e Event) string {
 		what := "that it has all there is"
 		if e.Input.Lock != "" {
 			what = memoText(e.Input.Memo) + of
+		} else if e.Input.Memo.Erase {
+			what = "no memos any more"
 		}
 		fmt.Fprintf(&b, "%d %s has on its disk %s\n", e.Input.Time, who, what)
+	case Answer, Change, Adopt:
+		b.WriteString(n.tellVersion(e))
 	case Raise:
 		fmt.Fprintf(&b, "%d %s is to use only numbers above %d\n", e.Input.Time, who, e.Input.Token)
 	case Fail:
@@ -161,6 +165,10 @@ func (n *Network) tellOutput(b *strings.Builder, o algo.Output) {
 	case algo.Note:
 		fmt.Fprintf(b, "    %s\n", o.Why)
 	case algo.Store:
+		if o.Lock == "" && o.Memo != nil {
+			b.WriteString("    gives up all its memos\n")
+			return
+		}
 		if o.Lock == "" {
 			b.WriteString("    has all the memos that there are\n")
 			return

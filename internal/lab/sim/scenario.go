@@ -47,6 +47,11 @@ import (
 //	legacy A ...        before peers: these speak version 4 of the link protocol
 //	links demand        before peers: those without a vote link to each other on demand; or never
 //	open cluster        before peers: those without a vote come and go
+//	managed cluster     before peers: voters, members and the TTL can change
+//	answer A            A, which has settled, is ready for the next version; answer all asks every such peer
+//	change vote A [5s]  a majority has answered, and the next version is chosen; also unvote, admit and
+//	                    dismiss, or change ttl 5s alone
+//	adopt A [2]         A adopts that version, or the latest; adopt all lets every peer do so
 //	rates 0 -300 ...    before peers: how much faster their clocks run, in parts per million
 //	wall clock          before peers: an empty disk starts from the microseconds that have passed
 //	memos kept          before peers: holders read and write memos, which are lost with a disk
@@ -93,7 +98,7 @@ func (s *Scenario) Exec(line string) (string, error) {
 		return "", fmt.Errorf("the run has ended: %w", s.net.broken)
 	}
 	switch cmd, args := words[0], words[1:]; cmd {
-	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall", "legacy", "links":
+	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall", "legacy", "links", "managed":
 		if s.net != nil {
 			return "", fmt.Errorf("%s: the peers have started already", cmd)
 		}
@@ -144,6 +149,8 @@ func (s *Scenario) setUp(cmd string, args []string) (err error) {
 		s.config.Open = args[0] == "cluster"
 	case "links":
 		s.config.Linking, err = parseLinking(args[0])
+	case "managed":
+		s.config.Managed = args[0] == "cluster"
 	case "legacy":
 		for _, a := range args {
 			s.config.Legacy = append(s.config.Legacy, algo.PeerName(a))
@@ -237,7 +244,7 @@ func (s *Scenario) play(cmd string, args []string) (string, error) {
 			return "", err
 		}
 		b.WriteString(c.tell(n))
-	case all && (cmd == "deliver" || cmd == "wake" || cmd == "sync"):
+	case all && (cmd == "deliver" || cmd == "wake" || cmd == "sync" || cmd == "answer" || cmd == "adopt"):
 		n.repeat(func(s Step) bool { return s.Op.String() == cmd })
 	case all && cmd == "contact":
 		n.contactAll()
@@ -284,6 +291,9 @@ func (n *Network) parse(cmd string, args []string) (Step, error) {
 	}
 	if op == Program {
 		return n.parseProgram(args)
+	}
+	if op.versioned() {
+		return n.parseVersion(op, args)
 	}
 	if op == Pass {
 		return n.parsePass(args)
@@ -394,6 +404,9 @@ func (f *Failure) Scenario() string {
 	}
 	if f.Config.Open {
 		b.WriteString("open cluster\n")
+	}
+	if f.Config.Managed {
+		b.WriteString("managed cluster\n")
 	}
 	if f.Config.Memos {
 		b.WriteString(map[bool]string{true: "memos blank\n", false: "memos kept\n"}[f.Config.Blank])

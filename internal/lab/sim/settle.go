@@ -14,6 +14,7 @@ import (
 // whoever waits has to get in before long, and all have to come to rest. It
 // gives up after settleLimit steps in which no time passes.
 func (n *Network) settle() {
+	n.sendAwayStrangers()
 	begun := n.passed
 	patience := n.patience()
 	n.calm = len(n.Olds) == 0 // else nobody may know the memo
@@ -26,7 +27,7 @@ func (n *Network) settle() {
 			return
 		case d > patience && n.waiters() != "":
 			n.broken = fmt.Errorf("for %v nothing has gone wrong, and %s", time.Duration(d), n.waiters())
-		case d > patience+restless*n.TTL:
+		case d > patience+restless*n.versions.longest:
 			n.broken = fmt.Errorf("for %v nothing has gone wrong, and there is still something to do", time.Duration(d))
 		default:
 			n.take(Step{Op: Pass, Time: wait})
@@ -38,7 +39,7 @@ func (n *Network) settle() {
 // wrong any more and messages take no time: two leases for what was before, and
 // one for each waiter that may turn out to be gone.
 func (n *Network) patience() algo.Duration {
-	return algo.Duration(2+len(n.peers)) * n.TTL
+	return algo.Duration(2+len(n.peers)) * n.versions.longest
 }
 
 // restless is how many leases later everything has to be forgotten.
@@ -46,7 +47,7 @@ const restless = 4
 
 // fair says that the step happens at some point without anybody's choice.
 func (s Step) fair() bool {
-	return s.Op == Deliver || s.Op == Contact || s.Op == Release || s.Op == Wake || s.Op == Up || s.Op == Sync || s.Op == Program
+	return s.Op == Deliver || s.Op == Contact || s.Op == Release || s.Op == Wake || s.Op == Up || s.Op == Sync || s.Op == Program || s.Op == Adopt
 }
 
 func (o Op) is(s Step) bool { return s.Op == o }

@@ -42,7 +42,7 @@ func (c *Config) drawLinking(seed uint64) {
 
 // dormant reports whether peers i and j do not try to reach each other now.
 func (n *Network) dormant(i, j int) bool {
-	if n.Linking == Always || n.votes(i) || n.votes(j) {
+	if n.Linking == Always || n.votes(i) || n.votes(j) || n.takesForVoter(i, j) || n.takesForVoter(j, i) {
 		return false
 	}
 	legacy := func(v algo.PeerName) bool { return n.isLegacy(v, n.names[i]) || n.isLegacy(v, n.names[j]) }

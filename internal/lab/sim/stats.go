@@ -16,6 +16,7 @@ type Stats struct {
 	Lost     int // holds that ended before their holder left
 	Written  int // memos
 	Shown    int // how often a memo was read
+	Changes  int // of the configuration
 	Messages int // that are not upkeep
 	Upkeep   int
 	Steps    int // of both acts
@@ -56,6 +57,7 @@ func (s *Stats) Add(t Stats) {
 	s.Lost += t.Lost
 	s.Written += t.Written
 	s.Shown += t.Shown
+	s.Changes += t.Changes
 	s.Messages += t.Messages
 	s.Upkeep += t.Upkeep
 	s.Steps += t.Steps

@@ -35,11 +35,15 @@ const (
 	Program                 // a holder with a ticket acts, or a peer does on its behalf
 	Fail                    // the disk of Peer refuses the first memo that it was told to store, for now
 	Raise                   // Peer is told to use only numbers far above all earlier ones
+	Answer                  // Peer, which has settled, is ready for the next version; in a managed network
+	Change                  // the next version is chosen; Other is the kind of change
+	Adopt                   // Peer adopts the version Other, or the latest if that is 0
 )
 
 var opNames = [...]string{Request: "request", Cancel: "cancel", Release: "release", Deliver: "deliver",
 	Contact: "contact", Restart: "restart", Lose: "lose", Wipe: "wipe", Replace: "replace",
-	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass", Stray: "stray", Program: "program", Fail: "fail", Raise: "raise"}
+	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass", Stray: "stray", Program: "program", Fail: "fail", Raise: "raise",
+	Answer: "answer", Change: "change", Adopt: "adopt"}
 
 func (o Op) String() string { return opNames[o] }
 
@@ -71,6 +75,9 @@ func (o Op) pairwise() bool {
 	return o == Deliver || o == Contact || o == Lose || o == Down || o == Up || o == Leave
 }
 
+// versioned says that the step is about the configuration.
+func (o Op) versioned() bool { return o == Answer || o == Change || o == Adopt }
+
 // Format writes a step as a line of a scenario.
 func (n *Network) Format(s Step) string {
 	if s.Op == Pass {
@@ -78,6 +85,9 @@ func (n *Network) Format(s Step) string {
 	}
 	if s.Op == Program {
 		return n.formatProgram(s)
+	}
+	if s.Op.versioned() {
+		return n.formatVersion(s)
 	}
 	line := s.Op.String() + " " + string(n.names[s.Peer])
 	if s.Op.pairwise() {
@@ -147,7 +157,7 @@ func (n *Network) Enabled(dst []Step) []Step {
 	if n.TTL > 0 {
 		dst = append(dst, Step{Op: Pass, Time: n.Tick})
 	}
-	return dst
+	return n.enabledVersions(dst)
 }
 
 // due says that it is time for a peer to see that time has passed.
@@ -167,6 +177,10 @@ func (n *Network) refuse(s Step) string {
 	}
 	at := n.peers[s.Peer].phase[s.Lock]
 	switch {
+	case s.Op.versioned():
+		return n.refuseVersion(s)
+	case s.Op == Wipe && n.Managed && !n.mayLose(int(s.Peer)):
+		return "no majority would be left"
 	case s.Op == Wake && !n.due(int(s.Peer)):
 		return "it waits for no time that is past"
 	case s.Op == Replace && !n.keeps(int(s.Peer)):
@@ -224,7 +238,9 @@ func (n *Network) refusePair(s Step) string {
 		return "nothing new to learn"
 	case (s.Op == Contact || s.Op == Up) && n.dormant(int(s.Peer), int(s.Other)):
 		return "neither of them has a vote, and they have no link"
-	case s.Op == Leave && (!n.Open || n.votes(int(s.Other))):
+	case s.Op == Contact && !n.knows(int(s.Peer), int(s.Other)):
+		return "it is no member there"
+	case s.Op == Leave && (!n.Open || n.votes(int(s.Other)) || n.takesForVoter(int(s.Peer), int(s.Other))):
 		return "it is there for good"
 	case s.Op == Leave && p.link == 0:
 		return "it is not known there"
@@ -267,6 +283,8 @@ func (n *Network) Do(s Step) (Event, error) {
 		in = n.peers[i].call(n.locks, s)
 	case Program:
 		return n.doProgram(s)
+	case Answer, Change, Adopt:
+		return n.doVersion(s)
 	case Stray:
 		return n.stray(s)
 	case Downgrade:

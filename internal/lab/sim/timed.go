@@ -27,6 +27,7 @@ type Timed struct {
 	Memos     bool // holders write and read memos, and never see an older one than was seen; only with Leases
 	Removes   bool // as in Config
 	Shares    bool // callers share locks; only with Leases
+	Managed   bool // voters, members and the TTL change; only with Leases
 	Leases    bool // holds end with their leases; else peers rely on Lamport clocks that survive a restart
 	TTL       algo.Duration
 	Length    algo.Duration // of the first act
@@ -41,10 +42,11 @@ type Timed struct {
 
 	Invariant algo.Invariant
 
-	// Only Swarm and Moving set the following.
+	// Only Swarm, Moving and Reconfiguring set the following.
 
 	moving   bool // holds get tickets
 	rolling  bool // one peer fails at a time
+	quiet    bool // nothing fails while the configuration changes
 	uneven   bool // in the first act some messages take a fraction of Delay
 	unloaded bool // in the second act no caller asks again, which makes it far cheaper
 }
@@ -140,12 +142,13 @@ func (t Timed) plan(rng *rand.Rand) timedPlan {
 	p := timedPlan{delay: t.Delay, load: t.Load}
 	c := &p.config
 	*c = Config{Algorithm: t.Algorithm, New: t.New, Peers: Names(t.Peers), TTL: t.TTL, Drift: t.Drift,
-		Linger: t.Linger, Forget: t.Leases, Wall: t.Leases, Memos: t.Memos, Removes: t.Removes, Blank: t.Memos && t.Seed%2 == 0, Invariant: t.Invariant}
+		Linger: t.Linger, Forget: t.Leases, Wall: t.Leases, Memos: t.Memos, Removes: t.Removes, Blank: t.Memos && t.Seed%2 == 0, Invariant: t.Invariant,
+		Managed: t.Managed}
 	c.Locks = []string{"x", "y", "z"}[:min(maxLocks, max(1, t.Locks))]
 	if t.Shares {
 		c.Parts, c.Locks = 2+uint32(t.Seed%2), []string{"x", "x+", "x++"}[:1+t.Seed/2%3]
 	}
-	if t.Leases && t.Faults != 0 {
+	if t.Leases && t.Faults != 0 && !t.Managed {
 		c.drawLegacy(t.Seed)
 		c.drawLinking(t.Seed)
 	}
@@ -257,6 +260,10 @@ func (t Timed) play(noted bool) (Stats, *Failure) {
 	if t.moving {
 		d.mover = newMover(d, t.rolling)
 		d.mover.round()
+	}
+	if t.Managed {
+		d.changer = &changer{driver: d, quiet: t.quiet}
+		d.changer.round()
 	}
 	d.firstAct(t.Length)
 	n.seen, stats.Steps = nil, d.taken

@@ -31,7 +31,7 @@ func memoSamples() []node.Packet {
 		packets = append(packets, node.Packet{Number: 1<<64 - 1, Time: algo.MaxTime, Lock: lock, Message: m, Upkeep: true})
 	}
 	for _, m := range []algo.Message{
-		relay.Fetch{}, relay.Fetch{After: lock},
+		relay.Adopted{Version: 1<<64 - 1, Votes: true}, relay.Fetch{}, relay.Fetch{After: lock},
 		relay.Memos{Blank: true}, relay.Probe{Round: 1<<64 - 1}, relay.Probe{Round: 1, Echo: true},
 		relay.Memos{List: []algo.LockMemo{{Lock: "x", Memo: algo.Memo{Number: 3}}, {Lock: lock, Memo: large}}, More: true},
 	} {

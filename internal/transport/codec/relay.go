@@ -47,6 +47,7 @@ func relayKinds() []*kind {
 		message(90, "relay", call),
 		lockless(message(63, "relay", renewAll)),
 		lockless(message(64, "relay", renewedAll)),
+		lockless(message(42, "relay", adopted)),
 	}
 }
 
@@ -125,6 +126,12 @@ func newborn(c *Coder, m relay.Newborn) relay.Newborn {
 		integer(c, 2, &l.Incarnation)
 		return l
 	})
+	return m
+}
+
+func adopted(c *Coder, m relay.Adopted) relay.Adopted {
+	integer(c, 1, &m.Version)
+	boolean(c, 2, &m.Votes)
 	return m
 }
 

@@ -973,6 +973,7 @@ type Packet struct {
 	//	*Packet_RelayCall
 	//	*Packet_RelayRenewAll
 	//	*Packet_RelayRenewedAll
+	//	*Packet_RelayAdopted
 	//	*Packet_LamportRequest
 	//	*Packet_LamportAck
 	//	*Packet_LamportRelease
@@ -1355,6 +1356,15 @@ func (x *Packet) GetRelayRenewedAll() *RelayRenewedAll {
 	return nil
 }
 
+func (x *Packet) GetRelayAdopted() *RelayAdopted {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayAdopted); ok {
+			return x.RelayAdopted
+		}
+	}
+	return nil
+}
+
 func (x *Packet) GetLamportRequest() *LamportRequest {
 	if x != nil {
 		if x, ok := x.Message.(*Packet_LamportRequest); ok {
@@ -1626,6 +1636,10 @@ type Packet_RelayRenewedAll struct {
 	RelayRenewedAll *RelayRenewedAll `protobuf:"bytes,64,opt,name=relay_renewed_all,json=relayRenewedAll,proto3,oneof"`
 }
 
+type Packet_RelayAdopted struct {
+	RelayAdopted *RelayAdopted `protobuf:"bytes,42,opt,name=relay_adopted,json=relayAdopted,proto3,oneof"`
+}
+
 type Packet_LamportRequest struct {
 	LamportRequest *LamportRequest `protobuf:"bytes,30,opt,name=lamport_request,json=lamportRequest,proto3,oneof"`
 }
@@ -1751,6 +1765,8 @@ func (*Packet_RelayCall) isPacket_Message() {}
 func (*Packet_RelayRenewAll) isPacket_Message() {}
 
 func (*Packet_RelayRenewedAll) isPacket_Message() {}
+
+func (*Packet_RelayAdopted) isPacket_Message() {}
 
 func (*Packet_LamportRequest) isPacket_Message() {}
 
@@ -4571,6 +4587,59 @@ func (x *RelayRenewedAll) GetNow() int64 {
 	return 0
 }
 
+// RelayAdopted goes only to peers that speak version 5 or later.
+type RelayAdopted struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // of the configuration, which holds for all that follows on the link
+	Votes         bool                   `protobuf:"varint,2,opt,name=votes,proto3" json:"votes,omitempty"`     // the sender has a vote in it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayAdopted) Reset() {
+	*x = RelayAdopted{}
+	mi := &file_peers_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayAdopted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayAdopted) ProtoMessage() {}
+
+func (x *RelayAdopted) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayAdopted.ProtoReflect.Descriptor instead.
+func (*RelayAdopted) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *RelayAdopted) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *RelayAdopted) GetVotes() bool {
+	if x != nil {
+		return x.Votes
+	}
+	return false
+}
+
 type RelayMemo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
@@ -4582,7 +4651,7 @@ type RelayMemo struct {
 
 func (x *RelayMemo) Reset() {
 	*x = RelayMemo{}
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4594,7 +4663,7 @@ func (x *RelayMemo) String() string {
 func (*RelayMemo) ProtoMessage() {}
 
 func (x *RelayMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4607,7 +4676,7 @@ func (x *RelayMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemo.ProtoReflect.Descriptor instead.
 func (*RelayMemo) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{58}
+	return file_peers_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RelayMemo) GetLock() string {
@@ -4639,7 +4708,7 @@ type RaymondRequest struct {
 
 func (x *RaymondRequest) Reset() {
 	*x = RaymondRequest{}
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4651,7 +4720,7 @@ func (x *RaymondRequest) String() string {
 func (*RaymondRequest) ProtoMessage() {}
 
 func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4664,7 +4733,7 @@ func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondRequest.ProtoReflect.Descriptor instead.
 func (*RaymondRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{59}
+	return file_peers_proto_rawDescGZIP(), []int{60}
 }
 
 type RaymondPrivilege struct {
@@ -4675,7 +4744,7 @@ type RaymondPrivilege struct {
 
 func (x *RaymondPrivilege) Reset() {
 	*x = RaymondPrivilege{}
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4687,7 +4756,7 @@ func (x *RaymondPrivilege) String() string {
 func (*RaymondPrivilege) ProtoMessage() {}
 
 func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4700,7 +4769,7 @@ func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondPrivilege.ProtoReflect.Descriptor instead.
 func (*RaymondPrivilege) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{60}
+	return file_peers_proto_rawDescGZIP(), []int{61}
 }
 
 type NaimiTrehelRequest struct {
@@ -4712,7 +4781,7 @@ type NaimiTrehelRequest struct {
 
 func (x *NaimiTrehelRequest) Reset() {
 	*x = NaimiTrehelRequest{}
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4724,7 +4793,7 @@ func (x *NaimiTrehelRequest) String() string {
 func (*NaimiTrehelRequest) ProtoMessage() {}
 
 func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4737,7 +4806,7 @@ func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelRequest.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{61}
+	return file_peers_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *NaimiTrehelRequest) GetPeer() string {
@@ -4755,7 +4824,7 @@ type NaimiTrehelToken struct {
 
 func (x *NaimiTrehelToken) Reset() {
 	*x = NaimiTrehelToken{}
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4767,7 +4836,7 @@ func (x *NaimiTrehelToken) String() string {
 func (*NaimiTrehelToken) ProtoMessage() {}
 
 func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4780,7 +4849,7 @@ func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelToken.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{62}
+	return file_peers_proto_rawDescGZIP(), []int{63}
 }
 
 type MaekawaRequest struct {
@@ -4792,7 +4861,7 @@ type MaekawaRequest struct {
 
 func (x *MaekawaRequest) Reset() {
 	*x = MaekawaRequest{}
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4804,7 +4873,7 @@ func (x *MaekawaRequest) String() string {
 func (*MaekawaRequest) ProtoMessage() {}
 
 func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4817,7 +4886,7 @@ func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRequest.ProtoReflect.Descriptor instead.
 func (*MaekawaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{63}
+	return file_peers_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *MaekawaRequest) GetStamp() *Stamp {
@@ -4836,7 +4905,7 @@ type MaekawaLocked struct {
 
 func (x *MaekawaLocked) Reset() {
 	*x = MaekawaLocked{}
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4848,7 +4917,7 @@ func (x *MaekawaLocked) String() string {
 func (*MaekawaLocked) ProtoMessage() {}
 
 func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4861,7 +4930,7 @@ func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaLocked.ProtoReflect.Descriptor instead.
 func (*MaekawaLocked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{64}
+	return file_peers_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *MaekawaLocked) GetStamp() *Stamp {
@@ -4880,7 +4949,7 @@ type MaekawaInquire struct {
 
 func (x *MaekawaInquire) Reset() {
 	*x = MaekawaInquire{}
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4892,7 +4961,7 @@ func (x *MaekawaInquire) String() string {
 func (*MaekawaInquire) ProtoMessage() {}
 
 func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4905,7 +4974,7 @@ func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaInquire.ProtoReflect.Descriptor instead.
 func (*MaekawaInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{65}
+	return file_peers_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *MaekawaInquire) GetStamp() *Stamp {
@@ -4924,7 +4993,7 @@ type MaekawaFailed struct {
 
 func (x *MaekawaFailed) Reset() {
 	*x = MaekawaFailed{}
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4936,7 +5005,7 @@ func (x *MaekawaFailed) String() string {
 func (*MaekawaFailed) ProtoMessage() {}
 
 func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4949,7 +5018,7 @@ func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaFailed.ProtoReflect.Descriptor instead.
 func (*MaekawaFailed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{66}
+	return file_peers_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *MaekawaFailed) GetStamp() *Stamp {
@@ -4968,7 +5037,7 @@ type MaekawaRelinquish struct {
 
 func (x *MaekawaRelinquish) Reset() {
 	*x = MaekawaRelinquish{}
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4980,7 +5049,7 @@ func (x *MaekawaRelinquish) String() string {
 func (*MaekawaRelinquish) ProtoMessage() {}
 
 func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4993,7 +5062,7 @@ func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelinquish.ProtoReflect.Descriptor instead.
 func (*MaekawaRelinquish) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{67}
+	return file_peers_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *MaekawaRelinquish) GetStamp() *Stamp {
@@ -5012,7 +5081,7 @@ type MaekawaRelease struct {
 
 func (x *MaekawaRelease) Reset() {
 	*x = MaekawaRelease{}
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5024,7 +5093,7 @@ func (x *MaekawaRelease) String() string {
 func (*MaekawaRelease) ProtoMessage() {}
 
 func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5037,7 +5106,7 @@ func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelease.ProtoReflect.Descriptor instead.
 func (*MaekawaRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{68}
+	return file_peers_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *MaekawaRelease) GetStamp() *Stamp {
@@ -5117,7 +5186,7 @@ const file_peers_proto_rawDesc = "" +
 	"\brenewing\x18\x03 \x01(\bR\brenewing\x12\x12\n" +
 	"\x04idle\x18: \x01(\bR\x04idle\"9\n" +
 	"\x05Batch\x120\n" +
-	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xf8\x1a\n" +
+	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xbd\x1b\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x12\n" +
@@ -5175,7 +5244,8 @@ const file_peers_proto_rawDesc = "" +
 	"\n" +
 	"relay_call\x18Z \x01(\v2\x19.conch.peers.v1.RelayCallH\x00R\trelayCall\x12G\n" +
 	"\x0frelay_renew_all\x18? \x01(\v2\x1d.conch.peers.v1.RelayRenewAllH\x00R\rrelayRenewAll\x12M\n" +
-	"\x11relay_renewed_all\x18@ \x01(\v2\x1f.conch.peers.v1.RelayRenewedAllH\x00R\x0frelayRenewedAll\x12I\n" +
+	"\x11relay_renewed_all\x18@ \x01(\v2\x1f.conch.peers.v1.RelayRenewedAllH\x00R\x0frelayRenewedAll\x12C\n" +
+	"\rrelay_adopted\x18* \x01(\v2\x1c.conch.peers.v1.RelayAdoptedH\x00R\frelayAdopted\x12I\n" +
 	"\x0flamport_request\x18\x1e \x01(\v2\x1e.conch.peers.v1.LamportRequestH\x00R\x0elamportRequest\x12=\n" +
 	"\vlamport_ack\x18\x1f \x01(\v2\x1a.conch.peers.v1.LamportAckH\x00R\n" +
 	"lamportAck\x12I\n" +
@@ -5398,7 +5468,10 @@ const file_peers_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12+\n" +
 	"\x05lease\x18\x03 \x01(\v2\x15.conch.peers.v1.LeaseR\x05lease\x12\x16\n" +
 	"\x06except\x18\x04 \x03(\x04R\x06except\x12\x10\n" +
-	"\x03now\x18\x05 \x01(\x03R\x03now\"K\n" +
+	"\x03now\x18\x05 \x01(\x03R\x03now\">\n" +
+	"\fRelayAdopted\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x14\n" +
+	"\x05votes\x18\x02 \x01(\bR\x05votes\"K\n" +
 	"\tRelayMemo\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x12\n" +
@@ -5436,7 +5509,7 @@ func file_peers_proto_rawDescGZIP() []byte {
 }
 
 var file_peers_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
+var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
 var file_peers_proto_goTypes = []any{
 	(Refused_Cause)(0),            // 0: conch.peers.v1.Refused.Cause
 	(RelayChecked_Verdict)(0),     // 1: conch.peers.v1.RelayChecked.Verdict
@@ -5499,17 +5572,18 @@ var file_peers_proto_goTypes = []any{
 	(*RelayRenewAll)(nil),         // 58: conch.peers.v1.RelayRenewAll
 	(*RelayMember)(nil),           // 59: conch.peers.v1.RelayMember
 	(*RelayRenewedAll)(nil),       // 60: conch.peers.v1.RelayRenewedAll
-	(*RelayMemo)(nil),             // 61: conch.peers.v1.RelayMemo
-	(*RaymondRequest)(nil),        // 62: conch.peers.v1.RaymondRequest
-	(*RaymondPrivilege)(nil),      // 63: conch.peers.v1.RaymondPrivilege
-	(*NaimiTrehelRequest)(nil),    // 64: conch.peers.v1.NaimiTrehelRequest
-	(*NaimiTrehelToken)(nil),      // 65: conch.peers.v1.NaimiTrehelToken
-	(*MaekawaRequest)(nil),        // 66: conch.peers.v1.MaekawaRequest
-	(*MaekawaLocked)(nil),         // 67: conch.peers.v1.MaekawaLocked
-	(*MaekawaInquire)(nil),        // 68: conch.peers.v1.MaekawaInquire
-	(*MaekawaFailed)(nil),         // 69: conch.peers.v1.MaekawaFailed
-	(*MaekawaRelinquish)(nil),     // 70: conch.peers.v1.MaekawaRelinquish
-	(*MaekawaRelease)(nil),        // 71: conch.peers.v1.MaekawaRelease
+	(*RelayAdopted)(nil),          // 61: conch.peers.v1.RelayAdopted
+	(*RelayMemo)(nil),             // 62: conch.peers.v1.RelayMemo
+	(*RaymondRequest)(nil),        // 63: conch.peers.v1.RaymondRequest
+	(*RaymondPrivilege)(nil),      // 64: conch.peers.v1.RaymondPrivilege
+	(*NaimiTrehelRequest)(nil),    // 65: conch.peers.v1.NaimiTrehelRequest
+	(*NaimiTrehelToken)(nil),      // 66: conch.peers.v1.NaimiTrehelToken
+	(*MaekawaRequest)(nil),        // 67: conch.peers.v1.MaekawaRequest
+	(*MaekawaLocked)(nil),         // 68: conch.peers.v1.MaekawaLocked
+	(*MaekawaInquire)(nil),        // 69: conch.peers.v1.MaekawaInquire
+	(*MaekawaFailed)(nil),         // 70: conch.peers.v1.MaekawaFailed
+	(*MaekawaRelinquish)(nil),     // 71: conch.peers.v1.MaekawaRelinquish
+	(*MaekawaRelease)(nil),        // 72: conch.peers.v1.MaekawaRelease
 }
 var file_peers_proto_depIdxs = []int32{
 	5,   // 0: conch.peers.v1.Frame.hello:type_name -> conch.peers.v1.Hello
@@ -5555,90 +5629,91 @@ var file_peers_proto_depIdxs = []int32{
 	44,  // 40: conch.peers.v1.Packet.relay_call:type_name -> conch.peers.v1.RelayCall
 	58,  // 41: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
 	60,  // 42: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
-	21,  // 43: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
-	22,  // 44: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
-	23,  // 45: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
-	24,  // 46: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
-	25,  // 47: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
-	62,  // 48: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
-	63,  // 49: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
-	64,  // 50: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
-	65,  // 51: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
-	66,  // 52: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
-	67,  // 53: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
-	68,  // 54: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
-	69,  // 55: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
-	70,  // 56: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
-	71,  // 57: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
-	15,  // 58: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
-	13,  // 59: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 60: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 61: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
-	26,  // 62: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
-	29,  // 63: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
-	13,  // 64: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
-	39,  // 65: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 66: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 67: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
-	27,  // 68: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
-	53,  // 69: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 70: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
-	13,  // 71: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
-	13,  // 72: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
-	13,  // 73: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
-	53,  // 74: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
-	50,  // 75: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
-	13,  // 76: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
-	27,  // 77: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
-	13,  // 78: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
-	53,  // 79: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 80: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
-	13,  // 81: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
-	13,  // 82: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
-	50,  // 83: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
-	13,  // 84: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
-	27,  // 85: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
-	13,  // 86: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
-	53,  // 87: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 88: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
-	30,  // 89: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
-	39,  // 90: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 91: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
-	39,  // 92: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
-	50,  // 93: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
-	27,  // 94: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
-	39,  // 95: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
-	43,  // 96: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
-	30,  // 97: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
-	13,  // 98: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 99: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
-	13,  // 100: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
-	39,  // 101: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 102: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
-	39,  // 103: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
-	50,  // 104: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
-	50,  // 105: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
-	1,   // 106: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
-	2,   // 107: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
-	61,  // 108: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
-	59,  // 109: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
-	13,  // 110: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
-	39,  // 111: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
-	50,  // 112: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
-	27,  // 113: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
-	13,  // 114: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 115: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 116: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 117: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 118: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 119: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
-	3,   // 120: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
-	4,   // 121: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
-	121, // [121:122] is the sub-list for method output_type
-	120, // [120:121] is the sub-list for method input_type
-	120, // [120:120] is the sub-list for extension type_name
-	120, // [120:120] is the sub-list for extension extendee
-	0,   // [0:120] is the sub-list for field type_name
+	61,  // 43: conch.peers.v1.Packet.relay_adopted:type_name -> conch.peers.v1.RelayAdopted
+	21,  // 44: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
+	22,  // 45: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
+	23,  // 46: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
+	24,  // 47: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
+	25,  // 48: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
+	63,  // 49: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
+	64,  // 50: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
+	65,  // 51: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
+	66,  // 52: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
+	67,  // 53: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
+	68,  // 54: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
+	69,  // 55: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
+	70,  // 56: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
+	71,  // 57: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
+	72,  // 58: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
+	15,  // 59: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
+	13,  // 60: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 61: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 62: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
+	26,  // 63: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
+	29,  // 64: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
+	13,  // 65: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
+	39,  // 66: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 67: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 68: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
+	27,  // 69: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
+	53,  // 70: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 71: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
+	13,  // 72: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
+	13,  // 73: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
+	13,  // 74: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
+	53,  // 75: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
+	50,  // 76: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
+	13,  // 77: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
+	27,  // 78: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
+	13,  // 79: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
+	53,  // 80: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 81: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
+	13,  // 82: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
+	13,  // 83: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
+	50,  // 84: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
+	13,  // 85: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
+	27,  // 86: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
+	13,  // 87: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
+	53,  // 88: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
+	40,  // 89: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
+	30,  // 90: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
+	39,  // 91: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 92: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
+	39,  // 93: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
+	50,  // 94: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
+	27,  // 95: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
+	39,  // 96: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
+	43,  // 97: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
+	30,  // 98: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
+	13,  // 99: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 100: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
+	13,  // 101: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
+	39,  // 102: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
+	13,  // 103: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
+	39,  // 104: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
+	50,  // 105: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
+	50,  // 106: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
+	1,   // 107: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
+	2,   // 108: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
+	62,  // 109: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
+	59,  // 110: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
+	13,  // 111: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
+	39,  // 112: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
+	50,  // 113: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
+	27,  // 114: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
+	13,  // 115: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 116: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 117: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 118: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 119: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
+	13,  // 120: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
+	3,   // 121: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
+	4,   // 122: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
+	122, // [122:123] is the sub-list for method output_type
+	121, // [121:122] is the sub-list for method input_type
+	121, // [121:121] is the sub-list for extension type_name
+	121, // [121:121] is the sub-list for extension extendee
+	0,   // [0:121] is the sub-list for field type_name
 }
 
 func init() { file_peers_proto_init() }
@@ -5691,6 +5766,7 @@ func file_peers_proto_init() {
 		(*Packet_RelayCall)(nil),
 		(*Packet_RelayRenewAll)(nil),
 		(*Packet_RelayRenewedAll)(nil),
+		(*Packet_RelayAdopted)(nil),
 		(*Packet_LamportRequest)(nil),
 		(*Packet_LamportAck)(nil),
 		(*Packet_LamportRelease)(nil),
@@ -5713,7 +5789,7 @@ func file_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peers_proto_rawDesc), len(file_peers_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   69,
+			NumMessages:   70,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

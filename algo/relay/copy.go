@@ -1,0 +1,87 @@
+package relay
+
+import "github.com/conchlock/conch/algo"
+
+// This file carries the memos from the voters of one version to those of the next (rules V10 and V12
+// of docs/algorithms/voters.md).
+
+// copying is a peer's part in that.
+type copying struct {
+	fetched bool   // It has the memos of a majority of its version on disk.
+	endsIn  uint64 // The pending end of a FETCH is about this version.
+	wipes   bool   // All memos are about to go from its disk.
+}
+
+// copies reports whether this voter still needs the memos of the others.
+func (p *Process) copies() bool { return p.config != nil && p.votes && !p.fetched && !p.wipes }
+
+// mustCopy reports whether copyMemos has work that no message brings about. That is so only at a start.
+func (p *Process) mustCopy() bool {
+	return p.isStale() || p.copies() && len(p.voters) == 1 && !p.ends && !p.stopped
+}
+
+// copyMemos fetches all memos from a majority that is in this version (rule V10). A blank voter
+// counts, since it has not lost anything: a voter of this version has never lost its disk.
+func (p *Process) copyMemos() {
+	if p.isStale() {
+		p.wipe()
+	}
+	if !p.copies() || p.stopped || p.ends {
+		return
+	}
+	for _, v := range p.voters {
+		if o := &p.peers[v]; v != p.me && p.agrees(v) && !o.asked {
+			o.asked = true
+			p.tell(v, Fetch{}, whyCopies)
+		}
+	}
+	if p.voters.majority(func(v int) bool { return v == p.me || p.peers[v].said != silent }) {
+		p.ends, p.endsIn = true, p.current()
+		p.promise(p.unknown)
+		p.out = append(p.out, algo.Output{Kind: algo.Store})
+	}
+}
+
+// copied takes note that the fetched memos are on disk. A new voter does not know which memos the
+// others have erased, so it probes its links before it trusts them (rule V12).
+func (p *Process) copied() {
+	p.fetched = p.endsIn == p.current()
+	if !p.blank {
+		return
+	}
+	p.round++
+	for i := range p.peers {
+		if o := &p.peers[i]; i != p.me && o.incarnation != 0 {
+			o.suspect = true
+			p.tell(i, Probe{Round: p.round}, whyProbe)
+		}
+	}
+}
+
+// isNew reports whether this voter has got its vote by a change, and has not yet got the memos.
+func (p *Process) isNew() bool { return p.blank && p.config != nil }
+
+// remembers reports whether the disk has memos, or claims to know that there are none.
+func (p *Process) remembers() bool { return !p.blank || len(p.memos.list) > 0 }
+
+// isStale reports whether this peer has kept memos beyond its vote.
+func (p *Process) isStale() bool { return p.config != nil && !p.votes && p.remembers() }
+
+// wipe makes this peer blank. A peer without a vote misses removals, so its memos would come back if
+// it voted again (rule V12).
+func (p *Process) wipe() {
+	p.memos, p.blank, p.doomed = memos{}, true, nil
+	if !p.wipes {
+		p.wipes = true
+		p.out = append(p.out, algo.Output{Kind: algo.Store, Memo: &algo.Memo{Number: algo.Token(p.current()), Erase: true}})
+	}
+}
+
+// wiped handles a Stored during a wipe. What was stored before the wipe no longer counts.
+func (p *Process) wiped(in algo.Input) {
+	if in.Lock == "" && in.Memo.Erase {
+		p.wipes, p.ends = false, false
+	}
+}
+
+var whyCopies = algo.Reason{Text: "is in a new version, and asks what locks remember"}
