@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,6 +56,25 @@ func TestNoteNamesVoters(t *testing.T) {
 			cancel()
 			if failed, ok := errors.AsType[*conch.LockError](err); !ok || !errors.Is(err, context.DeadlineExceeded) || !slices.Equal(failed.WaitsFor, []string{"b", "c"}) {
 				t.Errorf("%T: got %#v: %v", locks, failed, err)
+			}
+			c.Heal()
+		}
+	})
+}
+
+// A function that returns the cause of its context does not make Do report the loss twice.
+func TestDoReportsALossOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := conchtest.New(t, 3)
+		for _, locks := range []conch.Locks{c.Peer("a"), c.Client("a")} {
+			err := locks.Mutex("x").Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
+				c.Cut("a")
+				<-ctx.Done()
+				return fmt.Errorf("row 4: %w", context.Cause(ctx))
+			})
+			if !errors.Is(err, conch.ErrLost) || strings.Count(err.Error(), conch.ErrLost.Error()) != 1 || !strings.HasPrefix(err.Error(), "row 4") {
+				t.Errorf("%T: %v", locks, err)
 			}
 			c.Heal()
 		}

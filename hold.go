@@ -95,6 +95,15 @@ func (h *Hold) do(ctx context.Context, f func(context.Context, *Hold) error) (ra
 	return h.Run(ctx, func(ctx context.Context) error { return f(ctx, h) }), nil
 }
 
+// joinEnd joins the errors of a function and of the Unlock after it. A function that returns the
+// cause of its context has reported the loss already, so that is not said twice.
+func joinEnd(ran, unlocked error) error {
+	if errors.Is(ran, ErrLost) && errors.Is(unlocked, ErrLost) && strings.Contains(ran.Error(), unlocked.Error()) {
+		return errors.Join(ran)
+	}
+	return errors.Join(ran, unlocked)
+}
+
 // scope marks the context of work under a hold. Scopes nest through their parents.
 type scope struct {
 	hold   *Hold

@@ -151,5 +151,5 @@ func (m *Mutex) DoHold(ctx context.Context, f func(ctx context.Context, hold *Ho
 	if err != nil {
 		return err
 	}
-	return errors.Join(hold.do(ctx, f))
+	return joinEnd(hold.do(ctx, f))
 }

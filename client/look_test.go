@@ -90,7 +90,7 @@ func TestEndAnyHoldOfSeveral(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		const want = `conch: lock "x": several share it, 2 of them: give the token of the one that is meant`
+		const want = `conch: lock "x": several share it, 2 of them: give the token of the one that you mean`
 		for _, see := range []conch.Locks{peers[0], cluster.Client("a")} {
 			_, err := see.EndAnyHold(t.Context(), "x", conch.Request{By: "me", Reason: "it hangs"})
 			if !errors.Is(err, conch.ErrShared) || err.Error() != want {

@@ -69,7 +69,7 @@ func Variants() []string {
 
 // Choices says what New takes, for the help of a flag.
 func Choices() string {
-	return fmt.Sprintf("%s; or, in another shape, %s", strings.Join(Names(), " or "), strings.Join(Variants(), " or "))
+	return fmt.Sprintf("%s; or, in another shape, %s", strings.Join(Names(), ", "), strings.Join(Variants(), " or "))
 }
 
 // Leases says that an algorithm lives by leases: its holds end with them, and it

@@ -57,7 +57,7 @@ func (b *Board) Steer(ctx context.Context, lock string, want node.Demand) (view.
 		}
 		if l := v.Lock(lock); want.Token == 0 && len(l.Sharers) > 1 {
 			if want.End {
-				return h, fmt.Errorf("%w, %d of them: give the token of the one that is meant", fault.ErrShared, len(l.Sharers))
+				return h, fmt.Errorf("%w, %d of them: give the token of the one that you mean", fault.ErrShared, len(l.Sharers))
 			}
 			b.tellOthers(ctx, lock, l.Sharers[1:], want)
 		}

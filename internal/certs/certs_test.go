@@ -91,8 +91,8 @@ func TestHandshake(t *testing.T) {
 		{"program on a link", billing, b, "b", []certs.Kind{certs.Peer}, "it refuses the certificate of program Billing_2", "the certificate is for program Billing_2, and only a peer may connect here"},
 		{"program as a server", a, billing, "Billing_2", []certs.Kind{certs.Peer}, "the certificate of program Billing_2 does not prove anything", "refuses the certificate of program Billing_2"},
 		{"other name", a, b, "c", []certs.Kind{certs.Peer}, "the certificate there is for peer b, not for c", "it refuses the certificate of peer b"},
-		{"expired client", old, b, "b", []certs.Kind{certs.Peer}, "it refuses this side: the certificate of peer old has expired at", "the certificate of peer old has expired at"},
-		{"expired server", a, old, "old", []certs.Kind{certs.Peer}, "the certificate of peer old has expired at", "it refuses the certificate of peer old"},
+		{"expired client", old, b, "b", []certs.Kind{certs.Peer}, "it refuses this side: the certificate of peer old expired at", "the certificate of peer old expired at"},
+		{"expired server", a, old, "old", []certs.Kind{certs.Peer}, "the certificate of peer old expired at", "it refuses the certificate of peer old"},
 		{"future", young, b, "b", []certs.Kind{certs.Peer}, "the certificate of peer young is not valid before", "and by the clock here it is"},
 		{"other authority", strange, b, "b", []certs.Kind{certs.Peer}, `the certificate of peer b was issued by "Conch authority `, `it refuses the certificate of peer b`},
 	} {

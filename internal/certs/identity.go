@@ -56,7 +56,7 @@ func (i Identity) Check() error {
 		return algo.PeerName(i.Name).Check()
 	case Program:
 		if !programName.MatchString(i.Name) {
-			return fmt.Errorf("%q is no name for a program: use at most 63 letters, digits, dots, hyphens and underscores, and no dot first", i.Name)
+			return fmt.Errorf("%q is not a valid name for a program: use at most 63 letters, digits, dots, hyphens and underscores, and no dot first", i.Name)
 		}
 		return nil
 	}

@@ -45,7 +45,7 @@ func clock(now time.Time) string {
 func Timely(cert *x509.Certificate, now time.Time) error {
 	switch {
 	case now.After(cert.NotAfter):
-		return fmt.Errorf("%s has expired at %s, and %s: issue a new one, or correct the clock", called(cert), stamp(cert.NotAfter), clock(now))
+		return fmt.Errorf("%s expired at %s, and %s: issue a new one, or correct the clock", called(cert), stamp(cert.NotAfter), clock(now))
 	case now.Before(cert.NotBefore):
 		return fmt.Errorf("%s is not valid before %s, and %s: correct the clock", called(cert), stamp(cert.NotBefore), clock(now))
 	}

@@ -75,7 +75,7 @@ func advice(addr string) string {
 	text, err := os.ReadFile(AddrFile)
 	switch usual := DefaultSocket(); {
 	case err == nil && addr == strings.TrimSpace(string(plain.Text(text))):
-		return "that is the address in " + AddrFile + "; see whether its peer runs (systemctl status conch)"
+		return "that is the address in " + AddrFile + "; see whether its peer is running (systemctl status conch)"
 	case addr != UnixPrefix+usual:
 		return start
 	case errors.Is(err, fs.ErrPermission):

@@ -17,7 +17,7 @@ func CheckTCP(addr string, secure bool) error {
 	if secure || isLoopback(addr) {
 		return nil
 	}
-	return fmt.Errorf("address %q can be reached from other machines: anyone there could take locks, because this peer has no certificate by which programs could trust it, and it them; "+
+	return fmt.Errorf("address %q can be reached from other machines: anyone there could take locks, because this peer has no certificate for programs to trust; "+
 		"give it one (--tls-cert, see conch tls), or use 127.0.0.1, [::1] or localhost, and run a peer on each machine", addr)
 }
 

@@ -58,7 +58,7 @@ func Fixed(every, at time.Duration) (Schedule, error) {
 // when the zone's clocks show at: on each day, on Mondays, or on the first of the month.
 func Calendar(unit, zone string, at time.Duration) (Schedule, error) {
 	if !isUnit(unit) {
-		return Schedule{}, fmt.Errorf("%q is no unit of the calendar: use day, week or month", unit)
+		return Schedule{}, fmt.Errorf("%q is not a calendar unit: use day, week or month", unit)
 	}
 	if at < 0 || at >= day || at%time.Minute != 0 {
 		return Schedule{}, fmt.Errorf("a %s cannot begin at %s: give a time of day, in whole minutes", unit, at)

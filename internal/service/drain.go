@@ -62,7 +62,7 @@ func (a *sessions) awaited(left time.Duration) string {
 	if n := len(holds) - maxAwaited; n > 0 {
 		holds, more = holds[:maxAwaited], fmt.Sprintf(" and %d more", n)
 	}
-	return fmt.Sprintf("waits until programs have given back what they hold, for %s at most: %s%s", left.Round(time.Second), strings.Join(holds, ", "), more)
+	return fmt.Sprintf("waits until programs have released their locks, for %s at most: %s%s", left.Round(time.Second), strings.Join(holds, ", "), more)
 }
 
 // maxAwaited is how many holds are named at a time.

@@ -31,7 +31,7 @@ func TestCloseWaits(t *testing.T) {
 		if _, err := news.Receive(); err == nil {
 			t.Error("who watches is not told")
 		}
-		if text := <-said; !strings.Contains(text, "waits until programs have given back what they hold, for ") || !strings.Contains(text, "x (me)") {
+		if text := <-said; !strings.Contains(text, "waits until programs have released their locks, for ") || !strings.Contains(text, "x (me)") {
 			t.Error(text)
 		}
 		select {

@@ -71,7 +71,7 @@ func CheckHost(r *http.Request, also ...string) error {
 	if net.ParseIP(host).IsLoopback() || named("localhost") || slices.ContainsFunc(also, named) {
 		return nil
 	}
-	return fmt.Errorf("the request asks for host %q, which a web page could have made to lead here: ask for localhost or 127.0.0.1", r.Host)
+	return fmt.Errorf("the request asks for host %q, which a web page could have pointed at this machine: ask for localhost or 127.0.0.1", r.Host)
 }
 
 // origin says where a request comes from, as far as the browser tells.

@@ -127,7 +127,7 @@ func TestDoor(t *testing.T) {
 		{"nothing", func() *certs.Source { return nil }, "insists on TLS: give this side a certificate", "it does not use TLS"},
 		{"expired", func() *certs.Source {
 			return openCerts(t, authority.Issue(t, program("old"), now.Add(-2*time.Hour), now.Add(-time.Hour)))
-		}, "has expired at", "program old has expired at"},
+		}, "expired at", "program old expired at"},
 		{"not valid yet", func() *certs.Source {
 			return openCerts(t, authority.Issue(t, program("new"), now.Add(24*time.Hour), now.Add(48*time.Hour)))
 		}, "program new is not valid before", "program new is not valid before"},

@@ -358,7 +358,7 @@ func (d *decoder) time(r *Line) error {
 		return err
 	}
 	if len(b) == 0 || b[len(b)-1] != 'Z' || r.At.UnmarshalText(b) != nil {
-		return fmt.Errorf("%q is no time like 2026-11-23T10:00:00.000000001Z", shorten(b))
+		return fmt.Errorf("%q is not a time like 2026-11-23T10:00:00.000000001Z", shorten(b))
 	}
 	return nil
 }

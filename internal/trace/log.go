@@ -94,7 +94,7 @@ func (l *Log) Close() error {
 	case <-l.done:
 		return nil
 	case <-time.After(logDrain):
-		return errors.New("the log took no more records for 2s, and some are lost: is somebody reading it?")
+		return errors.New("the log accepted no records for 2s, and some are lost: is somebody reading it?")
 	}
 }
 

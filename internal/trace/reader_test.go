@@ -36,7 +36,7 @@ func TestReaderRefuses(t *testing.T) {
 		{startLine + edit(sendLine, `"clock":2,"event"`, `"clock":-2,"event"`), `a.ndjson:2: clock: there should be a whole number here`},
 		{startLine + edit(sendLine, `"clock":2,"event"`, `"clock":02,"event"`), `a.ndjson:2: clock: a number begins with 0`},
 		{startLine + edit(sendLine, `"clock":2,"event"`, `"clock":2.5,"event"`), `a.ndjson:2: there should be a , here: ".5`},
-		{startLine + edit(sendLine, "12:00:00Z", "12:00:00+01:00"), `is no time like`},
+		{startLine + edit(sendLine, "12:00:00Z", "12:00:00+01:00"), `is not a time like`},
 		{startLine + edit(sendLine, `"a-1-1"`, `"a-1"`), `"a-1" is not like a-1-42`},
 		{startLine + edit(sendLine, `"a-1-1"`, `"a-1-01"`), `"a-1-01" is not like a-1-42`},
 		{startLine + edit(sendLine, `"kind":"k"`, `"kind":"\ud8"`), `a.ndjson:2: message: kind:`},

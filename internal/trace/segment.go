@@ -115,7 +115,7 @@ func cutTorn(file *os.File) (size int64, torn int, err error) {
 	}
 	end := bytes.LastIndexByte(tail, '\n') + 1
 	if end == 0 && int64(len(tail)) < size {
-		return 0, 0, fmt.Errorf("is no trace, its last line has more than %d bytes; move it away", lineMax)
+		return 0, 0, fmt.Errorf("is not a trace: its last line has more than %d bytes; move it away", lineMax)
 	}
 	torn = len(tail) - end
 	if torn == 0 {

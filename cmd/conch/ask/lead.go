@@ -36,7 +36,7 @@ func Lead() *cobra.Command {
 			"The leader holds the lock NAME, and its command runs as with conch lock. If the command\n" +
 			"fails, what it has started is ended. If it exits with 0, what it has left in the\n" +
 			"background keeps the lead, as a daemon needs.\n\n" +
-			"SIGHUP is passed to the command, so that it reloads, and ends no candidate. SIGTERM and\n" +
+			"SIGHUP is passed to the command, so that it reloads; conch lead goes on. SIGTERM and\n" +
 			"SIGINT reach the command, too; when that has ended, conch lead ends as well, with the\n" +
 			"same exit code.",
 		Example: "  conch lead scheduler -- ./scheduler\n" +
@@ -198,6 +198,6 @@ func (o *viewOptions) leader(out io.Writer, h view.Holder) error {
 	if h.Note != "" {
 		note = ": " + show.Text(h.Note)
 	}
-	_, err := fmt.Fprintf(out, "%s: peer %s leads since %s, with token %d%s%s\n", o.lock, h.Peer, h.Since.Format(time.RFC3339), h.Token, labelled(h.Label), note)
+	_, err := fmt.Fprintf(out, "%s: peer %s has led since %s, with token %d%s%s\n", o.lock, h.Peer, h.Since.Format(time.RFC3339), h.Token, labelled(h.Label), note)
 	return err
 }

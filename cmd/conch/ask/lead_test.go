@@ -146,7 +146,7 @@ func TestLeader(t *testing.T) {
 	})
 	conchtest.Wait(t, "the leader and its note", func() bool {
 		_, stdout, _ := runConch(t, "leader", "x", "--addr", addr)
-		return strings.Contains(stdout, "x: peer a leads since 20") && strings.Contains(stdout, `(the scheduler): "at 10.0.0.1:80\a"`)
+		return strings.Contains(stdout, "x: peer a has led since 20") && strings.Contains(stdout, `(the scheduler): "at 10.0.0.1:80\a"`)
 	})
 	if _, stdout, _ := runConch(t, "leader", "x", "--addr", addr, "--json"); !strings.Contains(stdout, `"label":"the scheduler"`) {
 		t.Errorf("as JSON: %s", stdout)

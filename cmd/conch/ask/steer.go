@@ -67,7 +67,7 @@ func Unlock() *cobra.Command {
 			"the peers, record what was done.\n\n" +
 			"If the holder's peer does not answer, this command is not needed: the lease ends by\n" +
 			"itself. The exit code is 1 if no hold was ended, and 69 if no peer answers.",
-		Example: "  conch unlock --force nightly-report --reason 'it hangs since midnight'",
+		Example: "  conch unlock --force nightly-report --reason 'it has hung since midnight'",
 		Args:    cobra.MatchAll(oneLock(&o.lock), o.check, o.checkForce),
 		RunE:    o.local.asking(o.runUnlock),
 	}

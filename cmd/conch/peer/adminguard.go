@@ -59,5 +59,5 @@ func (a *admin) check(r *http.Request, do rules.Action) error {
 		return nil
 	}
 	a.rules.refusals.Add(audit.Refusal{Who: who.String(), What: do.String(), Lock: "*"})
-	return fmt.Errorf("the rules of this peer do not allow it: %s is for who may %s every lock", r.URL.Path, do)
+	return fmt.Errorf("the rules of this peer do not allow it: %s is only for those that may %s every lock", r.URL.Path, do)
 }

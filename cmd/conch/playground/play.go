@@ -24,7 +24,7 @@ func Play(ui *cobra.Command) *cobra.Command {
 		Long: "Serve a page on the loopback interface, and open it in the browser. On it, peers with any\n" +
 			"of the algorithms compete for a lock. You decide what happens next: deliver a message, cut\n" +
 			"a link, kill a peer, or let it play. Every step can be taken back.\n\n" +
-			"MOMENT is what stands behind # in the address of the page: the name of a prepared moment,\n" +
+			"MOMENT is the part after # in the address of the page: the name of a prepared moment,\n" +
 			"such as maekawa-circle, or a whole run.\n\n" +
 			"With --site, write the page into a directory instead, for any web server. That needs Go and\n" +
 			"a clone of the repository.",

@@ -42,7 +42,7 @@ func issueCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVar(&o.program, "program", false, "for a program that uses locks, and can never take part as a peer")
 	f.BoolVar(&o.renew, "renew", false, "replace certificates that are there already, for the same names")
-	f.StringSliceVar(&o.hosts, "host", nil, "a host name or IP address of the machine, for curl and browsers that ask this peer; Conch ignores it without --tls-names; may be repeated")
+	f.StringSliceVar(&o.hosts, "host", nil, "a host name or IP address of the machine, for curl, Prometheus and browsers, which check it; Conch ignores it without --tls-names; may be repeated")
 	f.IntVar(&o.days, "days", certificateDays, "how long they are valid")
 	exit.AddJSON(cmd, "file, key, kind, name and until, on one line for each certificate")
 	return cmd

@@ -24,17 +24,17 @@ func Rules() *cobra.Command {
 conch peer --rules FILE, and notices when the file changes. Each rule has three keys, with a
 text or a list of texts:
 
-  who    user:NAME or group:NAME   who has connected to the peer's socket on its machine
-         program:NAME, peer:NAME   who has shown a certificate of that name (see conch tls)
+  who    user:NAME or group:NAME   a process at the peer's Unix socket
+         program:NAME, peer:NAME   whoever shows a certificate of that name (see conch tls)
          anyone                    everybody, known or not
-  locks  a name, or what names begin with and then a *
+  locks  a name, or a prefix followed by *
   may    see   who holds the lock, and who waits
          take  the lock
          ask   its holder to give way
          end   somebody else's hold
 
 What no rule allows is refused, and no rule forbids anything, so their order does not matter.
-Whoever may take, ask or end may see, too. What a program holds it can always give back.`,
+Whoever may take, ask or end may see, too. A program can always release what it holds.`,
 		Example: rulesExamples,
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {

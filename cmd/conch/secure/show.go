@@ -106,7 +106,7 @@ func (t *table) write(out io.Writer, asJSON bool) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, t.File)
 	if t.PrivateKey {
-		fmt.Fprintln(w, "  a private key; whether it fits is said of its certificate")
+		fmt.Fprintln(w, "  a private key; show its certificate to see whether it fits")
 	}
 	for _, r := range t.Checks {
 		fmt.Fprintf(w, "  %s\t%s\n", r.Name, r.Text)

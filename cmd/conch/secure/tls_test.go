@@ -130,7 +130,7 @@ func TestShowRefuses(t *testing.T) {
 	certstest.Write(t, filepath.Join(dir, "a-key.pem"), []byte("no key"))
 	certstest.Write(t, filepath.Join(dir, "note.txt"), []byte("buy milk"))
 	for line, want := range map[string]string{
-		"show DIR/old.pem":  "has expired at",
+		"show DIR/old.pem":  "expired at",
 		"show DIR/a.pem":    "a-key.pem has no PEM data, and no private key",
 		"show DIR/note.txt": "note.txt has no PEM data, and no certificate",
 		"show DIR/none.pem": "no such file",
@@ -141,7 +141,7 @@ func TestShowRefuses(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"": "use conch tls init", "init --days 0": "--days 0", "issue A --dir DIR": `peer name "A"`, "issue a --days -1": "--days -1",
-		"issue .x --program --dir DIR": "is no name for a program",
+		"issue .x --program --dir DIR": "is not a valid name for a program",
 	} {
 		if code, _, stderr := runTLS(t, dir, line); code != exit.Misused || !strings.Contains(stderr, want) {
 			t.Errorf("conch tls %s: exit %d, %s; want %q", line, code, stderr, want)

@@ -56,7 +56,7 @@ func Diagram() *cobra.Command {
 	f.StringVar(&o.lock, "lock", "", "name of the lock (default: the only one in the traces)")
 	f.IntVar(&o.entry, "entry", 0, "only show this entry of the lock and what is around it; entries are counted from 1, in the order of their tokens")
 	f.Var(&o.from, "from", "start at this time, in ms since the beginning of the run, or with a unit, such as 1.5s")
-	f.Var(&o.to, "to", "end at this time")
+	f.Var(&o.to, "to", "end at this time instead of the end of the run")
 	f.BoolVar(&o.upkeep, "upkeep", false, "also show the messages that no entry needs")
 	f.BoolVar(&o.json, "json", false, writtenUsage)
 	return cmd
