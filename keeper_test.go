@@ -3,6 +3,7 @@ package conch_test
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
