@@ -73,8 +73,8 @@ type Config struct {
 	// of the voters is connected. The other peers can use every lock, but the cluster
 	// does not depend on them. The default is all peers.
 	//
-	// Every peer must be given the same voters, and they cannot change while the
-	// cluster exists. The classic algorithms need every peer, so with them all peers
+	// Every peer must be given the same voters. To change them while the cluster
+	// runs, see Managed. The classic algorithms need every peer, so with them all peers
 	// must be voters. With a Discovery that finds peers at run time (discovery/serf),
 	// Voters is required: it defines the cluster, while other peers come and go.
 	Voters []string
@@ -124,6 +124,15 @@ type Config struct {
 	// has granted. Any other peer that is not new to its cluster grants no votes for
 	// one TTL; see Status.Abstains.
 	Dir string
+
+	// Managed lets the voters, the members, their addresses and the TTL change while the
+	// cluster runs. All voters need it, and a Dir. After the first change these come from
+	// the cluster: Voters and TTL are ignored, and Peers only supplies addresses.
+	//
+	// A vote then belongs to a directory. A voter whose directory is empty has none until
+	// it is added again. A directory that was managed once refuses a start without this
+	// setting, and earlier versions of Conch cannot use it. Only relay can be managed.
+	Managed bool
 
 	// Crashed tells a peer without a Dir that its last run ended without Close while it
 	// served other programs. Those programs may believe for up to one TTL that they
@@ -266,6 +275,9 @@ func (c Config) Check() error {
 	if _, err := c.complete(); err != nil {
 		return fmt.Errorf("conch: %w", err)
 	}
+	if c.Managed && c.Dir == "" && slices.Contains(c.Voters, c.Name) {
+		return fmt.Errorf("conch: %w", needsDir())
+	}
 	return nil
 }
 
@@ -299,7 +311,7 @@ func (c *Config) complete() (Peers, error) {
 	if _, err := roster.New(c.Algorithm); err != nil {
 		return nil, &ConfigError{"Algorithm", err}
 	}
-	if err := c.completeVoters(peers); err != nil {
+	if err := cmp.Or(c.completeVoters(peers), c.checkManaged()); err != nil {
 		return nil, err
 	}
 	c.TTL = cmp.Or(c.TTL, DefaultTTL)

@@ -39,8 +39,12 @@ func (p *Peer) find(ctx context.Context, cfg Config, finder discovery.Finder, lo
 		wake: make(chan struct{}, 1), found: make(map[string]string), gone: make(map[string]discovery.News),
 	}
 	p.watching.Go(r.run)
+	var voters []string
+	for _, name := range p.identity.Voters() {
+		voters = append(voters, string(name))
+	}
 	self := discovery.Self{
-		Name: cfg.Name, Addr: addr, Incarnation: uint64(p.incarnation), Cluster: cfg.Cluster, Algorithm: cfg.Algorithm, Voter: p.voter(cfg.Name), Voters: cfg.Voters,
+		Name: cfg.Name, Addr: addr, Incarnation: uint64(p.incarnation), Cluster: cfg.Cluster, Algorithm: cfg.Algorithm, Voter: p.identity.Votes(p.name) > 0, Voters: voters,
 		Warn: func(text string) { logger.Warn(text) },
 	}
 	if p.search, err = finder.Find(ctx, self, r.tell); err != nil {
@@ -166,7 +170,7 @@ func (r *members) run() {
 // hear acts on a piece of news.
 func (r *members) hear(n discovery.News) {
 	name := algo.PeerName(n.Name)
-	votes := r.identity.Votes(name) > 0
+	votes := r.node.IsMember(name)
 	_, found := r.found[n.Name]
 	r.waits = without(r.waits, n.Name)
 	switch {
@@ -187,9 +191,10 @@ func (r *members) hear(n discovery.News) {
 		r.node.Suspect(name, reason(n))
 		r.links.Rest(name, true)
 	case votes:
+		delete(r.found, n.Name) // It may have been found before it became a member.
 		r.node.Leave(name, reason(n))
 		r.links.Rest(name, true)
-	case found:
+	default:
 		r.forget(n)
 	}
 }
@@ -226,7 +231,8 @@ func (r *members) makeRoom() bool {
 func (r *members) join(n discovery.News, votes bool) {
 	name := algo.PeerName(n.Name)
 	why := fmt.Sprintf("found at %s, incarnation %d", n.Addr, n.Incarnation)
-	switch {
+	switch _, version := r.node.Voters(); {
+	case version > 0: // It says what was so when it started.
 	case votes && !n.Voter:
 		why += "; it says that it has no vote, but it has one here"
 	case !votes && n.Voter:

@@ -4,19 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"time"
 
-	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/state"
 )
 
-// This file deals with voters and a TTL that were changed while the cluster was stopped.
+// This file deals with voters that were changed while the cluster was stopped.
 
 // noteVoters compares the voters with those that the directory knows.
 func (p *Peer) noteVoters(kept env.State, logger *slog.Logger) error {
 	dir, ok := kept.(*state.State)
-	if !ok || !p.leases {
+	if !ok || !p.leases || p.identity.Configuration.Version > 0 {
 		return nil
 	}
 	risk, err := dir.NoteVoters(p.name, p.identity.Voters())
@@ -31,23 +29,4 @@ func (p *Peer) noteVoters(kept env.State, logger *slog.Logger) error {
 		logger.Warn(risk.Error() + ", if there are any")
 	}
 	return nil
-}
-
-// shortenBound waits until the leases of earlier incarnations are over. From then on, a crash
-// costs only the present TTL.
-func (p *Peer) shortenBound(kept env.State, bound algo.Duration, logger *slog.Logger) {
-	dir, ok := kept.(*state.State)
-	if !ok || kept.Bound() <= bound {
-		return
-	}
-	for until := p.env.Clock().Add(kept.Bound()); p.env.Clock() < until; {
-		select {
-		case <-time.After(time.Duration(until.Sub(p.env.Clock()))):
-		case <-p.node.Done():
-			return
-		}
-	}
-	if err := dir.Shorten(bound); err != nil {
-		logger.Warn("after a crash, this peer will still wait for its earlier, longer TTL", "error", err)
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/audit"
@@ -29,10 +30,10 @@ import (
 type Peer struct {
 	env         env.Peer
 	name        algo.PeerName
-	addrs       Peers // those known beforehand
-	identity    link.Identity
-	leases      bool     // a majority of voters is enough
-	observer    Observer // nil: nobody
+	addrs       Peers         // those known beforehand
+	identity    link.Identity // at its start; the node knows the members and the TTL in force
+	leases      bool          // a majority of voters is enough
+	observer    Observer      // nil: nobody
 	listen      string
 	advertise   string
 	node        *node.Node
@@ -62,6 +63,10 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
+	agreement, err := p.openAgreement(cfg, kept, logger)
+	if err != nil {
+		return err
+	}
 	if err := p.noteVoters(kept, logger); err != nil {
 		return err
 	}
@@ -72,28 +77,13 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	setup := p.setup(cfg, kept)
 	outdated := make(chan algo.Incarnation, 1)
 	source, err := cfg.openTLS(len(p.addrs), logger)
 	if err != nil {
 		return err
 	}
 	links, err := p.env.Listen(transport.Config{
-		Config: link.Config{
-			Identity:    p.identity,
-			Self:        p.name,
-			Incarnation: kept.Incarnation(),
-			Clock:       kept.Start(),
-			Leases:      p.leases,
-			Logger:      logger,
-			Outdated: func(known algo.Incarnation) {
-				select {
-				case outdated <- known:
-				default: // one is enough
-				}
-			},
-			Seed: uint64(kept.Incarnation()),
-		},
+		Config: p.linkConfig(kept, agreement.Record.ID, outdated, logger),
 		Listen: cfg.Listen,
 		Peers:  p.places(),
 		Certs:  source,
@@ -101,15 +91,16 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return &ConfigError{"Listen", err}
 	}
-	p.links, p.listen = links, links.Addr()
+	p.links, p.listen, agreement.Links = links, links.Addr(), links
 	p.incarnation, p.since = kept.Incarnation(), time.Now()
 	p.node, err = node.Start(node.Config{
-		Setup:     setup,
+		Setup:     p.setup(cfg, kept, agreement.Record),
 		Algorithm: cfg.Algorithm,
 		New:       process,
 		Clock:     p.env.Clock,
 		Memory:    kept,
 		Transport: links,
+		Agreement: agreement,
 		Recorder:  recorder,
 		Logger:    logger,
 	})
@@ -117,7 +108,6 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		return errors.Join(err, links.Close())
 	}
 	p.watching.Go(func() { p.watch(outdated) })
-	p.watching.Go(func() { p.shortenBound(kept, promised(cfg), logger) })
 	p.audit = audit.New(cfg.Name, cfg.Dir, logger)
 	seen := local{p.node, p.audit}
 	p.board = board.New(p.name, seen, links.Views(seen))
@@ -131,6 +121,30 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		}
 	}
 	return nil
+}
+
+// linkConfig describes this incarnation to the links.
+func (p *Peer) linkConfig(kept env.State, id algo.MemberID, outdated chan<- algo.Incarnation, logger *slog.Logger) link.Config {
+	c := link.Config{
+		Identity:    p.identity,
+		Self:        p.name,
+		Incarnation: kept.Incarnation(),
+		Clock:       kept.Start(),
+		ID:          id,
+		Leases:      p.leases,
+		Logger:      logger,
+		Outdated: func(known algo.Incarnation) {
+			select {
+			case outdated <- known:
+			default: // one is enough
+			}
+		},
+		Seed: uint64(kept.Incarnation()),
+	}
+	if !p.identity.Open {
+		c.Seeds = slices.Sorted(maps.Keys(p.places()))
+	}
+	return c
 }
 
 // identity is what all peers of the cluster must be told alike.
@@ -159,11 +173,20 @@ func (p *Peer) places() map[algo.PeerName]string {
 }
 
 // setup says what this incarnation begins with.
-func (p *Peer) setup(cfg Config, kept env.State) algo.Setup {
+func (p *Peer) setup(cfg Config, kept env.State, record membership.Record) algo.Setup {
 	promises, good := kept.Kept()
 	memos, blank := kept.Memos()
 	voters := p.identity.Voters()
-	others := slices.AppendSeq(slices.Clone(voters), maps.Keys(p.places()))
+	others := slices.Clone(voters)
+	var adopted *algo.Configuration
+	if record.Configuration.Version > 0 {
+		adopted = &record.Configuration
+		for _, m := range adopted.Members {
+			others = append(others, m.Name)
+		}
+	} else {
+		others = slices.AppendSeq(others, maps.Keys(p.places()))
+	}
 	slices.Sort(others)
 	others = slices.DeleteFunc(slices.Compact(others), func(name algo.PeerName) bool { return name == p.name })
 	return algo.Setup{
@@ -182,6 +205,9 @@ func (p *Peer) setup(cfg Config, kept env.State) algo.Setup {
 		Promises:    promises,
 		Memos:       memos,
 		Blank:       blank,
+
+		Configuration: adopted,
+		ID:            record.ID,
 	}
 }
 

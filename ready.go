@@ -22,23 +22,25 @@ func (p *Peer) Ready() error {
 	if err := p.Err(); err != nil {
 		return err
 	}
-	s := p.node.Standing()
-	var missing []string
-	voters := len(p.identity.Voters())
-	up, needed := 0, voters/2+1
-	if p.voter(p.Name()) {
-		up++
+	s, m := p.node.Standing(), p.node.Membership()
+	if _, member := m.Configuration.Member(p.name); !member && !m.Open {
+		return fmt.Errorf("%s is no member in version %d of the configuration: stop it, or add it with conch voters add", p.name, m.Configuration.Version)
 	}
-	for _, o := range s.Peers {
-		switch {
-		case !p.voter(string(o.Name)) && p.leases:
-		case o.Up:
-			up++
-		default:
+	var missing []string
+	voters := len(m.Configuration.Voters())
+	up, needed := 0, voters/2+1
+	for _, o := range m.Peers {
+		switch member, _ := m.Configuration.Member(o.Name); {
+		case !member.Votes && p.leases:
+		case !o.Up:
 			missing = append(missing, fmt.Sprintf("%s (%s)", o.Name, o.Reason))
+		case voteless(m.Configuration, o) != "":
+			missing = append(missing, fmt.Sprintf("%s (%s)", o.Name, voteless(m.Configuration, o)))
+		default:
+			up++
 		}
 	}
-	switch all := len(s.Peers) + 1; {
+	switch all := len(m.Peers); {
 	case up < needed && p.leases:
 		return fmt.Errorf("%d of %d voters are up, and %d are needed; missing: %s", up, voters, needed, strings.Join(missing, ", "))
 	case up < all && !p.leases:

@@ -82,7 +82,7 @@ type editor struct{ from records.Source }
 // openRecords connects the peer to the records of the others.
 func (p *Peer) openRecords() {
 	p.records = &records.Cluster{
-		Self: p.name, Voters: p.identity.Voters(), Node: p.node, Locks: (*own)(p), Clock: p.env.Clock, TTL: algo.Duration(p.identity.TTL),
+		Self: p.name, Node: p.node, Locks: (*own)(p), Clock: p.env.Clock,
 		Remote: p.links.Records(records.Local{Node: p.node}), Look: p.board.Look, Audit: p.audit,
 	}
 }

@@ -7,14 +7,14 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/state"
 )
 
 // promised is for how long a promise of this incarnation binds the next one: a
 // lease, by a clock that is as fast as may be.
 func promised(cfg Config) algo.Duration {
-	ttl := algo.Duration(cfg.TTL)
-	return ttl + algo.Duration(float64(ttl)*2*float64(cfg.Tuning.Drift)/1e6) + 1
+	return node.Promised(algo.Duration(cfg.TTL), cfg.Tuning.Drift)
 }
 
 // openState begins the peer's next incarnation.
@@ -47,7 +47,7 @@ func (p *Peer) holdBack(ctx context.Context, cfg Config, kept env.State, logger 
 	case !p.leases:
 		wait = state.Lead(uint64(kept.Start()), time.Now())
 	case kept.Crashed() && !votes:
-		wait = state.Lead(uint64(kept.Floor()), time.Now()) - cfg.TTL/3 // It abstains for longer than that.
+		wait = state.Lead(uint64(kept.Floor()), time.Now()) - p.identity.TTL/3 // It abstains for longer than that.
 	default:
 		wait = state.Lead(uint64(kept.Floor()), time.Now())
 	}

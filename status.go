@@ -2,9 +2,9 @@ package conch
 
 import (
 	"context"
+	"slices"
 	"time"
 
-	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/view"
 )
@@ -72,8 +72,6 @@ type LockStatus struct {
 	WaitsFor []string  `json:"waits_for"` // peers that still have to answer, and peers that are down
 }
 
-func (p *Peer) voter(name string) bool { return p.identity.Votes(algo.PeerName(name)) > 0 }
-
 // Status returns what this peer knows now. It does not contact other peers.
 func (p *Peer) Status() Status { return p.status(p.node.Status()) }
 
@@ -97,14 +95,15 @@ func (p *Peer) WatchPeers(ctx context.Context, tell func(Status) error) error {
 
 // status adds the peer's configuration and connections to the status of its node.
 func (p *Peer) status(now node.Status) Status {
-	s := Status{Name: p.Name(), Listen: p.listen, Addr: p.advertise, Voter: p.voter(p.Name()), Cluster: p.identity.Cluster, Algorithm: p.identity.Algorithm, TTL: p.identity.TTL, Incarnation: uint64(p.incarnation), Since: p.since}
+	voters, _ := p.node.Voters()
+	s := Status{Name: p.Name(), Listen: p.listen, Addr: p.advertise, Voter: slices.Contains(voters, p.name), Cluster: p.identity.Cluster, Algorithm: p.identity.Algorithm, TTL: time.Duration(p.node.TTL()), Incarnation: uint64(p.incarnation), Since: p.since}
 	if p.search != nil {
 		s.Gossip = p.search.Addr()
 	}
 	s.Abstains, s.CertificateEnds, s.Store = now.Abstains, p.links.OwnCertificateEnds(), now.Store
 	for _, o := range now.Peers {
 		s.Peers = append(s.Peers, PeerStatus{
-			Name: string(o.Name), Addr: p.links.Located(o.Name), Voter: p.voter(string(o.Name)), Incarnation: uint64(o.Incarnation),
+			Name: string(o.Name), Addr: p.links.Located(o.Name), Voter: slices.Contains(voters, o.Name), Incarnation: uint64(o.Incarnation),
 			Up: o.Up, Since: o.Since, Reason: o.Reason, RoundTrip: p.links.RoundTrip(o.Name), Suspected: o.Suspected,
 			CertificateEnds: p.links.CertificateEnds(o.Name),
 		})

@@ -31,6 +31,11 @@ type Configuration struct {
 	// Floor is at least the Lender.Highest of a majority of the voters of the version before, each
 	// read when that voter was settled, and at least the Floor of that version.
 	Floor Token
+
+	// No algorithm reads the rest.
+
+	Cluster   uint64 // chosen at random for version 1; it tells clusters of the same name apart
+	Recovered bool   // The cluster was made of what was left of another, and has no founders.
 }
 
 // Member returns the member of that name.

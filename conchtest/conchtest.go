@@ -33,12 +33,12 @@ import (
 // Cluster is a set of peers in memory. Its methods are safe for concurrent use. They fail
 // the test with Fatal if they are misused, for example with the name of an unknown peer.
 type Cluster struct {
-	t       testing.TB
-	world   *virtual.World
-	names   []string
-	configs map[string]conch.Config
+	t         testing.TB
+	world     *virtual.World
+	configure []func(*conch.Config)
 
 	mu        sync.Mutex
+	configs   map[string]conch.Config
 	processes map[string]*process // the latest one of each peer
 	clients   map[*client.Client]*connSet
 	stopping  sync.WaitGroup // counts the processes that have not ended
@@ -52,7 +52,7 @@ const maxPeers = 26
 // time, call New inside the bubble, with the bubble's t.
 //
 // Each configure function is called once with the Config of each peer. It may set fields
-// such as TTL, Voters, Algorithm, Logger and Observer. It must leave Name, Peers,
+// such as TTL, Voters, Managed, Algorithm, Logger and Observer. It must leave Name, Peers,
 // Discovery, Listen and TLS alone. A peer needs no Dir to keep its state across Restart.
 func New(t testing.TB, n int, configure ...func(*conch.Config)) *Cluster {
 	t.Helper()
@@ -60,25 +60,56 @@ func New(t testing.TB, n int, configure ...func(*conch.Config)) *Cluster {
 		t.Fatalf("conchtest: a cluster has 1 to %d peers, not %d", maxPeers, n)
 	}
 	c := &Cluster{
-		t: t, world: virtual.NewWorld(), configs: make(map[string]conch.Config),
+		t: t, world: virtual.NewWorld(), configure: configure, configs: make(map[string]conch.Config),
 		processes: make(map[string]*process), clients: make(map[*client.Client]*connSet),
 	}
 	addrs := virtual.Peers(n)
-	c.names = slices.Sorted(maps.Keys(addrs))
 	t.Cleanup(c.close)
-	for _, name := range c.names {
-		cfg := conch.Config{Name: name, Peers: maps.Clone(addrs)}
-		for _, f := range configure {
-			f(&cfg)
-		}
-		if cfg.Name != name || !maps.Equal(cfg.Peers, addrs) || cfg.Discovery != nil || cfg.Listen != "" || cfg.TLS != (conch.TLS{}) {
-			t.Fatalf("conchtest: peer %s: the network is in memory, so leave Name, Peers, Discovery, Listen and TLS alone", name)
-		}
-		c.configs[name] = cfg
-		c.start(name)
+	for _, name := range slices.Sorted(maps.Keys(addrs)) {
+		c.create(name, addrs)
 	}
 	c.Settle()
 	return c
+}
+
+// create configures a peer and starts its first run.
+func (c *Cluster) create(name string, addrs conch.Peers) {
+	c.t.Helper()
+	cfg := conch.Config{Name: name, Peers: maps.Clone(addrs)}
+	for _, f := range c.configure {
+		f(&cfg)
+	}
+	if cfg.Name != name || !maps.Equal(cfg.Peers, addrs) || cfg.Discovery != nil || cfg.Listen != "" || cfg.TLS != (conch.TLS{}) {
+		c.t.Fatalf("conchtest: peer %s: the network is in memory, so leave Name, Peers, Discovery, Listen and TLS alone", name)
+	}
+	c.mu.Lock()
+	c.configs[name] = cfg
+	c.mu.Unlock()
+	c.start(name)
+}
+
+// Add starts a further peer with an empty disk, as on a new machine, and returns it. It is
+// configured by the functions that were given to New, and lists all peers so far. It takes part
+// once a cluster with Config.Managed has made it a member, at the address that Peer.Addr returns.
+func (c *Cluster) Add(name string) *conch.Peer {
+	c.t.Helper()
+	addrs := conch.Peers{name: virtual.Addr(name)}
+	for _, other := range c.names() {
+		if other == name {
+			c.t.Fatalf("conchtest: there is a peer %q already", name)
+		}
+		addrs[other] = virtual.Addr(other)
+	}
+	c.world.Wipe(name)
+	c.create(name, addrs)
+	return c.Peer(name)
+}
+
+// names returns the names of all peers, sorted.
+func (c *Cluster) names() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Sorted(maps.Keys(c.processes))
 }
 
 // Peer returns the peer with the given name. After Restart it returns the new peer.
@@ -89,9 +120,9 @@ func (c *Cluster) Peer(name string) *conch.Peer {
 
 // Peers returns all peers, sorted by name, including those that have stopped.
 func (c *Cluster) Peers() []*conch.Peer {
-	peers := make([]*conch.Peer, len(c.names))
-	for i, name := range c.names {
-		peers[i] = c.Peer(name)
+	var peers []*conch.Peer
+	for _, name := range c.names() {
+		peers = append(peers, c.Peer(name))
 	}
 	return peers
 }
@@ -105,7 +136,7 @@ func (c *Cluster) Cut(names ...string) {
 	}
 	for _, name := range names {
 		c.check(name)
-		for _, other := range c.names {
+		for _, other := range c.names() {
 			if !slices.Contains(names, other) {
 				c.world.SetCut(name, other, true)
 			}
@@ -118,11 +149,11 @@ func (c *Cluster) Cut(names ...string) {
 func (c *Cluster) Heal(names ...string) {
 	c.t.Helper()
 	if len(names) == 0 {
-		names = c.names
+		names = c.names()
 	}
 	for _, name := range names {
 		c.check(name)
-		for _, other := range c.names {
+		for _, other := range c.names() {
 			c.world.SetCut(name, other, false)
 		}
 	}
@@ -133,7 +164,7 @@ func (c *Cluster) Heal(names ...string) {
 // Settle, because they wait anyway.
 func (c *Cluster) Settle() {
 	c.t.Helper()
-	ttl := c.Peer(c.names[0]).Status().TTL
+	ttl := c.Peer(c.names()[0]).Status().TTL
 	limit := time.Minute + 2*ttl
 	deadline := time.Now().Add(limit)
 	for pause := time.Millisecond; ; pause = min(2*pause, ttl/50) {
@@ -157,6 +188,7 @@ func (c *Cluster) unsettled() error {
 		s := peer.Status()
 		for _, other := range s.Peers {
 			switch reaches := c.world.Reaches(s.Name, other.Name); {
+			case reaches && !other.Up && !c.lists(other.Name, s.Name):
 			case reaches && !other.Up:
 				return fmt.Errorf("%s is not connected to %s: %s", s.Name, other.Name, other.Reason)
 			case other.Up && (!reaches || other.Incarnation != c.Peer(other.Name).Status().Incarnation):
@@ -170,11 +202,16 @@ func (c *Cluster) unsettled() error {
 	return nil
 }
 
+// lists reports whether a peer takes another for a part of its cluster.
+func (c *Cluster) lists(peer, other string) bool {
+	return slices.ContainsFunc(c.Peer(peer).Status().Peers, func(p conch.PeerStatus) bool { return p.Name == other })
+}
+
 // check fails the test unless the cluster has a peer with the given name.
 func (c *Cluster) check(name string) {
 	c.t.Helper()
-	if !slices.Contains(c.names, name) {
-		c.t.Fatalf("conchtest: there is no peer %q; the peers are %s", name, strings.Join(c.names, ", "))
+	if !slices.Contains(c.names(), name) {
+		c.t.Fatalf("conchtest: there is no peer %q; the peers are %s", name, strings.Join(c.names(), ", "))
 	}
 }
 

@@ -15,7 +15,7 @@ func TestMistakes(t *testing.T) {
 	t.Parallel()
 	for _, m := range []struct{ what, tests, file, old, new string }{
 		{"a crash is an orderly stop", "CrashReleasesNothing", "process.go", "c.world.Crash(p.peer)", ""},
-		{"a restart forgets notes", "StateSurvivesRestart", "../internal/virtual/disk.go", "return i.lastMemos, false", "return nil, false"},
+		{"a restart forgets notes", "StateSurvivesRestart", "../internal/virtual/disk.go", "return i.lastMemos, i.lastBlank", "return nil, false"},
 		{"a view lists 100 readers", "SuiteThroughPeers/many_readers", "../internal/node/lockstate.go", "range l.holds() {", "range l.holds()[:min(len(l.holds()), 100)] {"},
 		{"a client names no peers", "SuiteThroughClients/names_peers", "../client/session.go", "Peers: answer.GetWaitsFor(), ", ""},
 	} {

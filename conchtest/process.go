@@ -21,7 +21,10 @@ type process struct {
 // start starts the next run of a peer.
 func (c *Cluster) start(name string) {
 	c.t.Helper()
-	peer, err := c.world.Join(context.Background(), c.configs[name])
+	c.mu.Lock()
+	cfg := c.configs[name]
+	c.mu.Unlock()
+	peer, err := c.world.Join(context.Background(), cfg)
 	if err != nil {
 		c.t.Fatalf("conchtest: %v", err)
 	}
@@ -101,4 +104,12 @@ func (c *Cluster) Restart(name string) *conch.Peer {
 	c.Stop(name)
 	c.start(name)
 	return c.Peer(name)
+}
+
+// Wipe stops a peer and replaces its disk by an empty one. Restart starts it again. With
+// Config.Managed, a voter then has no vote until it is replaced.
+func (c *Cluster) Wipe(name string) {
+	c.t.Helper()
+	c.Stop(name)
+	c.world.Wipe(name)
 }

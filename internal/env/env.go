@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/node"
@@ -42,6 +43,7 @@ type Client struct {
 // transport.Transport.
 type Network interface {
 	node.Transport
+	node.Links
 	// Addr returns the address that the peer listens on.
 	Addr() string
 	// Views lets self answer the other peers' questions about locks, and returns the
@@ -62,6 +64,8 @@ type Network interface {
 // are those of state.State.
 type State interface {
 	node.Memory
+	node.Disk
+	Membership() (r membership.Record, managed bool)
 	Incarnation() algo.Incarnation
 	Floor() algo.Token
 	Bound() algo.Duration

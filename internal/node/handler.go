@@ -32,6 +32,7 @@ func (n *Node) Contact(c Contact) {
 		return
 	}
 	n.record(trace.Event{Kind: trace.Note, Other: c.Peer, Reason: fmt.Sprintf("has contact with incarnation %d of %s", c.Incarnation, c.Peer)})
+	n.meet(c)
 	n.out = n.process.Step(in, n.out[:0])
 	n.carryOut(in)
 }

@@ -75,10 +75,6 @@ func (h *Hold) Lowest() algo.Token { return h.lowest }
 // TTL implements locker.Hold.
 func (h *Hold) TTL() time.Duration { return time.Duration(h.node.TTL()) }
 
-// TTL returns the TTL in force. It does not take n.mu. The next incarnation honours a promise
-// of this length.
-func (n *Node) TTL() algo.Duration { return n.cfg.Setup.TTL }
-
 // Since returns when the hold began.
 func (h *Hold) Since() time.Time { return h.since }
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -63,7 +63,7 @@ const tickMin = algo.Duration(time.Millisecond)
 // that is set too early is set again when it fires: so entering again and again,
 // which moves deadlines on, sets none.
 func (n *Node) arm() {
-	next := n.process.Wake()
+	next := min(n.process.Wake(), n.agreementWake())
 	if next >= n.armed || n.ended {
 		return
 	}
@@ -84,6 +84,10 @@ func (n *Node) wake() {
 	if n.process.Wake() <= n.now {
 		n.step(algo.Input{Kind: algo.Tick}, trace.Event{})
 	}
+	if n.agreementWake() <= n.now {
+		n.agreeNow(membership.Input{Kind: membership.Tick})
+	}
+	n.shortenBound()
 	n.arm()
 }
 
@@ -91,7 +95,7 @@ func (n *Node) wake() {
 func (n *Node) extend(o *algo.Output) {
 	h := n.holder(o, "extends")
 	left := n.left(h.Until())
-	if h.Extend(o.Deadline, lease.Margin(n.cfg.Setup.TTL), n.now) {
+	if h.Extend(o.Deadline, n.margin(), n.now) {
 		n.record(trace.Event{Kind: trace.Extend, Lock: o.Lock, Token: h.token, Lease: n.left(o.Deadline), Took: left, Reason: n.reason(o.Why)})
 		if h.carried != nil {
 			h.carried.renewed()

@@ -11,7 +11,6 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -191,7 +190,7 @@ func (n *Node) grant(o *algo.Output) {
 		l.sharers = append(l.sharers, h)
 		n.vacant = append(n.vacant, l) // the next one may fit in beside it
 	}
-	h.Extend(o.Deadline, lease.Margin(n.cfg.Setup.TTL), n.now)
+	h.Extend(o.Deadline, n.margin(), n.now)
 	if w.granted != nil {
 		close(w.granted)
 	}

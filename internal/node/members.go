@@ -1,14 +1,13 @@
 package node
 
 import (
-	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/trace"
 )
 
-// Who comes and goes. Peers with a vote are there from the start and for ever; in
+// Who comes and goes. Members are there for as long as the configuration names them; in
 // an open cluster (algo.Setup.Open) somebody tells the node of the others, and of
 // who is held for dead. What he says decides nothing: whoever is forgotten here
 // and is there after all comes back with a new link. Join, Suspect and Leave are
@@ -20,6 +19,8 @@ const noContact = "no contact yet"
 // Join takes notice that there is a peer; why is for the record. One without a
 // vote is looked for from now on.
 func (n *Node) Join(name algo.PeerName, why string) {
+	n.agreement.changing.Lock()
+	defer n.agreement.changing.Unlock()
 	if n.join(name, why) {
 		n.cfg.Transport.Add(name)
 	}
@@ -35,7 +36,7 @@ func (n *Node) join(name algo.PeerName, why string) bool {
 	if n.peers[name] == nil {
 		n.peers[name] = &peer{since: time.Now(), reason: noContact}
 	}
-	n.peers[name].suspected = ""
+	n.peers[name].suspected, n.peers[name].found = "", true
 	n.move()
 	n.record(trace.Event{Kind: trace.Join, Other: name, Reason: why})
 	return n.comes(name)
@@ -56,6 +57,8 @@ func (n *Node) Suspect(name algo.PeerName, why string) {
 // Leave takes notice that a peer is gone. One without a vote is forgotten: what is
 // still under way from it is dropped, and the process told before.
 func (n *Node) Leave(name algo.PeerName, why string) {
+	n.agreement.changing.Lock()
+	defer n.agreement.changing.Unlock()
 	if !n.leaves(name, why) {
 		return
 	}
@@ -82,6 +85,7 @@ func (n *Node) leaves(name algo.PeerName, why string) bool {
 		n.record(e)
 		return false
 	}
+	n.part(name)
 	n.step(algo.Input{Kind: algo.Leave, From: name}, e)
 	return true
 }
@@ -116,5 +120,5 @@ func (n *Node) IsUp(name algo.PeerName) bool {
 
 // comes says that a peer of that name is one that comes and goes.
 func (n *Node) comes(name algo.PeerName) bool {
-	return n.cfg.Setup.Open && !slices.Contains(n.cfg.Setup.Voters, name)
+	return n.cfg.Setup.Open && !n.member(name)
 }

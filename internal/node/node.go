@@ -17,7 +17,6 @@ package node
 import (
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -32,7 +31,8 @@ var ErrBusy = fmt.Errorf("it is in use at this peer: %w", fault.ErrNotAcquired)
 
 // Config says what a node consists of.
 type Config struct {
-	// Setup is what the process begins with. Now is read from Clock.
+	// Setup is what the process begins with. Now is read from Clock. The node keeps Voters and TTL
+	// of its copy up to date, under its mutex.
 	Setup     algo.Setup
 	Algorithm string // its name, for the record
 	New       func(algo.Setup) algo.Process
@@ -42,6 +42,7 @@ type Config struct {
 	Clock     func() algo.Instant
 	Memory    Memory
 	Transport Transport
+	Agreement Agreement
 	Recorder  trace.Recorder // nil records nothing
 	Logger    *slog.Logger   // for what is no event; nil discards
 }
@@ -101,6 +102,8 @@ type Node struct {
 	resuming  map[move]*waiter // These tickets wait for a verdict.
 	withdrawn []*Hold          // These were resumed in this step, for callers that have left.
 
+	agreement agreement
+
 	memos    memos
 	recorded bool                     // something, in this turn
 	now      algo.Instant             // the last reading of the clock
@@ -125,6 +128,8 @@ type peer struct {
 	suspected   string    // why somebody holds it for dead or gone; empty if nobody does
 	forgets     bool      // its version keeps no memos
 	noTickets   bool      // its version has no tickets
+	follows     bool      // it can adopt versions of the configuration
+	found       bool      // Join has told of it
 	gone        bool      // the process has been told that it left, and the transport is about to hear
 }
 
@@ -158,6 +163,7 @@ func Start(cfg Config) (*Node, error) {
 	for _, p := range setup.Others {
 		n.peers[p] = &peer{since: time.Now(), reason: noContact}
 	}
+	n.beginAgreement()
 	n.mu.Lock()
 	n.record(trace.Event{Kind: trace.Start, Algorithm: cfg.Algorithm})
 	n.arm()
@@ -166,9 +172,12 @@ func Start(cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("start links: %w", err)
 	}
 	go n.watch()
-	if _, ok := n.process.(stocker); ok && slices.Contains(setup.Voters, n.self) {
-		n.memos.work.Go(n.watchStore)
+	if cfg.Agreement.Follows {
+		n.agreement.follows.Go(n.follow)
 	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.beginStoreWatch()
 	return n, nil
 }
 
@@ -188,6 +197,7 @@ func (n *Node) Close() error {
 	n.unlock()
 	<-n.idle
 	n.memos.work.Wait()
+	n.agreement.follows.Wait()
 	if !first {
 		return nil
 	}

@@ -53,7 +53,7 @@ const maxLead = 5 * time.Second
 // the token, and fails if it is far behind. A voter then goes on from the wall clock, which is also
 // above the tokens that the other cluster has used since.
 func (n *Node) Raise(ctx context.Context, above algo.Token) error {
-	if slices.Contains(n.cfg.Setup.Voters, n.self) {
+	if voters, _ := n.Voters(); slices.Contains(voters, n.self) {
 		at := time.UnixMicro(int64(above))
 		if time.Until(at) > maxLead {
 			return fmt.Errorf("tokens follow the clock, and these belong to %s, but its clock shows %s: set the clock, or wait",

@@ -6,7 +6,6 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -107,7 +106,7 @@ func (n *Node) resumed(o *algo.Output) {
 	h.lock = n.use(o.Lock)
 	h.lock.resumed = append(h.lock.resumed, h)
 	n.record(trace.Event{Kind: trace.Resume, Lock: o.Lock, Token: h.token, Share: h.about.Share, Lease: n.left(o.Deadline), Reason: n.reason(o.Why)})
-	if !h.Extend(o.Deadline, lease.Margin(n.cfg.Setup.TTL), n.now) {
+	if !h.Extend(o.Deadline, n.margin(), n.now) {
 		n.withdrawn = append(n.withdrawn, h)
 	}
 	close(w.granted)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -35,6 +36,10 @@ func (n *Node) receive(from algo.PeerName, incarnation algo.Incarnation, p *Pack
 		return
 	}
 	n.recordPacket(trace.Receive, from, incarnation, n.self, p, algo.Reason{})
+	if m, ok := p.Message.(membership.Message); ok {
+		n.agree(membership.Input{Kind: membership.Receive, From: from, Message: m})
+		return
+	}
 	n.out = n.process.Step(in, n.out[:0])
 	n.carryOut(in)
 }

@@ -68,6 +68,7 @@ type Contact struct {
 	NoTickets   bool             // its version has no tickets
 	NoDrops     bool             // its version erases no memos
 	Legacy      bool             // it speaks a version of the link protocol below 5
+	Follows     bool             // it can adopt versions of the configuration
 	Link        Link
 }
 

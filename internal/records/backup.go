@@ -240,8 +240,9 @@ func (c *Cluster) restore(ctx context.Context, s Saved, by Author) (o outcome) {
 // raise makes the tokens of all later holds higher than a given one. The voters see to that in new
 // terms, and every peer in the terms that go on (rule 49 of relay).
 func (c *Cluster) raise(ctx context.Context, above algo.Token) error {
+	voters, _ := c.Node.Voters()
 	concerned := func() []node.PeerStatus {
-		return slices.DeleteFunc(c.Node.Standing().Peers, func(p node.PeerStatus) bool { return !p.Up && !slices.Contains(c.Voters, p.Name) })
+		return slices.DeleteFunc(c.Node.Standing().Peers, func(p node.PeerStatus) bool { return !p.Up && !slices.Contains(voters, p.Name) })
 	}
 	failure := func(peer algo.PeerName, err error) error {
 		return fmt.Errorf("nothing is restored, because peer %s cannot raise its tokens above those of the backup: %w", peer, err)
@@ -252,12 +253,12 @@ func (c *Cluster) raise(ctx context.Context, above algo.Token) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, restoreTime)
 	defer cancel()
-	others := slices.DeleteFunc(append(peers, node.PeerStatus{Name: c.Self}), func(p node.PeerStatus) bool { return slices.Contains(c.Voters, p.Name) })
+	others := slices.DeleteFunc(append(peers, node.PeerStatus{Name: c.Self}), func(p node.PeerStatus) bool { return slices.Contains(voters, p.Name) })
 	var guests []algo.PeerName
 	for _, p := range others {
 		guests = append(guests, p.Name)
 	}
-	for _, group := range [][]algo.PeerName{c.Voters, guests} { // Only the voters check the token against their clocks.
+	for _, group := range [][]algo.PeerName{voters, guests} { // Only the voters check the token against their clocks.
 		errs := make([]error, len(group))
 		var all sync.WaitGroup
 		for i, peer := range group {

@@ -39,12 +39,10 @@ type Store interface {
 
 // Cluster is how one peer reaches the records. Its methods are safe for concurrent use.
 type Cluster struct {
-	Self   algo.PeerName
-	Voters []algo.PeerName
-	Node   *node.Node
-	Locks  locker.Source
-	Clock  func() algo.Instant // It counts leases.
-	TTL    algo.Duration
+	Self  algo.PeerName
+	Node  *node.Node
+	Locks locker.Source
+	Clock func() algo.Instant // It counts leases.
 	// Remote returns the store of another peer.
 	Remote func(algo.PeerName) Store
 	// Look is board.Board.Look.

@@ -31,6 +31,8 @@ var errSlow = fmt.Errorf("no answer within %s", pageTime)
 // if all voters answer.
 type scan struct {
 	*Cluster
+	voters  []algo.PeerName
+	version uint64 // It is that of the voters.
 	query   algo.Query
 	done    bool
 	silent  map[algo.PeerName]view.Silent // These voters are not asked again.
@@ -40,13 +42,20 @@ type scan struct {
 }
 
 func (c *Cluster) scan(q algo.Query) *scan {
-	s := &scan{Cluster: c, query: q, silent: make(map[algo.PeerName]view.Silent)}
-	for _, p := range c.Node.Standing().Peers {
-		if !p.Up && slices.Contains(c.Voters, p.Name) {
+	s := &scan{Cluster: c, query: q}
+	s.findVoters()
+	return s
+}
+
+// findVoters looks up who votes now, and which of them are down.
+func (s *scan) findVoters() {
+	s.voters, s.version = s.Node.Voters()
+	s.silent = make(map[algo.PeerName]view.Silent)
+	for _, p := range s.Node.Standing().Peers {
+		if !p.Up && slices.Contains(s.voters, p.Name) {
 			s.silent[p.Name] = view.Silent{Peer: string(p.Name), Reason: p.Reason, Since: p.Since}
 		}
 	}
-	return s
 }
 
 // answer is what a voter has said about one page.
@@ -63,13 +72,18 @@ type answer struct {
 // long, a text that only some have listed may have been removed before, and the page is read again.
 func (s *scan) next(ctx context.Context) ([]algo.LockMemo, error) {
 	for tries, q := 1, s.query; ; tries++ {
-		began := s.Clock()
+		began, doubt := s.Clock(), s.doubt
 		list, err := s.page(ctx)
-		disputed := slices.ContainsFunc(list, func(m algo.LockMemo) bool { return s.copies[m.Lock] < len(s.Voters)-len(s.silent) })
-		if !disputed || s.Clock().Sub(began) < s.TTL {
+		if _, version := s.Node.Voters(); version != s.version && err == nil { // Former voters have dropped their memos.
+			s.findVoters()
+			s.query, s.doubt = q, doubt
+			continue
+		}
+		disputed := slices.ContainsFunc(list, func(m algo.LockMemo) bool { return s.copies[m.Lock] < len(s.voters)-len(s.silent) })
+		if !disputed || s.Clock().Sub(began) < s.Node.TTL() {
 			return list, err
 		}
-		if tries == pageTries {
+		if tries >= pageTries {
 			s.doubt = fault.Errorf(fault.ErrIncomplete, "the voters differ, and take longer than a TTL to answer")
 			return list, nil
 		}
@@ -103,7 +117,7 @@ func (s *scan) page(ctx context.Context) ([]algo.LockMemo, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	if slices.Contains(s.Voters, s.Self) {
+	if slices.Contains(s.voters, s.Self) {
 		answers = append(answers, answer{Page: own, voter: s.Self})
 	}
 	s.advance(answers)
@@ -126,7 +140,7 @@ func (s *scan) page(ctx context.Context) ([]algo.LockMemo, error) {
 
 // askOthers asks the other voters for the numbers of their next memos.
 func (s *scan) askOthers(ctx context.Context) []answer {
-	voters := slices.DeleteFunc(slices.Clone(s.Voters), func(v algo.PeerName) bool {
+	voters := slices.DeleteFunc(slices.Clone(s.voters), func(v algo.PeerName) bool {
 		_, silent := s.silent[v]
 		return silent || v == s.Self
 	})
@@ -175,7 +189,11 @@ func (s *scan) advance(answers []answer) {
 	if s.done = len(ends) == 0; !s.done {
 		s.query.After = slices.Min(ends)
 	}
-	if n := len(s.Voters); whole < n-n/2 && len(s.silent) > 0 {
+	needed := (len(s.voters) + 1) / 2
+	if s.version > 0 { // A memo may be on a majority only of the version before.
+		needed = len(s.voters)/2 + 1
+	}
+	if whole < needed && len(s.silent) > 0 {
 		s.doubt = s.tooFew(blank)
 	}
 }
@@ -209,5 +227,5 @@ func (c *Cluster) read(ctx context.Context, lock string) (text string, confirmed
 	if err = cmp.Or(err, s.doubt); err != nil || len(list) == 0 {
 		return "", false, err
 	}
-	return list[0].Text, s.copies[lock] > len(c.Voters)/2, nil
+	return list[0].Text, s.copies[lock] > len(s.voters)/2, nil
 }

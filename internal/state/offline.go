@@ -90,12 +90,3 @@ func loss(past [][]algo.PeerName, voters []algo.PeerName) *LossError {
 	}
 	return nil
 }
-
-// Shorten lowers the Bound of the next incarnation. The caller vouches that no promise of an
-// earlier incarnation binds any longer, and that none of this one binds for longer than bound.
-func (s *State) Shorten(bound algo.Duration) error {
-	if s.file == nil {
-		return nil
-	}
-	return s.file.update(func(tx *bbolt.Tx) error { return put(tx.Bucket(bucket), keyBound, uint64(bound)) })
-}

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
 )
 
 // File is the name of the file in a peer's directory.
@@ -37,6 +38,8 @@ type State struct {
 	promises    []algo.Promise
 	memos       []algo.LockMemo
 	blank       bool
+	managed     bool
+	record      membership.Record
 	// stop is what the last incarnation has kept, as long as this one has taken no
 	// step; nil if there was nothing.
 	stop *stop
@@ -142,7 +145,7 @@ func (s *State) begin(tx *bbolt.Tx, name algo.PeerName, at Moment) error {
 		}
 	}
 	b := tx.Bucket(bucket)
-	if owner := string(b.Get(keyName)); owner != string(name) {
+	if owner, _ := ownerOf(b); owner != name {
 		return fmt.Errorf("this is the state of peer %q, not of %q; give each peer its own directory", owner, name)
 	}
 	incarnation, err1 := get(b, keyIncarnation)
@@ -154,12 +157,12 @@ func (s *State) begin(tx *bbolt.Tx, name algo.PeerName, at Moment) error {
 	}
 	s.bound = algo.Duration(bound)
 	s.incarnation, s.start, s.floor = algo.Incarnation(incarnation+1), algo.Time(ceiling), algo.Token(floor)
-	if err := errors.Join(s.take(b, at), s.readMemos(tx)); err != nil {
+	if err := errors.Join(s.take(b, at), s.readMemos(tx), s.readMembership(b)); err != nil {
 		return err
 	}
 	return errors.Join(
 		put(b, keyIncarnation, incarnation+1),
-		put(b, keyBound, uint64(max(s.bound, at.Bound))), // Nobody knows how old the longest promise is. See Shorten.
+		put(b, keyBound, uint64(max(s.bound, at.Bound))), // Nobody knows how old the longest promise is. See Bind.
 	)
 }
 

@@ -30,6 +30,9 @@ func encodeHello(h *link.Hello) *wire.Hello {
 		Process:     h.Process, KnownProcess: h.KnownProcess,
 		Clock: uint64(h.Clock),
 		Floor: h.Floor,
+
+		Configuration: encodeConfiguration(h.Configuration),
+		Follows:       h.Follows,
 	}
 	for _, m := range h.Members {
 		hello.Members = append(hello.Members, &wire.Member{Name: string(m.Name), Votes: uint32(m.Votes)})
@@ -48,6 +51,9 @@ func decodeHello(h *wire.Hello) *link.Hello {
 			Open:      h.GetOpen(),
 			TTL:       time.Duration(h.GetTtlNs()),
 			Drift:     h.GetDriftPpm(),
+
+			Configuration: decodeConfiguration(h.GetConfiguration()),
+			Follows:       h.GetFollows(),
 		},
 		From:        algo.PeerName(h.GetFrom()),
 		To:          algo.PeerName(h.GetTo()),
@@ -62,6 +68,28 @@ func decodeHello(h *wire.Hello) *link.Hello {
 		hello.Members = append(hello.Members, link.Member{Name: algo.PeerName(m.GetName()), Votes: int(m.GetVotes())})
 	}
 	return hello
+}
+
+func encodeConfiguration(c algo.Configuration) *wire.Configuration {
+	if c.Version == 0 {
+		return nil
+	}
+	w := &wire.Configuration{Version: c.Version, TtlNs: int64(c.TTL), BeforeNs: int64(c.Before), Floor: uint64(c.Floor), Cluster: c.Cluster, Recovered: c.Recovered}
+	for _, m := range c.Members {
+		w.Members = append(w.Members, &wire.ConfigurationMember{Name: string(m.Name), Addr: m.Addr, Votes: m.Votes, Id: uint64(m.ID)})
+	}
+	return w
+}
+
+func decodeConfiguration(w *wire.Configuration) algo.Configuration {
+	c := algo.Configuration{
+		Version: w.GetVersion(), TTL: algo.Duration(w.GetTtlNs()), Before: algo.Duration(w.GetBeforeNs()),
+		Floor: algo.Token(w.GetFloor()), Cluster: w.GetCluster(), Recovered: w.GetRecovered(),
+	}
+	for _, m := range w.GetMembers() {
+		c.Members = append(c.Members, algo.Member{Name: algo.PeerName(m.GetName()), Addr: m.GetAddr(), Votes: m.GetVotes(), ID: algo.MemberID(m.GetId())})
+	}
+	return c
 }
 
 // encodeAnswer encodes a frame that answers.

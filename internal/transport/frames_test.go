@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/transport/wire"
 )
@@ -14,8 +15,14 @@ import (
 func hellos() []*link.Hello {
 	return []*link.Hello{{}, {
 		Version: 3, VersionMin: 2,
-		Identity: link.Identity{Cluster: "c", Algorithm: "relay", Open: true, Members: []link.Member{{Name: "a", Votes: 1}, {Name: "b"}}, TTL: 5, Drift: 7},
-		From:     "a", To: "b", Incarnation: 9, Clock: 11, Known: 13, Process: 1<<64 - 1, KnownProcess: 17, KnewEarlier: true, Floor: 19,
+		Identity: link.Identity{
+			Cluster: "c", Algorithm: "relay", Open: true, Members: []link.Member{{Name: "a", Votes: 1}, {Name: "b"}}, TTL: 5, Drift: 7,
+			Follows: true, Configuration: algo.Configuration{
+				Version: 23, Members: []algo.Member{{Name: "a", Addr: "x:1", Votes: true, ID: 29}, {Name: "b"}},
+				TTL: 31, Before: 37, Floor: 41, Cluster: 43, Recovered: true,
+			},
+		},
+		From: "a", To: "b", Incarnation: 9, Clock: 11, Known: 13, Process: 1<<64 - 1, KnownProcess: 17, KnewEarlier: true, Floor: 19,
 	}}
 }
 

@@ -159,6 +159,19 @@ func (t *Transport) Add(peer algo.PeerName) { t.links.Add(peer) }
 // Remove implements node.Transport. It also forgets what Locate said.
 func (t *Transport) Remove(peer algo.PeerName) {
 	t.links.Remove(peer)
+	t.forget(peer)
+}
+
+// Adopt implements node.Links.
+func (t *Transport) Adopt(c algo.Configuration) { t.links.Adopt(c) }
+
+// Expel implements node.Links.
+func (t *Transport) Expel(peer algo.PeerName) {
+	t.links.Expel(peer)
+	t.forget(peer)
+}
+
+func (t *Transport) forget(peer algo.PeerName) {
 	t.reached.Delete(peer)
 	t.renewal.forget(peer)
 }

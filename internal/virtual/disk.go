@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/state"
 )
@@ -14,9 +15,12 @@ import (
 // disk stands in for a peer's directory. A new one is like a directory from state.Create:
 // the cluster is new too, so all numbers start at 0.
 type disk struct {
-	mu    sync.Mutex
-	saved record
-	memos map[string]algo.LockMemo
+	mu     sync.Mutex
+	saved  record
+	memos  map[string]algo.LockMemo
+	blank  bool
+	record *membership.Record // nil unless it is managed
+	full   bool               // It takes no record.
 }
 
 // record is what a disk holds besides memos.
@@ -40,7 +44,7 @@ func (d *disk) open(at state.Moment) env.State {
 	last := d.saved
 	d.saved = record{incarnation: last.incarnation + 1, ceiling: last.ceiling, floor: last.floor, bound: max(last.bound, at.Bound), running: true}
 	byLock := func(a, b algo.LockMemo) int { return cmp.Compare(a.Lock, b.Lock) }
-	return &incarnation{d, last, slices.SortedFunc(maps.Values(d.memos), byLock)}
+	return &incarnation{d, last, slices.SortedFunc(maps.Values(d.memos), byLock), d.blank}
 }
 
 func (d *disk) Raise(t algo.Time) (algo.Time, error) {
@@ -62,11 +66,13 @@ func (d *disk) Store(list []algo.LockMemo) error {
 	defer d.mu.Unlock()
 	for _, m := range list {
 		switch old := d.memos[m.Lock].Number; {
-		case m.Erase && m.Lock == "":
-			clear(d.memos)
+		case m.Lock == "":
+			if d.blank = m.Erase; d.blank {
+				clear(d.memos)
+			}
 		case m.Erase && m.Number == old:
 			delete(d.memos, m.Lock)
-		case !m.Erase && m.Lock != "" && m.Number > old:
+		case !m.Erase && m.Number > old:
 			d.memos[m.Lock] = m
 		}
 	}
@@ -80,12 +86,39 @@ func (d *disk) Keep(promises []algo.Promise, now algo.Instant, outlived bool) er
 	return nil
 }
 
+func (d *disk) Membership() (r membership.Record, managed bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.record == nil {
+		return r, false
+	}
+	return *d.record, true
+}
+
+func (d *disk) KeepMembership(r membership.Record) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.full {
+		return errFull
+	}
+	d.record = &r
+	return nil
+}
+
+func (d *disk) Bind(bound algo.Duration) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved.bound = bound
+	return nil
+}
+
 // incarnation is an env.State. It reads what its predecessor has left, and writes to the
 // disk.
 type incarnation struct {
 	*disk
 	last      record
 	lastMemos []algo.LockMemo
+	lastBlank bool
 }
 
 func (i *incarnation) Incarnation() algo.Incarnation  { return i.last.incarnation + 1 }
@@ -94,4 +127,4 @@ func (i *incarnation) Floor() algo.Token              { return i.last.floor }
 func (i *incarnation) Bound() algo.Duration           { return i.last.bound }
 func (i *incarnation) Crashed() bool                  { return i.last.running }
 func (i *incarnation) Kept() ([]algo.Promise, bool)   { return i.last.promises, i.last.kept }
-func (i *incarnation) Memos() ([]algo.LockMemo, bool) { return i.lastMemos, false }
+func (i *incarnation) Memos() ([]algo.LockMemo, bool) { return i.lastMemos, i.lastBlank }

@@ -15,6 +15,7 @@ import (
 
 var (
 	errRefused = errors.New("connection refused")
+	errFull    = errors.New("no space left on device")
 	errReset   = errors.New("connection reset")
 )
 
@@ -26,6 +27,7 @@ type endpoint struct {
 }
 
 func (w *World) listen(cfg transport.Config) (env.Network, error) {
+	w.links.Alias(Addr(string(cfg.Self)), cfg.Self)
 	t, err := w.links.TransportWith(cfg.Config)
 	if err != nil {
 		return nil, err
@@ -33,8 +35,8 @@ func (w *World) listen(cfg transport.Config) (env.Network, error) {
 	return &endpoint{t, w, cfg.Self}, nil
 }
 
-func (e *endpoint) Addr() string                          { return addr(string(e.self)) }
-func (*endpoint) Located(peer algo.PeerName) string       { return addr(string(peer)) }
+func (e *endpoint) Addr() string                          { return Addr(string(e.self)) }
+func (*endpoint) Located(peer algo.PeerName) string       { return Addr(string(peer)) }
 func (*endpoint) RoundTrip(algo.PeerName) time.Duration   { return 0 }
 func (*endpoint) CertificateEnds(algo.PeerName) time.Time { return time.Time{} }
 func (*endpoint) OwnCertificateEnds() time.Time           { return time.Time{} }

@@ -53,13 +53,13 @@ func Peers(n int) conch.Peers {
 	peers := make(conch.Peers, n)
 	for i := range n {
 		name := string(rune('a' + i))
-		peers[name] = addr(name)
+		peers[name] = Addr(name)
 	}
 	return peers
 }
 
-// addr returns the address that is shown for a peer. No real host has such a name.
-func addr(name string) string { return name + ".invalid:7400" }
+// Addr returns the address that is shown for a peer. No real host has such a name.
+func Addr(name string) string { return name + ".invalid:7400" }
 
 // Now reads the clock that all peers share. It follows package time.
 func (w *World) Now() algo.Instant { return algo.Instant(time.Since(w.epoch)) }
@@ -103,6 +103,25 @@ func (w *World) Reboot(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.saved.kept, d.saved.promises = false, nil
+}
+
+// Wipe gives a peer that does not run an empty disk, like a directory that state.Open makes.
+func (w *World) Wipe(name string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := time.Now().UnixMicro()
+	w.disks[name] = &disk{
+		saved: record{incarnation: algo.Incarnation(now), ceiling: algo.Time(now), floor: algo.Token(now)},
+		memos: make(map[string]algo.LockMemo), blank: true,
+	}
+}
+
+// SetFull makes a peer's disk refuse configurations and answers about them, or take them again.
+func (w *World) SetFull(name string, full bool) {
+	d := w.disk(name)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.full = full
 }
 
 // remove ends the views from and to a peer that has stopped.

@@ -3,6 +3,7 @@ package codec
 import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/epoch"
+	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/algo/relay"
 	"github.com/conchlock/conch/algo/suzukikasami"
 )
@@ -51,6 +52,8 @@ func Bound(m algo.Message) int {
 		for _, e := range m.List {
 			n += 2*numberSize + len(e.Lock) + len(e.Text)
 		}
+	case membership.Message:
+		n += stampSize + configurationSize(m)
 	case suzukikasami.Token:
 		n += (len(m.Served) + len(m.Queue)) * stampSize
 	case epoch.Join:

@@ -171,7 +171,7 @@ func lockless(k *kind) *kind {
 }
 
 // These tables never change.
-var kindByID, kindByType = index(slices.Concat(relayKinds(), classicKinds()))
+var kindByID, kindByType = index(slices.Concat(relayKinds(), membershipKinds(), classicKinds()))
 
 func index(kinds []*kind) (byID [128]*kind, byType map[reflect.Type]*kind) {
 	byType = make(map[reflect.Type]*kind, len(kinds))

@@ -67,6 +67,10 @@ type Config struct {
 	// Clock is where the Lamport clock of this incarnation starts: at or above
 	// every time that earlier ones used.
 	Clock algo.Time
+	// ID is that of the peer's directory.
+	ID algo.MemberID
+	// Seeds are the peers of a closed cluster that Carrier.Where knows, members or not.
+	Seeds []algo.PeerName
 	// Leases says that the algorithm has them: then the TTL must leave room for
 	// round trips.
 	Leases bool
@@ -96,14 +100,15 @@ func (c *Config) validate() error {
 	if err := c.Self.Check(); err != nil {
 		return err
 	}
-	if !c.Open && !c.IsMember(c.Self) {
+	first := c.Configuration.Version == 0
+	if first && !c.Open && !c.IsMember(c.Self) {
 		return fmt.Errorf("peer %s is not in its own list of peers", c.Self)
 	}
 	for _, m := range c.Members {
 		if err := m.Name.Check(); err != nil {
 			return err
 		}
-		if c.Open && m.Votes == 0 {
+		if first && c.Open && m.Votes == 0 {
 			return fmt.Errorf("%s has no vote, and where peers without a vote come and go, the list of voters does not name them", m.Name)
 		}
 	}

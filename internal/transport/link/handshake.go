@@ -8,32 +8,35 @@ import (
 )
 
 // hello says who this peer is to another.
-func (p *peer) hello() *Hello {
-	t := p.t
-	return &Hello{
+func (t *Transport) hello(to algo.PeerName, floor uint64) *Hello {
+	h := &Hello{
 		Version:     Version,
 		VersionMin:  VersionMin,
-		Identity:    t.cfg.Identity,
+		Identity:    *t.identity(),
 		From:        t.cfg.Self,
-		To:          p.name,
+		To:          to,
 		Incarnation: t.cfg.Incarnation,
 		Clock:       t.cfg.Clock,
 		Process:     t.process,
-		Floor:       p.floor,
+		Floor:       floor,
 	}
+	if h.Configuration.Version > 0 {
+		h.VersionMin = versionLegacy + 1
+	}
+	return h
 }
 
 // check compares what another peer says about itself with what this one is.
 // It returns nil if there can be a link. The other's words are quoted: they
 // may be anything.
 func (t *Transport) check(h *Hello) *Refusal {
-	self := t.cfg.Self
+	self, own := t.cfg.Self, t.hello(h.From, 0)
 	refuse := func(cause Cause, format string, args ...any) *Refusal {
 		return &Refusal{cause, fmt.Sprintf(format, args...)}
 	}
-	if h.VersionMin > Version || h.Version < VersionMin {
+	if h.VersionMin > Version || h.Version < own.VersionMin {
 		return refuse(CauseVersion, "%s speaks versions %d to %d of the protocol, %q %d to %d: update the older one (neighbouring versions understand each other)",
-			self, VersionMin, Version, short(h.From), h.VersionMin, h.Version)
+			self, own.VersionMin, Version, short(h.From), h.VersionMin, h.Version)
 	}
 	if h.From.Check() != nil {
 		return refuse(CauseName, "%q is no name for a peer", short(h.From))
@@ -55,7 +58,8 @@ func (t *Transport) check(h *Hello) *Refusal {
 		}
 		return refuse(CauseOpen, "%s has a fixed list of peers, %s finds them as they come and go: give a list to all peers, or to none", fixed, finds)
 	}
-	if diff := compareMembers(self, t.cfg.Members, h.From, h.Members); diff != "" {
+	first := own.Configuration.Version == 0 && h.Configuration.Version == 0
+	if diff := compareMembers(self, own.Members, h.From, h.Members); first && diff != "" {
 		if t.cfg.Open {
 			return refuse(CauseMembers, "the voters of %s and %s differ: %s: give all peers the same voters", self, h.From, diff)
 		}
@@ -64,8 +68,8 @@ func (t *Transport) check(h *Hello) *Refusal {
 	if h.Algorithm != t.cfg.Algorithm {
 		return refuse(CauseAlgorithm, "%s runs the algorithm %s, %s runs %q: start all peers with the same one", self, t.cfg.Algorithm, h.From, short(h.Algorithm))
 	}
-	if h.TTL != t.cfg.TTL {
-		return refuse(CauseTTL, "%s has a TTL of %v, %s one of %v: start all peers with the same one", self, t.cfg.TTL, h.From, h.TTL)
+	if first && h.TTL != own.TTL {
+		return refuse(CauseTTL, "%s has a TTL of %v, %s one of %v: start all peers with the same one", self, own.TTL, h.From, h.TTL)
 	}
 	if h.Drift != t.cfg.Drift {
 		return refuse(CauseDrift, "%s allows for clocks that drift by %d parts per million, %s by %d: start all peers with the same bound", self, t.cfg.Drift, h.From, h.Drift)
@@ -75,6 +79,9 @@ func (t *Transport) check(h *Hello) *Refusal {
 	}
 	if h.Clock > algo.MaxTime {
 		return refuse(CauseIncarnation, "%s says that its clock started at %d, which is over the limit of %d: its state directory is damaged", h.From, h.Clock, algo.MaxTime)
+	}
+	if !first {
+		return t.checkVersions(&own.Identity, h)
 	}
 	return nil
 }

@@ -23,6 +23,11 @@ type Identity struct {
 	// Drift bounds by how much the rates of two peers' clocks differ, in parts
 	// per million.
 	Drift int64
+	// Configuration is zero in version 0. Later it decides Members and TTL, and peers in different
+	// versions accept each other; see versions.go.
+	Configuration algo.Configuration
+	// Follows means that the peer can adopt later versions. It need not be equal in version 0.
+	Follows bool
 }
 
 // Member is a peer as far as it belongs to the cluster's identity.

@@ -22,6 +22,7 @@ type incoming struct {
 	quiet    silence
 	received atomic.Uint64 // number of the last packet, for acknowledgements
 	ackDue   atomic.Bool
+	beat     atomic.Int64  // between heartbeats: as the Hello says, once it is accepted
 	wake     chan struct{} // tells Serve that ackDue or outbox is set
 
 	mu     sync.Mutex
@@ -46,6 +47,7 @@ func (t *Transport) Serve(stream Stream) error {
 	defer t.streams.Done()
 	ctx, cancel := context.WithCancelCause(t.ctx)
 	in := &incoming{t: t, ctx: ctx, cancel: cancel, quiet: silence{began: time.Now()}, wake: make(chan struct{}, 1)}
+	in.beat.Store(int64(beatOf(t.identity().TTL)))
 	t.streams.Go(func() {
 		in.cancel(in.receive(stream))
 		if in.peer != nil {
@@ -61,7 +63,8 @@ func (t *Transport) Serve(stream Stream) error {
 
 // answer writes until the stream ends.
 func (in *incoming) answer(stream Stream) error {
-	ticker := time.NewTicker(in.t.beat)
+	beat := time.Duration(in.beat.Load())
+	ticker := time.NewTicker(beat)
 	defer ticker.Stop()
 	busy := false
 	for {
@@ -69,6 +72,10 @@ func (in *incoming) answer(stream Stream) error {
 		case <-in.ctx.Done():
 			return in.takeLeave(stream)
 		case <-in.wake:
+			if said := time.Duration(in.beat.Load()); said != beat {
+				beat = said
+				ticker.Reset(beat)
+			}
 			if err := in.sendOutbox(stream); err != nil {
 				return err
 			}
@@ -85,10 +92,10 @@ func (in *incoming) answer(stream Stream) error {
 				}
 			}
 			busy = false
-			in.quiet.tick(in.t.beat)
+			in.quiet.tick(beat)
 		case <-in.quiet.due:
 			if in.quiet.lasts() {
-				in.cancel(fmt.Errorf("nothing was heard for %v", silentBeats*in.t.beat))
+				in.cancel(fmt.Errorf("nothing was heard for %v", silentBeats*beat))
 			}
 		}
 	}
@@ -185,8 +192,12 @@ func (in *incoming) hello(h *Hello) error {
 	if r := t.check(h); r != nil {
 		return in.refuse(r)
 	}
+	in.beat.Store(int64(beatOf(h.TTL)))
 	p := t.peer(h.From)
 	if p == nil {
+		if h.Configuration.Version < t.identity().Configuration.Version {
+			in.push(Frame{Kind: WelcomeFrame, Hello: t.hello(h.From, 0)})
+		}
 		return in.refuse(t.unknown(h.From))
 	}
 	if t.outdated(h) {
@@ -202,6 +213,9 @@ func (in *incoming) hello(h *Hello) error {
 func (t *Transport) unknown(name algo.PeerName) *Refusal {
 	if t.cfg.Open {
 		return &Refusal{CauseUnknown, fmt.Sprintf("%s has not found %s yet: it is looked for", t.cfg.Self, name)}
+	}
+	if v := t.identity().Configuration.Version; v > 0 {
+		return &Refusal{CauseName, fmt.Sprintf("%s is no member in version %d of the configuration, which %s has: stop it, or add it with conch voters add", name, v, t.cfg.Self)}
 	}
 	return &Refusal{CauseName, fmt.Sprintf("%s is in nobody's list of peers: add it to all of them", name)}
 }
@@ -224,7 +238,7 @@ func (p *peer) greet(in *incoming) error {
 	if live && in.incarnation == p.stray {
 		return in.refuse(p.twinsRefusal(in.incarnation))
 	}
-	welcome := p.hello()
+	welcome := p.t.hello(p.name, p.floor)
 	welcome.Known, welcome.KnownProcess = p.known, p.process
 	welcome.KnewEarlier = p.met != 0 && p.met < in.incarnation
 	in.push(Frame{Kind: WelcomeFrame, Hello: welcome}) // an older one learns from it that it is

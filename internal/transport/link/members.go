@@ -30,7 +30,7 @@ func (t *Transport) newPeer(name algo.PeerName) *peer {
 
 // comes says that a peer is one that may come and go.
 func (t *Transport) comes(name algo.PeerName) bool {
-	return t.cfg.Open && name != t.cfg.Self && !t.cfg.IsMember(name)
+	return t.cfg.Open && name != t.cfg.Self && !t.identity().IsMember(name)
 }
 
 // Add implements node.Transport.
@@ -57,9 +57,13 @@ func (t *Transport) Add(name algo.PeerName) {
 
 // Remove implements node.Transport. It also forgets what Locate said.
 func (t *Transport) Remove(name algo.PeerName) {
-	if !t.comes(name) {
-		return
+	if t.comes(name) {
+		t.Expel(name)
 	}
+}
+
+// Expel implements node.Links.
+func (t *Transport) Expel(name algo.PeerName) {
 	t.changing.Lock()
 	defer t.changing.Unlock()
 	t.mu.Lock()

@@ -101,7 +101,7 @@ func TestFalseAddress(t *testing.T) {
 		synctest.Wait()
 		w := tr.peer("w")
 		o := &outgoing{peer: w, addr: "here", ctx: t.Context()}
-		hello := w.hello()
+		hello := w.t.hello(w.name, w.floor)
 		hello.From, hello.To = "w", "v"
 		if err := w.welcome(o, hello); err != nil {
 			t.Fatal(err)
@@ -280,7 +280,7 @@ func TestFloor(t *testing.T) {
 		tr.Add("g")
 		p := tr.peer("g")
 		meet := func(incarnation algo.Incarnation, floor uint64) error {
-			h := p.hello()
+			h := p.t.hello(p.name, p.floor)
 			h.From, h.To, h.Incarnation, h.Known, h.KnownProcess, h.Floor = "g", "v", incarnation, 1, tr.process, floor
 			return p.welcome(&outgoing{peer: p, ctx: t.Context()}, h)
 		}
@@ -299,7 +299,7 @@ func TestFloor(t *testing.T) {
 		tr.Add("g")
 		p = tr.peer("g")
 		want(10)
-		if floor := p.hello().Floor; floor != 9 {
+		if floor := p.t.hello(p.name, p.floor).Floor; floor != 9 {
 			t.Errorf("the hello says that sessions begin above %d, want 9", floor)
 		}
 		meet(1, 0)

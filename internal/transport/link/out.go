@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,7 @@ type outgoing struct {
 	addr   string // where it is dialed
 	turn   int    // see Carrier.Dial
 	began  time.Time
+	beat   time.Duration
 	asked  time.Time // when the Hello was sent; set before anything can be heard
 	ctx    context.Context
 	cancel context.CancelCauseFunc // the first cause is why it ended
@@ -88,7 +90,7 @@ func (p *peer) awaitAddress() {
 // longestPause bounds the pauses when the link has been down for some time. They stay short
 // while a lease from before may still be saved.
 func (p *peer) longestPause(down time.Duration) time.Duration {
-	switch ttl := p.t.cfg.TTL; {
+	switch ttl := p.t.identity().TTL; {
 	case p.t.cfg.Leases && down < ttl:
 		return min(max(ttl/32, pauseMin), pauseMax)
 	case p.resting.Load():
@@ -129,9 +131,9 @@ func (p *peer) dial() *outgoing {
 	ctx, cancel := context.WithCancelCause(p.ctx)
 	o := &outgoing{peer: p, began: time.Now(), ctx: ctx, cancel: cancel, renew: make(chan struct{}, 1), ready: make(chan struct{}), done: make(chan struct{})}
 	o.quiet.began = o.began
-	hello := p.hello()
 	p.mu.Lock()
-	p.out = o
+	hello := p.t.hello(p.name, p.floor) // under mu, so that adopt finds out or comes before
+	p.out, o.beat = o, beatOf(hello.TTL)
 	o.addr, o.turn = p.whereLocked()
 	hello.Known, hello.KnownProcess = p.known, p.process
 	p.mu.Unlock()
@@ -143,20 +145,22 @@ func (p *peer) dial() *outgoing {
 // was said since may be wrong. It is called under mu, so that Locate finds out and its address or
 // comes before.
 func (p *peer) whereLocked() (addr string, turn int) {
-	switch addr := p.t.where(p.name); {
-	case p.reached == "" || p.reached == addr:
-		return addr, p.turn
-	case p.turn%2 == 0:
-		return addr, p.turn / 2
-	default:
-		return p.reached, p.turn / 2
+	places := []string{p.t.where(p.name)}
+	try := func(addr string) {
+		if addr != "" && !slices.Contains(places, addr) {
+			places = append(places, addr)
+		}
 	}
+	if try(p.reached); p.t.identity().Configuration.Version > 0 {
+		try(p.t.carrier.Where(p.name)) // The address in the configuration may be of no use from here.
+	}
+	return places[p.turn%len(places)], p.turn / len(places)
 }
 
 // watch returns when o has ended. Until then it looks after what must not wait
 // for a stream that may be stuck.
 func (p *peer) watch(o *outgoing) {
-	ticker := time.NewTicker(p.t.beat)
+	ticker := time.NewTicker(o.beat)
 	defer ticker.Stop()
 	draining := p.t.draining
 	var deadline <-chan time.Time
@@ -167,7 +171,7 @@ func (p *peer) watch(o *outgoing) {
 		case <-p.wake:
 			p.sweep()
 		case <-ticker.C:
-			o.quiet.tick(p.t.beat)
+			o.quiet.tick(o.beat)
 			p.explain(o)
 		case <-o.quiet.due:
 			if o.quiet.lasts() {
@@ -192,7 +196,7 @@ func (p *peer) giveUp(o *outgoing) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if o.welcomed {
-		o.cancel(fmt.Errorf("nothing was heard from %s for %v", p.name, silentBeats*p.t.beat))
+		o.cancel(fmt.Errorf("nothing was heard from %s for %v", p.name, silentBeats*o.beat))
 	} else {
 		o.cancel(fmt.Errorf("%s at %s does not answer", p.name, o.addr))
 	}
@@ -202,7 +206,7 @@ func (p *peer) giveUp(o *outgoing) {
 func (p *peer) explain(o *outgoing) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.renewsLocked() || !o.liveLocked() || time.Since(o.began) < silentBeats*p.t.beat {
+	if p.renewsLocked() || !o.liveLocked() || time.Since(o.began) < silentBeats*o.beat {
 		return
 	}
 	if o.link == nil {
@@ -297,6 +301,7 @@ func (p *peer) welcome(o *outgoing, h *Hello) error {
 	if r := p.t.check(h); r != nil {
 		return r
 	}
+	p.t.learn(h)
 	if h.Floor >= maxSession {
 		return protocolError("%s has had %d sessions, more than there can be", p.name, h.Floor)
 	}
@@ -313,6 +318,8 @@ func (p *peer) welcome(o *outgoing, h *Hello) error {
 		return context.Cause(o.ctx)
 	case o.welcomed:
 		return protocolError("%s says welcome twice", p.name)
+	case !h.Follows && p.t.identity().Configuration.Version > 0:
+		return errAgain // That version has come since the check.
 	case o.claim != 0 && o.claim != h.Incarnation:
 		// The claim is younger than this dial: ask again.
 		p.kick()
@@ -328,7 +335,7 @@ func (p *peer) welcome(o *outgoing, h *Hello) error {
 		p.largest = max(p.largest, p.session)
 		p.known, p.process, p.session = h.Incarnation, h.Process, max(p.floor, h.Floor)+1
 	}
-	p.knewMe, p.clock, p.version = h.KnewEarlier, h.Clock, h.Version
+	p.knewMe, p.clock, p.version, p.follows = h.KnewEarlier, h.Clock, h.Version, h.Follows
 	p.stray = 0
 	p.reached = o.addr
 	o.welcomed = true
@@ -348,10 +355,11 @@ const slowTTL = 8
 // are faster. It is told how long a Welcome took, which peers send at once.
 func (p *peer) judgeLocked(trip time.Duration) {
 	p.trip = trip
-	slow := p.t.cfg.Leases && trip > p.t.cfg.TTL/slowTTL
+	ttl := p.t.identity().TTL
+	slow := p.t.cfg.Leases && trip > ttl/slowTTL
 	if slow && !p.slow {
 		p.t.cfg.Logger.Warn("the network is slow for the TTL: holds may be lost, and nobody may get in; give all peers a longer one",
-			"peer", p.name, "round_trip", trip.Round(time.Microsecond), "ttl", p.t.cfg.TTL, "needed", slowTTL*trip.Round(time.Millisecond))
+			"peer", p.name, "round_trip", trip.Round(time.Microsecond), "ttl", ttl, "needed", slowTTL*trip.Round(time.Millisecond))
 	}
 	p.slow = slow
 }

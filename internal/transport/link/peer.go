@@ -49,6 +49,7 @@ type peer struct {
 	met      algo.Incarnation // first that Handler had contact with, 0 for none
 	stray    algo.Incarnation // claimed in a Hello, and not found at the address
 	knewMe   bool             // as the last Welcome said
+	follows  bool             // likewise
 	version  uint32           // likewise: the newest version of the protocol that it speaks
 	clock    algo.Time        // likewise: where the clock of known started
 	session  uint64           // of the link between this incarnation and known, or of the next one
@@ -160,7 +161,7 @@ func (p *peer) newLinkLocked(session uint64) {
 	p.t.handler.Contact(node.Contact{
 		Peer: p.name, Incarnation: p.known, Clock: p.clock, KnewMe: p.knewMe, Link: l,
 		Forgets: p.version < versionMemos, NoTickets: p.version < versionTickets, NoDrops: p.version < versionDrops,
-		Legacy: p.version <= versionLegacy,
+		Legacy: p.version <= versionLegacy, Follows: p.follows,
 	})
 }
 

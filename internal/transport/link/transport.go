@@ -68,7 +68,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
-	"time"
+	"sync/atomic"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/node"
@@ -79,9 +79,9 @@ import (
 type Transport struct {
 	cfg     Config
 	carrier Carrier
-	beat    time.Duration
-	process uint64       // see Hello.Process
-	handler node.Handler // set by Start, before any goroutine runs
+	current atomic.Pointer[Identity] // in force; that of cfg is only the first
+	process uint64                   // see Hello.Process
+	handler node.Handler             // set by Start, before any goroutine runs
 
 	ctx      context.Context // ends all streams
 	cancel   context.CancelCauseFunc
@@ -101,6 +101,7 @@ type Transport struct {
 	peers   map[algo.PeerName]*peer  // the others
 	addrs   map[algo.PeerName]string // as Locate said
 	started bool
+	seeks   bool // seek runs
 	closing bool
 	ended   bool   // no stream may begin any more
 	refused string // what was last logged, to log it once
@@ -115,13 +116,18 @@ func New(cfg Config, carrier Carrier) (*Transport, error) {
 	t := &Transport{
 		cfg:      cfg,
 		carrier:  carrier,
-		beat:     cfg.TTL / 8,
 		process:  rand.Uint64(), // not from Seed: copies of a directory have the same
 		peers:    make(map[algo.PeerName]*peer),
 		addrs:    make(map[algo.PeerName]string),
 		ctx:      ctx,
 		cancel:   cancel,
 		draining: make(chan struct{}),
+	}
+	t.current.Store(&t.cfg.Identity)
+	for _, m := range cfg.Configuration.Members {
+		if m.Addr != "" && m.Name != cfg.Self {
+			t.addrs[m.Name] = m.Addr
+		}
 	}
 	for _, m := range cfg.Members {
 		if m.Name != cfg.Self {
@@ -143,6 +149,7 @@ func (t *Transport) Start(h node.Handler) error {
 	for _, p := range t.peers {
 		t.runs.Go(p.run)
 	}
+	t.beginSeekLocked()
 	return nil
 }
 

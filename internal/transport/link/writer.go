@@ -20,7 +20,7 @@ type writer struct {
 // nothing to send.
 func (w *writer) run(hello *Hello) error {
 	o := w.out
-	ticker := time.NewTicker(o.peer.t.beat)
+	ticker := time.NewTicker(o.beat)
 	defer ticker.Stop()
 	ready := o.ready
 	var queued, draining chan struct{} // nil until the other side is ready

@@ -14,11 +14,11 @@ var mistakes = []struct{ what, test, file, old, new string }{
 	{"sessions of removed peers are forgotten", "link:Floor", "members.go", "t.floor = max(t.floor, p.largestSession())", "_ = p.largestSession()"},
 	{"with a new incarnation sessions begin at 1", "link:Floor", "out.go", "max(p.floor, h.Floor)+1", "1"},
 	{"sessions of earlier incarnations are forgotten", "link:Floor", "members.go", "return max(p.largest, p.session)", "return p.session"},
-	{"nobody says from where his sessions count", "link:Floor", "handshake.go", "p.floor,\n", "0,\n"},
+	{"nobody says from where his sessions count", "link:Floor", "handshake.go", "floor,\n", "0,\n"},
 	{"any number is a session's", "link:Floor", "out.go", "if h.Floor >= maxSession {", "if false {"},
 
 	{"open and closed clusters mix", "Links/what_differs", "handshake.go", "if h.Open != t.cfg.Open {", "if false {"},
-	{"who has no vote is named for ever", "link:OpenNames", "config.go", "if c.Open && m.Votes == 0 {", "if c.Open && m.Votes < 0 {"},
+	{"who has no vote is named for ever", "link:OpenNames", "config.go", "&& c.Open && m.Votes == 0 {", "&& c.Open && m.Votes < 0 {"},
 
 	{"Remove does not wait for what is being told", "Links/a_peer_is_removed_while_it_is_listened_to", "members.go", "\tp.end(fmt.Errorf(\"%s takes %s for gone\", t.cfg.Self, name)) // which it may read, if it is not\n\tif runs {\n\t\t<-p.done\n\t}\n",
 		"\tgo p.end(fmt.Errorf(\"%s takes %s for gone\", t.cfg.Self, name))\n\tif runs {\n\t\treturn\n\t}\n"},
@@ -27,7 +27,7 @@ var mistakes = []struct{ what, test, file, old, new string }{
 	{"a stream waits for who is gone", "link:Gone", "in.go", "if p.gone { // since", "if false { // since"},
 	{"a stream that waited when its peer was removed waits on", "link:Gone", "members.go", "\t\tp.pending.cancel(why)\n", ""},
 	{"Remove does not forget the address", "link:Forgets", "members.go", "\tdelete(t.addrs, name)\n", ""},
-	{"voters may be removed", "Links/what_never_comes_and_goes", "members.go", " && !t.cfg.IsMember(name)", ""},
+	{"voters may be removed", "Links/what_never_comes_and_goes", "members.go", " && !t.identity().IsMember(name)", ""},
 
 	{"who is not known yet is worth a warning", "Links/a_peer_comes", "transport.go", "if r.Cause == CauseUnknown {", "if false {"},
 	{"a rumour breaks what is up", "Links/a_rumour_about_a_peer_that_is_up", "members.go", "\tif p.up {\n\t\treturn\n\t}\n", ""},

@@ -5,10 +5,12 @@
 package memory
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,6 +29,7 @@ type Network struct {
 	delayMin time.Duration
 	delayMax time.Duration
 	live     map[string]*Transport // by address
+	aliases  map[string]string     // further addresses, and those that they stand for
 	unlisted map[algo.PeerName]bool
 	ways     map[way]*wayState // those that differ from a new one
 }
@@ -50,6 +53,7 @@ func NewNetwork(seed uint64, peers ...algo.PeerName) *Network {
 		peers:    peers,
 		rand:     rand.New(rand.NewPCG(seed, 0)),
 		live:     make(map[string]*Transport),
+		aliases:  make(map[string]string),
 		unlisted: make(map[algo.PeerName]bool),
 		ways:     make(map[way]*wayState),
 	}
@@ -73,6 +77,13 @@ func (n *Network) Unlist(name algo.PeerName) {
 	n.unlisted[name] = true
 }
 
+// Alias lets a further address lead to the peer that is found under a name.
+func (n *Network) Alias(addr string, name algo.PeerName) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.aliases[addr] = Address(name)
+}
+
 // Transport returns a transport for an incarnation of a peer. Once started, it
 // is whom others reach under that name.
 func (n *Network) Transport(name algo.PeerName, incarnation algo.Incarnation) *Transport {
@@ -85,7 +96,7 @@ func (n *Network) Transport(name algo.PeerName, incarnation algo.Incarnation) *T
 
 // TransportWith is Transport with a configuration of one's own.
 func (n *Network) TransportWith(cfg link.Config) (*Transport, error) {
-	t := &Transport{network: n, self: cfg.Self, addr: Address(cfg.Self)}
+	t := &Transport{network: n, self: cfg.Self, addr: Address(cfg.Self), seeds: cfg.Seeds}
 	var err error
 	t.links, err = link.New(cfg, t)
 	return t, err
@@ -183,7 +194,8 @@ type Transport struct {
 	self    algo.PeerName
 	addr    string
 	links   *link.Transport
-	crashed bool // guarded by network.mu
+	seeds   []algo.PeerName // If there are any, it finds no other peer by its name alone.
+	crashed bool            // guarded by network.mu
 }
 
 // Address returns where a peer is found under its name.
@@ -229,6 +241,12 @@ func (t *Transport) Add(peer algo.PeerName) { t.links.Add(peer) }
 // Remove implements node.Transport.
 func (t *Transport) Remove(peer algo.PeerName) { t.links.Remove(peer) }
 
+// Adopt implements node.Links.
+func (t *Transport) Adopt(c algo.Configuration) { t.links.Adopt(c) }
+
+// Expel implements node.Links.
+func (t *Transport) Expel(peer algo.PeerName) { t.links.Expel(peer) }
+
 // Locate says at which address a peer is dialed from now on. See link.Transport
 // for this and what follows.
 func (t *Transport) Locate(peer algo.PeerName, addr string) { t.links.Locate(peer, addr) }
@@ -246,7 +264,7 @@ func (t *Transport) Renew(peer algo.PeerName) { t.links.Renew(peer) }
 func (t *Transport) Where(to algo.PeerName) string {
 	t.network.mu.Lock()
 	defer t.network.mu.Unlock()
-	if t.network.unlisted[to] {
+	if t.network.unlisted[to] || len(t.seeds) > 0 && !slices.Contains(t.seeds, to) {
 		return ""
 	}
 	return Address(to)
@@ -257,7 +275,7 @@ func (t *Transport) Dial(ctx context.Context, to algo.PeerName, addr string, _ i
 	n := t.network
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	other := n.live[addr]
+	other := n.live[cmp.Or(n.aliases[addr], addr)]
 	if other == nil || t.crashed {
 		return nil, errRefused
 	}

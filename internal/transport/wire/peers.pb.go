@@ -97,7 +97,7 @@ func (x Refused_Cause) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Refused_Cause.Descriptor instead.
 func (Refused_Cause) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{4, 0}
+	return file_peers_proto_rawDescGZIP(), []int{12, 0}
 }
 
 type RelayChecked_Verdict int32
@@ -155,7 +155,7 @@ func (x RelayChecked_Verdict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayChecked_Verdict.Descriptor instead.
 func (RelayChecked_Verdict) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{49, 0}
+	return file_peers_proto_rawDescGZIP(), []int{57, 0}
 }
 
 type RelayRecall_Kind int32
@@ -216,7 +216,7 @@ func (x RelayRecall_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayRecall_Kind.Descriptor instead.
 func (RelayRecall_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{50, 0}
+	return file_peers_proto_rawDescGZIP(), []int{58, 0}
 }
 
 // Frame is what the caller sends: one hello, then the others.
@@ -455,6 +455,8 @@ type Hello struct {
 	Open          bool                   `protobuf:"varint,16,opt,name=open,proto3" json:"open,omitempty"`                                     // peers without a vote come and go, and members are the voters
 	Floor         uint64                 `protobuf:"varint,17,opt,name=floor,proto3" json:"floor,omitempty"`                                   // sessions with the other begin above it
 	Idle          bool                   `protobuf:"varint,58,opt,name=idle,proto3" json:"idle,omitempty"`                                     // it only dials back, and does not need the link itself
+	Configuration *Configuration         `protobuf:"bytes,45,opt,name=configuration,proto3" json:"configuration,omitempty"`                    // from its version 1 on; members and ttl_ns repeat it
+	Follows       bool                   `protobuf:"varint,46,opt,name=follows,proto3" json:"follows,omitempty"`                               // it can adopt later versions of the configuration
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -615,6 +617,542 @@ func (x *Hello) GetIdle() bool {
 	return false
 }
 
+func (x *Hello) GetConfiguration() *Configuration {
+	if x != nil {
+		return x.Configuration
+	}
+	return nil
+}
+
+func (x *Hello) GetFollows() bool {
+	if x != nil {
+		return x.Follows
+	}
+	return false
+}
+
+// Configuration says who belongs to a cluster. See package algo/membership, also for the messages
+// that follow.
+type Configuration struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // from 1
+	Members       []*ConfigurationMember `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`  // sorted by name
+	TtlNs         int64                  `protobuf:"varint,3,opt,name=ttl_ns,json=ttlNs,proto3" json:"ttl_ns,omitempty"`
+	BeforeNs      int64                  `protobuf:"varint,4,opt,name=before_ns,json=beforeNs,proto3" json:"before_ns,omitempty"` // the TTL of the version before
+	Floor         uint64                 `protobuf:"varint,5,opt,name=floor,proto3" json:"floor,omitempty"`                       // Later tokens are above it.
+	Cluster       uint64                 `protobuf:"varint,6,opt,name=cluster,proto3" json:"cluster,omitempty"`                   // chosen at random
+	Recovered     bool                   `protobuf:"varint,7,opt,name=recovered,proto3" json:"recovered,omitempty"`               // The cluster has no founders.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Configuration) Reset() {
+	*x = Configuration{}
+	mi := &file_peers_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Configuration) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Configuration) ProtoMessage() {}
+
+func (x *Configuration) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Configuration.ProtoReflect.Descriptor instead.
+func (*Configuration) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Configuration) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Configuration) GetMembers() []*ConfigurationMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *Configuration) GetTtlNs() int64 {
+	if x != nil {
+		return x.TtlNs
+	}
+	return 0
+}
+
+func (x *Configuration) GetBeforeNs() int64 {
+	if x != nil {
+		return x.BeforeNs
+	}
+	return 0
+}
+
+func (x *Configuration) GetFloor() uint64 {
+	if x != nil {
+		return x.Floor
+	}
+	return 0
+}
+
+func (x *Configuration) GetCluster() uint64 {
+	if x != nil {
+		return x.Cluster
+	}
+	return 0
+}
+
+func (x *Configuration) GetRecovered() bool {
+	if x != nil {
+		return x.Recovered
+	}
+	return false
+}
+
+type ConfigurationMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Addr          string                 `protobuf:"bytes,2,opt,name=addr,proto3" json:"addr,omitempty"`
+	Votes         bool                   `protobuf:"varint,3,opt,name=votes,proto3" json:"votes,omitempty"`
+	Id            uint64                 `protobuf:"varint,4,opt,name=id,proto3" json:"id,omitempty"` // of the directory that has the vote; 0 for a founder
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfigurationMember) Reset() {
+	*x = ConfigurationMember{}
+	mi := &file_peers_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfigurationMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfigurationMember) ProtoMessage() {}
+
+func (x *ConfigurationMember) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfigurationMember.ProtoReflect.Descriptor instead.
+func (*ConfigurationMember) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ConfigurationMember) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ConfigurationMember) GetAddr() string {
+	if x != nil {
+		return x.Addr
+	}
+	return ""
+}
+
+func (x *ConfigurationMember) GetVotes() bool {
+	if x != nil {
+		return x.Votes
+	}
+	return false
+}
+
+func (x *ConfigurationMember) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+type MembershipReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Configuration *Configuration         `protobuf:"bytes,1,opt,name=configuration,proto3" json:"configuration,omitempty"` // missing in version 0
+	Id            uint64                 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
+	Managed       bool                   `protobuf:"varint,3,opt,name=managed,proto3" json:"managed,omitempty"`
+	Settled       bool                   `protobuf:"varint,4,opt,name=settled,proto3" json:"settled,omitempty"`
+	Undecided     bool                   `protobuf:"varint,5,opt,name=undecided,proto3" json:"undecided,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MembershipReport) Reset() {
+	*x = MembershipReport{}
+	mi := &file_peers_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipReport) ProtoMessage() {}
+
+func (x *MembershipReport) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipReport.ProtoReflect.Descriptor instead.
+func (*MembershipReport) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *MembershipReport) GetConfiguration() *Configuration {
+	if x != nil {
+		return x.Configuration
+	}
+	return nil
+}
+
+func (x *MembershipReport) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *MembershipReport) GetManaged() bool {
+	if x != nil {
+		return x.Managed
+	}
+	return false
+}
+
+func (x *MembershipReport) GetSettled() bool {
+	if x != nil {
+		return x.Settled
+	}
+	return false
+}
+
+func (x *MembershipReport) GetUndecided() bool {
+	if x != nil {
+		return x.Undecided
+	}
+	return false
+}
+
+type MembershipPrepare struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Ballot        *Stamp                 `protobuf:"bytes,2,opt,name=ballot,proto3" json:"ballot,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MembershipPrepare) Reset() {
+	*x = MembershipPrepare{}
+	mi := &file_peers_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipPrepare) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipPrepare) ProtoMessage() {}
+
+func (x *MembershipPrepare) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipPrepare.ProtoReflect.Descriptor instead.
+func (*MembershipPrepare) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *MembershipPrepare) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *MembershipPrepare) GetBallot() *Stamp {
+	if x != nil {
+		return x.Ballot
+	}
+	return nil
+}
+
+type MembershipPromise struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Ballot        *Stamp                 `protobuf:"bytes,2,opt,name=ballot,proto3" json:"ballot,omitempty"`
+	Highest       uint64                 `protobuf:"varint,3,opt,name=highest,proto3" json:"highest,omitempty"`
+	Accepted      *Stamp                 `protobuf:"bytes,4,opt,name=accepted,proto3" json:"accepted,omitempty"`
+	Value         *Configuration         `protobuf:"bytes,5,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MembershipPromise) Reset() {
+	*x = MembershipPromise{}
+	mi := &file_peers_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipPromise) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipPromise) ProtoMessage() {}
+
+func (x *MembershipPromise) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipPromise.ProtoReflect.Descriptor instead.
+func (*MembershipPromise) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *MembershipPromise) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *MembershipPromise) GetBallot() *Stamp {
+	if x != nil {
+		return x.Ballot
+	}
+	return nil
+}
+
+func (x *MembershipPromise) GetHighest() uint64 {
+	if x != nil {
+		return x.Highest
+	}
+	return 0
+}
+
+func (x *MembershipPromise) GetAccepted() *Stamp {
+	if x != nil {
+		return x.Accepted
+	}
+	return nil
+}
+
+func (x *MembershipPromise) GetValue() *Configuration {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+type MembershipAccept struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ballot        *Stamp                 `protobuf:"bytes,1,opt,name=ballot,proto3" json:"ballot,omitempty"`
+	Value         *Configuration         `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MembershipAccept) Reset() {
+	*x = MembershipAccept{}
+	mi := &file_peers_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipAccept) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipAccept) ProtoMessage() {}
+
+func (x *MembershipAccept) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipAccept.ProtoReflect.Descriptor instead.
+func (*MembershipAccept) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *MembershipAccept) GetBallot() *Stamp {
+	if x != nil {
+		return x.Ballot
+	}
+	return nil
+}
+
+func (x *MembershipAccept) GetValue() *Configuration {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+type MembershipAccepted struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Ballot        *Stamp                 `protobuf:"bytes,2,opt,name=ballot,proto3" json:"ballot,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MembershipAccepted) Reset() {
+	*x = MembershipAccepted{}
+	mi := &file_peers_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipAccepted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipAccepted) ProtoMessage() {}
+
+func (x *MembershipAccepted) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipAccepted.ProtoReflect.Descriptor instead.
+func (*MembershipAccepted) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *MembershipAccepted) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *MembershipAccepted) GetBallot() *Stamp {
+	if x != nil {
+		return x.Ballot
+	}
+	return nil
+}
+
+type MembershipReject struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Ballot        *Stamp                 `protobuf:"bytes,2,opt,name=ballot,proto3" json:"ballot,omitempty"` // the higher one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MembershipReject) Reset() {
+	*x = MembershipReject{}
+	mi := &file_peers_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipReject) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipReject) ProtoMessage() {}
+
+func (x *MembershipReject) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipReject.ProtoReflect.Descriptor instead.
+func (*MembershipReject) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *MembershipReject) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *MembershipReject) GetBallot() *Stamp {
+	if x != nil {
+		return x.Ballot
+	}
+	return nil
+}
+
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -625,7 +1163,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_peers_proto_msgTypes[3]
+	mi := &file_peers_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -637,7 +1175,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[3]
+	mi := &file_peers_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -650,7 +1188,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{3}
+	return file_peers_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Member) GetName() string {
@@ -678,7 +1216,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_peers_proto_msgTypes[4]
+	mi := &file_peers_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -690,7 +1228,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[4]
+	mi := &file_peers_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -703,7 +1241,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{4}
+	return file_peers_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Refused) GetCause() Refused_Cause {
@@ -732,7 +1270,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_peers_proto_msgTypes[5]
+	mi := &file_peers_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -744,7 +1282,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[5]
+	mi := &file_peers_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -757,7 +1295,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{5}
+	return file_peers_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Ready) GetSession() uint64 {
@@ -784,7 +1322,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_peers_proto_msgTypes[6]
+	mi := &file_peers_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -796,7 +1334,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[6]
+	mi := &file_peers_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -809,7 +1347,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{6}
+	return file_peers_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Ack) GetReceived() uint64 {
@@ -832,7 +1370,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_peers_proto_msgTypes[7]
+	mi := &file_peers_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -844,7 +1382,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[7]
+	mi := &file_peers_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -857,7 +1395,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{7}
+	return file_peers_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Beat) GetAsk() bool {
@@ -897,7 +1435,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_peers_proto_msgTypes[8]
+	mi := &file_peers_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -909,7 +1447,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[8]
+	mi := &file_peers_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -922,7 +1460,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{8}
+	return file_peers_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Batch) GetPackets() []*Packet {
@@ -974,6 +1512,12 @@ type Packet struct {
 	//	*Packet_RelayRenewAll
 	//	*Packet_RelayRenewedAll
 	//	*Packet_RelayAdopted
+	//	*Packet_MembershipReport
+	//	*Packet_MembershipPrepare
+	//	*Packet_MembershipPromise
+	//	*Packet_MembershipAccept
+	//	*Packet_MembershipAccepted
+	//	*Packet_MembershipReject
 	//	*Packet_LamportRequest
 	//	*Packet_LamportAck
 	//	*Packet_LamportRelease
@@ -996,7 +1540,7 @@ type Packet struct {
 
 func (x *Packet) Reset() {
 	*x = Packet{}
-	mi := &file_peers_proto_msgTypes[9]
+	mi := &file_peers_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1008,7 +1552,7 @@ func (x *Packet) String() string {
 func (*Packet) ProtoMessage() {}
 
 func (x *Packet) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[9]
+	mi := &file_peers_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1021,7 +1565,7 @@ func (x *Packet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Packet.ProtoReflect.Descriptor instead.
 func (*Packet) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{9}
+	return file_peers_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Packet) GetNumber() uint64 {
@@ -1365,6 +1909,60 @@ func (x *Packet) GetRelayAdopted() *RelayAdopted {
 	return nil
 }
 
+func (x *Packet) GetMembershipReport() *MembershipReport {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_MembershipReport); ok {
+			return x.MembershipReport
+		}
+	}
+	return nil
+}
+
+func (x *Packet) GetMembershipPrepare() *MembershipPrepare {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_MembershipPrepare); ok {
+			return x.MembershipPrepare
+		}
+	}
+	return nil
+}
+
+func (x *Packet) GetMembershipPromise() *MembershipPromise {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_MembershipPromise); ok {
+			return x.MembershipPromise
+		}
+	}
+	return nil
+}
+
+func (x *Packet) GetMembershipAccept() *MembershipAccept {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_MembershipAccept); ok {
+			return x.MembershipAccept
+		}
+	}
+	return nil
+}
+
+func (x *Packet) GetMembershipAccepted() *MembershipAccepted {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_MembershipAccepted); ok {
+			return x.MembershipAccepted
+		}
+	}
+	return nil
+}
+
+func (x *Packet) GetMembershipReject() *MembershipReject {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_MembershipReject); ok {
+			return x.MembershipReject
+		}
+	}
+	return nil
+}
+
 func (x *Packet) GetLamportRequest() *LamportRequest {
 	if x != nil {
 		if x, ok := x.Message.(*Packet_LamportRequest); ok {
@@ -1640,6 +2238,30 @@ type Packet_RelayAdopted struct {
 	RelayAdopted *RelayAdopted `protobuf:"bytes,42,opt,name=relay_adopted,json=relayAdopted,proto3,oneof"`
 }
 
+type Packet_MembershipReport struct {
+	MembershipReport *MembershipReport `protobuf:"bytes,45,opt,name=membership_report,json=membershipReport,proto3,oneof"`
+}
+
+type Packet_MembershipPrepare struct {
+	MembershipPrepare *MembershipPrepare `protobuf:"bytes,46,opt,name=membership_prepare,json=membershipPrepare,proto3,oneof"`
+}
+
+type Packet_MembershipPromise struct {
+	MembershipPromise *MembershipPromise `protobuf:"bytes,47,opt,name=membership_promise,json=membershipPromise,proto3,oneof"`
+}
+
+type Packet_MembershipAccept struct {
+	MembershipAccept *MembershipAccept `protobuf:"bytes,48,opt,name=membership_accept,json=membershipAccept,proto3,oneof"`
+}
+
+type Packet_MembershipAccepted struct {
+	MembershipAccepted *MembershipAccepted `protobuf:"bytes,49,opt,name=membership_accepted,json=membershipAccepted,proto3,oneof"`
+}
+
+type Packet_MembershipReject struct {
+	MembershipReject *MembershipReject `protobuf:"bytes,52,opt,name=membership_reject,json=membershipReject,proto3,oneof"`
+}
+
 type Packet_LamportRequest struct {
 	LamportRequest *LamportRequest `protobuf:"bytes,30,opt,name=lamport_request,json=lamportRequest,proto3,oneof"`
 }
@@ -1768,6 +2390,18 @@ func (*Packet_RelayRenewedAll) isPacket_Message() {}
 
 func (*Packet_RelayAdopted) isPacket_Message() {}
 
+func (*Packet_MembershipReport) isPacket_Message() {}
+
+func (*Packet_MembershipPrepare) isPacket_Message() {}
+
+func (*Packet_MembershipPromise) isPacket_Message() {}
+
+func (*Packet_MembershipAccept) isPacket_Message() {}
+
+func (*Packet_MembershipAccepted) isPacket_Message() {}
+
+func (*Packet_MembershipReject) isPacket_Message() {}
+
 func (*Packet_LamportRequest) isPacket_Message() {}
 
 func (*Packet_LamportAck) isPacket_Message() {}
@@ -1810,7 +2444,7 @@ type Stamp struct {
 
 func (x *Stamp) Reset() {
 	*x = Stamp{}
-	mi := &file_peers_proto_msgTypes[10]
+	mi := &file_peers_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1822,7 +2456,7 @@ func (x *Stamp) String() string {
 func (*Stamp) ProtoMessage() {}
 
 func (x *Stamp) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[10]
+	mi := &file_peers_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1835,7 +2469,7 @@ func (x *Stamp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stamp.ProtoReflect.Descriptor instead.
 func (*Stamp) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{10}
+	return file_peers_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Stamp) GetTime() uint64 {
@@ -1869,7 +2503,7 @@ type EpochJoin struct {
 
 func (x *EpochJoin) Reset() {
 	*x = EpochJoin{}
-	mi := &file_peers_proto_msgTypes[11]
+	mi := &file_peers_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1881,7 +2515,7 @@ func (x *EpochJoin) String() string {
 func (*EpochJoin) ProtoMessage() {}
 
 func (x *EpochJoin) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[11]
+	mi := &file_peers_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1894,7 +2528,7 @@ func (x *EpochJoin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochJoin.ProtoReflect.Descriptor instead.
 func (*EpochJoin) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{11}
+	return file_peers_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *EpochJoin) GetEpoch() []*EpochMember {
@@ -1922,7 +2556,7 @@ type EpochMember struct {
 
 func (x *EpochMember) Reset() {
 	*x = EpochMember{}
-	mi := &file_peers_proto_msgTypes[12]
+	mi := &file_peers_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1934,7 +2568,7 @@ func (x *EpochMember) String() string {
 func (*EpochMember) ProtoMessage() {}
 
 func (x *EpochMember) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[12]
+	mi := &file_peers_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1947,7 +2581,7 @@ func (x *EpochMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochMember.ProtoReflect.Descriptor instead.
 func (*EpochMember) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{12}
+	return file_peers_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *EpochMember) GetPeer() string {
@@ -1979,7 +2613,7 @@ type EpochLeft struct {
 
 func (x *EpochLeft) Reset() {
 	*x = EpochLeft{}
-	mi := &file_peers_proto_msgTypes[13]
+	mi := &file_peers_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1991,7 +2625,7 @@ func (x *EpochLeft) String() string {
 func (*EpochLeft) ProtoMessage() {}
 
 func (x *EpochLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[13]
+	mi := &file_peers_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2004,7 +2638,7 @@ func (x *EpochLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochLeft.ProtoReflect.Descriptor instead.
 func (*EpochLeft) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{13}
+	return file_peers_proto_rawDescGZIP(), []int{21}
 }
 
 type RicartAgrawalaRequest struct {
@@ -2016,7 +2650,7 @@ type RicartAgrawalaRequest struct {
 
 func (x *RicartAgrawalaRequest) Reset() {
 	*x = RicartAgrawalaRequest{}
-	mi := &file_peers_proto_msgTypes[14]
+	mi := &file_peers_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2028,7 +2662,7 @@ func (x *RicartAgrawalaRequest) String() string {
 func (*RicartAgrawalaRequest) ProtoMessage() {}
 
 func (x *RicartAgrawalaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[14]
+	mi := &file_peers_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2041,7 +2675,7 @@ func (x *RicartAgrawalaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RicartAgrawalaRequest.ProtoReflect.Descriptor instead.
 func (*RicartAgrawalaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{14}
+	return file_peers_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RicartAgrawalaRequest) GetStamp() *Stamp {
@@ -2060,7 +2694,7 @@ type RicartAgrawalaReply struct {
 
 func (x *RicartAgrawalaReply) Reset() {
 	*x = RicartAgrawalaReply{}
-	mi := &file_peers_proto_msgTypes[15]
+	mi := &file_peers_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2072,7 +2706,7 @@ func (x *RicartAgrawalaReply) String() string {
 func (*RicartAgrawalaReply) ProtoMessage() {}
 
 func (x *RicartAgrawalaReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[15]
+	mi := &file_peers_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2085,7 +2719,7 @@ func (x *RicartAgrawalaReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RicartAgrawalaReply.ProtoReflect.Descriptor instead.
 func (*RicartAgrawalaReply) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{15}
+	return file_peers_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RicartAgrawalaReply) GetStamp() *Stamp {
@@ -2103,7 +2737,7 @@ type RingWant struct {
 
 func (x *RingWant) Reset() {
 	*x = RingWant{}
-	mi := &file_peers_proto_msgTypes[16]
+	mi := &file_peers_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2115,7 +2749,7 @@ func (x *RingWant) String() string {
 func (*RingWant) ProtoMessage() {}
 
 func (x *RingWant) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[16]
+	mi := &file_peers_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2128,7 +2762,7 @@ func (x *RingWant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingWant.ProtoReflect.Descriptor instead.
 func (*RingWant) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{16}
+	return file_peers_proto_rawDescGZIP(), []int{24}
 }
 
 type RingToken struct {
@@ -2139,7 +2773,7 @@ type RingToken struct {
 
 func (x *RingToken) Reset() {
 	*x = RingToken{}
-	mi := &file_peers_proto_msgTypes[17]
+	mi := &file_peers_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2151,7 +2785,7 @@ func (x *RingToken) String() string {
 func (*RingToken) ProtoMessage() {}
 
 func (x *RingToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[17]
+	mi := &file_peers_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2164,7 +2798,7 @@ func (x *RingToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingToken.ProtoReflect.Descriptor instead.
 func (*RingToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{17}
+	return file_peers_proto_rawDescGZIP(), []int{25}
 }
 
 type LamportRequest struct {
@@ -2176,7 +2810,7 @@ type LamportRequest struct {
 
 func (x *LamportRequest) Reset() {
 	*x = LamportRequest{}
-	mi := &file_peers_proto_msgTypes[18]
+	mi := &file_peers_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2188,7 +2822,7 @@ func (x *LamportRequest) String() string {
 func (*LamportRequest) ProtoMessage() {}
 
 func (x *LamportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[18]
+	mi := &file_peers_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2201,7 +2835,7 @@ func (x *LamportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LamportRequest.ProtoReflect.Descriptor instead.
 func (*LamportRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{18}
+	return file_peers_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LamportRequest) GetStamp() *Stamp {
@@ -2220,7 +2854,7 @@ type LamportAck struct {
 
 func (x *LamportAck) Reset() {
 	*x = LamportAck{}
-	mi := &file_peers_proto_msgTypes[19]
+	mi := &file_peers_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2232,7 +2866,7 @@ func (x *LamportAck) String() string {
 func (*LamportAck) ProtoMessage() {}
 
 func (x *LamportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[19]
+	mi := &file_peers_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2245,7 +2879,7 @@ func (x *LamportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LamportAck.ProtoReflect.Descriptor instead.
 func (*LamportAck) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{19}
+	return file_peers_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LamportAck) GetTime() uint64 {
@@ -2264,7 +2898,7 @@ type LamportRelease struct {
 
 func (x *LamportRelease) Reset() {
 	*x = LamportRelease{}
-	mi := &file_peers_proto_msgTypes[20]
+	mi := &file_peers_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2276,7 +2910,7 @@ func (x *LamportRelease) String() string {
 func (*LamportRelease) ProtoMessage() {}
 
 func (x *LamportRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[20]
+	mi := &file_peers_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2289,7 +2923,7 @@ func (x *LamportRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LamportRelease.ProtoReflect.Descriptor instead.
 func (*LamportRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{20}
+	return file_peers_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LamportRelease) GetTime() uint64 {
@@ -2308,7 +2942,7 @@ type SuzukiKasamiRequest struct {
 
 func (x *SuzukiKasamiRequest) Reset() {
 	*x = SuzukiKasamiRequest{}
-	mi := &file_peers_proto_msgTypes[21]
+	mi := &file_peers_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2320,7 +2954,7 @@ func (x *SuzukiKasamiRequest) String() string {
 func (*SuzukiKasamiRequest) ProtoMessage() {}
 
 func (x *SuzukiKasamiRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[21]
+	mi := &file_peers_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2333,7 +2967,7 @@ func (x *SuzukiKasamiRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuzukiKasamiRequest.ProtoReflect.Descriptor instead.
 func (*SuzukiKasamiRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{21}
+	return file_peers_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SuzukiKasamiRequest) GetNumber() uint64 {
@@ -2353,7 +2987,7 @@ type SuzukiKasamiToken struct {
 
 func (x *SuzukiKasamiToken) Reset() {
 	*x = SuzukiKasamiToken{}
-	mi := &file_peers_proto_msgTypes[22]
+	mi := &file_peers_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2365,7 +2999,7 @@ func (x *SuzukiKasamiToken) String() string {
 func (*SuzukiKasamiToken) ProtoMessage() {}
 
 func (x *SuzukiKasamiToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[22]
+	mi := &file_peers_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2378,7 +3012,7 @@ func (x *SuzukiKasamiToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuzukiKasamiToken.ProtoReflect.Descriptor instead.
 func (*SuzukiKasamiToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{22}
+	return file_peers_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SuzukiKasamiToken) GetServed() []*SuzukiKasamiServed {
@@ -2405,7 +3039,7 @@ type SuzukiKasamiServed struct {
 
 func (x *SuzukiKasamiServed) Reset() {
 	*x = SuzukiKasamiServed{}
-	mi := &file_peers_proto_msgTypes[23]
+	mi := &file_peers_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2417,7 +3051,7 @@ func (x *SuzukiKasamiServed) String() string {
 func (*SuzukiKasamiServed) ProtoMessage() {}
 
 func (x *SuzukiKasamiServed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[23]
+	mi := &file_peers_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2430,7 +3064,7 @@ func (x *SuzukiKasamiServed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuzukiKasamiServed.ProtoReflect.Descriptor instead.
 func (*SuzukiKasamiServed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{23}
+	return file_peers_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SuzukiKasamiServed) GetPeer() string {
@@ -2458,7 +3092,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_peers_proto_msgTypes[24]
+	mi := &file_peers_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2470,7 +3104,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[24]
+	mi := &file_peers_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2483,7 +3117,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{24}
+	return file_peers_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Lease) GetAskedNs() int64 {
@@ -2509,7 +3143,7 @@ type RelayNewborn struct {
 
 func (x *RelayNewborn) Reset() {
 	*x = RelayNewborn{}
-	mi := &file_peers_proto_msgTypes[25]
+	mi := &file_peers_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2521,7 +3155,7 @@ func (x *RelayNewborn) String() string {
 func (*RelayNewborn) ProtoMessage() {}
 
 func (x *RelayNewborn) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[25]
+	mi := &file_peers_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2534,7 +3168,7 @@ func (x *RelayNewborn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayNewborn.ProtoReflect.Descriptor instead.
 func (*RelayNewborn) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{25}
+	return file_peers_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RelayNewborn) GetTo() []*RelayLife {
@@ -2554,7 +3188,7 @@ type RelayLife struct {
 
 func (x *RelayLife) Reset() {
 	*x = RelayLife{}
-	mi := &file_peers_proto_msgTypes[26]
+	mi := &file_peers_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2566,7 +3200,7 @@ func (x *RelayLife) String() string {
 func (*RelayLife) ProtoMessage() {}
 
 func (x *RelayLife) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[26]
+	mi := &file_peers_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2579,7 +3213,7 @@ func (x *RelayLife) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayLife.ProtoReflect.Descriptor instead.
 func (*RelayLife) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{26}
+	return file_peers_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RelayLife) GetPeer() string {
@@ -2607,7 +3241,7 @@ type RelayRequest struct {
 
 func (x *RelayRequest) Reset() {
 	*x = RelayRequest{}
-	mi := &file_peers_proto_msgTypes[27]
+	mi := &file_peers_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2619,7 +3253,7 @@ func (x *RelayRequest) String() string {
 func (*RelayRequest) ProtoMessage() {}
 
 func (x *RelayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[27]
+	mi := &file_peers_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2632,7 +3266,7 @@ func (x *RelayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRequest.ProtoReflect.Descriptor instead.
 func (*RelayRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{27}
+	return file_peers_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RelayRequest) GetStamp() *Stamp {
@@ -2665,7 +3299,7 @@ type RelayCancel struct {
 
 func (x *RelayCancel) Reset() {
 	*x = RelayCancel{}
-	mi := &file_peers_proto_msgTypes[28]
+	mi := &file_peers_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2677,7 +3311,7 @@ func (x *RelayCancel) String() string {
 func (*RelayCancel) ProtoMessage() {}
 
 func (x *RelayCancel) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[28]
+	mi := &file_peers_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2690,7 +3324,7 @@ func (x *RelayCancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCancel.ProtoReflect.Descriptor instead.
 func (*RelayCancel) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{28}
+	return file_peers_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RelayCancel) GetStamp() *Stamp {
@@ -2715,7 +3349,7 @@ type RelayVote struct {
 
 func (x *RelayVote) Reset() {
 	*x = RelayVote{}
-	mi := &file_peers_proto_msgTypes[29]
+	mi := &file_peers_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2727,7 +3361,7 @@ func (x *RelayVote) String() string {
 func (*RelayVote) ProtoMessage() {}
 
 func (x *RelayVote) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[29]
+	mi := &file_peers_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2740,7 +3374,7 @@ func (x *RelayVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayVote.ProtoReflect.Descriptor instead.
 func (*RelayVote) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{29}
+	return file_peers_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RelayVote) GetTerm() *Stamp {
@@ -2802,7 +3436,7 @@ type RelayInquire struct {
 
 func (x *RelayInquire) Reset() {
 	*x = RelayInquire{}
-	mi := &file_peers_proto_msgTypes[30]
+	mi := &file_peers_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2814,7 +3448,7 @@ func (x *RelayInquire) String() string {
 func (*RelayInquire) ProtoMessage() {}
 
 func (x *RelayInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[30]
+	mi := &file_peers_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2827,7 +3461,7 @@ func (x *RelayInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayInquire.ProtoReflect.Descriptor instead.
 func (*RelayInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{30}
+	return file_peers_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RelayInquire) GetTerm() *Stamp {
@@ -2854,7 +3488,7 @@ type RelayYield struct {
 
 func (x *RelayYield) Reset() {
 	*x = RelayYield{}
-	mi := &file_peers_proto_msgTypes[31]
+	mi := &file_peers_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2866,7 +3500,7 @@ func (x *RelayYield) String() string {
 func (*RelayYield) ProtoMessage() {}
 
 func (x *RelayYield) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[31]
+	mi := &file_peers_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2879,7 +3513,7 @@ func (x *RelayYield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayYield.ProtoReflect.Descriptor instead.
 func (*RelayYield) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{31}
+	return file_peers_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RelayYield) GetTerm() *Stamp {
@@ -2910,7 +3544,7 @@ type RelayRenew struct {
 
 func (x *RelayRenew) Reset() {
 	*x = RelayRenew{}
-	mi := &file_peers_proto_msgTypes[32]
+	mi := &file_peers_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2922,7 +3556,7 @@ func (x *RelayRenew) String() string {
 func (*RelayRenew) ProtoMessage() {}
 
 func (x *RelayRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[32]
+	mi := &file_peers_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2935,7 +3569,7 @@ func (x *RelayRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenew.ProtoReflect.Descriptor instead.
 func (*RelayRenew) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{32}
+	return file_peers_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RelayRenew) GetTerm() *Stamp {
@@ -2995,7 +3629,7 @@ type RelayRenewed struct {
 
 func (x *RelayRenewed) Reset() {
 	*x = RelayRenewed{}
-	mi := &file_peers_proto_msgTypes[33]
+	mi := &file_peers_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3007,7 +3641,7 @@ func (x *RelayRenewed) String() string {
 func (*RelayRenewed) ProtoMessage() {}
 
 func (x *RelayRenewed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[33]
+	mi := &file_peers_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3020,7 +3654,7 @@ func (x *RelayRenewed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewed.ProtoReflect.Descriptor instead.
 func (*RelayRenewed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{33}
+	return file_peers_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RelayRenewed) GetTerm() *Stamp {
@@ -3084,7 +3718,7 @@ type RelayRelease struct {
 
 func (x *RelayRelease) Reset() {
 	*x = RelayRelease{}
-	mi := &file_peers_proto_msgTypes[34]
+	mi := &file_peers_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3096,7 +3730,7 @@ func (x *RelayRelease) String() string {
 func (*RelayRelease) ProtoMessage() {}
 
 func (x *RelayRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[34]
+	mi := &file_peers_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3109,7 +3743,7 @@ func (x *RelayRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRelease.ProtoReflect.Descriptor instead.
 func (*RelayRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{34}
+	return file_peers_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RelayRelease) GetTerm() *Stamp {
@@ -3156,7 +3790,7 @@ type RelayToken struct {
 
 func (x *RelayToken) Reset() {
 	*x = RelayToken{}
-	mi := &file_peers_proto_msgTypes[35]
+	mi := &file_peers_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3168,7 +3802,7 @@ func (x *RelayToken) String() string {
 func (*RelayToken) ProtoMessage() {}
 
 func (x *RelayToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[35]
+	mi := &file_peers_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3181,7 +3815,7 @@ func (x *RelayToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayToken.ProtoReflect.Descriptor instead.
 func (*RelayToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{35}
+	return file_peers_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RelayToken) GetTerm() *Stamp {
@@ -3251,7 +3885,7 @@ type RelayShare struct {
 
 func (x *RelayShare) Reset() {
 	*x = RelayShare{}
-	mi := &file_peers_proto_msgTypes[36]
+	mi := &file_peers_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3263,7 +3897,7 @@ func (x *RelayShare) String() string {
 func (*RelayShare) ProtoMessage() {}
 
 func (x *RelayShare) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[36]
+	mi := &file_peers_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3276,7 +3910,7 @@ func (x *RelayShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayShare.ProtoReflect.Descriptor instead.
 func (*RelayShare) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{36}
+	return file_peers_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RelayShare) GetTake() uint32 {
@@ -3306,7 +3940,7 @@ type RelaySharer struct {
 
 func (x *RelaySharer) Reset() {
 	*x = RelaySharer{}
-	mi := &file_peers_proto_msgTypes[37]
+	mi := &file_peers_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3318,7 +3952,7 @@ func (x *RelaySharer) String() string {
 func (*RelaySharer) ProtoMessage() {}
 
 func (x *RelaySharer) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[37]
+	mi := &file_peers_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3331,7 +3965,7 @@ func (x *RelaySharer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelaySharer.ProtoReflect.Descriptor instead.
 func (*RelaySharer) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{37}
+	return file_peers_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RelaySharer) GetNumber() uint64 {
@@ -3382,7 +4016,7 @@ type RelayStay struct {
 
 func (x *RelayStay) Reset() {
 	*x = RelayStay{}
-	mi := &file_peers_proto_msgTypes[38]
+	mi := &file_peers_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +4028,7 @@ func (x *RelayStay) String() string {
 func (*RelayStay) ProtoMessage() {}
 
 func (x *RelayStay) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[38]
+	mi := &file_peers_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +4041,7 @@ func (x *RelayStay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayStay.ProtoReflect.Descriptor instead.
 func (*RelayStay) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{38}
+	return file_peers_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RelayStay) GetTerm() *Stamp {
@@ -3455,7 +4089,7 @@ type RelayStayed struct {
 
 func (x *RelayStayed) Reset() {
 	*x = RelayStayed{}
-	mi := &file_peers_proto_msgTypes[39]
+	mi := &file_peers_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3467,7 +4101,7 @@ func (x *RelayStayed) String() string {
 func (*RelayStayed) ProtoMessage() {}
 
 func (x *RelayStayed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[39]
+	mi := &file_peers_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3480,7 +4114,7 @@ func (x *RelayStayed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayStayed.ProtoReflect.Descriptor instead.
 func (*RelayStayed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{39}
+	return file_peers_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RelayStayed) GetNumber() uint64 {
@@ -3508,7 +4142,7 @@ type RelayWait struct {
 
 func (x *RelayWait) Reset() {
 	*x = RelayWait{}
-	mi := &file_peers_proto_msgTypes[40]
+	mi := &file_peers_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3520,7 +4154,7 @@ func (x *RelayWait) String() string {
 func (*RelayWait) ProtoMessage() {}
 
 func (x *RelayWait) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[40]
+	mi := &file_peers_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3533,7 +4167,7 @@ func (x *RelayWait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayWait.ProtoReflect.Descriptor instead.
 func (*RelayWait) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{40}
+	return file_peers_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RelayWait) GetNumber() uint64 {
@@ -3568,7 +4202,7 @@ type RelayCall struct {
 
 func (x *RelayCall) Reset() {
 	*x = RelayCall{}
-	mi := &file_peers_proto_msgTypes[41]
+	mi := &file_peers_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3580,7 +4214,7 @@ func (x *RelayCall) String() string {
 func (*RelayCall) ProtoMessage() {}
 
 func (x *RelayCall) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[41]
+	mi := &file_peers_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3593,7 +4227,7 @@ func (x *RelayCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCall.ProtoReflect.Descriptor instead.
 func (*RelayCall) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{41}
+	return file_peers_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RelayCall) GetPeer() string {
@@ -3621,7 +4255,7 @@ type RelayNext struct {
 
 func (x *RelayNext) Reset() {
 	*x = RelayNext{}
-	mi := &file_peers_proto_msgTypes[42]
+	mi := &file_peers_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3633,7 +4267,7 @@ func (x *RelayNext) String() string {
 func (*RelayNext) ProtoMessage() {}
 
 func (x *RelayNext) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[42]
+	mi := &file_peers_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3646,7 +4280,7 @@ func (x *RelayNext) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayNext.ProtoReflect.Descriptor instead.
 func (*RelayNext) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{42}
+	return file_peers_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RelayNext) GetRequest() *RelayRequest {
@@ -3673,7 +4307,7 @@ type RelayBehind struct {
 
 func (x *RelayBehind) Reset() {
 	*x = RelayBehind{}
-	mi := &file_peers_proto_msgTypes[43]
+	mi := &file_peers_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3685,7 +4319,7 @@ func (x *RelayBehind) String() string {
 func (*RelayBehind) ProtoMessage() {}
 
 func (x *RelayBehind) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[43]
+	mi := &file_peers_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3698,7 +4332,7 @@ func (x *RelayBehind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayBehind.ProtoReflect.Descriptor instead.
 func (*RelayBehind) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{43}
+	return file_peers_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RelayBehind) GetStamp() *Stamp {
@@ -3720,7 +4354,7 @@ type RelayTook struct {
 
 func (x *RelayTook) Reset() {
 	*x = RelayTook{}
-	mi := &file_peers_proto_msgTypes[44]
+	mi := &file_peers_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3732,7 +4366,7 @@ func (x *RelayTook) String() string {
 func (*RelayTook) ProtoMessage() {}
 
 func (x *RelayTook) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[44]
+	mi := &file_peers_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3745,7 +4379,7 @@ func (x *RelayTook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTook.ProtoReflect.Descriptor instead.
 func (*RelayTook) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{44}
+	return file_peers_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RelayTook) GetTerm() *Stamp {
@@ -3778,7 +4412,7 @@ type RelayLeft struct {
 
 func (x *RelayLeft) Reset() {
 	*x = RelayLeft{}
-	mi := &file_peers_proto_msgTypes[45]
+	mi := &file_peers_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3790,7 +4424,7 @@ func (x *RelayLeft) String() string {
 func (*RelayLeft) ProtoMessage() {}
 
 func (x *RelayLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[45]
+	mi := &file_peers_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3803,7 +4437,7 @@ func (x *RelayLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayLeft.ProtoReflect.Descriptor instead.
 func (*RelayLeft) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{45}
+	return file_peers_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RelayLeft) GetNumber() uint64 {
@@ -3823,7 +4457,7 @@ type RelayStays struct {
 
 func (x *RelayStays) Reset() {
 	*x = RelayStays{}
-	mi := &file_peers_proto_msgTypes[46]
+	mi := &file_peers_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3835,7 +4469,7 @@ func (x *RelayStays) String() string {
 func (*RelayStays) ProtoMessage() {}
 
 func (x *RelayStays) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[46]
+	mi := &file_peers_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3848,7 +4482,7 @@ func (x *RelayStays) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayStays.ProtoReflect.Descriptor instead.
 func (*RelayStays) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{46}
+	return file_peers_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RelayStays) GetNumber() uint64 {
@@ -3879,7 +4513,7 @@ type RelayTicket struct {
 
 func (x *RelayTicket) Reset() {
 	*x = RelayTicket{}
-	mi := &file_peers_proto_msgTypes[47]
+	mi := &file_peers_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3891,7 +4525,7 @@ func (x *RelayTicket) String() string {
 func (*RelayTicket) ProtoMessage() {}
 
 func (x *RelayTicket) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[47]
+	mi := &file_peers_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3904,7 +4538,7 @@ func (x *RelayTicket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTicket.ProtoReflect.Descriptor instead.
 func (*RelayTicket) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{47}
+	return file_peers_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RelayTicket) GetTerm() *Stamp {
@@ -3955,7 +4589,7 @@ type RelayCheck struct {
 
 func (x *RelayCheck) Reset() {
 	*x = RelayCheck{}
-	mi := &file_peers_proto_msgTypes[48]
+	mi := &file_peers_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3967,7 +4601,7 @@ func (x *RelayCheck) String() string {
 func (*RelayCheck) ProtoMessage() {}
 
 func (x *RelayCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[48]
+	mi := &file_peers_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3980,7 +4614,7 @@ func (x *RelayCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCheck.ProtoReflect.Descriptor instead.
 func (*RelayCheck) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{48}
+	return file_peers_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RelayCheck) GetTicket() *RelayTicket {
@@ -4023,7 +4657,7 @@ type RelayChecked struct {
 
 func (x *RelayChecked) Reset() {
 	*x = RelayChecked{}
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4035,7 +4669,7 @@ func (x *RelayChecked) String() string {
 func (*RelayChecked) ProtoMessage() {}
 
 func (x *RelayChecked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4048,7 +4682,7 @@ func (x *RelayChecked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayChecked.ProtoReflect.Descriptor instead.
 func (*RelayChecked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{49}
+	return file_peers_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RelayChecked) GetTicket() *RelayTicket {
@@ -4091,7 +4725,7 @@ type RelayRecall struct {
 
 func (x *RelayRecall) Reset() {
 	*x = RelayRecall{}
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4103,7 +4737,7 @@ func (x *RelayRecall) String() string {
 func (*RelayRecall) ProtoMessage() {}
 
 func (x *RelayRecall) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4116,7 +4750,7 @@ func (x *RelayRecall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRecall.ProtoReflect.Descriptor instead.
 func (*RelayRecall) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{50}
+	return file_peers_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RelayRecall) GetKind() RelayRecall_Kind {
@@ -4149,7 +4783,7 @@ type RelayFetch struct {
 
 func (x *RelayFetch) Reset() {
 	*x = RelayFetch{}
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4161,7 +4795,7 @@ func (x *RelayFetch) String() string {
 func (*RelayFetch) ProtoMessage() {}
 
 func (x *RelayFetch) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4174,7 +4808,7 @@ func (x *RelayFetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayFetch.ProtoReflect.Descriptor instead.
 func (*RelayFetch) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{51}
+	return file_peers_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RelayFetch) GetAfter() string {
@@ -4195,7 +4829,7 @@ type RelayMemos struct {
 
 func (x *RelayMemos) Reset() {
 	*x = RelayMemos{}
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4207,7 +4841,7 @@ func (x *RelayMemos) String() string {
 func (*RelayMemos) ProtoMessage() {}
 
 func (x *RelayMemos) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4220,7 +4854,7 @@ func (x *RelayMemos) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemos.ProtoReflect.Descriptor instead.
 func (*RelayMemos) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{52}
+	return file_peers_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RelayMemos) GetMemos() []*RelayMemo {
@@ -4254,7 +4888,7 @@ type RelayDrop struct {
 
 func (x *RelayDrop) Reset() {
 	*x = RelayDrop{}
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4266,7 +4900,7 @@ func (x *RelayDrop) String() string {
 func (*RelayDrop) ProtoMessage() {}
 
 func (x *RelayDrop) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4279,7 +4913,7 @@ func (x *RelayDrop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayDrop.ProtoReflect.Descriptor instead.
 func (*RelayDrop) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{53}
+	return file_peers_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RelayDrop) GetNumber() uint64 {
@@ -4299,7 +4933,7 @@ type RelayProbe struct {
 
 func (x *RelayProbe) Reset() {
 	*x = RelayProbe{}
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4311,7 +4945,7 @@ func (x *RelayProbe) String() string {
 func (*RelayProbe) ProtoMessage() {}
 
 func (x *RelayProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4324,7 +4958,7 @@ func (x *RelayProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayProbe.ProtoReflect.Descriptor instead.
 func (*RelayProbe) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{54}
+	return file_peers_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RelayProbe) GetRound() uint64 {
@@ -4357,7 +4991,7 @@ type RelayRenewAll struct {
 
 func (x *RelayRenewAll) Reset() {
 	*x = RelayRenewAll{}
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4369,7 +5003,7 @@ func (x *RelayRenewAll) String() string {
 func (*RelayRenewAll) ProtoMessage() {}
 
 func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4382,7 +5016,7 @@ func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{55}
+	return file_peers_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RelayRenewAll) GetBundle() uint64 {
@@ -4441,7 +5075,7 @@ type RelayMember struct {
 
 func (x *RelayMember) Reset() {
 	*x = RelayMember{}
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4453,7 +5087,7 @@ func (x *RelayMember) String() string {
 func (*RelayMember) ProtoMessage() {}
 
 func (x *RelayMember) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4466,7 +5100,7 @@ func (x *RelayMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMember.ProtoReflect.Descriptor instead.
 func (*RelayMember) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{56}
+	return file_peers_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RelayMember) GetSerial() uint64 {
@@ -4524,7 +5158,7 @@ type RelayRenewedAll struct {
 
 func (x *RelayRenewedAll) Reset() {
 	*x = RelayRenewedAll{}
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4536,7 +5170,7 @@ func (x *RelayRenewedAll) String() string {
 func (*RelayRenewedAll) ProtoMessage() {}
 
 func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4549,7 +5183,7 @@ func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewedAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewedAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{57}
+	return file_peers_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RelayRenewedAll) GetBundle() uint64 {
@@ -4598,7 +5232,7 @@ type RelayAdopted struct {
 
 func (x *RelayAdopted) Reset() {
 	*x = RelayAdopted{}
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4610,7 +5244,7 @@ func (x *RelayAdopted) String() string {
 func (*RelayAdopted) ProtoMessage() {}
 
 func (x *RelayAdopted) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4623,7 +5257,7 @@ func (x *RelayAdopted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayAdopted.ProtoReflect.Descriptor instead.
 func (*RelayAdopted) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{58}
+	return file_peers_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RelayAdopted) GetVersion() uint64 {
@@ -4651,7 +5285,7 @@ type RelayMemo struct {
 
 func (x *RelayMemo) Reset() {
 	*x = RelayMemo{}
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4663,7 +5297,7 @@ func (x *RelayMemo) String() string {
 func (*RelayMemo) ProtoMessage() {}
 
 func (x *RelayMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4676,7 +5310,7 @@ func (x *RelayMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemo.ProtoReflect.Descriptor instead.
 func (*RelayMemo) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{59}
+	return file_peers_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RelayMemo) GetLock() string {
@@ -4708,7 +5342,7 @@ type RaymondRequest struct {
 
 func (x *RaymondRequest) Reset() {
 	*x = RaymondRequest{}
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4720,7 +5354,7 @@ func (x *RaymondRequest) String() string {
 func (*RaymondRequest) ProtoMessage() {}
 
 func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4733,7 +5367,7 @@ func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondRequest.ProtoReflect.Descriptor instead.
 func (*RaymondRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{60}
+	return file_peers_proto_rawDescGZIP(), []int{68}
 }
 
 type RaymondPrivilege struct {
@@ -4744,7 +5378,7 @@ type RaymondPrivilege struct {
 
 func (x *RaymondPrivilege) Reset() {
 	*x = RaymondPrivilege{}
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4756,7 +5390,7 @@ func (x *RaymondPrivilege) String() string {
 func (*RaymondPrivilege) ProtoMessage() {}
 
 func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4769,7 +5403,7 @@ func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondPrivilege.ProtoReflect.Descriptor instead.
 func (*RaymondPrivilege) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{61}
+	return file_peers_proto_rawDescGZIP(), []int{69}
 }
 
 type NaimiTrehelRequest struct {
@@ -4781,7 +5415,7 @@ type NaimiTrehelRequest struct {
 
 func (x *NaimiTrehelRequest) Reset() {
 	*x = NaimiTrehelRequest{}
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4793,7 +5427,7 @@ func (x *NaimiTrehelRequest) String() string {
 func (*NaimiTrehelRequest) ProtoMessage() {}
 
 func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4806,7 +5440,7 @@ func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelRequest.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{62}
+	return file_peers_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *NaimiTrehelRequest) GetPeer() string {
@@ -4824,7 +5458,7 @@ type NaimiTrehelToken struct {
 
 func (x *NaimiTrehelToken) Reset() {
 	*x = NaimiTrehelToken{}
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4836,7 +5470,7 @@ func (x *NaimiTrehelToken) String() string {
 func (*NaimiTrehelToken) ProtoMessage() {}
 
 func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4849,7 +5483,7 @@ func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelToken.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{63}
+	return file_peers_proto_rawDescGZIP(), []int{71}
 }
 
 type MaekawaRequest struct {
@@ -4861,7 +5495,7 @@ type MaekawaRequest struct {
 
 func (x *MaekawaRequest) Reset() {
 	*x = MaekawaRequest{}
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4873,7 +5507,7 @@ func (x *MaekawaRequest) String() string {
 func (*MaekawaRequest) ProtoMessage() {}
 
 func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4886,7 +5520,7 @@ func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRequest.ProtoReflect.Descriptor instead.
 func (*MaekawaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{64}
+	return file_peers_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *MaekawaRequest) GetStamp() *Stamp {
@@ -4905,7 +5539,7 @@ type MaekawaLocked struct {
 
 func (x *MaekawaLocked) Reset() {
 	*x = MaekawaLocked{}
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4917,7 +5551,7 @@ func (x *MaekawaLocked) String() string {
 func (*MaekawaLocked) ProtoMessage() {}
 
 func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4930,7 +5564,7 @@ func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaLocked.ProtoReflect.Descriptor instead.
 func (*MaekawaLocked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{65}
+	return file_peers_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *MaekawaLocked) GetStamp() *Stamp {
@@ -4949,7 +5583,7 @@ type MaekawaInquire struct {
 
 func (x *MaekawaInquire) Reset() {
 	*x = MaekawaInquire{}
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4961,7 +5595,7 @@ func (x *MaekawaInquire) String() string {
 func (*MaekawaInquire) ProtoMessage() {}
 
 func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4974,7 +5608,7 @@ func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaInquire.ProtoReflect.Descriptor instead.
 func (*MaekawaInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{66}
+	return file_peers_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *MaekawaInquire) GetStamp() *Stamp {
@@ -4993,7 +5627,7 @@ type MaekawaFailed struct {
 
 func (x *MaekawaFailed) Reset() {
 	*x = MaekawaFailed{}
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5005,7 +5639,7 @@ func (x *MaekawaFailed) String() string {
 func (*MaekawaFailed) ProtoMessage() {}
 
 func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5018,7 +5652,7 @@ func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaFailed.ProtoReflect.Descriptor instead.
 func (*MaekawaFailed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{67}
+	return file_peers_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *MaekawaFailed) GetStamp() *Stamp {
@@ -5037,7 +5671,7 @@ type MaekawaRelinquish struct {
 
 func (x *MaekawaRelinquish) Reset() {
 	*x = MaekawaRelinquish{}
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5049,7 +5683,7 @@ func (x *MaekawaRelinquish) String() string {
 func (*MaekawaRelinquish) ProtoMessage() {}
 
 func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5062,7 +5696,7 @@ func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelinquish.ProtoReflect.Descriptor instead.
 func (*MaekawaRelinquish) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{68}
+	return file_peers_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *MaekawaRelinquish) GetStamp() *Stamp {
@@ -5081,7 +5715,7 @@ type MaekawaRelease struct {
 
 func (x *MaekawaRelease) Reset() {
 	*x = MaekawaRelease{}
-	mi := &file_peers_proto_msgTypes[69]
+	mi := &file_peers_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5093,7 +5727,7 @@ func (x *MaekawaRelease) String() string {
 func (*MaekawaRelease) ProtoMessage() {}
 
 func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[69]
+	mi := &file_peers_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5106,7 +5740,7 @@ func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelease.ProtoReflect.Descriptor instead.
 func (*MaekawaRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{69}
+	return file_peers_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *MaekawaRelease) GetStamp() *Stamp {
@@ -5131,7 +5765,7 @@ const file_peers_proto_rawDesc = "" +
 	"\arefused\x18\x02 \x01(\v2\x17.conch.peers.v1.RefusedH\x00R\arefused\x12-\n" +
 	"\x05ready\x18\x03 \x01(\v2\x15.conch.peers.v1.ReadyH\x00R\x05ready\x12'\n" +
 	"\x03ack\x18\x04 \x01(\v2\x13.conch.peers.v1.AckH\x00R\x03ackB\b\n" +
-	"\x06answer\"\xf2\x03\n" +
+	"\x06answer\"\xd1\x04\n" +
 	"\x05Hello\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x1f\n" +
 	"\vversion_min\x18\x02 \x01(\rR\n" +
@@ -5152,7 +5786,46 @@ const file_peers_proto_rawDesc = "" +
 	"\tdrift_ppm\x18\x0f \x01(\x03R\bdriftPpm\x12\x12\n" +
 	"\x04open\x18\x10 \x01(\bR\x04open\x12\x14\n" +
 	"\x05floor\x18\x11 \x01(\x04R\x05floor\x12\x12\n" +
-	"\x04idle\x18: \x01(\bR\x04idle\"2\n" +
+	"\x04idle\x18: \x01(\bR\x04idle\x12C\n" +
+	"\rconfiguration\x18- \x01(\v2\x1d.conch.peers.v1.ConfigurationR\rconfiguration\x12\x18\n" +
+	"\afollows\x18. \x01(\bR\afollows\"\xea\x01\n" +
+	"\rConfiguration\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\x12=\n" +
+	"\amembers\x18\x02 \x03(\v2#.conch.peers.v1.ConfigurationMemberR\amembers\x12\x15\n" +
+	"\x06ttl_ns\x18\x03 \x01(\x03R\x05ttlNs\x12\x1b\n" +
+	"\tbefore_ns\x18\x04 \x01(\x03R\bbeforeNs\x12\x14\n" +
+	"\x05floor\x18\x05 \x01(\x04R\x05floor\x12\x18\n" +
+	"\acluster\x18\x06 \x01(\x04R\acluster\x12\x1c\n" +
+	"\trecovered\x18\a \x01(\bR\trecovered\"c\n" +
+	"\x13ConfigurationMember\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x14\n" +
+	"\x05votes\x18\x03 \x01(\bR\x05votes\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\x04R\x02id\"\xb9\x01\n" +
+	"\x10MembershipReport\x12C\n" +
+	"\rconfiguration\x18\x01 \x01(\v2\x1d.conch.peers.v1.ConfigurationR\rconfiguration\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x18\n" +
+	"\amanaged\x18\x03 \x01(\bR\amanaged\x12\x18\n" +
+	"\asettled\x18\x04 \x01(\bR\asettled\x12\x1c\n" +
+	"\tundecided\x18\x05 \x01(\bR\tundecided\"\\\n" +
+	"\x11MembershipPrepare\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\x12-\n" +
+	"\x06ballot\x18\x02 \x01(\v2\x15.conch.peers.v1.StampR\x06ballot\"\xde\x01\n" +
+	"\x11MembershipPromise\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\x12-\n" +
+	"\x06ballot\x18\x02 \x01(\v2\x15.conch.peers.v1.StampR\x06ballot\x12\x18\n" +
+	"\ahighest\x18\x03 \x01(\x04R\ahighest\x121\n" +
+	"\baccepted\x18\x04 \x01(\v2\x15.conch.peers.v1.StampR\baccepted\x123\n" +
+	"\x05value\x18\x05 \x01(\v2\x1d.conch.peers.v1.ConfigurationR\x05value\"v\n" +
+	"\x10MembershipAccept\x12-\n" +
+	"\x06ballot\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x06ballot\x123\n" +
+	"\x05value\x18\x02 \x01(\v2\x1d.conch.peers.v1.ConfigurationR\x05value\"]\n" +
+	"\x12MembershipAccepted\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\x12-\n" +
+	"\x06ballot\x18\x02 \x01(\v2\x15.conch.peers.v1.StampR\x06ballot\"[\n" +
+	"\x10MembershipReject\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\x12-\n" +
+	"\x06ballot\x18\x02 \x01(\v2\x15.conch.peers.v1.StampR\x06ballot\"2\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05votes\x18\x02 \x01(\rR\x05votes\"\xbc\x02\n" +
@@ -5186,7 +5859,7 @@ const file_peers_proto_rawDesc = "" +
 	"\brenewing\x18\x03 \x01(\bR\brenewing\x12\x12\n" +
 	"\x04idle\x18: \x01(\bR\x04idle\"9\n" +
 	"\x05Batch\x120\n" +
-	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xbd\x1b\n" +
+	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xaf\x1f\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x12\n" +
@@ -5245,7 +5918,13 @@ const file_peers_proto_rawDesc = "" +
 	"relay_call\x18Z \x01(\v2\x19.conch.peers.v1.RelayCallH\x00R\trelayCall\x12G\n" +
 	"\x0frelay_renew_all\x18? \x01(\v2\x1d.conch.peers.v1.RelayRenewAllH\x00R\rrelayRenewAll\x12M\n" +
 	"\x11relay_renewed_all\x18@ \x01(\v2\x1f.conch.peers.v1.RelayRenewedAllH\x00R\x0frelayRenewedAll\x12C\n" +
-	"\rrelay_adopted\x18* \x01(\v2\x1c.conch.peers.v1.RelayAdoptedH\x00R\frelayAdopted\x12I\n" +
+	"\rrelay_adopted\x18* \x01(\v2\x1c.conch.peers.v1.RelayAdoptedH\x00R\frelayAdopted\x12O\n" +
+	"\x11membership_report\x18- \x01(\v2 .conch.peers.v1.MembershipReportH\x00R\x10membershipReport\x12R\n" +
+	"\x12membership_prepare\x18. \x01(\v2!.conch.peers.v1.MembershipPrepareH\x00R\x11membershipPrepare\x12R\n" +
+	"\x12membership_promise\x18/ \x01(\v2!.conch.peers.v1.MembershipPromiseH\x00R\x11membershipPromise\x12O\n" +
+	"\x11membership_accept\x180 \x01(\v2 .conch.peers.v1.MembershipAcceptH\x00R\x10membershipAccept\x12U\n" +
+	"\x13membership_accepted\x181 \x01(\v2\".conch.peers.v1.MembershipAcceptedH\x00R\x12membershipAccepted\x12O\n" +
+	"\x11membership_reject\x184 \x01(\v2 .conch.peers.v1.MembershipRejectH\x00R\x10membershipReject\x12I\n" +
 	"\x0flamport_request\x18\x1e \x01(\v2\x1e.conch.peers.v1.LamportRequestH\x00R\x0elamportRequest\x12=\n" +
 	"\vlamport_ack\x18\x1f \x01(\v2\x1a.conch.peers.v1.LamportAckH\x00R\n" +
 	"lamportAck\x12I\n" +
@@ -5509,7 +6188,7 @@ func file_peers_proto_rawDescGZIP() []byte {
 }
 
 var file_peers_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
+var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
 var file_peers_proto_goTypes = []any{
 	(Refused_Cause)(0),            // 0: conch.peers.v1.Refused.Cause
 	(RelayChecked_Verdict)(0),     // 1: conch.peers.v1.RelayChecked.Verdict
@@ -5517,203 +6196,228 @@ var file_peers_proto_goTypes = []any{
 	(*Frame)(nil),                 // 3: conch.peers.v1.Frame
 	(*Answer)(nil),                // 4: conch.peers.v1.Answer
 	(*Hello)(nil),                 // 5: conch.peers.v1.Hello
-	(*Member)(nil),                // 6: conch.peers.v1.Member
-	(*Refused)(nil),               // 7: conch.peers.v1.Refused
-	(*Ready)(nil),                 // 8: conch.peers.v1.Ready
-	(*Ack)(nil),                   // 9: conch.peers.v1.Ack
-	(*Beat)(nil),                  // 10: conch.peers.v1.Beat
-	(*Batch)(nil),                 // 11: conch.peers.v1.Batch
-	(*Packet)(nil),                // 12: conch.peers.v1.Packet
-	(*Stamp)(nil),                 // 13: conch.peers.v1.Stamp
-	(*EpochJoin)(nil),             // 14: conch.peers.v1.EpochJoin
-	(*EpochMember)(nil),           // 15: conch.peers.v1.EpochMember
-	(*EpochLeft)(nil),             // 16: conch.peers.v1.EpochLeft
-	(*RicartAgrawalaRequest)(nil), // 17: conch.peers.v1.RicartAgrawalaRequest
-	(*RicartAgrawalaReply)(nil),   // 18: conch.peers.v1.RicartAgrawalaReply
-	(*RingWant)(nil),              // 19: conch.peers.v1.RingWant
-	(*RingToken)(nil),             // 20: conch.peers.v1.RingToken
-	(*LamportRequest)(nil),        // 21: conch.peers.v1.LamportRequest
-	(*LamportAck)(nil),            // 22: conch.peers.v1.LamportAck
-	(*LamportRelease)(nil),        // 23: conch.peers.v1.LamportRelease
-	(*SuzukiKasamiRequest)(nil),   // 24: conch.peers.v1.SuzukiKasamiRequest
-	(*SuzukiKasamiToken)(nil),     // 25: conch.peers.v1.SuzukiKasamiToken
-	(*SuzukiKasamiServed)(nil),    // 26: conch.peers.v1.SuzukiKasamiServed
-	(*Lease)(nil),                 // 27: conch.peers.v1.Lease
-	(*RelayNewborn)(nil),          // 28: conch.peers.v1.RelayNewborn
-	(*RelayLife)(nil),             // 29: conch.peers.v1.RelayLife
-	(*RelayRequest)(nil),          // 30: conch.peers.v1.RelayRequest
-	(*RelayCancel)(nil),           // 31: conch.peers.v1.RelayCancel
-	(*RelayVote)(nil),             // 32: conch.peers.v1.RelayVote
-	(*RelayInquire)(nil),          // 33: conch.peers.v1.RelayInquire
-	(*RelayYield)(nil),            // 34: conch.peers.v1.RelayYield
-	(*RelayRenew)(nil),            // 35: conch.peers.v1.RelayRenew
-	(*RelayRenewed)(nil),          // 36: conch.peers.v1.RelayRenewed
-	(*RelayRelease)(nil),          // 37: conch.peers.v1.RelayRelease
-	(*RelayToken)(nil),            // 38: conch.peers.v1.RelayToken
-	(*RelayShare)(nil),            // 39: conch.peers.v1.RelayShare
-	(*RelaySharer)(nil),           // 40: conch.peers.v1.RelaySharer
-	(*RelayStay)(nil),             // 41: conch.peers.v1.RelayStay
-	(*RelayStayed)(nil),           // 42: conch.peers.v1.RelayStayed
-	(*RelayWait)(nil),             // 43: conch.peers.v1.RelayWait
-	(*RelayCall)(nil),             // 44: conch.peers.v1.RelayCall
-	(*RelayNext)(nil),             // 45: conch.peers.v1.RelayNext
-	(*RelayBehind)(nil),           // 46: conch.peers.v1.RelayBehind
-	(*RelayTook)(nil),             // 47: conch.peers.v1.RelayTook
-	(*RelayLeft)(nil),             // 48: conch.peers.v1.RelayLeft
-	(*RelayStays)(nil),            // 49: conch.peers.v1.RelayStays
-	(*RelayTicket)(nil),           // 50: conch.peers.v1.RelayTicket
-	(*RelayCheck)(nil),            // 51: conch.peers.v1.RelayCheck
-	(*RelayChecked)(nil),          // 52: conch.peers.v1.RelayChecked
-	(*RelayRecall)(nil),           // 53: conch.peers.v1.RelayRecall
-	(*RelayFetch)(nil),            // 54: conch.peers.v1.RelayFetch
-	(*RelayMemos)(nil),            // 55: conch.peers.v1.RelayMemos
-	(*RelayDrop)(nil),             // 56: conch.peers.v1.RelayDrop
-	(*RelayProbe)(nil),            // 57: conch.peers.v1.RelayProbe
-	(*RelayRenewAll)(nil),         // 58: conch.peers.v1.RelayRenewAll
-	(*RelayMember)(nil),           // 59: conch.peers.v1.RelayMember
-	(*RelayRenewedAll)(nil),       // 60: conch.peers.v1.RelayRenewedAll
-	(*RelayAdopted)(nil),          // 61: conch.peers.v1.RelayAdopted
-	(*RelayMemo)(nil),             // 62: conch.peers.v1.RelayMemo
-	(*RaymondRequest)(nil),        // 63: conch.peers.v1.RaymondRequest
-	(*RaymondPrivilege)(nil),      // 64: conch.peers.v1.RaymondPrivilege
-	(*NaimiTrehelRequest)(nil),    // 65: conch.peers.v1.NaimiTrehelRequest
-	(*NaimiTrehelToken)(nil),      // 66: conch.peers.v1.NaimiTrehelToken
-	(*MaekawaRequest)(nil),        // 67: conch.peers.v1.MaekawaRequest
-	(*MaekawaLocked)(nil),         // 68: conch.peers.v1.MaekawaLocked
-	(*MaekawaInquire)(nil),        // 69: conch.peers.v1.MaekawaInquire
-	(*MaekawaFailed)(nil),         // 70: conch.peers.v1.MaekawaFailed
-	(*MaekawaRelinquish)(nil),     // 71: conch.peers.v1.MaekawaRelinquish
-	(*MaekawaRelease)(nil),        // 72: conch.peers.v1.MaekawaRelease
+	(*Configuration)(nil),         // 6: conch.peers.v1.Configuration
+	(*ConfigurationMember)(nil),   // 7: conch.peers.v1.ConfigurationMember
+	(*MembershipReport)(nil),      // 8: conch.peers.v1.MembershipReport
+	(*MembershipPrepare)(nil),     // 9: conch.peers.v1.MembershipPrepare
+	(*MembershipPromise)(nil),     // 10: conch.peers.v1.MembershipPromise
+	(*MembershipAccept)(nil),      // 11: conch.peers.v1.MembershipAccept
+	(*MembershipAccepted)(nil),    // 12: conch.peers.v1.MembershipAccepted
+	(*MembershipReject)(nil),      // 13: conch.peers.v1.MembershipReject
+	(*Member)(nil),                // 14: conch.peers.v1.Member
+	(*Refused)(nil),               // 15: conch.peers.v1.Refused
+	(*Ready)(nil),                 // 16: conch.peers.v1.Ready
+	(*Ack)(nil),                   // 17: conch.peers.v1.Ack
+	(*Beat)(nil),                  // 18: conch.peers.v1.Beat
+	(*Batch)(nil),                 // 19: conch.peers.v1.Batch
+	(*Packet)(nil),                // 20: conch.peers.v1.Packet
+	(*Stamp)(nil),                 // 21: conch.peers.v1.Stamp
+	(*EpochJoin)(nil),             // 22: conch.peers.v1.EpochJoin
+	(*EpochMember)(nil),           // 23: conch.peers.v1.EpochMember
+	(*EpochLeft)(nil),             // 24: conch.peers.v1.EpochLeft
+	(*RicartAgrawalaRequest)(nil), // 25: conch.peers.v1.RicartAgrawalaRequest
+	(*RicartAgrawalaReply)(nil),   // 26: conch.peers.v1.RicartAgrawalaReply
+	(*RingWant)(nil),              // 27: conch.peers.v1.RingWant
+	(*RingToken)(nil),             // 28: conch.peers.v1.RingToken
+	(*LamportRequest)(nil),        // 29: conch.peers.v1.LamportRequest
+	(*LamportAck)(nil),            // 30: conch.peers.v1.LamportAck
+	(*LamportRelease)(nil),        // 31: conch.peers.v1.LamportRelease
+	(*SuzukiKasamiRequest)(nil),   // 32: conch.peers.v1.SuzukiKasamiRequest
+	(*SuzukiKasamiToken)(nil),     // 33: conch.peers.v1.SuzukiKasamiToken
+	(*SuzukiKasamiServed)(nil),    // 34: conch.peers.v1.SuzukiKasamiServed
+	(*Lease)(nil),                 // 35: conch.peers.v1.Lease
+	(*RelayNewborn)(nil),          // 36: conch.peers.v1.RelayNewborn
+	(*RelayLife)(nil),             // 37: conch.peers.v1.RelayLife
+	(*RelayRequest)(nil),          // 38: conch.peers.v1.RelayRequest
+	(*RelayCancel)(nil),           // 39: conch.peers.v1.RelayCancel
+	(*RelayVote)(nil),             // 40: conch.peers.v1.RelayVote
+	(*RelayInquire)(nil),          // 41: conch.peers.v1.RelayInquire
+	(*RelayYield)(nil),            // 42: conch.peers.v1.RelayYield
+	(*RelayRenew)(nil),            // 43: conch.peers.v1.RelayRenew
+	(*RelayRenewed)(nil),          // 44: conch.peers.v1.RelayRenewed
+	(*RelayRelease)(nil),          // 45: conch.peers.v1.RelayRelease
+	(*RelayToken)(nil),            // 46: conch.peers.v1.RelayToken
+	(*RelayShare)(nil),            // 47: conch.peers.v1.RelayShare
+	(*RelaySharer)(nil),           // 48: conch.peers.v1.RelaySharer
+	(*RelayStay)(nil),             // 49: conch.peers.v1.RelayStay
+	(*RelayStayed)(nil),           // 50: conch.peers.v1.RelayStayed
+	(*RelayWait)(nil),             // 51: conch.peers.v1.RelayWait
+	(*RelayCall)(nil),             // 52: conch.peers.v1.RelayCall
+	(*RelayNext)(nil),             // 53: conch.peers.v1.RelayNext
+	(*RelayBehind)(nil),           // 54: conch.peers.v1.RelayBehind
+	(*RelayTook)(nil),             // 55: conch.peers.v1.RelayTook
+	(*RelayLeft)(nil),             // 56: conch.peers.v1.RelayLeft
+	(*RelayStays)(nil),            // 57: conch.peers.v1.RelayStays
+	(*RelayTicket)(nil),           // 58: conch.peers.v1.RelayTicket
+	(*RelayCheck)(nil),            // 59: conch.peers.v1.RelayCheck
+	(*RelayChecked)(nil),          // 60: conch.peers.v1.RelayChecked
+	(*RelayRecall)(nil),           // 61: conch.peers.v1.RelayRecall
+	(*RelayFetch)(nil),            // 62: conch.peers.v1.RelayFetch
+	(*RelayMemos)(nil),            // 63: conch.peers.v1.RelayMemos
+	(*RelayDrop)(nil),             // 64: conch.peers.v1.RelayDrop
+	(*RelayProbe)(nil),            // 65: conch.peers.v1.RelayProbe
+	(*RelayRenewAll)(nil),         // 66: conch.peers.v1.RelayRenewAll
+	(*RelayMember)(nil),           // 67: conch.peers.v1.RelayMember
+	(*RelayRenewedAll)(nil),       // 68: conch.peers.v1.RelayRenewedAll
+	(*RelayAdopted)(nil),          // 69: conch.peers.v1.RelayAdopted
+	(*RelayMemo)(nil),             // 70: conch.peers.v1.RelayMemo
+	(*RaymondRequest)(nil),        // 71: conch.peers.v1.RaymondRequest
+	(*RaymondPrivilege)(nil),      // 72: conch.peers.v1.RaymondPrivilege
+	(*NaimiTrehelRequest)(nil),    // 73: conch.peers.v1.NaimiTrehelRequest
+	(*NaimiTrehelToken)(nil),      // 74: conch.peers.v1.NaimiTrehelToken
+	(*MaekawaRequest)(nil),        // 75: conch.peers.v1.MaekawaRequest
+	(*MaekawaLocked)(nil),         // 76: conch.peers.v1.MaekawaLocked
+	(*MaekawaInquire)(nil),        // 77: conch.peers.v1.MaekawaInquire
+	(*MaekawaFailed)(nil),         // 78: conch.peers.v1.MaekawaFailed
+	(*MaekawaRelinquish)(nil),     // 79: conch.peers.v1.MaekawaRelinquish
+	(*MaekawaRelease)(nil),        // 80: conch.peers.v1.MaekawaRelease
 }
 var file_peers_proto_depIdxs = []int32{
 	5,   // 0: conch.peers.v1.Frame.hello:type_name -> conch.peers.v1.Hello
-	11,  // 1: conch.peers.v1.Frame.batch:type_name -> conch.peers.v1.Batch
-	10,  // 2: conch.peers.v1.Frame.beat:type_name -> conch.peers.v1.Beat
+	19,  // 1: conch.peers.v1.Frame.batch:type_name -> conch.peers.v1.Batch
+	18,  // 2: conch.peers.v1.Frame.beat:type_name -> conch.peers.v1.Beat
 	5,   // 3: conch.peers.v1.Answer.welcome:type_name -> conch.peers.v1.Hello
-	7,   // 4: conch.peers.v1.Answer.refused:type_name -> conch.peers.v1.Refused
-	8,   // 5: conch.peers.v1.Answer.ready:type_name -> conch.peers.v1.Ready
-	9,   // 6: conch.peers.v1.Answer.ack:type_name -> conch.peers.v1.Ack
-	6,   // 7: conch.peers.v1.Hello.members:type_name -> conch.peers.v1.Member
-	0,   // 8: conch.peers.v1.Refused.cause:type_name -> conch.peers.v1.Refused.Cause
-	12,  // 9: conch.peers.v1.Batch.packets:type_name -> conch.peers.v1.Packet
-	14,  // 10: conch.peers.v1.Packet.epoch_join:type_name -> conch.peers.v1.EpochJoin
-	16,  // 11: conch.peers.v1.Packet.epoch_left:type_name -> conch.peers.v1.EpochLeft
-	17,  // 12: conch.peers.v1.Packet.ricart_agrawala_request:type_name -> conch.peers.v1.RicartAgrawalaRequest
-	18,  // 13: conch.peers.v1.Packet.ricart_agrawala_reply:type_name -> conch.peers.v1.RicartAgrawalaReply
-	19,  // 14: conch.peers.v1.Packet.ring_want:type_name -> conch.peers.v1.RingWant
-	20,  // 15: conch.peers.v1.Packet.ring_token:type_name -> conch.peers.v1.RingToken
-	30,  // 16: conch.peers.v1.Packet.relay_request:type_name -> conch.peers.v1.RelayRequest
-	31,  // 17: conch.peers.v1.Packet.relay_cancel:type_name -> conch.peers.v1.RelayCancel
-	32,  // 18: conch.peers.v1.Packet.relay_vote:type_name -> conch.peers.v1.RelayVote
-	33,  // 19: conch.peers.v1.Packet.relay_inquire:type_name -> conch.peers.v1.RelayInquire
-	34,  // 20: conch.peers.v1.Packet.relay_yield:type_name -> conch.peers.v1.RelayYield
-	35,  // 21: conch.peers.v1.Packet.relay_renew:type_name -> conch.peers.v1.RelayRenew
-	36,  // 22: conch.peers.v1.Packet.relay_renewed:type_name -> conch.peers.v1.RelayRenewed
-	37,  // 23: conch.peers.v1.Packet.relay_release:type_name -> conch.peers.v1.RelayRelease
-	38,  // 24: conch.peers.v1.Packet.relay_token:type_name -> conch.peers.v1.RelayToken
-	28,  // 25: conch.peers.v1.Packet.relay_newborn:type_name -> conch.peers.v1.RelayNewborn
-	54,  // 26: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
-	55,  // 27: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
-	41,  // 28: conch.peers.v1.Packet.relay_stay:type_name -> conch.peers.v1.RelayStay
-	42,  // 29: conch.peers.v1.Packet.relay_stayed:type_name -> conch.peers.v1.RelayStayed
-	43,  // 30: conch.peers.v1.Packet.relay_wait:type_name -> conch.peers.v1.RelayWait
-	48,  // 31: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
-	49,  // 32: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
-	51,  // 33: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
-	52,  // 34: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
-	56,  // 35: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
-	57,  // 36: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
-	45,  // 37: conch.peers.v1.Packet.relay_next:type_name -> conch.peers.v1.RelayNext
-	46,  // 38: conch.peers.v1.Packet.relay_behind:type_name -> conch.peers.v1.RelayBehind
-	47,  // 39: conch.peers.v1.Packet.relay_took:type_name -> conch.peers.v1.RelayTook
-	44,  // 40: conch.peers.v1.Packet.relay_call:type_name -> conch.peers.v1.RelayCall
-	58,  // 41: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
-	60,  // 42: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
-	61,  // 43: conch.peers.v1.Packet.relay_adopted:type_name -> conch.peers.v1.RelayAdopted
-	21,  // 44: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
-	22,  // 45: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
-	23,  // 46: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
-	24,  // 47: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
-	25,  // 48: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
-	63,  // 49: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
-	64,  // 50: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
-	65,  // 51: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
-	66,  // 52: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
-	67,  // 53: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
-	68,  // 54: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
-	69,  // 55: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
-	70,  // 56: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
-	71,  // 57: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
-	72,  // 58: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
-	15,  // 59: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
-	13,  // 60: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 61: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 62: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
-	26,  // 63: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
-	29,  // 64: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
-	13,  // 65: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
-	39,  // 66: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 67: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 68: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
-	27,  // 69: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
-	53,  // 70: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 71: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
-	13,  // 72: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
-	13,  // 73: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
-	13,  // 74: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
-	53,  // 75: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
-	50,  // 76: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
-	13,  // 77: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
-	27,  // 78: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
-	13,  // 79: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
-	53,  // 80: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 81: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
-	13,  // 82: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
-	13,  // 83: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
-	50,  // 84: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
-	13,  // 85: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
-	27,  // 86: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
-	13,  // 87: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
-	53,  // 88: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
-	40,  // 89: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
-	30,  // 90: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
-	39,  // 91: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 92: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
-	39,  // 93: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
-	50,  // 94: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
-	27,  // 95: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
-	39,  // 96: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
-	43,  // 97: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
-	30,  // 98: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
-	13,  // 99: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 100: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
-	13,  // 101: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
-	39,  // 102: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
-	13,  // 103: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
-	39,  // 104: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
-	50,  // 105: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
-	50,  // 106: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
-	1,   // 107: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
-	2,   // 108: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
-	62,  // 109: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
-	59,  // 110: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
-	13,  // 111: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
-	39,  // 112: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
-	50,  // 113: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
-	27,  // 114: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
-	13,  // 115: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 116: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 117: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 118: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 119: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
-	13,  // 120: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
-	3,   // 121: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
-	4,   // 122: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
-	122, // [122:123] is the sub-list for method output_type
-	121, // [121:122] is the sub-list for method input_type
-	121, // [121:121] is the sub-list for extension type_name
-	121, // [121:121] is the sub-list for extension extendee
-	0,   // [0:121] is the sub-list for field type_name
+	15,  // 4: conch.peers.v1.Answer.refused:type_name -> conch.peers.v1.Refused
+	16,  // 5: conch.peers.v1.Answer.ready:type_name -> conch.peers.v1.Ready
+	17,  // 6: conch.peers.v1.Answer.ack:type_name -> conch.peers.v1.Ack
+	14,  // 7: conch.peers.v1.Hello.members:type_name -> conch.peers.v1.Member
+	6,   // 8: conch.peers.v1.Hello.configuration:type_name -> conch.peers.v1.Configuration
+	7,   // 9: conch.peers.v1.Configuration.members:type_name -> conch.peers.v1.ConfigurationMember
+	6,   // 10: conch.peers.v1.MembershipReport.configuration:type_name -> conch.peers.v1.Configuration
+	21,  // 11: conch.peers.v1.MembershipPrepare.ballot:type_name -> conch.peers.v1.Stamp
+	21,  // 12: conch.peers.v1.MembershipPromise.ballot:type_name -> conch.peers.v1.Stamp
+	21,  // 13: conch.peers.v1.MembershipPromise.accepted:type_name -> conch.peers.v1.Stamp
+	6,   // 14: conch.peers.v1.MembershipPromise.value:type_name -> conch.peers.v1.Configuration
+	21,  // 15: conch.peers.v1.MembershipAccept.ballot:type_name -> conch.peers.v1.Stamp
+	6,   // 16: conch.peers.v1.MembershipAccept.value:type_name -> conch.peers.v1.Configuration
+	21,  // 17: conch.peers.v1.MembershipAccepted.ballot:type_name -> conch.peers.v1.Stamp
+	21,  // 18: conch.peers.v1.MembershipReject.ballot:type_name -> conch.peers.v1.Stamp
+	0,   // 19: conch.peers.v1.Refused.cause:type_name -> conch.peers.v1.Refused.Cause
+	20,  // 20: conch.peers.v1.Batch.packets:type_name -> conch.peers.v1.Packet
+	22,  // 21: conch.peers.v1.Packet.epoch_join:type_name -> conch.peers.v1.EpochJoin
+	24,  // 22: conch.peers.v1.Packet.epoch_left:type_name -> conch.peers.v1.EpochLeft
+	25,  // 23: conch.peers.v1.Packet.ricart_agrawala_request:type_name -> conch.peers.v1.RicartAgrawalaRequest
+	26,  // 24: conch.peers.v1.Packet.ricart_agrawala_reply:type_name -> conch.peers.v1.RicartAgrawalaReply
+	27,  // 25: conch.peers.v1.Packet.ring_want:type_name -> conch.peers.v1.RingWant
+	28,  // 26: conch.peers.v1.Packet.ring_token:type_name -> conch.peers.v1.RingToken
+	38,  // 27: conch.peers.v1.Packet.relay_request:type_name -> conch.peers.v1.RelayRequest
+	39,  // 28: conch.peers.v1.Packet.relay_cancel:type_name -> conch.peers.v1.RelayCancel
+	40,  // 29: conch.peers.v1.Packet.relay_vote:type_name -> conch.peers.v1.RelayVote
+	41,  // 30: conch.peers.v1.Packet.relay_inquire:type_name -> conch.peers.v1.RelayInquire
+	42,  // 31: conch.peers.v1.Packet.relay_yield:type_name -> conch.peers.v1.RelayYield
+	43,  // 32: conch.peers.v1.Packet.relay_renew:type_name -> conch.peers.v1.RelayRenew
+	44,  // 33: conch.peers.v1.Packet.relay_renewed:type_name -> conch.peers.v1.RelayRenewed
+	45,  // 34: conch.peers.v1.Packet.relay_release:type_name -> conch.peers.v1.RelayRelease
+	46,  // 35: conch.peers.v1.Packet.relay_token:type_name -> conch.peers.v1.RelayToken
+	36,  // 36: conch.peers.v1.Packet.relay_newborn:type_name -> conch.peers.v1.RelayNewborn
+	62,  // 37: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
+	63,  // 38: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
+	49,  // 39: conch.peers.v1.Packet.relay_stay:type_name -> conch.peers.v1.RelayStay
+	50,  // 40: conch.peers.v1.Packet.relay_stayed:type_name -> conch.peers.v1.RelayStayed
+	51,  // 41: conch.peers.v1.Packet.relay_wait:type_name -> conch.peers.v1.RelayWait
+	56,  // 42: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
+	57,  // 43: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
+	59,  // 44: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
+	60,  // 45: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
+	64,  // 46: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
+	65,  // 47: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
+	53,  // 48: conch.peers.v1.Packet.relay_next:type_name -> conch.peers.v1.RelayNext
+	54,  // 49: conch.peers.v1.Packet.relay_behind:type_name -> conch.peers.v1.RelayBehind
+	55,  // 50: conch.peers.v1.Packet.relay_took:type_name -> conch.peers.v1.RelayTook
+	52,  // 51: conch.peers.v1.Packet.relay_call:type_name -> conch.peers.v1.RelayCall
+	66,  // 52: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
+	68,  // 53: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
+	69,  // 54: conch.peers.v1.Packet.relay_adopted:type_name -> conch.peers.v1.RelayAdopted
+	8,   // 55: conch.peers.v1.Packet.membership_report:type_name -> conch.peers.v1.MembershipReport
+	9,   // 56: conch.peers.v1.Packet.membership_prepare:type_name -> conch.peers.v1.MembershipPrepare
+	10,  // 57: conch.peers.v1.Packet.membership_promise:type_name -> conch.peers.v1.MembershipPromise
+	11,  // 58: conch.peers.v1.Packet.membership_accept:type_name -> conch.peers.v1.MembershipAccept
+	12,  // 59: conch.peers.v1.Packet.membership_accepted:type_name -> conch.peers.v1.MembershipAccepted
+	13,  // 60: conch.peers.v1.Packet.membership_reject:type_name -> conch.peers.v1.MembershipReject
+	29,  // 61: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
+	30,  // 62: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
+	31,  // 63: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
+	32,  // 64: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
+	33,  // 65: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
+	71,  // 66: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
+	72,  // 67: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
+	73,  // 68: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
+	74,  // 69: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
+	75,  // 70: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
+	76,  // 71: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
+	77,  // 72: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
+	78,  // 73: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
+	79,  // 74: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
+	80,  // 75: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
+	23,  // 76: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
+	21,  // 77: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 78: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 79: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
+	34,  // 80: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
+	37,  // 81: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
+	21,  // 82: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
+	47,  // 83: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
+	21,  // 84: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 85: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
+	35,  // 86: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
+	61,  // 87: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
+	48,  // 88: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
+	21,  // 89: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
+	21,  // 90: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
+	21,  // 91: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
+	61,  // 92: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
+	58,  // 93: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
+	21,  // 94: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
+	35,  // 95: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
+	21,  // 96: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
+	61,  // 97: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
+	48,  // 98: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
+	21,  // 99: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
+	21,  // 100: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
+	58,  // 101: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
+	21,  // 102: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
+	35,  // 103: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
+	21,  // 104: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
+	61,  // 105: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
+	48,  // 106: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
+	38,  // 107: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
+	47,  // 108: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
+	21,  // 109: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
+	47,  // 110: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
+	58,  // 111: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
+	35,  // 112: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
+	47,  // 113: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
+	51,  // 114: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
+	38,  // 115: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
+	21,  // 116: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 117: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
+	21,  // 118: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
+	47,  // 119: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
+	21,  // 120: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
+	47,  // 121: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
+	58,  // 122: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
+	58,  // 123: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
+	1,   // 124: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
+	2,   // 125: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
+	70,  // 126: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
+	67,  // 127: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
+	21,  // 128: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
+	47,  // 129: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
+	58,  // 130: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
+	35,  // 131: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
+	21,  // 132: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 133: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 134: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 135: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 136: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 137: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
+	3,   // 138: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
+	4,   // 139: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
+	139, // [139:140] is the sub-list for method output_type
+	138, // [138:139] is the sub-list for method input_type
+	138, // [138:138] is the sub-list for extension type_name
+	138, // [138:138] is the sub-list for extension extendee
+	0,   // [0:138] is the sub-list for field type_name
 }
 
 func init() { file_peers_proto_init() }
@@ -5732,7 +6436,7 @@ func file_peers_proto_init() {
 		(*Answer_Ready)(nil),
 		(*Answer_Ack)(nil),
 	}
-	file_peers_proto_msgTypes[9].OneofWrappers = []any{
+	file_peers_proto_msgTypes[17].OneofWrappers = []any{
 		(*Packet_EpochJoin)(nil),
 		(*Packet_EpochLeft)(nil),
 		(*Packet_RicartAgrawalaRequest)(nil),
@@ -5767,6 +6471,12 @@ func file_peers_proto_init() {
 		(*Packet_RelayRenewAll)(nil),
 		(*Packet_RelayRenewedAll)(nil),
 		(*Packet_RelayAdopted)(nil),
+		(*Packet_MembershipReport)(nil),
+		(*Packet_MembershipPrepare)(nil),
+		(*Packet_MembershipPromise)(nil),
+		(*Packet_MembershipAccept)(nil),
+		(*Packet_MembershipAccepted)(nil),
+		(*Packet_MembershipReject)(nil),
 		(*Packet_LamportRequest)(nil),
 		(*Packet_LamportAck)(nil),
 		(*Packet_LamportRelease)(nil),
@@ -5789,7 +6499,7 @@ func file_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peers_proto_rawDesc), len(file_peers_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   70,
+			NumMessages:   78,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,124 @@
+package state
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+)
+
+// A managed directory is format version 4. It has a membership.Record, as JSON, and managedMark
+// after the name of its peer. Earlier versions ignore keys that they do not know, and would vote in
+// version 0 of the configuration. They refuse a directory with another name, and show that name.
+var keyMembership = []byte("membership")
+
+const managedMark = " (managed, which needs a later version of Conch)"
+
+// ErrNoDirectory means that a record cannot be kept, because the peer has no directory.
+var ErrNoDirectory = errors.New("the peer has no directory")
+
+// record is a membership.Record as it is written.
+type record struct {
+	ID            algo.MemberID  `json:"id"`
+	Configuration configuration  `json:"configuration"`
+	Promised      ballot         `json:"promised,omitzero"`
+	Accepted      ballot         `json:"accepted,omitzero"`
+	Value         *configuration `json:"value,omitempty"`
+}
+
+type ballot struct {
+	Time        algo.Time        `json:"round"`
+	Peer        algo.PeerName    `json:"peer"`
+	Incarnation algo.Incarnation `json:"incarnation"`
+}
+
+type configuration struct {
+	Version   uint64        `json:"version"`
+	Members   []member      `json:"members"`
+	TTL       algo.Duration `json:"ttl"`
+	Before    algo.Duration `json:"before"`
+	Floor     algo.Token    `json:"floor"`
+	Cluster   uint64        `json:"cluster"`
+	Recovered bool          `json:"recovered,omitempty"`
+}
+
+type member struct {
+	Name  algo.PeerName `json:"name"`
+	Addr  string        `json:"addr,omitempty"`
+	Votes bool          `json:"votes"`
+	ID    algo.MemberID `json:"id"`
+}
+
+func newConfiguration(c algo.Configuration) configuration {
+	w := configuration{c.Version, nil, c.TTL, c.Before, c.Floor, c.Cluster, c.Recovered}
+	for _, m := range c.Members {
+		w.Members = append(w.Members, member(m))
+	}
+	return w
+}
+
+func (w configuration) read() algo.Configuration {
+	c := algo.Configuration{Version: w.Version, TTL: w.TTL, Before: w.Before, Floor: w.Floor, Cluster: w.Cluster, Recovered: w.Recovered}
+	for _, m := range w.Members {
+		c.Members = append(c.Members, algo.Member(m))
+	}
+	return c
+}
+
+// Membership returns the record that the last incarnation has kept, if the directory is managed.
+func (s *State) Membership() (r membership.Record, managed bool) { return s.record, s.managed }
+
+// KeepMembership syncs a record. The directory is managed from then on, for good.
+func (s *State) KeepMembership(r membership.Record) error {
+	if s.file == nil {
+		return ErrNoDirectory
+	}
+	return s.file.update(func(tx *bbolt.Tx) error { return putRecord(tx.Bucket(bucket), r) })
+}
+
+// Bind sets the Bound of the next incarnation. The caller vouches that no promise of this or an
+// earlier incarnation binds for longer.
+func (s *State) Bind(bound algo.Duration) error {
+	if s.file == nil {
+		return nil
+	}
+	return s.file.update(func(tx *bbolt.Tx) error { return put(tx.Bucket(bucket), keyBound, uint64(bound)) })
+}
+
+func putRecord(b *bbolt.Bucket, r membership.Record) error {
+	w := record{ID: r.ID, Configuration: newConfiguration(r.Configuration), Promised: ballot(r.Promised), Accepted: ballot(r.Accepted)}
+	if r.Value != nil {
+		w.Value = new(newConfiguration(*r.Value))
+	}
+	text, err := json.Marshal(w)
+	if err != nil {
+		return err
+	}
+	name, _ := ownerOf(b)
+	return errors.Join(b.Put(keyName, []byte(string(name)+managedMark)), b.Put(keyMembership, text))
+}
+
+// readMembership reads the record of a managed directory.
+func (s *State) readMembership(b *bbolt.Bucket) error {
+	if _, s.managed = ownerOf(b); !s.managed {
+		return nil
+	}
+	var w record
+	err := json.Unmarshal(b.Get(keyMembership), &w)
+	s.record = membership.Record{ID: w.ID, Configuration: w.Configuration.read(), Promised: algo.Stamp(w.Promised), Accepted: algo.Stamp(w.Accepted)}
+	if w.Configuration.Version > 0 {
+		err = errors.Join(err, membership.Check(s.record.Configuration))
+	}
+	if w.Value != nil {
+		s.record.Value = new(w.Value.read())
+		err = errors.Join(err, membership.Check(*s.record.Value))
+	}
+	if err != nil {
+		return fmt.Errorf("%s is damaged (%w); remove the directory, start the peer, and run conch voters replace for it", keyMembership, err)
+	}
+	return nil
+}

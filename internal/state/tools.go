@@ -1,0 +1,177 @@
+package state
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+)
+
+// This file has what an operator does to the directory of a peer that is stopped.
+
+// ownerOf returns the name of the directory's peer, and whether the directory is managed.
+func ownerOf(b *bbolt.Bucket) (name algo.PeerName, managed bool) {
+	text, managed := strings.CutSuffix(string(b.Get(keyName)), managedMark)
+	return algo.PeerName(text), managed
+}
+
+// NewID returns a random ID for a directory. It is neither algo.Founder nor membership.Nobody.
+func NewID() algo.MemberID { return algo.MemberID(1 + rand.Uint64N(1<<53-1)) }
+
+// ErrFounded means that Found has already been called for a directory, or was never needed.
+var ErrFounded = errors.New("it is that of a founder already")
+
+// Found makes the managed directory of a voter of a new cluster. The directory has to be new, or
+// that of a managed peer that has never been part of a cluster.
+func Found(dir string, name algo.PeerName, wall time.Time) error {
+	return change(dir, func(tx *bbolt.Tx) error {
+		if tx.Bucket(bucket) == nil {
+			if err := initialize(tx, name, uint64(wall.UnixMicro())); err != nil {
+				return err
+			}
+			return putRecord(tx.Bucket(bucket), membership.Record{ID: algo.Founder})
+		}
+		switch c, err := contents(tx); {
+		case err != nil:
+			return err
+		case c.Name != name:
+			return fmt.Errorf("this is the state of peer %q, not of %q; give each peer its own directory", c.Name, name)
+		case c.Record.Configuration.Version > 0:
+			return fmt.Errorf("it belongs to a cluster that is in version %d of its configuration", c.Record.Configuration.Version)
+		case !c.Managed:
+			return errors.New("it has been used without the setting managed: start the peer with that setting, which makes a voter a founder")
+		case c.Record.ID == algo.Founder:
+			return ErrFounded
+		}
+		b := tx.Bucket(bucket)
+		return errors.Join(b.Delete(keyBlank), putRecord(b, membership.Record{ID: algo.Founder}))
+	})
+}
+
+// Contents is what a directory holds.
+type Contents struct {
+	Name    algo.PeerName
+	Managed bool
+	Record  membership.Record // zero unless Managed
+	Floor   algo.Token
+	Bound   algo.Duration
+	Memos   []algo.LockMemo // sorted by lock
+	Blank   bool            // There may have been more memos.
+}
+
+// Inspect reads a directory without changing it. It fails if a peer is using it.
+func Inspect(dir string) (c Contents, err error) {
+	f, err := openExisting(dir)
+	if err != nil {
+		return c, err
+	}
+	err = f.try(func() error {
+		return f.db.View(func(tx *bbolt.Tx) (err error) {
+			c, err = contents(tx)
+			return inFile(f, err)
+		})
+	})
+	return c, errors.Join(err, f.close())
+}
+
+func contents(tx *bbolt.Tx) (Contents, error) {
+	b := tx.Bucket(bucket)
+	if b == nil {
+		return Contents{}, errors.New("no peer has run with it")
+	}
+	var s State
+	name, _ := ownerOf(b)
+	floor, err1 := get(b, keyFloor)
+	bound, err2 := get(b, keyBound)
+	err := errors.Join(err1, err2, s.readMembership(b), s.readMemos(tx))
+	return Contents{name, s.managed, s.record, algo.Token(floor), algo.Duration(bound), s.memos, s.blank}, err
+}
+
+// Recovery is what is left of a cluster that has lost its majority for good.
+type Recovery struct {
+	// Configuration has the members and the TTL of the new cluster. Its only voter is the peer of
+	// the directory. Its Version is at least 1, and Recover sets the rest.
+	Configuration algo.Configuration
+	Memos         []algo.LockMemo // Of each lock the newest is kept, these or the directory's.
+	Floor         algo.Token      // above all tokens of the old cluster
+	Bound         algo.Duration   // for how long a lease of the old cluster may last
+}
+
+// Recover makes a directory that of the only voter of a new cluster, which refuses the peers of
+// the old one. It changes all or nothing. The next start is as after a crash.
+func Recover(dir string, r Recovery) error {
+	if _, err := os.Stat(filepath.Join(dir, File)); err != nil {
+		return err
+	}
+	return change(dir, func(tx *bbolt.Tx) error {
+		old, err := contents(tx)
+		if err != nil {
+			return err
+		}
+		record, err := r.record(old)
+		if err != nil {
+			return err
+		}
+		stored, err := tx.CreateBucketIfNotExists(memos)
+		for _, m := range r.Memos {
+			if err == nil {
+				err = storeNewer(stored, m)
+			}
+		}
+		b := tx.Bucket(bucket)
+		return errors.Join(err, putRecord(b, record),
+			put(b, keyFloor, uint64(record.Configuration.Floor)), put(b, keyBound, uint64(max(old.Bound, r.Bound))),
+			b.Delete(keyBlank), b.Delete(keyStop), b.Delete(keyOutlived))
+	})
+}
+
+// record returns the first record of the new cluster.
+func (r *Recovery) record(old Contents) (membership.Record, error) {
+	id, c := NewID(), r.Configuration
+	c.Version, c.Before, c.Floor = cmp.Or(c.Version, 1), c.TTL, max(old.Floor, r.Floor)
+	c.Cluster, c.Recovered, c.Members = uint64(NewID()), true, nil
+	for _, m := range r.Configuration.Members {
+		if m.ID = 0; m.Votes {
+			m.ID = id
+		}
+		c.Members = append(c.Members, m)
+	}
+	if len(c.Voters()) != 1 || !c.HasVote(old.Name, id) {
+		return membership.Record{}, fmt.Errorf("its peer, %s, has to be the only voter", old.Name)
+	}
+	return membership.Record{ID: id, Configuration: c}, membership.Check(c)
+}
+
+// openExisting is openFile for a directory that has a database.
+func openExisting(dir string) (*file, error) {
+	if _, err := os.Stat(filepath.Join(dir, File)); err != nil {
+		return nil, err
+	}
+	return openFile(dir)
+}
+
+// change opens a directory for one transaction.
+func change(dir string, do func(*bbolt.Tx) error) error {
+	f, err := openFile(dir)
+	if err != nil {
+		return err
+	}
+	err = f.update(func(tx *bbolt.Tx) error { return inFile(f, do(tx)) })
+	return errors.Join(err, f.close())
+}
+
+func inFile(f *file, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", f.path, err)
+}

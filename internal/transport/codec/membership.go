@@ -1,0 +1,99 @@
+package codec
+
+import (
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+)
+
+func membershipKinds() []*kind {
+	return []*kind{
+		lockless(message(45, "membership", report)),
+		lockless(message(46, "membership", balloted[membership.Prepare])),
+		lockless(message(47, "membership", promise)),
+		lockless(message(48, "membership", accept)),
+		lockless(message(49, "membership", balloted[membership.Accepted])),
+		lockless(message(52, "membership", balloted[membership.Reject])),
+	}
+}
+
+func report(c *Coder, m membership.Report) membership.Report {
+	if c.decodes && c.has(1) || m.Configuration.Version > 0 {
+		required(c, 1, "configuration", &m.Configuration, configuration)
+	}
+	integer(c, 2, &m.ID)
+	boolean(c, 3, &m.Managed)
+	boolean(c, 4, &m.Settled)
+	boolean(c, 5, &m.Undecided)
+	return m
+}
+
+func balloted[T membership.Prepare | membership.Accepted | membership.Reject](c *Coder, m T) T {
+	b := membership.Prepare(m)
+	number(c, 1, "version", &b.Version)
+	required(c, 2, "ballot", &b.Ballot, stamp)
+	return T(b)
+}
+
+func promise(c *Coder, m membership.Promise) membership.Promise {
+	number(c, 1, "version", &m.Version)
+	required(c, 2, "ballot", &m.Ballot, stamp)
+	number(c, 3, "highest", &m.Highest)
+	optional(c, 4, "accepted", &m.Accepted, stamp)
+	optional(c, 5, "value", &m.Value, func(c *Coder, v *algo.Configuration) *algo.Configuration {
+		if c.decodes {
+			v = new(algo.Configuration)
+		}
+		return new(configuration(c, *v))
+	})
+	return m
+}
+
+func accept(c *Coder, m membership.Accept) membership.Accept {
+	required(c, 1, "ballot", &m.Ballot, stamp)
+	required(c, 2, "value", &m.Value, configuration)
+	return m
+}
+
+func configuration(c *Coder, m algo.Configuration) algo.Configuration {
+	integer(c, 1, &m.Version)
+	repeated(c, 2, "members", &m.Members, membership.MaxMembers, member)
+	integer(c, 3, &m.TTL)
+	integer(c, 4, &m.Before)
+	integer(c, 5, &m.Floor)
+	integer(c, 6, &m.Cluster)
+	boolean(c, 7, &m.Recovered)
+	if m.Version == 0 { // The machine checks the rest.
+		c.refuse("version 0 is never sent")
+	}
+	return m
+}
+
+func member(c *Coder, m algo.Member) algo.Member {
+	required(c, 1, "name", &m.Name, peer)
+	optional(c, 2, "addr", &m.Addr, text)
+	boolean(c, 3, &m.Votes)
+	integer(c, 4, &m.ID)
+	return m
+}
+
+// configurationSize bounds the bytes of the configuration in a message, if it has one.
+func configurationSize(m membership.Message) int {
+	var c algo.Configuration
+	switch m := m.(type) {
+	case membership.Report:
+		c = m.Configuration
+	case membership.Accept:
+		c = m.Value
+	case membership.Promise:
+		if m.Value != nil {
+			c = *m.Value
+		}
+	}
+	n := 7 * numberSize
+	for _, m := range c.Members {
+		n += stampSize + protowire.SizeBytes(len(m.Addr))
+	}
+	return n
+}

@@ -1,0 +1,101 @@
+package conch
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/state"
+)
+
+// This file decides in which configuration a peer starts, and what part it takes in changes.
+
+func needsDir() error {
+	return wrong("Managed", "a managed voter needs a directory, in which it keeps the configuration")
+}
+
+// checkManaged refuses the setting where it cannot work.
+func (c *Config) checkManaged() error {
+	if c.Managed && !roster.Leases(c.Algorithm) {
+		return wrong("Managed", "the peers of %s cannot change while it runs: use relay", c.Algorithm)
+	}
+	return nil
+}
+
+// openAgreement reads the configuration from the directory, and makes the directory managed if
+// that is asked for. It brings p.identity up to date.
+func (p *Peer) openAgreement(cfg Config, kept env.State, logger *slog.Logger) (node.Agreement, error) {
+	first, votes := p.firstConfiguration(), slices.Contains(cfg.Voters, cfg.Name)
+	a := node.Agreement{Disk: kept, Bound: max(kept.Bound(), promised(cfg))}
+	switch a.Record, a.Managed = kept.Membership(); {
+	case a.Managed && !cfg.Managed:
+		return a, wrong("Managed", "it is not set, but the directory is managed, and stays so: set it again")
+	case a.Record.Configuration.Version > 0:
+		p.warnOutdated(cfg, a.Record.Configuration, logger)
+		p.identity = p.identity.In(a.Record.Configuration)
+	case a.Record.Value != nil && (first.TTL != a.Record.Configuration.TTL || !slices.Equal(first.Voters(), a.Record.Configuration.Voters())):
+		return a, wrong("Voters", "a change is undecided, so the voters have to stay %v and the TTL %s: change them with conch voters",
+			a.Record.Configuration.Voters(), time.Duration(a.Record.Configuration.TTL))
+	case a.Managed || !cfg.Managed:
+		a.Record.Configuration = first
+	default:
+		a.Record = membership.Record{ID: algo.Founder, Configuration: first}
+		if _, blank := kept.Memos(); blank || !votes {
+			a.Record.ID = state.NewID()
+		}
+		switch err := kept.KeepMembership(a.Record); {
+		case err == nil:
+			a.Managed = true
+		case !errors.Is(err, state.ErrNoDirectory):
+			return a, &ConfigError{"Dir", fmt.Errorf("make it managed: %w", err)}
+		case votes:
+			return a, needsDir()
+		}
+	}
+	if !a.Managed && !votes {
+		a.Record.ID = membership.Nobody
+	}
+	a.Follows = a.Managed || !votes && p.leases
+	p.identity.Follows = a.Follows
+	return a, nil
+}
+
+// firstConfiguration returns version 0, which the Config describes.
+func (p *Peer) firstConfiguration() algo.Configuration {
+	c := algo.Configuration{TTL: algo.Duration(p.identity.TTL)}
+	for _, m := range p.identity.Members {
+		addr := p.addrs[string(m.Name)]
+		if m.Name == p.name && !p.identity.Open {
+			addr = p.advertise
+		}
+		c.Members = append(c.Members, algo.Member{Name: m.Name, Addr: addr, Votes: m.Votes > 0})
+	}
+	return c
+}
+
+// warnOutdated tells the operator of settings that no longer apply.
+func (p *Peer) warnOutdated(cfg Config, c algo.Configuration, logger *slog.Logger) {
+	if !slices.Equal(p.identity.Voters(), c.Voters()) || cfg.TTL != time.Duration(c.TTL) {
+		logger.Warn("the configured voters or TTL are out of date: those of the cluster apply",
+			"version", c.Version, "voters", c.Voters(), "ttl", time.Duration(c.TTL))
+	}
+}
+
+// voteless says why a peer that the configuration names as a voter has no vote, if that is so.
+func voteless(c algo.Configuration, s node.MemberState) string {
+	switch m, _ := c.Member(s.Name); {
+	case !m.Votes || !s.Known || c.HasVote(s.Name, s.ID):
+		return ""
+	case c.Version == 0:
+		return fmt.Sprintf("its directory is new: in a new cluster, stop it and run conch voters init; otherwise run conch voters replace %[1]s %[1]s, or add it", s.Name)
+	default:
+		return fmt.Sprintf("it does not have the directory with which it became a voter: run conch voters replace %[1]s %[1]s", s.Name)
+	}
+}
