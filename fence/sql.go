@@ -75,7 +75,8 @@ func CreateTable(ctx context.Context, db *sql.DB) error {
 //
 // A holder that is paused inside tx blocks newer tokens until tx ends. TCP does not notice
 // that, because the kernel still answers. So limit how long a transaction may be idle, and
-// give the callers that wait a context with a deadline.
+// give the callers that wait a context with a deadline. From version 17 of PostgreSQL,
+// transaction_timeout also ends busy transactions.
 func Check(ctx context.Context, tx *sql.Tx, lock string, token Token) error {
 	h, err := check(ctx, lock, token)
 	if err != nil {

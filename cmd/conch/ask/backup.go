@@ -130,8 +130,8 @@ func Restore() *cobra.Command {
 			"All later tokens are higher than those of the saved cluster. Each lock gets the runs that\n" +
 			"it lacks, and the note if it has none. Nothing is replaced, so the command can be repeated.\n" +
 			"It does bring back what was removed or forgotten since the backup.\n\n" +
-			"The exit code is 1 if it has failed, 69 if no peer answers, 73 if some locks were in use\n" +
-			"and are left to do, and 77 if the rules do not let you take all locks.",
+			"The exit code is 1 if it has failed, 69 if no peer answers, 73 if some locks stayed in use\n" +
+			"for 15 s and are left to do, and 77 if the rules do not let you take all locks.",
 		Example: "  conch restore /var/backups/conch.backup",
 	}
 	o.add(cmd, o.runRestore)

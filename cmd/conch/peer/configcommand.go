@@ -54,7 +54,7 @@ func configCheckCommand() *cobra.Command {
 	cmd.Long = "Read a configuration file as conch peer --config FILE does, and print all errors in it,\n" +
 		"without starting a peer. The flags are those of conch peer. Give those that you also\n" +
 		"give to conch peer on the command line. The exit code is 0 if the file is correct, and\n" +
-		"otherwise 64."
+		"otherwise 64. It also warns of names in the rules that this peer cannot verify."
 	cmd.Example = "  conch config check /etc/conch/conch.toml\n" +
 		"  conch config check cluster.toml --name a"
 	cmd.Args = cobra.ExactArgs(1)

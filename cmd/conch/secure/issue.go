@@ -31,7 +31,11 @@ func issueCommand() *cobra.Command {
 		Short: "Issue certificates for peers or programs",
 		Long: "Issue a certificate for each name, NAME.pem, with its key NAME-key.pem. Copy both to the\n" +
 			"machine of that peer or program, together with ca.pem. A certificate proves the name,\n" +
-			"whatever the address of the machine is.",
+			"whatever the address of the machine is.\n\n" +
+			"A certificate ends no later than its authority. --renew keeps the owner and mode of the\n" +
+			"files, and the SPIFFE ID. A peer warns every day when its certificate has less than 30 days\n" +
+			"left, or a third of its life if that is shorter. With an expired one it still starts,\n" +
+			"because its clock may be wrong.",
 		Example: "  conch tls issue a b c\n" +
 			"  conch tls issue billing --program\n" +
 			"  conch tls issue a b c --renew      # before they expire; running peers notice the new files",
