@@ -25,6 +25,16 @@ type Holds struct {
 // none of them. A caller that already holds another lock can still cause a deadlock: acquire
 // all locks with one call.
 func LockAll(ctx context.Context, mutexes ...*Mutex) (*Holds, error) {
+	return lockAll(ctx, mutexes, false)
+}
+
+// TryLockAll is LockAll with Mutex.TryLock for each lock. It fails at the first one that is
+// taken or gets no answer, and the caller then holds none.
+func TryLockAll(ctx context.Context, mutexes ...*Mutex) (*Holds, error) {
+	return lockAll(ctx, mutexes, true)
+}
+
+func lockAll(ctx context.Context, mutexes []*Mutex, try bool) (*Holds, error) {
 	mutexes, err := byName(mutexes)
 	if err != nil {
 		return nil, err
@@ -34,7 +44,7 @@ func LockAll(ctx context.Context, mutexes ...*Mutex) (*Holds, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	for _, m := range mutexes {
-		if err := h.add(ctx, stop, m); err != nil {
+		if err := h.add(ctx, stop, m, try); err != nil {
 			return nil, errors.Join(err, h.giveBack())
 		}
 	}
@@ -71,8 +81,8 @@ func byName(mutexes []*Mutex) (list []*Mutex, err error) {
 
 // add acquires one more lock, and ties both the context of h and the wait for further locks
 // to it. It fails if any of the holds has ended.
-func (h *Holds) add(ctx context.Context, stop context.CancelCauseFunc, m *Mutex) error {
-	hold, err := m.Lock(ctx, func(o *settings) { o.beginLater = true })
+func (h *Holds) add(ctx context.Context, stop context.CancelCauseFunc, m *Mutex, try bool) error {
+	hold, err := m.lock(ctx, []Option{func(o *settings) { o.beginLater = true }}, try)
 	if err != nil {
 		return cmp.Or(context.Cause(h.Context()), err)
 	}

@@ -23,6 +23,13 @@ var (
 	ErrLost = fault.ErrLost
 	// ErrNotAcquired is returned by TryLock if it did not get the lock.
 	ErrNotAcquired = fault.ErrNotAcquired
+	// ErrTaken is the ErrNotAcquired of a TryLock that another caller was in the way of: that one
+	// holds the lock, or is ahead in line at the same peer.
+	ErrTaken = fault.ErrTaken
+	// ErrCannotTell is the ErrNotAcquired of a TryLock that got no answer in time, so the lock may
+	// be free. No majority is within reach, or the peer that had the lock last is down. A holder
+	// does not answer either if its peer runs a classic algorithm or an earlier version.
+	ErrCannotTell = fault.ErrCannotTell
 	// ErrUnlocked is returned by Unlock if the hold was already unlocked.
 	ErrUnlocked = errors.New("the hold was already unlocked")
 )
@@ -79,11 +86,30 @@ func (m *Mutex) lock(ctx context.Context, options []Option, try bool) (*Hold, er
 	if m.wrong != nil {
 		return nil, fmt.Errorf("conch: %w", m.wrong)
 	}
+	if try { // The limit also covers a peer that does not answer, and the check of Once.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, locker.TryFor, ErrCannotTell)
+		defer cancel()
+	}
 	hold, err := m.acquire(ctx, options, try)
-	if try && err != nil && ctx.Err() != nil && !errors.Is(err, ErrNotAcquired) && !errors.Is(err, ErrDone) {
-		err = fmt.Errorf("%w: %w", ErrNotAcquired, err)
+	if try && err != nil {
+		err = outcome(ctx, err)
 	}
 	return hold, lockError(m.name, err)
+}
+
+// outcome makes the error of a try that gave up say what the try has found out.
+func outcome(ctx context.Context, err error) error {
+	gaveUp := errors.Is(err, ErrNotAcquired)
+	switch {
+	case !gaveUp && ctx.Err() == nil, errors.Is(err, ErrDone), errors.Is(err, ErrTaken), errors.Is(err, ErrCannotTell):
+		return err
+	case !errors.Is(err, ErrNoRecord):
+		return fmt.Errorf("%w: %w", ErrCannotTell, err)
+	case !gaveUp: // The lock was free.
+		return fmt.Errorf("%w: %w", ErrNotAcquired, err)
+	}
+	return err
 }
 
 // acquire checks a call and passes it to the source.
@@ -91,7 +117,7 @@ func (m *Mutex) acquire(ctx context.Context, options []Option, try bool) (*Hold,
 	if m.heldWithin(ctx) {
 		err := ErrSelfDeadlock
 		if try {
-			err = fmt.Errorf("%w: %w", err, ErrNotAcquired)
+			err = fmt.Errorf("%w: %w", err, ErrTaken)
 		}
 		return nil, err
 	}
@@ -113,15 +139,13 @@ func (m *Mutex) acquire(ctx context.Context, options []Option, try bool) (*Hold,
 // share returns how much of the lock its callers take.
 func (m *Mutex) share() algo.Share { return m.settings(nil).Share }
 
-// TryLock tries to get the lock and gives up soon: at once if another caller at this
-// peer holds the lock or waits for it, otherwise after half a second, or when ctx ends.
-// The error then wraps ErrNotAcquired. With Once, Every or Each, it then waits for the voters'
-// disks to record that the run begins.
+// TryLock gets the lock if it is free. It fails with ErrTaken at once if another caller at this
+// peer holds the lock or waits for it, and after a round trip or two if it is held elsewhere. It
+// fails with ErrCannotTell if there is no answer within half a second, or before ctx ends. Both
+// wrap ErrNotAcquired. With Once, Every or Each, it then waits for the voters' disks to record
+// that the run begins.
 func (m *Mutex) TryLock(ctx context.Context, options ...Option) (*Hold, error) {
-	// The limit also covers a peer that does not answer, and the check of Once.
-	try, cancel := context.WithTimeoutCause(ctx, locker.TryFor, ErrNotAcquired)
-	defer cancel()
-	hold, err := m.lock(try, options, true)
+	hold, err := m.lock(ctx, options, true)
 	if err != nil {
 		return nil, err
 	}

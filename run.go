@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/view"
 )
@@ -93,6 +94,9 @@ func (h *Hold) undone(ctx context.Context) error {
 		defer cancel()
 	}
 	m, err := h.inner.Recall(ctx)
+	if errors.Is(err, ErrCannotTell) { // The time of a try is over, but the lock was free.
+		err = fault.WaitOf(err).Wrap(ErrNotAcquired)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: whether %q is done is not known: %w", ErrNoRecord, h.run.Key, err)
 	}

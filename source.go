@@ -78,7 +78,7 @@ func (o *own) asks() (from time.Time) {
 
 // answered tells the observer, if there is one, how it went.
 func (o *own) answered(lock string, from time.Time, err error) {
-	if o.observer == nil || errors.Is(err, node.ErrBusy) { // Such a caller has never waited.
+	if o.observer == nil || errors.Is(err, node.ErrBusy) || errors.Is(err, node.ErrBehind) { // Such a caller has never waited.
 		return
 	}
 	e := Event{Kind: Entered, Lock: lock, Took: time.Since(from)}

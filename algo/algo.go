@@ -151,6 +151,9 @@ const (
 	// A new member of a closed cluster has its first Contact after this input. For one that is
 	// removed, it stands for a Leave.
 	Adopt
+	// Try means that a caller of the open request does not want to wait for a hold. Taken may
+	// follow. The request goes on as before. A process that cannot tell ignores this input.
+	Try
 )
 
 var inputNames = [...]string{
@@ -177,6 +180,7 @@ var inputNames = [...]string{
 	Unstored:  "unstored",
 	Raise:     "raise",
 	Adopt:     "adopt",
+	Try:       "try",
 }
 
 // String returns the kind as a lower-case word.
@@ -257,6 +261,8 @@ const (
 	// Connect means that a link to To would be of use for the next TTL. Two peers without a vote
 	// have one only on demand. Nothing relies on it, and To may be a peer that is not known.
 	Connect
+	// Taken answers a Try: a hold at the peer To keeps the open request waiting.
+	Taken
 )
 
 // Output is one result of an input. Why explains it to people. Traces record it, so
@@ -265,7 +271,7 @@ type Output struct {
 	Kind OutputKind
 	Lock string // set by the Process
 
-	To      PeerName // Send, Connect; Note: the peer that was held back, if any
+	To      PeerName // Send, Connect, Taken; Note: the peer that was held back, if any
 	Message Message  // Send
 	Late    bool     // Send: it is not urgent, and may wait for a moment to travel with others
 	Upkeep  bool     // Send: no entry needs it; it keeps a lease or a request alive, or ends one

@@ -33,6 +33,8 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (lo
 			switch timeout := connect.CodeOf(failed) == connect.CodeDeadlineExceeded; {
 			case failed == nil:
 				return h, nil
+			case refusedWith(failed, fault.ErrTaken):
+				return nil, s.link().explain(failed)
 			case ctx.Err() != nil && timeout:
 				return nil, wait.Wrap(context.Cause(ctx))
 			case ctx.Err() != nil:
@@ -40,7 +42,7 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (lo
 			case refusedWith(failed, fault.ErrNotAcquired) && wait.Text == "":
 				return nil, s.link().explain(failed)
 			case timeout && o.Try:
-				return nil, wait.Wrap(conch.ErrNotAcquired)
+				return nil, wait.Wrap(conch.ErrCannotTell)
 			case timeout && limited(ctx):
 				<-ctx.Done() // The peer was told of the deadline, and has a clock of its own.
 				return nil, wait.Wrap(context.Cause(ctx))
@@ -87,7 +89,9 @@ func (s *session) acquire(ctx context.Context, lock string, o locker.Request) (h
 		s.notice(err)
 		again = again || !local.Unsent(err)
 		if !temporary(err) || !retry.Wait(ctx) { // Otherwise the request keeps its place.
-			if again {
+			if refusedWith(err, fault.ErrTaken) {
+				go s.giveUp(w.RequestId) // Only a late copy of the call could still be granted.
+			} else if again {
 				wait = s.giveUp(w.RequestId)
 			}
 			return nil, wait, err

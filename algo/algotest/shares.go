@@ -27,6 +27,13 @@ func (s Suite) shares(t *testing.T) {
 	})
 }
 
+// tries plays runs in which callers ask whether locks are taken, shared ones too.
+func (s Suite) tries(t *testing.T) {
+	for seed := range [...]uint64{Quick: 50, Brief: 400, Usual: 600, Deep: 100_000}[s.Effort] {
+		s.play(t, "tries", sim.Random{Seed: seed, Tries: true, Shares: seed%3 > 0, Open: seed%4 == 3})
+	}
+}
+
 // timedShares is a run with all faults, in every third with memos.
 func (s Suite) timedShares(seed uint64) sim.Timed {
 	r := sim.Timed{

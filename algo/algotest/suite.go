@@ -53,6 +53,7 @@ func (s Suite) Run(t *testing.T) {
 		part("shares", s.shares)
 		part("moves", s.moves)
 		part("voters", s.voters)
+		part("tries", s.tries)
 	}
 }
 

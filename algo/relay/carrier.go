@@ -143,8 +143,8 @@ func (c *carrier) receive(from int, m algo.Message) {
 		case Stayed:
 			h.receiveStayed(from, m)
 		case Wait:
-			if m.Number == h.ticket.Number && h.phase > checking && !h.ticket.Share.Agrees(m.Share) { // rule 36
-				c.send(from, Stays{Number: m.Number, Share: h.ticket.Share}, whyStays)
+			if m.Number == h.ticket.Number && h.phase > checking && !h.ticket.Share.Whole() {
+				c.answerWait(from, m, h.ticket.Share)
 			}
 		}
 	})

@@ -15,6 +15,7 @@ type lock struct {
 	owner     owner
 	stays     stays
 	carrier   carrier
+	tries     tries
 
 	wake  algo.Instant // when this lock needs to look at the clock
 	place int          // in wakes, or -1
@@ -28,6 +29,7 @@ func (l *lock) connect(p *Process) {
 	s.hearsay.scope = s
 	o.scope, o.room.scope, o.memo.scope = s, s, s
 	o.voter, o.candidate, o.stays = &l.voter, &l.candidate, &l.stays
+	l.tries.scope, l.tries.lock = s, l
 	l.carrier.scope, l.voter.stubs.scope = s, s
 	l.carrier.owner, l.carrier.stays, l.stays.carrier = o, &l.stays, &l.carrier
 }
@@ -47,7 +49,7 @@ func (l *lock) step(in algo.Input) {
 	}
 	l.expire()
 	l.handle(&in)
-	for l.voter.elect() || l.owner.win() || l.owner.act() || l.keepStays() || l.carrier.act() {
+	for l.voter.elect() || l.owner.win() || l.owner.act() || l.keepStays() || l.carrier.act() || l.tries.act() {
 	}
 	l.stays.answer(l.owner.owns && !l.owner.memo.refused())
 	l.voter.usher()
@@ -75,6 +77,7 @@ func (l *lock) expire() {
 	l.queue.expire()
 	l.hearsay.expire()
 	l.candidate.repeat()
+	l.tries.expire()
 }
 
 func (l *lock) handle(in *algo.Input) {
@@ -83,6 +86,8 @@ func (l *lock) handle(in *algo.Input) {
 		l.acquire(in.Share)
 	case algo.Cancel:
 		l.candidate.cancel()
+	case algo.Try:
+		l.tries.begin()
 	case algo.Read:
 		if l.owner.inside {
 			l.owner.read()
@@ -167,7 +172,12 @@ func (l *lock) receive(from int, m algo.Message) {
 	case Drop:
 		l.voter.receiveDrop(m)
 	case Stays:
+		l.tries.receiveStays(m)
 		l.owner.receiveStays(m)
+	case Try:
+		l.tries.receiveTry(from, m)
+	case Taken:
+		l.tries.receiveTaken(m)
 	}
 }
 
@@ -198,6 +208,7 @@ func (l *lock) keepStays() bool {
 func (l *lock) dropOld(i int) {
 	l.queue.remove(i)
 	l.hearsay.drop(func(e rumor) bool { return e.voter == i })
+	l.tries.dropOld(i)
 	if l.voter.claim.from == i {
 		l.voter.claim = claim{}
 	}
@@ -224,7 +235,7 @@ func (l *lock) waitsFor() []algo.PeerName {
 // idle says that nothing is lost if the lock is forgotten.
 func (l *lock) idle() bool {
 	return l.owner.idle() && l.voter.idle() && !l.candidate.waits() && len(l.stays.list)+len(l.carrier.list) == 0 &&
-		l.queue.empty() && len(l.hearsay.list) == 0
+		l.queue.empty() && len(l.hearsay.list)+len(l.tries.list) == 0
 }
 
 // nextWake returns the next instant at which the clock changes anything.
@@ -237,5 +248,6 @@ func (l *lock) nextWake() algo.Instant {
 	l.owner.setAlarm(&a)
 	l.stays.setAlarm(&a)
 	l.carrier.setAlarm(&a)
+	l.tries.setAlarm(&a)
 	return a.at
 }

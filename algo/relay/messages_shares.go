@@ -33,16 +33,30 @@ type Wait struct {
 	Number      algo.Token
 	Incarnation algo.Incarnation // whose hold it is
 	Share       algo.Share       // what the sender wants
+	Roll        algo.Time        // If it is not 0, it names a roll call, and a sharer that is inside says so.
 }
 
 // Left says that a sharer is inside no more.
 type Left struct{ Number algo.Token }
 
-// Stays says that a sharer is still inside, and that it and the one that waits do not agree
-// on the number of parts.
+// Stays says that a sharer is still inside. It answers a roll call, or a WAIT that gives another
+// number of parts.
 type Stays struct {
 	Number algo.Token
 	Share  algo.Share
+	Roll   algo.Time // as in the WAIT
+}
+
+// Legacy implements algo.Extended.
+func (m Wait) Legacy() algo.Message {
+	m.Roll = 0
+	return m
+}
+
+// Legacy implements algo.Extended.
+func (m Stays) Legacy() algo.Message {
+	m.Roll = 0
+	return m
 }
 
 // Kind implements algo.Message.
@@ -99,5 +113,6 @@ var (
 	whyWait    = algo.Reason{Text: "has the token, but there is no room: it wants to know when that holder leaves"}
 	whyLeft    = algo.Reason{Text: "is inside no more"}
 	whyStays   = algo.Reason{Text: "is inside, and shares the lock in another number of parts"}
+	whyPresent = algo.Reason{Text: "is still inside"}
 	whyDiffers = algo.Reason{Text: "gives up: others share the lock in another number of parts"}
 )

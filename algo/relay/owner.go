@@ -273,7 +273,7 @@ func (o *owner) destroy(why algo.Reason) {
 func (o *owner) drop() {
 	o.seen, o.keep = max(o.seen, o.number), o.now.Add(o.ttl)
 	o.tenure, o.room.sharerList, o.memo = tenure{}, nil, register{scope: o.scope}
-	o.candidate.first = false
+	o.room.roll, o.candidate.first = 0, false
 }
 
 func (o *owner) idle() bool { return !o.owns && o.keep <= o.now }

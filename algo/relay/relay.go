@@ -16,6 +16,7 @@
 //	hearsay    the requests that voters have passed on to a peer without a vote (rule 58)
 //	stays      the peer's own holds that share the lock (rule 30)
 //	carrier    renews the holds that have tickets; the voter keeps their stubs (rules 41 to 47)
+//	tries      tells callers that do not want to wait whether the lock is taken (rule 53)
 //
 // Type quorum counts voters for all of them. A bundle renews the holds of many locks together
 // (rules 60 to 62).

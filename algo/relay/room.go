@@ -11,6 +11,7 @@ import (
 type room struct {
 	*scope
 	sharerList
+	roll algo.Time // when the roll call began that is under way (rule 53); 0: none is
 }
 
 // isOut reports that a sharer has no time left, and that a majority of voters has said so
@@ -52,7 +53,7 @@ func (r *room) call(number algo.Token, wants algo.Share) bool {
 	if s == nil || s.called {
 		return false
 	}
-	m := Wait{Number: s.Number, Incarnation: s.Incarnation, Share: wants}
+	m := Wait{Number: s.Number, Incarnation: s.Incarnation, Share: wants, Roll: r.roll}
 	if to := r.index(s.Peer); r.mayCall(to, s.Incarnation) {
 		s.called = true
 		r.send(to, m, whyWait)

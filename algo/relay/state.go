@@ -44,6 +44,7 @@ func (l *lock) clone(p *Process) *lock {
 		unshare(&m.stays.list[i].granted)
 	}
 	unshare(&m.voter.stubs.list)
+	unshare(&m.tries.list)
 	m.carrier.list = nil
 	for _, old := range l.carrier.list {
 		h := new(*old)
@@ -106,6 +107,7 @@ func (l *lock) append(e *encoder) {
 	l.voter.append(e)
 	l.candidate.append(e)
 	l.owner.append(e)
+	l.tries.append(e)
 	e.numbers(int64(l.stays.doubt), int64(len(l.stays.list)))
 	for i := range l.stays.list {
 		l.stays.list[i].append(e)

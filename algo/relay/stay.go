@@ -141,19 +141,27 @@ func (h *stays) receiveStayed(from int, m Stayed) {
 	}
 }
 
-// receiveWait answers if the hold has ended, or when it does. If the asker takes the lock
-// for one of another number of parts, it is told so at once (rule 36).
+// receiveWait answers if the hold has ended, or when it does.
 func (h *stays) receiveWait(from int, m Wait) {
 	switch s := h.find(m.Number); {
 	case s != nil:
 		if !slices.Contains(s.callers, from) {
 			s.callers = append(slices.Clip(s.callers), from)
 		}
-		if !s.share.Agrees(m.Share) {
-			h.send(from, Stays{Number: m.Number, Share: s.share}, whyStays)
-		}
+		h.answerWait(from, m, s.share)
 	case h.hasLeft(m.Number, m.Incarnation):
 		h.send(from, Left{Number: m.Number}, whyLeft)
+	}
+}
+
+// answerWait says at once that a sharer is inside, if the asker takes the lock for one of another
+// number of parts (rule 36), or calls the roll (rule 53).
+func (s *scope) answerWait(from int, m Wait, share algo.Share) {
+	switch answer := (Stays{Number: m.Number, Share: share, Roll: m.Roll}); {
+	case !share.Agrees(m.Share):
+		s.send(from, answer, whyStays)
+	case m.Roll != 0:
+		s.send(from, answer, whyPresent)
 	}
 }
 

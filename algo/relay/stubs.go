@@ -112,6 +112,10 @@ func (s *stubs) admit(from int, t *algo.Ticket) bool {
 		s.upkeep(from, Checked{Ticket: *t, Verdict: verdict}, whyRefuses)
 		return false
 	}
+	if old := s.find(*t); old != nil && old.Move < t.Move && old.Carrier != s.names[from] {
+		// Until its next renewal, the last carrier would answer tries for a hold that may have ended.
+		s.upkeep(s.index(old.Carrier), Checked{Ticket: old.Ticket, Verdict: algo.Superseded}, whyRefuses)
+	}
 	s.record(from, *t)
 	return true
 }

@@ -565,6 +565,9 @@ components:
           type: array
           items:
             type: string
+        outcome:
+          description: "What a try has found out, if the name is NOT_ACQUIRED: TAKEN if another caller has the lock,\nor CANNOT_TELL if no answer came in time. Older peers leave it empty."
+          type: string
     Memo:
       type: object
       description: "Memo is what a lock remembers. Peers keep and pass on fields that they do not know."

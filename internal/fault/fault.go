@@ -16,6 +16,9 @@ var (
 	ErrClosed      = errors.New("the peer is closed")
 	ErrLost        = errors.New("the hold is lost")
 	ErrNotAcquired = errors.New("lock not acquired")
+	// The texts of these two end as that of ErrNotAcquired, since the oldest clients go by that.
+	ErrTaken      = fmt.Errorf("it is taken: %w", ErrNotAcquired)
+	ErrCannotTell = fmt.Errorf("cannot tell whether it is free: %w", ErrNotAcquired)
 
 	ErrNotHeld    = errors.New("nobody holds it")
 	ErrSilent     = errors.New("the peer that may hold it does not answer")
@@ -85,10 +88,19 @@ var kinds = []kind{
 	{ErrNoteUncertain, connect.CodeUnknown, "NOTE_UNCERTAIN"},
 }
 
+// outcomes refine the kind ErrNotAcquired for a try. They travel beside its name, which older
+// programs rely on.
+var outcomes = []kind{
+	{err: ErrTaken, name: "TAKEN"},
+	{err: ErrCannotTell, name: "CANNOT_TELL"},
+}
+
 // find returns the first kind that matches, or one without an error and a name.
-func find(matches func(kind) bool) kind {
-	if i := slices.IndexFunc(kinds, matches); i >= 0 {
-		return kinds[i]
+func find(matches func(kind) bool) kind { return findIn(kinds, matches) }
+
+func findIn(list []kind, matches func(kind) bool) kind {
+	if i := slices.IndexFunc(list, matches); i >= 0 {
+		return list[i]
 	}
 	return kind{code: connect.CodeUnknown}
 }

@@ -23,7 +23,8 @@ func Encode(err error, lock, reason string) *connect.Error {
 	answer := connect.NewError(k.code, err.Error()).WithCause(err)
 	// A reason can quote a path or another peer. Marshal fails only for invalid UTF-8.
 	reason = strings.ToValidUTF8(reason, "\uFFFD")
-	value, _ := proto.Marshal(&conchv1.Failure{Name: k.name, Lock: lock, Reason: reason, WaitsFor: WaitOf(err).Peers})
+	outcome := findIn(outcomes, func(k kind) bool { return errors.Is(err, k.err) })
+	value, _ := proto.Marshal(&conchv1.Failure{Name: k.name, Outcome: outcome.name, Lock: lock, Reason: reason, WaitsFor: WaitOf(err).Peers})
 	return answer.WithDetail(&connect.ErrorDetail{Type: DetailType, Value: value})
 }
 
@@ -37,8 +38,9 @@ func Decode(err error) *Error {
 	for _, detail := range answer.Details() {
 		var f conchv1.Failure
 		if detail.Type == DetailType && proto.Unmarshal(detail.Value, &f) == nil {
+			outcome := findIn(outcomes, func(k kind) bool { return k.name == f.GetOutcome() })
 			return &Error{
-				Kind: find(func(k kind) bool { return k.name == f.GetName() }).err,
+				Kind: cmp.Or(outcome.err, find(func(k kind) bool { return k.name == f.GetName() }).err),
 				Text: cmp.Or(f.GetReason(), answer.Message()),
 				Wait: Wait{Peers: f.GetWaitsFor()},
 			}

@@ -41,8 +41,8 @@ type Request struct {
 	Leads bool
 	// ID identifies the caller in views. It comes from NewID, or is 0.
 	ID uint64
-	// Try makes the source give up after TryFor, or at once if another caller at the same
-	// peer is in the way.
+	// Try makes the source give up as soon as it knows that another caller is in the way, or
+	// after TryFor.
 	Try bool
 	// News, if not nil, is called when the holder is asked for the lock or loses it. It
 	// must not block or call back.
@@ -51,8 +51,8 @@ type Request struct {
 	Progress Progress
 }
 
-// TryFor is how long a try waits. A peer that keeps a lock does not say so, so a try has
-// to time out. This is many round trips of any network in which locks make sense.
+// TryFor is how long a try waits for an answer. This is many round trips of any network in
+// which locks make sense.
 const TryFor = 500 * time.Millisecond
 
 // Progress is told the caller's place in the queue, 0 if it is not known, and what is known

@@ -43,9 +43,10 @@ var errManyLocks = fmt.Errorf("%d locks are held or waited for at this peer, and
 // piece of memory for both.
 type waiter struct {
 	hold    Hold
-	granted chan struct{} // closed when it has the hold, or is refused; nil if it did not have to wait
-	refused error         // why it has no hold
-	asked   bool          // its request is recorded
+	granted chan struct{}      // closed when it has the hold, or is refused; nil if it did not have to wait
+	taken   chan algo.PeerName // gets the peer at which the lock is held; nil unless the caller tries
+	refused error              // why it has no hold
+	asked   bool               // its request is recorded
 }
 
 // Acquire waits until this caller is inside the lock. When ctx ends first, the
@@ -82,7 +83,7 @@ func (n *Node) Begin(name string, r locker.Request) (*Hold, func(context.Context
 	return nil, func(ctx context.Context) (*Hold, error) {
 		if r.Try {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeoutCause(ctx, locker.TryFor, fault.ErrNotAcquired)
+			ctx, cancel = context.WithTimeoutCause(ctx, locker.TryFor, fault.ErrCannotTell)
 			defer cancel()
 		}
 		if err := n.await(ctx, w); err != nil {
@@ -105,6 +106,8 @@ func (n *Node) await(ctx context.Context, w *waiter) error {
 	case <-w.granted:
 		n.BeforeSend() // before the caller does anything that others can see
 		return w.refused
+	case holder := <-w.taken:
+		return n.giveWay(w, holder)
 	case <-n.done:
 		return n.abandon(w, n.Err())
 	case <-ctx.Done():
@@ -121,8 +124,11 @@ func (n *Node) enqueue(w *waiter, try bool) error {
 		return n.err()
 	}
 	l := n.locks[w.hold.name]
-	if l != nil && try && w.hold.about.Share.Whole() { // A sharer may fit in beside the others.
-		return ErrBusy
+	if try {
+		if err := n.turnsAway(l, w.hold.about.Share); err != nil {
+			return err
+		}
+		w.taken = make(chan algo.PeerName, 1)
 	}
 	if l == nil && len(n.locks) >= maxLocks {
 		return errManyLocks
@@ -131,6 +137,9 @@ func (n *Node) enqueue(w *waiter, try bool) error {
 	w.hold.since = n.at
 	l.waiters = append(l.waiters, w)
 	if len(l.waiters) > 1 || !n.openNext(l) {
+		if try {
+			n.try(l)
+		}
 		n.together(l)
 		n.notify(l.name)
 	}
@@ -165,6 +174,7 @@ func (n *Node) openNext(l *lock) bool {
 	share := l.waiters[0].hold.about.Share
 	n.step(algo.Input{Kind: algo.Acquire, Lock: l.name, Share: share}, trace.Event{Kind: trace.Request, Share: share})
 	n.together(l)
+	n.try(l)
 	return true
 }
 

@@ -26,9 +26,6 @@ import (
 	"github.com/conchlock/conch/internal/trace"
 )
 
-// ErrBusy is returned by a try that another caller at this peer keeps out of the queue.
-var ErrBusy = fmt.Errorf("it is in use at this peer: %w", fault.ErrNotAcquired)
-
 // Config says what a node consists of.
 type Config struct {
 	// Setup is what the process begins with. Now is read from Clock. The node keeps Voters and TTL

@@ -122,6 +122,8 @@ func (n *Node) carryOut(in algo.Input) {
 			n.holder(o, "voids the ticket of").carried.finish()
 		case algo.Rejected:
 			n.rejected(o)
+		case algo.Taken:
+			n.taken(o)
 		case algo.Differs:
 			n.differ(o)
 		case algo.Note:

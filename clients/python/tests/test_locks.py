@@ -31,7 +31,8 @@ def test_a_wait_that_is_over_leaves_no_request(cluster, one, other, name, wait):
     with one.lock(name):
         with pytest.raises(conch.NotAcquired, match="not acquired") as caught:
             other.lock(name, wait)
-        assert caught.value.code == "deadline_exceeded"
+        assert caught.value.code == "deadline_exceeded" and caught.value.name == "NOT_ACQUIRED"
+        assert isinstance(caught.value, (conch.Taken, conch.CannotTell)) == (wait <= 0)
         cluster.await_waiters(name, 0)
 
 

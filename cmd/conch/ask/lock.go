@@ -245,9 +245,6 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 	return nil, noAnswer(unused, cmp.Or(failure, fmt.Errorf("the peer at %s: %w", cfg.Addr, context.Cause(ctx))))
 }
 
-// tryAll is how long --try tries to get several locks.
-const tryAll = time.Second
-
 // acquire waits for the lock and for those of --and, for as long as the flags say.
 func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string) (*held, error) {
 	ctx, stop := context.WithCancelCause(ctx)
@@ -256,9 +253,6 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 		defer context.AfterFunc(p.shared.Gone, func() { stop(errPeerEnded) })()
 	}
 	wait, left := o.wait, max(o.wait-time.Since(o.began), min(o.wait, lastTry))
-	if o.try && len(o.share.and) > 0 {
-		wait, left = tryAll, tryAll
-	}
 	if wait > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, left, fmt.Errorf("%w within %s", conch.ErrNotAcquired, wait))

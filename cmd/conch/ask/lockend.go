@@ -26,8 +26,8 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 		return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q", name))
 	case errors.Is(err, errItself):
 	case errors.Is(err, conch.ErrNotAcquired) && errors.Is(err, conch.ErrNoRecord): // Nobody else runs it.
-	case errors.Is(err, conch.ErrNotAcquired) && o.codeNotAcquired == exit.OK:
-		return exit.With(exit.OK, nil) // the user expects it
+	case errors.Is(err, conch.ErrNotAcquired) && o.codeNotAcquired == exit.OK && !errors.Is(err, conch.ErrCannotTell):
+		return exit.With(exit.OK, nil) // The user expects that another one has it.
 	case errors.Is(err, conch.ErrNotAcquired):
 		way := o.inTheWay(ctx, name)
 		if ok && len(failed.WaitsFor) > 0 && way != "" && o.once.key == "" {

@@ -135,7 +135,11 @@ func (h *held) lost() *conch.Hold {
 // take acquires a lock, and others with it.
 func (o *lockOptions) take(ctx context.Context, first *conch.Mutex, others []*conch.Mutex) (*held, error) {
 	if len(others) > 0 {
-		all, err := conch.LockAll(ctx, append([]*conch.Mutex{first}, others...)...)
+		lockAll := conch.LockAll
+		if o.try {
+			lockAll = conch.TryLockAll
+		}
+		all, err := lockAll(ctx, append([]*conch.Mutex{first}, others...)...)
 		if err != nil {
 			return nil, err
 		}

@@ -52,10 +52,9 @@ func namesPeers(t *testing.T, s []Source) {
 	_, err = conch.LockAll(ctx, s[0].Mutex("free"), m)
 	check(err, context.Canceled)
 
-	for range 10 { // A client and its peer both time a try, and either may be first.
-		_, err = m.TryLock(t.Context())
-		check(err, conch.ErrNotAcquired)
-	}
+	words = strings.Replace(words, "waits for", "held at", 1)
+	_, err = m.TryLock(t.Context())
+	check(err, conch.ErrTaken)
 }
 
 // errorKinds checks that the kind of an error does not depend on the name of its lock.

@@ -49,6 +49,7 @@ type Config struct {
 	Parts   uint32          // callers ask for parts of locks as well, out of so many; 0: only for whole locks
 	Removes bool            // every second memo that is written is empty, so that voters erase it
 	Blank   bool            // peers that are new do not know that they are, and may have had memos
+	Tries   bool            // callers ask whether locks are taken, and the answers are checked; explorers do not know it
 	// Wall makes an empty disk start from the microseconds that have passed, as in the
 	// runtime, so that tokens which outrun that clock go back. Explorers do not know it.
 	Wall bool
@@ -88,10 +89,11 @@ type Network struct {
 	tokens   [maxLocks]algo.Token // the largest of each lock so far
 	lowest   [maxLocks]algo.Token // the highest of what resources were told to refuse below
 	memos    [maxLocks]register
-	calm     bool          // who waits for a memo does not leave
-	passed   algo.Duration // since the start, in real time
-	spent    algo.Token    // microseconds that only the wall clock counts: one for each input, and waits at a start
-	result   result        // of the last step
+	rivalled [maxPeers][maxLocks]bool // the lock has had a holder since that peer asked; only with Tries
+	calm     bool                     // who waits for a memo does not leave
+	passed   algo.Duration            // since the start, in real time
+	spent    algo.Token               // microseconds that only the wall clock counts: one for each input, and waits at a start
+	result   result                   // of the last step
 
 	// The arguments of Invariant are kept, so that a check allocates nothing.
 

@@ -20,6 +20,7 @@ type Random struct {
 	Open      bool          // peers without a vote come and go; only with a TTL
 	TTL       algo.Duration // 0: no time passes
 	Shares    bool          // callers share locks, and stay for long; only with a TTL
+	Tries     bool          // callers ask whether locks are taken; only with a TTL
 	Invariant algo.Invariant
 }
 
@@ -75,6 +76,7 @@ func (r Random) plan(rng *rand.Rand) plan {
 	if r.TTL > 0 {
 		p.config.drawLegacy(r.Seed)
 		p.config.drawLinking(r.Seed)
+		p.config.Tries = r.Tries
 	}
 	return p
 }
@@ -212,6 +214,8 @@ func (p *plan) choose(rng *rand.Rand, enabled []Step) (Step, bool) {
 			return 0
 		case (s.Op == Restart || s.Op == Lose || s.Op == Wipe || s.Op == Replace || s.Op == Down || s.Op == Leave) && p.spare[s.Op] == 0:
 			return 0
+		case s.Op == Try:
+			return p.usual
 		case s.Op == Deliver && p.slow[s.Peer][s.Other]:
 			return p.weight[Deliver]
 		}
@@ -230,6 +234,7 @@ func (p *plan) choose(rng *rand.Rand, enabled []Step) (Step, bool) {
 			switch s.Op {
 			case Request:
 				p.asked[s.Peer][s.Lock]++
+			case Try:
 			case Pass:
 				s.Time = 1 + algo.Duration(rng.Int64N(int64(p.longest)))
 			default:

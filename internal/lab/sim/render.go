@@ -37,6 +37,8 @@ func (n *Network) Tell(e Event) string {
 		fmt.Fprintf(&b, "%d %s wants%s the section%s\n", e.Input.Time, who, partOf(e.Input.Share), of)
 	case Cancel:
 		fmt.Fprintf(&b, "%d %s gives up its request%s\n", e.Input.Time, who, strings.Replace(of, "of", "for", 1))
+	case Try:
+		fmt.Fprintf(&b, "%d %s wants to know whether the section%s is taken\n", e.Input.Time, who, of)
 	case Release:
 		fmt.Fprintf(&b, "%d %s leaves the section%s\n", e.Input.Time, who, of)
 	case Downgrade:
@@ -148,6 +150,8 @@ func (n *Network) tellOutput(b *strings.Builder, o algo.Output) {
 		fmt.Fprintf(b, "    enters%s with token %d: %s\n", strings.Replace(of, " of ", " ", 1), o.Token, o.Why)
 	case algo.Extend:
 		fmt.Fprintf(b, "    may stay%s until %v: %s\n", strings.Replace(of, " of ", " in ", 1), time.Duration(o.Deadline), o.Why)
+	case algo.Taken:
+		fmt.Fprintf(b, "    hears that the section%s is taken at %s\n", of, o.To)
 	case algo.Lost:
 		fmt.Fprintf(b, "    loses the section%s: %s\n", of, o.Why)
 	case algo.Issued:

@@ -22,6 +22,8 @@ import (
 //	request A 1/3       A wants one of three parts of the lock; with leases
 //	downgrade A 1/3     A, which has the whole lock, keeps one of three parts
 //	cancel A [LOCK]     it gives up
+//	try A [LOCK]        it wants to know whether the lock is taken
+//	tries checked       before peers: a free lock must not be called taken
 //	release A [LOCK]    it leaves
 //	deliver A B         the oldest message from A reaches B
 //	deliver all         deliver until nothing is on its way
@@ -98,7 +100,7 @@ func (s *Scenario) Exec(line string) (string, error) {
 		return "", fmt.Errorf("the run has ended: %w", s.net.broken)
 	}
 	switch cmd, args := words[0], words[1:]; cmd {
-	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall", "legacy", "links", "managed":
+	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall", "legacy", "links", "managed", "tries":
 		if s.net != nil {
 			return "", fmt.Errorf("%s: the peers have started already", cmd)
 		}
@@ -137,6 +139,8 @@ func (s *Scenario) setUp(cmd string, args []string) (err error) {
 		return s.setTime(cmd, args[0])
 	case "forget":
 		s.config.Forget = args[0] == "clock"
+	case "tries":
+		s.config.Tries = args[0] == "checked"
 	case "wall":
 		s.config.Wall = args[0] == "clock"
 	case "memos":
@@ -393,6 +397,9 @@ func (f *Failure) Scenario() string {
 	}
 	if f.Config.Forget {
 		b.WriteString("forget clock\n")
+	}
+	if f.Config.Tries {
+		b.WriteString("tries checked\n")
 	}
 	if f.Config.Wall {
 		b.WriteString("wall clock\n")

@@ -38,12 +38,13 @@ const (
 	Answer                  // Peer, which has settled, is ready for the next version; in a managed network
 	Change                  // the next version is chosen; Other is the kind of change
 	Adopt                   // Peer adopts the version Other, or the latest if that is 0
+	Try                     // Peer, which waits for Lock, wants to know whether it is taken
 )
 
 var opNames = [...]string{Request: "request", Cancel: "cancel", Release: "release", Deliver: "deliver",
 	Contact: "contact", Restart: "restart", Lose: "lose", Wipe: "wipe", Replace: "replace",
 	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass", Stray: "stray", Program: "program", Fail: "fail", Raise: "raise",
-	Answer: "answer", Change: "change", Adopt: "adopt"}
+	Answer: "answer", Change: "change", Adopt: "adopt", Try: "try"}
 
 func (o Op) String() string { return opNames[o] }
 
@@ -69,7 +70,7 @@ func (s Step) Actor() int {
 // local says that the step is about a lock at one peer; pairwise, that it is
 // about two peers.
 func (o Op) local() bool {
-	return o == Request || o == Cancel || o == Release || o == Write || o == Read || o == Downgrade || o == Stray
+	return o == Request || o == Cancel || o == Release || o == Write || o == Read || o == Downgrade || o == Stray || o == Try
 }
 func (o Op) pairwise() bool {
 	return o == Deliver || o == Contact || o == Lose || o == Down || o == Up || o == Leave
@@ -118,7 +119,9 @@ func (n *Network) Enabled(dst []Step) []Step {
 					}
 				}
 			case waiting:
-				dst = append(dst, Step{Op: Cancel, Peer: p, Lock: k})
+				if dst = append(dst, Step{Op: Cancel, Peer: p, Lock: k}); n.Tries {
+					dst = append(dst, Step{Op: Try, Peer: p, Lock: k})
+				}
 			case inside:
 				dst = append(dst, Step{Op: Release, Peer: p, Lock: k})
 				for _, s := range [...]Step{{Op: Write}, {Op: Read}, {Op: Downgrade, Share: algo.Share{Take: 1, Of: n.Parts}}} {
@@ -191,7 +194,7 @@ func (n *Network) refuse(s Step) string {
 		return "it waits already"
 	case s.Op == Request && at == inside:
 		return "it is inside"
-	case s.Op == Cancel && at != waiting:
+	case (s.Op == Cancel || s.Op == Try) && at != waiting:
 		return "it waits for nothing"
 	case (s.Op == Release || s.Op == Write || s.Op == Read || s.Op == Downgrade) && at != inside:
 		return "it is not inside"
@@ -293,6 +296,8 @@ func (n *Network) Do(s Step) (Event, error) {
 		in.Kind, in.Memo = algo.Write, n.memos[n.lockAt(int(s.Lock))].next(n.Removes)
 	case Read:
 		in.Kind = algo.Read
+	case Try:
+		in.Kind = algo.Try
 	case Sync:
 		first := n.peers[i].syncs[0]
 		in = algo.Input{Kind: algo.Stored, Lock: first.Lock, Memo: &first.Memo}
@@ -392,6 +397,9 @@ func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) 
 	if r.err != nil {
 		return e, r.err
 	}
+	if n.Tries {
+		n.noteRivals(s, in.Kind)
+	}
 	packets := r.packets
 	for _, o := range r.out {
 		var err error
@@ -405,6 +413,8 @@ func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) 
 			packets = packets[1:]
 		case o.Kind == algo.Connect:
 			n.demand(i, o.To, true)
+		case o.Kind == algo.Taken:
+			err = n.checkTaken(i, slices.Index(n.locks, o.Lock))
 		case o.Kind == algo.Enter:
 			err = n.enter(n.peers[i], slices.Index(n.locks, o.Lock), o)
 		case o.Kind == algo.Written || o.Kind == algo.Shown:

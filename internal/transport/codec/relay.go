@@ -48,6 +48,8 @@ func relayKinds() []*kind {
 		lockless(message(63, "relay", renewAll)),
 		lockless(message(64, "relay", renewedAll)),
 		lockless(message(42, "relay", adopted)),
+		message(53, "relay", try),
+		message(54, "relay", taken),
 	}
 }
 
@@ -55,6 +57,20 @@ func request(c *Coder, m relay.Request) relay.Request {
 	required(c, 1, "stamp", &m.Stamp, stamp)
 	instant(c, 2, "now", &m.Now)
 	optional(c, 3, "share", &m.Share, share)
+	return m
+}
+
+func try(c *Coder, m relay.Try) relay.Try {
+	required(c, 1, "stamp", &m.Stamp, stamp)
+	instant(c, 2, "now", &m.Now)
+	optional(c, 3, "share", &m.Share, share)
+	boolean(c, 4, &m.Again)
+	return m
+}
+
+func taken(c *Coder, m relay.Taken) relay.Taken {
+	required(c, 1, "stamp", &m.Stamp, stamp)
+	required(c, 2, "holder", &m.Holder, peer)
 	return m
 }
 
@@ -231,6 +247,7 @@ func wait(c *Coder, m relay.Wait) relay.Wait {
 	number(c, 1, "number", &m.Number)
 	integer(c, 2, &m.Incarnation)
 	optional(c, 3, "share", &m.Share, share)
+	number(c, 4, "roll", &m.Roll)
 	return m
 }
 
@@ -242,6 +259,7 @@ func left(c *Coder, m relay.Left) relay.Left {
 func stays(c *Coder, m relay.Stays) relay.Stays {
 	number(c, 1, "number", &m.Number)
 	required(c, 2, "share", &m.Share, part)
+	number(c, 3, "roll", &m.Roll)
 	return m
 }
 

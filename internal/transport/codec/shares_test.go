@@ -33,6 +33,9 @@ func shareSamples() []node.Packet {
 		relay.Call{Peer: stamp.Peer, Wait: relay.Wait{Number: most, Incarnation: stamp.Incarnation, Share: share}},
 		relay.Next{Request: relay.Request{Stamp: stamp, Now: maxInstant, Share: share}, Now: maxInstant},
 		relay.Took{Term: stamp, Number: most, Served: relay.Served{stamp}}, relay.Behind{Stamp: stamp},
+		relay.Stays{Number: most, Share: share, Roll: algo.MaxTime}, relay.Wait{Number: most, Roll: algo.MaxTime},
+		relay.Try{Stamp: stamp, Now: maxInstant, Share: share, Again: true}, relay.Try{Stamp: stamp},
+		relay.Taken{Stamp: stamp, Holder: stamp.Peer},
 	} {
 		packets = append(packets, node.Packet{Number: 1<<64 - 1, Time: algo.MaxTime, Lock: strings.Repeat("é", 100), Message: m, Upkeep: true})
 	}

@@ -36,7 +36,10 @@ type Failure struct {
 	// advice on calls. It is empty if it equals the message.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The peers that the call was waiting for when it gave up.
-	WaitsFor      []string `protobuf:"bytes,4,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
+	WaitsFor []string `protobuf:"bytes,4,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
+	// What a try has found out, if the name is NOT_ACQUIRED: TAKEN if another caller has the lock,
+	// or CANNOT_TELL if no answer came in time. Older peers leave it empty.
+	Outcome       string `protobuf:"bytes,5,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -99,16 +102,24 @@ func (x *Failure) GetWaitsFor() []string {
 	return nil
 }
 
+func (x *Failure) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
 var File_conch_v1_failure_proto protoreflect.FileDescriptor
 
 const file_conch_v1_failure_proto_rawDesc = "" +
 	"\n" +
-	"\x16conch/v1/failure.proto\x12\bconch.v1\"f\n" +
+	"\x16conch/v1/failure.proto\x12\bconch.v1\"\x80\x01\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1b\n" +
-	"\twaits_for\x18\x04 \x03(\tR\bwaitsForB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
+	"\twaits_for\x18\x04 \x03(\tR\bwaitsFor\x12\x18\n" +
+	"\aoutcome\x18\x05 \x01(\tR\aoutcomeB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
 
 var (
 	file_conch_v1_failure_proto_rawDescOnce sync.Once

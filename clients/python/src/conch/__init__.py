@@ -24,7 +24,18 @@ from ._address import default_addr, process
 from ._asyncio import AsyncConch, AsyncHold, LockRequest
 from ._blocking import Conch, Hold
 from ._clock import now_ns
-from ._errors import Closed, ConchError, Denied, Done, Lost, NoPeer, NotAcquired, OtherCluster
+from ._errors import (
+    CannotTell,
+    Closed,
+    ConchError,
+    Denied,
+    Done,
+    Lost,
+    NoPeer,
+    NotAcquired,
+    OtherCluster,
+    Taken,
+)
 from ._leaders import Leader
 from ._tenure import Asked
 from ._tls import TLS
@@ -34,6 +45,7 @@ __all__ = [
     "Asked",
     "AsyncConch",
     "AsyncHold",
+    "CannotTell",
     "Closed",
     "Conch",
     "ConchError",
@@ -46,6 +58,7 @@ __all__ = [
     "NoPeer",
     "NotAcquired",
     "OtherCluster",
+    "Taken",
     "default_addr",
     "now_ns",
     "process",

@@ -8,7 +8,7 @@ import uuid
 
 from ._client import OPEN_TIME, Client
 from ._clock import backoff, format_duration, now, now_ns
-from ._errors import ConchError, NoPeer, NotAcquired, is_temporary
+from ._errors import CannotTell, ConchError, NoPeer, NotAcquired, Taken, is_temporary
 from ._http import BROKEN
 from ._link import Message
 from ._session import TELL_TIME, Session
@@ -72,6 +72,9 @@ async def _request(
             if hold.has_ended():
                 raise _AskAgain("its hold has ended at once")
         return hold
+    except Taken:
+        session.tell("Cancel", requestId=request["requestId"])  # Its answer would add nothing.
+        raise
     except NotAcquired as error:
         cancelled = session.tell("Cancel", requestId=request["requestId"])
         await asyncio.wait([cancelled], timeout=TELL_TIME)
@@ -91,7 +94,7 @@ def _is_fixed(hold: Tenure) -> bool:
 def _not_acquired(lock: str, error: NotAcquired, cancelled: asyncio.Future[Message]) -> NotAcquired:
     """Add what the request was waiting for, if the peer has said so."""
     waiting = cancelled.result().get("waiting") if cancelled.done() else None
-    if not waiting:
+    if not waiting or isinstance(error, CannotTell):  # Its text says so.
         return error
     explained = NotAcquired(f"lock {lock!r} was not acquired in time: {waiting}")
     explained.name = error.name

@@ -41,6 +41,14 @@ class NotAcquired(ConchError):
     code = "deadline_exceeded"
 
 
+class Taken(NotAcquired):
+    """With wait=0: another caller holds the lock, or is ahead in line at the same peer."""
+
+
+class CannotTell(NotAcquired):
+    """With wait=0: the other peers did not answer in time, so the lock may be free."""
+
+
 class Lost(ConchError):
     """The hold has ended, or is about to. Stop the work that relies on it.
 
@@ -57,10 +65,11 @@ class Done(ConchError):
     """The run for which the lock was wanted has succeeded before. The lock is not held."""
 
 
-def refusal(code: str, message: str, name: str | None = None) -> ConchError:
+def refusal(code: str, message: str, name: str | None = None, outcome: str = "") -> ConchError:
     """Return the exception for an error that a peer has sent."""
     kinds: dict[str | None, type[ConchError]] = {kind.code: kind for kind in (Denied, NotAcquired)}
-    error = kinds.get(code, ConchError)(message)
+    outcomes: dict[str, type[ConchError]] = {"TAKEN": Taken, "CANNOT_TELL": CannotTell}
+    error = outcomes.get(outcome, kinds.get(code, ConchError))(message)
     error.code, error.name = code, name
     return error
 

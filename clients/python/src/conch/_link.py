@@ -158,8 +158,8 @@ def _failure(status: int, text: bytes) -> ConchError:
 
 def _decode(error: Message) -> ConchError:
     details = [d for d in error.get("details", []) if d.get("type") == "conch.v1.Failure"]
-    name = details[0].get("debug", {}).get("name") if details else None
+    failure = details[0].get("debug", {}) if details else {}
     message = error.get("message") or error["code"]
     if error["code"] == "unimplemented" and message.endswith("not registered"):
         message = f"{_OLDER} ({message})"
-    return refusal(error["code"], message, name)
+    return refusal(error["code"], message, failure.get("name"), failure.get("outcome", ""))

@@ -1,0 +1,283 @@
+package relay
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// Try asks whether a request is kept waiting by a hold (rule 53).
+type Try struct {
+	Stamp algo.Stamp
+	Share algo.Share
+	Again bool         // The first TRY was not answered, so a link may be down.
+	Now   algo.Instant // the sender's clock
+}
+
+// Taken answers a TRY: a hold at Holder is in the way.
+type Taken struct {
+	Stamp  algo.Stamp
+	Holder algo.PeerName
+}
+
+// Kind implements algo.Message.
+func (Try) Kind() string { return "try" }
+
+// Kind implements algo.Message.
+func (Taken) Kind() string { return "taken" }
+
+// AppendFields implements algo.Message.
+func (m Try) AppendFields(dst []algo.Field) []algo.Field { return stamp(dst, "stamp", m.Stamp) }
+
+// AppendFields implements algo.Message.
+func (m Taken) AppendFields(dst []algo.Field) []algo.Field {
+	return append(stamp(dst, "stamp", m.Stamp), algo.Field{Key: "holder", Value: string(m.Holder)})
+}
+
+// Legacy implements algo.Extended.
+func (Try) Legacy() algo.Message { return nil }
+
+// Legacy implements algo.Extended.
+func (Taken) Legacy() algo.Message { return nil }
+
+const (
+	// tryRepeat is the time after which an unanswered TRY is sent again.
+	tryRepeat algo.Duration = 100_000_000 // ns
+	// tryRepeats is how often that happens. Callers give up after half a second.
+	tryRepeats = 4
+)
+
+// tries is this peer's part in answering tries, and in getting an answer to its own (rule 53).
+type tries struct {
+	*scope
+	lock *lock
+
+	stamp   algo.Stamp   // what this peer's latest TRY has named
+	due     algo.Instant // when to send TRY again
+	repeats int          // how many more times; 0 unless this peer wants an answer
+
+	list   []try
+	inside []algo.Token // the sharers that have answered the latest roll call; never changed, but replaced
+}
+
+// try is a TRY that has no answer yet.
+type try struct {
+	stamp  algo.Stamp
+	share  algo.Share
+	via    algo.PeerName // sent it: the peer that asks, or a voter
+	told   algo.PeerName // the owner to which this voter has passed it on
+	called bool          // It came before the latest roll call.
+	receipt
+}
+
+// begin asks for an answer about the open request.
+func (t *tries) begin() {
+	if t.lock.candidate.waits() {
+		t.repeats = tryRepeats
+		t.ask(false)
+	}
+}
+
+// ask sends TRY to the peers that are told of the request, this one included.
+func (t *tries) ask(again bool) {
+	c := &t.lock.candidate
+	t.stamp, t.due = c.own, t.now.Add(tryRepeat)
+	var m algo.Message = Try{Stamp: t.stamp, Share: c.wants, Again: again, Now: t.now}
+	for i := range t.names {
+		if c.tells(i) {
+			t.tell(i, m, whyTries)
+		}
+	}
+}
+
+// tell sends a message to a peer that is within reach and knows tries.
+func (t *tries) tell(to int, m algo.Message, why algo.Reason) {
+	if to >= 0 && t.reaches(to) && !t.peers[to].legacy {
+		t.send(to, m, why)
+	}
+}
+
+// expire forgets the tries that have ended or were not repeated, and repeats this peer's own.
+func (t *tries) expire() {
+	t.list = slices.DeleteFunc(t.list, func(x try) bool { return x.got.Add(2*tryRepeat) <= t.now || t.queue.isServed(x.stamp) })
+	switch {
+	case !t.lock.candidate.waits() || t.repeats == 0:
+		t.stamp, t.due, t.repeats = algo.Stamp{}, 0, 0
+	case t.due <= t.now:
+		t.repeats--
+		t.ask(true)
+	}
+}
+
+// dropOld forgets the TRYs of a peer's earlier incarnations, since they carry its clock (rule 17).
+func (t *tries) dropOld(i int) {
+	t.list = slices.DeleteFunc(t.list, func(x try) bool { return x.via == t.names[i] })
+}
+
+// receiveTry keeps a TRY until it can be answered. A voter passes one that is repeated on to the
+// other voters: the token may be with one that the asker does not reach.
+func (t *tries) receiveTry(from int, m Try) {
+	x := try{stamp: m.Stamp, share: m.Share, via: t.names[from], receipt: receipt{asked: m.Now, got: t.now}}
+	if k := slices.IndexFunc(t.list, func(old try) bool { return old.stamp == x.stamp && old.via == x.via }); k >= 0 {
+		x.called = t.list[k].called
+		t.list[k] = x
+	} else {
+		t.list = append(t.list, x)
+	}
+	if m.Again && t.mayPassOn(&x) && from != t.me {
+		for _, v := range t.voters {
+			if v != t.me && v != from {
+				t.passOn(v, &x)
+			}
+		}
+	}
+}
+
+// mayPassOn reports whether this voter has a TRY at first hand, and its vote is another's.
+func (t *tries) mayPassOn(x *try) bool {
+	term := t.lock.voter.vote.term
+	return x.via == x.stamp.Peer && !term.IsZero() && term != x.stamp
+}
+
+func (t *tries) passOn(to int, x *try) {
+	t.tell(to, Try{Stamp: x.stamp, Share: x.share, Now: t.now}, whyPassesTry)
+}
+
+// receiveTaken ends this peer's try, or passes the answer on to the peer that has asked.
+func (t *tries) receiveTaken(m Taken) {
+	if m.Stamp.Peer != t.self {
+		t.tell(t.index(m.Stamp.Peer), m, whyPassesTaken)
+	} else if m.Stamp == t.lock.candidate.own {
+		t.repeats = 0
+		t.emit(algo.Output{Kind: algo.Taken, To: m.Holder})
+	}
+}
+
+// receiveStays notes that a sharer has answered the latest roll call.
+func (t *tries) receiveStays(m Stays) {
+	if m.Roll != 0 && m.Roll == t.lock.owner.room.roll && !slices.Contains(t.inside, m.Number) {
+		t.inside = append(slices.Clip(t.inside), m.Number)
+	}
+}
+
+// act does the next thing for a try, and reports whether there was one.
+func (t *tries) act() bool {
+	o := &t.lock.owner
+	if c := &t.lock.candidate; t.repeats > 0 && c.waits() && t.stamp != c.own { // rules 10 and 58
+		t.ask(false)
+		return true
+	}
+	if len(t.list) == 0 {
+		o.room.roll, t.inside = 0, nil
+		return false
+	}
+	blocked, holder := o.blocked(), algo.PeerName("")
+	if blocked {
+		holder = t.fills()
+	}
+	for k := range t.list {
+		x := &t.list[k]
+		via := t.index(x.via)
+		switch owner := t.lock.voter.vote.owner; {
+		case t.keepsOut(x.share):
+			return t.answer(k, t.self)
+		case x.called && holder != "":
+			return t.answer(k, holder)
+		case x.via != x.stamp.Peer && t.voters.contains(via) && o.owns && !t.lock.candidate.waits():
+			// Only that voter may hear the request, so the token takes the way of rule 13.
+			o.support[via].eldest, o.support[via].receipt = x.stamp, x.receipt
+			t.list = slices.Delete(t.list, k, k+1)
+			return true
+		case t.mayPassOn(x) && owner >= 0 && !t.voters.contains(owner) && owner != via && t.names[owner] != x.told:
+			x.told = t.names[owner] // Peers without a vote need not have links to each other.
+			t.passOn(owner, x)
+		}
+	}
+	return blocked && t.callRoll()
+}
+
+func (t *tries) answer(k int, holder algo.PeerName) bool {
+	x := t.list[k]
+	t.list = slices.Delete(t.list, k, k+1)
+	t.tell(t.index(x.via), Taken{Stamp: x.stamp, Holder: holder}, whyTaken)
+	return true
+}
+
+// keepsOut reports whether this peer's own holds leave no room for a share. One that gives
+// another number of parts gets a better answer by rule 36.
+func (t *tries) keepsOut(wants algo.Share) bool {
+	var taken uint64
+	fills := func(s algo.Share) bool {
+		taken += uint64(s.Take)
+		return s.Whole() || s.Agrees(wants) && taken+uint64(wants.Take) > uint64(wants.Of)
+	}
+	// A carrier that is cut off does not hear that its hold has moved on and ended.
+	linked := t.lock.candidate.canWin()
+	return t.lock.owner.inside ||
+		slices.ContainsFunc(t.lock.stays.list, func(s stay) bool { return fills(s.share) }) ||
+		linked && slices.ContainsFunc(t.lock.carrier.list, func(h *carried) bool { return h.phase >= issuing && fills(h.ticket.Share) })
+}
+
+// callRoll asks the sharers whether they are still inside, since they leave without a word. It
+// reports whether it has, which is not before the last roll call has served its tries.
+func (t *tries) callRoll() bool {
+	room := &t.lock.owner.room
+	if room.roll != 0 && slices.ContainsFunc(t.list, func(x try) bool { return x.called }) {
+		return false
+	}
+	for k := range t.list {
+		t.list[k].called = true
+	}
+	room.roll, t.inside = t.time, nil
+	room.callAgain("")
+	return true
+}
+
+// fills returns the peer of a sharer if those that have answered the roll call leave no room for
+// the owner's request. All of them were inside when it began.
+func (t *tries) fills() algo.PeerName {
+	var sure room
+	for _, number := range t.inside {
+		if s := t.lock.owner.room.find(number); s != nil {
+			sure.sharerList = append(sure.sharerList, *s)
+		}
+	}
+	if t.lock.owner.room.roll == 0 || sure.fits(t.lock.candidate.wants) {
+		return ""
+	}
+	return sure.sharerList[0].Peer
+}
+
+// blocked reports whether the owner's own request goes first, and finds no room (rule 29).
+func (o *owner) blocked() bool {
+	return o.owns && o.candidate.waits() && o.next() == o.me && !o.room.fits(o.candidate.wants)
+}
+
+func (t *tries) setAlarm(a *alarm) {
+	a.set(t.due)
+	for k := range t.list {
+		a.set(t.list[k].got.Add(2 * tryRepeat))
+	}
+}
+
+func (t *tries) append(e *encoder) {
+	e.stamp(t.stamp)
+	e.numbers(int64(t.due), int64(t.repeats), int64(t.lock.owner.room.roll), int64(len(t.list)), int64(len(t.inside)))
+	for _, x := range t.list {
+		e.stamp(x.stamp)
+		e.text(string(x.via))
+		e.text(string(x.told))
+		e.numbers(int64(x.share.Take), int64(x.share.Of), int64(x.asked), int64(x.got))
+		e.flags(x.called)
+	}
+	for _, number := range t.inside {
+		e.numbers(int64(number))
+	}
+}
+
+var (
+	whyTries       = algo.Reason{Text: "a caller does not want to wait, and asks whether the lock is taken"}
+	whyPassesTry   = algo.Reason{Text: "passes a try on to a peer that may have the token"}
+	whyTaken       = algo.Reason{Text: "knows of a hold that keeps this request waiting"}
+	whyPassesTaken = algo.Reason{Text: "passes the answer on to the peer that tries"}
+)
