@@ -120,7 +120,6 @@ COUNTEREXAMPLES = {
     "rule 29: LEFT waits until the sharer has left": (
         f"{READER} send_wait send_left owner_hears_left enter"
     ),
-    "rule 30: no RELEASE while a sharer has time": f"{READER} {RELEASE} {WRITER}",
     "rule 30: the list shows the time that the term gives a sharer": (
         f"{READER} time_passes {RENEW} extend_stay time_passes {RELEASE} {WRITER}"
     ),
@@ -167,6 +166,8 @@ COUNTEREXAMPLES = {
     ),
     "rule 34: the time of a sharer does not end early": f"{READER} {PASS} {RELEASE} {WRITER}",
     "rule 38: a downgraded hold goes on the list": f"{WRITER} downgrade enter",
+    "rule 54: RELEASE names the sharers that have time": f"{READER} {RELEASE} {WRITER}",
+    "rule 54: a voter takes over the sharers of RELEASE": f"{READER} {RELEASE} {WRITER}",
     # Holds that move.
     "rule 41: a ticket for the whole lock destroys the token": (
         f"{TICKET} leave enter release_unlocked receive_carried_release {WRITER}"
@@ -253,6 +254,7 @@ EXAMPLES = {
     "a reader that leaves": (
         f"{READER} {PASS} send_wait leave_stay send_left owner_hears_left voter_hears_left enter"
     ),
+    "a reader whose term is released": f"{READER} {RELEASE} {READER} leave_stay say_farewell",
     "a reader that outlives a voter": f"{READER} crash record_stay",
     "a reader that is let go": f"{READER} let_go doubt_more",
     "a reader that is denied": f"{READER} time_passes {RENEW} hear_of_time time_passes {RENEW}",

@@ -23,7 +23,8 @@ const (
 var scripts = map[string]string{
 	"a ticket needs a majority":        "request a; run; late a-b a-c; program 1 issue a; - issues the; run; - issues the; late; run; + issues the ticket",
 	"a carrier renews early":           ticketAtD + "run 3s; + may stay",
-	"the earlier carrier lets go":      ticketAtD + movedToE + "run 3s; + resumed the hold elsewhere",
+	"the earlier carrier lets go":      ticketAtD + moveToE + "run; + resumed the hold elsewhere",
+	"it misses the news of the move":   ticketAtD + "late a-d b-d c-d;" + movedToE + "lose a d; lose b d; lose c d; late; run 3s; + resumed the hold elsewhere",
 	"a move replaces one at that peer": ticketAtD + movedToE + moveToE + "run; + resumed the hold elsewhere",
 	"a move counts once":               ticketAtD + movedToE + "program 1 repeat e; + superseded",
 	"a ticket ends with its lease":     ticketAtD + movedToE + "program 1 let-go e; run 13s; program 1 repeat e; run; + of hold 1: unknown",
@@ -43,6 +44,15 @@ var scripts = map[string]string{
 		writeAtE + unlockAtE + "request b; run 13s; read b; + sees 2",
 	"late writes reach one voter": ticketAtD + "late d-a d-b e-c;" + strings.Repeat("program 1 write; program 1 arrive d;", 300) + "run;" +
 		movedToE + writeAtE + "late;" + unlockAtE + "request c; run 30s; read c; + sees 301",
+
+	"a sharer stops with the token": "request d 1/2; run; request e 1/2; run; release e; replace e; deliver e a; deliver e b; run;" +
+		"request b 1/2; run; + enters; release b; request b; run 30s; - enters",
+	"a sharer stops after the token has left": "request a 1/2; run; request b 1/2; run; release a; replace a; deliver a b; run;" +
+		"release b; request b; + enters",
+	"a carrier stops while its sharer is inside": "request a 1/2; run; program 1 issue a; run; request b 1/2; run; replace a; deliver a b; run;" +
+		"release b; request b; - enters",
+	"a peer stops after a crash": "request a 1/2; run; request b 1/2; run; restart a; run; request a 1/2; cancel a; run; replace a; deliver a b;" +
+		"release b; request b; - enters",
 
 	"an owner uses the numbers of a lost disk": "late d-c; request d; run; wipe b; late d-a d-b d-c a-e e-d;" +
 		strings.Repeat("release d; request d;", 100) + "run 13s; request e; run; + enters",

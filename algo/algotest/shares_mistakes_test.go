@@ -3,10 +3,10 @@ package algotest_test
 // shareMistakes are relay's rules for shared locks, each broken on purpose.
 var shareMistakes = []mistake{
 	{
-		what: "m77 RELEASE is sent while a sharer relies on the term",
+		what: "m77 RELEASE does not name the sharers that rely on the term",
 		file: "relay/owner.go",
-		old:  "lends := o.room.reliesUntil() > o.now",
-		new:  "lends := false",
+		old:  "func(s Sharer) bool { return s.Left == 0 })",
+		new:  "func(Sharer) bool { return true })",
 		by:   "shares", stories: "relay-shares",
 	},
 	{

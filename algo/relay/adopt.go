@@ -205,7 +205,7 @@ func (p *Process) countAdopters() {
 // rest on no majority, and are not repeated.
 func crosses(m algo.Message) bool {
 	switch m := m.(type) {
-	case Adopted, Cancel, Inquire, Yield, Release, Token, Wait, Left, Stays, Probe:
+	case Adopted, Cancel, Inquire, Yield, Release, Token, Wait, Left, Stays, Probe, Farewell:
 		return true
 	case Check:
 		return m.Revoke && !m.Forced

@@ -236,10 +236,8 @@ func (h *carried) downgraded() bool {
 // endTerm frees the voters. No other hold can rely on this term (rule 41).
 func (h *carried) endTerm() {
 	h.hasTerm = false
-	var m algo.Message = Release{Term: h.ticket.Term, Number: h.number, Served: h.queue.served, Ticket: new(h.ticket)}
-	for _, v := range h.voters {
-		h.send(v, m, whyLastHolder)
-	}
+	m := Release{Term: h.ticket.Term, Number: h.number, Served: h.queue.served, Ticket: new(h.ticket)}
+	h.release(m, algo.Output{Why: whyLastHolder})
 }
 
 // revoke tells the voters that the ticket is void.

@@ -142,7 +142,8 @@ func (s *snapshot) checkStay(p site, h *stay) error {
 	if s.majority(func(v site) bool { return v.lists(h.number, left) }) {
 		return nil
 	}
-	if !s.majority(func(v site) bool { return v.bound(h.term, left) }) {
+	// A voter that hears the RELEASE of the term goes from supporting it to naming the sharer.
+	if !s.majority(func(v site) bool { return v.bound(h.term, left) || v.lists(h.number, left) }) {
 		return fmt.Errorf("I6: %s is inside with %d, and no majority names it or supports its term", p.self, h.number)
 	}
 	if t := s.token(h.term); t != nil {

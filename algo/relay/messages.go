@@ -79,6 +79,9 @@ type Release struct {
 	Number algo.Token // last used
 	Served Served
 	Ticket *algo.Ticket // of the carried hold that was the last of the term, if any
+	Inside []Sharer     // those that may rely on the term
+	// Unreached lists the voters to which the sender's link is down.
+	Unreached []Life
 }
 
 // Token makes its receiver the owner of the term.
@@ -190,7 +193,7 @@ func (m Renewed) AppendFields(dst []algo.Field) []algo.Field {
 
 // AppendFields implements algo.Message.
 func (m Release) AppendFields(dst []algo.Field) []algo.Field {
-	return number(stamp(dst, "term", m.Term), "number", uint64(m.Number))
+	return sharers(number(stamp(dst, "term", m.Term), "number", uint64(m.Number)), m.Inside)
 }
 
 // AppendFields implements algo.Message.

@@ -254,19 +254,13 @@ func (o *owner) lingers() bool {
 	return true
 }
 
-// destroy ends the term (rule 5): its voters are free, and know the last number. While a
-// sharer may rely on the term, their votes end by the clock instead (rule 30).
+// destroy ends the term (rule 5): its voters are free, and know the last number and the sharers
+// that may rely on the term (rule 54).
 func (o *owner) destroy(why algo.Reason) {
-	var m algo.Message = Release{Term: o.term, Number: o.number, Served: o.queue.served}
-	lends := o.room.reliesUntil() > o.now
+	m := Release{Term: o.term, Number: o.number, Served: o.queue.served}
+	m.Inside = slices.DeleteFunc(o.room.report(o.now), func(s Sharer) bool { return s.Left == 0 })
 	o.drop()
-	if lends {
-		o.emit(algo.Output{Kind: algo.Note, Why: whyLends})
-		return
-	}
-	for _, v := range o.voters {
-		o.upkeep(v, m, why)
-	}
+	o.release(m, algo.Output{Upkeep: true, Why: why})
 }
 
 // drop forgets the token, but not that it was here (section 6).

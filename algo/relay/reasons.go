@@ -28,7 +28,6 @@ var (
 	whyLapsed       = algo.Reason{Text: "its lease has ended, and it destroys the token"}
 	whyStarves      = algo.Reason{Text: "ends the term: a voter knows a request that is older than all it knows"}
 	whyRests        = algo.Reason{Text: "ends the term: nobody has wanted the token for a while"}
-	whyLends        = algo.Reason{Text: "lets the term end by the clock: somebody may be inside who relies on it"}
 	whyStops        = algo.Reason{Text: "ends the term, since it is about to stop"}
 	whyOldToken     = algo.Reason{Text: "ignores a token that it had before"}
 	whyLapsedToken  = algo.Reason{Text: "ends the term: the lease has ended while the token was on its way"}

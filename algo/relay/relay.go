@@ -82,6 +82,7 @@ type Process struct {
 	failing  bool  // The disk takes no more memos (rule 27).
 	recovery
 	erasures
+	farewells
 	bundler
 	adoption
 	copying
@@ -180,6 +181,7 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 			p.receive(from, in)
 		}
 	default:
+		p.shared = p.shared || !in.Share.Whole()
 		p.lock(in.Lock).step(in)
 	}
 	p.fetch()
@@ -196,6 +198,8 @@ func (p *Process) receive(from int, in algo.Input) {
 		p.begin()
 	case Adopted:
 		p.receiveAdopted(from, m)
+	case Farewell:
+		p.receiveFarewell(from, m)
 	case Fetch:
 		p.receiveFetch(from, m)
 	case Memos:
@@ -218,6 +222,7 @@ func (p *Process) stop() {
 	for _, l := range p.sorted() {
 		l.step(algo.Input{Kind: algo.Stop})
 	}
+	p.sayFarewell()
 }
 
 // Promises implements algo.Keeper. While a peer abstains, it does not know what an

@@ -66,6 +66,9 @@ func (l *sharerList) remove(number algo.Token) {
 // than a TTL, so quick handoffs do not add these allowances up.
 func (l *sharerList) merge(p *Process, said ...Sharer) {
 	for _, s := range said {
+		if p.hasDeparted(s.Peer, s.Incarnation, s.Number) { // rule 54
+			continue
+		}
 		left := min(max(0, s.Left), p.longest())
 		until := p.now.Add(left + p.slack(left))
 		l.put(algo.Sharer{Number: s.Number, Peer: s.Peer, Incarnation: s.Incarnation, Share: s.Share, Until: until})

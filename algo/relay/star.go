@@ -115,7 +115,7 @@ func (l *lock) receiveStar(from int, m algo.Message) {
 	case Took:
 		l.voter.receiveTook(from, m)
 	case Call:
-		l.voter.receiveCall(m)
+		l.voter.receiveCall(from, m)
 	case Cancel:
 		l.passCancel(from, m)
 	case Left, Stays:

@@ -80,6 +80,7 @@ func (p *Process) AppendState(dst []byte) []byte {
 		e.text(d.lock)
 		e.numbers(int64(d.number), int64(d.due))
 	}
+	p.farewells.append(&e)
 	for i, o := range p.peers {
 		if p.open || p.config != nil {
 			e.text(string(p.names[i]))

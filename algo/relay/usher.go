@@ -77,9 +77,12 @@ func (l *lock) passCancel(from int, m Cancel) {
 	}
 }
 
-// receiveCall passes a WAIT on to the incarnation whose hold it is about, and to no other.
-func (v *voter) receiveCall(m Call) {
-	if to := v.index(m.Peer); v.mayCall(to, m.Wait.Incarnation) {
+// receiveCall passes a WAIT on to the incarnation whose hold it is about, and to no other. It answers
+// for one that has said FAREWELL.
+func (v *voter) receiveCall(from int, m Call) {
+	if v.hasDeparted(m.Peer, m.Wait.Incarnation, m.Wait.Number) {
+		v.send(from, Left{Number: m.Wait.Number}, whyForward)
+	} else if to := v.index(m.Peer); v.mayCall(to, m.Wait.Incarnation) {
 		v.send(to, m.Wait, whyForward)
 	}
 }

@@ -157,6 +157,12 @@ func (v *voter) receiveCancel(from int, m Cancel) {
 // may have used higher numbers. The vote itself remembers that, since late RENEWs without
 // the ticket can make it outlast the stub (rule 45).
 func (v *voter) receiveRelease(from int, m Release) {
+	unreached := m.Unreached
+	m.Unreached = nil
+	v.passRelease(m, unreached)
+	if v.vote.term == m.Term { // rule 54
+		v.ledger.merge(v.Process, m.Inside...)
+	}
 	v.base = max(v.base, m.Number)
 	v.queue.serve(m.Served...)
 	if m.Ticket != nil {

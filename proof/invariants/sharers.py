@@ -5,7 +5,7 @@ from model.state import Carrier, Hold, Peer, Renew, Token, Vote, Voter, World
 from model.voter import knows
 from notation import claim
 
-from .exclusion import alive, believed, exists
+from .exclusion import alive, believed, exists, firm
 from .tokens import pending
 
 
@@ -16,6 +16,15 @@ def same_term(r: Renew, k: Token) -> bool:
 def open_question(r: Renew, k: Token, h: Hold) -> bool:
     """The owner would still count an answer to this RENEW that the sharer is out."""
     return same_term(r, k) and r.gone[h] and k.lists[h] and k.until[h] <= r.asked
+
+
+def ends_by_release(v: Voter) -> bool:
+    return v.votes and firm(v) and v.term.released and not v.term.carried
+
+
+def awaits_release(v: Voter, h: Hold) -> bool:
+    """Its vote lasts as long as the stay, unless a RELEASE that names the sharer ends it."""
+    return ends_by_release(v) and v.allowed[h] <= min(v.expiry, v.term.names[h])
 
 
 @claim
@@ -72,7 +81,7 @@ def i6_stayed_binds_its_voter(v: Voter, h: Hold) -> None:
     assert 0.0 <= v.known[h] <= World.now + World.ttl
     assert 0.0 <= v.allowed[h] <= World.now + World.ttl
     if v.allowed[h] > World.now and not h.ended:
-        assert v.allowed[h] <= max(v.known[h], v.abstains)
+        assert v.allowed[h] <= max(v.known[h], v.abstains) or awaits_release(v, h)
 
 
 @claim

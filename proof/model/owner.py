@@ -120,12 +120,20 @@ def receive_token(k: Token, until: dict[Hold, float]) -> None:
 
 @step
 def release(k: Token) -> None:
-    """Rules 13 to 16 and 30."""
+    """Rules 13 to 16 and 54. The backers of the term now stand for the sharers that rely on it."""
     require(k.owned)
     require(not k.inside, "rule 15: the hold ends before RELEASE")
     for h in every(Hold):
-        if k.lists[h]:
-            require(k.until[h] <= World.now, "rule 30: no RELEASE while a sharer has time")
+        named = k.lists[h] and obeys("rule 54: RELEASE names the sharers that have time")
+        k.term.names[h] = k.until[h] if named else 0.0
+    for v in every(Voter):
+        for h in every(Hold):
+            if relies(h, k.term) and k.term.backers.has[v]:
+                v.allowed[h] = max(v.allowed[h], h.lease)
+    for h in every(Hold):
+        if relies(h, k.term):
+            h.backers = k.term.backers
+            h.stayed = True
     k.term.released = True
     k.term.last = k.number
     if obeys("rule 14: RELEASE destroys the token"):
@@ -136,12 +144,15 @@ def release(k: Token) -> None:
 def lose_token(k: Token) -> None:
     """The token vanishes without RELEASE, and programs live on.
 
-    TOKEN is lost, or the owner crashes, hears that its term is over (rule 12), or lets the
-    votes end by the clock (rule 30).
+    TOKEN is lost, or the owner crashes, or hears that its term is over (rule 12).
     """
     require(k.owned or k.travels)
     k.owned = False
     k.travels = False
+
+
+def relies(h: Hold, t: Term) -> bool:
+    return h.shares and not h.ended and not h.stayed and h.term == t and h.lease > World.now
 
 
 def make_token(k: Token, p: Peer, t: Term, number: int, ceiling: int) -> None:

@@ -64,10 +64,13 @@ def send_wait(k: Token, h: Hold) -> None:
 def send_left(p: Peer, h: Hold) -> None:
     """Rules 29 and 33. WAIT may reach any incarnation, such as one with an empty disk."""
     require(h.called)
-    require(not p.stays[h], "rule 29: LEFT waits until the sharer has left")
-    require(p.named[h], "rule 33: a peer vouches only for holds of its own incarnation")
-    require(h.number > p.doubt, "rule 33: a peer does not vouch for a hold that it let go")
-    h.left = True
+    vouch(p, h)
+
+
+@step
+def say_farewell(p: Peer, h: Hold) -> None:
+    """Rule 54: FAREWELL stands for a LEFT for each sharer, without a WAIT."""
+    vouch(p, h)
 
 
 @step
@@ -148,6 +151,13 @@ def call_out(k: Token, h: Hold, q: Majority, questions: dict[Voter, Renew]) -> N
             require(r.lease[v] > World.now, "rule 32: none of its votes has ended since")
     meet(q, h.backers)
     k.lists[h] = False
+
+
+def vouch(p: Peer, h: Hold) -> None:
+    require(not p.stays[h], "rule 29: LEFT waits until the sharer has left")
+    require(p.named[h], "rule 33: a peer vouches only for holds of its own incarnation")
+    require(h.number > p.doubt, "rule 33: a peer does not vouch for a hold that it let go")
+    h.left = True
 
 
 def begin_stay(k: Token, h: Hold) -> None:

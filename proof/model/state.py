@@ -47,7 +47,7 @@ class Voter:
     # These fields describe its messages and links, so no crash erases them.
     granted: dict[Term, float] = each(0.0)  # The latest end of a lease in a RENEWED.
     confirmed: dict[Term, int] = each(0)  # The highest ceiling in a RENEWED.
-    allowed: dict[Hold, float] = each(0.0)  # The latest end of a lease in a STAYED.
+    allowed: dict[Hold, float] = each(0.0)  # The latest end of a stay that it stands for.
     heard: dict[Token, int] = each(0)  # The order of the last RENEW from this owner.
 
 
@@ -66,6 +66,7 @@ class Term:
     cancelled: bool = False  # CANCEL was sent.
     released: bool = False  # RELEASE was sent.
     last: int = 0  # The number in its owner's RELEASE, or in the token that a ticket ended.
+    names: dict[Hold, float] = each(0.0)  # The time of each sharer in its owner's RELEASE.
     carried: bool = False  # Its last hold has a ticket, so only carriers send RELEASE.
 
     # The rest are ghosts.
@@ -153,8 +154,8 @@ class Hold:
     follows: dict[Hold, bool] = each(False)  # These holds began before it.
     whole: bool  # It entered with the whole lock.
     origin: Term  # It entered in this term.
-    stayed: bool = False  # Its lease comes from STAYED, not from its term.
-    backers: Majority  # They sent that STAYED.
+    stayed: bool = False  # Its lease rests on voters that know it, not on its term.
+    backers: Majority  # They sent that STAYED, or were sent the RELEASE that names it.
 
 
 class Carrier:

@@ -79,8 +79,11 @@ def grant_claim(v: Voter, r: Renew, b: Ballot) -> None:
 
 @step
 def receive_release(v: Voter, t: Term) -> None:
-    """Rule 5."""
+    """Rules 5 and 54."""
     require(t.released and not t.carried)
+    for h in every(Hold):
+        if v.votes and v.term == t and obeys("rule 54: a voter takes over the sharers of RELEASE"):
+            v.known[h] = max(v.known[h], min(t.names[h], World.now + World.ttl))
     if obeys("rule 5: RELEASE raises base"):
         v.base = max(v.base, t.last)
     if v.votes and (v.term == t or not obeys("rule 5: RELEASE ends only a vote for its term")):

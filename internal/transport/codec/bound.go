@@ -28,7 +28,7 @@ func Bound(m algo.Message) int {
 	case relay.Renewed:
 		n += stampSize + len(m.Inside)*plainSize + recallSize(m.Memo)
 	case relay.Release:
-		n += len(m.Served)*stampSize + ticketSize(m.Ticket)
+		n += (len(m.Served)+len(m.Unreached))*stampSize + len(m.Inside)*plainSize + ticketSize(m.Ticket)
 	case relay.Took:
 		n += len(m.Served) * stampSize
 	case relay.Next, relay.Call:

@@ -50,6 +50,7 @@ func relayKinds() []*kind {
 		lockless(message(42, "relay", adopted)),
 		message(53, "relay", try),
 		message(54, "relay", taken),
+		lockless(message(55, "relay", farewell)),
 	}
 }
 
@@ -121,6 +122,8 @@ func release(c *Coder, m relay.Release) relay.Release {
 	number(c, 2, "number", &m.Number)
 	served(c, 3, &m.Served)
 	optional(c, 4, "ticket", &m.Ticket, ticketPointer)
+	sharers(c, 5, &m.Inside)
+	repeated(c, 6, "unreached", &m.Unreached, maxPeers, life)
 	return m
 }
 
@@ -137,12 +140,14 @@ func token(c *Coder, m relay.Token) relay.Token {
 }
 
 func newborn(c *Coder, m relay.Newborn) relay.Newborn {
-	repeated(c, 1, "to", &m.To, maxPeers, func(c *Coder, l relay.Life) relay.Life {
-		required(c, 1, "peer", &l.Peer, peer)
-		integer(c, 2, &l.Incarnation)
-		return l
-	})
+	repeated(c, 1, "to", &m.To, maxPeers, life)
 	return m
+}
+
+func life(c *Coder, l relay.Life) relay.Life {
+	required(c, 1, "peer", &l.Peer, peer)
+	integer(c, 2, &l.Incarnation)
+	return l
 }
 
 func adopted(c *Coder, m relay.Adopted) relay.Adopted {
@@ -248,6 +253,11 @@ func wait(c *Coder, m relay.Wait) relay.Wait {
 	integer(c, 2, &m.Incarnation)
 	optional(c, 3, "share", &m.Share, share)
 	number(c, 4, "roll", &m.Roll)
+	return m
+}
+
+func farewell(c *Coder, m relay.Farewell) relay.Farewell {
+	number(c, 1, "doubt", &m.Doubt)
 	return m
 }
 

@@ -35,11 +35,12 @@ func shareSamples() []node.Packet {
 		relay.Took{Term: stamp, Number: most, Served: relay.Served{stamp}}, relay.Behind{Stamp: stamp},
 		relay.Stays{Number: most, Share: share, Roll: algo.MaxTime}, relay.Wait{Number: most, Roll: algo.MaxTime},
 		relay.Try{Stamp: stamp, Now: maxInstant, Share: share, Again: true}, relay.Try{Stamp: stamp},
+		relay.Release{Term: stamp, Number: most, Inside: inside, Unreached: []relay.Life{{Peer: stamp.Peer, Incarnation: stamp.Incarnation}}},
 		relay.Taken{Stamp: stamp, Holder: stamp.Peer},
 	} {
 		packets = append(packets, node.Packet{Number: 1<<64 - 1, Time: algo.MaxTime, Lock: strings.Repeat("é", 100), Message: m, Upkeep: true})
 	}
-	return packets
+	return append(packets, node.Packet{Number: 1, Time: algo.MaxTime, Message: relay.Farewell{Doubt: most}})
 }
 
 // A holder that cannot be one is refused.

@@ -1,0 +1,40 @@
+package algotest_test
+
+// tryMistakes break the rules about tries, and about peers that stop while a lock is shared.
+var tryMistakes = []mistake{
+	{
+		what: "t1 a sharer that may have left counts as inside",
+		file: "relay/try.go",
+		old:  "sure.fits(t.lock.candidate.wants) {\n\t\treturn \"\"\n\t}\n\treturn sure.sharerList[0].Peer",
+		new:  "sure.scope != nil {\n\t\treturn \"\"\n\t}\n\treturn t.self",
+		by:   "tries",
+	},
+	{
+		what: "t2 a TRY of an earlier incarnation gives the token its clock",
+		file: "relay/lock.go",
+		old:  "l.tries.dropOld(i)",
+		new:  "",
+		by:   "unit",
+	},
+	{
+		what: "t3 a voter does not take over the sharers of a RELEASE",
+		file: "relay/voter.go",
+		old:  "v.ledger.merge(v.Process, m.Inside...)",
+		new:  "",
+		by:   "script",
+	},
+	{
+		what: "t4 FAREWELL counts for sharers that were let go",
+		file: "relay/farewell.go",
+		old:  " && number > d.doubt",
+		new:  "",
+		by:   "script",
+	},
+	{
+		what: "t5 FAREWELL counts for an earlier incarnation",
+		file: "relay/farewell.go",
+		old:  "d.Life == Life{peer, incarnation}",
+		new:  "d.Peer == peer",
+		by:   "script",
+	},
+}

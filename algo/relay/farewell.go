@@ -1,0 +1,125 @@
+package relay
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// This file lets a peer go without keeping others out (rule 54). It may have the token that
+// sharers rely on, and lists may name its own sharers, which have left without a word.
+
+// Farewell says that its sender stops. It stands for a LEFT for each of its sharers above Doubt,
+// whatever the lock.
+type Farewell struct{ Doubt algo.Token }
+
+// Kind implements algo.Message.
+func (Farewell) Kind() string { return "farewell" }
+
+// AppendFields implements algo.Message.
+func (m Farewell) AppendFields(dst []algo.Field) []algo.Field {
+	return number(dst, "doubt", uint64(m.Doubt))
+}
+
+// Legacy implements algo.Extended.
+func (Farewell) Legacy() algo.Message { return nil }
+
+// Legacy implements algo.Extended. A legacy voter would end its vote and forget the sharers.
+func (m Release) Legacy() algo.Message {
+	if len(m.Inside) > 0 {
+		return nil
+	}
+	m.Unreached = nil
+	return m
+}
+
+// farewells is what a process keeps for that.
+type farewells struct {
+	shared   bool       // A list may name this incarnation.
+	departed []departed // never changed, but replaced
+}
+
+// departed is a FAREWELL as it arrived.
+type departed struct {
+	Life
+	doubt algo.Token
+	until algo.Instant // It is kept at least until then, when its sharers have no time left.
+}
+
+// sayFarewell vouches for all sharers of this incarnation but those that it has let go (rule 33).
+func (p *Process) sayFarewell() {
+	if !p.shared {
+		return
+	}
+	m := Farewell{Doubt: p.doubted}
+	for _, l := range p.locks {
+		m.Doubt = max(m.Doubt, l.stays.doubt)
+	}
+	for i, o := range p.peers {
+		if i != p.me && o.up && !o.legacy {
+			p.tell(i, m, whyFarewell)
+		}
+	}
+}
+
+// receiveFarewell strikes a peer's sharers from all lists, and keeps them off those that are
+// still on their way.
+func (p *Process) receiveFarewell(from int, m Farewell) {
+	kept := slices.DeleteFunc(slices.Clone(p.departed), func(d departed) bool { return d.until <= p.now })
+	p.departed = append(kept, departed{Life{p.names[from], p.peers[from].incarnation}, m.Doubt, p.now.Add(2 * p.longest())})
+	var changed []string
+	for name, l := range p.locks {
+		for _, list := range [...]*sharerList{&l.owner.room.sharerList, &l.voter.ledger.sharerList, &l.candidate.sharers} {
+			before := len(*list)
+			*list = slices.DeleteFunc(*list, func(s sharer) bool { return p.hasDeparted(s.Peer, s.Incarnation, s.Number) })
+			if len(*list) < before {
+				changed = append(changed, name)
+			}
+		}
+	}
+	slices.Sort(changed) // so that a run can be repeated
+	for _, name := range slices.Compact(changed) {
+		p.locks[name].step(algo.Input{})
+	}
+}
+
+// hasDeparted reports whether a FAREWELL has said that a sharer is out.
+func (p *Process) hasDeparted(peer algo.PeerName, incarnation algo.Incarnation, number algo.Token) bool {
+	return slices.ContainsFunc(p.departed, func(d departed) bool { return d.Life == Life{peer, incarnation} && number > d.doubt })
+}
+
+func (f *farewells) append(e *encoder) {
+	e.flags(f.shared)
+	e.numbers(int64(len(f.departed)))
+	for _, d := range f.departed {
+		e.text(string(d.Peer))
+		e.numbers(int64(d.Incarnation), int64(d.doubt), int64(d.until))
+	}
+}
+
+// release sends RELEASE to the voters that understand it, and asks them to pass it on to those
+// that are out of reach. Otherwise these would keep their votes for a lock that is free.
+func (s *scope) release(m Release, o algo.Output) {
+	for _, v := range s.voters {
+		if !s.peers[v].up && moveOf(m.Ticket) == 0 { // Only its carrier can release a hold that has moved.
+			m.Unreached = append(m.Unreached, Life{s.names[v], s.peers[v].incarnation})
+		}
+	}
+	o.Message = m
+	for _, v := range s.voters {
+		if len(m.Inside) == 0 || !s.peers[v].legacy {
+			s.post(v, o)
+		}
+	}
+}
+
+// passRelease passes a RELEASE on to the voters that its sender does not reach.
+func (v *voter) passRelease(m Release, unreached []Life) {
+	for _, l := range unreached {
+		if to := v.index(l.Peer); to >= 0 && to != v.me && v.reaches(to) && (len(m.Inside) == 0 || !v.peers[to].legacy) {
+			v.upkeep(to, m, whyPassesOn)
+		}
+	}
+}
+
+var whyFarewell = algo.Reason{Text: "stops, and says that its sharers are out"}
