@@ -5,15 +5,15 @@ var bundleMistakes = []mistake{
 	{
 		what: "b1 a voter does not name the members that it has refused",
 		file: "relay/bundle.go",
-		old:  "all.Except = append(all.Except, member.Serial)",
+		old:  "all.Except = append(all.Except, s.Serial)",
 		new:  "",
 		by:   "bundles unit",
 	},
 	{
 		what: "b2 an answer counts for a member that has joined since",
 		file: "relay/bundle.go",
-		old:  "slices.Clone(b.members[:b.upTo(m.Version)])",
-		new:  "slices.Clone(b.members)",
+		old:  "b.members[:b.upTo(m.Version)]",
+		new:  "b.members",
 		by:   "bundles unit",
 	},
 	{
@@ -43,5 +43,26 @@ var bundleMistakes = []mistake{
 		old:  "m.Eldest.IsZero() && ",
 		new:  "",
 		by:   "unit",
+	},
+	{
+		what: "b7 a voter answers for a parked lock without extending its vote",
+		file: "relay/parking.go",
+		old:  "v.vote.expiry = max(v.vote.expiry, v.now.Add(v.ttl))",
+		new:  "",
+		by:   "bundles unit",
+	},
+	{
+		what: "b8 a late answer revives a parked hold",
+		file: "relay/parking.go",
+		old:  "case end <= p.now:",
+		new:  "case false:",
+		by:   "unit",
+	},
+	{
+		what: "b9 a lock stays parked although something has happened",
+		file: "relay/lock.go",
+		old:  "l.parked = nil",
+		new:  "",
+		by:   "bundles unit",
 	},
 }

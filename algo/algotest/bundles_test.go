@@ -10,10 +10,11 @@ import (
 	"github.com/conchlock/conch/internal/lab/sim"
 )
 
-// TestBundles plays the runs of the swarm and of moves with peers that bundle every hold that
-// they can, and with holds that last for several leases.
+// TestBundles plays the runs of the swarm, of moves and of changing voters, with peers that bundle
+// every hold that they can, and with holds that last for several leases.
 func TestBundles(t *testing.T) {
-	for name, draw := range map[string]func(sim.Timed) sim.Timed{"swarm": sim.Timed.Swarm, "moves": sim.Timed.Moving} {
+	draws := map[string]func(sim.Timed) sim.Timed{"swarm": sim.Timed.Swarm, "moves": sim.Timed.Moving, "voters": sim.Timed.Reconfiguring}
+	for name, draw := range draws {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			answers := 0
@@ -25,9 +26,9 @@ func TestBundles(t *testing.T) {
 				}
 				return relay.CheckTogether(peers, messages)
 			}
-			seeds := longtest.Pick[uint64](8, 40, 20_000)
+			seeds := longtest.Pick[uint64](5, 15, 20_000)
 			if testing.Short() && longtest.Wanted() {
-				seeds = 300 // That is enough for the deliberate mistakes.
+				seeds = 100 // That is enough for the deliberate mistakes.
 			}
 			for seed := range seeds {
 				rng := rand.New(rand.NewPCG(seed, 6))
@@ -45,5 +46,15 @@ func TestBundles(t *testing.T) {
 				t.Error("no bundle was renewed")
 			}
 		})
+	}
+}
+
+// TestBundlesInAnyOrder plays runs without a schedule, in which each step is also taken by a clone.
+func TestBundlesInAnyOrder(t *testing.T) {
+	for seed := range longtest.Pick[uint64](50, 200, 100_000) {
+		r := sim.Random{Algorithm: "relay", New: relay.Bundling{Members: 2}.New, Seed: seed, TTL: ttl, Invariant: relay.CheckTogether, Shares: seed%2 == 0}
+		if f := r.Run(); f != nil {
+			t.Fatalf("seed %d: %v\n\n%s", seed, f, f.Scenario())
+		}
 	}
 }

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 
@@ -14,6 +15,9 @@ import (
 
 // MaxMembers is the number of holds that fit into a bundle. It bounds the size of a message.
 const MaxMembers = 2048
+
+// maxBundles bounds the bundles of a peer, and so the copies that a voter keeps of them.
+const maxBundles = 256
 
 // Bundling says when a peer puts its holds into bundles. Peers need not agree on it.
 type Bundling struct {
@@ -33,12 +37,13 @@ func (b Bundling) New(s algo.Setup) algo.Process {
 type bundler struct {
 	bundling Bundling
 	bundles  []bundle
-	serial   uint64 // It counts the changes of all bundles.
+	serial   uint64       // It counts the changes of all bundles.
+	sweeps   algo.Instant // The next sweep is due then.
 }
 
 // bundle is a set of holds that are renewed together.
 type bundle struct {
-	members []*Member    // They are in the order of their serial numbers.
+	members []slot       // They are in the order of their serial numbers.
 	version uint64       // It is the serial number of the latest change.
 	asked   uint64       // It is the version of the latest round.
 	due     algo.Instant // The next round begins then. It is Never without members.
@@ -50,10 +55,10 @@ type bundleLink struct {
 	copies map[uint64]bundleCopy
 }
 
-// bundleCopy is a bundle of another peer. It is never changed, but replaced.
+// bundleCopy is a bundle of another peer.
 type bundleCopy struct {
 	version uint64
-	members []Member
+	members []slot
 }
 
 // period returns the time between two rounds that a member needs (rule 61).
@@ -64,15 +69,18 @@ func (p *Process) period(m *Member) algo.Duration {
 	return p.ttl / 3
 }
 
-// joinBundle adds a member to the first bundle that has room.
+// joinBundle adds a member to the first bundle that has room. It returns nil if there is none.
 func (p *Process) joinBundle(lock string, r Routine) *Member {
 	i := slices.IndexFunc(p.bundles, func(b bundle) bool { return len(b.members) < p.bundling.Members })
+	if i < 0 && len(p.bundles) == maxBundles {
+		return nil
+	}
 	if i < 0 {
 		i, p.bundles = len(p.bundles), append(p.bundles, bundle{due: algo.Never})
 	}
 	p.serial++
 	b, m := &p.bundles[i], &Member{Serial: p.serial, Lock: lock, Routine: r}
-	b.members, b.version, b.due = append(b.members, m), p.serial, min(b.due, p.now.Add(p.period(m)))
+	b.members, b.version, b.due = append(b.members, slot{Member: m}), p.serial, min(b.due, p.now.Add(p.period(m)))
 	return m
 }
 
@@ -86,17 +94,18 @@ func (p *Process) hastenBundles() {
 	}
 }
 
-// nextRound returns when the first bundle is due, or Never.
+// nextRound returns when the first bundle or the sweep is due, or Never.
 func (p *Process) nextRound() algo.Instant {
-	due := algo.Never
+	due := p.sweeps
 	for i := range p.bundles {
 		due = min(due, p.bundles[i].due)
 	}
 	return due
 }
 
-// renewBundles begins the rounds that are due. The locks have looked at the clock before.
+// renewBundles begins the rounds that are due. The locks that have alarms have looked at the clock.
 func (p *Process) renewBundles() {
+	p.sweep()
 	for i := range p.bundles {
 		if p.bundles[i].due <= p.now {
 			p.renewBundle(i)
@@ -106,19 +115,22 @@ func (p *Process) renewBundles() {
 
 // renewBundle asks all voters for more time for the members of a bundle (rule 61).
 func (p *Process) renewBundle(i int) {
+	for _, s := range p.bundles[i].members {
+		if l := s.parked(); l != nil && !l.lasts(s.Member) {
+			l.step(algo.Input{})
+		}
+	}
 	last := p.bundles[i].asked
 	gone := p.prune(&p.bundles[i])
-	b := p.bundles[i]
 	for _, v := range p.voters {
 		if v != p.me && p.reaches(v) && !p.peers[v].legacy {
 			p.askAll(v, uint64(i), last, gone)
 		}
 	}
 	// These steps come last, since they may end holds and add members.
-	for _, m := range b.members {
-		if l := p.locks[m.Lock]; p.votes && l != nil && l.confirmSeat(m) {
-			l.step(algo.Input{Kind: algo.Receive, From: p.self, Message: m.question(p.now)})
-		}
+	own := RenewedAll{Lease: Lease{Asked: p.now, Length: p.ttl}, Now: p.now}
+	for k := range len(p.bundles[i].members) {
+		p.askOwnVoter(&p.bundles[i].members[k], &own)
 	}
 	for _, m := range gone {
 		if l := p.locks[m.Lock]; l != nil {
@@ -131,12 +143,12 @@ func (p *Process) renewBundle(i int) {
 // their holds would ask.
 func (p *Process) prune(b *bundle) (gone []*Member) {
 	b.due = algo.Never
-	b.members = slices.DeleteFunc(b.members, func(m *Member) bool {
-		if l := p.locks[m.Lock]; l == nil || !l.confirmSeat(m) {
-			gone = append(gone, m)
+	b.members = slices.DeleteFunc(b.members, func(s slot) bool {
+		if !p.stands(&s) {
+			gone = append(gone, s.Member)
 			return true
 		}
-		b.due = min(b.due, p.now.Add(p.period(m)))
+		b.due = min(b.due, p.now.Add(p.period(s.Member)))
 		return false
 	})
 	if len(gone) > 0 {
@@ -145,6 +157,29 @@ func (p *Process) prune(b *bundle) (gone []*Member) {
 	}
 	b.asked = b.version
 	return gone
+}
+
+// stands reports whether a member still stands for a hold.
+func (p *Process) stands(s *slot) bool {
+	if s.parked() != nil {
+		return true
+	}
+	l := p.locks[s.Lock]
+	return l != nil && l.confirmSeat(s.Member)
+}
+
+// askOwnVoter asks this peer's voter for a member, if it has one. The answer is the one that it
+// gives if the lock is parked.
+func (p *Process) askOwnVoter(s *slot, answer *RenewedAll) {
+	switch l := s.parked(); {
+	case l != nil && p.votes:
+		l.voter.repeat(p.me, s.Member)
+		p.hear(p.me, s, answer)
+	case l == nil && p.stands(s): // A peer without a vote ignores the question.
+		if l = p.deliver(p.me, s, s.question(p.now)); l.confirmSeat(s.Member) {
+			l.park(s.Member)
+		}
+	}
 }
 
 // askAll sends a voter the changes since the last round, or all members if it has missed that.
@@ -160,8 +195,8 @@ func (p *Process) askAll(voter int, number, last uint64, gone []*Member) {
 			m.Left = append(m.Left, member.Serial)
 		}
 	}
-	for _, member := range b.members[b.upTo(m.Base):] {
-		m.Joined = append(m.Joined, *member)
+	for _, s := range b.members[b.upTo(m.Base):] {
+		m.Joined = append(m.Joined, *s.Member)
 	}
 	if delete(link.told, number); len(b.members) > 0 {
 		put(&link.told, number, b.version)
@@ -173,7 +208,7 @@ func (p *Process) askAll(voter int, number, last uint64, gone []*Member) {
 
 // upTo returns how many of the members had joined by a version.
 func (b *bundle) upTo(version uint64) int {
-	n, found := slices.BinarySearchFunc(b.members, version, func(m *Member, v uint64) int { return cmp.Compare(m.Serial, v) })
+	n, found := slices.BinarySearchFunc(b.members, version, func(s slot, v uint64) int { return cmp.Compare(s.Serial, v) })
 	if found {
 		n++
 	}
@@ -192,23 +227,33 @@ func (p *Process) receiveRenewAll(from int, m RenewAll) {
 	}
 	all := RenewedAll{Bundle: m.Bundle, Version: m.Version, Lease: Lease{Asked: m.Now, Length: p.ttl}, Now: p.now}
 	for i := range members {
-		member, before := &members[i], len(p.out)
-		p.receive(from, algo.Input{Kind: algo.Receive, Lock: member.Lock, From: p.names[from], Message: member.question(m.Now)})
-		k := slices.IndexFunc(p.out[before:], func(o algo.Output) bool {
-			return o.To == p.names[from] && member.answeredBy(o.Message, all.Lease)
-		})
-		if k >= 0 {
-			p.out = slices.Delete(p.out, before+k, before+k+1)
-		} else {
-			all.Except = append(all.Except, member.Serial)
+		if s := &members[i]; !p.grant(from, s, all.Lease) {
+			all.Except = append(all.Except, s.Serial)
 		}
 	}
 	p.sendUpkeep(from, all, whyRenewedAll)
 }
 
+// grant handles the message of one member, and reports whether the lease is all of its answer.
+func (p *Process) grant(from int, s *slot, lease Lease) bool {
+	if l := s.parked(); l != nil {
+		l.voter.repeat(from, s.Member)
+		return true
+	}
+	before := len(p.out)
+	l := p.deliver(from, s, s.question(lease.Asked))
+	k := slices.IndexFunc(p.out[before:], func(o algo.Output) bool { return o.To == p.names[from] && s.answeredBy(o.Message, lease) })
+	if k < 0 {
+		return false
+	}
+	p.out = slices.Delete(p.out, before+k, before+k+1)
+	l.park(s.Member)
+	return true
+}
+
 // update applies the changes to the copy of a bundle, and returns its members. It reports
 // false if it has no copy to which they apply.
-func (l *bundleLink) update(m *RenewAll) (members []Member, known bool) {
+func (l *bundleLink) update(m *RenewAll) (members []slot, known bool) {
 	old := l.copies[m.Bundle]
 	delete(l.copies, m.Bundle)
 	if m.Base == 0 {
@@ -217,10 +262,13 @@ func (l *bundleLink) update(m *RenewAll) (members []Member, known bool) {
 	if old.version != m.Base {
 		return nil, false
 	}
-	if members = old.members; len(m.Left)+len(m.Joined) > 0 {
-		members = slices.DeleteFunc(slices.Concat(members, m.Joined), func(member Member) bool { return among(m.Left, member.Serial) })
+	if members = old.members; len(m.Left) > 0 {
+		members = slices.DeleteFunc(members, func(s slot) bool { return among(m.Left, s.Serial) })
 	}
-	if len(members) > MaxMembers {
+	for _, member := range m.Joined {
+		members = append(members, slot{Member: &member})
+	}
+	if len(members) > MaxMembers || m.Bundle >= maxBundles {
 		return nil, false
 	}
 	if len(members) > 0 {
@@ -234,20 +282,26 @@ func (p *Process) receiveRenewedAll(from int, m RenewedAll) {
 	if m.Version == 0 {
 		delete(p.peers[from].told, m.Bundle)
 	}
-	for _, member := range p.granted(&m) {
-		p.receive(from, algo.Input{Kind: algo.Receive, Lock: member.Lock, From: p.names[from], Message: member.answer(&m)})
+	for s := range p.granted(&m) {
+		p.hear(from, s, &m)
 	}
 }
 
 // granted returns the members that a RENEWED-ALL answers. One that has joined after that version
 // was not asked for. One that has left since misses its answer.
-func (p *Process) granted(m *RenewedAll) []*Member {
-	if m.Bundle >= uint64(len(p.bundles)) {
-		return nil
+func (p *Process) granted(m *RenewedAll) iter.Seq[*slot] {
+	var asked []slot
+	if m.Bundle < uint64(len(p.bundles)) {
+		b := &p.bundles[m.Bundle]
+		asked = b.members[:b.upTo(m.Version)]
 	}
-	b := &p.bundles[m.Bundle]
-	asked := slices.Clone(b.members[:b.upTo(m.Version)])
-	return slices.DeleteFunc(asked, func(member *Member) bool { return among(m.Except, member.Serial) })
+	return func(yield func(*slot) bool) {
+		for i := range asked {
+			if !among(m.Except, asked[i].Serial) && !yield(&asked[i]) {
+				return
+			}
+		}
+	}
 }
 
 // sendUpkeep sends another peer a message that is about no single lock.
@@ -272,17 +326,20 @@ func put[V any](m *map[uint64]V, key uint64, value V) {
 func (p *Process) unshareBundles() {
 	unshare(&p.bundles)
 	for i := range p.bundles {
-		unshare(&p.bundles[i].members)
+		p.bundles[i].members = p.cloneSlots(p.bundles[i].members)
 	}
 	for i := range p.peers {
 		l := &p.peers[i].bundleLink
 		l.told, l.copies = maps.Clone(l.told), maps.Clone(l.copies)
+		for number, c := range l.copies {
+			l.copies[number] = bundleCopy{c.version, p.cloneSlots(c.members)}
+		}
 	}
 }
 
 // appendBundles encodes the bundles of this peer, and its copies of others.
 func (p *Process) appendBundles(e *encoder) {
-	e.numbers(int64(p.serial), int64(len(p.bundles)))
+	e.numbers(int64(p.serial), int64(p.sweeps), int64(len(p.bundles)))
 	for _, b := range p.bundles {
 		e.numbers(int64(b.version), int64(b.asked), int64(b.due), int64(len(b.members)))
 		for _, m := range b.members {

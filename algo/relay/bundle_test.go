@@ -114,6 +114,7 @@ func TestIgnoresEndedMember(t *testing.T) {
 	a.extended(b.receive("a", a.round(t))[0])
 	a.step(algo.Input{Kind: algo.Release, Lock: "lock16"})
 	b.pass(ttl)
+	b.step(algo.Input{Kind: algo.Tick})
 	b.receive("a", a.round(t))
 	if got, want := slices.Sorted(slices.Values(b.process.(*relay.Process).Lends())), []string{"lock15", "lock17"}; !slices.Equal(got, want) {
 		t.Errorf("the voter supports %v, want %v", got, want)
@@ -149,5 +150,47 @@ func TestBundleEndsWithLegacyVoter(t *testing.T) {
 	a.pass(ttl / 6)
 	if later := a.step(algo.Input{Kind: algo.Tick}); !has(sent, "renew") || !has(later, "renew") || has(later, "renew-all") {
 		t.Errorf("the holder sends %v, and then %v", sent, later)
+	}
+}
+
+// parkedPair returns a holder and a voter at which the members' locks are parked, and the answer
+// to the latest round.
+func parkedPair(t *testing.T) (a, b *alone, answer algo.Message) {
+	t.Helper()
+	a, b = newBundler(), newAlone("b", "a", "c")
+	a.extended(b.receive("a", a.round(t))[0])
+	b.pass(ttl / 3)
+	return a, b, b.receive("a", a.round(t))[0]
+}
+
+// A parked hold has no alarm, but an answer after the end of its lease does not revive it.
+func TestIgnoresLateAnswerWhileParked(t *testing.T) {
+	a, _, answer := parkedPair(t)
+	a.pass(ttl * 3 / 4)
+	if got := a.extended(answer); len(got) > 0 {
+		t.Errorf("%v were extended", got)
+	}
+}
+
+// A voter keeps what it has granted to a parked lock, and forgets it a lease later.
+func TestIgnoresRequestWhileParked(t *testing.T) {
+	_, b, _ := parkedPair(t)
+	b.pass(ttl * 3 / 4)
+	request := algo.Input{Kind: algo.Receive, Lock: "lock16", From: "c", Message: relay.Request{Stamp: first(2, "c")}}
+	if sent := b.step(request); has(sent, "vote") {
+		t.Errorf("the lease is still running, and the voter sends %v", sent)
+	}
+	b.pass(ttl / 2)
+	b.step(algo.Input{Kind: algo.Tick})
+	if got := b.process.(*relay.Process).Lends(); !slices.Equal(got, []string{"lock16"}) {
+		t.Errorf("the voter supports %v, want only the lock that is wanted", got)
+	}
+}
+
+func TestIgnoresTooManyBundles(t *testing.T) {
+	b := newAlone("b", "a", "c")
+	all := relay.RenewAll{Bundle: 256, Version: 1, Joined: []relay.Member{{Serial: 1, Lock: "lock", Routine: relay.Routine{Term: first(1, "a")}}}}
+	if got, want := b.receive("a", all), []algo.Message{relay.RenewedAll{Bundle: 256}}; !reflect.DeepEqual(got, want) {
+		t.Errorf("the voter sends %+v, want %+v", got, want)
 	}
 }

@@ -152,7 +152,7 @@ func (c *carrier) receive(from int, m algo.Message) {
 
 func (c *carrier) setAlarm(a *alarm) {
 	for _, h := range c.list {
-		a.set(h.deadline)
+		a.setLease(h.deadline)
 		a.set(h.due)
 		if h.phase == checking {
 			a.set(h.decides())

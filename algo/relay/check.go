@@ -25,6 +25,8 @@ func (l *lock) check() error {
 		return fmt.Errorf("invariant 2: it confirms %d above the floor %d", l.voter.vote.ceiling, l.floor)
 	case o.inside && (!o.owns || o.number > o.ceiling):
 		return fmt.Errorf("invariant 3: inside with number %d, confirmed to %d, owner %t", o.number, o.ceiling, o.owns)
+	case l.parked != nil && l.parked == o.seat && !o.inBundle():
+		return errors.New("invariant 7: it is parked for a member that does not stand for its owner")
 	case o.inside && c.waits():
 		return errors.New("invariant 4: inside with the whole lock, and asking")
 	case o.inside && (len(l.stays.list) > 0 || !o.room.empty()):

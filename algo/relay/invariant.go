@@ -197,7 +197,7 @@ func (s *snapshot) checkGrant(f *algo.InFlight) error {
 
 // checkGrants is checkGrant for the answers that a RENEWED-ALL stands for (rule 62).
 func (s *snapshot) checkGrants(f algo.InFlight, all RenewedAll) (err error) {
-	for _, m := range s.site(f.To).granted(&all) {
+	for m := range s.site(f.To).granted(&all) {
 		if m.Lock == s.name {
 			f.Message = m.answer(&all)
 			err = cmp.Or(err, s.checkGrant(&f))

@@ -17,8 +17,9 @@ type lock struct {
 	carrier   carrier
 	tries     tries
 
-	wake  algo.Instant // when this lock needs to look at the clock
-	place int          // in wakes, or -1
+	wake   algo.Instant // when this lock needs to look at the clock
+	place  int          // in wakes, or -1
+	parked *Member      // for which it is parked, or nil
 }
 
 // connect points the parts of a new or copied lock at their process and at each other.
@@ -37,6 +38,7 @@ func (l *lock) connect(p *Process) {
 // step takes one input. It does what the clock says is due (rule 15), then handles the
 // input, and then does what follows.
 func (l *lock) step(in algo.Input) {
+	l.parked = nil
 	if l.carrier.handle(&in) || l.isLate(&in) {
 		in = algo.Input{}
 	}
@@ -240,7 +242,7 @@ func (l *lock) idle() bool {
 
 // nextWake returns the next instant at which the clock changes anything.
 func (l *lock) nextWake() algo.Instant {
-	a := alarm{now: l.now, at: algo.Never}
+	a := alarm{now: l.now, at: algo.Never, parked: l.parked != nil}
 	l.queue.setAlarm(&a)
 	l.hearsay.setAlarm(&a)
 	l.voter.setAlarm(&a)

@@ -277,11 +277,11 @@ func (o *owner) setAlarm(a *alarm) {
 	if !o.owns {
 		return
 	}
-	a.set(o.deadline)
+	a.setLease(o.deadline)
 	a.set(o.asked.Add(o.retry()))
 	a.set(o.rest)
 	if o.inside || !o.room.empty() {
-		a.set(o.deadline.Add(-o.ttl/2) + 1)
+		a.setLease(o.deadline.Add(-o.ttl/2) + 1)
 	}
 	if o.needsMemo() {
 		a.set(o.patience)

@@ -53,7 +53,8 @@ const floorStep = 15 * block
 //	(4) a request is open only outside, and is above the last that won, unless
 //	    it is the one that won and has yet to enter;
 //	(5) whoever is known to wait is a present incarnation's, and not served;
-//	(6) whoever is inside with the whole lock is alone.
+//	(6) whoever is inside with the whole lock is alone;
+//	(7) a lock that is parked for its owner would ask just what that member does.
 type Process struct {
 	self        algo.PeerName
 	incarnation algo.Incarnation
@@ -108,7 +109,7 @@ func New(s algo.Setup) algo.Process {
 		now:         s.Now,
 		recovery:    recovery{blank: s.Blank},
 		erasures:    erasures{round: 1},
-		bundler:     bundler{bundling: Bundling{Locks: 16, Members: MaxMembers}},
+		bundler:     bundler{bundling: Bundling{Locks: 16, Members: MaxMembers}, sweeps: algo.Never},
 	}
 	for _, m := range s.Memos {
 		p.memos.put(m.Lock, m.Memo)

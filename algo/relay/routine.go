@@ -4,7 +4,8 @@ import "github.com/conchlock/conch/algo"
 
 // This file has a hold's side of its bundle (rule 60). A hold has a seat, which is the member
 // that stands for it, or nil. While that member is just what the hold would ask, the hold does
-// not ask for time by itself.
+// not ask for time by itself. Only a sharer without a ticket still does when it runs short, since a
+// voter that abstains keeps no STAY for later.
 
 // bundled reports whether a seat stands for a routine.
 func (s *scope) bundled(seat *Member, r Routine) bool {
@@ -54,7 +55,7 @@ func (l *lock) confirmSeat(m *Member) bool {
 
 // routine returns what an owner asks while its peer is inside.
 func (o *owner) routine() Routine {
-	if !o.owns || !o.inside && len(o.stays.list) == 0 {
+	if !o.owns || !o.inside && len(o.stays.list) == 0 || o.needsMemo() {
 		return Routine{}
 	}
 	m := o.renewal()
@@ -83,8 +84,6 @@ func (h *stays) routine(s *stay) Routine {
 	return Routine{Term: s.term, Number: s.number, Share: s.share}
 }
 
-func (h *stays) inBundle(s *stay) bool { return s.seat != nil && h.bundled(s.seat, h.routine(s)) }
-
 // takeSeat enlists a sharer that has just asked, unless this peer's own voter has ended it.
 func (h *stays) takeSeat(number algo.Token) {
 	if s := h.find(number); s != nil {
@@ -97,7 +96,7 @@ func (h *carried) routine() Routine {
 	t := h.ticket
 	switch {
 	case h.phase != held || h.revoked || !h.voters.all(func(v int) bool { return h.hasChecked(v) || !h.reaches(v) }):
-	case t.Share.Whole() && h.memo.question(h.needsMemo()) == nil:
+	case t.Share.Whole() && !h.needsMemo() && h.memo.question(false) == nil:
 		return Routine{Term: t.Term, Number: h.number, Ticket: t}
 	case !t.Share.Whole() && !h.hasTerm:
 		return Routine{Term: t.Term, Number: t.Number, Share: t.Share, Ticket: t}

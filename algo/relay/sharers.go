@@ -85,6 +85,6 @@ func (l sharerList) report(now algo.Instant) (said []Sharer) {
 
 func (l sharerList) setAlarm(a *alarm) {
 	for i := range l {
-		a.set(l[i].Until)
+		a.setLease(l[i].Until)
 	}
 }

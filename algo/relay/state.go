@@ -12,7 +12,6 @@ import (
 func (p *Process) Clone() algo.Process {
 	c := *p
 	c.peers = slices.Clone(p.peers)
-	c.unshareBundles()
 	c.locks = make(map[string]*lock, len(p.locks))
 	c.wakes = make(wakes, len(p.wakes))
 	c.memos.list, c.doomed = slices.Clone(p.memos.list), slices.Clone(p.doomed)
@@ -23,6 +22,7 @@ func (p *Process) Clone() algo.Process {
 			c.wakes[m.place] = m
 		}
 	}
+	c.unshareBundles()
 	return &c
 }
 
@@ -103,6 +103,7 @@ func (p *Process) AppendState(dst []byte) []byte {
 
 // append encodes a lock.
 func (l *lock) append(e *encoder) {
+	l.parked.append(e)
 	l.queue.append(e)
 	l.hearsay.append(e)
 	l.voter.append(e)

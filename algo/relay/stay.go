@@ -102,7 +102,7 @@ func (h *stays) needTime() bool {
 func (h *stays) renew() bool {
 	for i := range h.list {
 		s := &h.list[i]
-		if s.deadline.Sub(h.now) >= h.ttl/2 || h.now < s.asked.Add(h.retry()) || h.inBundle(s) {
+		if s.deadline.Sub(h.now) >= h.ttl/2 || h.now < s.asked.Add(h.retry()) {
 			continue
 		}
 		s.asked = h.now
@@ -205,8 +205,8 @@ func (h *stays) answer(mayLearn bool) {
 func (h *stays) setAlarm(a *alarm) {
 	for i := range h.list {
 		s := &h.list[i]
-		a.set(s.deadline)
-		a.set(s.deadline.Add(-h.ttl/2) + 1)
+		a.setLease(s.deadline)
+		a.setLease(s.deadline.Add(-h.ttl/2) + 1)
 		a.set(s.asked.Add(h.retry()))
 	}
 }

@@ -176,7 +176,7 @@ func (s *stubs) expire() {
 
 func (s *stubs) setAlarm(a *alarm) {
 	for i := range s.list {
-		a.set(s.list[i].Until)
+		a.setLease(s.list[i].Until)
 	}
 }
 

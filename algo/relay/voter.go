@@ -296,7 +296,7 @@ func (v *voter) idle() bool {
 
 func (v *voter) setAlarm(a *alarm) {
 	if !v.vote.term.IsZero() {
-		a.set(v.vote.expiry)
+		a.setLease(v.vote.expiry)
 	}
 	if !v.claim.term.IsZero() {
 		a.set(v.claim.got.Add(v.ttl))

@@ -63,7 +63,17 @@ func (l *lock) schedule() {
 }
 
 // alarm finds the earliest of the instants that are still to come.
-type alarm struct{ now, at algo.Instant }
+type alarm struct {
+	now, at algo.Instant
+	parked  bool
+}
+
+// setLease is set for an instant that each renewal moves. A parked lock does without these.
+func (a *alarm) setLease(t algo.Instant) {
+	if !a.parked {
+		a.set(t)
+	}
+}
 
 func (a *alarm) set(t algo.Instant) {
 	if t > a.now {

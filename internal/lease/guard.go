@@ -69,6 +69,10 @@ func (g *Guard) lockNow() algo.Instant {
 func (g *Guard) advance(now algo.Instant) {
 	for len(g.alarms) > 0 && g.alarms[0].alarm <= now {
 		l := g.alarms[0]
+		if l.cause == nil && l.ends > now { // It was extended since.
+			g.schedule(l, l.ends)
+			continue
+		}
 		if l.cause == nil {
 			l.end(l.hold.NotRenewed(now))
 			continue

@@ -43,7 +43,8 @@ type Lease struct {
 
 	// The guard's mutex protects the rest.
 	deadline algo.Instant
-	alarm    algo.Instant // The next change of state is due then.
+	ends     algo.Instant // It is a margin before the deadline.
+	alarm    algo.Instant // The next change of state is not due before.
 	place    int          // It is the index in the guard's heap plus 1, or 0.
 	cause    error
 	watched  *watched
@@ -81,7 +82,10 @@ func (l *Lease) Extend(deadline algo.Instant, margin algo.Duration, now algo.Ins
 		g.remove(l)
 		return true
 	}
-	g.schedule(l, deadline.Add(-margin))
+	// An alarm that is too early is set again when it rings. That is rarer than a renewal.
+	if l.ends = deadline.Add(-margin); l.place == 0 || l.ends < l.alarm {
+		g.schedule(l, l.ends)
+	}
 	g.advance(now)
 	g.arm(now)
 	return true

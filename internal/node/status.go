@@ -156,10 +156,17 @@ func (n *Node) watch() {
 func (n *Node) noteWaits(now time.Time) {
 	n.mu.Lock()
 	defer n.unlock()
-	for _, name := range slices.Sorted(maps.Keys(n.locks)) {
+	var wanted []string // Held locks may be far more.
+	for name, l := range n.locks {
+		if l.open {
+			wanted = append(wanted, name)
+		}
+	}
+	slices.Sort(wanted)
+	for _, name := range wanted {
 		l := n.locks[name]
 		waited := now.Sub(l.requested)
-		if !l.open || waited < firstNote || waited < 2*l.told.Sub(l.requested) {
+		if waited < firstNote || waited < 2*l.told.Sub(l.requested) {
 			continue
 		}
 		l.told = now

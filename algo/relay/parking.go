@@ -1,0 +1,145 @@
+package relay
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// At most locks of a bundle, nothing happens but the renewal. Such a lock is parked after a round:
+// its voter grants the same again without asking why, the answers take no whole step, and the
+// leases have no alarms. That takes a fraction of the time. Any step ends the parking, so whatever
+// was true of the lock when it was parked still is, except that its leases last longer.
+
+// slot is a member of a bundle or of a copy.
+type slot struct {
+	*Member
+	cached *lock // It is valid only while that lock is parked for the member.
+}
+
+// parked returns the member's lock if that is parked for it, and otherwise nil.
+func (s *slot) parked() *lock {
+	if s.cached != nil && s.cached.parked == s.Member {
+		return s.cached
+	}
+	return nil
+}
+
+// deliver gives a member's lock a message that a bundle stands for, and returns the lock.
+func (p *Process) deliver(from int, s *slot, m algo.Message) *lock {
+	s.cached = p.lock(s.Lock)
+	s.cached.step(algo.Input{Kind: algo.Receive, Lock: s.Lock, From: p.names[from], Message: m})
+	return s.cached
+}
+
+// hear gives a member's lock the answer that a RENEWED-ALL stands for. A parked lock has no use
+// for one that comes after those of a majority.
+func (p *Process) hear(from int, s *slot, all *RenewedAll) {
+	l := s.parked()
+	if l == nil {
+		p.deliver(from, s, s.answer(all))
+		return
+	}
+	switch end := l.leaseEnd(s.Member); {
+	case end <= p.now: // rule 15
+		l.step(algo.Input{})
+	case end < p.deadlineOf(all.Lease):
+		l.receive(from, s.answer(all))
+	}
+}
+
+// repeat grants the member for which the lock is parked what it has granted it before, from now on.
+func (v *voter) repeat(from int, m *Member) {
+	if m.Ticket != (algo.Ticket{}) {
+		v.stubs.record(from, m.Ticket)
+	}
+	if m.Share.Whole() {
+		v.vote.expiry = max(v.vote.expiry, v.now.Add(v.ttl))
+	} else {
+		v.ledger.record(from, Stay{Number: m.Number, Share: m.Share})
+	}
+}
+
+// park parks the lock for a member if nobody waits, and this peer's voter has just granted it.
+func (l *lock) park(m *Member) {
+	granted := !l.votes || l.grants() && l.voter.promised(m) >= l.now.Add(l.ttl)
+	if granted && l.lasts(m) && l.queue.empty() && l.voter.claim.term.IsZero() && !l.candidate.waits() {
+		l.parked, l.sweeps = m, min(l.sweeps, l.now.Add(l.ttl))
+		l.schedule()
+	}
+}
+
+// lasts reports whether a member's lease lasts beyond the next round. Otherwise a hold needs its alarms.
+func (l *lock) lasts(m *Member) bool { return l.leaseEnd(m) > l.now.Add(l.ttl/3) }
+
+// leaseEnd returns when a member's lease ends at this peer, which is its holder or a voter. It
+// returns 0 if the peer has the token or a hold for another reason.
+func (l *lock) leaseEnd(m *Member) algo.Instant {
+	o := &l.owner
+	if o.inside && o.seat == m && len(l.carrier.list) == 0 {
+		return o.deadline
+	}
+	stays, carried := l.stays.list, l.carrier.list
+	switch holds := len(stays) + len(carried); {
+	case holds > 1:
+	case o.seat == m && len(stays) == 1 && len(o.room.sharerList) == 1 && !o.starves():
+		return min(o.deadline, stays[0].deadline)
+	case o.owns:
+	case len(stays) == 1 && stays[0].seat == m:
+		return stays[0].deadline
+	case len(carried) == 1 && carried[0].seat == m:
+		return carried[0].deadline
+	case holds == 0:
+		return l.voter.promised(m)
+	}
+	return 0
+}
+
+// promised returns until when the voter supports a member, or 0.
+func (v *voter) promised(m *Member) algo.Instant {
+	if m.Share.Whole() && v.vote.term == m.Term {
+		return v.vote.expiry
+	}
+	if s := v.ledger.find(m.Number); s != nil && !m.Share.Whole() {
+		return s.Until
+	}
+	return 0
+}
+
+// sweep wakes the parked locks whose members are no longer renewed. It may come late, since nobody
+// waits for them.
+func (p *Process) sweep() {
+	if p.now < p.sweeps {
+		return
+	}
+	var ended []*lock
+	p.sweeps = algo.Never
+	for _, l := range p.locks {
+		if l.parked == nil {
+			continue
+		}
+		if end := l.leaseEnd(l.parked); end > p.now {
+			p.sweeps = min(p.sweeps, max(end, p.now.Add(p.ttl/6)))
+		} else {
+			ended = append(ended, l)
+		}
+	}
+	slices.SortFunc(ended, func(a, b *lock) int { return strings.Compare(a.name, b.name) })
+	for _, l := range ended {
+		l.step(algo.Input{})
+	}
+}
+
+// cloneSlots returns a copy of slots that points to the locks of this process, which is a clone.
+func (p *Process) cloneSlots(list []slot) []slot {
+	list = slices.Clone(list)
+	for i := range list {
+		if l := list[i].parked(); l != nil {
+			list[i].cached = p.locks[l.name]
+		} else {
+			list[i].cached = nil
+		}
+	}
+	return list
+}
