@@ -40,7 +40,7 @@ func TestMistakes(t *testing.T) {
 
 // recordMistakes are rules of listings, backups and restores, likewise.
 var recordMistakes = []struct{ what, tests, file, old, new string }{
-	{"a backup need not be complete", "JobsAreListed", "internal/records/scan.go", "whole < needed", "whole < n-n/2-1"},
+	{"a backup need not be complete", "JobsAreListed", "internal/records/scan.go", "whole < needed", "whole < needed-1"},
 	{"a voter's own memos are the newest", "JobsAreListed", "internal/records/scan.go", "return m.Number > newest[m.Lock].Number }", "return newest[m.Lock].Number == 0 && false }"},
 	{"the longest page counts", "BackupOfManyPages", "internal/records/scan.go", "slices.Min(ends)", "slices.Max(ends)"},
 	{"any checksum will do", "DamagedBackup", "internal/records/file.go", `return b, errors.New("it was changed or damaged: its checksum is wrong")`, "return b, nil"},

@@ -85,11 +85,11 @@ func (n *Node) adopt(c algo.Configuration) {
 			}
 		}
 	}
+	a.lapses = max(a.lapses, n.now.Add(Promised(max(a.config.TTL, c.Before), n.cfg.Setup.Drift)))
 	a.config, a.young = c, n.now.Add(2*c.Before)
 	n.cfg.Setup.Voters, n.cfg.Setup.TTL = c.Voters(), c.TTL
 	a.ttl.Store(int64(c.TTL))
 	n.admitMembers()
-	n.awaitOldLeases()
 	why := fmt.Sprintf("adopts version %d of the configuration: the voters are %v, and the TTL is %s", c.Version, c.Voters(), time.Duration(c.TTL))
 	n.step(algo.Input{Kind: algo.Adopt, Configuration: &c}, trace.Event{Kind: trace.Note, Reason: why})
 	n.beginStoreWatch()
@@ -116,22 +116,14 @@ func (n *Node) beginStoreWatch() {
 	}
 }
 
-// awaitOldLeases notes when the bound on disk can be lowered, if it is longer than the TTL needs.
-func (n *Node) awaitOldLeases() {
-	a := &n.agreement
-	if a.shortens = algo.Never; a.bound > Promised(n.cfg.Setup.TTL, n.cfg.Setup.Drift) {
-		a.shortens = n.now.Add(a.bound)
-	}
-}
-
 // shortenBound lowers the bound once all longer leases are over. From then on, a crash costs only
 // the present TTL.
 func (n *Node) shortenBound() {
-	a := &n.agreement
-	if n.now < a.shortens || a.config.Version > 0 && n.now < n.settles() {
+	a, needed := &n.agreement, Promised(n.cfg.Setup.TTL, n.cfg.Setup.Drift)
+	if a.bound <= needed || n.now < a.lapses || a.config.Version > 0 && n.now < n.settles() {
 		return
 	}
-	a.shortens, a.bound = algo.Never, Promised(n.cfg.Setup.TTL, n.cfg.Setup.Drift)
+	a.bound = needed
 	if err := n.cfg.Agreement.Disk.Bind(a.bound); err != nil {
 		n.cfg.Logger.Warn("after a crash, this peer will still wait for its earlier, longer TTL", "error", err)
 	}

@@ -59,7 +59,7 @@ type agreement struct {
 	config   algo.Configuration // in force
 	ttl      atomic.Int64       // config.TTL, for those who do not hold n.mu
 	bound    algo.Duration      // on disk
-	shortens algo.Instant       // when the leases are over for which bound is longer than needed
+	lapses   algo.Instant       // when the promises of earlier incarnations and versions are over
 	young    algo.Instant       // until when holds may begin with a lease of the version before
 	outcome  chan membership.Output
 	proposer chan struct{}   // has an element while a caller proposes
@@ -77,7 +77,7 @@ func (n *Node) beginAgreement() {
 	a.config, a.bound = cfg.Record.Configuration, cfg.Bound
 	a.outcome, a.proposer, a.adopted = make(chan membership.Output, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 	a.ttl.Store(int64(n.cfg.Setup.TTL))
-	n.awaitOldLeases()
+	a.lapses = n.now.Add(a.bound)
 }
 
 // agree gives the machine an input, and then the messages that it sends to itself. The Lamport

@@ -53,3 +53,18 @@ func withRoom(t *testing.T, size uint64, do func() error) error {
 	}()
 	return do()
 }
+
+// A record for which there is no room leaves the one before.
+func TestNoRoomForRecord(t *testing.T) {
+	dir := managedDir(t)
+	s := open(t, dir, "a")
+	next := undecided()
+	next.Promised.Time++
+	if err := withRoom(t, 0, func() error { return s.KeepMembership(next) }); err == nil {
+		t.Error("it is kept")
+	}
+	shut(t, s)
+	if c, err := state.Inspect(dir); err != nil || c.Record.Promised != undecided().Promised {
+		t.Errorf("%+v, %v", c.Record, err)
+	}
+}

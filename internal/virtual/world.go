@@ -149,6 +149,9 @@ func (w *World) SetCut(a, b string, cut bool) {
 	w.breakWatches()
 }
 
+// Delay makes each frame between two peers take from lo to hi.
+func (w *World) Delay(lo, hi time.Duration) { w.links.SetDelay(lo, hi) }
+
 // Reaches reports whether two peers run and no cut separates them.
 func (w *World) Reaches(a, b string) bool {
 	w.mu.Lock()
