@@ -1,6 +1,7 @@
 package algotest_test
 
-// tryMistakes break the rules about tries, and about peers that stop while a lock is shared.
+// tryMistakes break the rules about tries, about peers that stop while a lock is shared, and about
+// sharers that are admitted together.
 var tryMistakes = []mistake{
 	{
 		what: "t1 a sharer that may have left counts as inside",
@@ -36,5 +37,54 @@ var tryMistakes = []mistake{
 		old:  "d.Life == Life{peer, incarnation}",
 		new:  "d.Peer == peer",
 		by:   "script",
+	},
+	{
+		what: "t6 an admitted sharer is listed without time",
+		file: "relay/admit.go",
+		old:  "Share: w.share, Until: o.deadline}",
+		new:  "Share: w.share, Until: o.now}",
+		by:   "roomy",
+	},
+	{
+		what: "t7 ADMIT ignores the limit",
+		file: "relay/admit.go",
+		old:  " && o.room.taken()+parts <= uint64(w.share.Of)",
+		new:  " && parts > 0",
+		by:   "roomy",
+	},
+	{
+		what: "t8 a peer enters after it has answered WAIT",
+		file: "relay/lock.go",
+		old:  "l.candidate.bar(m.Number)",
+		new:  "",
+		by:   "unit",
+	},
+	{
+		what: "t9 a peer enters after it has had the token",
+		file: "relay/admit.go",
+		old:  "l.owner.seen, ",
+		new:  "",
+		by:   "unit",
+	},
+	{
+		what: "t10 an admitted sharer lowers the doubt",
+		file: "relay/stay.go",
+		old:  "h.loopback.candidate.bar(number)",
+		new:  "",
+		by:   "unit",
+	},
+	{
+		what: "t11 ADMIT serves a later request",
+		file: "relay/admit.go",
+		old:  "m.Stamp != c.own || ",
+		new:  "",
+		by:   "unit",
+	},
+	{
+		what: "t12 the token overtakes ADMIT",
+		file: "relay/admit.go",
+		old:  "o.now < o.answerBy &&",
+		new:  "false &&",
+		by:   "scenario", stories: "relay-shares",
 	},
 }

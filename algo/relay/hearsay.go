@@ -115,6 +115,9 @@ func (o *owner) successor() *rumor {
 // that request.
 func (o *owner) passAlong(e rumor) bool {
 	to, r := o.hearsay.route(&e)
+	if !e.share.Whole() && o.findRoom(e.share) && o.reaches(e.voter) {
+		to, r = e.voter, e.via // More sharers may wait, and only a voter knows them (rule 55).
+	}
 	if !o.mayPass(to) {
 		return o.prepare(to)
 	}

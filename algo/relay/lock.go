@@ -85,7 +85,7 @@ func (l *lock) expire() {
 func (l *lock) handle(in *algo.Input) {
 	switch in.Kind {
 	case algo.Acquire:
-		l.acquire(in.Share)
+		l.acquire(in.Share, in.Others)
 	case algo.Cancel:
 		l.candidate.cancel()
 	case algo.Try:
@@ -103,7 +103,7 @@ func (l *lock) handle(in *algo.Input) {
 	case algo.Join:
 		l.candidate.join(in.Share)
 	case algo.Disband:
-		l.candidate.joined = nil
+		l.candidate.joined, l.candidate.callers = nil, 0 // A caller that came later may go first now (rule 56).
 	case algo.Downgrade:
 		l.owner.downgrade(in.Share)
 	case algo.Issue:
@@ -165,7 +165,10 @@ func (l *lock) receive(from int, m algo.Message) {
 	case Stayed:
 		l.stays.receiveStayed(from, m)
 	case Wait:
+		l.candidate.bar(m.Number)
 		l.stays.receiveWait(from, m)
+	case Admit:
+		l.receiveAdmit(from, m)
 	case Left:
 		l.owner.room.remove(m.Number)
 		l.voter.ledger.remove(m.Number)
@@ -184,11 +187,13 @@ func (l *lock) receive(from int, m algo.Message) {
 }
 
 // acquire opens a request, or enters at once with a token that rests here (rule 14).
-func (l *lock) acquire(share algo.Share) {
+func (l *lock) acquire(share algo.Share, others uint32) {
 	if l.owner.inside || l.candidate.waits() {
 		panic(fmt.Sprintf("relay: %s acquires %q twice", l.self, l.name))
 	}
-	l.candidate.wants = share
+	if l.candidate.wants = share; !share.Whole() {
+		l.candidate.callers = min(1+others, maxInside)
+	}
 	if !l.owner.enterAgain() {
 		l.owner.room.callAgain("")
 		l.candidate.ask(false)

@@ -46,7 +46,7 @@ func newCluster(t *testing.T, algorithm string, n int, voters ...algo.PeerName) 
 		wrap:      func(t node.Transport) node.Transport { return t },
 	}
 	for i := range n {
-		c.names = append(c.names, algo.PeerName(rune('a'+i)))
+		c.names = append(c.names, algo.PeerName(strings.Repeat("z", i/26)+string(rune('a'+i%26))))
 	}
 	c.network = memory.NewNetwork(1, c.names...)
 	for _, name := range c.names {

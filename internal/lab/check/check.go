@@ -106,7 +106,8 @@ type peer struct {
 	latest      time.Time // of its last event
 	running     bool      // started, and neither stopped nor known to be killed
 	stopped     bool
-	unseen      bool // events of this incarnation are missing
+	admitted    algo.Time // when this incarnation last received an ADMIT
+	unseen      bool      // events of this incarnation are missing
 	everUnseen  bool
 	heard       []algo.Incarnation // by sender: the own incarnation that last received from it
 	killed      []algo.Incarnation // incarnations that did not stop
@@ -186,6 +187,7 @@ func (c *checker) start(e *trace.Merged) {
 		}
 	}
 	p.starts++
+	p.admitted = 0
 	if e.Algorithm != "" {
 		c.runs[e.Algorithm] = true
 	}
