@@ -11,6 +11,9 @@ import (
 // mistakes are rules of runs that are done once, and of leaders, each broken on purpose, and
 // the tests that must notice.
 var mistakes = []struct{ what, tests, file, old, new string }{
+	{"a voter that finds other voters claims to know all notes", "FewerVoters", "internal/state/offline.go", "s.blank = s.blank || changed", ""},
+	{"the holders of a note may all be removed", "WouldLoseNotes", "internal/state/offline.go", "len(gone) > len(before)/2", "len(gone) > len(before)"},
+	{"a step counts before the notes are copied", "WouldLoseNotes", "internal/state/offline.go", "!s.blank || !slices.Contains(voters, self)", "true"},
 	{"nobody looks whether it is done", "Every|OnceMore", "internal/memo/attempt.go", "if sameKey(done.GetKey(), key) {", "if false {"},
 	{"it runs if that is not known", "OnceMore", "run.go", `return fmt.Errorf("%w: whether %q is done is not known: %w", ErrNoRecord, h.run.Key, err)`, "return nil"},
 	{"it runs although its record cannot be kept", "RecordCannotBeKept", "run.go", `return fmt.Errorf("%w: the record of %q cannot be kept: %w", ErrNoRecord, r.Key, err)`, "return nil"},

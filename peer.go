@@ -24,6 +24,7 @@ import (
 	"github.com/conchlock/conch/internal/trace"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
+	"github.com/conchlock/conch/internal/voters"
 )
 
 // Peer is one peer of a cluster. Its methods are safe for concurrent use.
@@ -41,6 +42,8 @@ type Peer struct {
 	board       *board.Board
 	audit       *audit.Log
 	records     *records.Cluster
+	voters      *voters.Cluster
+	managed     bool
 	search      discovery.Search // nil if all peers are known beforehand
 	incarnation algo.Incarnation
 	since       time.Time      // when it started
@@ -112,6 +115,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	seen := local{p.node, p.audit}
 	p.board = board.New(p.name, seen, links.Views(seen))
 	p.openRecords()
+	p.openVoters(cfg)
 	if finder := cfg.finder(); finder != nil {
 		if err := p.find(ctx, cfg, finder, logger); err != nil {
 			p.board.Close()

@@ -37,6 +37,11 @@ type Status struct {
 	// Store describes the notes and runs that this peer keeps. It is zero if it has no vote,
 	// and with the classic algorithms.
 	Store view.Store `json:"store,omitzero"`
+	// Managed is as in Config.
+	Managed bool `json:"managed,omitempty"`
+	// ClusterID is random, and tells clusters apart whatever their voters are. It is 0 until the
+	// configuration has changed.
+	ClusterID uint64 `json:"cluster_id,omitempty"`
 }
 
 // PeerStatus is what a peer knows about another peer.
@@ -100,6 +105,7 @@ func (p *Peer) status(now node.Status) Status {
 	if p.search != nil {
 		s.Gossip = p.search.Addr()
 	}
+	s.Managed, s.ClusterID = p.managed, p.node.ClusterID()
 	s.Abstains, s.CertificateEnds, s.Store = now.Abstains, p.links.OwnCertificateEnds(), now.Store
 	for _, o := range now.Peers {
 		s.Peers = append(s.Peers, PeerStatus{

@@ -189,6 +189,7 @@ func (s *session) refresh(ctx context.Context, l *link, wait time.Duration) erro
 	if err != nil {
 		return err
 	}
+	c.peers.identify(answer.GetClusterId())
 	leases := leasesOf(answer)
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -38,6 +38,7 @@ type link struct {
 	views   conchv1connect.ViewsClient
 	peers   conchv1connect.PeersClient
 	records conchv1connect.RecordsClient
+	voters  conchv1connect.VotersClient
 }
 
 // newLink returns a link with connections of its own. The first one has to pass the throttle,
@@ -57,7 +58,7 @@ func (d *directory) newLink(t target, th *throttle) *link {
 	}
 	wire, _ := local.DialWith(dial, t.addr, d.certs) // local.Split has checked the address.
 	calls := connect.NewClient(wire)
-	return &link{t, wire, conchv1connect.NewLocksClient(calls), conchv1connect.NewViewsClient(calls), conchv1connect.NewPeersClient(calls), conchv1connect.NewRecordsClient(calls)}
+	return &link{t, wire, conchv1connect.NewLocksClient(calls), conchv1connect.NewViewsClient(calls), conchv1connect.NewPeersClient(calls), conchv1connect.NewRecordsClient(calls), conchv1connect.NewVotersClient(calls)}
 }
 
 func (l *link) close() { l.wire.Close() }

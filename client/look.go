@@ -137,6 +137,7 @@ func statusOf(r *conchv1.Roll, locks []*conchv1.LockStatus) conch.Status {
 	s := conch.Status{
 		Name: self.GetName(), Listen: r.GetListen(), Addr: self.GetAddr(), Gossip: r.GetGossip(), Voter: self.GetVoter(),
 		Cluster: r.GetCluster(), Algorithm: r.GetAlgorithm(), TTL: r.GetTtl().AsDuration(),
+		Managed: r.GetManaged(), ClusterID: r.GetClusterId(),
 		Incarnation: self.GetIncarnation(), Since: self.GetSince().AsTime(), Abstains: r.GetAbstains().AsDuration(),
 		CertificateEnds: viewcodec.DecodeTime(self.GetCertificateEnds()), Store: viewcodec.DecodeStore(r.GetStore()),
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
@@ -37,10 +39,24 @@ func (m member) voters() []*conchv1.Peer {
 	return slices.DeleteFunc(all, func(p *conchv1.Peer) bool { return !p.GetVoter() })
 }
 
-// sameNames reports whether two peers name their cluster and its voters alike.
+// id returns the ID of the cluster, or 0 if its configuration has never changed.
+func (m member) id() uint64 { return m.roll.GetClusterId() }
+
+// changes reports whether the voters of the cluster can change.
+func (m member) changes() bool { return m.roll.GetManaged() || m.id() != 0 }
+
+// sameNames reports whether two peers name their cluster and its voters alike. Where the voters can
+// change, one of the two may be behind, or not yet be a member.
 func (m member) sameNames(o member) bool {
-	return m.roll.GetCluster() == o.roll.GetCluster() &&
-		slices.EqualFunc(m.voters(), o.voters(), func(a, b *conchv1.Peer) bool { return a.GetName() == b.GetName() })
+	switch {
+	case m.roll.GetCluster() != o.roll.GetCluster():
+		return false
+	case m.id() != 0 && o.id() != 0:
+		return m.id() == o.id()
+	case (m.changes() || o.changes()) && (!m.ready() || !o.ready() || !m.strangers(o)):
+		return true
+	}
+	return slices.EqualFunc(m.voters(), o.voters(), func(a, b *conchv1.Peer) bool { return a.GetName() == b.GetName() })
 }
 
 // sameCluster reports whether two peers may be of one cluster. Names do not show that, since
@@ -52,10 +68,18 @@ func (m member) sameCluster(o member) bool {
 
 // strangers reports whether two peers know no common voter.
 func (m member) strangers(o member) bool {
-	differ := func(a, b *conchv1.Peer) bool {
-		return (a.GetAddr() == "" || a.GetAddr() != b.GetAddr()) && (a.GetIncarnation() == 0 || a.GetIncarnation() != b.GetIncarnation())
+	if m.id() != 0 && m.id() == o.id() {
+		return false
 	}
-	return len(m.voters()) > 0 && slices.EqualFunc(m.voters(), o.voters(), differ)
+	for _, a := range m.voters() {
+		if slices.ContainsFunc(o.voters(), func(b *conchv1.Peer) bool {
+			return a.GetName() == b.GetName() &&
+				(a.GetAddr() != "" && a.GetAddr() == b.GetAddr() || a.GetIncarnation() != 0 && a.GetIncarnation() == b.GetIncarnation())
+		}) {
+			return false
+		}
+	}
+	return len(m.voters()) > 0
 }
 
 // succeeds reports whether m may take the place of a peer that was met earlier. Behind one
@@ -89,6 +113,20 @@ func (d *directory) admit(ctx context.Context, m member, targets int) error {
 		d.known = &m
 	}
 	return nil
+}
+
+// identify takes note of the ID that the cluster gets with its first change. By that ID the client
+// knows the cluster when all voters have been replaced.
+func (d *directory) identify(id uint64) {
+	if id == 0 {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if k := d.known; k != nil && k.roll != nil && k.id() == 0 {
+		d.known = &member{k.at, proto.CloneOf(k.roll)}
+		d.known.roll.ClusterId = id
+	}
 }
 
 // surveyTime is how long an address that does not answer delays the first call.

@@ -10,6 +10,8 @@ import (
 // mistakes let a program believe in a hold for too long, or keep others from a lock that it
 // has given back.
 var mistakes = []struct{ what, tests, file, old, new string }{
+	{"a session keeps its first TTL", "TestHoldsFollowTheTTL", "keepalive.go", "s.follow(ttl)", ""},
+	{"a cluster is known only by its voters", "TestHoldOutlivesAllVoters", "keepalive.go", "c.peers.identify(answer.GetClusterId())", ""},
 	{"an Unlock that was lost is forgotten", "TestUnheardUnlock", "release.go", "answer == nil || h.again", "h.again"},
 	{"an expired hold is not given back", "TestExpiredHoldIsCancelled", "release.go", "h.leg.s.tellLater(h.farewell(true))", ""},
 	{"a hold outlasts its lease", "TestCutOff", "hold.go", "length - slack(length)", "length + algo.Duration(time.Second)"},

@@ -5,8 +5,8 @@ import "context"
 // Finder is a Source for peers that come and go. It finds them, and notices when they
 // leave, while the program runs. Package discovery/serf has one.
 //
-// The safety of locks does not depend on a Finder. The voters are fixed when the
-// cluster is created, and news from a Finder may be late, wrong or forged. This can
+// The safety of locks does not depend on a Finder. It has no say in who
+// votes, and news from a Finder may be late, wrong or forged. This can
 // cost time, but it never allows a second holder.
 type Finder interface {
 	// Source returns the peers that are known in advance. There may be none.

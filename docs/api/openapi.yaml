@@ -19,6 +19,8 @@ tags:
     description: "Views shows the locks of the whole cluster. Each peer knows what is held and wanted at\nitself; the peer that is asked asks the others, for as long as somebody looks. So a\nview is of no single moment, and nothing decides by it."
   - name: conch.v1.Records
     description: "Records shows and changes what locks remember. No call needs a session. All but ListJobs and\nGetNote are recorded in the audit log of the peer."
+  - name: conch.v1.Voters
+    description: "Voters shows and changes the configuration of the cluster. No call needs a session."
 paths:
   /conch.v1.Peers/Get:
     post:
@@ -545,6 +547,27 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Voters/Get:
+    post:
+      operationId: Voters.Get
+      tags: [conch.v1.Voters]
+      description: "Get returns the configuration and the state of each member. It answers even without a majority."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/GetVotersRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/GetVotersResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
 components:
   schemas:
     Failure:
@@ -782,6 +805,13 @@ components:
         store:
           description: "absent if self keeps no notes and runs"
           $ref: "#/components/schemas/Store"
+        managed:
+          description: "self runs with this setting, so the voters may change"
+          type: boolean
+        clusterId:
+          description: "It is random, and tells clusters apart whatever their voters are. It is absent until the\nconfiguration has changed."
+          type: string
+          format: uint64
     Store:
       type: object
       description: "Store describes the notes and runs that a voter keeps."
@@ -963,6 +993,10 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        clusterId:
+          description: "as in Roll"
+          type: string
+          format: uint64
     Ended:
       type: object
       description: "Ended says why a hold has ended."
@@ -1770,6 +1804,131 @@ components:
           type: array
           items:
             type: string
+    GetVotersRequest:
+      type: object
+    GetVotersResponse:
+      type: object
+      properties:
+        voters:
+          $ref: "#/components/schemas/Configuration"
+    Configuration:
+      type: object
+      description: "Configuration says who votes and how long leases last, and how the members are."
+      properties:
+        peer:
+          description: "which was asked"
+          type: string
+        version:
+          description: "0 until the first change"
+          type: string
+          format: uint64
+        ttl:
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        members:
+          description: "sorted by name"
+          type: array
+          items:
+            $ref: "#/components/schemas/Member"
+        survives:
+          description: "how many more voters may fail; negative without a majority"
+          type: integer
+          format: int32
+        fixed:
+          description: "why the configuration cannot be changed; empty if it can"
+          type: string
+        undecided:
+          description: "a step was proposed, and may still come into force"
+          type: boolean
+    Member:
+      type: object
+      description: "Member is a peer that the configuration names."
+      properties:
+        name:
+          type: string
+        addr:
+          type: string
+        voter:
+          type: boolean
+        state:
+          description: "up, down, or wiped: it has lost the directory to which its vote belongs"
+          type: string
+        reason:
+          description: "why it is down"
+          type: string
+        managed:
+          description: "it is up, and runs with the setting managed"
+          type: boolean
+        version:
+          description: "that it has adopted, if it is up"
+          type: string
+          format: uint64
+    ChangeVotersRequest:
+      type: object
+      description: "ChangeVotersRequest sets add, remove, both of these, move or ttl."
+      properties:
+        add:
+          description: "the peer that gets a vote"
+          type: string
+        remove:
+          description: "the peer that leaves the configuration"
+          type: string
+        move:
+          description: "the member that gets another address"
+          type: string
+        addr:
+          description: "of add or move, HOST:PORT"
+          type: string
+        ttl:
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        dryRun:
+          description: "only report the steps"
+          type: boolean
+        author:
+          $ref: "#/components/schemas/Author"
+        wait:
+          description: "for peers, in each step and beyond the TTL; a minute if absent"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+    ChangeVotersResponse:
+      type: object
+      description: "ChangeVotersResponse has a step, except for the last one."
+      properties:
+        step:
+          $ref: "#/components/schemas/Step"
+        voters:
+          description: "after the change"
+          $ref: "#/components/schemas/Configuration"
+    Step:
+      type: object
+      description: "Step is one new version of the configuration."
+      properties:
+        action:
+          description: "join, vote, remove, address or ttl"
+          type: string
+        peer:
+          description: "that it is about, if any"
+          type: string
+        text:
+          description: "what it does, for people"
+          type: string
+        state:
+          description: "planned, waiting or done"
+          type: string
+        waitsFor:
+          description: "if it is waiting, for people"
+          type: string
+        version:
+          description: "that it makes"
+          type: string
+          format: uint64
     Error:
       type: object
       description: Why a call failed. docs/protocol.md tells what then certainly did or did not happen.

@@ -21,6 +21,8 @@ const (
 
 	// endEvent begins the event of each entry about the end of a hold.
 	endEvent = "end "
+	// votersEvent begins those about changes of the voters, which are kept like ends.
+	votersEvent = "voters "
 )
 
 // makeRoom rotates the log unless its file can take n more bytes. A crash meanwhile may repeat
@@ -62,7 +64,7 @@ func (l *Log) appendEnds(ends []byte, path string) ([]byte, error) {
 			return nil, err
 		}
 		// JSON escapes the quotes in a name or a reason, so only the event can match.
-		if bytes.Contains(line, []byte(`"event":"`+endEvent)) {
+		if bytes.Contains(line, []byte(`"event":"`+endEvent)) || bytes.Contains(line, []byte(`"event":"`+votersEvent)) {
 			ends = append(ends, line...)
 		}
 		for int64(len(ends)) > l.limit {

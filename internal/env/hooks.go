@@ -7,6 +7,7 @@ import (
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/voters"
 )
 
 // These functions give the rest of the module what packages conch and client do not
@@ -25,6 +26,8 @@ var (
 	Standing func(peer any) any
 	// TTL returns a function that reads the TTL in force at a *conch.Peer, without any mutex.
 	TTL func(peer any) func() algo.Duration
+	// ClusterID returns Status.ClusterID of a *conch.Peer, without any mutex.
+	ClusterID func(peer any) uint64
 	// Queue returns the source of a *conch.Peer's locks.
 	Queue func(peer any) locker.Queue
 	// Locks returns a value whose methods Mutex, RWMutex and Semaphore are those of a
@@ -37,6 +40,8 @@ var (
 	Holders func(from board.Source) any
 	// Records returns how a *conch.Peer reaches the notes and job records of its cluster.
 	Records func(peer any) *records.Cluster
+	// Voters returns how a *conch.Peer shows and changes the configuration of its cluster.
+	Voters func(peer any) *voters.Cluster
 	// Editor returns a value whose methods for these are those of a *conch.Peer, for another source.
 	Editor func(from records.Source) any
 	// NewClient is client.New in a given environment. It takes a client.Config and

@@ -34,6 +34,10 @@ var (
 	ErrIncomplete       = errors.New("too few voters answer to know all records")
 	ErrBadBackup        = errors.New("it is not a usable backup")
 	ErrNoteUncertain    = errors.New("it was not certain when this hold entered: read it with a hold of the whole lock")
+
+	ErrUnmanaged     = errors.New("the voters are fixed")
+	ErrRefusedChange = errors.New("the change is refused")
+	ErrUndecided     = errors.New("the step is undecided, and may still come into force: repeat the change")
 )
 
 // Only the service has these kinds.
@@ -64,6 +68,9 @@ type kind struct {
 var kinds = []kind{
 	{ErrOtherPeer, connect.CodeNotFound, "OTHER_PEER"},
 	{ErrNoSession, connect.CodeNotFound, "NO_SESSION"},
+	{ErrUndecided, connect.CodeUnavailable, "UNDECIDED"},
+	{ErrRefusedChange, connect.CodeFailedPrecondition, "REFUSED_CHANGE"},
+	{ErrUnmanaged, connect.CodeFailedPrecondition, "UNMANAGED"},
 	{ErrNotAcquired, connect.CodeDeadlineExceeded, "NOT_ACQUIRED"},
 	{ErrClosed, connect.CodeUnavailable, "CLOSED"},
 	{ErrSilent, connect.CodeUnavailable, "SILENT"},

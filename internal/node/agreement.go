@@ -58,6 +58,7 @@ type agreement struct {
 	machine  *membership.Machine
 	config   algo.Configuration // in force
 	ttl      atomic.Int64       // config.TTL, for those who do not hold n.mu
+	cluster  atomic.Uint64      // config.Cluster, likewise
 	bound    algo.Duration      // on disk
 	lapses   algo.Instant       // when the promises of earlier incarnations and versions are over
 	young    algo.Instant       // until when holds may begin with a lease of the version before
@@ -78,6 +79,7 @@ func (n *Node) beginAgreement() {
 	a.outcome, a.proposer, a.adopted = make(chan membership.Output, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 	a.ttl.Store(int64(n.cfg.Setup.TTL))
 	a.lapses = n.now.Add(a.bound)
+	a.cluster.Store(a.config.Cluster)
 }
 
 // agree gives the machine an input, and then the messages that it sends to itself. The Lamport

@@ -178,7 +178,7 @@ func unknownWord(text string) error {
 	if near := words.Nearest(text, Words[:]); near != "" {
 		return fmt.Errorf("there is no word %q; did you mean %q?", text, near)
 	}
-	return fmt.Errorf("there is no word %q; use see, take, ask and end", text)
+	return fmt.Errorf("there is no word %q; use see, take, ask, end and voters", text)
 }
 
 // finish ends a rule.
@@ -190,6 +190,9 @@ func (p *parser) finish() {
 		if !slices.Contains(p.seen, key) {
 			p.report(p.open.line, "the rule has no key %s; each needs who, locks and may", key)
 		}
+	}
+	if r := p.open; r.may&Voters != 0 && len(r.locks) > 0 && !r.reaches(all) {
+		p.report(r.line, `the voters belong to all locks, so a rule with "voters" needs locks = "*"`)
 	}
 	p.rules = append(p.rules, *p.open)
 	p.open, p.seen = nil, nil

@@ -16,14 +16,15 @@ type Action uint8
 
 // The actions. Whoever may do something with a lock may see it, too: the answer shows it.
 const (
-	See  Action = 1 << iota // who holds it, and who waits
-	Take                    // hold it
-	Ask                     // ask its holder to give way
-	End                     // end somebody else's hold
+	See    Action = 1 << iota // who holds it, and who waits
+	Take                      // hold it
+	Ask                       // ask its holder to give way
+	End                       // end somebody else's hold
+	Voters                    // change the voters, their addresses and the TTL, which concerns all locks
 )
 
 // Words are the actions as a file has them, the first one first.
-var Words = [...]string{"see", "take", "ask", "end"}
+var Words = [...]string{"see", "take", "ask", "end", "voters"}
 
 // String returns the words for a set of actions.
 func (a Action) String() string {

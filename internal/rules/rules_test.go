@@ -124,7 +124,8 @@ func TestWrong(t *testing.T) {
 	}
 	for _, tt := range []struct{ name, text, want string }{
 		{"a word that is not there", rule(`"anyone"`, `"x"`, `["see", "tak"]`), `F:5: may: there is no word "tak"; did you mean "take"?`},
-		{"another", rule(`"anyone"`, `"x"`, `"everything"`), `F:5: may: there is no word "everything"; use see, take, ask and end`},
+		{"voters of one lock", rule(`"anyone"`, `"x"`, `"voters"`), `F:2: the voters belong to all locks, so a rule with "voters" needs locks = "*"`},
+		{"another", rule(`"anyone"`, `"x"`, `"everything"`), `F:5: may: there is no word "everything"; use see, take, ask, end and voters`},
 		{"in upper case", rule(`"anyone"`, `"x"`, `"SEE"`), `F:5: may: there is no word "SEE"`},
 		{"an empty word", rule(`"anyone"`, `"x"`, `""`), `F:5: may: there is no word ""`},
 		{"a star in the middle", rule(`"anyone"`, `"a*b"`, `"see"`), `F:4: locks: "a*b": a * can only be the last character`},

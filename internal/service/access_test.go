@@ -73,6 +73,9 @@ func (r *ruled) as(who rules.Identity, call, body string) *httptest.ResponseReco
 	c.asked.Do(func() { c.who = who })
 	request := httptest.NewRequestWithContext(context.WithValue(r.t.Context(), connKey{}, c), http.MethodPost, "http://localhost/conch.v1."+call, strings.NewReader(body))
 	request.Header.Set("Content-Type", "application/json")
+	if strings.HasPrefix(body, "\x00") { // It is the frame of a call that streams.
+		request.Header.Set("Content-Type", "application/connect+json")
+	}
 	w := httptest.NewRecorder()
 	r.http.Handler.ServeHTTP(w, request)
 	return w
@@ -122,7 +125,7 @@ func TestRuleWords(t *testing.T) {
 		{"ask", "Views/Ask", `{"lock": "x", "by": "me"}`},
 		{"end", "Views/End", `{"lock": "x", "by": "me", "reason": "why", "token": "1"}`},
 	}
-	for _, word := range rules.Words {
+	for _, word := range rules.Words[:4] { // The voters belong to no single lock.
 		r.change(rule("program:report", "x", word) + rule("program:other", "*", "take"))
 		session := r.open(report)
 		for _, c := range calls {
@@ -304,5 +307,19 @@ func TestUserAtSocket(t *testing.T) {
 	}
 	if _, err := calls.Open(t.Context(), &conchv1.OpenRequest{}); connect.CodeOf(err) != connect.CodePermissionDenied {
 		t.Errorf("nobody knows it now: %v", err)
+	}
+}
+
+// No right to locks allows a change of the voters.
+func TestRightToChangeVoters(t *testing.T) {
+	t.Parallel()
+	r := obey(t, New(join(t)), rule("program:report", "*", "end"))
+	defer r.end()
+	const message = `{"ttl": "9s", "author": {"by": "me"}}`
+	for word, want := range map[string]string{"end": "do not let program:report change the voters", "take": "permission_denied", "voters": "the voters are fixed"} {
+		r.change(rule("program:report", "*", word))
+		if got := r.as(report, "Voters/Change", string([]byte{0, 0, 0, 0, byte(len(message))})+message).Body.String(); !strings.Contains(got, want) {
+			t.Errorf("with the right %s: %s", word, got)
+		}
 	}
 }

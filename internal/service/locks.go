@@ -14,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/rules"
@@ -93,7 +94,7 @@ func (l *locks) Open(ctx context.Context, r *conchv1.OpenRequest) (*conchv1.Open
 	s.bind(connOf(ctx).Conn, r.GetProcess(), r.GetAlone())
 	answer := &conchv1.OpenResponse{Session: s.id, Ttl: durationpb.New(s.ttl)}
 	if r.GetMoves() {
-		answer.Roll = voters(l.sessions.peer)
+		answer.Roll = shortRoll(l.sessions.peer)
 	}
 	return answer, nil
 }
@@ -109,7 +110,7 @@ func (l *locks) KeepAlive(ctx context.Context, r *conchv1.KeepAliveRequest) (*co
 	}
 	ttl := s.pace()
 	leases, ended := s.leases()
-	return &conchv1.KeepAliveResponse{Leases: leases, Ended: ended, Stopping: l.sessions.isClosed(), PeersTtl: durationpb.New(ttl)}, nil
+	return &conchv1.KeepAliveResponse{Leases: leases, Ended: ended, Stopping: l.sessions.isClosed(), PeersTtl: durationpb.New(ttl), ClusterId: env.ClusterID(l.sessions.peer)}, nil
 }
 
 // Close implements conchv1connect.LocksHandler.

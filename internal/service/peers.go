@@ -71,6 +71,8 @@ func roll(s *conch.Status, unready error) *conchv1.Roll {
 		Ttl:       durationpb.New(s.TTL),
 		Self:      &conchv1.Peer{Name: s.Name, Addr: s.Addr, Voter: s.Voter, Incarnation: s.Incarnation, Up: true, Since: timestamppb.New(s.Since)},
 		Listen:    s.Listen,
+		Managed:   s.Managed,
+		ClusterId: s.ClusterID,
 		Gossip:    s.Gossip,
 		Abstains:  durationpb.New(s.Abstains),
 		At:        timestamppb.Now(),
@@ -93,8 +95,8 @@ func roll(s *conch.Status, unready error) *conchv1.Roll {
 	return r
 }
 
-// voters returns the roll of a peer without the other peers that have no vote.
-func voters(peer *conch.Peer) *conchv1.Roll {
+// shortRoll returns the roll of a peer without the other peers that have no vote.
+func shortRoll(peer *conch.Peer) *conchv1.Roll {
 	s := env.Standing(peer).(conch.Status)
 	s.Peers = slices.DeleteFunc(s.Peers, func(p conch.PeerStatus) bool { return !p.Voter })
 	return roll(&s, peer.Ready())

@@ -136,7 +136,10 @@ func (a *access) checkAll(ctx context.Context, do rules.Action) error {
 	if a.rules == nil || a.rules().AllowedAll(who, do) {
 		return nil
 	}
-	name := who.String()
+	name, what := who.String(), phrase[do]+" all locks"
+	if do == rules.Voters {
+		what = "change the voters"
+	}
 	a.keep(audit.Refusal{Who: name, What: do.String(), Lock: "*"})
-	return connect.NewError(connect.CodePermissionDenied, fmt.Sprintf("the rules of this peer do not let %s %s all locks", called(name), phrase[do]))
+	return connect.NewError(connect.CodePermissionDenied, fmt.Sprintf("the rules of this peer do not let %s %s", called(name), what))
 }

@@ -28,13 +28,14 @@ text or a list of texts:
          program:NAME, peer:NAME   whoever shows a certificate of that name (see conch tls)
          anyone                    everybody, known or not
   locks  a name, or a prefix followed by *
-  may    see   who holds the lock, and who waits
-         take  the lock
-         ask   its holder to give way
-         end   somebody else's hold
+  may    see     who holds the lock, and who waits
+         take    the lock
+         ask     its holder to give way
+         end     somebody else's hold
+         voters  change the voters, their addresses and the TTL; only with locks = "*"
 
 What no rule allows is refused, and no rule forbids anything, so their order does not matter.
-Whoever may take, ask or end may see, too. A program can always release what it holds.`,
+Every other word includes see. A program can always release what it holds.`,
 		Example: rulesExamples,
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
@@ -151,7 +152,9 @@ func (c *checked) decide(set *rules.Set, who, lock string) error {
 	c.Who = called(identity)
 	for i, word := range rules.Words {
 		line := set.Why(identity, 1<<i, c.Lock)
-		c.Decisions = append(c.Decisions, decision{word, line != 0, line})
+		if line != 0 || 1<<i != rules.Voters { // That right is not about this lock.
+			c.Decisions = append(c.Decisions, decision{word, line != 0, line})
+		}
 	}
 	return nil
 }

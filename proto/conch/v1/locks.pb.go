@@ -312,6 +312,7 @@ type KeepAliveResponse struct {
 	Stopping bool `protobuf:"varint,3,opt,name=stopping,proto3" json:"stopping,omitempty"`
 	// The TTL of the peers, as in Roll. An operator may change it while the session lasts.
 	PeersTtl      *durationpb.Duration `protobuf:"bytes,10,opt,name=peers_ttl,json=peersTtl,proto3" json:"peers_ttl,omitempty"`
+	ClusterId     uint64               `protobuf:"varint,11,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"` // as in Roll
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -372,6 +373,13 @@ func (x *KeepAliveResponse) GetPeersTtl() *durationpb.Duration {
 		return x.PeersTtl
 	}
 	return nil
+}
+
+func (x *KeepAliveResponse) GetClusterId() uint64 {
+	if x != nil {
+		return x.ClusterId
+	}
+	return 0
 }
 
 // Ended says why a hold has ended.
@@ -2338,13 +2346,15 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x10KeepAliveRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x19\n" +
 	"\basked_ns\x18\x02 \x01(\x03R\aaskedNs\x12-\n" +
-	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\xb7\x01\n" +
+	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\xd6\x01\n" +
 	"\x11KeepAliveResponse\x12'\n" +
 	"\x06leases\x18\x01 \x03(\v2\x0f.conch.v1.LeaseR\x06leases\x12%\n" +
 	"\x05ended\x18\x02 \x03(\v2\x0f.conch.v1.EndedR\x05ended\x12\x1a\n" +
 	"\bstopping\x18\x03 \x01(\bR\bstopping\x126\n" +
 	"\tpeers_ttl\x18\n" +
-	" \x01(\v2\x19.google.protobuf.DurationR\bpeersTtl\"\x9e\x01\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\bpeersTtl\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\v \x01(\x04R\tclusterId\"\x9e\x01\n" +
 	"\x05Ended\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x16\n" +

@@ -212,13 +212,17 @@ type Roll struct {
 	Gossip string                 `protobuf:"bytes,4,opt,name=gossip,proto3" json:"gossip,omitempty"` // the address at which self is found, if peers find each other
 	// For how long yet self grants nothing: it may have forgotten what it had
 	// granted before it was started again.
-	Abstains      *durationpb.Duration   `protobuf:"bytes,5,opt,name=abstains,proto3" json:"abstains,omitempty"`
-	Algorithm     string                 `protobuf:"bytes,7,opt,name=algorithm,proto3" json:"algorithm,omitempty"`
-	Cluster       string                 `protobuf:"bytes,8,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Unready       string                 `protobuf:"bytes,9,opt,name=unready,proto3" json:"unready,omitempty"` // why self is not ready to give locks; empty if it is
-	At            *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`           // when this was so, by the wall clock of self
-	Ttl           *durationpb.Duration   `protobuf:"bytes,10,opt,name=ttl,proto3" json:"ttl,omitempty"`        // how long a lease of the cluster lasts
-	Store         *Store                 `protobuf:"bytes,11,opt,name=store,proto3" json:"store,omitempty"`    // absent if self keeps no notes and runs
+	Abstains  *durationpb.Duration   `protobuf:"bytes,5,opt,name=abstains,proto3" json:"abstains,omitempty"`
+	Algorithm string                 `protobuf:"bytes,7,opt,name=algorithm,proto3" json:"algorithm,omitempty"`
+	Cluster   string                 `protobuf:"bytes,8,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Unready   string                 `protobuf:"bytes,9,opt,name=unready,proto3" json:"unready,omitempty"`   // why self is not ready to give locks; empty if it is
+	At        *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`             // when this was so, by the wall clock of self
+	Ttl       *durationpb.Duration   `protobuf:"bytes,10,opt,name=ttl,proto3" json:"ttl,omitempty"`          // how long a lease of the cluster lasts
+	Store     *Store                 `protobuf:"bytes,11,opt,name=store,proto3" json:"store,omitempty"`      // absent if self keeps no notes and runs
+	Managed   bool                   `protobuf:"varint,20,opt,name=managed,proto3" json:"managed,omitempty"` // self runs with this setting, so the voters may change
+	// It is random, and tells clusters apart whatever their voters are. It is absent until the
+	// configuration has changed.
+	ClusterId     uint64 `protobuf:"varint,21,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -328,6 +332,20 @@ func (x *Roll) GetStore() *Store {
 		return x.Store
 	}
 	return nil
+}
+
+func (x *Roll) GetManaged() bool {
+	if x != nil {
+		return x.Managed
+	}
+	return false
+}
+
+func (x *Roll) GetClusterId() uint64 {
+	if x != nil {
+		return x.ClusterId
+	}
+	return 0
 }
 
 // Store describes the notes and runs that a voter keeps.
@@ -645,7 +663,7 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\x05locks\x18\x02 \x03(\v2\x14.conch.v1.LockStatusR\x05locks\"\x13\n" +
 	"\x11WatchPeersRequest\"8\n" +
 	"\x12WatchPeersResponse\x12\"\n" +
-	"\x04roll\x18\x01 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\x8b\x03\n" +
+	"\x04roll\x18\x01 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\xc4\x03\n" +
 	"\x04Roll\x12\"\n" +
 	"\x04self\x18\x01 \x01(\v2\x0e.conch.v1.PeerR\x04self\x12&\n" +
 	"\x06others\x18\x02 \x03(\v2\x0e.conch.v1.PeerR\x06others\x12\x16\n" +
@@ -658,7 +676,10 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\x02at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12+\n" +
 	"\x03ttl\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12%\n" +
-	"\x05store\x18\v \x01(\v2\x0f.conch.v1.StoreR\x05store\"\x96\x01\n" +
+	"\x05store\x18\v \x01(\v2\x0f.conch.v1.StoreR\x05store\x12\x18\n" +
+	"\amanaged\x18\x14 \x01(\bR\amanaged\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x15 \x01(\x04R\tclusterId\"\x96\x01\n" +
 	"\x05Store\x12\x12\n" +
 	"\x04used\x18\x01 \x01(\x03R\x04used\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x03R\x05limit\x12\x14\n" +

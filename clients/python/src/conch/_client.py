@@ -142,6 +142,10 @@ class Client:
             on_failure.pop_all()
         return self._install(link, opened, peer)
 
+    def identify(self, cluster_id: int) -> None:
+        """Take note of the cluster's ID, which stays when all voters are replaced."""
+        self._cluster.identify(cluster_id)
+
     async def _meet(self, link: Link, old: Session | None, delay: float) -> Member:
         """Ask a peer who it is. Raise an error if the client must not open a session there."""
         answer = await link.call("Peers/Get", None)

@@ -30,6 +30,8 @@ class Member:
         self.name: str = peer.get("name", "")
         self.run = (self.name, peer.get("incarnation"))
         self.cluster: str = roll.get("cluster", "")
+        self.id = int(roll.get("clusterId", 0))  # It is 0 until the configuration has changed.
+        self.managed = bool(roll.get("managed"))
         self.ready = not roll.get("unready")
         self.voters = {p["name"]: p for p in [peer, *roll.get("others", [])] if p.get("voter")}
 
@@ -40,11 +42,23 @@ class Member:
         )
 
     def has_names_of(self, other: Member) -> bool:
-        """Report whether two peers name their cluster and its voters alike."""
-        return self.cluster == other.cluster and self.voters.keys() == other.voters.keys()
+        """Report whether two peers name their cluster and its voters alike.
+
+        Where the voters can change, one of the two may be behind, or not yet be a member.
+        """
+        if self.cluster != other.cluster:
+            return False
+        if self.id and other.id:
+            return self.id == other.id
+        changes = self.managed or other.managed or self.id or other.id
+        if changes and (not self.ready or not other.ready or self.knows_voter_of(other)):
+            return True
+        return self.voters.keys() == other.voters.keys()
 
     def knows_voter_of(self, other: Member) -> bool:
         """Report whether two peers know a common voter, by its address or its incarnation."""
+        if self.id and self.id == other.id:
+            return True
         return not self.voters or any(
             voter.get(key) and voter[key] == other.voters.get(name, {}).get(key)
             for name, voter in self.voters.items()
@@ -149,6 +163,11 @@ class Cluster:
             raise NoPeer(f"the peer at {member.addr} is not ready, and may be of another cluster")
         if not known or member.ready:
             self._known = member
+
+    def identify(self, cluster_id: int) -> None:
+        """Take note of the ID that the cluster gets with its first change."""
+        if self._known and not self._known.id:
+            self._known.id = cluster_id
 
 
 def _ips_of(host: str) -> list[str]:

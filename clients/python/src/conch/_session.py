@@ -190,6 +190,7 @@ class Session:
         self._shown, self._doubted = max(self._shown, asked / 1e9), False
         if "peersTtl" in answer and (ttl := parse_duration(answer["peersTtl"])) != self.peers_ttl:
             self._follow(ttl)
+        self._client.identify(int(answer.get("clusterId", 0)))
         if answer.get("stopping"):
             self.retire()
         leases, ended = (

@@ -1,0 +1,74 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"connectrpc.com/connect/v2"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/viewcodec"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/view"
+)
+
+// Voters returns the configuration of the cluster and the state of its members. See
+// conch.Peer.Voters.
+func (c *Client) Voters(ctx context.Context) (view.Voters, error) {
+	ctx, cancel := during(ctx, c.ctx)
+	defer cancel()
+	l, err := c.peers.pick(ctx)
+	if err != nil {
+		return view.Voters{}, err
+	}
+	answer, err := l.voters.Get(ctx, &conchv1.GetVotersRequest{})
+	return viewcodec.DecodeVoters(answer.GetVoters()), l.explainVoters(ctx, err)
+}
+
+// ChangeVoters changes the voters, an address or the TTL. The rules must give this program the
+// right "voters". See conch.Peer.ChangeVoters.
+//
+// If the peer fails meanwhile, the error wraps both ErrNoPeer and conch.ErrUndecided.
+func (c *Client) ChangeVoters(ctx context.Context, change conch.Change, r conch.Request, progress func(view.Step)) (view.Voters, error) {
+	by := records.Author{By: r.By, Reason: r.Reason}
+	if err := cmp.Or(change.Check(), by.Check()); err != nil {
+		return view.Voters{}, fmt.Errorf("conch: %w", err)
+	}
+	ctx, cancel := during(ctx, c.ctx)
+	defer cancel()
+	l, err := c.peers.pick(ctx)
+	if err != nil {
+		return view.Voters{}, err
+	}
+	stream, err := l.voters.Change(ctx, &conchv1.ChangeVotersRequest{
+		Add: change.Add, Remove: change.Remove, Move: change.Move, Addr: change.Addr,
+		Ttl: durationpb.New(change.TTL), Wait: durationpb.New(change.Wait), DryRun: change.DryRun, Author: authorOf(by),
+	})
+	begun := false
+	for err == nil {
+		var answer *conchv1.ChangeVotersResponse
+		if answer, err = stream.Receive(); answer.GetVoters() != nil {
+			return viewcodec.DecodeVoters(answer.GetVoters()), nil
+		}
+		if begun = begun || err == nil && !change.DryRun; err == nil && progress != nil {
+			progress(viewcodec.DecodeStep(answer.GetStep()))
+		}
+	}
+	if err = l.explainVoters(ctx, err); begun && (errors.Is(err, ErrNoPeer) || ctx.Err() != nil) {
+		err = fmt.Errorf("%w; %w", err, conch.ErrUndecided)
+	}
+	return view.Voters{}, err
+}
+
+// explainVoters is explain for a call that older peers lack. They answer as for any unknown path.
+func (l *link) explainVoters(ctx context.Context, err error) error {
+	if connect.CodeOf(err) == connect.CodeUnimplemented && unanswered(err) {
+		return fault.Errorf(fault.ErrUnmanaged, "the peer at %s runs an earlier version of Conch, whose voters are fixed: upgrade all peers first", l.target)
+	}
+	return l.explain(ending(ctx, err))
+}

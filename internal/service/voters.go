@@ -1,0 +1,53 @@
+package service
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/conchlock/conch/internal/rules"
+	"github.com/conchlock/conch/internal/viewcodec"
+	"github.com/conchlock/conch/internal/voters"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
+	"github.com/conchlock/conch/view"
+)
+
+// operator shows and changes the configuration. It implements conchv1connect.VotersHandler.
+type operator struct {
+	cluster *voters.Cluster
+	access  *access
+	ctx     context.Context // It ends when the server does.
+}
+
+// Get implements conchv1connect.VotersHandler.
+func (o *operator) Get(ctx context.Context, _ *conchv1.GetVotersRequest) (*conchv1.GetVotersResponse, error) {
+	if err := o.access.checkNamed(ctx); err != nil {
+		return nil, err
+	}
+	v, err := o.cluster.View()
+	return &conchv1.GetVotersResponse{Voters: viewcodec.EncodeVoters(v)}, refuse(err)
+}
+
+// Change implements conchv1connect.VotersHandler.
+func (o *operator) Change(ctx context.Context, r *conchv1.ChangeVotersRequest, stream conchv1connect.VotersChangeServerStream) error {
+	by := authorOf(ctx, r.GetAuthor())
+	change := voters.Change{
+		Add: r.GetAdd(), Remove: r.GetRemove(), Move: r.GetMove(), Addr: r.GetAddr(),
+		TTL: r.GetTtl().AsDuration(), Wait: r.GetWait().AsDuration(), DryRun: r.GetDryRun(),
+	}
+	if err := cmp.Or(change.Check(), by.Check()); err != nil {
+		return invalid("%v", err)
+	}
+	if err := o.access.checkAll(ctx, rules.Voters); err != nil {
+		return err
+	}
+	ctx, cancel := untilClosed(ctx, o.ctx)
+	defer cancel()
+	v, err := o.cluster.Change(ctx, change, by, func(s view.Step) {
+		_ = stream.Send(&conchv1.ChangeVotersResponse{Step: viewcodec.EncodeStep(s)}) // If the caller is gone, ctx ends.
+	})
+	if err != nil {
+		return refuse(err)
+	}
+	return stream.Send(&conchv1.ChangeVotersResponse{Voters: viewcodec.EncodeVoters(v)})
+}

@@ -1,0 +1,173 @@
+package voters
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/audit"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/view"
+)
+
+const (
+	defaultWait = time.Minute
+	// spreadTime is how long a change that is done waits for the other peers to report its version.
+	spreadTime = 250 * time.Millisecond
+)
+
+// Cluster is how one peer shows and changes the configuration. Its methods are safe for concurrent use.
+type Cluster struct {
+	Self    algo.PeerName
+	Classic string // See Survey.
+	Node    *node.Node
+	// Located returns the address at which this peer looks for another.
+	Located func(algo.PeerName) string
+	Audit   *audit.Log
+}
+
+func (c *Cluster) survey() Survey {
+	m := c.Node.Membership()
+	s := Survey{Configuration: m.Configuration, Self: c.Self, Classic: c.Classic, Open: m.Open, Peers: make(map[algo.PeerName]Peer, len(m.Peers))}
+	for _, p := range m.Peers {
+		peer := Peer{Reason: p.Reason}
+		if m, _ := s.Member(p.Name); p.Up && !p.Known && p.Follows && (m.Votes || s.Version > 0) {
+			peer.Reason = "it has only just connected"
+		} else if p.Up {
+			peer = Peer{Up: true, Follows: p.Follows, Managed: p.Managed, ID: p.ID, Version: p.Version, Settled: p.Settled, Undecided: p.Undecided}
+		}
+		if _, member := s.Member(p.Name); member {
+			peer.Addr = c.Located(p.Name)
+		}
+		s.Peers[p.Name] = peer
+	}
+	return s
+}
+
+// View returns the configuration and the state of its members.
+func (c *Cluster) View() (view.Voters, error) {
+	s := c.survey()
+	return s.View(), c.Node.Err()
+}
+
+// Change takes the steps of a valid change, and returns the configuration after them.
+func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, progress func(view.Step)) (view.Voters, error) {
+	if change.DryRun {
+		s := c.survey()
+		steps, err := Plan(s, change)
+		for _, step := range steps {
+			step.State = view.StepPlanned
+			progress(step.Step)
+		}
+		return s.View(), cmp.Or(c.Node.Err(), err)
+	}
+	for {
+		done, err := c.advance(ctx, change, by, progress)
+		if err != nil {
+			return view.Voters{}, err
+		}
+		if done {
+			ctx, cancel := context.WithTimeout(ctx, spreadTime)
+			defer cancel()
+			_ = c.await(ctx, (*Survey).spread) // The view shows which peers lag.
+			return c.View()
+		}
+	}
+}
+
+var errLate = errors.New("the step has taken too long")
+
+// advance waits until the next step can be taken, and proposes it. It reports true if none is left.
+func (c *Cluster) advance(ctx context.Context, change Change, by records.Author, progress func(view.Step)) (done bool, err error) {
+	s := c.survey()
+	limit := cmp.Or(change.Wait, defaultWait) + time.Duration(max(s.TTL, s.Before))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errLate)
+	defer cancel()
+	var step Step
+	var refused error
+	err = c.await(ctx, func(now *Survey) bool {
+		var steps []Step
+		steps, refused = Plan(*now, change)
+		if done = len(steps) == 0; done || now.Version != s.Version {
+			return true
+		}
+		told := step.WaitsFor
+		step = steps[0]
+		step.State, step.WaitsFor = view.StepWaiting, cmp.Or(step.WaitsFor, now.unsettled(step))
+		if step.WaitsFor != "" && step.WaitsFor != told {
+			progress(step.Step)
+		}
+		return step.WaitsFor == ""
+	})
+	switch {
+	case errors.Is(err, errLate):
+		return false, c.late(step, limit)
+	case err != nil || done:
+		return done, cmp.Or(err, refused)
+	case step.State == "" || step.WaitsFor != "": // Another operator has made a version meanwhile.
+		return false, nil
+	}
+	return false, c.propose(ctx, step, by, progress)
+}
+
+// late explains a step that has waited in vain.
+func (c *Cluster) late(step Step, limit time.Duration) error {
+	s, name := c.survey(), algo.PeerName(step.Peer)
+	text := fmt.Sprintf("it has waited %s for %s", limit, step.WaitsFor)
+	if p := s.Peers[name]; step.Action == view.StepVote && !p.Up {
+		text += fmt.Sprintf(" (%s). %s has no vote, so no harm is done. Start it and repeat the change", cmp.Or(p.Reason, "gossip has not found it"), name)
+		if !s.Open {
+			text += fmt.Sprintf(", with the right address if this one is wrong, or give up with conch voters remove %s", name)
+		}
+	}
+	return refuse("%s", text)
+}
+
+// await waits until a condition holds for the cluster.
+func (c *Cluster) await(ctx context.Context, holds func(*Survey) bool) error {
+	for c.Node.Err() == nil && ctx.Err() == nil {
+		changed := c.Node.PeersChanged()
+		if s := c.survey(); holds(&s) {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-c.Node.Done():
+		case <-ctx.Done():
+		}
+	}
+	return cmp.Or(c.Node.Err(), context.Cause(ctx))
+}
+
+// propose has the voters decide on a step. It is no error if another change comes first. A step that
+// cannot be recorded is not proposed.
+func (c *Cluster) propose(ctx context.Context, step Step, by records.Author, progress func(view.Step)) error {
+	entry := audit.Change{Version: step.Version, Step: step.Text, TTL: time.Duration(step.Next.TTL).String(), By: by.By, Identity: by.Identity, Reason: by.Reason}
+	for _, name := range step.Next.Voters() {
+		entry.Voters = append(entry.Voters, string(name))
+	}
+	if err := c.Audit.Change("asked for", entry); err != nil {
+		return refuse("%v", err)
+	}
+	_, err := c.Node.Propose(ctx, membership.Change{Base: step.Version - 1, Members: step.Next.Members, TTL: step.Next.TTL})
+	outcome := "done"
+	switch {
+	case err == nil:
+		step.State = view.StepDone
+		defer progress(step.Step)
+	case errors.Is(err, membership.ErrSuperseded):
+		outcome, err = "superseded", nil
+	case errors.Is(err, membership.ErrRefused):
+		outcome, err = "refused", refuse("%v", err)
+	default:
+		outcome, err = "left undecided", fault.Errorf(fault.ErrUndecided, "version %d, in which %s: %v", step.Version, step.Text, fault.ErrUndecided)
+	}
+	_ = c.Audit.Change(outcome, entry) // The peer's log has it, and the step cannot be taken back.
+	return err
+}

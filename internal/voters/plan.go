@@ -1,0 +1,282 @@
+package voters
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/view"
+)
+
+const minTTL, maxTTL = time.Duration(membership.MinTTL), time.Duration(membership.MaxTTL)
+
+// Change is conch.Change, which has the description.
+type Change struct {
+	Add, Remove, Move, Addr string
+	TTL                     time.Duration
+	Wait                    time.Duration
+	DryRun                  bool
+}
+
+// Check returns what is wrong with a change in any cluster, or nil.
+func (c Change) Check() error {
+	kinds := 0
+	for _, set := range []bool{c.Add != "" || c.Remove != "", c.Move != "", c.TTL != 0} {
+		if set {
+			kinds++
+		}
+	}
+	switch {
+	case kinds != 1:
+		return errors.New("a change adds, removes or replaces a voter, moves a member, or sets the TTL: give exactly one of these")
+	case c.TTL != 0 && (c.TTL < minTTL || c.TTL > maxTTL):
+		return fmt.Errorf("a TTL of %s: use %s to %s", c.TTL, minTTL, maxTTL)
+	case c.Wait < 0:
+		return errors.New("wait cannot be negative")
+	case c.Addr != "" && c.Add == "" && c.Move == "":
+		return errors.New("only a peer that is added or moved takes an address")
+	case c.Addr != "" || c.Move != "":
+		if err := discovery.CheckAddr(c.Addr); err != nil {
+			return err
+		}
+	}
+	for _, name := range []string{c.Add, c.Remove, c.Move} {
+		if err := algo.PeerName(name).Check(); name != "" && err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Step is a step with the configuration that it leads to, apart from Before and Floor. If WaitsFor
+// is set, it cannot be taken yet.
+type Step struct {
+	view.Step
+	Next algo.Configuration
+}
+
+// Plan returns the steps that are left of a valid change. It fails with fault.ErrUnmanaged, or with
+// fault.ErrRefusedChange if a step would cost the majority or is likely a mistake.
+func Plan(s Survey, c Change) ([]Step, error) {
+	if why := s.fixed(); why != "" {
+		return nil, fault.Errorf(fault.ErrUnmanaged, "%v: %s", fault.ErrUnmanaged, why)
+	}
+	if !s.Peers[s.Self].Managed {
+		return nil, fault.Errorf(fault.ErrUnmanaged, "the setting managed is missing at %s: ask a voter instead", s.Self)
+	}
+	if s.survives(s.Configuration) < 0 {
+		return nil, refuse("%s, so there is no majority to decide. Bring voters back or, if they are lost for good, use conch voters recover",
+			s.describe(s.missing(s.Configuration)))
+	}
+	s.Peers = maps.Clone(s.Peers)
+	p := &planner{Survey: s}
+	add, remove := algo.PeerName(c.Add), algo.PeerName(c.Remove)
+	switch {
+	case c.TTL != 0:
+		p.setTTL(algo.Duration(c.TTL))
+	case c.Move != "":
+		p.move(algo.PeerName(c.Move), c.Addr)
+	case add == "":
+		p.remove(remove)
+	case remove == "":
+		p.add(add, c.Addr)
+	default:
+		p.replace(remove, add, c.Addr)
+	}
+	if p.err != nil {
+		return nil, p.err
+	}
+	return p.steps, nil
+}
+
+func refuse(format string, args ...any) error {
+	return fault.Errorf(fault.ErrRefusedChange, "%v: %s", fault.ErrRefusedChange, fmt.Sprintf(format, args...))
+}
+
+// planner is the cluster as it will be after the steps so far.
+type planner struct {
+	Survey
+	steps []Step
+	err   error // the first reason to refuse
+}
+
+func (p *planner) refuse(format string, args ...any) { p.err = cmp.Or(p.err, refuse(format, args...)) }
+
+// step appends a step that leads to a configuration, unless that would have no majority.
+func (p *planner) step(action view.StepAction, peer algo.PeerName, next algo.Configuration, text string) {
+	switch {
+	case len(next.Voters()) == 0:
+		p.refuse("%s is the last voter: add another one first", peer)
+	case p.survives(next) < 0:
+		p.refuse("%s, so without the vote of %s there would be no majority: remove what is missing first", p.describe(p.missing(next)), peer)
+	}
+	next.Version++
+	p.Configuration = next
+	p.steps = append(p.steps, Step{view.Step{Action: action, Peer: string(peer), Text: text, Version: next.Version}, next})
+}
+
+// without returns a configuration that lacks a member.
+func without(c algo.Configuration, name algo.PeerName) algo.Configuration {
+	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m algo.Member) bool { return m.Name == name })
+	return c
+}
+
+// with returns a configuration that has a member, in place of any with its name.
+func with(c algo.Configuration, m algo.Member) algo.Configuration {
+	c = without(c, m.Name)
+	c.Members = append(c.Members, m)
+	slices.SortFunc(c.Members, func(a, b algo.Member) int { return cmp.Compare(a.Name, b.Name) })
+	return c
+}
+
+func (p *planner) setTTL(ttl algo.Duration) {
+	if next := p.Configuration; next.TTL != ttl {
+		next.TTL = ttl
+		p.step(view.StepTTL, "", next, fmt.Sprintf("the TTL changes from %s to %s", time.Duration(p.TTL), time.Duration(ttl)))
+	}
+}
+
+func (p *planner) move(name algo.PeerName, addr string) {
+	m, known := p.Member(name)
+	if !known && !p.Open {
+		p.refuse("%s is not a member", name)
+	}
+	if moved := p.place(m, addr, ""); moved != m {
+		p.step(view.StepAddress, name, with(p.Configuration, moved), fmt.Sprintf("%s moves to %s", name, addr))
+	}
+}
+
+// place returns a member at the address that the operator has given, if any. A peer that answers
+// keeps its address, so a typing error cuts nobody off. The member leaving may have the same one.
+func (p *planner) place(m algo.Member, addr string, leaving algo.PeerName) algo.Member {
+	other := slices.IndexFunc(p.Members, func(o algo.Member) bool { return o.Addr == addr && o.Name != m.Name && o.Name != leaving })
+	switch {
+	case p.Open && addr != "":
+		p.refuse("gossip finds the peers of this cluster, and follows them when they move: give no address")
+	case p.Open:
+	case addr == "" && m.Addr == "":
+		p.refuse("%s is not a member yet: give its address, as in %[1]s=HOST:PORT", m.Name)
+	case addr == "" || addr == m.Addr:
+	case other >= 0:
+		p.refuse("%s is the address of %s", addr, p.Members[other].Name)
+	case p.Peers[m.Name].Up:
+		p.refuse("%s still answers at %s, and would be cut off if %s were wrong: stop it or move it first", m.Name, m.Addr, addr)
+	default:
+		m.Addr = addr
+	}
+	return m
+}
+
+// remove takes the vote of a member. A peer that runs stays in a fixed list, because its programs
+// would lose their holds.
+func (p *planner) remove(name algo.PeerName) {
+	switch m, known := p.Member(name); {
+	case !known:
+	case p.Peers[name].Up && !p.Open:
+		if m.Votes {
+			p.step(view.StepRemove, name, with(p.Configuration, algo.Member{Name: name, Addr: m.Addr}), fmt.Sprintf("%s loses its vote", name))
+		}
+	case p.Peers[name].Up:
+		p.step(view.StepRemove, name, without(p.Configuration, name), fmt.Sprintf("%s loses its vote", name))
+	default:
+		p.step(view.StepRemove, name, without(p.Configuration, name), fmt.Sprintf("%s is removed", name))
+	}
+}
+
+// add gives a peer a vote. A larger majority is of no use while a voter is missing.
+func (p *planner) add(name algo.PeerName, addr string) {
+	m, _ := p.Member(name)
+	missing := p.missing(p.Configuration)
+	switch {
+	case m.Votes && p.state(m) == view.MemberWiped:
+		p.refuse("%s is wiped: use conch voters replace %[1]s %[1]s", name)
+	case m.Votes && addr != "" && addr != m.Addr && !p.Open:
+		p.refuse("%s is a voter at %s: use conch voters address to move it", name, m.Addr)
+	case !m.Votes && len(missing) > 0:
+		p.refuse("%s. Bring it back or remove it first, or use conch voters replace %s %s", p.describe(missing), missing[0].Name, name)
+	}
+	p.join(name, addr)
+	p.vote(name)
+}
+
+// replace lets one voter take the place of another, or of itself. A voter that runs goes last. One
+// that cannot vote goes first, in the step in which its successor joins.
+func (p *planner) replace(old, name algo.PeerName, addr string) {
+	leaving, known := p.Member(old)
+	m, begun := p.Member(name)
+	switch {
+	case !known && !begun && !(p.Open && old == name):
+		p.refuse("%s is not a member", old)
+	case !leaving.Votes || p.state(leaving) == view.MemberUp:
+		p.join(name, addr)
+	case old == name:
+		p.step(view.StepRemove, old, with(p.Configuration, p.place(algo.Member{Name: name, Addr: m.Addr}, addr, "")),
+			fmt.Sprintf("%s, which is %s, loses its vote", old, p.state(leaving)))
+	default:
+		next, text := without(p.Configuration, old), fmt.Sprintf("%s, which is %s, is removed", old, p.state(leaving))
+		if p.Peers[old].Up && !p.Open {
+			next, text = with(next, algo.Member{Name: old, Addr: leaving.Addr}), fmt.Sprintf("%s, which is wiped, loses its vote", old)
+		}
+		m.Name = name
+		if placed := p.place(m, addr, absent(p.Survey, old)); placed != m || !begun {
+			next, text = with(next, placed), text+", and "+joins(placed)
+		}
+		p.step(view.StepRemove, old, next, text)
+	}
+	p.vote(name)
+	if old != name {
+		p.remove(old)
+	}
+}
+
+// absent returns the name if its peer is down, and otherwise "".
+func absent(s Survey, name algo.PeerName) algo.PeerName {
+	if s.Peers[name].Up {
+		return ""
+	}
+	return name
+}
+
+func joins(m algo.Member) string {
+	if m.Addr == "" {
+		return fmt.Sprintf("%s joins without a vote", m.Name)
+	}
+	return fmt.Sprintf("%s joins at %s without a vote", m.Name, m.Addr)
+}
+
+// join makes a peer a member of a fixed list, or corrects its address.
+func (p *planner) join(name algo.PeerName, addr string) {
+	m, _ := p.Member(name)
+	m.Name = name
+	if placed := p.place(m, addr, ""); placed != m {
+		p.step(view.StepJoin, name, with(p.Configuration, placed), joins(placed))
+	}
+}
+
+// vote gives a peer a vote once it has answered. Later steps assume that it has.
+func (p *planner) vote(name algo.PeerName) {
+	m, _ := p.Member(name)
+	if m.Votes {
+		return
+	}
+	peer, waits := p.Peers[name], ""
+	switch {
+	case !peer.Up && m.Addr != "":
+		waits = fmt.Sprintf("%s to answer at %s", name, m.Addr)
+	case !peer.Up:
+		waits = fmt.Sprintf("%s to answer", name)
+	case !peer.Managed:
+		waits = fmt.Sprintf("%s to be restarted with managed = true", name)
+	}
+	peer.Up = true
+	p.Peers[name] = peer
+	p.step(view.StepVote, name, with(p.Configuration, algo.Member{Name: name, Addr: m.Addr, Votes: true, ID: peer.ID}), fmt.Sprintf("%s gets a vote", name))
+	p.steps[len(p.steps)-1].WaitsFor = waits
+}

@@ -1,0 +1,137 @@
+// Package voters turns what an operator wants into versions of the configuration, each of which
+// differs from the last by at most one voter.
+//
+// Plan is a pure function of the present state, and Cluster.Change plans anew after each step. So a
+// change that was interrupted goes on when it is repeated. The safety of locks rests on the
+// agreement alone. This package keeps a change from costing the majority.
+package voters
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/view"
+)
+
+// Survey is what one peer knows about its cluster.
+type Survey struct {
+	algo.Configuration
+	Self algo.PeerName
+	// Classic is the name of the algorithm if that has no voters to change.
+	Classic string
+	// Open says that gossip finds the peers, so that only voters are members.
+	Open bool
+	// Peers has all peers that are known, including this one.
+	Peers map[algo.PeerName]Peer
+}
+
+// Peer is the state of one peer. If it is down, only Reason and Addr are set.
+type Peer struct {
+	Up      bool
+	Reason  string // why it is down
+	Addr    string // where it is looked for
+	Follows bool   // It can adopt versions. An older release cannot, nor can a voter that is not managed.
+	Managed bool
+	ID      algo.MemberID
+	Version uint64
+	// Settled means that it has outwaited the leases of the version before, and has the notes.
+	Settled bool
+	// Undecided means that it has accepted a next version, and does not know the outcome.
+	Undecided bool
+}
+
+// state returns the state of a member.
+func (s *Survey) state(m algo.Member) view.MemberState {
+	switch p := s.Peers[m.Name]; {
+	case !p.Up:
+		return view.MemberDown
+	case m.Votes && p.ID != m.ID:
+		return view.MemberWiped
+	}
+	return view.MemberUp
+}
+
+// missing returns the voters of a configuration that cannot vote.
+func (s *Survey) missing(c algo.Configuration) []algo.Member {
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m algo.Member) bool { return !m.Votes || s.state(m) == view.MemberUp })
+}
+
+// survives returns how many more voters of a configuration may fail.
+func (s *Survey) survives(c algo.Configuration) int {
+	return (len(c.Voters())+1)/2 - 1 - len(s.missing(c))
+}
+
+// describe says what is wrong with members, as in "b is down and c is wiped".
+func (s *Survey) describe(members []algo.Member) string {
+	var parts []string
+	for _, m := range members {
+		parts = append(parts, fmt.Sprintf("%s is %s", m.Name, s.state(m)))
+	}
+	return strings.Join(parts, " and ")
+}
+
+// fixed says why the configuration cannot be changed. It returns "" if it can.
+func (s *Survey) fixed() string {
+	if s.Classic != "" {
+		return fmt.Sprintf("the algorithm %s needs every peer; only relay can change its voters while it runs", s.Classic)
+	}
+	var old, unmanaged []string
+	for _, name := range slices.Sorted(maps.Keys(s.Peers)) {
+		m, _ := s.Member(name)
+		switch p := s.Peers[name]; {
+		case p.Up && !p.Managed && m.Votes:
+			unmanaged = append(unmanaged, string(name))
+		case p.Up && !p.Follows:
+			old = append(old, string(name))
+		}
+	}
+	switch {
+	case old != nil:
+		return fmt.Sprintf("an earlier version of Conch runs at %s, and would be shut out: upgrade all peers first", strings.Join(old, ", "))
+	case unmanaged != nil:
+		return fmt.Sprintf("the setting managed is missing at %s. To opt in, upgrade all peers, put managed = true and a dir "+
+			"into the configuration of each voter, and restart the voters one at a time", strings.Join(unmanaged, ", "))
+	}
+	return ""
+}
+
+// unsettled says what has to happen before a step can be proposed, or returns "".
+func (s *Survey) unsettled(step Step) string {
+	settled := func(name algo.PeerName) bool { return s.Peers[name].Settled && s.Peers[name].Version == s.Version }
+	ready := 0
+	for _, m := range s.Members {
+		if m.Votes && s.state(m) == view.MemberUp && settled(m.Name) {
+			ready++
+		}
+	}
+	if ready > len(s.Voters())/2 && (step.Action != view.StepVote || settled(algo.PeerName(step.Peer))) {
+		return ""
+	}
+	if s.Version == 0 {
+		return "the peers to be ready, which takes a TTL after a start"
+	}
+	return fmt.Sprintf("the leases of version %d to end (%s) and the notes to be copied", s.Version-1, time.Duration(s.Before))
+}
+
+// spread reports whether all members that are connected have adopted the version.
+func (s *Survey) spread() bool {
+	return !slices.ContainsFunc(s.Members, func(m algo.Member) bool { return s.Peers[m.Name].Up && s.Peers[m.Name].Version < s.Version })
+}
+
+// View returns the survey as programs see it.
+func (s *Survey) View() view.Voters {
+	v := view.Voters{Peer: string(s.Self), Version: s.Version, TTL: time.Duration(s.TTL), Survives: s.survives(s.Configuration), Fixed: s.fixed()}
+	for _, m := range s.Members {
+		p := s.Peers[m.Name]
+		v.Undecided = v.Undecided || p.Undecided && p.Version == s.Version
+		v.Members = append(v.Members, view.Member{
+			Name: string(m.Name), Addr: cmp.Or(p.Addr, m.Addr), Voter: m.Votes, State: s.state(m), Reason: p.Reason, Managed: p.Managed, Version: p.Version,
+		})
+	}
+	return v
+}

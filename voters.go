@@ -1,0 +1,93 @@
+package conch
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/voters"
+	"github.com/conchlock/conch/view"
+)
+
+// Errors of ChangeVoters, to compare with errors.Is. After each of them, the steps that were
+// reported as done stay in force, and the same change can be made again.
+var (
+	// ErrUnmanaged means that the cluster has not opted in to changes; see Config.Managed. The
+	// error says what is missing.
+	ErrUnmanaged = fault.ErrUnmanaged
+	// ErrRefusedChange means that the next step would cost the majority or is likely a mistake, or
+	// that the new voter does not answer.
+	ErrRefusedChange = fault.ErrRefusedChange
+	// ErrUndecided means that a step was proposed, and may still come into force.
+	ErrUndecided = fault.ErrUndecided
+)
+
+// Change is a change of the cluster's configuration. Set Add, Remove, both of these, Move, or TTL.
+//
+// With both, Add replaces Remove. If they are the same name, a voter that has lost its directory
+// gets its vote back.
+type Change struct {
+	// Add is the peer that gets a vote. It first becomes a member without one, and has to answer.
+	Add string
+	// Remove is the peer that loses its vote. While it runs, it goes on serving its programs. A peer
+	// that is down also leaves the list of peers.
+	Remove string
+	// Move is the member that gets another address. It must be down at its present one.
+	Move string
+	// Addr is the address of Add or Move, HOST:PORT. Leave it empty if gossip finds the peers, or to
+	// keep the address of a member.
+	Addr string
+	// TTL is the new TTL, from MinTTL to MaxTTL.
+	TTL time.Duration
+
+	// Wait is how long each step waits for peers, beyond the TTL that has to pass between two steps.
+	// The default is one minute.
+	Wait time.Duration
+	// DryRun only reports the steps.
+	DryRun bool
+}
+
+// Check reports what is wrong with the change itself, whatever the cluster.
+func (c Change) Check() error { return voters.Change(c).Check() }
+
+// openVoters connects the peer to the agreement on configurations.
+func (p *Peer) openVoters(cfg Config) {
+	p.managed = cfg.Managed
+	p.voters = &voters.Cluster{Self: p.name, Node: p.node, Audit: p.audit, Located: func(name algo.PeerName) string {
+		if name == p.name {
+			return p.advertise
+		}
+		return p.links.Located(name)
+	}}
+	if !p.leases {
+		p.voters.Classic = cfg.Algorithm
+	}
+}
+
+// Voters returns the configuration of the cluster and the state of its members, as far as this peer
+// knows them. It needs no majority.
+func (p *Peer) Voters(context.Context) (view.Voters, error) {
+	v, err := p.voters.View()
+	return v, prefixed(err)
+}
+
+// ChangeVoters changes the voters, an address or the TTL while locks are held, and returns the new
+// configuration. The cluster must be managed; see Config.Managed.
+//
+// A change consists of up to three steps, a TTL apart. Progress, which may be nil, is called when
+// one waits or is done. Steps that are not needed are left out, so a change can be repeated.
+//
+// This peer records each step in its audit log. It needs r.By.
+func (p *Peer) ChangeVoters(ctx context.Context, change Change, r Request, progress func(view.Step)) (view.Voters, error) {
+	if err := cmp.Or(change.Check(), records.Author(r).Check()); err != nil {
+		return view.Voters{}, prefixed(err)
+	}
+	if progress == nil {
+		progress = func(view.Step) {}
+	}
+	v, err := p.voters.Change(ctx, voters.Change(change), records.Author(r), progress)
+	return v, prefixed(err)
+}
