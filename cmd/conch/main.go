@@ -45,7 +45,7 @@ func rootCommand() *cobra.Command {
 	add("see", playground.Play(ask.UI()), study.Demo(), study.Sim(), study.Compare())
 	add("run", peer.Command(), ask.Lock(), ask.Lead(), peer.ConfigCommand(), secure.TLS(), secure.Rules(), secure.Keyring())
 	add("steer", ask.Status(), ask.Locks(), ask.Why(), ask.Leader(), ask.Peers(), ask.Ask(), ask.Unlock(), ask.UI())
-	add("steer", ask.Jobs(), ask.Note(), ask.Backup(), ask.Restore())
+	add("steer", ask.Jobs(), ask.Note(), ask.Backup(), ask.Restore(), ask.Voters())
 	add("judge", study.Check(), study.Explain(), study.Diagram(), study.Report(), study.Trace())
 	add("", versionCommand(), manualCommand())
 	setHelp(root)

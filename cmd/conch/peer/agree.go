@@ -76,6 +76,9 @@ func (o *Options) compare(ctx context.Context, flag string, r *running) (warning
 		return "", differs(o.Algorithm, r.Algorithm)
 	case flag == "voters" && len(o.Voters) > 0:
 		given := slices.Compact(slices.Sorted(slices.Values(o.Voters)))
+		if r.ClusterID != 0 && !slices.Equal(given, r.voters()) { // A change of the voters must not stop jobs.
+			return "is out of date: the voters are " + strings.Join(r.voters(), ","), nil
+		}
 		return "", differs(strings.Join(given, ","), strings.Join(r.voters(), ","))
 	case flag == "peers-file" && o.peersFile != "":
 		return r.compareList(ctx, discovery.File(o.peersFile))
@@ -133,7 +136,8 @@ func addresses(s *conch.Status) conch.Peers {
 
 // compareList compares a list of peers with those that the peer knows. Names alone prove
 // nothing, because many clusters have peers a, b and c. A list with differences still describes
-// this cluster if it has a majority of the voters at their addresses.
+// this cluster if it has a majority of the voters at their addresses, or one of them
+// after a change of the configuration.
 func (r *running) compareList(ctx context.Context, source discovery.Source) (warning string, err error) {
 	list, err := source.Peers()
 	if err != nil {
@@ -155,7 +159,7 @@ func (r *running) compareList(ctx context.Context, source discovery.Source) (war
 	switch text := strings.Join(differences, "; "); {
 	case text == "":
 		return "", nil
-	case agreed > len(voters)/2:
+	case agreed > len(voters)/2 || agreed > 0 && r.ClusterID != 0:
 		return "differs from the list in use: " + text, nil
 	default:
 		return "", errors.New(text)

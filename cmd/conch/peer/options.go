@@ -45,7 +45,7 @@ func (o *Options) AddCluster(cmd *cobra.Command) {
 	f.StringVar(&o.peersFile, "peers-file", "", "file with one peer per line, NAME HOST:PORT")
 	f.StringArrayVar(&o.peers, "peer", nil, "a peer, NAME=HOST:PORT; repeat it for every peer, including this one")
 	o.addSerf(f)
-	f.StringSliceVar(&o.Voters, "voters", nil, "the peers whose votes count, such as a,b,c; the same at all peers, and never changed while the cluster exists (default: all peers; required with --join)")
+	f.StringSliceVar(&o.Voters, "voters", nil, "the peers whose votes count, such as a,b,c; the same at all peers; see conch voters to change them (default: all peers; required with --join)")
 	f.StringVar(&o.Listen, "listen", "", "address to listen on (default: this peer's address in the list of peers; with --join, port 7400 on all addresses)")
 	f.StringVar(&o.Advertise, "advertise", "", "address at which the other peers reach this one, if addresses are translated or this machine has several; only announced with --join, as the others otherwise use their own lists")
 	f.StringVar(&o.Algorithm, "algorithm", "", fmt.Sprintf("%s; the same at all peers (default %s)", roster.Choices(), roster.Default))

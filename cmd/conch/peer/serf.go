@@ -32,7 +32,7 @@ func (o *Options) completeSerf() error {
 		if len(o.gossip.Join) == 0 {
 			flag = "serf-addr"
 		}
-		wrong.add(flag, " needs --voters a,b,c: the peers whose votes count, the same at every peer and for as long as the cluster exists")
+		wrong.add(flag, " needs --voters a,b,c: the peers whose votes count, the same at every peer")
 	}
 	if o.gossip.Bind != "" {
 		if _, _, err := net.SplitHostPort(o.gossip.Bind); err != nil {

@@ -1,0 +1,220 @@
+package ask
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/audit"
+	"github.com/conchlock/conch/internal/state"
+)
+
+// This file has the commands that work on the directory of a peer that is stopped.
+
+func initCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "init NAME DIR",
+		Short: "Prepare the directory of a voter of a new managed cluster",
+		Long: "Prepare the directory of a voter of a new cluster that is managed from its first start. Run\n" +
+			"it once for each voter, as the peer's user. A cluster that has run without managed = true\n" +
+			"does not need it.\n\n" +
+			"Never run it from a start script, or for a voter that has lost its directory. That voter\n" +
+			"could vote twice, and a lock could have two holders. Use conch voters replace for it.",
+		Example: "  conch voters init a /var/lib/conch",
+		Args: cobra.MatchAll(cobra.ExactArgs(2), noneEmpty, func(_ *cobra.Command, args []string) error {
+			return algo.PeerName(args[0]).Check()
+		}),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name, dir := args[0], args[1]
+			if err := state.Found(dir, algo.PeerName(name), time.Now()); err != nil && !errors.Is(err, state.ErrFounded) {
+				return err
+			}
+			return exit.Result(cmd, map[string]string{"peer": name, "dir": dir}, "%s is ready for voter %s: start it with managed = true\n", dir, name)
+		},
+	}
+	exit.AddJSON(cmd, "peer and dir")
+	return cmd
+}
+
+func noneEmpty(_ *cobra.Command, args []string) error {
+	if slices.Contains(args, "") {
+		return errors.New("an argument is empty")
+	}
+	return nil
+}
+
+// recoverOptions are the flags of conch voters recover.
+type recoverOptions struct {
+	authorFlags
+	floor       uint64
+	yes, dryRun bool
+}
+
+func recoverCommand() *cobra.Command {
+	var o recoverOptions
+	cmd := &cobra.Command{
+		Use:   "recover DIR [OTHER-DIR...]",
+		Short: "Start anew from the voters that are left, when a majority is lost for good",
+		Long: "Make the peer of DIR the only voter of a new cluster, with the notes and job records of all\n" +
+			"the directories. Give copies of those of all other surviving voters; they are only read.\n" +
+			"Stop all peers first, and run this as the peer's user.\n\n" +
+			"The command says what is at risk, and asks before it acts. The exit code is 1 if nothing\n" +
+			"was changed, except with --dry-run.",
+		Example: "  conch voters recover /var/lib/conch /tmp/copy-of-b",
+		Args: cobra.MatchAll(cobra.MinimumNArgs(1), noneEmpty, o.checkAuthor, func(*cobra.Command, []string) error {
+			if o.floor >= uint64(algo.MaxTime)/2 {
+				return fmt.Errorf("--floor %d: no token is that large", o.floor)
+			}
+			return nil
+		}),
+		RunE: o.run,
+	}
+	o.addAuthor(cmd)
+	cmd.Flags().Uint64Var(&o.floor, "floor", 0, "a token that all later ones must exceed (default: the wall clock in microseconds, or what the directories know)")
+	cmd.Flags().BoolVar(&o.yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "say what would happen, and change nothing")
+	cmd.MarkFlagsMutuallyExclusive("yes", "dry-run")
+	exit.AddJSON(cmd, "peer, survivors, lost, locks, floor, abstains and done")
+	return cmd
+}
+
+// recovery is what conch voters recover is about to do.
+type recovery struct {
+	Peer      string        `json:"peer"`
+	Survivors []string      `json:"survivors"` // the voters whose directories were given
+	Lost      []string      `json:"lost"`      // the other voters
+	Locks     int           `json:"locks"`     // that have a note or job records
+	Floor     algo.Token    `json:"floor"`
+	Abstains  time.Duration `json:"abstains"` // in nanoseconds
+	Done      bool          `json:"done"`
+
+	merged state.Recovery
+}
+
+func (o *recoverOptions) run(cmd *cobra.Command, dirs []string) error {
+	left, err := inspectAll(dirs)
+	if err != nil {
+		return err
+	}
+	r := planRecovery(left, algo.Token(max(o.floor, uint64(time.Now().UnixMicro()))))
+	if o.dryRun {
+		return exit.Result(cmd, r, "%s", r.risks())
+	}
+	fmt.Fprint(show.Fit(cmd.ErrOrStderr()), r.risks())
+	if !o.yes {
+		fmt.Fprint(cmd.ErrOrStderr(), "\nType yes to go on: ")
+		answer, err := bufio.NewReader(io.LimitReader(input(cmd), 100)).ReadString('\n')
+		if _, interrupted := errors.AsType[exit.Error](err); interrupted {
+			return err
+		}
+		if strings.TrimSpace(answer) != "yes" {
+			return errors.New("nothing was changed")
+		}
+	}
+	next := r.merged.Configuration
+	if err := audit.New(r.Peer, dirs[0], slog.New(slog.DiscardHandler)).Change("recovery asked for", audit.Change{
+		Version: next.Version, Step: r.Peer + " becomes the only voter of a new cluster", Voters: []string{r.Peer},
+		TTL: time.Duration(next.TTL).String(), By: o.request.By, Reason: o.request.Reason,
+	}); err != nil {
+		return err
+	}
+	if err := state.Recover(dirs[0], r.merged); err != nil {
+		return err
+	}
+	r.Done = true
+	return exit.Result(cmd, r, "%s is the only voter. Start it. Then empty the directories of the other peers, start them, and use conch voters add.\n", r.Peer)
+}
+
+// inspectAll reads managed directories of different peers of one cluster.
+func inspectAll(dirs []string) (left []state.Contents, err error) {
+	for _, dir := range dirs {
+		c, err := state.Inspect(dir)
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			return nil, fmt.Errorf("%s is not the directory of a peer: it has no %s", dir, state.File)
+		case err != nil:
+			return nil, err
+		case !c.Managed:
+			return nil, fmt.Errorf("%s is not managed, so it needs no recovery: start the lost voters again, with empty directories", dir)
+		}
+		for i, earlier := range left {
+			if a, b := earlier.Record.Configuration.Cluster, c.Record.Configuration.Cluster; a != b && a != 0 && b != 0 {
+				return nil, fmt.Errorf("%s and %s belong to different clusters, or one of them was recovered already", dirs[i], dir)
+			}
+			if earlier.Name == c.Name {
+				return nil, fmt.Errorf("%s and %s both belong to peer %s", dirs[i], dir, c.Name)
+			}
+		}
+		left = append(left, c)
+	}
+	return left, nil
+}
+
+// planRecovery merges directories into the first one. Later tokens are above floor.
+func planRecovery(left []state.Contents, floor algo.Token) *recovery {
+	self, latest := left[0], left[0].Record.Configuration
+	newest, bound := make(map[string]algo.Memo), algo.Duration(0)
+	r := &recovery{Peer: string(self.Name), Survivors: []string{}, Lost: []string{}}
+	for _, c := range left {
+		known := c.Record.Configuration
+		if known.Version > latest.Version || latest.TTL == 0 {
+			latest = known
+		}
+		floor, bound = max(floor, c.Floor, known.Floor), max(bound, c.Bound)
+		if accepted := c.Record.Value; accepted != nil { // It may have come into force.
+			floor, bound = max(floor, accepted.Floor), max(bound, accepted.TTL+accepted.TTL/5) // That is the largest drift.
+		}
+		for _, m := range c.Memos {
+			if floor = max(floor, m.Number); m.Number > newest[m.Lock].Number {
+				newest[m.Lock] = m.Memo
+			}
+		}
+	}
+	for lock, m := range newest {
+		if r.merged.Memos = append(r.merged.Memos, algo.LockMemo{Lock: lock, Memo: m}); m.Text != "" {
+			r.Locks++
+		}
+	}
+	for _, voter := range latest.Voters() {
+		if slices.ContainsFunc(left, func(c state.Contents) bool { return c.Name == voter && latest.HasVote(voter, c.Record.ID) }) {
+			r.Survivors = append(r.Survivors, string(voter))
+		} else {
+			r.Lost = append(r.Lost, string(voter))
+		}
+	}
+	now, _ := latest.Member(self.Name)
+	before, _ := self.Record.Configuration.Member(self.Name)
+	only := algo.Member{Name: self.Name, Addr: cmp.Or(now.Addr, before.Addr), Votes: true}
+	r.merged.Configuration = algo.Configuration{Version: latest.Version + 1, Members: []algo.Member{only}, TTL: latest.TTL}
+	r.merged.Floor, r.merged.Bound, r.Floor, r.Abstains = floor, bound, floor, time.Duration(bound)
+	return r
+}
+
+// risks describes a recovery to the operator who has to vouch for it.
+func (r *recovery) risks() string {
+	list := func(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }
+	var text strings.Builder
+	fmt.Fprintf(&text, "Surviving voters: %s. Lost voters: %s.\n", list(r.Survivors), list(r.Lost))
+	if len(r.Survivors) > len(r.Lost) {
+		text.WriteString("THE SURVIVORS ARE A MAJORITY. Start them and use conch voters replace, which risks nothing.\n")
+	}
+	fmt.Fprintf(&text, "%s becomes the only voter of a new cluster, with the records of %s. It votes %s after its start.\n\n",
+		r.Peer, countLocks(r.Locks), r.Abstains.Round(100*time.Millisecond))
+	fmt.Fprintf(&text, "At risk:\n"+
+		"- A lock can have two holders if the lost voters come back, or were replaced by others that these directories do not know.\n"+
+		"- Notes and job records that only the lost voters had are gone, so a job may run again.\n"+
+		"- Tokens go on above %d. If a resource has seen a higher one, because a clock was wrong, give that as --floor.\n", r.Floor)
+	return text.String()
+}

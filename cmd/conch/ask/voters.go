@@ -1,0 +1,231 @@
+package ask
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/view"
+)
+
+// Voters returns conch voters.
+func Voters() *cobra.Command {
+	var o viewOptions
+	cmd := &cobra.Command{
+		Use:   "voters",
+		Short: "Show or change the voters, their addresses and the TTL",
+		Long: "Print the version of the cluster's configuration, its TTL and members, and how many more\n" +
+			"failures it survives. If the voters run with managed = true, the commands below change\n" +
+			"the configuration while locks are held.\n\n" +
+			"The exit code is 1 if the majority is missing, and 69 if no peer answers.",
+		Args: cobra.NoArgs,
+		RunE: o.local.asking(o.runVoters),
+	}
+	o.local.add(cmd)
+	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
+	cmd.AddCommand(changeCommands()...)
+	cmd.AddCommand(initCommand(), recoverCommand())
+	return cmd
+}
+
+func (o *viewOptions) runVoters(cmd *cobra.Command, c *client.Client) error {
+	v, err := within(cmd.Context(), c.Voters)
+	switch {
+	case errors.Is(err, conch.ErrUnmanaged):
+		return err
+	case err != nil:
+		return noAnswer(c, err)
+	case o.json:
+		err = o.encode(cmd.OutOrStdout(), &v)
+	default:
+		err = show.Voters(show.Fit(cmd.OutOrStdout()), &v)
+	}
+	if err == nil && v.Survives < 0 {
+		return exit.With(exit.False, nil)
+	}
+	return err
+}
+
+// changeHelp ends the help of each command that changes the configuration.
+const changeHelp = "\n\nLocks stay held. Steps are a TTL apart, and the peer records each in its audit log. If the\n" +
+	"command is interrupted, repeat it.\n\n" +
+	"The exit code is 1 if the change is refused, 2 if a step is undecided, 69 if no peer\n" +
+	"answers, and 77 if the rules do not allow it."
+
+func changeCommands() []*cobra.Command {
+	return []*cobra.Command{
+		changeCommand(&cobra.Command{
+			Use: "add NAME[=HOST:PORT]", Short: "Give a peer a vote", Args: cobra.ExactArgs(1),
+			Long: "Give a peer a vote. Start it with managed = true and an empty directory. It first joins\n" +
+				"without a vote and has to answer, so a wrong address does no harm. With gossip, or if the\n" +
+				"peer is a member already, give no address.",
+			Example: "  conch voters add d=10.0.0.4:7400",
+		}, func(c *conch.Change, args []string) (err error) {
+			c.Add, c.Addr, err = peerAt(args[0])
+			return err
+		}),
+		changeCommand(&cobra.Command{
+			Use: "remove NAME", Short: "Take a peer's vote away", Args: cobra.ExactArgs(1),
+			Long: "Take a peer's vote away. While it runs, it goes on serving its programs. If it is down, it\n" +
+				"also leaves the list of peers.",
+			Example: "  conch voters remove c",
+		}, func(c *conch.Change, args []string) error {
+			c.Remove = args[0]
+			return nil
+		}),
+		changeCommand(&cobra.Command{
+			Use: "replace OLD NEW[=HOST:PORT]", Short: "Let a peer take the place of a voter", Args: cobra.ExactArgs(2),
+			Long: "Add NEW and remove OLD, in the order that is safe: a voter that is down goes first. If a\n" +
+				"voter has lost its directory, give its name twice.",
+			Example: "  conch voters replace c d=10.0.0.4:7400\n  conch voters replace b b",
+		}, func(c *conch.Change, args []string) (err error) {
+			c.Remove = args[0]
+			c.Add, c.Addr, err = peerAt(args[1])
+			return err
+		}),
+		changeCommand(&cobra.Command{
+			Use: "address NAME=HOST:PORT", Short: "Tell all peers the new address of a member", Args: cobra.ExactArgs(1),
+			Long: "Tell all peers the new address of a member that keeps its directory. Stop or move it\n" +
+				"first: the command refuses while it answers at the old address. Gossip needs none of this.",
+			Example: "  conch voters address b=10.0.1.2:7400",
+		}, func(c *conch.Change, args []string) (err error) {
+			if c.Move, c.Addr, err = peerAt(args[0]); c.Addr == "" {
+				return fmt.Errorf("%q: write NAME=HOST:PORT", args[0])
+			}
+			return err
+		}),
+		changeCommand(&cobra.Command{
+			Use: "ttl DURATION", Short: "Change the TTL of the cluster", Args: cobra.ExactArgs(1),
+			Long:    "Change the TTL of the cluster. Leases that were granted keep their length.",
+			Example: "  conch voters ttl 20s",
+		}, func(c *conch.Change, args []string) (err error) {
+			if c.TTL, err = time.ParseDuration(args[0]); err != nil || c.TTL == 0 {
+				return fmt.Errorf("%q: write a positive time with its unit, as in 20s", args[0])
+			}
+			return nil
+		}),
+	}
+}
+
+// peerAt reads NAME or NAME=HOST:PORT.
+func peerAt(arg string) (name, addr string, err error) {
+	name, addr, both := strings.Cut(arg, "=")
+	if name == "" || both && addr == "" || strings.Contains(name, ":") {
+		return "", "", fmt.Errorf("%q: write NAME or NAME=HOST:PORT", arg)
+	}
+	return name, addr, nil
+}
+
+// changeOptions are the flags and arguments of a command that changes the configuration.
+type changeOptions struct {
+	authorFlags
+	viewOptions
+	change conch.Change
+}
+
+// changeCommand completes a command with a function that reads its arguments.
+func changeCommand(cmd *cobra.Command, read func(*conch.Change, []string) error) *cobra.Command {
+	o := changeOptions{change: conch.Change{Wait: time.Minute}}
+	cmd.Long += changeHelp
+	cmd.Args = cobra.MatchAll(cmd.Args, noneEmpty, o.checkAuthor, func(_ *cobra.Command, args []string) error {
+		if o.change.Wait <= 0 {
+			return fmt.Errorf("--wait %s: it must be positive, because the peers need time to answer", o.change.Wait)
+		}
+		return cmp.Or(read(&o.change, args), o.change.Check())
+	})
+	cmd.RunE = o.local.asking(o.run)
+	o.local.add(cmd)
+	o.addAuthor(cmd)
+	cmd.Flags().VarP((*patience)(&o.change.Wait), "wait", "w", "how long each step may wait for peers, beyond the TTL")
+	cmd.Flags().BoolVar(&o.change.DryRun, "dry-run", false, "print the steps, and take none")
+	cmd.Flags().BoolVar(&o.json, "json", false, "print the steps and the new configuration as JSON")
+	return cmd
+}
+
+// changed is what --json prints.
+type changed struct {
+	Steps  []view.Step  `json:"steps"`
+	Voters *view.Voters `json:"voters,omitempty"`
+	Error  string       `json:"error,omitempty"`
+}
+
+func (o *changeOptions) run(cmd *cobra.Command, c *client.Client) error {
+	if _, err := within(cmd.Context(), c.Status); err != nil {
+		return noAnswer(c, err)
+	}
+	out, result := show.Fit(cmd.OutOrStdout()), changed{Steps: []view.Step{}}
+	v, err := c.ChangeVoters(cmd.Context(), o.change, o.request, func(s view.Step) {
+		if s.State == view.StepWaiting {
+			fmt.Fprintf(show.Fit(cmd.ErrOrStderr()), "waiting for %s\n", s.WaitsFor)
+			return
+		}
+		if result.Steps = append(result.Steps, s); !o.json {
+			tellStep(out, s)
+		}
+	})
+	switch {
+	case err != nil && o.json:
+		result.Error = err.Error()
+		return cmp.Or(o.encode(cmd.OutOrStdout(), &result), changeFailed(cmd, c, err))
+	case err != nil:
+		return changeFailed(cmd, c, err)
+	case o.json:
+		result.Voters = &v
+		return o.encode(cmd.OutOrStdout(), &result)
+	}
+	return o.conclude(out, &v, len(result.Steps))
+}
+
+func tellStep(out io.Writer, s view.Step) {
+	switch {
+	case s.State == view.StepDone:
+		fmt.Fprintf(out, "version %d: %s\n", s.Version, s.Text)
+	case s.WaitsFor != "":
+		fmt.Fprintf(out, "would wait for %s\n", s.WaitsFor)
+		fallthrough
+	default:
+		fmt.Fprintf(out, "would make version %d: %s\n", s.Version, s.Text)
+	}
+}
+
+// conclude shows the configuration after a change, and what is left for the operator to do.
+func (o *changeOptions) conclude(out io.Writer, v *view.Voters, steps int) error {
+	leaving := o.change.Remove != "" && o.change.Remove != o.change.Add
+	stays := leaving && slices.ContainsFunc(v.Members, func(m view.Member) bool { return m.Name == o.change.Remove })
+	switch {
+	case steps == 0 && leaving && !stays:
+		fmt.Fprintf(out, "nothing to do: %s is not a member\n", o.change.Remove)
+	case steps == 0:
+		fmt.Fprintln(out, "nothing to do")
+	}
+	if o.change.DryRun {
+		return nil
+	}
+	fmt.Fprintln(out)
+	err := show.Voters(out, v)
+	if stays && err == nil {
+		_, err = fmt.Fprintf(out, "\n%s still serves its programs. To take it off the list, stop it and run conch voters remove %[1]s.\n", o.change.Remove)
+	}
+	return err
+}
+
+// changeFailed gives the error of a change its exit code.
+func changeFailed(cmd *cobra.Command, c *client.Client, err error) error {
+	switch {
+	case cmd.Context().Err() != nil:
+		return exit.Interrupted(cmd.Context(), errors.New("interrupted: repeat the command to go on"))
+	case errors.Is(err, conch.ErrUndecided):
+		return exit.With(exit.Unknown, err)
+	}
+	return recordsFailed(cmd, c, err, exit.False)
+}
