@@ -64,6 +64,8 @@ type arena struct {
 	ended  map[string]map[uint64]time.Time // holds that were ended by order, by lock and token
 
 	travelers *travelers
+	managed   bool       // Five peers change their voters and their TTL all the time.
+	operators *operators // They make these changes.
 }
 
 // TestChaos puts peers under fire and judges what became of it.
@@ -82,6 +84,8 @@ func TestChaos(t *testing.T) {
 		(&arena{t: t, tls: true}).run(longtest.Pick(0, 8*time.Second, 5*time.Minute))
 	})
 	if longtest.Deep() {
+		t.Run("voters", func(t *testing.T) { (&arena{t: t, managed: true}).run(10 * time.Minute) })
+		t.Run("found-voters", func(t *testing.T) { (&arena{t: t, managed: true, gossip: true}).run(3 * time.Minute) })
 		t.Run("jobs", func(t *testing.T) { (&arena{t: t, jobs: true}).run(150 * time.Second) })
 	}
 }
@@ -102,16 +106,21 @@ func (a *arena) run(atMost time.Duration) {
 	if a.gossip {
 		names = []string{"a", "b", "c", "d"}
 	}
+	voters := len(names) // There are never fewer.
+	if a.managed {
+		names, voters = []string{"a", "b", "c", "d", "e"}, 3
+	}
 	a.open(names)
-	rounds := plan(random, atMost, len(names), a.locks, place{cuts: a.ground.cuts, disks: a.ground.disks, gossip: a.gossip, jobs: a.jobs})
+	rounds := plan(random, atMost, voters, a.locks, place{cuts: a.ground.cuts, disks: a.ground.disks, gossip: a.gossip, jobs: a.jobs})
 	t.Logf("seed %d: %d peers, TTL %s, about %s", a.seed, len(names), ttl, atMost)
 	for i, r := range rounds {
 		t.Logf("%3d. %s", i+1, r)
 	}
-	stopTravel := a.travel()
+	stopTravel, stopOperators := a.travel(), a.operate()
 	if a.play(rounds, atMost); t.Failed() {
 		a.askAll()
 	}
+	stopOperators()
 	stopTravel()
 	if err := a.stopAll(); err != nil {
 		t.Error(err)
@@ -226,6 +235,9 @@ func (a *arena) round(r *round) error {
 	}
 	pause(ctx, r.lasts)
 	if err := r.heal(ctx, a, r); err != nil {
+		return err
+	}
+	if err := a.operators.repaired(ctx); err != nil {
 		return err
 	}
 	r.healed = time.Now()

@@ -12,6 +12,7 @@
 //	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos -v -timeout 0  twenty minutes
 //	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos/gossip -seed 7  one of list, gossip and tls
 //	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos/jobs -v        jobs under full disks and long partitions
+//	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos/voters -v -timeout 0  while the voters and the TTL change
 //
 // The seed decides the number of peers and the order and details of the faults.
 // The moments at which messages meet are the machine's, so a seed repeats a
