@@ -24,11 +24,12 @@ type world struct {
 	peers  []*peer
 	flight []packet // in any order, since the machine needs none
 
-	chosen  []algo.Configuration // by version
-	settled map[seat]algo.Token  // what each had lent when it was first settled in a version
-	refused []algo.Configuration // only version and TTL, which is another in each proposal
-	ttls    algo.Duration        // how many of those have been used
-	lastID  algo.MemberID
+	chosen   []algo.Configuration // by version
+	settled  map[seat]algo.Token  // what each had lent when it was first settled in a version
+	refused  []algo.Configuration // only version and TTL, which is another in each proposal
+	ttls     algo.Duration        // how many of those have been used
+	lastID   algo.MemberID
+	promises map[membership.Prepare]map[algo.PeerName]membership.Promise
 }
 
 type seat struct {
@@ -58,6 +59,7 @@ type packet struct {
 func newWorld(t *testing.T, seed uint64) *world {
 	first := algo.Configuration{TTL: ttl}
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), faults: true, settled: make(map[seat]algo.Token)}
+	w.promises = make(map[membership.Prepare]map[algo.PeerName]membership.Promise)
 	for i, name := range []algo.PeerName{"a", "b", "c", "d", "e"} {
 		first.Members = append(first.Members, algo.Member{Name: name, Votes: i < 3})
 		w.peers = append(w.peers, &peer{name: name, managed: name != "c" || seed%4 != 0})
@@ -125,6 +127,7 @@ func (w *world) step(p *peer, in membership.Input) {
 				p.disk = o.Record
 			}
 		case membership.Send:
+			w.overhear(p, o.Message)
 			w.flight = append(w.flight, packet{p, w.peers[o.To[0]-'a'], o.Message})
 		case membership.Adopt:
 			if o.Configuration.Version <= p.adopted.Version || p.managed && p.disk.Configuration.Version != o.Configuration.Version {
@@ -134,6 +137,42 @@ func (w *world) step(p *peer, in membership.Input) {
 			p.adopted, p.isSettled, p.highest = o.Configuration, false, max(p.highest, o.Configuration.Floor)
 		case membership.Done:
 			w.judge(p, o)
+		}
+	}
+}
+
+// overhear checks the invariants of Paxos, which fail long before two values are chosen.
+func (w *world) overhear(p *peer, message membership.Message) {
+	switch m := message.(type) {
+	case membership.Promise:
+		ballot := membership.Prepare{Version: m.Version, Ballot: m.Ballot}
+		if w.promises[ballot] == nil {
+			w.promises[ballot] = make(map[algo.PeerName]membership.Promise)
+		}
+		if _, again := w.promises[ballot][p.name]; !again {
+			w.promises[ballot][p.name] = m
+		}
+		if p.disk.Promised != m.Ballot {
+			w.t.Fatalf("%s promises %s, and has %s on disk", p.name, m.Ballot, p.disk.Promised)
+		}
+	case membership.Accepted:
+		if p.disk.Accepted != m.Ballot {
+			w.t.Fatalf("%s accepts in %s, and has %s on disk", p.name, m.Ballot, p.disk.Accepted)
+		}
+	case membership.Accept: // A majority has promised, and none of it has accepted another value later.
+		promises, latest, free := w.promises[membership.Prepare{Version: m.Value.Version, Ballot: m.Ballot}], algo.Stamp{}, 0
+		for _, o := range promises {
+			if reflect.DeepEqual(o.Value, &m.Value) && o.Accepted.Compare(latest) > 0 {
+				latest = o.Accepted
+			}
+		}
+		for _, o := range promises {
+			if o.Accepted.Compare(latest) <= 0 {
+				free++
+			}
+		}
+		if 2*free <= len(p.adopted.Voters()) {
+			w.t.Fatalf("%s asks to accept %#v in %s, after the promises %+v", p.name, m.Value, m.Ballot, promises)
 		}
 	}
 }
