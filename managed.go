@@ -31,32 +31,21 @@ func (c *Config) checkManaged() error {
 
 // openAgreement reads the configuration from the directory, and makes the directory managed if
 // that is asked for. It brings p.identity up to date.
-func (p *Peer) openAgreement(cfg Config, kept env.State, logger *slog.Logger) (node.Agreement, error) {
-	first, votes := p.firstConfiguration(), slices.Contains(cfg.Voters, cfg.Name)
-	a := node.Agreement{Disk: kept, Bound: max(kept.Bound(), promised(cfg))}
+func (p *Peer) openAgreement(cfg Config, kept env.State, logger *slog.Logger) (a node.Agreement, err error) {
+	votes := slices.Contains(cfg.Voters, cfg.Name)
+	a = node.Agreement{Disk: kept, Bound: max(kept.Bound(), promised(cfg))}
 	switch a.Record, a.Managed = kept.Membership(); {
 	case a.Managed && !cfg.Managed:
 		return a, wrong("Managed", "it is not set, but the directory is managed, and stays so: set it again")
 	case a.Record.Configuration.Version > 0:
 		p.warnOutdated(cfg, a.Record.Configuration, logger)
 		p.identity = p.identity.In(a.Record.Configuration)
-	case a.Record.Value != nil && (first.TTL != a.Record.Configuration.TTL || !slices.Equal(first.Voters(), a.Record.Configuration.Voters())):
-		return a, wrong("Voters", "a change is undecided, so the voters have to stay %v and the TTL %s: change them with conch voters",
-			a.Record.Configuration.Voters(), time.Duration(a.Record.Configuration.TTL))
-	case a.Managed || !cfg.Managed:
-		a.Record.Configuration = first
+	case a.Managed:
+		err = p.resumeFirst(kept, &a.Record)
 	default:
-		a.Record = membership.Record{ID: algo.Founder, Configuration: first}
-		if _, blank := kept.Memos(); blank || !votes {
-			a.Record.ID = state.NewID()
-		}
-		switch err := kept.KeepMembership(a.Record); {
-		case err == nil:
-			a.Managed = true
-		case !errors.Is(err, state.ErrNoDirectory):
-			return a, &ConfigError{"Dir", fmt.Errorf("make it managed: %w", err)}
-		case votes:
-			return a, needsDir()
+		a.Record.Configuration = p.firstConfiguration()
+		if err = p.noteVoters(kept, logger); err == nil && cfg.Managed {
+			err = optIn(kept, &a, votes)
 		}
 	}
 	if !a.Managed && !votes {
@@ -64,7 +53,46 @@ func (p *Peer) openAgreement(cfg Config, kept env.State, logger *slog.Logger) (n
 	}
 	a.Follows = a.Managed || !votes && p.leases
 	p.identity.Follows = a.Follows
-	return a, nil
+	return a, err
+}
+
+// optIn makes a directory managed. That of a voter with all its notes becomes a founder's. A peer
+// without a vote may have no directory, and then only follows.
+func optIn(kept env.State, a *node.Agreement, votes bool) error {
+	memos, blank := kept.Memos()
+	if votes && blank && len(memos) > 0 {
+		return wrong("Managed", "this voter has yet to get the notes of the others: run it without this setting until it has them")
+	}
+	if blank || !votes {
+		a.Record.ID = state.NewID()
+	}
+	switch err := kept.KeepMembership(a.Record); {
+	case err == nil:
+		a.Managed = true
+	case !errors.Is(err, state.ErrNoDirectory):
+		return &ConfigError{"Dir", fmt.Errorf("make it managed: %w", err)}
+	case votes:
+		return needsDir()
+	}
+	return nil
+}
+
+// resumeFirst puts version 0 into the record of a managed directory. A founder stays with the voters
+// of its first start, since a voter that was added by hand would never get its vote.
+func (p *Peer) resumeFirst(kept env.State, r *membership.Record) error {
+	before, now := r.Configuration, p.firstConfiguration()
+	switch r.Configuration = now; {
+	case r.ID != algo.Founder:
+	case len(before.Members) == 0:
+		if err := kept.KeepMembership(*r); err != nil {
+			return &ConfigError{"Dir", fmt.Errorf("note the voters: %w", err)}
+		}
+	case !slices.Equal(before.Voters(), now.Voters()):
+		return wrong("Voters", "the directory is managed, and its voters are %v: start with those, and change them with conch voters", before.Voters())
+	case r.Value != nil && r.Value.Before != now.TTL:
+		return wrong("TTL", "a change is undecided, so it has to stay %s: change it with conch voters", time.Duration(r.Value.Before))
+	}
+	return nil
 }
 
 // firstConfiguration returns version 0, which the Config describes.

@@ -14,7 +14,7 @@ import (
 // noteVoters compares the voters with those that the directory knows.
 func (p *Peer) noteVoters(kept env.State, logger *slog.Logger) error {
 	dir, ok := kept.(*state.State)
-	if !ok || !p.leases || p.identity.Configuration.Version > 0 {
+	if !ok || !p.leases {
 		return nil
 	}
 	risk, err := dir.NoteVoters(p.name, p.identity.Voters())

@@ -70,9 +70,6 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	if err := p.noteVoters(kept, logger); err != nil {
-		return err
-	}
 	if err := p.holdBack(ctx, cfg, kept, logger); err != nil {
 		return err
 	}

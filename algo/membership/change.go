@@ -68,7 +68,8 @@ func follows(base, next algo.Configuration) error {
 	if err := Check(next); err != nil {
 		return err
 	}
-	if next.Version != base.Version+1 || next.Before != base.TTL || next.Floor < base.Floor {
+	sameCluster := next.Cluster == cmp.Or(base.Cluster, next.Cluster) && next.Recovered == base.Recovered
+	if !sameCluster || next.Version != base.Version+1 || next.Before != base.TTL || next.Floor < base.Floor {
 		return fmt.Errorf("it is no successor of version %d", base.Version)
 	}
 	if changed := append(lostVotes(base, next), lostVotes(next, base)...); len(changed) > 1 {

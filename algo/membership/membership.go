@@ -180,10 +180,11 @@ func (m *Machine) receive(in Input) {
 	}
 }
 
-// learn adopts a version that was decided, if it is newer and of this cluster (rule A7).
+// learn adopts a version that was decided, if it is newer and of this cluster (rule A7). A peer
+// that has a link need not be named.
 func (m *Machine) learn(c algo.Configuration) {
 	own := m.record.Configuration
-	if c.Version <= own.Version || own.Version > 0 && c.Cluster != own.Cluster || Check(c) != nil {
+	if c.Version <= own.Version || Belongs(m.self, m.record.ID, true, own, c) != nil {
 		return
 	}
 	m.record, m.settled = Record{ID: m.record.ID, Configuration: c}, false

@@ -108,6 +108,26 @@ func TestLearnsOnlyOfItsCluster(t *testing.T) {
 	}
 }
 
+// A peer without a vote may have joined the recovered cluster, and still have a link to a founder.
+func TestFounderLearnsOfNoRecovery(t *testing.T) {
+	m, recovered := machine(version(0, 0, "a", "b")), version(1, 9, "b")
+	recovered.Recovered = true
+	m.Step(membership.Input{Kind: membership.Contact, From: "g"})
+	if out := m.Step(membership.Input{Kind: membership.Receive, From: "g", Message: membership.Report{Configuration: recovered}}); len(out) > 0 {
+		t.Errorf("got %+v", out)
+	}
+}
+
+// Nobody would adopt such a value, and every later ballot would have to propose it again.
+func TestAcceptsOnlyWhatCanBeAdopted(t *testing.T) {
+	for cluster, outputs := range map[uint64]int{7: 2, 8: 0} {
+		accept := membership.Accept{Ballot: algo.Stamp{Time: 1, Peer: "a"}, Value: version(4, cluster, "a")}
+		if out := machine(version(3, 7, "a")).Step(membership.Input{Kind: membership.Receive, Settled: true, From: "a", Message: accept}); len(out) != outputs {
+			t.Errorf("cluster %d: got %+v", cluster, out)
+		}
+	}
+}
+
 func TestBelongs(t *testing.T) {
 	recovered := version(1, 9, "a", "b")
 	recovered.Recovered = true

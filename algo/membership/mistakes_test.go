@@ -23,7 +23,7 @@ func TestMistakes(t *testing.T) {
 		{"A5: a version is not synced", "RandomRuns", "membership.go", "m.keep()\n\tm.announce()", "m.announce()"},
 		{"A6: a voter answers without the setting", "RandomRuns", "acceptor.go", "!m.managed || ", ""},
 		{"A6: a wiped voter answers", "RandomRuns", "acceptor.go", " || !c.HasVote(m.self, m.record.ID)", ""},
-		{"A7: a version of another cluster is adopted", "LearnsOnlyOfItsCluster", "membership.go", "own.Version > 0 && c.Cluster != own.Cluster || ", ""},
+		{"A7: a version of another cluster is adopted", "LearnsOnlyOfItsCluster", "membership.go", " || Belongs(m.self, m.record.ID, true, own, c) != nil", ""},
 		{"A8: a founder joins a recovered cluster", "Belongs", "change.go", "id == algo.Founder && other.Recovered", "false"},
 		{"an undecided change is called refused", "RandomRuns", "proposer.go", "if p.offered {", "if false {"},
 	} {

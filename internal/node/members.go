@@ -62,7 +62,11 @@ func (n *Node) Leave(name algo.PeerName, why string) {
 	if !n.leaves(name, why) {
 		return
 	}
-	n.cfg.Transport.Remove(name)
+	if a := &n.cfg.Agreement; a.Follows {
+		a.Links.Expel(name) // The links may still take it for a member.
+	} else {
+		n.cfg.Transport.Remove(name)
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.peers, name)

@@ -125,6 +125,19 @@ func TestFound(t *testing.T) {
 	}
 }
 
+// A new voter has lent nothing, and knows of earlier tokens only by its configuration.
+func TestFloorOfConfigurationCounts(t *testing.T) {
+	dir, r := t.TempDir(), undecided()
+	r.Configuration.Floor, r.Value = 1<<52, nil
+	s := open(t, dir, "a")
+	if err := errors.Join(s.KeepMembership(r), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if c, err := state.Inspect(dir); err != nil || c.Floor != r.Configuration.Floor {
+		t.Errorf("the floor is %d: %v", c.Floor, err)
+	}
+}
+
 func TestRecover(t *testing.T) {
 	dir := managedDir(t)
 	store(t, dir, memo("x", 5, "own"), memo("y", 5, "old"))

@@ -62,7 +62,7 @@ type Contents struct {
 	Name    algo.PeerName
 	Managed bool
 	Record  membership.Record // zero unless Managed
-	Floor   algo.Token
+	Floor   algo.Token        // its own, or that of its configuration if that is higher
 	Bound   algo.Duration
 	Memos   []algo.LockMemo // sorted by lock
 	Blank   bool            // There may have been more memos.
@@ -93,7 +93,7 @@ func contents(tx *bbolt.Tx) (Contents, error) {
 	floor, err1 := get(b, keyFloor)
 	bound, err2 := get(b, keyBound)
 	err := errors.Join(err1, err2, s.readMembership(b), s.readMemos(tx))
-	return Contents{name, s.managed, s.record, algo.Token(floor), algo.Duration(bound), s.memos, s.blank}, err
+	return Contents{name, s.managed, s.record, max(algo.Token(floor), s.record.Configuration.Floor), algo.Duration(bound), s.memos, s.blank}, err
 }
 
 // Recovery is what is left of a cluster that has lost its majority for good.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,6 +29,7 @@ type cluster struct {
 	configs map[string]conch.Config
 	peers   map[string]*conch.Peer
 	working sync.WaitGroup
+	idle    atomic.Bool // Nobody competes.
 
 	mu      sync.Mutex
 	holder  *conch.Hold // the latest
@@ -77,7 +79,9 @@ func (c *cluster) start(name string) {
 	c.peers[name] = peer
 	c.working.Go(func() {
 		for peer.Err() == nil {
-			c.enter(peer)
+			if !c.idle.Load() {
+				c.enter(peer)
+			}
 			time.Sleep(ttl / 3)
 		}
 	})

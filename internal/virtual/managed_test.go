@@ -29,11 +29,7 @@ func TestAllVotersAreReplaced(t *testing.T) {
 			if err := c.propose("c", change, time.Minute); err != nil {
 				c.t.Fatal(err)
 			}
-			since := c.peers["d"].Status().Peers[0].Since
 			c.works("adf", "abcdeF")
-			if s := c.peers["d"].Status(); s.TTL != length || s.Peers[0].Since != since {
-				c.t.Errorf("the TTL is %s, want %s; the link to a is up since %s, want %s", s.TTL, length, s.Peers[0].Since, since)
-			}
 		}
 		c.become("a", "abcdef", "Abcdef", "ABcdef", "ABCdef", "def")
 		c.works("def", "def")
@@ -53,6 +49,38 @@ func TestAllVotersAreReplaced(t *testing.T) {
 			c.t.Errorf("after a crash, d abstains for %s, although the long leases are over", left)
 		}
 		c.works("de", "def")
+	})
+}
+
+// Links on which nothing else is sent stay up when the TTL changes.
+func TestHeartbeatsFollowTheTTL(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.idle.Store(true)
+		c.Delay(time.Millisecond, 5*time.Millisecond)
+		since := c.peers["b"].Status().Peers[0].Since
+		for _, length := range []time.Duration{20 * ttl, ttl / 2} {
+			change := c.change("a", "abc")
+			change.TTL = algo.Duration(length)
+			if err := c.propose("a", change, time.Minute); err != nil {
+				c.t.Fatal(err)
+			}
+			time.Sleep(20 * ttl)
+			if s := c.peers["b"].Status(); s.TTL != length || s.Peers[0].Since != since {
+				c.t.Errorf("the TTL is %s, want %s; the link to a is up since %s, want %s", s.TTL, length, s.Peers[0].Since, since)
+			}
+		}
+	})
+}
+
+// A voter that is only written into the lists of a managed cluster would never get its vote.
+func TestFoundersKeepTheirVoters(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.stop("a")
+		c.configure("a", "abd")
+		_, err := c.Join(c.t.Context(), c.configs["a"])
+		if wrong, ok := errors.AsType[*conch.ConfigError](err); !ok || wrong.Field != "Voters" {
+			c.t.Errorf("got %v", err)
+		}
 	})
 }
 

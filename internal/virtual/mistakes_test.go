@@ -16,7 +16,7 @@ func TestMistakes(t *testing.T) {
 		{"A9: a managed directory starts without the setting", "VoterWithoutTheSetting", "../../managed.go", "case a.Managed && !cfg.Managed:", "case false:"},
 		{"A10: the bound is not raised", "CrashAfterNewTTL", "../node/adopt.go", "&& bound > a.bound", "&& false"},
 		{"A10: the bound is lowered too soon", "CrashAfterNewTTL", "../node/adopt.go", " || n.now < a.lapses || a.config.Version > 0 && n.now < n.settles()", ""},
-		{"a stream keeps its heartbeat", "AllVotersAreReplaced", "../transport/link/in.go", "in.beat.Store(int64(beatOf(h.TTL)))", "in.beat.Store(int64(beatOf(t.cfg.TTL)))"},
+		{"a stream keeps its heartbeat", "HeartbeatsFollowTheTTL", "../transport/link/in.go", "in.beat.Store(int64(beatOf(h.TTL)))", "in.beat.Store(int64(beatOf(t.cfg.TTL)))"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, "^Test"+m.test+"$", "2m")
 	}
