@@ -19,9 +19,8 @@ import (
 )
 
 // maxFound bounds how many peers without a vote are known at a time: each costs
-// two connections, and requests go to all of them. Whoever comes then waits until
-// there is room.
-const maxFound = 512
+// a voter two connections. Whoever comes then waits until there is room.
+const maxFound = 2048
 
 // goneCheck is how often a peer that is said to be gone, and yet has a link, is
 // looked at again.

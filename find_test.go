@@ -373,7 +373,7 @@ func TestCrowd(t *testing.T) {
 	made := func(i int) discovery.News {
 		return discovery.News{Kind: discovery.Found, Name: fmt.Sprint("made-up-", i), Addr: "127.0.0.1:1", Incarnation: 1}
 	}
-	const room = 512
+	const room = 2048
 	for i := range room {
 		b.tell(made(i))
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/conchlock/conch/discovery"
 )
 
-// maxMembers bounds who is known at a time, but for those with a vote. The root
-// package takes fewer.
-const maxMembers = 1024
+// maxMembers bounds the members that are up at a time, apart from the voters. Those that have
+// left or failed do not count. The root package takes fewer.
+const maxMembers = 4096
 
 // gate decides who is let in: peers of this cluster, with tags that can be read, and
 // with a name of their own. It is serf's merge delegate. Serf asks it with everybody
@@ -28,8 +28,9 @@ type gate struct {
 	own       netip.AddrPort
 	said      *notices
 
-	mu    sync.Mutex
-	where map[string]netip.AddrPort // all members, as far as is known; zero: down, or just let in
+	mu      sync.Mutex
+	where   map[string]netip.AddrPort // all members, as far as is known; zero: down, or just let in
+	present int                       // those of them that are up, or just let in
 
 	// About joining. A peer that was started again at another address is listed at the
 	// old one for a while; one whose name is taken is too. A ping tells which.
@@ -54,10 +55,12 @@ func (g *gate) know(members []serf.Member) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	clear(g.where)
+	g.present = 0
 	for _, m := range members {
 		g.where[m.Name] = netip.AddrPort{}
 		if up(m) {
 			g.where[m.Name] = gossipAddr(m)
+			g.present++
 		}
 	}
 }
@@ -115,13 +118,14 @@ func (g *gate) admit(m *serf.Member, listed bool) (err error, taken bool) {
 		return g.namesake(m, addr, listed)
 	}
 	at, known := g.where[m.Name]
-	if !known && len(g.where) >= maxMembers && !slices.Contains(g.voters, m.Name) {
-		err = fmt.Errorf("peer %s at %s is ignored: there are already %d others", a.name, addr, len(g.where))
+	if !known && g.present >= maxMembers && !slices.Contains(g.voters, m.Name) {
+		err = fmt.Errorf("peer %s at %s is ignored: there are already %d others", a.name, addr, g.present)
 		g.said.once("too many", err.Error())
 		return err, false
 	}
 	if !known && !listed {
 		g.where[m.Name] = netip.AddrPort{} // thousands may come before the next look at the members
+		g.present++
 	}
 	if at.IsValid() && at != addr && !listed {
 		// Memberlist decides, as it knows better who is up.

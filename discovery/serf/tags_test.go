@@ -221,7 +221,7 @@ func TestFull(t *testing.T) {
 		m := member(name, serf.StatusNone, "2")
 		return g.NotifyMerge([]*serf.Member{&m}) == nil
 	}
-	admitted := len(members)
+	admitted := 1 // Only this peer is up.
 	for i := range 2 * maxMembers {
 		if admits(fmt.Sprint("p", i)) {
 			admitted++
@@ -246,5 +246,18 @@ func TestViewForgets(t *testing.T) {
 	}
 	if len(v.told) != 1 || len(v.past) > maxPast || len(v.order) != len(v.past) {
 		t.Errorf("%d told, %d past, %d in order", len(v.told), len(v.past), len(v.order))
+	}
+}
+
+// Peers that have left or failed take nobody's place, however many they are.
+func TestDepartedLeaveRoom(t *testing.T) {
+	g := newGate(discovery.Self{Name: "me", Cluster: "conch", Algorithm: "relay"}, netip.AddrPort{}, newNotices())
+	var members []serf.Member
+	for i := range maxMembers {
+		members = append(members, member(fmt.Sprint("left", i), serf.StatusLeft, "1"), member(fmt.Sprint("failed", i), serf.StatusFailed, "1"))
+	}
+	g.know(members)
+	if err := g.NotifyMerge([]*serf.Member{new(member("new", serf.StatusNone, "1"))}); err != nil {
+		t.Error(err)
 	}
 }
