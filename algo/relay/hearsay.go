@@ -21,7 +21,7 @@ type rumor struct {
 	direct receipt // for a lease to the waiter
 	voter  int
 	via    receipt // for a lease to the voter
-	sought bool    // a link to the waiter has been asked for
+	fresh  bool    // it has come in this step
 }
 
 // add notes a request that a voter has passed on.
@@ -35,7 +35,7 @@ func (h *hearsay) add(from int, m Next) {
 	})
 	h.list = append(h.list, rumor{
 		stamp: r.Stamp, share: r.Share, direct: receipt{asked: r.Now, got: h.now},
-		voter: from, via: receipt{asked: m.Now, got: h.now},
+		voter: from, via: receipt{asked: m.Now, got: h.now}, fresh: true,
 	})
 }
 
@@ -72,14 +72,15 @@ func (h *hearsay) first() (first *rumor) {
 	return first
 }
 
-// connect asks for links to the waiters, since this peer has the token or expects it. A token that
-// has left at once needs none.
-func (h *hearsay) connect() {
+// connect asks for links to the waiters that were heard of in this step, if this peer has the token
+// or expects it. A token that has left at once needs none.
+func (h *hearsay) connect(expects bool) {
 	for k := range h.list {
-		if e := &h.list[k]; !e.sought && !h.voters.contains(h.index(e.stamp.Peer)) {
-			e.sought = true
+		e := &h.list[k]
+		if e.fresh && expects && !h.voters.contains(h.index(e.stamp.Peer)) {
 			h.connectTo(e.stamp.Peer)
 		}
+		e.fresh = false
 	}
 }
 
@@ -94,7 +95,6 @@ func (h *hearsay) append(e *encoder) {
 	for _, w := range h.list {
 		e.stamp(w.stamp)
 		e.numbers(int64(w.share.Take), int64(w.share.Of), int64(w.direct.asked), int64(w.voter), int64(w.via.asked), int64(w.via.got))
-		e.flags(w.sought)
 	}
 }
 

@@ -55,9 +55,7 @@ func (l *lock) step(in algo.Input) {
 	}
 	l.stays.answer(l.owner.owns && !l.owner.memo.refused())
 	l.voter.usher()
-	if l.owner.owns || l.candidate.waits() {
-		l.hearsay.connect()
-	}
+	l.hearsay.connect(l.owner.owns || l.candidate.waits())
 	l.voter.tidy()
 	l.candidate.tidy()
 	l.schedule()
