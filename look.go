@@ -123,10 +123,10 @@ type local struct {
 // Look implements board.Local.
 func (l local) Look(lock string) board.Report {
 	if lock != "" {
-		return board.Report{Locks: []node.LockState{l.Node.Look(lock)}}
+		return board.Report{Locks: []node.LockState{l.Node.Look(lock)}, Guests: l.Guests(lock)}
 	}
 	list, more := l.LookAll()
-	return board.Report{Locks: list, More: more, Warning: l.Store().Warning}
+	return board.Report{Locks: list, More: more, Warning: l.Store().Warning, Guests: l.Guests("")}
 }
 
 // Peers implements board.Local.

@@ -25,7 +25,7 @@ type Status struct {
 	TTL         time.Duration `json:"ttl"`         // as in Config, in nanoseconds
 	Incarnation uint64        `json:"incarnation"` // larger at each of its starts
 	Since       time.Time     `json:"since"`       // when it started
-	Peers       []PeerStatus  `json:"peers"`       // the others, sorted by name
+	Peers       []PeerStatus  `json:"peers"`       // the others, sorted by name, except for those in Unlinked
 	Locks       []LockStatus  `json:"locks"`       // those held or waited for at this peer, sorted by name
 	// Abstains is how much longer this peer grants no votes, in nanoseconds. After a
 	// start that did not follow a Close, the peer may have forgotten which votes it had
@@ -42,6 +42,10 @@ type Status struct {
 	// ClusterID is random, and tells clusters apart whatever their voters are. It is 0 until the
 	// configuration has changed.
 	ClusterID uint64 `json:"cluster_id,omitempty"`
+	// Unlinked lists, at a peer without a vote, the other peers without a vote to which it
+	// has no link now, sorted by name. Such peers have one only while they contend for a
+	// lock. A voter knows whether they are up.
+	Unlinked []PeerStatus `json:"unlinked,omitempty"`
 }
 
 // PeerStatus is what a peer knows about another peer.
@@ -108,7 +112,11 @@ func (p *Peer) status(now node.Status) Status {
 	s.Managed, s.ClusterID = p.managed, p.node.ClusterID()
 	s.Abstains, s.CertificateEnds, s.Store = now.Abstains, p.links.OwnCertificateEnds(), now.Store
 	for _, o := range now.Peers {
-		s.Peers = append(s.Peers, PeerStatus{
+		list := &s.Peers
+		if o.Unlinked() {
+			list = &s.Unlinked
+		}
+		*list = append(*list, PeerStatus{
 			Name: string(o.Name), Addr: p.links.Located(o.Name), Voter: slices.Contains(voters, o.Name), Incarnation: uint64(o.Incarnation),
 			Up: o.Up, Since: o.Since, Reason: o.Reason, RoundTrip: p.links.RoundTrip(o.Name), Suspected: o.Suspected,
 			CertificateEnds: p.links.CertificateEnds(o.Name),

@@ -131,6 +131,17 @@ func (c *Client) Ready(ctx context.Context) error {
 	return nil
 }
 
+func decodePeers(peers []*conchv1.Peer) (list []conch.PeerStatus) {
+	for _, o := range peers {
+		list = append(list, conch.PeerStatus{
+			Name: o.GetName(), Addr: o.GetAddr(), Voter: o.GetVoter(), Incarnation: o.GetIncarnation(),
+			Up: o.GetUp(), Since: o.GetSince().AsTime(), Reason: o.GetReason(), Suspected: o.GetSuspected(), RoundTrip: o.GetRoundTrip().AsDuration(),
+			CertificateEnds: viewcodec.DecodeTime(o.GetCertificateEnds()),
+		})
+	}
+	return list
+}
+
 // statusOf returns what a peer says of itself.
 func statusOf(r *conchv1.Roll, locks []*conchv1.LockStatus) conch.Status {
 	self := r.GetSelf()
@@ -141,13 +152,7 @@ func statusOf(r *conchv1.Roll, locks []*conchv1.LockStatus) conch.Status {
 		Incarnation: self.GetIncarnation(), Since: self.GetSince().AsTime(), Abstains: r.GetAbstains().AsDuration(),
 		CertificateEnds: viewcodec.DecodeTime(self.GetCertificateEnds()), Store: viewcodec.DecodeStore(r.GetStore()),
 	}
-	for _, o := range r.GetOthers() {
-		s.Peers = append(s.Peers, conch.PeerStatus{
-			Name: o.GetName(), Addr: o.GetAddr(), Voter: o.GetVoter(), Incarnation: o.GetIncarnation(),
-			Up: o.GetUp(), Since: o.GetSince().AsTime(), Reason: o.GetReason(), Suspected: o.GetSuspected(), RoundTrip: o.GetRoundTrip().AsDuration(),
-			CertificateEnds: viewcodec.DecodeTime(o.GetCertificateEnds()),
-		})
-	}
+	s.Peers, s.Unlinked = decodePeers(r.GetOthers()), decodePeers(r.GetUnlinked())
 	for _, l := range locks {
 		s.Locks = append(s.Locks, conch.LockStatus{
 			Name: l.GetName(), Held: l.GetHeld(), Token: conch.Token(l.GetToken()), Label: l.GetLabel(),

@@ -56,6 +56,28 @@ func (v *voter) greet(from int) {
 	}
 }
 
+// Involved lists the peers that may hold or want a lock, as far as this voter knows, in no order.
+// A sharer in its first lease is known only by its request.
+func (p *Process) Involved(lock string) (list []algo.PeerName) {
+	l := p.locks[lock]
+	if l == nil {
+		return nil
+	}
+	if to, _ := p.Lent(lock); to != "" {
+		list = append(list, to)
+	}
+	for _, w := range l.queue.waiting {
+		list = append(list, w.stamp.Peer)
+	}
+	for _, s := range l.queue.served {
+		list = append(list, s.Peer)
+	}
+	for _, s := range l.voter.ledger.sharerList {
+		list = append(list, s.Peer)
+	}
+	return list
+}
+
 // receiveTook notes where the token is. Reports of successive owners may overtake each other, so
 // the number decides. The sender's own request is forgotten, as by a peer that passes the token on.
 func (v *voter) receiveTook(from int, m Took) {

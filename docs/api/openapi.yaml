@@ -812,6 +812,11 @@ components:
           description: "It is random, and tells clusters apart whatever their voters are. It is absent until the\nconfiguration has changed."
           type: string
           format: uint64
+        unlinked:
+          description: "If self has no vote: the other peers without one to which it has no link now. They are not among\nthe others, and a voter knows whether they are up."
+          type: array
+          items:
+            $ref: "#/components/schemas/Peer"
     Store:
       type: object
       description: "Store describes the notes and runs that a voter keeps."

@@ -24,6 +24,9 @@ type Report struct {
 	More  int              // locks that are not listed
 	// Warning is that of the peer's store, in a report of all locks.
 	Warning string
+	// Guests are, in a voter's report, the peers without a vote that may hold or want the
+	// lock, sorted by name.
+	Guests []node.PeerStatus
 }
 
 // Local is this peer. Its methods are safe for concurrent use.
@@ -157,7 +160,7 @@ func (b *Board) join(lock string) (*watch, error) {
 	}
 	w := b.watches[lock]
 	if w == nil {
-		w = &watch{board: b, lock: lock, answers: make(map[algo.PeerName]*answer), changed: make(chan struct{})}
+		w = &watch{board: b, lock: lock, answers: make(map[algo.PeerName]*answer), changed: make(chan struct{}), named: make(chan struct{}, 1)}
 		w.ctx, w.cancel = context.WithCancel(b.ctx)
 		b.watches[lock] = w
 		b.work.Go(w.run)

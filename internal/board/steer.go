@@ -86,10 +86,10 @@ const (
 // list. A view can lag behind, and older peers list only 100 sharers. The holder has no
 // Peer if none of them has the token.
 func (b *Board) search(ctx context.Context, v *view.View, lock string, want node.Demand) (view.Holder, error) {
-	peers := []algo.PeerName{b.self}
+	peers, unlinked := []algo.PeerName{b.self}, make(map[algo.PeerName]bool)
 	for _, p := range b.local.Peers() {
 		if !slices.ContainsFunc(v.Silent, func(s view.Silent) bool { return s.Peer == string(p.Name) }) {
-			peers = append(peers, p.Name)
+			peers, unlinked[p.Name] = append(peers, p.Name), p.Unlinked()
 		}
 	}
 	told, errs := make([]*node.HoldState, len(peers)), make([]error, len(peers))
@@ -102,7 +102,7 @@ func (b *Board) search(ctx context.Context, v *view.View, lock string, want node
 	all.Wait()
 	var failed error
 	for i, peer := range peers {
-		if errs[i] != nil {
+		if errs[i] != nil && !unlinked[peer] { // One without a link may be down.
 			failed = fmt.Errorf("%s, which may hold it: %w", peer, errs[i])
 		} else if told[i] != nil {
 			return holderOf(peer, told[i], time.Now()), nil

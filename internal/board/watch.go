@@ -68,6 +68,7 @@ type watch struct {
 	users  int // guarded by board.mu
 	ctx    context.Context
 	cancel context.CancelFunc
+	named  chan struct{} // tells run that a voter names other guests
 
 	mu      sync.Mutex
 	answers map[algo.PeerName]*answer // of the others
@@ -112,6 +113,7 @@ func (w *watch) run() {
 		}
 		select {
 		case <-moved:
+		case <-w.named:
 		case <-w.ctx.Done():
 			return
 		}
@@ -122,17 +124,14 @@ func (w *watch) run() {
 // has come up: what was asked before may have been asked over a connection that is dead
 // without a word.
 func (w *watch) others() (follow []func()) {
-	peers := w.board.local.Peers()
+	peers := w.peers()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	gone := maps.Clone(w.answers)
 	for _, p := range peers {
 		delete(gone, p.Name)
 		before := w.answers[p.Name]
-		a := &answer{cancel: func() {}}
-		if p.Up {
-			a.link = link{p.Incarnation, p.Since.UnixNano()}
-		}
+		a := &answer{cancel: func() {}, link: linkOf(p)}
 		if before != nil {
 			if before.link == a.link {
 				continue
@@ -182,6 +181,9 @@ func (w *watch) heard(ctx context.Context, a *answer, r Report) {
 	if ctx.Err() != nil {
 		return
 	}
+	if a.failed != "" || !sameGuests(a.Guests, r.Guests) {
+		w.reconsider()
+	}
 	a.Report, a.at = r, time.Now()
 	a.asked, a.failed = true, ""
 	w.notify()
@@ -196,6 +198,7 @@ func (w *watch) failed(a *answer, reason string) {
 	}
 	if a.failed == "" {
 		a.since = time.Now()
+		w.reconsider()
 	}
 	a.asked, a.failed = true, reason
 	w.notify()
@@ -243,7 +246,7 @@ func (w *watch) first(ctx context.Context) error {
 
 // complete says that every peer that is up has answered, or failed to.
 func (w *watch) complete() bool {
-	peers := w.board.local.Peers()
+	peers := w.peers()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, p := range peers {
@@ -257,7 +260,7 @@ func (w *watch) complete() bool {
 // view puts together what is known now.
 func (w *watch) view() view.View {
 	now, self := time.Now(), w.board.self
-	peers, own := w.board.local.Peers(), w.board.local.Look(w.lock)
+	peers, own := w.peers(), w.board.local.Look(w.lock)
 	v := view.View{Peer: string(self), At: now, Silent: []view.Silent{}}
 	reports := []report{{Report: own, peer: self, at: now}}
 	w.mu.Lock()

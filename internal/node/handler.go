@@ -87,12 +87,13 @@ func (n *Node) turn(name algo.PeerName, up bool, reason string) {
 		p.since, p.reasons = time.Now(), nil
 	}
 	p.up, p.reason = up, reason
+	p.left = !up && (p.left || saysLeft(reason, name))
 	n.move()
 	if n.closing {
 		return // it is this peer that leaves
 	}
 	n.endExpired()
-	in, e := algo.Input{Kind: algo.Down, From: name}, trace.Event{Kind: trace.LinkDown, Other: name, Reason: reason}
+	in, e := algo.Input{Kind: algo.Down, From: name}, trace.Event{Kind: trace.LinkDown, Other: name, Reason: reason, Expected: n.expected(name)}
 	if up {
 		in.Kind, e.Kind = algo.Up, trace.LinkUp
 	}

@@ -128,6 +128,9 @@ func (n *Node) lockState(name string, most int) LockState {
 	}
 	if l.open {
 		s.Stamp, s.WaitsFor = l.stamp, n.missing(l)
+		if u, ok := n.process.(usher); ok {
+			s.Stamp = u.Asks(name).Time // A request may get a later stamp.
+		}
 	}
 	return s
 }

@@ -50,7 +50,7 @@ func (n *Node) Suspect(name algo.PeerName, why string) {
 	if p := n.peers[name]; p != nil && !n.closing {
 		p.suspected = why
 		n.move()
-		n.record(trace.Event{Kind: trace.Suspect, Other: name, Reason: why})
+		n.record(trace.Event{Kind: trace.Suspect, Other: name, Reason: why, Expected: p.left})
 	}
 }
 

@@ -127,6 +127,7 @@ type peer struct {
 	noTickets   bool      // its version has no tickets
 	follows     bool      // it can adopt versions of the configuration
 	found       bool      // Join has told of it
+	left        bool      // it has closed its links in good order, and has not been up since
 	gone        bool      // the process has been told that it left, and the transport is about to hear
 }
 

@@ -39,6 +39,7 @@ type PeerStatus struct {
 	Since       time.Time
 	Reason      string // why it is down
 	Suspected   string // why somebody holds it for dead or gone; empty if nobody does
+	OnDemand    bool   // neither it nor this peer has a vote, so they have a link only while they contend
 }
 
 // Status returns what the node knows now.
@@ -71,7 +72,7 @@ func (n *Node) standing() (s Status) {
 	s.Store, _ = n.storeStatus()
 	for _, name := range slices.Sorted(maps.Keys(n.peers)) {
 		if p := n.peers[name]; !p.gone {
-			s.Peers = append(s.Peers, PeerStatus{Name: name, Incarnation: p.incarnation, Up: p.up, Since: p.since, Reason: p.reason, Suspected: p.suspected})
+			s.Peers = append(s.Peers, n.peerStatus(name, p))
 		}
 	}
 	return s

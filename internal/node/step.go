@@ -100,6 +100,8 @@ func (n *Node) carryOut(in algo.Input) {
 		switch o := &n.out[i]; o.Kind {
 		case algo.Send:
 			n.send(in.Time, o)
+		case algo.Connect:
+			n.cfg.Transport.Connect(o.To)
 		case algo.Enter:
 			n.grant(o)
 		case algo.Extend:
@@ -223,5 +225,6 @@ func (n *Node) recordPacket(as trace.Kind, from algo.PeerName, incarnation algo.
 		Upkeep: p.Upkeep,
 		Fields: fields,
 	}
-	n.record(trace.Event{Kind: as, Lock: p.Lock, Reason: n.reason(why), Message: &n.message})
+	expected := as == trace.Drop && (from == n.self && n.expected(to) || to == n.self && n.expected(from))
+	n.record(trace.Event{Kind: as, Lock: p.Lock, Reason: n.reason(why), Message: &n.message, Expected: expected})
 }

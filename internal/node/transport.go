@@ -45,6 +45,10 @@ type Transport interface {
 	// anything is held that h waits for.
 	Add(peer algo.PeerName)
 	Remove(peer algo.PeerName)
+	// Connect asks for a link that is made only on demand, which is one between two
+	// peers without a vote. It lasts for a while after the last Connect or Send. Connect
+	// never blocks, and may do nothing.
+	Connect(peer algo.PeerName)
 	// Close drains the links for a short while, ends them, and returns when
 	// no call of h is under way or will ever come again.
 	Close() error
@@ -73,7 +77,7 @@ type Contact struct {
 }
 
 // Handler is what a transport tells the node. None of its methods blocks for
-// long, and none calls back into the transport except to Send.
+// long, and none calls back into the transport except to Send and Connect.
 type Handler interface {
 	// Contact announces a link. It replaces every earlier link to that peer; no
 	// packet of an earlier one is received afterwards, nor is one that came on
@@ -83,8 +87,8 @@ type Handler interface {
 	// transport's again after the call.
 	Receive(peer algo.PeerName, link Link, packets []Packet)
 	// Up says that packets can now be exchanged with the peer both ways;
-	// Down that they cannot, and why, in words for people. They change
-	// nothing about the link's promises.
+	// Down that they cannot, and why, in words for people: Left or Unneeded if
+	// nothing is wrong. They change nothing about the link's promises.
 	Up(peer algo.PeerName)
 	Down(peer algo.PeerName, reason string)
 	// Dropped says that packets were discarded, because one end's incarnation

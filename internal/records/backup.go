@@ -255,6 +255,11 @@ func (c *Cluster) raise(ctx context.Context, above algo.Token) error {
 	defer cancel()
 	others := slices.DeleteFunc(append(peers, node.PeerStatus{Name: c.Self}), func(p node.PeerStatus) bool { return slices.Contains(voters, p.Name) })
 	var guests []algo.PeerName
+	for _, p := range c.Node.Standing().Peers {
+		if p.Unlinked() { // It may be up. If it does not answer, it counts as down.
+			guests = append(guests, p.Name)
+		}
+	}
 	for _, p := range others {
 		guests = append(guests, p.Name)
 	}

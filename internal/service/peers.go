@@ -82,7 +82,12 @@ func roll(s *conch.Status, unready error) *conchv1.Roll {
 		r.Unready = unready.Error()
 	}
 	r.Self.CertificateEnds = viewcodec.EncodeTime(s.CertificateEnds)
-	for _, o := range s.Peers {
+	r.Others, r.Unlinked = encodePeers(s.Peers), encodePeers(s.Unlinked)
+	return r
+}
+
+func encodePeers(peers []conch.PeerStatus) (list []*conchv1.Peer) {
+	for _, o := range peers {
 		p := &conchv1.Peer{
 			Name: o.Name, Addr: o.Addr, Voter: o.Voter, Incarnation: o.Incarnation,
 			Up: o.Up, Since: timestamppb.New(o.Since), Reason: o.Reason, Suspected: o.Suspected, CertificateEnds: viewcodec.EncodeTime(o.CertificateEnds),
@@ -90,15 +95,16 @@ func roll(s *conch.Status, unready error) *conchv1.Roll {
 		if o.RoundTrip > 0 {
 			p.RoundTrip = durationpb.New(o.RoundTrip)
 		}
-		r.Others = append(r.Others, p)
+		list = append(list, p)
 	}
-	return r
+	return list
 }
 
 // shortRoll returns the roll of a peer without the other peers that have no vote.
 func shortRoll(peer *conch.Peer) *conchv1.Roll {
 	s := env.Standing(peer).(conch.Status)
 	s.Peers = slices.DeleteFunc(s.Peers, func(p conch.PeerStatus) bool { return !p.Voter })
+	s.Unlinked = nil
 	return roll(&s, peer.Ready())
 }
 

@@ -71,6 +71,9 @@ type Event struct {
 	// long the hold lasted. Extend: how much of the lease was left. Enter: how long
 	// ago the last hold here ended, if somebody here has waited since then; else 0.
 	Took time.Duration
+	// Expected is not written either. LinkDown, Drop, Suspect: it is no cause for a warning,
+	// since the other peer has left in good order, or no link to it is needed.
+	Expected bool
 }
 
 // Stamp returns the stamp of a Request, by which it is named and ordered.

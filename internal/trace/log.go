@@ -175,7 +175,7 @@ func (q queued) Handle(_ context.Context, r slog.Record) error {
 
 func logLevel(e *Event) slog.Level {
 	switch {
-	case e.Kind == Lost || e.Kind == LinkDown || e.Kind == Drop || e.Kind == Suspect || e.Kind == Crash || e.LostEvents():
+	case e.Kind == Lost || e.Kind == Crash || e.LostEvents(), (e.Kind == LinkDown || e.Kind == Drop || e.Kind == Suspect) && !e.Expected:
 		return slog.LevelWarn
 	case e.Kind == Extend || e.Kind == Ticket || e.Message != nil && e.Message.Upkeep:
 		return slog.LevelDebug

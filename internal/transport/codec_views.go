@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 	"unicode"
@@ -20,7 +21,10 @@ const maxReport = maxFrame - 4096
 // encodeReport leaves out the locks for which there is no room.
 func encodeReport(r *board.Report) *wire.Report {
 	to := &wire.Report{More: uint32(r.More), Warning: r.Warning}
-	room := maxReport
+	for _, g := range r.Guests {
+		to.Guests = append(to.Guests, &wire.Guest{Name: string(g.Name), Incarnation: uint64(g.Incarnation), Up: g.Up, Reason: g.Reason, ForNs: int64(time.Since(g.Since))})
+	}
+	room := maxReport - proto.Size(to)
 	for i := range r.Locks {
 		s := encodeLock(&r.Locks[i])
 		if room -= proto.Size(s) + sightHead; room < 0 {
@@ -64,6 +68,12 @@ func encodeAbout(a node.About) *wire.About {
 // decodeReport takes what another peer says as it is, but for what could not be shown.
 func decodeReport(r *wire.Report) board.Report {
 	to := board.Report{More: int(r.GetMore()), Warning: printable(r.GetWarning())}
+	for _, g := range r.GetGuests() {
+		to.Guests = append(to.Guests, node.PeerStatus{
+			Name: algo.PeerName(g.GetName()), Incarnation: algo.Incarnation(g.GetIncarnation()), Up: g.GetUp(),
+			Reason: cmp.Or(printable(g.GetReason()), "a voter has no link to it"), Since: time.Now().Add(-time.Duration(g.GetForNs())),
+		})
+	}
 	for _, s := range r.GetLocks() {
 		if algo.CheckLock(s.GetLock()) == nil {
 			to.Locks = append(to.Locks, decodeLock(s))

@@ -42,9 +42,11 @@ func (d *dialed) Send(f *link.Frame) error {
 		m.ProtoReflect().SetUnknown(batch)
 		return plain(d.stream.SendMsg(&m))
 	case link.HelloFrame:
-		return plain(d.stream.Send(&wire.Frame{Frame: &wire.Frame_Hello{Hello: encodeHello(f.Hello)}}))
+		hello := encodeHello(f.Hello)
+		hello.Idle = f.Idle
+		return plain(d.stream.Send(&wire.Frame{Frame: &wire.Frame_Hello{Hello: hello}}))
 	case link.BeatFrame:
-		return plain(d.stream.Send(&wire.Frame{Frame: &wire.Frame_Beat{Beat: &wire.Beat{Ask: f.Ask, Leaving: f.Leaving, Renewing: f.Renewing}}}))
+		return plain(d.stream.Send(&wire.Frame{Frame: &wire.Frame_Beat{Beat: &wire.Beat{Ask: f.Ask, Leaving: f.Leaving, Renewing: f.Renewing, Idle: f.Idle}}}))
 	}
 	panic(fmt.Sprintf("transport: a dialer sends no frame of kind %d", f.Kind))
 }
@@ -94,10 +96,10 @@ func (s *served) Recv(f *link.Frame) error {
 	}
 	switch frame := other.GetFrame().(type) {
 	case *wire.Frame_Beat:
-		*f = link.Frame{Kind: link.BeatFrame, Ask: frame.Beat.GetAsk(), Leaving: frame.Beat.GetLeaving(), Renewing: frame.Beat.GetRenewing()}
+		*f = link.Frame{Kind: link.BeatFrame, Ask: frame.Beat.GetAsk(), Leaving: frame.Beat.GetLeaving(), Renewing: frame.Beat.GetRenewing(), Idle: frame.Beat.GetIdle()}
 	case *wire.Frame_Hello:
 		hello := decodeHello(frame.Hello)
-		*f = link.Frame{Kind: link.HelloFrame, Hello: hello}
+		*f = link.Frame{Kind: link.HelloFrame, Hello: hello, Idle: frame.Hello.GetIdle()}
 		return proven(caller(s.stream.Context()), hello.From)
 	default:
 		return &link.ProtocolError{Text: "a frame of a kind that this version does not know"}

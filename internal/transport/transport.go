@@ -156,6 +156,9 @@ func (t *Transport) Close() error {
 // Add implements node.Transport.
 func (t *Transport) Add(peer algo.PeerName) { t.links.Add(peer) }
 
+// Connect implements node.Transport.
+func (t *Transport) Connect(peer algo.PeerName) { t.links.Connect(peer) }
+
 // Remove implements node.Transport. It also forgets what Locate said.
 func (t *Transport) Remove(peer algo.PeerName) {
 	t.links.Remove(peer)

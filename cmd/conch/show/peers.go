@@ -83,6 +83,13 @@ func Peers(out io.Writer, s *conch.Status, at time.Time) error {
 		}
 		row(&p, state, trip, strings.Join(remarks, "; "))
 	}
+	for _, p := range s.Unlinked {
+		remark := "neither has a vote; a voter knows whether it is up"
+		if p.Suspected != "" {
+			remark = "suspected: " + p.Suspected
+		}
+		row(&p, "no link", "-", remark)
+	}
 	return w.Flush()
 }
 

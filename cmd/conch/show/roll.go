@@ -21,6 +21,7 @@ type Roll struct {
 	Unready   string     `json:"unready"`
 	At        time.Time  `json:"at"`
 	Store     view.Store `json:"store,omitzero"`
+	Unlinked  []rollPeer `json:"unlinked,omitempty"`
 }
 
 type rollPeer struct {
@@ -48,7 +49,7 @@ func (s seconds) MarshalText() ([]byte, error) {
 // RollOf returns a status for --json. The text unready says why the peer is not ready, if it is not.
 func RollOf(s *conch.Status, unready string, at time.Time) Roll {
 	var all []rollPeer
-	for _, p := range Everybody(s) {
+	for _, p := range append(Everybody(s), s.Unlinked...) {
 		to := rollPeer{Name: p.Name, Addr: p.Addr, Voter: p.Voter, Incarnation: p.Incarnation, Up: p.Up, Since: p.Since, Reason: p.Reason, Suspected: p.Suspected, CertificateEnds: p.CertificateEnds}
 		if p.RoundTrip > 0 {
 			to.RoundTrip = new(seconds(p.RoundTrip))
@@ -56,7 +57,7 @@ func RollOf(s *conch.Status, unready string, at time.Time) Roll {
 		all = append(all, to)
 	}
 	return Roll{
-		Self: all[0], Others: all[1:], Listen: s.Listen, Gossip: s.Gossip, Abstains: seconds(s.Abstains),
+		Self: all[0], Others: all[1 : 1+len(s.Peers)], Unlinked: all[1+len(s.Peers):], Listen: s.Listen, Gossip: s.Gossip, Abstains: seconds(s.Abstains),
 		Algorithm: s.Algorithm, Cluster: s.Cluster, Unready: unready, At: at.UTC(), Store: s.Store,
 	}
 }

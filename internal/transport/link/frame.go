@@ -44,7 +44,7 @@ const (
 	RefusedFrame                 // Refusal
 	ReadyFrame                   // Session, Number
 	PacketsFrame                 // Packets
-	BeatFrame                    // dialer: Ask, Leaving, Renewing; the other side: Number
+	BeatFrame                    // dialer: Ask, Leaving, Renewing, Idle; the other side: Number
 )
 
 // Frame is what a stream carries. It is a union: Kind says what is set.
@@ -59,6 +59,8 @@ type Frame struct {
 	Leaving bool   // the peer ends the stream in good order, since it is closing
 	// Renewing, with Leaving: it is not closing, and dials another stream at once.
 	Renewing bool
+	// Idle, in a Hello or beat of a dialer: it does not need the link itself.
+	Idle bool
 }
 
 // Hello says who somebody is, and what must be equal for a link. It is also

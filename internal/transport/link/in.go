@@ -23,6 +23,7 @@ type incoming struct {
 	received atomic.Uint64 // number of the last packet, for acknowledgements
 	ackDue   atomic.Bool
 	beat     atomic.Int64  // between heartbeats: as the Hello says, once it is accepted
+	idle     atomic.Bool   // the dialer does not need the link
 	wake     chan struct{} // tells Serve that ackDue or outbox is set
 
 	mu     sync.Mutex
@@ -166,14 +167,17 @@ func (in *incoming) receive(stream Stream) error {
 		var err error
 		switch {
 		case f.Kind == HelloFrame && in.peer == nil:
+			in.idle.Store(f.Idle)
 			err = in.hello(f.Hello)
 		case in.peer == nil || f.Kind == HelloFrame:
 			err = protocolError("a stream begins with one hello, this one has a frame of kind %d out of turn", f.Kind)
 		case f.Kind == PacketsFrame:
+			in.hearIdle(false)
 			err = in.deliver(f.Packets)
 		case f.Kind == BeatFrame && f.Leaving:
 			err = &leftError{in.peer.name, f.Renewing}
 		case f.Kind == BeatFrame:
+			in.hearIdle(f.Idle)
 			if f.Ask {
 				in.ackSoon()
 			}

@@ -24,6 +24,7 @@ func (t *Transport) newPeer(name algo.PeerName) *peer {
 		queued:  make(chan struct{}, 1),
 	}
 	p.ctx, p.stop = context.WithCancelCause(t.ctx)
+	p.optional.Store(t.isOptionalLocked(name))
 	t.made++
 	return p
 }

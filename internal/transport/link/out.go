@@ -50,8 +50,8 @@ func (p *peer) run() {
 	pauses := backoff.Backoff{Min: pauseMin}
 	var broke time.Time // The latest stream that was of use ended then.
 	for !p.t.drains() && p.ctx.Err() == nil {
-		if p.t.where(p.name) == "" {
-			p.awaitAddress()
+		if p.sleeps() || p.lacksAddress() {
+			p.awaitNews()
 			pauses.Reset()
 			continue
 		}
@@ -68,11 +68,19 @@ func (p *peer) run() {
 	}
 }
 
-// awaitAddress waits for a reason to look whether there is an address now.
-func (p *peer) awaitAddress() {
+// lacksAddress reports, also to Handler, that the peer cannot be dialed.
+func (p *peer) lacksAddress() bool {
+	if p.t.where(p.name) != "" {
+		return false
+	}
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.updateLocked(fmt.Sprintf("nobody has said yet where %s is", p.name))
-	p.mu.Unlock()
+	return true
+}
+
+// awaitNews waits for a reason to look whether the peer is to be dialed now.
+func (p *peer) awaitNews() {
 	for {
 		select {
 		case <-p.redial:
@@ -172,6 +180,7 @@ func (p *peer) watch(o *outgoing) {
 			p.sweep()
 		case <-ticker.C:
 			o.quiet.tick(o.beat)
+			p.dropIfUnneeded(o)
 			p.explain(o)
 		case <-o.quiet.due:
 			if o.quiet.lasts() {
@@ -336,6 +345,7 @@ func (p *peer) welcome(o *outgoing, h *Hello) error {
 		p.known, p.process, p.session = h.Incarnation, h.Process, max(p.floor, h.Floor)+1
 	}
 	p.knewMe, p.clock, p.version, p.follows = h.KnewEarlier, h.Clock, h.Version, h.Follows
+	p.t.noteVersion(p.name, h.Version)
 	p.stray = 0
 	p.reached = o.addr
 	o.welcomed = true

@@ -35,6 +35,9 @@ type peer struct {
 	done    chan struct{} // closed when run has ended
 	resting atomic.Bool   // it is taken for dead
 
+	optional atomic.Bool  // the link may sleep; see demand.go
+	needed   atomic.Int64 // until when this side needs it, counted from Transport.began
+
 	wake   chan struct{} // tells run that packets were dropped or the link has ended
 	redial chan struct{} // tells run not to pause
 	queued chan struct{} // tells the writer that there are packets
@@ -100,6 +103,9 @@ const lateTime = time.Millisecond
 // reported by run. Of a peer that is gone nothing is reported any more.
 func (l *Link) Send(packet node.Packet) {
 	p := l.peer
+	if p.optional.Load() {
+		p.demand()
+	}
 	size := p.t.cfg.PacketSize(&packet)
 	p.sendMu.Lock()
 	if l.ended == "" && !l.queue.push(packet, size, p.t.cfg.Limits) {

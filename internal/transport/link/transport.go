@@ -5,9 +5,10 @@
 //
 // # Streams
 //
-// Each peer dials every other one and sends its packets on the stream it has
-// dialed; the other side of that stream only answers. So two peers have two
-// streams, and each is set up like this, here from a to b:
+// Each peer dials the others, and sends its packets on the stream it has dialed;
+// the other side of that stream only answers. Two peers without a vote dial each
+// other only on demand (demand.go). So a link has two streams, and each is
+// set up like this, here from a to b:
 //
 //	a ── Hello ──────────▶ b    who I am, which incarnation of you I know
 //	a ◀────────── Welcome ── b   the same of b; or Refused, and why
@@ -69,6 +70,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/node"
@@ -82,6 +84,7 @@ type Transport struct {
 	current atomic.Pointer[Identity] // in force; that of cfg is only the first
 	process uint64                   // see Hello.Process
 	handler node.Handler             // set by Start, before any goroutine runs
+	began   time.Time
 
 	ctx      context.Context // ends all streams
 	cancel   context.CancelCauseFunc
@@ -105,6 +108,9 @@ type Transport struct {
 	closing bool
 	ended   bool   // no stream may begin any more
 	refused string // what was last logged, to log it once
+
+	demanded map[*peer]bool         // by Connect
+	legacy   map[algo.PeerName]bool // the voters that are legacy peers
 }
 
 // New returns a transport that is not yet started.
@@ -119,6 +125,9 @@ func New(cfg Config, carrier Carrier) (*Transport, error) {
 		process:  rand.Uint64(), // not from Seed: copies of a directory have the same
 		peers:    make(map[algo.PeerName]*peer),
 		addrs:    make(map[algo.PeerName]string),
+		demanded: make(map[*peer]bool),
+		legacy:   make(map[algo.PeerName]bool),
+		began:    time.Now(),
 		ctx:      ctx,
 		cancel:   cancel,
 		draining: make(chan struct{}),
@@ -228,7 +237,7 @@ type leftError struct {
 	renews bool // only this stream, to dial another one
 }
 
-func (e *leftError) Error() string { return string(e.peer) + " has left" }
+func (e *leftError) Error() string { return node.Left(e.peer) }
 
 // ProtocolError says that the other side has sent what it must not send.
 type ProtocolError struct{ Text string }

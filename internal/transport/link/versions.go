@@ -82,6 +82,7 @@ func (t *Transport) Adopt(c algo.Configuration) {
 			t.runs.Go(t.peers[m.Name].run)
 		}
 	}
+	t.reconsiderLocked()
 	t.beginSeekLocked()
 	t.mu.Unlock()
 	for _, m := range c.Members {

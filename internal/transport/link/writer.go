@@ -24,7 +24,7 @@ func (w *writer) run(hello *Hello) error {
 	defer ticker.Stop()
 	ready := o.ready
 	var queued, draining chan struct{} // nil until the other side is ready
-	err := w.stream.Send(&Frame{Kind: HelloFrame, Hello: hello})
+	err := w.stream.Send(&Frame{Kind: HelloFrame, Hello: hello, Idle: !o.peer.demands()})
 	for err == nil {
 		select {
 		case <-o.ctx.Done():
@@ -53,7 +53,7 @@ func (w *writer) beat() error {
 		w.busy = false
 		return nil
 	}
-	return w.stream.Send(&Frame{Kind: BeatFrame})
+	return w.stream.Send(&Frame{Kind: BeatFrame, Idle: !w.out.peer.demands()})
 }
 
 // leave sends what is queued, and then says that this peer ends the stream.

@@ -142,6 +142,7 @@ type Report struct {
 	Locks         []*LockState           `protobuf:"bytes,1,rep,name=locks,proto3" json:"locks,omitempty"`     // sorted by name
 	More          uint32                 `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`      // locks that are not listed
 	Warning       string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"` // what is wrong with the peer's store
+	Guests        []*Guest               `protobuf:"bytes,4,rep,name=guests,proto3" json:"guests,omitempty"`   // of a voter: the peers without a vote that may hold or want the lock
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -197,6 +198,90 @@ func (x *Report) GetWarning() string {
 	return ""
 }
 
+func (x *Report) GetGuests() []*Guest {
+	if x != nil {
+		return x.Guests
+	}
+	return nil
+}
+
+// Guest is a voter's link to a peer without a vote.
+type Guest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Incarnation   uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Up            bool                   `protobuf:"varint,3,opt,name=up,proto3" json:"up,omitempty"`
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`             // why it is down
+	ForNs         int64                  `protobuf:"varint,5,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"` // how long ago up has changed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Guest) Reset() {
+	*x = Guest{}
+	mi := &file_views_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Guest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Guest) ProtoMessage() {}
+
+func (x *Guest) ProtoReflect() protoreflect.Message {
+	mi := &file_views_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Guest.ProtoReflect.Descriptor instead.
+func (*Guest) Descriptor() ([]byte, []int) {
+	return file_views_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Guest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Guest) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *Guest) GetUp() bool {
+	if x != nil {
+		return x.Up
+	}
+	return false
+}
+
+func (x *Guest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Guest) GetForNs() int64 {
+	if x != nil {
+		return x.ForNs
+	}
+	return 0
+}
+
 type LockState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
@@ -216,7 +301,7 @@ type LockState struct {
 
 func (x *LockState) Reset() {
 	*x = LockState{}
-	mi := &file_views_proto_msgTypes[3]
+	mi := &file_views_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -228,7 +313,7 @@ func (x *LockState) String() string {
 func (*LockState) ProtoMessage() {}
 
 func (x *LockState) ProtoReflect() protoreflect.Message {
-	mi := &file_views_proto_msgTypes[3]
+	mi := &file_views_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -241,7 +326,7 @@ func (x *LockState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockState.ProtoReflect.Descriptor instead.
 func (*LockState) Descriptor() ([]byte, []int) {
-	return file_views_proto_rawDescGZIP(), []int{3}
+	return file_views_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *LockState) GetLock() string {
@@ -334,7 +419,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_views_proto_msgTypes[4]
+	mi := &file_views_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -346,7 +431,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_views_proto_msgTypes[4]
+	mi := &file_views_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -359,7 +444,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_views_proto_rawDescGZIP(), []int{4}
+	return file_views_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *About) GetLabel() string {
@@ -410,7 +495,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_views_proto_msgTypes[5]
+	mi := &file_views_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -422,7 +507,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_views_proto_msgTypes[5]
+	mi := &file_views_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -435,7 +520,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_views_proto_rawDescGZIP(), []int{5}
+	return file_views_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Held) GetAbout() *About {
@@ -483,7 +568,7 @@ type Waiting struct {
 
 func (x *Waiting) Reset() {
 	*x = Waiting{}
-	mi := &file_views_proto_msgTypes[6]
+	mi := &file_views_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -495,7 +580,7 @@ func (x *Waiting) String() string {
 func (*Waiting) ProtoMessage() {}
 
 func (x *Waiting) ProtoReflect() protoreflect.Message {
-	mi := &file_views_proto_msgTypes[6]
+	mi := &file_views_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -508,7 +593,7 @@ func (x *Waiting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiting.ProtoReflect.Descriptor instead.
 func (*Waiting) Descriptor() ([]byte, []int) {
-	return file_views_proto_rawDescGZIP(), []int{6}
+	return file_views_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Waiting) GetAbout() *About {
@@ -540,7 +625,7 @@ type SteerRequest struct {
 
 func (x *SteerRequest) Reset() {
 	*x = SteerRequest{}
-	mi := &file_views_proto_msgTypes[7]
+	mi := &file_views_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -552,7 +637,7 @@ func (x *SteerRequest) String() string {
 func (*SteerRequest) ProtoMessage() {}
 
 func (x *SteerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_views_proto_msgTypes[7]
+	mi := &file_views_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -565,7 +650,7 @@ func (x *SteerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SteerRequest.ProtoReflect.Descriptor instead.
 func (*SteerRequest) Descriptor() ([]byte, []int) {
-	return file_views_proto_rawDescGZIP(), []int{7}
+	return file_views_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SteerRequest) GetParty() *Party {
@@ -626,7 +711,7 @@ type SteerResponse struct {
 
 func (x *SteerResponse) Reset() {
 	*x = SteerResponse{}
-	mi := &file_views_proto_msgTypes[8]
+	mi := &file_views_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -638,7 +723,7 @@ func (x *SteerResponse) String() string {
 func (*SteerResponse) ProtoMessage() {}
 
 func (x *SteerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_views_proto_msgTypes[8]
+	mi := &file_views_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -651,7 +736,7 @@ func (x *SteerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SteerResponse.ProtoReflect.Descriptor instead.
 func (*SteerResponse) Descriptor() ([]byte, []int) {
-	return file_views_proto_rawDescGZIP(), []int{8}
+	return file_views_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SteerResponse) GetTold() *Held {
@@ -672,11 +757,18 @@ const file_views_proto_rawDesc = "" +
 	"\x04from\x18\x03 \x01(\tR\x04from\"O\n" +
 	"\fWatchRequest\x12+\n" +
 	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x12\n" +
-	"\x04lock\x18\x02 \x01(\tR\x04lock\"g\n" +
+	"\x04lock\x18\x02 \x01(\tR\x04lock\"\x96\x01\n" +
 	"\x06Report\x12/\n" +
 	"\x05locks\x18\x01 \x03(\v2\x19.conch.peers.v1.LockStateR\x05locks\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\rR\x04more\x12\x18\n" +
-	"\awarning\x18\x03 \x01(\tR\awarning\"\xda\x02\n" +
+	"\awarning\x18\x03 \x01(\tR\awarning\x12-\n" +
+	"\x06guests\x18\x04 \x03(\v2\x15.conch.peers.v1.GuestR\x06guests\"|\n" +
+	"\x05Guest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
+	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x0e\n" +
+	"\x02up\x18\x03 \x01(\bR\x02up\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x15\n" +
+	"\x06for_ns\x18\x05 \x01(\x03R\x05forNs\"\xda\x02\n" +
 	"\tLockState\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12(\n" +
 	"\x04held\x18\x02 \x01(\v2\x14.conch.peers.v1.HeldR\x04held\x121\n" +
@@ -732,39 +824,41 @@ func file_views_proto_rawDescGZIP() []byte {
 	return file_views_proto_rawDescData
 }
 
-var file_views_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_views_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_views_proto_goTypes = []any{
 	(*Party)(nil),         // 0: conch.peers.v1.Party
 	(*WatchRequest)(nil),  // 1: conch.peers.v1.WatchRequest
 	(*Report)(nil),        // 2: conch.peers.v1.Report
-	(*LockState)(nil),     // 3: conch.peers.v1.LockState
-	(*About)(nil),         // 4: conch.peers.v1.About
-	(*Held)(nil),          // 5: conch.peers.v1.Held
-	(*Waiting)(nil),       // 6: conch.peers.v1.Waiting
-	(*SteerRequest)(nil),  // 7: conch.peers.v1.SteerRequest
-	(*SteerResponse)(nil), // 8: conch.peers.v1.SteerResponse
-	(*RelayShare)(nil),    // 9: conch.peers.v1.RelayShare
+	(*Guest)(nil),         // 3: conch.peers.v1.Guest
+	(*LockState)(nil),     // 4: conch.peers.v1.LockState
+	(*About)(nil),         // 5: conch.peers.v1.About
+	(*Held)(nil),          // 6: conch.peers.v1.Held
+	(*Waiting)(nil),       // 7: conch.peers.v1.Waiting
+	(*SteerRequest)(nil),  // 8: conch.peers.v1.SteerRequest
+	(*SteerResponse)(nil), // 9: conch.peers.v1.SteerResponse
+	(*RelayShare)(nil),    // 10: conch.peers.v1.RelayShare
 }
 var file_views_proto_depIdxs = []int32{
 	0,  // 0: conch.peers.v1.WatchRequest.party:type_name -> conch.peers.v1.Party
-	3,  // 1: conch.peers.v1.Report.locks:type_name -> conch.peers.v1.LockState
-	5,  // 2: conch.peers.v1.LockState.held:type_name -> conch.peers.v1.Held
-	6,  // 3: conch.peers.v1.LockState.waiting:type_name -> conch.peers.v1.Waiting
-	5,  // 4: conch.peers.v1.LockState.sharers:type_name -> conch.peers.v1.Held
-	9,  // 5: conch.peers.v1.About.share:type_name -> conch.peers.v1.RelayShare
-	4,  // 6: conch.peers.v1.Held.about:type_name -> conch.peers.v1.About
-	4,  // 7: conch.peers.v1.Waiting.about:type_name -> conch.peers.v1.About
-	0,  // 8: conch.peers.v1.SteerRequest.party:type_name -> conch.peers.v1.Party
-	5,  // 9: conch.peers.v1.SteerResponse.told:type_name -> conch.peers.v1.Held
-	1,  // 10: conch.peers.v1.Views.Watch:input_type -> conch.peers.v1.WatchRequest
-	7,  // 11: conch.peers.v1.Views.Steer:input_type -> conch.peers.v1.SteerRequest
-	2,  // 12: conch.peers.v1.Views.Watch:output_type -> conch.peers.v1.Report
-	8,  // 13: conch.peers.v1.Views.Steer:output_type -> conch.peers.v1.SteerResponse
-	12, // [12:14] is the sub-list for method output_type
-	10, // [10:12] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	4,  // 1: conch.peers.v1.Report.locks:type_name -> conch.peers.v1.LockState
+	3,  // 2: conch.peers.v1.Report.guests:type_name -> conch.peers.v1.Guest
+	6,  // 3: conch.peers.v1.LockState.held:type_name -> conch.peers.v1.Held
+	7,  // 4: conch.peers.v1.LockState.waiting:type_name -> conch.peers.v1.Waiting
+	6,  // 5: conch.peers.v1.LockState.sharers:type_name -> conch.peers.v1.Held
+	10, // 6: conch.peers.v1.About.share:type_name -> conch.peers.v1.RelayShare
+	5,  // 7: conch.peers.v1.Held.about:type_name -> conch.peers.v1.About
+	5,  // 8: conch.peers.v1.Waiting.about:type_name -> conch.peers.v1.About
+	0,  // 9: conch.peers.v1.SteerRequest.party:type_name -> conch.peers.v1.Party
+	6,  // 10: conch.peers.v1.SteerResponse.told:type_name -> conch.peers.v1.Held
+	1,  // 11: conch.peers.v1.Views.Watch:input_type -> conch.peers.v1.WatchRequest
+	8,  // 12: conch.peers.v1.Views.Steer:input_type -> conch.peers.v1.SteerRequest
+	2,  // 13: conch.peers.v1.Views.Watch:output_type -> conch.peers.v1.Report
+	9,  // 14: conch.peers.v1.Views.Steer:output_type -> conch.peers.v1.SteerResponse
+	13, // [13:15] is the sub-list for method output_type
+	11, // [11:13] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_views_proto_init() }
@@ -779,7 +873,7 @@ func file_views_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_views_proto_rawDesc), len(file_views_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

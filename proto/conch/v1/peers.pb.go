@@ -222,7 +222,10 @@ type Roll struct {
 	Managed   bool                   `protobuf:"varint,20,opt,name=managed,proto3" json:"managed,omitempty"` // self runs with this setting, so the voters may change
 	// It is random, and tells clusters apart whatever their voters are. It is absent until the
 	// configuration has changed.
-	ClusterId     uint64 `protobuf:"varint,21,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	ClusterId uint64 `protobuf:"varint,21,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// If self has no vote: the other peers without one to which it has no link now. They are not among
+	// the others, and a voter knows whether they are up.
+	Unlinked      []*Peer `protobuf:"bytes,58,rep,name=unlinked,proto3" json:"unlinked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -346,6 +349,13 @@ func (x *Roll) GetClusterId() uint64 {
 		return x.ClusterId
 	}
 	return 0
+}
+
+func (x *Roll) GetUnlinked() []*Peer {
+	if x != nil {
+		return x.Unlinked
+	}
+	return nil
 }
 
 // Store describes the notes and runs that a voter keeps.
@@ -663,7 +673,7 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\x05locks\x18\x02 \x03(\v2\x14.conch.v1.LockStatusR\x05locks\"\x13\n" +
 	"\x11WatchPeersRequest\"8\n" +
 	"\x12WatchPeersResponse\x12\"\n" +
-	"\x04roll\x18\x01 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\xc4\x03\n" +
+	"\x04roll\x18\x01 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\xf0\x03\n" +
 	"\x04Roll\x12\"\n" +
 	"\x04self\x18\x01 \x01(\v2\x0e.conch.v1.PeerR\x04self\x12&\n" +
 	"\x06others\x18\x02 \x03(\v2\x0e.conch.v1.PeerR\x06others\x12\x16\n" +
@@ -679,7 +689,8 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\x05store\x18\v \x01(\v2\x0f.conch.v1.StoreR\x05store\x12\x18\n" +
 	"\amanaged\x18\x14 \x01(\bR\amanaged\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x15 \x01(\x04R\tclusterId\"\x96\x01\n" +
+	"cluster_id\x18\x15 \x01(\x04R\tclusterId\x12*\n" +
+	"\bunlinked\x18: \x03(\v2\x0e.conch.v1.PeerR\bunlinked\"\x96\x01\n" +
 	"\x05Store\x12\x12\n" +
 	"\x04used\x18\x01 \x01(\x03R\x04used\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x03R\x05limit\x12\x14\n" +
@@ -749,20 +760,21 @@ var file_conch_v1_peers_proto_depIdxs = []int32{
 	9,  // 6: conch.v1.Roll.at:type_name -> google.protobuf.Timestamp
 	8,  // 7: conch.v1.Roll.ttl:type_name -> google.protobuf.Duration
 	5,  // 8: conch.v1.Roll.store:type_name -> conch.v1.Store
-	9,  // 9: conch.v1.Peer.since:type_name -> google.protobuf.Timestamp
-	8,  // 10: conch.v1.Peer.round_trip:type_name -> google.protobuf.Duration
-	9,  // 11: conch.v1.Peer.certificate_ends:type_name -> google.protobuf.Timestamp
-	9,  // 12: conch.v1.LockStatus.since:type_name -> google.protobuf.Timestamp
-	9,  // 13: conch.v1.LockStatus.deadline:type_name -> google.protobuf.Timestamp
-	0,  // 14: conch.v1.Peers.Get:input_type -> conch.v1.GetPeersRequest
-	2,  // 15: conch.v1.Peers.Watch:input_type -> conch.v1.WatchPeersRequest
-	1,  // 16: conch.v1.Peers.Get:output_type -> conch.v1.GetPeersResponse
-	3,  // 17: conch.v1.Peers.Watch:output_type -> conch.v1.WatchPeersResponse
-	16, // [16:18] is the sub-list for method output_type
-	14, // [14:16] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	6,  // 9: conch.v1.Roll.unlinked:type_name -> conch.v1.Peer
+	9,  // 10: conch.v1.Peer.since:type_name -> google.protobuf.Timestamp
+	8,  // 11: conch.v1.Peer.round_trip:type_name -> google.protobuf.Duration
+	9,  // 12: conch.v1.Peer.certificate_ends:type_name -> google.protobuf.Timestamp
+	9,  // 13: conch.v1.LockStatus.since:type_name -> google.protobuf.Timestamp
+	9,  // 14: conch.v1.LockStatus.deadline:type_name -> google.protobuf.Timestamp
+	0,  // 15: conch.v1.Peers.Get:input_type -> conch.v1.GetPeersRequest
+	2,  // 16: conch.v1.Peers.Watch:input_type -> conch.v1.WatchPeersRequest
+	1,  // 17: conch.v1.Peers.Get:output_type -> conch.v1.GetPeersResponse
+	3,  // 18: conch.v1.Peers.Watch:output_type -> conch.v1.WatchPeersResponse
+	17, // [17:19] is the sub-list for method output_type
+	15, // [15:17] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_peers_proto_init() }
