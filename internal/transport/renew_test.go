@@ -101,7 +101,7 @@ func TestRefusedConnection(t *testing.T) {
 		from, until time.Duration
 		atA, atB    string
 	}{
-		{"expired", -2 * time.Hour, -time.Hour, "it refuses this side: the certificate of peer a has expired", "the certificate of peer a has expired"},
+		{"expired", -2 * time.Hour, -time.Hour, "it refuses this side: the certificate of peer a expired", "the certificate of peer a expired"},
 		{"future", 2 * time.Hour, 3 * time.Hour, "it refuses this side: the certificate of peer a is not valid before", "the certificate of peer a is not valid before"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
