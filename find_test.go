@@ -371,7 +371,7 @@ func TestCrowd(t *testing.T) {
 	b := newBoard()
 	a := b.joins(t, "a", "a")
 	made := func(i int) discovery.News {
-		return discovery.News{Kind: discovery.Found, Name: fmt.Sprint("made-up-", i), Addr: "127.0.0.1:1", Incarnation: 1}
+		return discovery.News{Kind: discovery.Found, Name: fmt.Sprint("made-up-", i), Incarnation: 1} // Without an address it is not dialed.
 	}
 	const room = 2048
 	for i := range room {
