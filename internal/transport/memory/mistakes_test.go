@@ -32,7 +32,7 @@ var mistakes = []struct{ what, test, file, old, new string }{
 	{"who is not known yet is worth a warning", "Links/a_peer_comes", "transport.go", "if r.Cause == CauseUnknown {", "if false {"},
 	{"a rumour breaks what is up", "Links/a_rumour_about_a_peer_that_is_up", "members.go", "\tif p.up {\n\t\treturn\n\t}\n", ""},
 	{"a new address waits for the end of the pause", "link:NoAddress", "members.go", "\t\tp.out.cancel(errAgain)\n\t}\n\tp.arouse()\n", "\t\tp.out.cancel(errAgain)\n\t}\n"},
-	{"who is nowhere is dialed", "link:NoAddress", "out.go", "if p.t.where(p.name) == \"\" {", "if false {"},
+	{"who is nowhere is dialed", "link:NoAddress", "out.go", "if p.sleeps() || p.lacksAddress() {", "if false {"},
 	{"nobody rests", "link:Rest", "out.go", "return pauseRest", "_ = pauseRest"},
 	{"a stream from it ends no rest", "link:Rest", "in.go", "\tp.arouse()\n", "\tp.kick()\n"},
 	{"a renewed stream is told to be down where it was dialed", "Links/renewed$", "out.go", "\tcase errors.Is(cause, errRenewed):\n\t\tp.kick()\n", ""},
