@@ -30,13 +30,16 @@ func (t *Transport) hello(to algo.PeerName, floor uint64) *Hello {
 // It returns nil if there can be a link. The other's words are quoted: they
 // may be anything.
 func (t *Transport) check(h *Hello) *Refusal {
-	self, own := t.cfg.Self, t.hello(h.From, 0)
+	self, own := t.cfg.Self, t.identity()
 	refuse := func(cause Cause, format string, args ...any) *Refusal {
 		return &Refusal{cause, fmt.Sprintf(format, args...)}
 	}
-	if h.VersionMin > Version || h.Version < own.VersionMin {
+	if v := own.Configuration.Version; v > 0 && h.Version <= versionLegacy {
+		return refuse(CauseVersion, "the cluster is in version %d of its configuration, and %q runs a release of Conch that knows no versions: upgrade it", v, short(h.From))
+	}
+	if h.VersionMin > Version || h.Version < VersionMin {
 		return refuse(CauseVersion, "%s speaks versions %d to %d of the protocol, %q %d to %d: update the older one (neighbouring versions understand each other)",
-			self, own.VersionMin, Version, short(h.From), h.VersionMin, h.Version)
+			self, VersionMin, Version, short(h.From), h.VersionMin, h.Version)
 	}
 	if h.From.Check() != nil {
 		return refuse(CauseName, "%q is no name for a peer", short(h.From))
@@ -81,7 +84,7 @@ func (t *Transport) check(h *Hello) *Refusal {
 		return refuse(CauseIncarnation, "%s says that its clock started at %d, which is over the limit of %d: its state directory is damaged", h.From, h.Clock, algo.MaxTime)
 	}
 	if !first {
-		return t.checkVersions(&own.Identity, h)
+		return t.checkVersions(own, h)
 	}
 	return nil
 }

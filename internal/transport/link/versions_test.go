@@ -21,14 +21,14 @@ func TestHandshakeOfVersions(t *testing.T) {
 	}
 	first := Identity{Cluster: "x", Algorithm: "relay", Members: Equals("b", "z"), TTL: time.Minute, Follows: true}
 	for want, edit := range map[string]func(*Hello){
-		"":                     func(h *Hello) { h.Identity = first },
-		"update the older one": func(h *Hello) { h.Version, h.Identity = versionLegacy, first },
-		"b is not managed":     func(h *Hello) { h.Identity, h.Follows = first, false },
-		"another cluster":      func(h *Hello) { h.Configuration.Cluster++ },
-		"another version 2":    func(h *Hello) { h.Configuration.TTL++ },
-		"is not valid":         func(h *Hello) { h.Configuration.Members = nil },
-		"out of range":         func(h *Hello) { h.TTL = 0 },
-		"clocks that drift":    func(h *Hello) { h.Drift++ },
+		"":                  func(h *Hello) { h.Identity = first },
+		"upgrade it":        func(h *Hello) { h.Version, h.Identity = versionLegacy, first },
+		"b is not managed":  func(h *Hello) { h.Identity, h.Follows = first, false },
+		"another cluster":   func(h *Hello) { h.Configuration.Cluster++ },
+		"another version 2": func(h *Hello) { h.Configuration.TTL++ },
+		"is not valid":      func(h *Hello) { h.Configuration.Members = nil },
+		"out of range":      func(h *Hello) { h.TTL = 0 },
+		"clocks that drift": func(h *Hello) { h.Drift++ },
 	} {
 		h := &Hello{Version: Version, VersionMin: VersionMin, Identity: identity, From: "b", To: "a", Incarnation: 1}
 		edit(h)
