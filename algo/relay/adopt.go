@@ -33,6 +33,7 @@ type adoption struct {
 	linger algo.Duration       // as in algo.Setup
 	config *algo.Configuration // nil in version 0
 	before algo.Duration       // No lease of an earlier version is longer.
+	joins  algo.Instant        // A new voter votes for no request before then.
 	lapses algo.Instant        // By then all those leases are over; Never while that is not known.
 }
 
@@ -73,7 +74,8 @@ func (p *Process) informed(is func(voter int) bool) bool {
 
 // Settles implements algo.Adopter.
 func (p *Process) Settles() algo.Instant {
-	if p.wipes || p.isStale() || p.votes && (p.blank || p.copies()) {
+	// Version 0 wipes nothing, though a peer may have memos from before an offline change (rule V12).
+	if p.wipes || p.isStale() || !p.votes && len(p.memos.list) > 0 || p.votes && (p.blank || p.copies()) {
 		return algo.Never
 	}
 	return max(p.abstains, p.lapses)
@@ -89,26 +91,31 @@ func (p *Process) adopt(c *algo.Configuration) {
 	if voted && !p.votes || !voted && p.remembers() { // A former voter may have Stores under way.
 		p.wipe()
 	}
+	if p.votes && !voted {
+		p.joins = p.now.Add(p.retry() / 2) // rule V6
+	}
 	for _, l := range p.locks {
 		l.forgetCounts()
+		l.voter.stubs.prolong()
 		if p.votes && !voted {
 			l.queue.waiting = nil // It has missed the RELEASEs that tell which requests have won.
 		}
 	}
 	var gone []algo.PeerName
 	for i, name := range p.names {
-		if p.greet(i); name != "" && !p.belongs(i) {
-			gone = append(gone, name)
+		if name != "" && i != p.me && !p.belongs(i) {
+			gone, p.peers[i] = append(gone, name), peer{} // so that it is given no token
 		}
+		p.greet(i)
 	}
 	p.countAdopters()
+	for _, name := range gone {
+		p.leave(algo.Input{Kind: algo.Leave, From: name})
+	}
 	for i := range p.peers {
 		if p.agrees(i) {
 			p.meet(i)
 		}
-	}
-	for _, name := range gone {
-		p.leave(algo.Input{Kind: algo.Leave, From: name})
 	}
 }
 
@@ -249,10 +256,26 @@ func (p *Process) meet(i int) {
 		p.hastenBundles()
 	}
 	for _, l := range p.concerned(i) {
-		for k := 0; k < len(l.stays.list) && p.voters.contains(i); k++ {
-			l.stays.list[k].asked = p.now.Add(-p.ttl)
-		}
 		l.step(algo.Input{Kind: algo.Contact, From: p.names[i]})
+		if p.voters.contains(i) && len(l.stays.list) > 0 {
+			l.stays.introduce(i)
+			l.step(algo.Input{})
+		}
+	}
+}
+
+// introduce asks a voter to let this peer's sharers stay, however much time they have left. A new
+// voter must know them before it votes, since its vote shuts out all others (rule V6).
+func (h *stays) introduce(voter int) {
+	for _, s := range slices.Clone(h.list) { // This peer's own answers change the list.
+		h.upkeep(voter, Stay{Term: s.term, Number: s.number, Share: s.share, Now: h.now}, whyStay)
+	}
+}
+
+// prolong keeps the stubs for as long as a voter that has missed an end may renew that hold (rule V9).
+func (s *stubs) prolong() {
+	for i := range s.list {
+		s.list[i].Until = max(s.list[i].Until, s.now.Add(2*s.longest()))
 	}
 }
 

@@ -81,6 +81,7 @@ func (v *voter) elect() bool {
 		v.claim = claim{}
 		v.renewVote(c, Renew{}) // its owner repeats what it says of the memo and of sharers
 		return true
+	case v.now < v.joins: // rule V6
 	case first >= 0 && !v.ledger.keepsOut(first):
 		v.voteFor(first)
 		return true
@@ -303,6 +304,9 @@ func (v *voter) setAlarm(a *alarm) {
 	}
 	if v.votes && v.now < v.abstains && (!v.claim.term.IsZero() || !v.queue.empty()) {
 		a.set(v.abstains)
+	}
+	if !v.queue.empty() {
+		a.set(v.joins)
 	}
 	v.ledger.setAlarm(a)
 	v.stubs.setAlarm(a)
