@@ -29,7 +29,7 @@ type edit struct{ file, old, new string }
 
 // everyMistake lists them all, relay's last.
 func everyMistake() []mistake {
-	return slices.Concat(mistakes, classicsMistakes, maekawaMistakes, treeMistakes, relayMistakes, memoMistakes, shareMistakes, swarmMistakes, moveMistakes, bundleMistakes, tryMistakes)
+	return slices.Concat(mistakes, classicsMistakes, maekawaMistakes, treeMistakes, relayMistakes, memoMistakes, shareMistakes, swarmMistakes, moveMistakes, votersMistakes, bundleMistakes, tryMistakes)
 }
 
 // TestMistakes checks that every mistake still applies. At the deep level it makes each one, and
@@ -87,6 +87,8 @@ func (m mistake) checks() map[string]overlay.Tests {
 		"swarm":    in(".", suite+"^swarm$"),
 		"moves":    in(".", suite+"^moves$"),
 		"bundles":  in(".", "^TestBundles$"),
+		"voters":   in(".", suite+"^voters$"),
+		"changes":  in(".", "^TestVotersScripts$"),
 		"script":   in(".", "^TestScripts$"),
 		"explorer": in(".", suite+"^explore$"),
 		"scenario": in(".", "^TestScenarios$/^("+cmp.Or(m.stories, about+"|epoch")+")$"),

@@ -65,22 +65,26 @@ var scripts = map[string]string{
 func TestScripts(t *testing.T) {
 	const cluster = "algorithm relay; ttl 12s; memos kept; wall clock; voters a b c; peers a b c d e; run;"
 	for name, script := range scripts {
-		t.Run(name, func(t *testing.T) {
-			s := sim.Scenario{Algorithms: roster.New, Invariant: together}
-			var told string
-			for line := range strings.SplitSeq(cluster+script, ";") {
-				word, text, _ := strings.Cut(strings.TrimSpace(line), " ")
-				if word == "+" || word == "-" {
-					if strings.Contains(told, text) != (word == "+") {
-						t.Fatalf("%q does not hold for:\n%s", line, told)
-					}
-					continue
-				}
-				var err error
-				if told, err = s.Exec(line); err != nil || strings.Contains(told, "BROKEN") {
-					t.Fatalf("%s: error %v\n%s", line, err, told)
-				}
+		t.Run(name, func(t *testing.T) { playScript(t, cluster+script) })
+	}
+}
+
+// playScript plays commands that are separated by semicolons.
+func playScript(t *testing.T, script string) {
+	t.Helper()
+	s := sim.Scenario{Algorithms: roster.New, Invariant: together}
+	var told string
+	for line := range strings.SplitSeq(script, ";") {
+		word, text, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if word == "+" || word == "-" {
+			if strings.Contains(told, text) != (word == "+") {
+				t.Fatalf("%q does not hold for:\n%s", line, told)
 			}
-		})
+			continue
+		}
+		var err error
+		if told, err = s.Exec(line); err != nil || strings.Contains(told, "BROKEN") {
+			t.Fatalf("%s: error %v\n%s", line, err, told)
+		}
 	}
 }
