@@ -5,6 +5,7 @@ import argparse
 import shutil
 import sys
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
@@ -12,14 +13,31 @@ from replay import replay
 from runs import COUNTEREXAMPLES, EXAMPLES
 from solver import SolverError, satisfiable
 from translate import Assertion, Model, ModelError, Script, apply
+from versions import runs as version_runs
 
 # These are the files in invariants/. Each set of claims relies on the sets that it lists.
-SETS = {
+SETS: dict[str, tuple[str, ...]] = {
     "exclusion": (),
     "tokens": ("exclusion",),
     "sharers": ("exclusion", "tokens"),
     "memos": ("exclusion", "tokens"),
 }
+
+
+@dataclass(frozen=True)
+class Proof:
+    """What is checked of one model."""
+
+    sets: dict[str, tuple[str, ...]]
+    counterexamples: dict[str, str]
+    examples: dict[str, str]
+    replay: Callable[[Model, str, str], Script]
+
+
+LOCK = Proof(SETS, COUNTEREXAMPLES, EXAMPLES, replay)
+VERSIONS = Proof(
+    {"invariants": ()}, version_runs.COUNTEREXAMPLES, version_runs.EXAMPLES, version_runs.replay
+)
 
 # A check has a title, and a function that returns what it has shown.
 Check = tuple[str, Callable[[], str]]
@@ -57,11 +75,11 @@ def refute(script: Script, goals: list[Assertion]) -> str:
     raise CheckError("there is no counterexample")
 
 
-def holds_at_start(model: Model) -> str:
+def holds_at_start(model: Model, proof: Proof = LOCK) -> str:
     script = Script(model)
     script.take("assumptions")
     script.start()
-    return prove(script, assertions(script, *SETS))
+    return prove(script, assertions(script, *proof.sets))
 
 
 def is_kept(model: Model, step: str, *sets: str) -> str:
@@ -76,41 +94,41 @@ def is_kept(model: Model, step: str, *sets: str) -> str:
     return prove(script, [a for a in assertions(script, sets[-1]) if a not in before])
 
 
-def is_needed(model: Model, rule: str) -> str:
+def is_needed(model: Model, rule: str, proof: Proof = LOCK) -> str:
     """The rule's run breaks a theorem without the rule, and none with it."""
-    if rule not in COUNTEREXAMPLES:
+    if rule not in proof.counterexamples:
         raise CheckError("add a run for this rule to runs.py")
-    control = replay(model, COUNTEREXAMPLES[rule])
-    prove(control, assertions(control, *SETS, prefix="theorem_"))
-    script = replay(model, COUNTEREXAMPLES[rule], without=rule)
-    return refute(script, assertions(script, *SETS, prefix="theorem_"))
+    control = proof.replay(model, proof.counterexamples[rule], "")
+    prove(control, assertions(control, *proof.sets, prefix="theorem_"))
+    script = proof.replay(model, proof.counterexamples[rule], rule)
+    return refute(script, assertions(script, *proof.sets, prefix="theorem_"))
 
 
-def all_steps_happen(model: Model) -> str:
-    for title, run in EXAMPLES.items():
-        if not satisfiable(replay(model, run), [(title, "true")]):
+def all_steps_happen(model: Model, proof: Proof = LOCK) -> str:
+    for title, run in proof.examples.items():
+        if not satisfiable(proof.replay(model, run, ""), [(title, "true")]):
             raise CheckError(f'the run "{title}" is impossible')
-    taken = {word.partition(":")[0] for run in EXAMPLES.values() for word in run.split()}
+    taken = {word.partition(":")[0] for run in proof.examples.values() for word in run.split()}
     if missing := [step for step in model.steps if step not in taken]:
         raise CheckError("no example in runs.py takes " + ", ".join(missing))
     return f"{len(model.steps)} steps"
 
 
-def all_assertions_apply(model: Model) -> str:
-    names = {a.name for a in assertions(Script(model), *SETS)}
+def all_assertions_apply(model: Model, proof: Proof = LOCK) -> str:
+    names = {a.name for a in assertions(Script(model), *proof.sets)}
     missing = set(names)
-    for run in EXAMPLES.values():
-        script = replay(model, run)
-        cases = [(a.name, a.applies) for a in assertions(script, *SETS) if a.name in missing]
+    for run in proof.examples.values():
+        script = proof.replay(model, run, "")
+        cases = [(a.name, a.applies) for a in assertions(script, *proof.sets) if a.name in missing]
         missing -= set(satisfiable(script, cases))
     if missing:
         raise CheckError("no example in runs.py reaches " + ", ".join(sorted(missing)))
     return f"{len(names)} assertions"
 
 
-def induction(model: Model) -> Iterator[Check]:
-    yield "the initial state", partial(holds_at_start, model)
-    for name, others in SETS.items():
+def induction(model: Model, proof: Proof = LOCK) -> Iterator[Check]:
+    yield "the initial state", partial(holds_at_start, model, proof)
+    for name, others in proof.sets.items():
         for step in model.steps:
             yield f"{name} after {step}", partial(is_kept, model, step, *others, name)
 
@@ -123,24 +141,32 @@ def clocks(model: Model) -> Iterator[Check]:
         yield f'without "{rule}"', partial(refute, broken, assertions(broken, "clocks"))
 
 
-def rules(model: Model) -> Iterator[Check]:
+def rules(model: Model, proof: Proof = LOCK) -> Iterator[Check]:
     script = Script(model)
     for step in model.steps:
         script.take(step)
-    for rule in [*COUNTEREXAMPLES, *sorted(script.rules - COUNTEREXAMPLES.keys())]:
-        yield f'without "{rule}"', partial(is_needed, model, rule)
+    for rule in [*proof.counterexamples, *sorted(script.rules - proof.counterexamples.keys())]:
+        yield f'without "{rule}"', partial(is_needed, model, rule, proof)
 
 
-def vacuity(model: Model) -> Iterator[Check]:
-    yield "every step happens", partial(all_steps_happen, model)
-    yield "every assertion applies", partial(all_assertions_apply, model)
+def vacuity(model: Model, proof: Proof = LOCK) -> Iterator[Check]:
+    yield "every step happens", partial(all_steps_happen, model, proof)
+    yield "every assertion applies", partial(all_assertions_apply, model, proof)
 
 
-GROUPS = {
+def changes(_: Model) -> Iterator[Check]:
+    model = Model(Path(__file__).parent / "versions" / f for f in ("model.py", "invariants.py"))
+    for group in (induction, rules, vacuity):
+        for title, function in group(model, VERSIONS):
+            yield f"versions: {title}", function
+
+
+GROUPS: dict[str, Callable[[Model], Iterator[Check]]] = {
     "the invariants hold at the start, and every step keeps them": induction,
     "the margins make up for the rates of clocks": clocks,
     "without any one rule, a run breaks a theorem": rules,
     "no step and no invariant is vacuous": vacuity,
+    "all of that holds for the model in which the voters change": changes,
 }
 
 
