@@ -141,6 +141,7 @@ var flagCases = []flagCase{
 	{commands: "sim --seed 1 --duration 1s", args: "--voters 3 --open --faults leave"},
 	{commands: "sim", args: "--algorithm lamport --notes", refused: "notes"},
 	{commands: "sim", args: "--algorithm lamport --shares", refused: "shares"},
+	{commands: "sim", args: "--algorithm lamport --changes", refused: "changes"},
 	{commands: "compare", args: "--json --csv --markdown", refused: "json csv markdown"},
 	{commands: "compare", args: "--deaths --real", refused: "real"},
 	{commands: "compare", args: "--deaths --chart c.svg", refused: "chart"},

@@ -31,6 +31,7 @@ type simOptions struct {
 	json      bool
 	notes     bool
 	shares    bool
+	changes   bool
 }
 
 const (
@@ -67,6 +68,7 @@ func Sim() *cobra.Command {
 	f.BoolVar(&o.open, "open", false, "with --voters: the other peers come and go, and are sometimes considered gone while they are there")
 	f.BoolVar(&o.notes, "notes", false, "holders leave notes with the lock, and none may see an older note than the last one that was seen")
 	f.BoolVar(&o.shares, "shares", false, "callers take the whole lock or some of its two or three parts, several of them at one peer")
+	f.BoolVar(&o.changes, "changes", false, "voters, members and the ttl change during the run, as quickly as they may")
 	f.DurationVar(&o.ttl, "ttl", 5*time.Second, "how long a lease lasts; faults last about as long")
 	f.DurationVar(&o.duration, "duration", 0, fmt.Sprintf("virtual time during which there are faults (default %d times the ttl)", simLeases))
 	f.StringVar(&o.delay, "delay", simDelayBySeed, "how long a message takes, such as 10ms or 5ms..20ms")
@@ -100,6 +102,8 @@ func (o *simOptions) timed() (sim.Timed, error) {
 		return none, exit.Usage("--notes: with %s locks have no notes", o.algorithm)
 	case o.shares && !leases:
 		return none, exit.Usage("--shares: with %s locks cannot be shared", o.algorithm)
+	case o.changes && !leases:
+		return none, exit.Usage("--changes: %s has neither voters nor a ttl", o.algorithm)
 	case o.open && !leases:
 		return none, exit.Usage("--open: %s needs every peer, so peers cannot come and go", o.algorithm)
 	}
@@ -124,7 +128,7 @@ func (o *simOptions) timed() (sim.Timed, error) {
 	t := sim.Timed{
 		Algorithm: o.algorithm, New: create, Seed: o.seed, Peers: o.peers, Voters: o.voters, Open: o.open, Leases: leases,
 		TTL: algo.Duration(o.ttl), Length: algo.Duration(o.duration), Faults: faults, Delay: delay, Memos: o.notes, Shares: o.shares,
-		Invariant: roster.Invariant(o.algorithm),
+		Invariant: roster.Invariant(o.algorithm), Managed: o.changes,
 	}
 	if err := t.Validate(); err != nil {
 		return none, exit.Usage("%w", err)

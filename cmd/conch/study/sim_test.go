@@ -21,6 +21,7 @@ func TestSim(t *testing.T) {
 		"--algorithm relay --runs 2",
 		"--algorithm relay --voters 3",
 		"--shares --notes --peers 3 --runs 4",
+		"--changes --voters 2 --peers 3 --notes --duration 1m",
 	} {
 		t.Run(args, func(t *testing.T) {
 			args := append([]string{"sim", "--seed", "7"}, strings.Fields(args)...)

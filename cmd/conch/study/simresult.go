@@ -41,6 +41,7 @@ type simResult struct {
 	Lost             int            `json:"lost"`
 	NotesSet         int            `json:"notesSet,omitempty"`
 	NotesRead        int            `json:"notesRead,omitempty"`
+	Changes          int            `json:"changes,omitempty"`
 	Happened         map[string]int `json:"happened"`
 	LongestWait      string         `json:"longestWait"`
 	LongestAllowed   string         `json:"longestAllowed"`
@@ -77,7 +78,7 @@ func (r *simResult) set(s sim.Stats) {
 		r.UpkeepPerEntry = hundredths(float64(s.Upkeep) / float64(s.Entries))
 	}
 	r.Handoff, r.Wait = seriesOf(&s.Handoff), seriesOf(&s.Wait)
-	r.Cancelled, r.Lost = s.Cancels, s.Lost
+	r.Cancelled, r.Lost, r.Changes = s.Cancels, s.Lost, s.Changes
 	r.NotesSet, r.NotesRead = s.Written, s.Shown
 	r.Happened = make(map[string]int)
 	for i, name := range sim.FaultNames() {
@@ -100,6 +101,9 @@ func (r *simResult) writeText(w io.Writer) error {
 	fmt.Fprintf(&b, "%s given up, %s lost\n", wording.Count(r.Cancelled, "request"), wording.Count(r.Lost, "hold"))
 	if r.NotesRead > 0 {
 		fmt.Fprintf(&b, "notes    %d set, and read %s\n", r.NotesSet, wording.Count(r.NotesRead, "time"))
+	}
+	if r.Changes > 0 {
+		fmt.Fprintf(&b, "changes  %d of voters, members or the ttl\n", r.Changes)
 	}
 	if len(r.happened) > 0 {
 		fmt.Fprintf(&b, "faults   %s\n", strings.Join(r.happened, ", "))

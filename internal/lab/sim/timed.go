@@ -115,6 +115,8 @@ func (t Timed) Validate() error {
 		return fmt.Errorf("a lease of %v: the minimum is %v, the most 1h", time.Duration(t.TTL), time.Duration(minTTL))
 	case t.Open && (t.Voters < 1 || !t.Leases):
 		return fmt.Errorf("only with leases, and if it is said how many vote, can others come and go")
+	case t.Managed && !t.Leases:
+		return fmt.Errorf("only with leases can voters change")
 	case t.Length < 0:
 		return fmt.Errorf("time does not go back")
 	case t.Voters > t.Peers:
