@@ -253,7 +253,7 @@ var relayMistakes = []mistake{
 	{
 		what: "m33 a candidate that cannot win keeps asking",
 		file: "relay/candidate.go",
-		old:  "return c.voters.majority(c.reaches)",
+		old:  "return c.voters.majority(c.mayVote)",
 		new:  "return true",
 		by:   "scenario",
 	},

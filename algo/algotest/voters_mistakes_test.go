@@ -9,7 +9,7 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V2b the wait begins before a majority has adopted",
-		file: "relay/adopt.go", old: "p.agrees(v) && p.peers[v].casts", new: "true",
+		file: "relay/adopt.go", old: "p.agrees(v) && !p.peers[v].voteless", new: "true",
 		by: "changes",
 	},
 	{
@@ -203,6 +203,11 @@ var votersMistakes = []mistake{
 	{
 		what: "V13b a vote belongs to a name",
 		file: "relay/adopt.go", old: "c.HasVote(p.self, p.id)", new: "slices.Contains(c.Voters(), p.self)",
+		by: "changes",
+	},
+	{
+		what: "V13c a candidate counts on a voter that has lost its directory",
+		file: "relay/adopt.go", old: "p.reaches(v) && !p.peers[v].voteless", new: "p.reaches(v)",
 		by: "changes",
 	},
 }

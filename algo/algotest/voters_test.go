@@ -95,6 +95,8 @@ var votersScripts = map[string]string{
 		"run 30s; + b has on its disk nothing; - a has on its disk nothing",
 
 	"V13 a wiped voter in version 0": abcOf5 + "wipe b; late a-c; request c; run 30s; - enters",
+	"V13 no candidate counts on a wiped voter": abcOf5 + "wipe b; run; down d a; request d; - sends request;" +
+		"cancel d; up d a; run 13s;" + change("ttl 12s") + "down d a; request d; - sends request",
 	"V13 a wiped voter is replaced": abcOf5 + settled("ttl 12s") + "wipe b; adopt b; late a-c; request c; run 30s; - enters; late; run; release c;" +
 		settled("unvote b") + change("vote b") + "late a-c; request c; run 13s; + enters",
 	"a token does not go to a member that is removed": abcOf5 + "request a; run; request e; request b; run;" + choose("dismiss e") +

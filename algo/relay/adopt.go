@@ -43,6 +43,10 @@ func (p *Process) current() uint64 { return p.peers[p.me].version }
 // agrees reports whether a peer has said that it is in this peer's version.
 func (p *Process) agrees(i int) bool { return p.peers[i].version == p.current() }
 
+// mayVote reports whether a voter is within reach, and has the directory that its vote belongs to
+// (rule V13).
+func (p *Process) mayVote(v int) bool { return p.reaches(v) && !p.peers[v].voteless }
+
 // changing reports whether a lease of an earlier version may still be running.
 func (p *Process) changing() bool { return p.now < p.lapses }
 
@@ -139,6 +143,7 @@ func (p *Process) resumeVersion(s algo.Setup) {
 	p.id, p.linger = s.ID, s.Linger
 	if c := s.Configuration; c == nil || c.Version == 0 {
 		p.votes = p.votes && p.id == algo.Founder // rule V13
+		p.peers[p.me].voteless = !p.votes
 		return
 	}
 	p.configure(s.Configuration, s.Bound)
@@ -153,7 +158,7 @@ func (p *Process) configure(c *algo.Configuration, bound algo.Duration) {
 	p.ttl, p.rests = c.TTL, min(p.linger, c.TTL/3)
 	p.folded = max(p.folded, c.Floor) // rule V3
 	p.voters, p.votes, p.fetched = nil, c.HasVote(p.self, p.id), false
-	p.peers[p.me].casts = p.votes
+	p.peers[p.me].voteless = !p.votes
 	for _, m := range c.Members {
 		i := p.index(m.Name)
 		if i < 0 && (m.Votes || !p.open) {
@@ -180,7 +185,11 @@ func (p *Process) belongs(i int) bool {
 func (p *Process) greet(i int) {
 	o := &p.peers[i]
 	switch {
-	case p.config == nil || i == p.me || o.incarnation == 0:
+	case i == p.me || o.incarnation == 0:
+	case p.config == nil:
+		if !p.votes && p.voters.contains(p.me) && !o.legacy { // The others must not count on its vote.
+			p.tell(i, Adopted{}, whyAdopted)
+		}
 	case o.legacy:
 		*o = peer{}
 		for _, l := range p.locks {
@@ -194,7 +203,7 @@ func (p *Process) greet(i int) {
 
 // receiveAdopted takes note of a peer's version.
 func (p *Process) receiveAdopted(from int, m Adopted) {
-	if p.peers[from].version, p.peers[from].casts = m.Version, m.Votes; p.agrees(from) {
+	if p.peers[from].version, p.peers[from].voteless = m.Version, !m.Votes; p.agrees(from) {
 		p.countAdopters()
 		p.meet(from)
 	}
@@ -203,7 +212,7 @@ func (p *Process) receiveAdopted(from int, m Adopted) {
 // countAdopters begins the wait for the leases of earlier versions, once a majority has left these
 // behind: each such lease rests on one of its voters (rule V2).
 func (p *Process) countAdopters() {
-	if p.lapses == algo.Never && p.voters.majority(func(v int) bool { return p.agrees(v) && p.peers[v].casts }) {
+	if p.lapses == algo.Never && p.voters.majority(func(v int) bool { return p.agrees(v) && !p.peers[v].voteless }) {
 		p.lapses = p.now.Add(p.before + p.slack(p.before))
 	}
 }

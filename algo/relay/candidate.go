@@ -93,7 +93,7 @@ func (c *candidate) tellAll(upkeep bool) {
 }
 
 // canWin reports whether the links to a majority of the voters are up.
-func (c *candidate) canWin() bool { return c.voters.majority(c.reaches) }
+func (c *candidate) canWin() bool { return c.voters.majority(c.mayVote) }
 
 // linked tells a peer whose link is new, or up again; or everybody, if there are
 // enough of them now.

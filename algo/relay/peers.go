@@ -12,7 +12,7 @@ import (
 type peer struct {
 	incarnation algo.Incarnation // 0: no contact yet
 	version     uint64           // of the configuration, as it has said on this link
-	casts       bool             // it has said that it votes in that version
+	voteless    bool             // it has said that it casts no vote in that version
 	up          bool
 	lost        algo.Instant // when its link went down; 0 while it is up
 	stranger    bool         // it knew no earlier incarnation of this peer; of itself: its last one did not crash
@@ -84,7 +84,7 @@ func (p *Process) link(in algo.Input) {
 		who.forgets, who.noTickets, who.source = in.Forgets, in.Forgets || in.NoTickets, source{}
 		who.noDrops, who.legacy = in.Forgets || in.NoDrops, in.Legacy
 		who.bundleLink = bundleLink{}
-		who.version = 0
+		who.version, who.voteless = 0, false
 		p.greet(i)
 		p.again = false // what it says now may be news to the others
 		p.tellNewborn(i, again)

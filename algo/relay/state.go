@@ -86,7 +86,7 @@ func (p *Process) AppendState(dst []byte) []byte {
 			e.text(string(p.names[i]))
 		}
 		e.numbers(int64(o.incarnation))
-		e.flags(o.up, o.stranger, o.forgets, o.asked, o.owed, o.noTickets, o.noDrops, o.legacy, o.suspect, o.casts)
+		e.flags(o.up, o.stranger, o.forgets, o.asked, o.owed, o.noTickets, o.noDrops, o.legacy, o.suspect, o.voteless)
 		e.numbers(int64(o.said), int64(o.probed), int64(o.lost), int64(o.version))
 		for _, life := range o.newborn {
 			e.text(string(life.Peer))

@@ -124,7 +124,7 @@ func (c *changer) judge(e Event) {
 			*since = 0
 		case *since == 0:
 			*since = n.passed
-		case n.passed-*since > n.versions.list[0].TTL/4:
+		case n.passed-*since > min(n.TTL, n.latest().Before)/4:
 			n.broken = fmt.Errorf("nothing but the configuration has changed, the lock has been free for %v, and %s",
 				time.Duration(n.passed-*since), n.waiters())
 		}
