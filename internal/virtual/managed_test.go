@@ -223,6 +223,23 @@ func TestMissedChanges(t *testing.T) {
 	}
 }
 
+// Of all the peers that d knows, only e is left, and neither has a vote.
+func TestMissedChangesWithoutVote(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.install("d", "ade")
+		c.install("e", "ae")
+		c.become("a", "abcDE")
+		c.stop("d")
+		c.install("f", "af")
+		c.become("a", "abDEF", "aDEF", "aDEf", "DEf")
+		for _, name := range []string{"a", "b", "c"} {
+			c.stop(name)
+		}
+		c.start("d")
+		c.works("d", "DEf")
+	})
+}
+
 func TestVoterWithoutTheSetting(t *testing.T) {
 	run(t, func(c *cluster) {
 		c.become("a", "abc")

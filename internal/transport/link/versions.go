@@ -140,8 +140,12 @@ func (t *Transport) seek() {
 		case <-time.After(pauseMax):
 		}
 		for _, name := range t.cfg.Seeds {
-			if name != t.cfg.Self && t.peer(name) == nil && !t.reachesMajority() {
+			switch {
+			case name == t.cfg.Self || t.reachesMajority():
+			case t.peer(name) == nil:
 				t.ask(ctx, name, turn)
+			default:
+				t.Connect(name) // Two members without a vote have no link by themselves.
 			}
 		}
 	}
