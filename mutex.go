@@ -57,7 +57,7 @@ type Mutex struct {
 // Locks need not be created or removed. An unused lock takes no memory, with two
 // exceptions: the voters keep its note and its completed runs, and the classic
 // algorithms with a token keep a few hundred bytes for each lock that was ever used. Up
-// to 16384 locks can be held or waited for at one peer at the same time.
+// to 131072 locks can be held or waited for at one peer at the same time.
 func (p *Peer) Mutex(name string) *Mutex { return locks{(*own)(p)}.Mutex(name) }
 
 // With returns the same lock with options that apply to every call of its Lock, TryLock and

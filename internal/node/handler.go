@@ -19,6 +19,7 @@ func (n *Node) Contact(c Contact) {
 	}
 	n.endExpired()
 	p.incarnation, p.link, p.forgets, p.noTickets = c.Incarnation, c.Link, c.Forgets, c.NoTickets
+	p.legacy = c.Legacy
 	if p.gone {
 		return
 	}

@@ -31,14 +31,6 @@ type lock struct {
 	freed     algo.Instant // when the last hold here ended, if somebody here has waited since then; else Never
 }
 
-// maxLocks bounds the locks that are held or wanted at one peer at a time. After
-// a restart of another peer, all of them are asked for in one step and named in
-// one message: that has to fit into a link (link.Limits, link.MaxPacket), and
-// into what others put aside (epoch's asideMax).
-const maxLocks = 16384
-
-var errManyLocks = fmt.Errorf("%d locks are held or waited for at this peer, and that is the limit: unlock some first", maxLocks)
-
 // waiter is a caller that waits for a lock, and the hold that it will get: one
 // piece of memory for both.
 type waiter struct {
@@ -130,8 +122,8 @@ func (n *Node) enqueue(w *waiter, try bool) error {
 		}
 		w.taken = make(chan algo.PeerName, 1)
 	}
-	if l == nil && len(n.locks) >= maxLocks {
-		return errManyLocks
+	if l == nil && n.full(len(n.locks)) {
+		return n.errFull()
 	}
 	l = n.use(w.hold.name)
 	w.hold.since = n.at

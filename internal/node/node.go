@@ -128,6 +128,7 @@ type peer struct {
 	follows     bool      // it can adopt versions of the configuration
 	found       bool      // Join has told of it
 	left        bool      // it has closed its links in good order, and has not been up since
+	legacy      bool      // it speaks a version of the link protocol below 5
 	gone        bool      // the process has been told that it left, and the transport is about to hear
 }
 

@@ -370,6 +370,13 @@ func TestCloseDuringGrant(t *testing.T) {
 // restart.
 func TestTooManyLocks(t *testing.T) {
 	each(t, 1, func(t *testing.T, c *cluster) {
+		limit := 16384
+		if c.nodes["a"].Movable() == nil {
+			limit = 131072
+		}
+		if limit > 16384 && !longtest.Wanted() {
+			return
+		}
 		var holds []*node.Hold
 		var err error
 		for i := 0; err == nil; i++ {
@@ -378,7 +385,7 @@ func TestTooManyLocks(t *testing.T) {
 				holds = append(holds, h)
 			}
 		}
-		if len(holds) != 16384 || !strings.Contains(err.Error(), "that is the limit") {
+		if len(holds) != limit || !errors.Is(err, fault.ErrTooMany) || !strings.Contains(err.Error(), fmt.Sprint(limit, " locks")) {
 			t.Errorf("%d locks are held, then: %v", len(holds), err)
 		}
 		c.release(holds[0])

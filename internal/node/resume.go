@@ -70,8 +70,8 @@ func (n *Node) show(m move, w *waiter) error {
 		return errUsed
 	case len(n.resuming) >= maxResuming:
 		return errManyTickets
-	case n.locks[m.lock] == nil && len(n.locks)+len(n.resuming) >= maxLocks:
-		return fault.Errorf(fault.ErrTooMany, "%v", errManyLocks)
+	case n.locks[m.lock] == nil && n.full(len(n.locks)+len(n.resuming)):
+		return n.errFull()
 	}
 	n.resuming[m] = w
 	n.step(algo.Input{Kind: algo.Resume, Lock: m.lock, Ticket: &m.ticket}, trace.Event{})

@@ -92,7 +92,7 @@ type Config struct {
 // Limits bounds what waits for one peer: sent and not yet acknowledged, or not
 // yet sent. Over it the link ends. The zero value stands for the defaults.
 type Limits struct {
-	Packets int // 65536
+	Packets int // 262144: two for each lock that a peer can have
 	Bytes   int // 96 MiB: all that a voter keeps of its locks, 64 MiB, may be asked for at once
 }
 
@@ -122,7 +122,7 @@ func (c *Config) validate() error {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	if c.Limits.Packets == 0 {
-		c.Limits.Packets = 1 << 16
+		c.Limits.Packets = 1 << 18
 	}
 	if c.Limits.Bytes == 0 {
 		c.Limits.Bytes = 96 << 20

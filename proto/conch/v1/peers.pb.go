@@ -72,7 +72,7 @@ func (x *GetPeersRequest) GetLocks() bool {
 type GetPeersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Roll  *Roll                  `protobuf:"bytes,1,opt,name=roll,proto3" json:"roll,omitempty"`
-	// If they were asked for: all that are held or wanted at this peer, up to 16384, which may
+	// If they were asked for: all that are held or wanted at this peer, up to 131072, which may
 	// be more than the 4 MiB that some gRPC clients take. Views shows those of all peers.
 	Locks         []*LockStatus `protobuf:"bytes,2,rep,name=locks,proto3" json:"locks,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -1,0 +1,35 @@
+package node
+
+import (
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
+)
+
+// These bound the locks that are held or wanted at one peer at a time. After a restart of another
+// peer, all of them may be asked for in one step, and that has to fit into a link (link.Limits).
+const (
+	maxLocks = 1 << 17
+	// A classic algorithm names them in one message (link.MaxPacket), and others put their
+	// requests aside (epoch's asideMax). Legacy peers have shorter links, and renew singly.
+	maxLocksSingly = 1 << 14
+)
+
+// lockLimit returns how many locks this peer can have.
+func (n *Node) lockLimit() int {
+	if _, leases := n.process.(algo.Carrier); !leases {
+		return maxLocksSingly
+	}
+	for _, p := range n.peers {
+		if p.legacy {
+			return maxLocksSingly
+		}
+	}
+	return maxLocks
+}
+
+// full reports whether a peer with so many locks has no room for another one.
+func (n *Node) full(locks int) bool { return locks >= maxLocksSingly && locks >= n.lockLimit() }
+
+func (n *Node) errFull() error {
+	return fault.Errorf(fault.ErrTooMany, "%d locks are held or waited for at this peer, and that is the limit: unlock some first", n.lockLimit())
+}
