@@ -44,8 +44,12 @@ type link struct {
 // newLink returns a link with connections of its own. The first one has to pass the throttle,
 // which may be nil. The caller must close the link.
 func (d *directory) newLink(t target, th *throttle) *link {
+	early := th.busy(t)
 	admitted := sync.OnceValue(func() bool { return th.admits(t) })
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if early {
+			return nil, context.DeadlineExceeded
+		}
 		if _, port, _ := net.SplitHostPort(addr); t.ip != "" {
 			addr = net.JoinHostPort(t.ip, port)
 		}

@@ -100,6 +100,16 @@ func (th *throttle) admits(t target) bool {
 	return !busy
 }
 
+// busy reports whether admits would refuse now. A dial that reaches a slow peer only to be refused
+// here would make that peer slower still.
+func (th *throttle) busy(t target) bool {
+	if th == nil {
+		return false
+	}
+	_, busy := th.recent.Load(t)
+	return busy
+}
+
 // newBackoff returns the pauses between attempts that have failed.
 func newBackoff() backoff.Backoff {
 	return backoff.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
