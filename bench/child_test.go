@@ -38,6 +38,10 @@ func TestMain(m *testing.M) {
 		err = waitersChild(os.Stdin, os.Stdout)
 	case "holders":
 		err = holdersChild(os.Stdin, os.Stdout)
+	case "voter":
+		err = voterChild(os.Stdin, os.Stdout)
+	case "programs":
+		err = programsChild(os.Stdin, os.Stdout)
 	case "peer":
 		err = peerChild(os.Stdin, os.Stdout)
 	}
