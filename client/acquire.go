@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"time"
 
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/locker"
@@ -17,7 +19,15 @@ import (
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
-// Acquire implements Mutex.Lock. It retries when connections break or sessions end.
+// A request that an overloaded peer has refused is repeated after a random pause. Its limit doubles
+// from overloadMin to overloadMax.
+const (
+	overloadMin = 500 * time.Millisecond
+	overloadMax = 4 * time.Second
+)
+
+// Acquire implements Mutex.Lock. It retries when connections break, sessions end, or the peer is
+// overloaded.
 //
 // Deprecated: Use Client.Mutex.
 func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (locker.Hold, error) {
@@ -25,10 +35,13 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (lo
 		return nil, context.Cause(ctx)
 	}
 	var obstacle error
+	overload := backoff.Backoff{Min: overloadMin, Max: overloadMax}
 	for retry := newBackoff(); ; {
+		var extra time.Duration
 		s, err := c.live(ctx)
 		if err == nil {
 			retry.Reset()
+			obstacle = nil
 			h, wait, failed := s.acquire(ctx, lock, o)
 			switch timeout := connect.CodeOf(failed) == connect.CodeDeadlineExceeded; {
 			case failed == nil:
@@ -46,18 +59,22 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (lo
 			case timeout && limited(ctx):
 				<-ctx.Done() // The peer was told of the deadline, and has a clock of its own.
 				return nil, wait.Wrap(context.Cause(ctx))
+			case refusedWith(failed, fault.ErrOverloaded) && o.Try:
+				return nil, fault.Wait{Text: fault.ErrOverloaded.Error()}.Wrap(conch.ErrCannotTell)
+			case refusedWith(failed, fault.ErrOverloaded):
+				// Programs that were refused together must not come back together.
+				obstacle, extra = fault.ErrOverloaded, rand.N(overload.Next())
 			case refusedWith(failed, fault.ErrRevoked): // The caller has never seen that hold.
 			case !temporary(failed) && s.serving.Err() == nil:
 				return nil, s.link().explain(failed)
 			}
-			obstacle = nil
 		} else if errors.Is(err, ErrNoPeer) {
 			obstacle = err
 		} else if ctx.Err() == nil {
 			return nil, err
 		}
 		select {
-		case <-time.After(retry.Next()):
+		case <-time.After(retry.Next() + extra):
 		case <-ctx.Done():
 			return nil, cause(ctx, obstacle)
 		case <-c.ctx.Done():
@@ -87,7 +104,7 @@ func (s *session) acquire(ctx context.Context, lock string, o locker.Request) (h
 			return h, wait, err
 		}
 		s.notice(err)
-		again = again || !local.Unsent(err)
+		again = again || !local.Unsent(err) && !refusedWith(err, fault.ErrOverloaded)
 		if !temporary(err) || !retry.Wait(ctx) { // Otherwise the request keeps its place.
 			if refusedWith(err, fault.ErrTaken) {
 				go s.giveUp(w.RequestId) // Only a late copy of the call could still be granted.

@@ -175,13 +175,13 @@ func (s *session) reconnect(ctx context.Context) error {
 func (s *session) refresh(ctx context.Context, l *link, wait time.Duration) error {
 	c := s.c
 	c.mu.Lock()
-	asked := c.clock()
+	asked, listed := c.clock(), s.listed
 	known := make(map[*leg]bool, len(s.holds)) // The answer may not know of later ones.
 	for h := range s.holds {
 		known[h.leg] = h.leg.granted()
 	}
 	c.mu.Unlock()
-	r := &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(asked)}
+	r := &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(asked), Listing: listed.GetListing()}
 	if wait > 0 {
 		r.Wait = durationpb.New(wait)
 	}
@@ -190,9 +190,14 @@ func (s *session) refresh(ctx context.Context, l *link, wait time.Duration) erro
 		return err
 	}
 	c.peers.identify(answer.GetClusterId())
-	leases := leasesOf(answer)
+	leases := expand(answer, listed)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if answer.GetListing() == 0 {
+		s.listed = nil
+	} else if answer.GetRenewal() == nil {
+		s.listed = answer
+	}
 	s.shown, s.doubted = max(s.shown, asked), false
 	if ttl := answer.GetPeersTtl().AsDuration(); ttl > 0 {
 		s.follow(ttl)

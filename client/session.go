@@ -43,11 +43,12 @@ type session struct {
 	lastWish uint64
 	holds    map[*hold]bool
 	over     map[farewell]bool
-	shown    algo.Instant // The latest keep-alive that was answered was sent then.
-	wakes    algo.Instant // The next one is due then.
-	doubted  bool         // The next one is due at once, for example because a call has failed.
-	aging    bool         // A timer will call age.
-	watching bool         // It has started watch.
+	listed   *conchv1.KeepAliveResponse // It is the latest answer with a numbered list, or nil.
+	shown    algo.Instant               // The latest keep-alive that was answered was sent then.
+	wakes    algo.Instant               // The next one is due then.
+	doubted  bool                       // The next one is due at once, for example because a call has failed.
+	aging    bool                       // A timer will call age.
+	watching bool                       // It has started watch.
 }
 
 // farewell tells the peer that a request is over.

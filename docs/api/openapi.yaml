@@ -110,7 +110,7 @@ paths:
     post:
       operationId: Locks.Acquire
       tags: [conch.v1.Locks]
-      description: "Acquire waits for a lock. With the request_id of a request that is open, or was\ngranted, it is that request: so it can be called again after a broken connection.\nWhile it is under way the session does not end. NOT_FOUND: the session has\nended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.\nUNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,\nand its asked_ns is not new."
+      description: "Acquire waits for a lock. With the request_id of a request that is open, or was\ngranted, it is that request: so it can be called again after a broken connection.\nWhile it is under way the session does not end. NOT_FOUND: the session has\nended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.\nUNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,\nand its asked_ns is not new. RESOURCE_EXHAUSTED: a limit is reached, or the peer is\noverloaded. Nothing has happened then."
       requestBody:
         required: true
         content:
@@ -750,7 +750,7 @@ components:
         roll:
           $ref: "#/components/schemas/Roll"
         locks:
-          description: "If they were asked for: all that are held or wanted at this peer, up to 16384, which may\nbe more than the 4 MiB that some gRPC clients take. Views shows those of all peers."
+          description: "If they were asked for: all that are held or wanted at this peer, up to 131072, which may\nbe more than the 4 MiB that some gRPC clients take. Views shows those of all peers."
           type: array
           items:
             $ref: "#/components/schemas/LockStatus"
@@ -976,11 +976,15 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        listing:
+          description: "The program has kept the leases of the answer with this listing, and understands renewal."
+          type: string
+          format: uint64
     KeepAliveResponse:
       type: object
       properties:
         leases:
-          description: "What the session holds. A lock that is not among them is not held any more."
+          description: "What the session holds, unless renewal is set. A lock that is not among them is not held\nany more."
           type: array
           items:
             $ref: "#/components/schemas/Lease"
@@ -1002,6 +1006,29 @@ components:
           description: "as in Roll"
           type: string
           format: uint64
+        listing:
+          description: "It numbers a long list of leases. Send it with the next call to get a short answer."
+          type: string
+          format: uint64
+        renewal:
+          description: "It takes the place of leases if these are still those of the listing in the request."
+          $ref: "#/components/schemas/Renewal"
+    Renewal:
+      type: object
+      description: "Renewal has new times for all leases of a listing."
+      properties:
+        askedNs:
+          description: "See Lease."
+          type: string
+          format: int64
+        lengths:
+          description: "by the group of the lease"
+          type: array
+          items:
+            type: string
+            format: duration-in-seconds
+            pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+            examples: ["1.5s"]
     Ended:
       type: object
       description: "Ended says why a hold has ended."
@@ -1050,6 +1077,10 @@ components:
           description: "The lowest token of the holds that may have been inside when this one entered; absent if\nthat is its own. A resource that several use at a time refuses only tokens below it."
           type: string
           format: uint64
+        group:
+          description: "It is the index of its length in a later Renewal of this listing."
+          type: integer
+          format: uint32
     WatchSessionRequest:
       type: object
       properties:

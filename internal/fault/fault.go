@@ -46,6 +46,7 @@ var (
 	ErrAskAgain     = errors.New("the request must be sent again")
 	ErrSuperseded   = errors.New("a later call has replaced this one")
 	ErrTooMany      = errors.New("a limit of the service is reached")
+	ErrOverloaded   = errors.New("the peer is overloaded")
 	ErrNotExclusive = errors.New("the hold shares its lock")
 	ErrLetGo        = errors.New("the peer has let the hold go: resume it with its ticket")
 	ErrNoTickets    = errors.New("holds cannot move")
@@ -81,6 +82,7 @@ var kinds = []kind{
 	{context.Canceled, connect.CodeCanceled, "CANCELED"},
 	{context.DeadlineExceeded, connect.CodeDeadlineExceeded, "TIMEOUT"},
 	{ErrTooMany, connect.CodeResourceExhausted, "TOO_MANY"},
+	{ErrOverloaded, connect.CodeResourceExhausted, "OVERLOADED"},
 	{ErrNotesFull, connect.CodeResourceExhausted, "NOTES_FULL"},
 	{ErrRevoked, connect.CodeFailedPrecondition, "REVOKED"},
 	{ErrLost, connect.CodeFailedPrecondition, "LOST"},

@@ -48,6 +48,8 @@ type PeerHold interface {
 	Hold
 	// Since returns when the hold began.
 	Since() time.Time
+	// Until returns the deadline by the peer's clock, or algo.Never.
+	Until() algo.Instant
 	// Ticket waits until the hold has a ticket. From the first call on, renewed is called for
 	// each longer lease, and Release must mean that the program is out. The function renewed
 	// must not block or call back.

@@ -110,7 +110,9 @@ func (l *locks) KeepAlive(ctx context.Context, r *conchv1.KeepAliveRequest) (*co
 	}
 	ttl := s.pace()
 	leases, ended := s.leases()
-	return &conchv1.KeepAliveResponse{Leases: leases, Ended: ended, Stopping: l.sessions.isClosed(), PeersTtl: durationpb.New(ttl), ClusterId: env.ClusterID(l.sessions.peer)}, nil
+	answer := &conchv1.KeepAliveResponse{Leases: leases, Ended: ended, Stopping: l.sessions.isClosed(), PeersTtl: durationpb.New(ttl), ClusterId: env.ClusterID(l.sessions.peer)}
+	s.abridge(answer, r.GetListing())
+	return answer, nil
 }
 
 // Close implements conchv1connect.LocksHandler.

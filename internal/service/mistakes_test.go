@@ -25,6 +25,9 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 	{"a hold lapses before its lease ends", "TestSilentHolder", "silent.go", "return w.told\n", "return w.told - 1e6\n"},
 	{"the hold of any program lapses", "TestSilentWaiters", "silent.go", "w.told != 0 && s.punctual", "w.told != 0"},
 	{"a silent waiter gets its turn", "TestSilentWaiters", "wishes.go", "case s.skips(w, now):", "case false:"},
+	{"a renewal stands for a list that the program lacks", "TestListing", "listing.go", "known == g.number && ", ""},
+	{"a renewal stands for a hold that is gone", "TestListing", "listing.go", "len(leases) != len(g.groups)", "false"},
+	{"a group gets its longest lease", "TestListing", "listing.go", "length < shortest.AsDuration()", "length > shortest.AsDuration()"},
 	{"a stopping peer forgets its holders", "TestStopKeepsHolders", "sessions.go", "len(s.wishes) == 0", "true"},
 }
 

@@ -47,6 +47,7 @@ type sessions struct {
 	run     string               // begins the ids of all sessions, and is new whenever the peer is started
 
 	mu       sync.Mutex
+	gate     gate
 	byID     map[string]*session
 	silent   []silence      // the last that ended since nothing was heard of them
 	waits    int            // wishes that are open
@@ -73,6 +74,9 @@ type session struct {
 	hears func()        // tell, for the holds
 
 	releasing sync.Mutex // It is held during release, and taken before all.mu.
+
+	listingMu sync.Mutex
+	listing   listing
 
 	// Guarded by all.mu.
 	wishes   map[string]*wish // by request id
@@ -110,10 +114,12 @@ var (
 
 func newSessions(peer *conch.Peer) *sessions {
 	status := peer.Status()
-	return &sessions{
+	a := &sessions{
 		peer: peer, cluster: status.Cluster, queue: env.Queue(peer), clock: env.Of(peer).Clock, run: rand.Text()[:8], ttl: env.TTL(peer),
 		name: status.Name, byID: make(map[string]*session), released: make(chan struct{}, 1), warn: func(string) {},
 	}
+	a.gate.probe = a.takeTurn
+	return a
 }
 
 // open begins a session.
@@ -249,10 +255,11 @@ func (s *session) leases() (list []*conchv1.Lease, ended []*conchv1.Ended) {
 		}
 	}
 	s.all.mu.Unlock()
+	now := s.all.clock() // Holds that were renewed together get the same length.
 	for _, w := range holds {
 		cause := w.hold.Err()
 		if cause == nil {
-			if l := s.lease(w, s.all.clock()); l != nil {
+			if l := s.lease(w, now); l != nil {
 				list = append(list, l)
 				continue
 			}
@@ -278,11 +285,7 @@ func (s *session) leases() (list []*conchv1.Lease, ended []*conchv1.Ended) {
 // carried its clock came in. It is nil if that is not to be told any more. Now was read just
 // before: a pause since then makes the lease shorter, not longer.
 func (s *session) lease(w *wish, now algo.Instant) *conchv1.Lease {
-	at := time.Now()
-	end := now.Add(s.all.ttl())
-	if deadline := w.hold.Deadline(); !deadline.IsZero() {
-		end = min(end, now.Add(algo.Duration(deadline.Sub(at))))
-	}
+	end := min(now.Add(s.all.ttl()), w.hold.Until())
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()
 	switch {

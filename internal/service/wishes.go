@@ -84,6 +84,8 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 		return nil, nil, errManyWishes
 	case a.waits >= maxWaits:
 		return nil, nil, errManyWaits
+	case r.move == nil && !a.admit(): // A hold that moves is no new request.
+		return nil, nil, errOverloaded
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
 	w := &wish{ask: r, cancel: cancel, done: make(chan struct{}), order: order{sequence: r.first}}

@@ -247,7 +247,9 @@ type KeepAliveRequest struct {
 	// answer: a hold with a ticket has a longer lease, a holder was asked, a hold has ended or
 	// was let go, or the peer is stopping. It waits for no more than a quarter of roll.ttl and
 	// of the session's ttl. After a call that has failed, ask once without waiting.
-	Wait          *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
+	Wait *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
+	// The program has kept the leases of the answer with this listing, and understands renewal.
+	Listing       uint64 `protobuf:"varint,4,opt,name=listing,proto3" json:"listing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -303,16 +305,28 @@ func (x *KeepAliveRequest) GetWait() *durationpb.Duration {
 	return nil
 }
 
+func (x *KeepAliveRequest) GetListing() uint64 {
+	if x != nil {
+		return x.Listing
+	}
+	return 0
+}
+
 type KeepAliveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What the session holds. A lock that is not among them is not held any more.
+	// What the session holds, unless renewal is set. A lock that is not among them is not held
+	// any more.
 	Leases []*Lease `protobuf:"bytes,1,rep,name=leases,proto3" json:"leases,omitempty"`
 	Ended  []*Ended `protobuf:"bytes,2,rep,name=ended,proto3" json:"ended,omitempty"` // those that have ended and were not given back yet, for a while
 	// The peer is stopping. Get a ticket for each hold in leases, and resume it.
 	Stopping bool `protobuf:"varint,3,opt,name=stopping,proto3" json:"stopping,omitempty"`
 	// The TTL of the peers, as in Roll. An operator may change it while the session lasts.
-	PeersTtl      *durationpb.Duration `protobuf:"bytes,10,opt,name=peers_ttl,json=peersTtl,proto3" json:"peers_ttl,omitempty"`
-	ClusterId     uint64               `protobuf:"varint,11,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"` // as in Roll
+	PeersTtl  *durationpb.Duration `protobuf:"bytes,10,opt,name=peers_ttl,json=peersTtl,proto3" json:"peers_ttl,omitempty"`
+	ClusterId uint64               `protobuf:"varint,11,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"` // as in Roll
+	// It numbers a long list of leases. Send it with the next call to get a short answer.
+	Listing uint64 `protobuf:"varint,4,opt,name=listing,proto3" json:"listing,omitempty"`
+	// It takes the place of leases if these are still those of the listing in the request.
+	Renewal       *Renewal `protobuf:"bytes,5,opt,name=renewal,proto3" json:"renewal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -382,6 +396,73 @@ func (x *KeepAliveResponse) GetClusterId() uint64 {
 	return 0
 }
 
+func (x *KeepAliveResponse) GetListing() uint64 {
+	if x != nil {
+		return x.Listing
+	}
+	return 0
+}
+
+func (x *KeepAliveResponse) GetRenewal() *Renewal {
+	if x != nil {
+		return x.Renewal
+	}
+	return nil
+}
+
+// Renewal has new times for all leases of a listing.
+type Renewal struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	AskedNs       int64                  `protobuf:"varint,1,opt,name=asked_ns,json=askedNs,proto3" json:"asked_ns,omitempty"` // See Lease.
+	Lengths       []*durationpb.Duration `protobuf:"bytes,2,rep,name=lengths,proto3" json:"lengths,omitempty"`                 // by the group of the lease
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Renewal) Reset() {
+	*x = Renewal{}
+	mi := &file_conch_v1_locks_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Renewal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Renewal) ProtoMessage() {}
+
+func (x *Renewal) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Renewal.ProtoReflect.Descriptor instead.
+func (*Renewal) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Renewal) GetAskedNs() int64 {
+	if x != nil {
+		return x.AskedNs
+	}
+	return 0
+}
+
+func (x *Renewal) GetLengths() []*durationpb.Duration {
+	if x != nil {
+		return x.Lengths
+	}
+	return nil
+}
+
 // Ended says why a hold has ended.
 type Ended struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -398,7 +479,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_conch_v1_locks_proto_msgTypes[5]
+	mi := &file_conch_v1_locks_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -410,7 +491,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[5]
+	mi := &file_conch_v1_locks_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -423,7 +504,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{5}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Ended) GetLock() string {
@@ -480,13 +561,14 @@ type Lease struct {
 	// The lowest token of the holds that may have been inside when this one entered; absent if
 	// that is its own. A resource that several use at a time refuses only tokens below it.
 	Lowest        uint64 `protobuf:"varint,7,opt,name=lowest,proto3" json:"lowest,omitempty"`
+	Group         uint32 `protobuf:"varint,8,opt,name=group,proto3" json:"group,omitempty"` // It is the index of its length in a later Renewal of this listing.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_conch_v1_locks_proto_msgTypes[6]
+	mi := &file_conch_v1_locks_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -498,7 +580,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[6]
+	mi := &file_conch_v1_locks_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -511,7 +593,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{6}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Lease) GetLock() string {
@@ -563,6 +645,13 @@ func (x *Lease) GetLowest() uint64 {
 	return 0
 }
 
+func (x *Lease) GetGroup() uint32 {
+	if x != nil {
+		return x.Group
+	}
+	return 0
+}
+
 type WatchSessionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Session       string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
@@ -572,7 +661,7 @@ type WatchSessionRequest struct {
 
 func (x *WatchSessionRequest) Reset() {
 	*x = WatchSessionRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[7]
+	mi := &file_conch_v1_locks_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -584,7 +673,7 @@ func (x *WatchSessionRequest) String() string {
 func (*WatchSessionRequest) ProtoMessage() {}
 
 func (x *WatchSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[7]
+	mi := &file_conch_v1_locks_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -597,7 +686,7 @@ func (x *WatchSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchSessionRequest.ProtoReflect.Descriptor instead.
 func (*WatchSessionRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{7}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WatchSessionRequest) GetSession() string {
@@ -615,7 +704,7 @@ type WatchSessionResponse struct {
 
 func (x *WatchSessionResponse) Reset() {
 	*x = WatchSessionResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[8]
+	mi := &file_conch_v1_locks_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -627,7 +716,7 @@ func (x *WatchSessionResponse) String() string {
 func (*WatchSessionResponse) ProtoMessage() {}
 
 func (x *WatchSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[8]
+	mi := &file_conch_v1_locks_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -640,7 +729,7 @@ func (x *WatchSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchSessionResponse.ProtoReflect.Descriptor instead.
 func (*WatchSessionResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{8}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{9}
 }
 
 type CloseRequest struct {
@@ -652,7 +741,7 @@ type CloseRequest struct {
 
 func (x *CloseRequest) Reset() {
 	*x = CloseRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[9]
+	mi := &file_conch_v1_locks_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -664,7 +753,7 @@ func (x *CloseRequest) String() string {
 func (*CloseRequest) ProtoMessage() {}
 
 func (x *CloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[9]
+	mi := &file_conch_v1_locks_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -677,7 +766,7 @@ func (x *CloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseRequest.ProtoReflect.Descriptor instead.
 func (*CloseRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{9}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CloseRequest) GetSession() string {
@@ -695,7 +784,7 @@ type CloseResponse struct {
 
 func (x *CloseResponse) Reset() {
 	*x = CloseResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[10]
+	mi := &file_conch_v1_locks_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -707,7 +796,7 @@ func (x *CloseResponse) String() string {
 func (*CloseResponse) ProtoMessage() {}
 
 func (x *CloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[10]
+	mi := &file_conch_v1_locks_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -720,7 +809,7 @@ func (x *CloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResponse.ProtoReflect.Descriptor instead.
 func (*CloseResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{10}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{11}
 }
 
 type AcquireRequest struct {
@@ -743,7 +832,7 @@ type AcquireRequest struct {
 
 func (x *AcquireRequest) Reset() {
 	*x = AcquireRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[11]
+	mi := &file_conch_v1_locks_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -755,7 +844,7 @@ func (x *AcquireRequest) String() string {
 func (*AcquireRequest) ProtoMessage() {}
 
 func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[11]
+	mi := &file_conch_v1_locks_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -768,7 +857,7 @@ func (x *AcquireRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{11}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AcquireRequest) GetSession() string {
@@ -850,7 +939,7 @@ type AcquireResponse struct {
 
 func (x *AcquireResponse) Reset() {
 	*x = AcquireResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[12]
+	mi := &file_conch_v1_locks_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -862,7 +951,7 @@ func (x *AcquireResponse) String() string {
 func (*AcquireResponse) ProtoMessage() {}
 
 func (x *AcquireResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[12]
+	mi := &file_conch_v1_locks_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -875,7 +964,7 @@ func (x *AcquireResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireResponse.ProtoReflect.Descriptor instead.
 func (*AcquireResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{12}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AcquireResponse) GetLease() *Lease {
@@ -896,7 +985,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[13]
+	mi := &file_conch_v1_locks_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -908,7 +997,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[13]
+	mi := &file_conch_v1_locks_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -921,7 +1010,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{13}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CancelRequest) GetSession() string {
@@ -956,7 +1045,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[14]
+	mi := &file_conch_v1_locks_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -968,7 +1057,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[14]
+	mi := &file_conch_v1_locks_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -981,7 +1070,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{14}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CancelResponse) GetWaitsFor() []string {
@@ -1015,7 +1104,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[15]
+	mi := &file_conch_v1_locks_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1027,7 +1116,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[15]
+	mi := &file_conch_v1_locks_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1040,7 +1129,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{15}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReleaseRequest) GetSession() string {
@@ -1094,7 +1183,7 @@ type ReleaseResponse struct {
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[16]
+	mi := &file_conch_v1_locks_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1106,7 +1195,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[16]
+	mi := &file_conch_v1_locks_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1119,7 +1208,7 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{16}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReleaseResponse) GetEnded() bool {
@@ -1156,7 +1245,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[17]
+	mi := &file_conch_v1_locks_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1168,7 +1257,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[17]
+	mi := &file_conch_v1_locks_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1181,7 +1270,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{17}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RecallRequest) GetSession() string {
@@ -1229,7 +1318,7 @@ type RecallResponse struct {
 
 func (x *RecallResponse) Reset() {
 	*x = RecallResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[18]
+	mi := &file_conch_v1_locks_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1241,7 +1330,7 @@ func (x *RecallResponse) String() string {
 func (*RecallResponse) ProtoMessage() {}
 
 func (x *RecallResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[18]
+	mi := &file_conch_v1_locks_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1254,7 +1343,7 @@ func (x *RecallResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallResponse.ProtoReflect.Descriptor instead.
 func (*RecallResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{18}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RecallResponse) GetMemo() *Memo {
@@ -1288,7 +1377,7 @@ type SetNoteRequest struct {
 
 func (x *SetNoteRequest) Reset() {
 	*x = SetNoteRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[19]
+	mi := &file_conch_v1_locks_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1300,7 +1389,7 @@ func (x *SetNoteRequest) String() string {
 func (*SetNoteRequest) ProtoMessage() {}
 
 func (x *SetNoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[19]
+	mi := &file_conch_v1_locks_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1313,7 +1402,7 @@ func (x *SetNoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNoteRequest.ProtoReflect.Descriptor instead.
 func (*SetNoteRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{19}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SetNoteRequest) GetSession() string {
@@ -1366,7 +1455,7 @@ type SetNoteResponse struct {
 
 func (x *SetNoteResponse) Reset() {
 	*x = SetNoteResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[20]
+	mi := &file_conch_v1_locks_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1378,7 +1467,7 @@ func (x *SetNoteResponse) String() string {
 func (*SetNoteResponse) ProtoMessage() {}
 
 func (x *SetNoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[20]
+	mi := &file_conch_v1_locks_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1391,7 +1480,7 @@ func (x *SetNoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNoteResponse.ProtoReflect.Descriptor instead.
 func (*SetNoteResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{20}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{21}
 }
 
 type BeginRequest struct {
@@ -1412,7 +1501,7 @@ type BeginRequest struct {
 
 func (x *BeginRequest) Reset() {
 	*x = BeginRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[21]
+	mi := &file_conch_v1_locks_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1424,7 +1513,7 @@ func (x *BeginRequest) String() string {
 func (*BeginRequest) ProtoMessage() {}
 
 func (x *BeginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[21]
+	mi := &file_conch_v1_locks_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1437,7 +1526,7 @@ func (x *BeginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRequest.ProtoReflect.Descriptor instead.
 func (*BeginRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{21}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *BeginRequest) GetSession() string {
@@ -1509,7 +1598,7 @@ type BeginResponse struct {
 
 func (x *BeginResponse) Reset() {
 	*x = BeginResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[22]
+	mi := &file_conch_v1_locks_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1521,7 +1610,7 @@ func (x *BeginResponse) String() string {
 func (*BeginResponse) ProtoMessage() {}
 
 func (x *BeginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[22]
+	mi := &file_conch_v1_locks_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1534,7 +1623,7 @@ func (x *BeginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginResponse.ProtoReflect.Descriptor instead.
 func (*BeginResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{22}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *BeginResponse) GetKey() string {
@@ -1572,7 +1661,7 @@ type FailRequest struct {
 
 func (x *FailRequest) Reset() {
 	*x = FailRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[23]
+	mi := &file_conch_v1_locks_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1584,7 +1673,7 @@ func (x *FailRequest) String() string {
 func (*FailRequest) ProtoMessage() {}
 
 func (x *FailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[23]
+	mi := &file_conch_v1_locks_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1597,7 +1686,7 @@ func (x *FailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRequest.ProtoReflect.Descriptor instead.
 func (*FailRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{23}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FailRequest) GetSession() string {
@@ -1650,7 +1739,7 @@ type FailResponse struct {
 
 func (x *FailResponse) Reset() {
 	*x = FailResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[24]
+	mi := &file_conch_v1_locks_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1662,7 +1751,7 @@ func (x *FailResponse) String() string {
 func (*FailResponse) ProtoMessage() {}
 
 func (x *FailResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[24]
+	mi := &file_conch_v1_locks_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1675,7 +1764,7 @@ func (x *FailResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailResponse.ProtoReflect.Descriptor instead.
 func (*FailResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{24}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{25}
 }
 
 type CompleteRequest struct {
@@ -1693,7 +1782,7 @@ type CompleteRequest struct {
 
 func (x *CompleteRequest) Reset() {
 	*x = CompleteRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[25]
+	mi := &file_conch_v1_locks_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1705,7 +1794,7 @@ func (x *CompleteRequest) String() string {
 func (*CompleteRequest) ProtoMessage() {}
 
 func (x *CompleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[25]
+	mi := &file_conch_v1_locks_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1718,7 +1807,7 @@ func (x *CompleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompleteRequest.ProtoReflect.Descriptor instead.
 func (*CompleteRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{25}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CompleteRequest) GetSession() string {
@@ -1764,7 +1853,7 @@ type CompleteResponse struct {
 
 func (x *CompleteResponse) Reset() {
 	*x = CompleteResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[26]
+	mi := &file_conch_v1_locks_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1776,7 +1865,7 @@ func (x *CompleteResponse) String() string {
 func (*CompleteResponse) ProtoMessage() {}
 
 func (x *CompleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[26]
+	mi := &file_conch_v1_locks_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1789,7 +1878,7 @@ func (x *CompleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompleteResponse.ProtoReflect.Descriptor instead.
 func (*CompleteResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{26}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{27}
 }
 
 type RememberRequest struct {
@@ -1807,7 +1896,7 @@ type RememberRequest struct {
 
 func (x *RememberRequest) Reset() {
 	*x = RememberRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[27]
+	mi := &file_conch_v1_locks_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1819,7 +1908,7 @@ func (x *RememberRequest) String() string {
 func (*RememberRequest) ProtoMessage() {}
 
 func (x *RememberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[27]
+	mi := &file_conch_v1_locks_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1832,7 +1921,7 @@ func (x *RememberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RememberRequest.ProtoReflect.Descriptor instead.
 func (*RememberRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{27}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RememberRequest) GetSession() string {
@@ -1893,7 +1982,7 @@ type RememberResponse struct {
 
 func (x *RememberResponse) Reset() {
 	*x = RememberResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[28]
+	mi := &file_conch_v1_locks_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +1994,7 @@ func (x *RememberResponse) String() string {
 func (*RememberResponse) ProtoMessage() {}
 
 func (x *RememberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[28]
+	mi := &file_conch_v1_locks_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +2007,7 @@ func (x *RememberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RememberResponse.ProtoReflect.Descriptor instead.
 func (*RememberResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{28}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RememberResponse) GetStale() bool {
@@ -1941,7 +2030,7 @@ type DowngradeRequest struct {
 
 func (x *DowngradeRequest) Reset() {
 	*x = DowngradeRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[29]
+	mi := &file_conch_v1_locks_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1953,7 +2042,7 @@ func (x *DowngradeRequest) String() string {
 func (*DowngradeRequest) ProtoMessage() {}
 
 func (x *DowngradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[29]
+	mi := &file_conch_v1_locks_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1966,7 +2055,7 @@ func (x *DowngradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DowngradeRequest.ProtoReflect.Descriptor instead.
 func (*DowngradeRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{29}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DowngradeRequest) GetSession() string {
@@ -2012,7 +2101,7 @@ type DowngradeResponse struct {
 
 func (x *DowngradeResponse) Reset() {
 	*x = DowngradeResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[30]
+	mi := &file_conch_v1_locks_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2024,7 +2113,7 @@ func (x *DowngradeResponse) String() string {
 func (*DowngradeResponse) ProtoMessage() {}
 
 func (x *DowngradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[30]
+	mi := &file_conch_v1_locks_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2037,7 +2126,7 @@ func (x *DowngradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DowngradeResponse.ProtoReflect.Descriptor instead.
 func (*DowngradeResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{30}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{31}
 }
 
 type TicketRequest struct {
@@ -2052,7 +2141,7 @@ type TicketRequest struct {
 
 func (x *TicketRequest) Reset() {
 	*x = TicketRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[31]
+	mi := &file_conch_v1_locks_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2064,7 +2153,7 @@ func (x *TicketRequest) String() string {
 func (*TicketRequest) ProtoMessage() {}
 
 func (x *TicketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[31]
+	mi := &file_conch_v1_locks_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2077,7 +2166,7 @@ func (x *TicketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketRequest.ProtoReflect.Descriptor instead.
 func (*TicketRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{31}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TicketRequest) GetSession() string {
@@ -2119,7 +2208,7 @@ type TicketResponse struct {
 
 func (x *TicketResponse) Reset() {
 	*x = TicketResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[32]
+	mi := &file_conch_v1_locks_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2131,7 +2220,7 @@ func (x *TicketResponse) String() string {
 func (*TicketResponse) ProtoMessage() {}
 
 func (x *TicketResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[32]
+	mi := &file_conch_v1_locks_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2144,7 +2233,7 @@ func (x *TicketResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketResponse.ProtoReflect.Descriptor instead.
 func (*TicketResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{32}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *TicketResponse) GetTicket() string {
@@ -2182,7 +2271,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[33]
+	mi := &file_conch_v1_locks_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2283,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[33]
+	mi := &file_conch_v1_locks_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2296,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{33}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ResumeRequest) GetSession() string {
@@ -2289,7 +2378,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[34]
+	mi := &file_conch_v1_locks_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2301,7 +2390,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[34]
+	mi := &file_conch_v1_locks_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2314,7 +2403,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{34}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ResumeResponse) GetLease() *Lease {
@@ -2342,11 +2431,12 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\fOpenResponse\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\"\n" +
-	"\x04roll\x18\x03 \x01(\v2\x0e.conch.v1.RollR\x04roll\"v\n" +
+	"\x04roll\x18\x03 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\x90\x01\n" +
 	"\x10KeepAliveRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x19\n" +
 	"\basked_ns\x18\x02 \x01(\x03R\aaskedNs\x12-\n" +
-	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\xd6\x01\n" +
+	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x18\n" +
+	"\alisting\x18\x04 \x01(\x04R\alisting\"\x9d\x02\n" +
 	"\x11KeepAliveResponse\x12'\n" +
 	"\x06leases\x18\x01 \x03(\v2\x0f.conch.v1.LeaseR\x06leases\x12%\n" +
 	"\x05ended\x18\x02 \x03(\v2\x0f.conch.v1.EndedR\x05ended\x12\x1a\n" +
@@ -2354,14 +2444,19 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\tpeers_ttl\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\bpeersTtl\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\v \x01(\x04R\tclusterId\"\x9e\x01\n" +
+	"cluster_id\x18\v \x01(\x04R\tclusterId\x12\x18\n" +
+	"\alisting\x18\x04 \x01(\x04R\alisting\x12+\n" +
+	"\arenewal\x18\x05 \x01(\v2\x11.conch.v1.RenewalR\arenewal\"Y\n" +
+	"\aRenewal\x12\x19\n" +
+	"\basked_ns\x18\x01 \x01(\x03R\aaskedNs\x123\n" +
+	"\alengths\x18\x02 \x03(\v2\x19.google.protobuf.DurationR\alengths\"\x9e\x01\n" +
 	"\x05Ended\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x19\n" +
 	"\basked_by\x18\x04 \x01(\tR\aaskedBy\x12!\n" +
 	"\fasked_reason\x18\x05 \x01(\tR\vaskedReason\x12\x15\n" +
-	"\x06let_go\x18\x06 \x01(\bR\x05letGo\"\xd5\x01\n" +
+	"\x06let_go\x18\x06 \x01(\bR\x05letGo\"\xeb\x01\n" +
 	"\x05Lease\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x19\n" +
@@ -2369,7 +2464,8 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x06length\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x06length\x12\x19\n" +
 	"\basked_by\x18\x05 \x01(\tR\aaskedBy\x12!\n" +
 	"\fasked_reason\x18\x06 \x01(\tR\vaskedReason\x12\x16\n" +
-	"\x06lowest\x18\a \x01(\x04R\x06lowest\"/\n" +
+	"\x06lowest\x18\a \x01(\x04R\x06lowest\x12\x14\n" +
+	"\x05group\x18\b \x01(\rR\x05group\"/\n" +
 	"\x13WatchSessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\"\x16\n" +
 	"\x14WatchSessionResponse\"(\n" +
@@ -2525,112 +2621,115 @@ func file_conch_v1_locks_proto_rawDescGZIP() []byte {
 	return file_conch_v1_locks_proto_rawDescData
 }
 
-var file_conch_v1_locks_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_conch_v1_locks_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_conch_v1_locks_proto_goTypes = []any{
 	(*Share)(nil),                // 0: conch.v1.Share
 	(*OpenRequest)(nil),          // 1: conch.v1.OpenRequest
 	(*OpenResponse)(nil),         // 2: conch.v1.OpenResponse
 	(*KeepAliveRequest)(nil),     // 3: conch.v1.KeepAliveRequest
 	(*KeepAliveResponse)(nil),    // 4: conch.v1.KeepAliveResponse
-	(*Ended)(nil),                // 5: conch.v1.Ended
-	(*Lease)(nil),                // 6: conch.v1.Lease
-	(*WatchSessionRequest)(nil),  // 7: conch.v1.WatchSessionRequest
-	(*WatchSessionResponse)(nil), // 8: conch.v1.WatchSessionResponse
-	(*CloseRequest)(nil),         // 9: conch.v1.CloseRequest
-	(*CloseResponse)(nil),        // 10: conch.v1.CloseResponse
-	(*AcquireRequest)(nil),       // 11: conch.v1.AcquireRequest
-	(*AcquireResponse)(nil),      // 12: conch.v1.AcquireResponse
-	(*CancelRequest)(nil),        // 13: conch.v1.CancelRequest
-	(*CancelResponse)(nil),       // 14: conch.v1.CancelResponse
-	(*ReleaseRequest)(nil),       // 15: conch.v1.ReleaseRequest
-	(*ReleaseResponse)(nil),      // 16: conch.v1.ReleaseResponse
-	(*RecallRequest)(nil),        // 17: conch.v1.RecallRequest
-	(*RecallResponse)(nil),       // 18: conch.v1.RecallResponse
-	(*SetNoteRequest)(nil),       // 19: conch.v1.SetNoteRequest
-	(*SetNoteResponse)(nil),      // 20: conch.v1.SetNoteResponse
-	(*BeginRequest)(nil),         // 21: conch.v1.BeginRequest
-	(*BeginResponse)(nil),        // 22: conch.v1.BeginResponse
-	(*FailRequest)(nil),          // 23: conch.v1.FailRequest
-	(*FailResponse)(nil),         // 24: conch.v1.FailResponse
-	(*CompleteRequest)(nil),      // 25: conch.v1.CompleteRequest
-	(*CompleteResponse)(nil),     // 26: conch.v1.CompleteResponse
-	(*RememberRequest)(nil),      // 27: conch.v1.RememberRequest
-	(*RememberResponse)(nil),     // 28: conch.v1.RememberResponse
-	(*DowngradeRequest)(nil),     // 29: conch.v1.DowngradeRequest
-	(*DowngradeResponse)(nil),    // 30: conch.v1.DowngradeResponse
-	(*TicketRequest)(nil),        // 31: conch.v1.TicketRequest
-	(*TicketResponse)(nil),       // 32: conch.v1.TicketResponse
-	(*ResumeRequest)(nil),        // 33: conch.v1.ResumeRequest
-	(*ResumeResponse)(nil),       // 34: conch.v1.ResumeResponse
-	(*durationpb.Duration)(nil),  // 35: google.protobuf.Duration
-	(*Roll)(nil),                 // 36: conch.v1.Roll
-	(*Memo)(nil),                 // 37: conch.v1.Memo
-	(*Run)(nil),                  // 38: conch.v1.Run
+	(*Renewal)(nil),              // 5: conch.v1.Renewal
+	(*Ended)(nil),                // 6: conch.v1.Ended
+	(*Lease)(nil),                // 7: conch.v1.Lease
+	(*WatchSessionRequest)(nil),  // 8: conch.v1.WatchSessionRequest
+	(*WatchSessionResponse)(nil), // 9: conch.v1.WatchSessionResponse
+	(*CloseRequest)(nil),         // 10: conch.v1.CloseRequest
+	(*CloseResponse)(nil),        // 11: conch.v1.CloseResponse
+	(*AcquireRequest)(nil),       // 12: conch.v1.AcquireRequest
+	(*AcquireResponse)(nil),      // 13: conch.v1.AcquireResponse
+	(*CancelRequest)(nil),        // 14: conch.v1.CancelRequest
+	(*CancelResponse)(nil),       // 15: conch.v1.CancelResponse
+	(*ReleaseRequest)(nil),       // 16: conch.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),      // 17: conch.v1.ReleaseResponse
+	(*RecallRequest)(nil),        // 18: conch.v1.RecallRequest
+	(*RecallResponse)(nil),       // 19: conch.v1.RecallResponse
+	(*SetNoteRequest)(nil),       // 20: conch.v1.SetNoteRequest
+	(*SetNoteResponse)(nil),      // 21: conch.v1.SetNoteResponse
+	(*BeginRequest)(nil),         // 22: conch.v1.BeginRequest
+	(*BeginResponse)(nil),        // 23: conch.v1.BeginResponse
+	(*FailRequest)(nil),          // 24: conch.v1.FailRequest
+	(*FailResponse)(nil),         // 25: conch.v1.FailResponse
+	(*CompleteRequest)(nil),      // 26: conch.v1.CompleteRequest
+	(*CompleteResponse)(nil),     // 27: conch.v1.CompleteResponse
+	(*RememberRequest)(nil),      // 28: conch.v1.RememberRequest
+	(*RememberResponse)(nil),     // 29: conch.v1.RememberResponse
+	(*DowngradeRequest)(nil),     // 30: conch.v1.DowngradeRequest
+	(*DowngradeResponse)(nil),    // 31: conch.v1.DowngradeResponse
+	(*TicketRequest)(nil),        // 32: conch.v1.TicketRequest
+	(*TicketResponse)(nil),       // 33: conch.v1.TicketResponse
+	(*ResumeRequest)(nil),        // 34: conch.v1.ResumeRequest
+	(*ResumeResponse)(nil),       // 35: conch.v1.ResumeResponse
+	(*durationpb.Duration)(nil),  // 36: google.protobuf.Duration
+	(*Roll)(nil),                 // 37: conch.v1.Roll
+	(*Memo)(nil),                 // 38: conch.v1.Memo
+	(*Run)(nil),                  // 39: conch.v1.Run
 }
 var file_conch_v1_locks_proto_depIdxs = []int32{
-	35, // 0: conch.v1.OpenRequest.ttl:type_name -> google.protobuf.Duration
-	35, // 1: conch.v1.OpenResponse.ttl:type_name -> google.protobuf.Duration
-	36, // 2: conch.v1.OpenResponse.roll:type_name -> conch.v1.Roll
-	35, // 3: conch.v1.KeepAliveRequest.wait:type_name -> google.protobuf.Duration
-	6,  // 4: conch.v1.KeepAliveResponse.leases:type_name -> conch.v1.Lease
-	5,  // 5: conch.v1.KeepAliveResponse.ended:type_name -> conch.v1.Ended
-	35, // 6: conch.v1.KeepAliveResponse.peers_ttl:type_name -> google.protobuf.Duration
-	35, // 7: conch.v1.Lease.length:type_name -> google.protobuf.Duration
-	35, // 8: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 9: conch.v1.AcquireRequest.share:type_name -> conch.v1.Share
-	6,  // 10: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
-	35, // 11: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
-	37, // 12: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
-	35, // 13: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
-	38, // 14: conch.v1.BeginRequest.run:type_name -> conch.v1.Run
-	35, // 15: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
-	35, // 16: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
-	35, // 17: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
-	38, // 18: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
-	35, // 19: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
-	37, // 20: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
-	35, // 21: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 22: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
-	6,  // 23: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
-	0,  // 24: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
-	6,  // 25: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
-	1,  // 26: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
-	3,  // 27: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
-	7,  // 28: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
-	9,  // 29: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
-	11, // 30: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
-	13, // 31: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
-	15, // 32: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
-	17, // 33: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
-	19, // 34: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
-	21, // 35: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
-	23, // 36: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
-	25, // 37: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
-	27, // 38: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
-	29, // 39: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
-	31, // 40: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
-	33, // 41: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
-	2,  // 42: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
-	4,  // 43: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
-	8,  // 44: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
-	10, // 45: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
-	12, // 46: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
-	14, // 47: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
-	16, // 48: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
-	18, // 49: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
-	20, // 50: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
-	22, // 51: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
-	24, // 52: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
-	26, // 53: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
-	28, // 54: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
-	30, // 55: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
-	32, // 56: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
-	34, // 57: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
-	42, // [42:58] is the sub-list for method output_type
-	26, // [26:42] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	36, // 0: conch.v1.OpenRequest.ttl:type_name -> google.protobuf.Duration
+	36, // 1: conch.v1.OpenResponse.ttl:type_name -> google.protobuf.Duration
+	37, // 2: conch.v1.OpenResponse.roll:type_name -> conch.v1.Roll
+	36, // 3: conch.v1.KeepAliveRequest.wait:type_name -> google.protobuf.Duration
+	7,  // 4: conch.v1.KeepAliveResponse.leases:type_name -> conch.v1.Lease
+	6,  // 5: conch.v1.KeepAliveResponse.ended:type_name -> conch.v1.Ended
+	36, // 6: conch.v1.KeepAliveResponse.peers_ttl:type_name -> google.protobuf.Duration
+	5,  // 7: conch.v1.KeepAliveResponse.renewal:type_name -> conch.v1.Renewal
+	36, // 8: conch.v1.Renewal.lengths:type_name -> google.protobuf.Duration
+	36, // 9: conch.v1.Lease.length:type_name -> google.protobuf.Duration
+	36, // 10: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	0,  // 11: conch.v1.AcquireRequest.share:type_name -> conch.v1.Share
+	7,  // 12: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
+	36, // 13: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
+	38, // 14: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
+	36, // 15: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
+	39, // 16: conch.v1.BeginRequest.run:type_name -> conch.v1.Run
+	36, // 17: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
+	36, // 18: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
+	36, // 19: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
+	39, // 20: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
+	36, // 21: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
+	38, // 22: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
+	36, // 23: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
+	0,  // 24: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
+	7,  // 25: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
+	0,  // 26: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
+	7,  // 27: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
+	1,  // 28: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
+	3,  // 29: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
+	8,  // 30: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
+	10, // 31: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
+	12, // 32: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
+	14, // 33: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
+	16, // 34: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
+	18, // 35: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
+	20, // 36: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
+	22, // 37: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
+	24, // 38: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
+	26, // 39: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
+	28, // 40: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
+	30, // 41: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
+	32, // 42: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
+	34, // 43: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
+	2,  // 44: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
+	4,  // 45: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
+	9,  // 46: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
+	11, // 47: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
+	13, // 48: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
+	15, // 49: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
+	17, // 50: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
+	19, // 51: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
+	21, // 52: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
+	23, // 53: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
+	25, // 54: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
+	27, // 55: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
+	29, // 56: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
+	31, // 57: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
+	33, // 58: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
+	35, // 59: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
+	44, // [44:60] is the sub-list for method output_type
+	28, // [28:44] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_locks_proto_init() }
@@ -2646,7 +2745,7 @@ func file_conch_v1_locks_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_locks_proto_rawDesc), len(file_conch_v1_locks_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   35,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import random
 import uuid
 
 from ._client import OPEN_TIME, Client
@@ -17,6 +18,8 @@ from ._tenure import Tenure
 _GRACE = OPEN_TIME  # After the caller's time is over, a peer has this long to answer.
 # A connection may die unnoticed, so Acquire is repeated this often. It keeps its place.
 _REPEAT_TIME = 5.0
+# A request that an overloaded peer has refused is repeated after a random pause. Its limit doubles.
+_OVERLOAD_MIN, _OVERLOAD_MAX = 0.5, 4.0
 
 
 class _AskAgain(ConchError):
@@ -28,6 +31,7 @@ class _AskAgain(ConchError):
 async def acquire(client: Client, want: Message, end: float) -> Tenure:
     """Return a hold of the lock. Even if the time is over, a lock that is free is granted."""
     pauses, last = backoff(1.0), max(end, now()) + _GRACE
+    patience = _OVERLOAD_MIN
     while True:
         client.check_open()
         session = None
@@ -38,20 +42,24 @@ async def acquire(client: Client, want: Message, end: float) -> Tenure:
             return await _request(client, session, request, end, last)
         except ConchError as error:
             client.check_open()
-            if not is_temporary(error) and error.name != "REVOKED":
+            overloaded = error.name == "OVERLOADED"
+            if not is_temporary(error) and error.name != "REVOKED" and not overloaded:
                 raise
             gone = isinstance(error, NoPeer) and not (session and session.retired)
-            if now() >= (end if gone else last):
+            if now() >= (end if gone or overloaded else last):
                 raise _too_late(want["lock"], error) from None
-        await client.changes.until(
-            lambda: client.closing, min(next(pauses), max(end - now(), 0.02))
-        )
+        pause = next(pauses)
+        if overloaded:  # Programs that were refused together must not come back together.
+            pause += random.uniform(0, patience)
+            patience = min(2 * patience, _OVERLOAD_MAX)
+        await client.changes.until(lambda: client.closing, min(pause, max(end - now(), 0.02)))
 
 
 def _too_late(lock: str, error: ConchError) -> ConchError:
     if isinstance(error, NoPeer):
         return NoPeer(str(error))
-    return NotAcquired(f"lock {lock!r} was not acquired in time: {error}")
+    kind = CannotTell if error.name == "OVERLOADED" else NotAcquired
+    return kind(f"lock {lock!r} was not acquired in time: {error}")
 
 
 async def _request(

@@ -22,6 +22,12 @@ _MIN_INTERVAL = 0.005
 _MAX_INTERVAL = 5.0  # A lease counts from the latest keep-alive, so its slack grows with this.
 
 
+def _renewed(leases: list[Message], renewal: Message) -> list[Message]:
+    """Return the leases of a listing with the times of a renewal."""
+    asked, lengths = renewal["askedNs"], renewal["lengths"]
+    return [{**old, "askedNs": asked, "length": lengths[old.get("group", 0)]} for old in leases]
+
+
 class Session:
     """A session at one peer.
 
@@ -42,6 +48,7 @@ class Session:
         self._client, self._changes = client, client.changes
         self._shown = now()  # The latest keep-alive that was answered was sent then.
         self._doubted = False  # The next keep-alive is due at once.
+        self._listed: Message = {}  # It is the latest answer with a numbered list of leases.
         self._farewells: set[asyncio.Future[Message]] = set()
 
     def _follow(self, peers_ttl: float) -> None:
@@ -186,7 +193,13 @@ class Session:
         asked = now_ns()
         known = {hold.leg for hold in self.holds if hold.leg.is_granted()}
         waits = {"wait": format_duration(wait)} if wait else {}
-        answer = await self.call("KeepAlive", timeout, askedNs=asked, **waits)
+        listed = self._listed
+        names = {"listing": listed["listing"]} if "listing" in listed else {}
+        answer = await self.call("KeepAlive", timeout, askedNs=asked, **waits, **names)
+        if "renewal" in answer:
+            answer["leases"] = _renewed(listed["leases"], answer["renewal"])
+        else:
+            self._listed = answer
         self._shown, self._doubted = max(self._shown, asked / 1e9), False
         if "peersTtl" in answer and (ttl := parse_duration(answer["peersTtl"])) != self.peers_ttl:
             self._follow(ttl)

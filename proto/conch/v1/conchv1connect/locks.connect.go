@@ -193,7 +193,8 @@ type LocksClient interface {
 	// While it is under way the session does not end. NOT_FOUND: the session has
 	// ended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.
 	// UNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,
-	// and its asked_ns is not new.
+	// and its asked_ns is not new. RESOURCE_EXHAUSTED: a limit is reached, or the peer is
+	// overloaded. Nothing has happened then.
 	Acquire(context.Context, *v1.AcquireRequest) (*v1.AcquireResponse, error)
 	// Cancel cancels a request, or gives back what it was granted. It may be repeated. A call
 	// of Acquire with this request_id that comes later opens none.
@@ -291,7 +292,8 @@ type LocksHandler interface {
 	// While it is under way the session does not end. NOT_FOUND: the session has
 	// ended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.
 	// UNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,
-	// and its asked_ns is not new.
+	// and its asked_ns is not new. RESOURCE_EXHAUSTED: a limit is reached, or the peer is
+	// overloaded. Nothing has happened then.
 	Acquire(context.Context, *v1.AcquireRequest) (*v1.AcquireResponse, error)
 	// Cancel cancels a request, or gives back what it was granted. It may be repeated. A call
 	// of Acquire with this request_id that comes later opens none.

@@ -1,0 +1,41 @@
+"""Many holds in one session, and a peer that is overloaded."""
+
+import pytest
+from peers import SOON, until
+
+import conch
+
+
+def overloaded(call):
+    failure = {"type": "conch.v1.Failure", "debug": {"name": "OVERLOADED"}}
+    return 429, {"code": "resource_exhausted", "message": "overloaded", "details": [failure]}
+
+
+def test_lock_outlasts_overload(proxy, connect, name):
+    proxy.once("Acquire", overloaded)
+    connect(proxy.addr).lock(name, SOON).release()
+    assert len(proxy.seen("Acquire")) == 2
+
+
+def test_try_cannot_tell_in_overload(proxy, connect, name):
+    proxy.rules["Acquire"] = overloaded
+    with pytest.raises(conch.CannotTell, match="overloaded"):
+        connect(proxy.addr).lock(name, 0)
+
+
+def test_many_holds_live_on_renewals(proxy, connect, name):
+    renewals = []
+
+    def count(call):
+        status, answer = call.forward()
+        if "renewal" in answer:
+            renewals.append(answer)
+        return status, answer
+
+    proxy.rules["KeepAlive"] = count
+    client = connect(proxy.addr, ttl=2)
+    holds = [client.lock(f"{name}-{i}") for i in range(40)]
+    until(lambda: len(renewals) >= 5, "renewals for more than a lease")
+    for hold in holds:
+        hold.check()
+        hold.release()
