@@ -37,6 +37,14 @@ func (h *hold) announce() {
 	}
 }
 
+// changes returns a channel that the next announce closes. The caller holds c.mu.
+func (h *hold) changes() <-chan struct{} {
+	if h.changed == nil {
+		h.changed = make(chan struct{})
+	}
+	return h.changed
+}
+
 // strand ends a leg. The hold ends with it, unless it can move. The caller holds c.mu.
 func (h *hold) strand(l *leg, why error) {
 	if l != h.leg || l.ended != nil {
@@ -67,10 +75,7 @@ func (h *hold) while(ctx context.Context, condition func() bool) (context.Contex
 func (h *hold) await(ctx context.Context, condition func() bool) *leg {
 	for ctx.Err() == nil {
 		h.c.mu.Lock()
-		if h.changed == nil {
-			h.changed = make(chan struct{})
-		}
-		met, l, changed := condition(), h.leg, h.changed
+		met, l, changed := condition(), h.leg, h.changes()
 		h.c.mu.Unlock()
 		if met {
 			return l
@@ -143,22 +148,40 @@ func (h *hold) expect(s *session, now algo.Instant) {
 	h.overdue = now.Add(algo.Duration(s.term()/6 + max(s.term()/16, shortHold)))
 }
 
+// awaitTrouble waits until ctx or the leg has ended, or a renewal is overdue. Once another peer has
+// taken the place of this one, it does not wait for that. It returns the state of that moment.
+func (h *hold) awaitTrouble(ctx context.Context) (l *leg, overdue algo.Instant, stranded bool) {
+	timer := time.NewTimer(time.Hour)
+	defer timer.Stop()
+	for {
+		h.c.mu.Lock()
+		changed := h.changes()
+		l, overdue, stranded = h.leg, h.overdue, h.leg.ended != nil
+		h.c.mu.Unlock()
+		if stranded {
+			return l, overdue, true
+		}
+		timer.Reset(time.Duration(overdue.Sub(h.c.clock())))
+		select {
+		case <-changed:
+			continue
+		case <-timer.C:
+		case <-l.s.serving.Done():
+		case <-ctx.Done():
+		}
+		return l, overdue, false
+	}
+}
+
 // destination waits until the hold has to move, and returns the session to move to. It returns
 // nil if things change first. The old peer keeps its chance until another one has answered.
 func (h *hold) destination(ctx context.Context) (to *session) {
-	h.c.mu.Lock()
-	l, overdue, stranded := h.leg, h.overdue, h.leg.ended != nil
-	h.c.mu.Unlock()
+	l, overdue, stranded := h.awaitTrouble(ctx)
 	ctx, cancel := h.while(ctx, func() bool { return stranded || l.ended == nil && h.overdue == overdue })
 	defer cancel()
 	avoid := l.s
 	if stranded {
 		avoid = nil // A peer that has let the hold go can resume it, too.
-	} else {
-		// Once another peer has taken the place of this one, a lease need not run down first.
-		waiting, cancel := during(ctx, l.s.serving)
-		defer cancel()
-		sleep(waiting, time.Duration(overdue.Sub(h.c.clock())))
 	}
 	if ctx.Err() != nil {
 		return nil
