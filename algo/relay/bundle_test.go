@@ -194,3 +194,17 @@ func TestIgnoresTooManyBundles(t *testing.T) {
 		t.Errorf("the voter sends %+v, want %+v", got, want)
 	}
 }
+
+// A hold with a fresh lease goes from its entry to its bundle without a single renewal.
+func TestBundleNeedsNoSingleRenewal(t *testing.T) {
+	a := newBundler()
+	a.step(algo.Input{Kind: algo.Acquire, Lock: "lock"})
+	a.receive("b", relay.Token{Term: first(1, "b"), Number: 10, Ceiling: 1 << 20, Lease: relay.Lease{Asked: a.now, Length: ttl}})
+	a.pass(ttl / 8)
+	if sent := a.step(algo.Input{Kind: algo.Tick}); len(sent) > 0 {
+		t.Errorf("the holder sends %v", sent)
+	}
+	if m := a.round(t); !slices.ContainsFunc(m.Joined, func(m relay.Member) bool { return m.Lock == "lock" }) {
+		t.Errorf("the round is %+v", m)
+	}
+}

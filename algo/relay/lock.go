@@ -54,6 +54,7 @@ func (l *lock) step(in algo.Input) {
 	for l.voter.elect() || l.owner.win() || l.owner.act() || l.keepStays() || l.carrier.act() || l.tries.act() {
 	}
 	l.stays.answer(l.owner.owns && !l.owner.memo.refused())
+	l.owner.takeSeat()
 	l.voter.usher()
 	l.hearsay.connect(l.owner.owns || l.candidate.waits())
 	l.voter.tidy()

@@ -36,6 +36,7 @@ type tenure struct {
 	patience algo.Instant // until when it keeps the token for sharers that lack the memo; 0: none has
 	answerBy algo.Instant // until when it waits for the answers to its ADMITs
 	seat     *Member      // in a bundle, or nil
+	joins    algo.Instant // when the latest hold has lasted long enough for a bundle, or 0
 }
 
 // take makes this peer the owner of a term. Its own holds that have ended are struck from
@@ -285,6 +286,9 @@ func (o *owner) setAlarm(a *alarm) {
 	a.setLease(o.deadline)
 	a.set(o.asked.Add(o.retry()))
 	a.set(o.rest)
+	if o.inside {
+		a.set(o.joins)
+	}
 	a.set(o.answerBy)
 	if o.inside || !o.room.empty() {
 		a.setLease(o.deadline.Add(-o.ttl/2) + 1)

@@ -18,7 +18,7 @@ func (s *scope) mayBundle() bool {
 	return s.now >= s.loopback.voter.stubs.passBy && s.voters.all(func(v int) bool { return !s.peers[v].legacy })
 }
 
-// enlist returns the seat of a hold that has just asked for time by itself.
+// enlist returns the seat of a hold that has just asked for time by itself, or needs none yet.
 func (s *scope) enlist(seat *Member, r Routine) *Member {
 	switch {
 	case s.bundled(seat, r):
@@ -66,6 +66,24 @@ func (o *owner) routine() Routine {
 }
 
 func (o *owner) inBundle() bool { return o.seat != nil && o.bundled(o.seat, o.routine()) }
+
+// planSeat notes when a hold that has just entered counts as long.
+func (o *owner) planSeat() {
+	if o.joins = 0; len(o.locks) >= o.bundling.Locks {
+		o.joins = o.now.Add(o.ttl / 8)
+	}
+}
+
+// takeSeat enlists a long hold of the whole lock before it has asked even once, if its lease leaves
+// the bundle enough time.
+func (o *owner) takeSeat() {
+	if !o.inside || o.joins == 0 || o.now < o.joins {
+		return
+	}
+	if o.joins = 0; o.deadline.Sub(o.now) >= o.ttl-o.ttl/4 {
+		o.seat = o.enlist(o.seat, o.routine())
+	}
+}
 
 // prolong renews for holds that are short of time, unless a bundle does that.
 func (o *owner) prolong() bool {

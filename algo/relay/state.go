@@ -218,6 +218,7 @@ func (o *owner) append(e *encoder) {
 	o.room.append(e)
 	o.memo.append(e)
 	o.seat.append(e)
+	e.numbers(int64(o.joins))
 }
 
 func (r *register) append(e *encoder) {
