@@ -55,11 +55,14 @@ var votersScripts = map[string]string{
 		staleAB + "- may stay",
 	"V5 a voter keeps its sharers": abcOf5 + "request e 1/2; run; request a 1/2; run; release a; run 20s; late e-a e-b e-c e-d;" +
 		change("vote d") + "request a; run 3s; - enters",
-	"V5 a new voter forgets old requests": soleA + "request a; request b; run; release a; run; release b; run 4s;" +
-		"request a; run; release a; run 4s;" + change("vote b") + "request a; run 2s; + enters",
+	"V5 a new voter forgets old requests": soleA + "run 1s; request a; request b; run; release a; run; release b; run 4s;" +
+		"request a; run; release a; run 4s;" + change("vote b") + "run 2s; request a; run; + enters",
 
 	"V6 a sharer is known before a vote that cannot win": soleA + "request c 1/2; run; request d 1/2; run; release d; run 20s;" +
 		"request d; run; restart d; run; request b; run;" + choose("vote b") + "adopt a; adopt b; run; adopt all; run 40s; - loses; - enters",
+
+	"V6 a short lease keeps its pace": soleA + "request c 1/2; run; request d 1/2; run; release d; run 20s; late c-a;" +
+		change("ttl 60s") + "run 3s; + sends stay",
 
 	"V7 a long lease outlasts a fall": abcOf5 + "request d; run;" + change("ttl 2s") +
 		"late d-a d-b d-c; request e; run 11s; - enters; run 2s; + enters",

@@ -54,6 +54,8 @@ func TestMemos(t *testing.T) {
 	wantMemos(t, dir, false, memo("x", 7, long), memo("y", 9, ""))
 	store(t, dir, erase("y", 9))
 	wantMemos(t, dir, false, memo("x", 7, long))
+	store(t, dir, memo("y", 10, "before"), erase("", 1), memo("z", 11, "after")) // Without a lock, all go.
+	wantMemos(t, dir, true, memo("z", 11, "after"))
 }
 
 // A directory that Open makes may stand for one that was lost, until the peer has all that
