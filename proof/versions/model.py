@@ -13,7 +13,8 @@ from notation import each, every, obeys, require, step
 class World:
     now: float = 0.0
     first: Version
-    latest: Version = World.first  # The versions up to this one are chosen.
+    # The versions up to this one are chosen. The model is never run, so it can name World here.
+    latest: Version = World.first  # noqa: F821
 
     # The rest are ghosts.
     number: int = 0  # The highest number that a majority has confirmed.

@@ -156,14 +156,9 @@ func (s *Scenario) setUp(cmd string, args []string) (err error) {
 	case "managed":
 		s.config.Managed = args[0] == "cluster"
 	case "legacy":
-		for _, a := range args {
-			s.config.Legacy = append(s.config.Legacy, algo.PeerName(a))
-		}
+		s.config.Legacy = append(s.config.Legacy, peerNames(args)...)
 	case "voters":
-		s.config.Voters = nil
-		for _, a := range args {
-			s.config.Voters = append(s.config.Voters, algo.PeerName(a))
-		}
+		s.config.Voters = peerNames(args)
 		slices.Sort(s.config.Voters)
 	case "rates":
 		s.config.Rates = nil
@@ -192,16 +187,20 @@ func (s *Scenario) setUp(cmd string, args []string) (err error) {
 		if s.config.New == nil {
 			return fmt.Errorf("peers: which algorithm do they run?")
 		}
-		s.config.Peers = nil
-		for _, a := range args {
-			s.config.Peers = append(s.config.Peers, algo.PeerName(a))
-		}
+		s.config.Peers = peerNames(args)
 		if s.config.TTL > 0 {
 			s.config.Invariant = s.Invariant
 		}
 		s.net, err = NewNetwork(s.config)
 	}
 	return err
+}
+
+func peerNames(words []string) (names []algo.PeerName) {
+	for _, w := range words {
+		names = append(names, algo.PeerName(w))
+	}
+	return names
 }
 
 // setTime sets a duration; that of a lease decides what the others are by default.
