@@ -32,8 +32,9 @@ type cluster struct {
 	idle    atomic.Bool // Nobody competes.
 
 	mu      sync.Mutex
-	holder  *conch.Hold // the latest
-	written int         // the highest count that the voters have confirmed
+	holder  *conch.Hold     // the latest
+	inside  context.Context // It ends when that holder calls Unlock.
+	written int             // the highest count that the voters have confirmed
 }
 
 // run runs a test in virtual time, with the founders a, b and c.
@@ -126,11 +127,13 @@ func (c *cluster) enter(peer *conch.Peer) bool {
 		return false
 	}
 	defer func() { _ = hold.Unlock() }() // It may be lost.
+	inside, leave := context.WithCancel(context.Background())
+	defer leave() // Unlock passes the lock on before it ends the hold's context.
 	c.mu.Lock()
-	if c.holder != nil && (c.holder.Context().Err() == nil || c.holder.Token() >= hold.Token()) {
+	if c.holder != nil && (c.inside.Err() == nil && c.holder.Context().Err() == nil || c.holder.Token() >= hold.Token()) {
 		c.t.Errorf("%s enters with token %d after %d, whose context has the error %v", peer.Name(), hold.Token(), c.holder.Token(), c.holder.Context().Err())
 	}
-	c.holder = hold
+	c.holder, c.inside = hold, inside
 	written := c.written
 	c.mu.Unlock()
 	note, err := hold.Note(ctx)
