@@ -66,7 +66,7 @@ func TestVotersChangeWithGossip(t *testing.T) {
 		time.Sleep(3 * ttl)
 		hold := c.hold("x")
 		c.crash("c")
-		c.become("e", "ab", "abd", "abde", "abdef", "bdef", "def")
+		c.become("a", "ab", "abd", "abde", "abdef", "bdef", "def") // A voter has links to all that may get a vote.
 		c.works("abdefx", "def") // Former voters stay, as peers that come and go.
 		c.stop("a")
 		c.stop("b")
