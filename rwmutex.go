@@ -42,8 +42,7 @@ func (m *RWMutex) RLock(ctx context.Context, options ...Option) (*Hold, error) {
 	return m.RLocker().Lock(ctx, options...)
 }
 
-// TryRLock tries to get the lock as a reader, and gives up after half a second at the latest,
-// or when ctx ends. The error then wraps ErrNotAcquired.
+// TryRLock tries to get the lock as a reader, and gives up soon. See Mutex.TryLock.
 func (m *RWMutex) TryRLock(ctx context.Context, options ...Option) (*Hold, error) {
 	return m.RLocker().TryLock(ctx, options...)
 }

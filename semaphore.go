@@ -46,8 +46,7 @@ func (s *Semaphore) Acquire(ctx context.Context, k int, options ...Option) (*Hol
 	return s.Locker(k).Lock(ctx, options...)
 }
 
-// TryAcquire takes room for k, and gives up after half a second at the latest, or when ctx ends.
-// The error then wraps ErrNotAcquired.
+// TryAcquire takes room for k, and gives up soon. See Mutex.TryLock.
 func (s *Semaphore) TryAcquire(ctx context.Context, k int, options ...Option) (*Hold, error) {
 	return s.Locker(k).TryLock(ctx, options...)
 }

@@ -168,7 +168,7 @@ COUNTEREXAMPLES = {
     "rule 34: the time of a sharer does not end early": f"{READER} {PASS} {RELEASE} {WRITER}",
     "rule 38: a downgraded hold goes on the list": f"{WRITER} downgrade enter",
     "rule 54: RELEASE names the sharers that have time": f"{READER} {RELEASE} {WRITER}",
-    "rule 54: a voter takes over the sharers of RELEASE": f"{READER} {RELEASE} {WRITER}",
+    "rule 54: a voter takes over those sharers": f"{READER} {RELEASE} {WRITER}",
     "rule 55: an owner lists the sharer that it admits": f"{ADMITTED} enter",
     "rule 56: a peer does not enter after it has vouched for that number": (
         f"{ADMITTED} vouch_for_admitted owner_hears_left enter receive_admit"

@@ -94,6 +94,7 @@ func (m mistake) checks() map[string]overlay.Tests {
 		"scenario": in(".", "^TestScenarios$/^("+cmp.Or(m.stories, about+"|epoch")+")$"),
 		"paper":    in(own, "^TestPaper/^(alone|epoch)$"),
 		"live":     in(own, "^TestLive$/^"+about+"$"),
+		"keeps":    in(own, "^TestKeepsSharer$"),
 		"unit":     in(own, "^TestIgnores"),
 	}
 }

@@ -51,8 +51,8 @@ var scripts = map[string]string{
 		"release b; request b; + enters",
 	"a carrier stops while its sharer is inside": "request a 1/2; run; program 1 issue a; run; request b 1/2; run; replace a; deliver a b; run;" +
 		"release b; request b; - enters",
-	"a peer stops after a crash": "request a 1/2; run; request b 1/2; run; restart a; run; request a 1/2; cancel a; run; replace a; deliver a b;" +
-		"release b; request b; - enters",
+	"a peer stops after a crash": "request a 1/2; run; request b 1/2; run; restart a; run; request a 1/2; cancel a; run; replace a;" +
+		"deliver all; run; release b; request b; run; - enters",
 
 	"an owner uses the numbers of a lost disk": "late d-c; request d; run; wipe b; late d-a d-b d-c a-e e-d;" +
 		strings.Repeat("release d; request d;", 100) + "run 13s; request e; run; + enters",

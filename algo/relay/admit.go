@@ -125,7 +125,7 @@ func (l *lock) receiveAdmit(from int, m Admit) {
 		c.tellAll(false)
 	}
 	for ; number <= last; number++ {
-		l.send(from, Left{Number: number}, whyDeclines)
+		l.tellVoters(algo.Output{Message: Left{Number: number}, Why: whyDeclines}) // The token may have moved on.
 	}
 }
 

@@ -122,4 +122,11 @@ func (v *voter) passRelease(m Release, unreached []Life) {
 	}
 }
 
+// mayShutOut reports whether a winner renews at once for the sake of the sharers. Until then a voter
+// that does not know them lets none stay (rule 31), and they may need it while another one is down.
+func (o *owner) mayShutOut() bool {
+	renewed := func(v int) bool { return o.support[v].got != 0 }
+	return !o.room.empty() && o.term == o.candidate.won && !o.voters.all(o.reaches) && !o.voters.majority(renewed)
+}
+
 var whyFarewell = algo.Reason{Text: "stops, and says that its sharers are out"}

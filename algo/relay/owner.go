@@ -128,7 +128,7 @@ func (o *owner) act() bool {
 	switch {
 	case !o.owns:
 		return false
-	case o.seek() || o.unseals() && o.renew():
+	case o.seek() || (o.unseals() || o.mayShutOut()) && o.renew():
 		return true
 	case o.inside:
 		return o.deadline.Sub(o.now) < o.ttl/2 && o.prolong() || o.ceiling-o.number < block/2 && o.renew() // rule 12

@@ -161,7 +161,7 @@ func (v *voter) receiveRelease(from int, m Release) {
 	unreached := m.Unreached
 	m.Unreached = nil
 	v.passRelease(m, unreached)
-	if v.vote.term == m.Term { // rule 54
+	if v.vote.term == m.Term || v.votes && v.vote.term.IsZero() { // rule 54
 		v.ledger.merge(v.Process, m.Inside...)
 	}
 	v.base = max(v.base, m.Number)

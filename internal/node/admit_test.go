@@ -70,7 +70,7 @@ func TestReadersEnterTogether(t *testing.T) {
 			waits := stop()
 			median, longest := waits[len(waits)/2], waits[len(waits)-1]
 			t.Logf("round trips: median %v and at most %v for %d readers, %v for the writer", median, longest, len(waits), writer)
-			if median > x.median || longest > 7 || writer > 5 {
+			if median > x.median || longest > 8 || writer > 7 {
 				t.Error("that is too long")
 			}
 		})

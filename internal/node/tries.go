@@ -15,8 +15,8 @@ import (
 var ErrBusy = fault.Errorf(fault.ErrTaken, "it is in use at this peer: %v", fault.ErrNotAcquired)
 
 // ErrBehind is returned instead of ErrBusy if that caller is not inside, and waits for peers
-// that are down.
-var ErrBehind = fmt.Errorf("another caller at this peer waits for peers that are down: %w", fault.ErrCannotTell)
+// that are down or abstain.
+var ErrBehind = fmt.Errorf("another caller at this peer waits for peers that are not ready: %w", fault.ErrCannotTell)
 
 // turnsAway returns why a try need not ask, if so. A sharer may fit in beside other sharers.
 func (n *Node) turnsAway(l *lock, share algo.Share) error {
@@ -29,10 +29,16 @@ func (n *Node) turnsAway(l *lock, share algo.Share) error {
 		return ErrBusy
 	case !share.Whole() && !slices.ContainsFunc(l.waiters, whole):
 		return nil
-	case slices.ContainsFunc(n.missing(l), down):
+	case slices.ContainsFunc(n.missing(l), down) || n.abstains():
 		return ErrBehind
 	}
 	return ErrBusy
+}
+
+// abstains reports whether this peer grants nothing for now.
+func (n *Node) abstains() bool {
+	a, ok := n.process.(abstainer)
+	return ok && a.Abstains() > n.now
 }
 
 // try asks the process whether the open request is kept waiting by a hold, if a caller wants

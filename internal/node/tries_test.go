@@ -86,7 +86,7 @@ func TestTryIsAnswered(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if took := trips(began); taken != len(c.names)-1 || took > 2 {
+		if took := trips(began); taken != len(c.names)-1 || took > 2.5 { // Voters may have to ask for their votes back.
 			t.Errorf("%d tries are told that the lock is taken, after %v round trips", taken, took)
 		}
 	})
@@ -154,6 +154,15 @@ func TestTryCannotTell(t *testing.T) {
 		c.share("a", "x", whole).Release()
 		c.crash("a")
 		_, _ = c.tries("b", whole, fault.ErrCannotTell, most)
+	})
+	apart(t, "all abstain", 3, nil, func(t *testing.T, c *cluster) {
+		for _, name := range c.names {
+			c.crash(name)
+			c.start(name)
+			wait(time.Second)
+		}
+		c.call(t.Context(), "c", "x", whole)
+		_, _ = c.tries("c", whole, fault.ErrCannotTell, 0)
 	})
 	apart(t, "no majority", 3, nil, func(t *testing.T, c *cluster) {
 		c.crash("a")

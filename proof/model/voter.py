@@ -82,7 +82,7 @@ def receive_release(v: Voter, t: Term) -> None:
     """Rules 5 and 54."""
     require(t.released and not t.carried)
     for h in every(Hold):
-        if v.votes and v.term == t and obeys("rule 54: a voter takes over the sharers of RELEASE"):
+        if (not v.votes or v.term == t) and obeys("rule 54: a voter takes over those sharers"):
             v.known[h] = max(v.known[h], min(t.names[h], World.now + World.ttl))
     if obeys("rule 5: RELEASE raises base"):
         v.base = max(v.base, t.last)

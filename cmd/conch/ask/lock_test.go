@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -343,6 +344,23 @@ func TestLockTraceparent(t *testing.T) {
 		}
 		if got := v.Locks[0].Holder.Trace; first != tt.env || got != tt.want || !strings.Contains(holder.err.String(), tt.err) || tt.err == "" && holder.err.Len() > 0 {
 			t.Errorf("%q: the command has %q, others see %q; %s", tt.env, first, got, holder.err.String())
+		}
+	}
+}
+
+// A try that gets no answer says so, even where a lock that is taken is no failure.
+func TestLockCannotTell(t *testing.T) {
+	t.Parallel()
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // The other voter never answers.
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	_, addr := conchtest.Alone(t, "--peer", "b="+silent.Addr().String())
+	for code, flags := range map[int][]string{exit.NotAcquired: nil, 0: {"--code-not-acquired", "0", "--and", "y"}} {
+		r := startLock(t, addr, append(append([]string{"x", "--try"}, flags...), "--", "echo", "never")...)
+		if r.end() != code || r.out.Len() > 0 || !strings.Contains(r.err.String(), "cannot tell whether it is free") {
+			t.Errorf("%v: %v, stdout %q, stderr %q", flags, r.ProcessState, r.out.String(), r.err.String())
 		}
 	}
 }

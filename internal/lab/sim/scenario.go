@@ -116,6 +116,28 @@ func (s *Scenario) Exec(line string) (string, error) {
 // defaultDrift is the bound that peers are told if a scenario names none.
 const defaultDrift = 1000
 
+// setFeature reads a line of two words that switches something on.
+func (s *Scenario) setFeature(cmd, word string) {
+	switch cmd {
+	case "forget":
+		s.config.Forget = word == "clock"
+	case "tries":
+		s.config.Tries = word == "checked"
+	case "wall":
+		s.config.Wall = word == "clock"
+	case "memos":
+		if word == "removed" {
+			s.config.Removes = true
+		} else {
+			s.config.Memos, s.config.Blank = true, word == "blank"
+		}
+	case "open":
+		s.config.Open = word == "cluster"
+	case "managed":
+		s.config.Managed = word == "cluster"
+	}
+}
+
 func (s *Scenario) setUp(cmd string, args []string) (err error) {
 	if len(args) == 0 {
 		return fmt.Errorf("%s what?", cmd)
@@ -137,24 +159,10 @@ func (s *Scenario) setUp(cmd string, args []string) (err error) {
 		}
 	case "ttl", "linger", "turns":
 		return s.setTime(cmd, args[0])
-	case "forget":
-		s.config.Forget = args[0] == "clock"
-	case "tries":
-		s.config.Tries = args[0] == "checked"
-	case "wall":
-		s.config.Wall = args[0] == "clock"
-	case "memos":
-		if args[0] == "removed" {
-			s.config.Removes = true
-		} else {
-			s.config.Memos, s.config.Blank = true, args[0] == "blank"
-		}
-	case "open":
-		s.config.Open = args[0] == "cluster"
+	case "forget", "tries", "wall", "memos", "open", "managed":
+		s.setFeature(cmd, args[0])
 	case "links":
 		s.config.Linking, err = parseLinking(args[0])
-	case "managed":
-		s.config.Managed = args[0] == "cluster"
 	case "legacy":
 		s.config.Legacy = append(s.config.Legacy, peerNames(args)...)
 	case "voters":
