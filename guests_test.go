@@ -50,7 +50,7 @@ func inStar(t *testing.T, size int, test func(*star)) {
 		logger := slog.New(slog.NewTextHandler(s, &slog.HandlerOptions{Level: slog.LevelWarn}))
 		all := virtual.Peers(size)
 		for name := range all {
-			peer, err := s.world.Join(t.Context(), conch.Config{Name: name, Peers: all, Voters: []string{"a", "b", "c"}, TTL: starTTL, Logger: logger})
+			peer, err := s.world.Join(t.Context(), conch.Config{Name: name, Peers: all, Voters: []string{"a", "b", "c"}, TTL: starTTL, Logger: logger, Managed: true})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -174,6 +174,24 @@ func TestGuestSeesUnlinkedHolder(t *testing.T) {
 		if all, err := s.peers["f"].Look(s.t.Context(), ""); err != nil || len(all.Silent) != 2 {
 			s.t.Errorf("of all locks, f sees %+v, %v", all, err)
 		}
+	})
+}
+
+// One guest can give another a vote, and the new voter links to all.
+func TestGuestGivesGuestAVote(t *testing.T) {
+	inStar(t, 6, func(s *star) {
+		time.Sleep(3 * starTTL)
+		if v, err := s.peers["d"].Voters(s.t.Context()); err != nil || v.Members[4].State != view.MemberUnlinked {
+			s.t.Errorf("d shows %+v, %v", v.Members, err)
+		}
+		change := conch.Change{Add: "e", Addr: virtual.Addr("e"), Remove: "c"}
+		if _, err := s.peers["d"].ChangeVoters(s.t.Context(), change, conch.Request{By: "test"}, nil); err != nil {
+			s.t.Fatal(err)
+		}
+		time.Sleep(4 * starTTL)
+		s.links("e", "a", "b", "c", "d", "f")
+		s.links("f", "a", "b", "e")
+		s.unlock(<-s.lock("f"))
 	})
 }
 

@@ -40,6 +40,9 @@ const (
 	// MemberWiped is a voter that is connected, but has lost the directory to which its vote
 	// belongs. It serves programs, and does not vote until it is replaced by itself.
 	MemberWiped MemberState = "wiped"
+	// MemberUnlinked is a member without a vote to which the peer that was asked, which has none
+	// either, has no link now. A voter knows whether it is up.
+	MemberUnlinked MemberState = "unlinked"
 )
 
 // Step is one part of a change. Each step makes a new version of the configuration.

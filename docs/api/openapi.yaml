@@ -1889,7 +1889,7 @@ components:
         voter:
           type: boolean
         state:
-          description: "up, down, or wiped: it has lost the directory to which its vote belongs"
+          description: "It is up, down, wiped (it has lost the directory to which its vote belongs), or unlinked (neither\nit nor the peer that was asked has a vote, and they have no link now)."
           type: string
         reason:
           description: "why it is down"

@@ -240,9 +240,10 @@ type Membership struct {
 
 // MemberState is where a peer stands. A voter has its vote if Configuration.HasVote for its ID.
 type MemberState struct {
-	Name   algo.PeerName
-	Up     bool
-	Reason string // why it is down
+	Name     algo.PeerName
+	Up       bool
+	Reason   string // why it is down
+	Unlinked bool   // as in PeerStatus
 	// Follows means that it can adopt versions, as of its last contact. A peer of an earlier version
 	// of Conch cannot, nor can a voter that is not managed. From version 1 on they have no links.
 	Follows bool
@@ -271,6 +272,7 @@ func (n *Node) Membership() Membership {
 		p := n.peers[name]
 		if p != nil {
 			s.Up, s.Reason, s.Follows = p.up, p.reason, p.follows
+			s.Unlinked = n.peerStatus(name, p).Unlinked()
 		}
 		if p == nil || !p.gone {
 			all.Peers = append(all.Peers, s)

@@ -36,7 +36,7 @@ func (c *Cluster) survey() Survey {
 	m := c.Node.Membership()
 	s := Survey{Configuration: m.Configuration, Self: c.Self, Classic: c.Classic, Open: m.Open, Peers: make(map[algo.PeerName]Peer, len(m.Peers))}
 	for _, p := range m.Peers {
-		peer := Peer{Reason: p.Reason}
+		peer := Peer{Reason: p.Reason, Unlinked: p.Unlinked}
 		if m, _ := s.Member(p.Name); p.Up && !p.Known && p.Follows && (m.Votes || s.Version > 0) {
 			peer.Reason = "it has only just connected"
 		} else if p.Up {
@@ -58,6 +58,7 @@ func (c *Cluster) View() (view.Voters, error) {
 
 // Change takes the steps of a valid change, and returns the configuration after them.
 func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, progress func(view.Step)) (view.Voters, error) {
+	defer c.reach(ctx, change)()
 	if change.DryRun {
 		s := c.survey()
 		steps, err := Plan(s, change)

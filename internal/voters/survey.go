@@ -30,15 +30,17 @@ type Survey struct {
 	Peers map[algo.PeerName]Peer
 }
 
-// Peer is the state of one peer. If it is down, only Reason and Addr are set.
+// Peer is the state of one peer. If it is down, only Reason, Addr and Unlinked are set.
 type Peer struct {
-	Up      bool
-	Reason  string // why it is down
-	Addr    string // where it is looked for
-	Follows bool   // It can adopt versions. An older release cannot, nor can a voter that is not managed.
-	Managed bool
-	ID      algo.MemberID
-	Version uint64
+	Up     bool
+	Reason string // why it is down
+	Addr   string // where it is looked for
+	// Unlinked means that it is not Up, but may run: neither it nor this peer has a vote.
+	Unlinked bool
+	Follows  bool // It can adopt versions. An older release cannot, nor can a voter that is not managed.
+	Managed  bool
+	ID       algo.MemberID
+	Version  uint64
 	// Settled means that it has outwaited the leases of the version before, and has the notes.
 	Settled bool
 	// Undecided means that it has accepted a next version, and does not know the outcome.
@@ -48,6 +50,8 @@ type Peer struct {
 // state returns the state of a member.
 func (s *Survey) state(m algo.Member) view.MemberState {
 	switch p := s.Peers[m.Name]; {
+	case p.Unlinked:
+		return view.MemberUnlinked
 	case !p.Up:
 		return view.MemberDown
 	case m.Votes && p.ID != m.ID:

@@ -44,6 +44,9 @@ func upVoters(s *conch.Status) (names []string) {
 	return names
 }
 
+// unlinkedRemark explains the state of a peer without a vote at another such peer.
+const unlinkedRemark = "no link is needed; a voter knows whether it is up"
+
 // Peers writes a table of what a peer knew at that time.
 func Peers(out io.Writer, s *conch.Status, at time.Time) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
@@ -84,11 +87,11 @@ func Peers(out io.Writer, s *conch.Status, at time.Time) error {
 		row(&p, state, trip, strings.Join(remarks, "; "))
 	}
 	for _, p := range s.Unlinked {
-		remark := "neither has a vote; a voter knows whether it is up"
+		remark := unlinkedRemark
 		if p.Suspected != "" {
 			remark = "suspected: " + p.Suspected
 		}
-		row(&p, "no link", "-", remark)
+		row(&p, "unlinked", "-", remark)
 	}
 	return w.Flush()
 }

@@ -57,6 +57,8 @@ func remarks(v *view.Voters, m view.Member) (list []string) {
 	switch {
 	case m.State == view.MemberDown:
 		list = append(list, m.Reason)
+	case m.State == view.MemberUnlinked:
+		list = append(list, unlinkedRemark)
 	case m.State == view.MemberWiped:
 		list = append(list, fmt.Sprintf("its directory is new: run conch voters replace %s %[1]s", m.Name))
 	case m.Version != v.Version:

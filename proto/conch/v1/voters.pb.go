@@ -199,14 +199,16 @@ func (x *Configuration) GetUndecided() bool {
 
 // Member is a peer that the configuration names.
 type Member struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Addr          string                 `protobuf:"bytes,2,opt,name=addr,proto3" json:"addr,omitempty"`
-	Voter         bool                   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
-	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`      // up, down, or wiped: it has lost the directory to which its vote belongs
-	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`    // why it is down
-	Managed       bool                   `protobuf:"varint,6,opt,name=managed,proto3" json:"managed,omitempty"` // it is up, and runs with the setting managed
-	Version       uint64                 `protobuf:"varint,7,opt,name=version,proto3" json:"version,omitempty"` // that it has adopted, if it is up
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Addr  string                 `protobuf:"bytes,2,opt,name=addr,proto3" json:"addr,omitempty"`
+	Voter bool                   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
+	// It is up, down, wiped (it has lost the directory to which its vote belongs), or unlinked (neither
+	// it nor the peer that was asked has a vote, and they have no link now).
+	State         string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
+	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`    // why it is down
+	Managed       bool   `protobuf:"varint,6,opt,name=managed,proto3" json:"managed,omitempty"` // it is up, and runs with the setting managed
+	Version       uint64 `protobuf:"varint,7,opt,name=version,proto3" json:"version,omitempty"` // that it has adopted, if it is up
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -1,0 +1,43 @@
+package voters
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// reachTime is how long a change waits for links on demand before it takes their peers for down.
+const reachTime = 2 * time.Second
+
+// reach keeps links to the peers that a change names, until stop is called. Two peers without a
+// vote have none otherwise, and the plan depends on whether these peers run.
+func (c *Cluster) reach(ctx context.Context, change Change) (stop func()) {
+	names := slices.DeleteFunc([]algo.PeerName{algo.PeerName(change.Add), algo.PeerName(change.Remove), algo.PeerName(change.Move)},
+		func(name algo.PeerName) bool { return name == "" })
+	ctx, cancel := context.WithCancel(ctx)
+	attempt := func(within time.Duration) {
+		ctx, cancel := context.WithTimeout(ctx, within)
+		defer cancel()
+		c.Node.Reach(ctx, names...)
+	}
+	attempt(reachTime)
+	var keeps sync.WaitGroup
+	keeps.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-c.Node.PeersChanged(): // A step may have added one of them, or taken a vote.
+			case <-time.After(time.Duration(c.Node.TTL())):
+			}
+			attempt(0)
+		}
+	})
+	return func() {
+		cancel()
+		keeps.Wait()
+	}
+}
