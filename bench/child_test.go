@@ -30,6 +30,8 @@ func TestMain(m *testing.M) {
 		err = linkChild(os.Stdin, os.Stdout)
 	case "crowd":
 		err = crowdChild(os.Stdin, os.Stdout)
+	case "member":
+		err = memberChild(os.Stdin, os.Stdout)
 	case "served":
 		err = servedChild(os.Stdin, os.Stdout)
 	case "socket":
