@@ -115,9 +115,12 @@ func (c *candidate) unlinked() {
 	}
 }
 
+// isDue reports whether it is time to refresh the open request.
+func (c *candidate) isDue() bool { return c.waits() && c.refresh <= c.now }
+
 // repeat refreshes the open request when that is due, since peers forget it after a TTL.
 func (c *candidate) repeat() {
-	if c.waits() && c.refresh <= c.now {
+	if c.isDue() {
 		c.fresh = false
 		c.tellAll(c.told)
 	}

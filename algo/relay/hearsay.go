@@ -73,11 +73,17 @@ func (h *hearsay) first() (first *rumor) {
 }
 
 // connect asks for links to the waiters that were heard of in this step, if this peer has the token
-// or expects it. A token that has left at once needs none.
+// or expects it. A token that has left at once needs none. A new link costs far more than a
+// handoff through a voter, and the line may change all the time, so new ones are rationed.
 func (h *hearsay) connect(expects bool) {
 	for k := range h.list {
 		e := &h.list[k]
-		if e.fresh && expects && !h.voters.contains(h.index(e.stamp.Peer)) {
+		switch i := h.index(e.stamp.Peer); {
+		case !e.fresh || !expects || h.voters.contains(i):
+		case i >= 0 && h.reaches(i):
+			h.connectTo(e.stamp.Peer)
+		case h.now >= h.dials:
+			h.dials = h.now.Add(h.ttl / 8)
 			h.connectTo(e.stamp.Peer)
 		}
 		e.fresh = false

@@ -77,6 +77,9 @@ func (l *lock) expire() {
 	l.voter.expire()
 	l.queue.expire()
 	l.hearsay.expire()
+	if l.candidate.isDue() {
+		l.owner.room.callUnlinked()
+	}
 	l.candidate.repeat()
 	l.tries.expire()
 }

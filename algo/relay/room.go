@@ -79,6 +79,16 @@ func (r *room) linked(i int) {
 	}
 }
 
+// callUnlinked lets a guest ask once more about the sharers that it does not reach. The voters may
+// not have reached them either (rule 59).
+func (r *room) callUnlinked() {
+	for i := range r.sharerList {
+		if s := &r.sharerList[i]; !r.votes && !r.mayCall(r.index(s.Peer), s.Incarnation) {
+			s.called = false
+		}
+	}
+}
+
 // callAgain lets call ask everybody once more, for another request; or only the sharers of
 // one peer, over a new link: WAIT or LEFT may have been lost with the old one.
 func (r *room) callAgain(only algo.PeerName) {

@@ -162,6 +162,22 @@ func TestGuestsTakeTurns(t *testing.T) {
 	}
 }
 
+// A guest whose successor changes all the time makes few links.
+func TestLinksAreRationed(t *testing.T) {
+	s := newStar(t, 20)
+	links := s.Links()
+	s.ask(3, whole)
+	s.enters(3, 1)
+	for i := 4; i < 23; i++ {
+		s.ask(i, whole)
+		s.Pass(trip / 4)
+		s.Step(i, algo.Input{Kind: algo.Cancel, Lock: "x"})
+	}
+	if s.Pass(starTTL); s.Links() != links+1 {
+		t.Errorf("%d links were made, want 1", s.Links()-links)
+	}
+}
+
 // A writer hears through the voters when a reader leaves.
 func TestWriterWaitsForUnlinkedReader(t *testing.T) {
 	s := newStar(t, 10)
@@ -172,6 +188,31 @@ func TestWriterWaitsForUnlinkedReader(t *testing.T) {
 	s.Pass(2 * starTTL)
 	s.leave(5)
 	s.enters(6, 1)
+}
+
+// A CALL that the voters could not pass on is repeated with the request.
+func TestCallIsRepeated(t *testing.T) {
+	s := newStar(t, 10)
+	s.Setup = 0
+	reader := algo.Share{Take: 1, Of: algo.Many}
+	for _, i := range []int{5, 1} {
+		s.ask(i, reader)
+		s.Pass(3 * trip)
+	}
+	s.leave(1)
+	s.leave(5)
+	turn := func(kind algo.InputKind) {
+		for voter := range 3 {
+			s.Step(voter, algo.Input{Kind: kind, From: "p00005"})
+		}
+	}
+	turn(algo.Down)
+	s.ask(6, whole)
+	s.Pass(3 * trip)
+	turn(algo.Up)
+	if s.Pass(starTTL / 3); len(s.entries) != 3 {
+		t.Errorf("the writer has not entered: %v", s.entries)
+	}
 }
 
 // A CANCEL follows its request, so the token stays where it is.
