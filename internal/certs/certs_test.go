@@ -178,7 +178,7 @@ func TestReplaced(t *testing.T) {
 		{"empty", whole[cert], nil, "has no PEM data"},
 		{"other key", whole[cert], foreign.Key, "does not fit"},
 		{"other authority", foreign.Cert, foreign.Key, "was issued by"},
-		{"expired", expired.Cert, expired.Key, "has expired"},
+		{"expired", expired.Cert, expired.Key, "expired at"},
 	} {
 		log.Reset()
 		certstest.Write(t, cert, c.cert)

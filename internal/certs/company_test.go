@@ -141,7 +141,7 @@ func TestEndOfChain(t *testing.T) {
 		}
 	}
 	s := open(t, ct.Install(t, filepath.Join(trusted(t, root), "a.pem"), leaf, expired))
-	check(t, "a source with an expired authority", s.Flaw(time.Now()), `the authority "middle" has expired`)
+	check(t, "a source with an expired authority", s.Flaw(time.Now()), `the authority "middle" expired at`)
 }
 
 // Files that could not do the job of those in use never replace them.
@@ -168,7 +168,7 @@ func TestReplacedOnlyByUsable(t *testing.T) {
 		"is in the trust domain":  {root.Sign(t, "spiffe://staging/peer/a")},
 		"usage serverAuth":        {root.Sign(t, idOfA, ct.Only(x509.ExtKeyUsageClientAuth))},
 		"usage clientAuth":        {servers.Sign(t, idOfA), servers},
-		"has expired":             {expired.Sign(t, idOfA), expired},
+		"expired at":              {expired.Sign(t, idOfA), expired},
 		"put all intermediate on": {servers.Sign(t, idOfA)},
 	} {
 		ct.Install(t, path, chain...)

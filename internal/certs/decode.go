@@ -162,7 +162,7 @@ func (f file) lacks(what string) error {
 	case len(blocks) > 0:
 		return fmt.Errorf("%s: it has no %s in PEM format, but a %.40q block; is it the right file?", f.path, what, blocks[0].Type)
 	case damage != nil:
-		return fmt.Errorf("%s has no complete PEM data; copy it again", f.path)
+		return fmt.Errorf("%s has no PEM data that is complete; copy it again", f.path)
 	}
 	return fmt.Errorf("%s has no PEM data, and no %s in DER; conch tls makes certificates and keys", f.path, what)
 }

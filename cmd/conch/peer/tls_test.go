@@ -32,7 +32,7 @@ func TestCheckAsThePeer(t *testing.T) {
 		{"socket = '/" + strings.Repeat("x", 200) + "'", "choose a shorter one", exit.Misused},
 		{"tls-cert = 'DIR/host.pem'", "unless tls-names says", exit.Misused},
 		{"tls-cert = 'DIR/host.pem'\ntls-names = '*.example.org'", "a.toml:4: tls-names: ", exit.Misused},
-		{"tls-cert = 'DIR/old.pem'", "a.toml:3: tls-cert: the certificate of peer a has expired", exit.Misused},
+		{"tls-cert = 'DIR/old.pem'", "a.toml:3: tls-cert: the certificate of peer a expired at", exit.Misused},
 		{"tls-cert = 'DIR/old.pem'\ntls-domain = 'staging'", "allows only staging", exit.Misused},
 	} {
 		path := filepath.Join(dir, "a.toml")

@@ -187,9 +187,9 @@ func TestShowOfCompany(t *testing.T) {
 func TestRenewOnlyByUsable(t *testing.T) {
 	t.Parallel()
 	for want, root := range map[string]*certstest.Cert{
-		"":            certstest.Root(t, "root"),
-		"has expired": certstest.Root(t, "root", certstest.Ends(-time.Minute)),
-		"clientAuth":  certstest.Root(t, "root", certstest.Only(x509.ExtKeyUsageServerAuth)),
+		"":           certstest.Root(t, "root"),
+		"expired at": certstest.Root(t, "root", certstest.Ends(-time.Minute)),
+		"clientAuth": certstest.Root(t, "root", certstest.Only(x509.ExtKeyUsageServerAuth)),
 	} {
 		dir, old := t.TempDir(), root.Sign(t, "spiffe://prod/peer/a")
 		certstest.Install(t, filepath.Join(dir, "ca.pem"), root)
