@@ -112,7 +112,7 @@ type Config struct {
 	// silence is noticed. A peer sends a heartbeat every TTL/8, and counts as down once
 	// three of them are missing. The TTL should be much longer than four round trips of
 	// the network. The default is 5 s, the minimum MinTTL, the maximum MaxTTL. All
-	// peers must use the same TTL.
+	// peers must use the same TTL. To change it while the cluster runs, see Managed.
 	TTL time.Duration
 
 	// Dir is a directory for the state that must survive a restart. Each peer needs its
@@ -362,7 +362,7 @@ func (c *Config) completeVoters(peers Peers) error {
 	found, names := c.finder() != nil, slices.Sorted(maps.Keys(peers))
 	if len(c.Voters) == 0 {
 		if found {
-			return wrong("Voters", "no voters are given: if peers are found at run time, name those whose votes count, the same at every peer and for as long as the cluster exists")
+			return wrong("Voters", "no voters are given: if peers are found at run time, name those whose votes count, the same at every peer")
 		}
 		c.Voters = names
 	}

@@ -127,6 +127,9 @@ func (c *Cluster) late(step Step, limit time.Duration) error {
 			text += fmt.Sprintf(", with the right address if this one is wrong, or give up with conch voters remove %s", name)
 		}
 	}
+	if p := s.Peers[name]; step.Action == view.StepVote && s.Version == 0 && p.Managed && !p.Settled {
+		text += fmt.Sprintf(". If %s was a voter before, start it with an empty directory", name)
+	}
 	return refuse("%s", text)
 }
 

@@ -273,7 +273,7 @@ func (p *planner) vote(name algo.PeerName) {
 	case !peer.Up:
 		waits = fmt.Sprintf("%s to answer", name)
 	case !peer.Managed:
-		waits = fmt.Sprintf("%s to be restarted with managed = true", name)
+		waits = fmt.Sprintf("%s to be restarted with managed = true and a dir", name)
 	}
 	peer.Up = true
 	p.Peers[name] = peer

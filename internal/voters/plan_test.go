@@ -46,7 +46,7 @@ func TestPlan(t *testing.T) {
 	}{
 		{"a b c", Change{Add: "d", Addr: "d:1"}, "d joins at d:1 without a vote; (d to answer at d:1) d gets a vote"},
 		{"a b c d?", Change{Add: "d"}, "d gets a vote"},
-		{"a b c d?!", Change{Add: "d"}, "(d to be restarted with managed = true) d gets a vote"},
+		{"a b c d?!", Change{Add: "d"}, "(d to be restarted with managed = true and a dir) d gets a vote"},
 		{"a b c d?-", Change{Add: "d", Addr: "x:1"}, "d joins at x:1 without a vote; (d to answer at x:1) d gets a vote"},
 		{"a b c", Change{Add: "c", Addr: "c:1"}, ""},
 		{"a b c", Change{Add: "c", Addr: "x:1"}, "! use conch voters address"},

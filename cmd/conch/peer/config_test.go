@@ -175,7 +175,7 @@ func TestConfigCheck(t *testing.T) {
 		{"voters", "voters = [\"a\", \"c\"]\n" + right, "", "F:1: voters: \"c\" is not among the peers (a, b)"},
 		{"a peers file that is not there", "name = \"a\"\npeers-file = \"nowhere\"\n", "", "F:2: peers-file: peers file: stat nowhere: no such file or directory"},
 		{"gossip", "name = \"d\"\njoin = [\"10.0.0.1:7946\"]\nvoters = [\"a\", \"b\", \"c\"]\nnetwork = \"wan\"\n", "", "F is correct: peer d of cluster conch"},
-		{"gossip without voters", "name = \"d\"\njoin = [\"10.0.0.1:7946\"]\nnetwork = \"mars\"\n", "", "F:2: join needs --voters a,b,c: the peers whose votes count, the same at every peer and for as long as the cluster exists\n" +
+		{"gossip without voters", "name = \"d\"\njoin = [\"10.0.0.1:7946\"]\nnetwork = \"mars\"\n", "", "F:2: join needs --voters a,b,c: the peers whose votes count, the same at every peer\n" +
 			"F:3: network \"mars\": write lan, wan or loopback"},
 	})
 }
