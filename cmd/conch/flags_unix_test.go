@@ -32,6 +32,8 @@ const (
 	peerCommands = "peer --config a.toml|config check a.toml"
 	viewCommands = "locks|why x|peers|leader x"
 	editCommands = "jobs forget z|note set z text|note rm z"
+	// changeCommands need a managed cluster, which the fixture is not.
+	changeCommands = "voters add d|voters remove a|voters replace a d|voters address a=$FREE|voters ttl 1m"
 )
 
 // alwaysUsed lists the flags that take effect whatever else a valid command line has.
@@ -39,7 +41,7 @@ var alwaysUsed = map[string]string{
 	jobCommands:  "shell command-only kill-after label on-ask ttl json",
 	"lock":       "try and code-not-acquired code-lost",
 	"lead":       "note",
-	peerCommands: "config name voters listen algorithm cluster ttl drift dir tls-cert socket serve admin trace-dir log-format log-level enter-every json",
+	peerCommands: "config name voters managed listen algorithm cluster ttl drift dir tls-cert socket serve admin trace-dir log-format log-level enter-every json",
 	viewCommands: "addr watch json",
 	"status":     "addr json",
 	editCommands: "addr by reason wait json",
@@ -64,6 +66,10 @@ var alwaysUsed = map[string]string{
 	"tls issue":  "dir program renew json",
 
 	"config print|keyring init|keyring rotate|manual": "json",
+	changeCommands:                "addr dry-run json",
+	"voters":                      "addr json",
+	"voters init":                 "json",
+	"voters recover":              "floor json",
 	"rules check":                 "json",
 	"trace shiviz|trace perfetto": "output json",
 }
@@ -97,6 +103,11 @@ var flagCases = []flagCase{
 	{commands: "jobs forget z|note get z", args: tlsArgs, warned: tlsFlags, code: exit.False},
 	{commands: editCommands + "|jobs|note get z|backup saved|restore saved", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
 	{commands: "unlock z --force --reason r", args: "--token 0", warned: "token", code: exit.False},
+	{commands: "voters", args: tlsArgs, warned: tlsFlags},
+	{commands: changeCommands, args: tlsArgs + " --dry-run --wait 1s --by me --reason r", warned: tlsFlags + " wait by reason", code: exit.False},
+	{commands: changeCommands + "|voters", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
+	{commands: "voters recover nowhere", args: "--dry-run --by me --reason r", warned: "by reason", code: exit.False},
+	{commands: "voters recover nowhere", args: "--dry-run --yes", refused: "dry-run yes"},
 	{commands: "backup -", args: "--json", warned: "json"},
 	{commands: "lock x", args: "--code-done 3", warned: "code-done"},
 	{commands: "lock x", args: "--code-done 3 --once key --and p --and q --label same --label same"},

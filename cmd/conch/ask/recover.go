@@ -104,6 +104,9 @@ type recovery struct {
 }
 
 func (o *recoverOptions) run(cmd *cobra.Command, dirs []string) error {
+	if o.dryRun {
+		exit.Ignored(cmd, "with --dry-run", "by", "reason")
+	}
 	left, err := inspectAll(dirs)
 	if err != nil {
 		return err

@@ -160,6 +160,9 @@ type changed struct {
 }
 
 func (o *changeOptions) run(cmd *cobra.Command, c *client.Client) error {
+	if o.change.DryRun {
+		exit.Ignored(cmd, "with --dry-run", "wait", "by", "reason")
+	}
 	if _, err := within(cmd.Context(), c.Status); err != nil {
 		return noAnswer(c, err)
 	}
