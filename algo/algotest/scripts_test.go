@@ -21,10 +21,11 @@ const (
 // are a, b and c. "+ text" demands that the command before it has told the text, and
 // "- text" that it has not.
 var scripts = map[string]string{
-	"a ticket needs a majority":        "request a; run; late a-b a-c; program 1 issue a; - issues the; run; - issues the; late; run; + issues the ticket",
-	"a carrier renews early":           ticketAtD + "run 3s; + may stay",
-	"the earlier carrier lets go":      ticketAtD + moveToE + "run; + resumed the hold elsewhere",
-	"it misses the news of the move":   ticketAtD + "late a-d b-d c-d;" + movedToE + "lose a d; lose b d; lose c d; late; run 3s; + resumed the hold elsewhere",
+	"a ticket needs a majority":   "request a; run; late a-b a-c; program 1 issue a; - issues the; run; - issues the; late; run; + issues the ticket",
+	"a carrier renews early":      ticketAtD + "run 3s; + may stay",
+	"the earlier carrier lets go": ticketAtD + moveToE + "run; + resumed the hold elsewhere",
+	"it misses the news of the move": ticketAtD + "late a-d b-d c-d;" + movedToE + "lose a d; lose b d; lose c d; contact all; late;" +
+		"run 3s; + resumed the hold elsewhere",
 	"a move replaces one at that peer": ticketAtD + movedToE + moveToE + "run; + resumed the hold elsewhere",
 	"a move counts once":               ticketAtD + movedToE + "program 1 repeat e; + superseded",
 	"a ticket ends with its lease":     ticketAtD + movedToE + "program 1 let-go e; run 13s; program 1 repeat e; run; + of hold 1: unknown",
