@@ -45,7 +45,7 @@ var votersMistakes = []mistake{
 	{
 		what: "V4d peers that meet in a version repeat nothing",
 		file: "relay/adopt.go", old: "p.meet(from)", new: "",
-		by: "changes voters",
+		by: "changes",
 	},
 	{
 		what: "V5a a voter drops its vote",

@@ -70,8 +70,8 @@ var votersScripts = map[string]string{
 	"V8 a crash after a fall": abcOf5 + "request d; run;" + change("ttl 2s") +
 		"late d-a d-b d-c; restart a; restart b; request e; run 11s; - enters; run 2s; + enters",
 	"V9 a token with a long lease": abcOf5 + "request d; run;" + change("ttl 2s") + "request a; run; release d; run; + enters; - sends release",
-	"V9 a sharer with a long lease": abcOf5 + "request d 1/2; run;" + change("ttl 2s") +
-		"request a; run; late d-a d-b d-c; run 11s; - enters; run 2s; + enters",
+	"V9 a sharer with a long lease": abcOf5 + "request d 1/2; run;" + choose("ttl 2s") +
+		"adopt d; run; late d-a d-b d-c; adopt all; run; request e; run; + sends token; late d-a d-b d-c d-e; run 11s; - enters; run 2s; + enters",
 	"V9 a downgrade with a long lease": abcOf5 + ticketAtD + change("ttl 2s") +
 		"program 1 downgrade 1/2; program 1 arrive d; run; program 1 let-go d; request a; run 11s; - enters; run 2s; + enters",
 	"V9 a forced end outlasts a long lease": abcOf5 + ticketAtD + change("ttl 2s") +
