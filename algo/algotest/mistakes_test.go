@@ -29,7 +29,7 @@ type edit struct{ file, old, new string }
 
 // everyMistake lists them all, relay's last.
 func everyMistake() []mistake {
-	return slices.Concat(mistakes, classicsMistakes, maekawaMistakes, treeMistakes, relayMistakes, memoMistakes, shareMistakes, swarmMistakes, moveMistakes, votersMistakes, bundleMistakes, tryMistakes)
+	return slices.Concat(mistakes, classicsMistakes, maekawaMistakes, treeMistakes, relayMistakes, memoMistakes, shareMistakes, swarmMistakes, moveMistakes, votersMistakes, bundleMistakes, starMistakes, tryMistakes)
 }
 
 // TestMistakes checks that every mistake still applies. At the deep level it makes each one, and

@@ -86,10 +86,13 @@ func TestRestingTokenMoves(t *testing.T) {
 		peer  int
 		trips float64
 	}{{10, 1}, {11, 2}, {12, 2}, {10, 2}, {1, 1}, {13, 1}, {14, 2}} {
+		s.Sent = 0
 		s.ask(turn.peer, whole)
 		s.enters(turn.peer, turn.trips)
 		s.leave(turn.peer)
-		s.Pass(2 * trip)
+		if s.Pass(2 * trip); s.Sent > 15 {
+			t.Errorf("the move to %d takes %d messages", turn.peer, s.Sent)
+		}
 	}
 	if s.Links() != links {
 		t.Errorf("%d links were made, although nobody had to wait", s.Links()-links)

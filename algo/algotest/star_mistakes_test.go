@@ -1,0 +1,19 @@
+package algotest_test
+
+// starMistakes break the rules for peers without a vote.
+var starMistakes = []mistake{
+	{
+		what: "g1 a lease for a waiter counts from the voter's clock",
+		file: "relay/hearsay.go",
+		old:  "return i, e.direct",
+		new:  "return i, e.via",
+		by:   "unit",
+	},
+	{
+		what: "g2 the token goes to another incarnation than the one whose clock was passed on",
+		file: "relay/hearsay.go",
+		old:  " && h.peers[i].incarnation == e.stamp.Incarnation",
+		new:  "",
+		by:   "unit",
+	},
+}
