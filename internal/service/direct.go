@@ -192,5 +192,9 @@ func fail(c *mux.Call, err error) {
 			}
 		}
 	}
+	// Clients that read no details would give up on this code, and repeat a call that is unavailable.
+	if errors.Is(err, fault.ErrOverloaded) && !connOf(c.Context()).details {
+		f.Code = uint32(connect.CodeUnavailable)
+	}
 	c.Fail(f)
 }

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/mux"
 	"github.com/conchlock/conch/internal/virtual"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -70,6 +72,23 @@ func TestOverloadRefusesOnlyNewRequests(t *testing.T) {
 		}
 		if _, err := calls.Close(t.Context(), &conchv1.CloseRequest{Session: opened.GetSession()}); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+// Released clients repeat a call only if it is unavailable.
+func TestOverloadForOlderClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := serveInMemory(t, join(t))
+		near, far := net.Pipe()
+		s.direct.Serve(t.Context(), far, bufio.NewReader(far))
+		c := mux.NewClient(near, bufio.NewReader(near))
+		defer c.Close()
+		r := &conchv1.AcquireRequest{Session: open(t, s.sessions).id, RequestId: "1", Lock: "x"}
+		defer overload(s)()
+		err := directly(t.Context(), c, conchv1connect.LocksAcquireProcedure, r, &conchv1.AcquireResponse{})
+		if f, ok := errors.AsType[*mux.Failure](err); !ok || f.Code != uint32(connect.CodeUnavailable) {
+			t.Errorf("the answer is %v", err)
 		}
 	})
 }
