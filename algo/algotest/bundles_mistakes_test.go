@@ -14,7 +14,7 @@ var bundleMistakes = []mistake{
 		file: "relay/bundle.go",
 		old:  "b.members[:b.upTo(m.Version)]",
 		new:  "b.members",
-		by:   "bundles unit",
+		by:   "unit",
 	},
 	{
 		what: "b3 changes are applied to another version of the bundle",

@@ -59,8 +59,11 @@ func (a *sessions) admit() bool {
 // takeTurn waits as a renewal does that has just arrived.
 func (a *sessions) takeTurn() {
 	awaitPoller()
-	_ = a.queue.Movable() // It takes the node's mutex.
+	a.awaitNode()
 }
+
+// awaitNode returns when the node has finished the step that it is taking.
+func (a *sessions) awaitNode() { _ = a.queue.Movable() }
 
 // awaitPoller waits until the network poller has woken the readers of all connections that have
 // something to read now. It returns at once where pipes cannot be polled.

@@ -33,6 +33,16 @@ func entryOf(l *conchv1.Lease) entry {
 	return entry{l.GetLock(), l.GetAskedBy(), l.GetAskedReason(), l.GetToken()}
 }
 
+// awaitRound lets the node finish the renewal whose first lease has woken a KeepAlive. The answer then
+// has all of them, and the next call need not return at once.
+func (s *session) awaitRound() {
+	s.all.awaitNode()
+	select {
+	case <-s.fresh:
+	default:
+	}
+}
+
 // abridge shortens an answer for a program that has the list with that number, or else gives its
 // list a new number.
 func (s *session) abridge(answer *conchv1.KeepAliveResponse, known uint64) {
@@ -57,7 +67,8 @@ func (s *session) abridge(answer *conchv1.KeepAliveResponse, known uint64) {
 }
 
 // renewal returns the shortest lease of each group, and whether any other is longer. It returns
-// nil if the leases are not those of the listing, or do not count from one request.
+// nil if the leases are not those of the listing, or do not count from one request, or if far fewer
+// groups would do, as when holds have joined a bundle.
 func (g *listing) renewal(leases []*conchv1.Lease) (r *conchv1.Renewal, uneven bool) {
 	if len(leases) != len(g.groups) {
 		return nil, false
@@ -73,6 +84,13 @@ func (g *listing) renewal(leases []*conchv1.Lease) (r *conchv1.Renewal, uneven b
 		if shortest == nil || length < shortest.AsDuration() {
 			r.Lengths[group] = l.GetLength()
 		}
+	}
+	distinct := make(map[time.Duration]bool)
+	for _, length := range r.GetLengths() {
+		distinct[length.AsDuration()] = true
+	}
+	if g.count > 2*len(distinct)+2 {
+		return nil, false
 	}
 	return r, uneven
 }

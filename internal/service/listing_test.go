@@ -62,6 +62,18 @@ func TestListingWithLaggard(t *testing.T) {
 	}
 }
 
+// Holds that were renewed singly at first end up in few groups.
+func TestListingMergesGroups(t *testing.T) {
+	s, first, second := new(session), twoGroups(), twoGroups()
+	for i, l := range first.GetLeases() {
+		l.Length = durationpb.New(time.Duration(i))
+	}
+	s.abridge(first, 0)
+	if s.abridge(second, first.GetListing()); s.listing.count != 2 {
+		t.Errorf("there are %d groups", s.listing.count)
+	}
+}
+
 // A client keeps many holds by renewals alone, and still learns of the end of one.
 func TestClientKeepsListing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -107,6 +107,9 @@ func (l *locks) KeepAlive(ctx context.Context, r *conchv1.KeepAliveRequest) (*co
 	}
 	if wait := r.GetWait().AsDuration(); wait > 0 {
 		s.awaitNews(ctx, wait, l.done)
+		if r.GetListing() != 0 {
+			s.awaitRound()
+		}
 	}
 	ttl := s.pace()
 	leases, ended := s.leases()
