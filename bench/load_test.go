@@ -28,6 +28,7 @@ import (
 type holdings struct {
 	holds                 []*conch.Hold
 	lost, entries, failed atomic.Int64
+	explain               sync.Once
 }
 
 // take takes n locks, 64 at a time, and keeps them.
@@ -64,8 +65,9 @@ func (h *holdings) churn(mutex *conch.Mutex) {
 func (h *holdings) count() Counts {
 	c := Counts{Lost: h.lost.Load(), Entries: h.entries.Load(), Failed: h.failed.Load()}
 	for _, hold := range h.holds {
-		if hold.Context().Err() != nil {
+		if cause := context.Cause(hold.Context()); cause != nil {
 			c.Lost++
+			h.explain.Do(func() { fmt.Fprintln(os.Stderr, "first loss:", cause) })
 		}
 	}
 	return c
