@@ -27,7 +27,11 @@ func (n *Network) transmit(i int, to algo.PeerName, k *packet) error {
 		if legacy.message = m.Legacy(); legacy.message == nil {
 			return fmt.Errorf("%s sends %s a %s, and one of them is a legacy peer", n.names[i], to, k.message.Kind())
 		}
-		k = &legacy
+		if n.memo == nil {
+			*k = legacy // A Record knows a packet by its address. Only explorers share packets.
+		} else {
+			k = &legacy
+		}
 	}
 	if k = n.translate(i, to, k); k == nil {
 		return nil
