@@ -67,10 +67,10 @@ func TestTable(t *testing.T) {
 
 func TestMetric(t *testing.T) {
 	const output = "BenchmarkScaleLocksLater-2 1 9 lost\nBenchmarkScaleLocks-2 \t 1\t 5 ns/op\t 7.5 lost\nPASS\n"
-	if got, err := (metric{benchmark: "BenchmarkScaleLocks", unit: "lost"}).find(output); got != 7.5 || err != nil {
+	if got, err := (metric{benchmark: "Locks", unit: "lost"}).find(output); got != 7.5 || err != nil {
 		t.Errorf("got %v, %v", got, err)
 	}
-	if _, err := (metric{benchmark: "BenchmarkScaleLocks", unit: "bytes"}).find(output); err == nil {
+	if _, err := (metric{benchmark: "Locks", unit: "bytes"}).find(output); err == nil {
 		t.Error("a metric that was not reported is found")
 	}
 }

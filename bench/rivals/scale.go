@@ -86,11 +86,30 @@ func (b *bench) readers(c *cluster, _ int) error {
 	return nil
 }
 
-// metric is a figure that a benchmark of package bench reports.
+// metric is a figure that a BenchmarkScale of package bench reports.
 type metric struct{ label, benchmark, unit string }
 
 // scaleMetrics are the figures that only Conch has.
-var scaleMetrics = []metric{}
+var scaleMetrics = []metric{
+	{"3 voters and 100 other peers: idle connections", "Peers", "idle-connections"},
+	{"the same: MiB at a voter", "Peers", "MiB/voter"},
+	{"the same: MiB at another peer", "Peers", "MiB/peer"},
+	{"the same, while all want one lock: entries a second", "Peers", "entries/s"},
+	{"1,000 peers, in virtual time: messages for a free lock", "FreeLock", "messages/lock"},
+	{"10,000 held locks with tickets: bytes a second, with those of the programs", "Tickets", "upkeep-B/s"},
+	{"100,000 held locks: lost", "Held/locks=100000", "lost"},
+	{"the same: % of a core, all voters together", "Held/locks=100000", "%core-cluster"},
+	{"the same: bytes of a lock at its holder", "Held/locks=100000", "B/lock-holder"},
+	{"the same: bytes of a lock at another voter", "Held/locks=100000", "B/lock-voter"},
+	{"1,000 programs at a socket, with a lock each: bytes of a program at its peer", "Sessions/local=1000", "B/program"},
+	{"the same: file descriptors of a program", "Sessions/local=1000", "descriptors/program"},
+	{"10,000 remote programs at three voters, with a lock each: lost", "Sessions/remote=10000", "lost"},
+	{"the same: % of a core, all voters together", "Sessions/remote=10000", "%core-cluster"},
+	{"the same: bytes of a program at its peer", "Sessions/remote=10000", "B/program"},
+	{"the same: file descriptors of a program", "Sessions/remote=10000", "descriptors/program"},
+	{"5,000 programs that lock as fast as they can: holds that 100 quiet ones lose", "Busy", "lost-quiet"},
+	{"the same: holds that the busy ones lose", "Busy", "lost-busy"},
+}
 
 // scale runs the benchmarks of large clusters, and returns their table.
 func scale() (string, error) {
@@ -100,6 +119,7 @@ func scale() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w\n%s", run, err, out)
 	}
+	fmt.Fprintf(os.Stderr, "%s", out)
 	table := "| large clusters, on loopback | Conch |\n|---|---|\n"
 	for _, m := range scaleMetrics {
 		value, err := m.find(string(out))
@@ -115,9 +135,9 @@ func scale() (string, error) {
 func (m metric) find(output string) (float64, error) {
 	for line := range strings.Lines(output) {
 		fields := strings.Fields(line)
-		if at := slices.Index(fields, m.unit); at > 1 && strings.Split(fields[0], "-")[0] == m.benchmark {
+		if at := slices.Index(fields, m.unit); at > 1 && strings.Split(fields[0], "-")[0] == "BenchmarkScale"+m.benchmark {
 			return strconv.ParseFloat(fields[at-1], 64)
 		}
 	}
-	return 0, fmt.Errorf("%s has not reported %s:\n%s", m.benchmark, m.unit, output)
+	return 0, fmt.Errorf("BenchmarkScale%s has not reported %s:\n%s", m.benchmark, m.unit, output)
 }
