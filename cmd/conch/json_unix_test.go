@@ -33,7 +33,7 @@ func TestEveryCommandHasJSON(t *testing.T) {
 func TestJSONResults(t *testing.T) {
 	t.Parallel()
 	dir, vars := flagFixture(t)
-	if err := os.WriteFile(filepath.Join(dir, "wrong.toml"), []byte("nmae = 'a'\nttl = '1ms'\n[peers]\na = '127.0.0.1:1'\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "wrong.toml"), []byte("namme = 'a'\nttl = '1ms'\n[peers]\na = '127.0.0.1:1'\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if code, _, stderr := runIn(t, dir, vars["STAGING"], "lock job --once first"); code != exit.OK {
@@ -45,7 +45,7 @@ func TestJSONResults(t *testing.T) {
 		want string // The output contains this.
 	}{
 		{"config check a.toml", exit.OK, `{"file":"a.toml","correct":true,"errors":[],"peer":"a","cluster":"conch"}`},
-		{"config check wrong.toml --name a", exit.Misused, `"correct":false,"errors":["wrong.toml:1: nmae: there is no such key; did you mean name?","wrong.toml:2: ttl`},
+		{"config check wrong.toml --name a", exit.Misused, `"correct":false,"errors":["wrong.toml:1: namme: there is no such key; did you mean name?","wrong.toml:2: ttl`},
 		{"config print", exit.OK, `{"name":"ttl","type":"duration","default":"\"5s\"","meaning":"how long`},
 		{"tls init --dir next", exit.OK, `{"file":"next/ca.pem","key":"next/ca-key.pem","until":"`},
 		{"tls issue billing --program", exit.OK, `{"file":"billing.pem","key":"billing-key.pem","kind":"program","name":"billing","until":"`},

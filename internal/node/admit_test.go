@@ -34,7 +34,7 @@ func (c *cluster) readAll(names []algo.PeerName, callers int) (stop func() []flo
 				waits = append(waits, trips(began))
 				mu.Unlock()
 				wait(roundTrip / 4)
-				h.Release()
+				c.release(h)
 			}
 		})
 	}
@@ -65,7 +65,7 @@ func TestReadersEnterTogether(t *testing.T) {
 			began := time.Now()
 			h := c.share(c.names[len(x.voters)], "x", whole)
 			writer := trips(began)
-			h.Release()
+			c.release(h)
 			wait(10 * roundTrip)
 			waits := stop()
 			median, longest := waits[len(waits)/2], waits[len(waits)-1]
@@ -87,7 +87,7 @@ func TestAdmittedReader(t *testing.T) {
 		calls := []*call{c.call(t.Context(), "b", "x", reader), c.call(t.Context(), "c", "x", reader)}
 		wait(roundTrip)
 		began := time.Now()
-		writer.Release()
+		c.release(writer)
 		holds := []*node.Hold{calls[0].in(t), calls[1].in(t)}
 		if took := trips(began); took > 0.5 {
 			t.Errorf("the readers are inside after %v round trips, want 0.5", took)
@@ -98,7 +98,7 @@ func TestAdmittedReader(t *testing.T) {
 			if wait(10 * time.Second); !next.waits() {
 				t.Fatal("a writer is inside beside a reader")
 			}
-			h.Release()
+			c.release(h)
 		}
 		next.in(t)
 	})

@@ -19,7 +19,7 @@ func TestSharerStops(t *testing.T) {
 	for name, voters := range map[string][]algo.PeerName{"voters": nil, "guests": {"a", "b", "c"}} {
 		apart(t, name+", with the token", 5, voters, func(t *testing.T, c *cluster) {
 			first := c.share("a", "x", slot)
-			c.share("d", "x", slot).Release()
+			c.release(c.share("d", "x", slot))
 			stop(c, "d")
 			_, _ = c.tries("e", slot, nil, 1)
 			writer := c.call(t.Context(), "b", "x", whole)
@@ -30,11 +30,11 @@ func TestSharerStops(t *testing.T) {
 		apart(t, name+", on another's list", 5, voters, func(_ *testing.T, c *cluster) {
 			first := c.share("d", "x", slot)
 			second := c.share("e", "x", slot)
-			first.Release()
+			c.release(first)
 			stop(c, "d")
-			second.Release()
+			c.release(second)
 			h, _ := c.tries("e", whole, nil, 1)
-			h.Release()
+			c.release(h)
 		})
 	}
 }
@@ -46,7 +46,7 @@ func TestReleaseAroundALink(t *testing.T) {
 		wait(roundTrip)
 		c.sever("a", "c")
 		wait(2500 * time.Millisecond) // The link is seen to be down, and c's vote still lasts.
-		h.Release()
+		c.release(h)
 		wait(1500 * time.Millisecond)
 		_, _ = c.tries("c", whole, nil, 1)
 	})

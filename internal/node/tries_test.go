@@ -67,7 +67,7 @@ func TestTryIsAnswered(t *testing.T) {
 		_, _ = c.tries("c", reader, fault.ErrTaken, 1)
 		_, _ = c.tries("a", reader, fault.ErrTaken, 0)
 		wait(roundTrip)
-		h.Release()
+		c.release(h)
 		_, _ = c.tries("b", whole, nil, 1)
 	})
 	apart(t, "all at once", 5, nil, func(t *testing.T, c *cluster) {
@@ -100,13 +100,13 @@ func TestTryIsAnswered(t *testing.T) {
 		c.share("b", "x", slot)
 		_, _ = c.tries("c", slot, fault.ErrTaken, 2)
 		_, _ = c.tries("d", algo.Share{Take: 1, Of: 3}, fault.ErrLimit, 2)
-		first.Release()
+		c.release(first)
 		_, _ = c.tries("c", slot, nil, 2)
 	})
 	apart(t, "a slot that was left without a word", 4, nil, func(_ *testing.T, c *cluster) {
 		first := c.share("a", "x", slot)
 		c.share("b", "x", slot)
-		first.Release()
+		c.release(first)
 		_, _ = c.tries("c", slot, nil, 2)
 	})
 	apart(t, "behind a waiter", 4, nil, func(t *testing.T, c *cluster) {
@@ -117,8 +117,8 @@ func TestTryIsAnswered(t *testing.T) {
 		late := c.call(t.Context(), "d", "x", reader)
 		wait(roundTrip)
 		_, _ = c.tries("d", reader, fault.ErrTaken, 2)
-		h.Release()
-		writer.in(t).Release()
+		c.release(h)
+		c.release(writer.in(t))
 		late.in(t)
 	})
 	apart(t, "without a vote", 5, []algo.PeerName{"a", "b", "c"}, func(_ *testing.T, c *cluster) {
@@ -126,7 +126,7 @@ func TestTryIsAnswered(t *testing.T) {
 		_, _ = c.tries("e", whole, fault.ErrTaken, 2)
 		_, _ = c.tries("a", whole, fault.ErrTaken, 1)
 		wait(roundTrip)
-		h.Release()
+		c.release(h)
 		_, _ = c.tries("e", whole, nil, 3)
 	})
 }
@@ -141,7 +141,7 @@ func TestTryAroundALink(t *testing.T) {
 			c.sever("a", "c")
 			wait(notice)
 			_, _ = c.tries("c", whole, fault.ErrTaken, most)
-			h.Release()
+			c.release(h)
 			_, _ = c.tries("c", whole, nil, most)
 		})
 	}
@@ -151,7 +151,7 @@ func TestTryAroundALink(t *testing.T) {
 func TestTryCannotTell(t *testing.T) {
 	const most = float64(locker.TryFor) / float64(roundTrip)
 	apart(t, "the last user has died", 3, nil, func(_ *testing.T, c *cluster) {
-		c.share("a", "x", whole).Release()
+		c.release(c.share("a", "x", whole))
 		c.crash("a")
 		_, _ = c.tries("b", whole, fault.ErrCannotTell, most)
 	})

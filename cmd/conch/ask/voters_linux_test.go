@@ -246,7 +246,7 @@ func changeUnderLoad(e *estate) {
 	} else {
 		e.change("a", "replace", "c", e.at("d"))
 	}
-	e.change("d", "ttl", (longtest.Pick[time.Duration](0, 2, 4) * e.ttl).String())
+	e.change("d", "ttl", longtest.Pick(0, 2*e.ttl, 4*e.ttl).String())
 	e.change("d", "ttl", e.ttl.String())
 	if longtest.Deep() { // This step waits until the long leases are over.
 		e.change("d", "ttl", (e.ttl + time.Millisecond).String())

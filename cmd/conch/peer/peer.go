@@ -101,6 +101,16 @@ func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
 	return slog.New(handler), nil
 }
 
+// openNotices returns the log for what people should know of a running peer and is none of its
+// events, for example that its socket is gone. It is written whatever the level of the log.
+func (o *Options) openNotices(cmd *cobra.Command) (*trace.Log, error) {
+	warnings, err := newLogger(cmd.ErrOrStderr(), o.logFormat, "warn")
+	if err != nil {
+		return nil, err
+	}
+	return trace.NewLog(warnings), nil
+}
+
 // runPeer runs a peer until it is interrupted or cannot go on.
 func runPeer(cmd *cobra.Command, o *Options) error {
 	hangUps := reloads(cmd.Context())
@@ -115,13 +125,10 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 		return err
 	}
 	defer manager.close()
-	// What people should know of a running peer and is none of its events: that its socket
-	// is gone, say. It is told whatever the level of the log.
-	warnings, err := newLogger(cmd.ErrOrStderr(), o.logFormat, "warn")
+	notices, err := o.openNotices(cmd)
 	if err != nil {
 		return err
 	}
-	notices := trace.NewLog(warnings)
 	defer notices.Close()
 	o.warnOverridden(manager, notices.Logger())
 	outliveReaders()
