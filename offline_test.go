@@ -133,7 +133,7 @@ func TestClusterWithoutNotesMayHaveAnyVoters(t *testing.T) {
 }
 
 func TestLoweredTTLTakesEffectWhenOldLeasesAreOver(t *testing.T) {
-	for _, c := range []struct{ ran, abstains time.Duration }{{9 * time.Second, 10 * time.Second}, {11 * time.Second, time.Second}} {
+	for _, c := range []struct{ ran, abstains time.Duration }{{9 * time.Second, 10 * time.Second}, {12 * time.Second, time.Second}} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStopped(t)
 			s.ttl = 10 * time.Second

@@ -44,7 +44,9 @@ func memberChild(in io.Reader, out io.Writer) error {
 	}
 	defer func() { _ = peer.Close() }() // It keeps nothing.
 	for peer.Ready() != nil || slices.ContainsFunc(peer.Status().Peers, func(p conch.PeerStatus) bool { return !p.Up }) {
-		if time.Sleep(100 * time.Millisecond); ctx.Err() != nil {
+		select {
+		case <-time.After(100 * time.Millisecond): // Nothing announces the end of an abstention.
+		case <-ctx.Done():
 			return fmt.Errorf("%s has not met all others: %w", config.Name, ctx.Err())
 		}
 	}

@@ -37,13 +37,17 @@ var (
 // Each word allows what it says, and to see the lock; no other.
 func TestWords(t *testing.T) {
 	for i, word := range Words {
-		s := parse(t, "[[rule]]\nwho = \"user:anna\"\nlocks = \"x\"\nmay = \""+word+"\"\n")
+		locks := "x"
+		if word == "voters" { // They belong to all locks.
+			locks = "*"
+		}
+		s := parse(t, "[[rule]]\nwho = \"user:anna\"\nlocks = \""+locks+"\"\nmay = \""+word+"\"\n")
 		for j, other := range Words {
 			do := Action(1 << j)
 			if want := i == j || do == See; s.Allowed(anna, do, "x") != want {
 				t.Errorf("who may %s may %s: %t", word, other, !want)
 			}
-			if s.Allowed(anna, do, "y") || s.Allowed(backup, do, "x") || s.Allowed(nobody, do, "x") {
+			if locks == "x" && s.Allowed(anna, do, "y") || s.Allowed(backup, do, "x") || s.Allowed(nobody, do, "x") {
 				t.Errorf("who may %s: also %s another lock, or another user does", word, other)
 			}
 			if do.String() != other {

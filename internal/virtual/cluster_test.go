@@ -37,6 +37,12 @@ type cluster struct {
 	written int             // the highest count that the voters have confirmed
 }
 
+// pass lets virtual time pass, until every peer has done what was due.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
 // run runs a test in virtual time, with the founders a, b and c.
 func run(t *testing.T, test func(c *cluster), configure ...func(*conch.Config)) {
 	t.Helper()

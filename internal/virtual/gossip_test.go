@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery"
@@ -63,11 +62,11 @@ func TestVotersChangeWithGossip(t *testing.T) {
 		for _, name := range []string{"d", "e", "f", "x"} {
 			c.install(name, name, found)
 		}
-		time.Sleep(3 * ttl)
+		pass(3 * ttl)
 		hold := c.hold("x")
 		c.crash("c")
 		c.become("a", "ab", "abd", "abde", "abdef", "bdef", "def") // A voter has links to all that may get a vote.
-		c.works("abdefx", "def") // Former voters stay, as peers that come and go.
+		c.works("abdefx", "def")                                   // Former voters stay, as peers that come and go.
 		c.stop("a")
 		c.stop("b")
 		c.install("y", "y", found) // It believes in voters of which none is left.

@@ -64,7 +64,7 @@ func TestHeartbeatsFollowTheTTL(t *testing.T) {
 			if err := c.propose("a", change, time.Minute); err != nil {
 				c.t.Fatal(err)
 			}
-			time.Sleep(20 * ttl)
+			pass(20 * ttl)
 			if s := c.peers["b"].Status(); s.TTL != length || s.Peers[0].Since != since {
 				c.t.Errorf("the TTL is %s, want %s; the link to a is up since %s, want %s", s.TTL, length, s.Peers[0].Since, since)
 			}
@@ -117,14 +117,14 @@ func TestKilledAtEachStep(t *testing.T) {
 				run(t, func(c *cluster) {
 					c.install("d", "abcd")
 					c.become("a", "abcD")
-					time.Sleep(3 * ttl)
+					pass(3 * ttl)
 					c.Delay(10*time.Millisecond, 10*time.Millisecond)
 					ended, at, change := make(chan error), c.node("a"), c.change("a", "abcd")
 					go func() {
 						_, err := at.Propose(c.t.Context(), change)
 						ended <- err
 					}()
-					time.Sleep(after)
+					pass(after)
 					for name := range strings.SplitSeq(victim, "") {
 						c.crash(name)
 						c.start(name)
@@ -132,7 +132,7 @@ func TestKilledAtEachStep(t *testing.T) {
 					if err := <-ended; err != nil && !errors.Is(err, membership.ErrUndecided) {
 						c.t.Fatal(err)
 					}
-					time.Sleep(ttl)
+					pass(ttl)
 					if err := c.propose("c", change, time.Minute); err != nil && !errors.Is(err, membership.ErrSuperseded) {
 						c.t.Fatal(err)
 					}
@@ -178,7 +178,7 @@ func TestWipedVoter(t *testing.T) {
 			}
 			c.start("c")
 			c.become("b", "aBc", "abc")
-			time.Sleep(2 * ttl)
+			pass(2 * ttl)
 			c.stop("c")
 			c.works("ab", "abc")
 		})
@@ -306,7 +306,7 @@ func TestCrashAfterNewTTL(t *testing.T) {
 			if err := c.propose("a", change, time.Minute); err != nil {
 				c.t.Fatal(err)
 			}
-			time.Sleep(3 * ttl)
+			pass(3 * ttl)
 			c.crash("a")
 			c.start("a")
 			if left := c.peers["a"].Status().Abstains; left < 10*ttl {

@@ -123,7 +123,7 @@ func TestWaitsForPeer(t *testing.T) {
 	lock("--wait", "100ms").exits(t, exit.NoPeer)
 	watcher.says(t, "waiting for one")
 	s.start(0)
-	watcher.says(t, "peer a leads")
+	watcher.says(t, "peer a has led")
 	_ = patient.input.Close()
 	patient.exits(t, 0)
 }

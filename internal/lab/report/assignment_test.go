@@ -33,7 +33,10 @@ func recorded(t *testing.T, algorithm string) string {
 			t.Fatal(err)
 		}
 		const start = `"event":"start"`
-		put(t, dir, filepath.Base(path), bytes.ReplaceAll(log, []byte(start), []byte(start+`,"algorithm":"`+algorithm+`"`)))
+		if named := []byte(start + `,"algorithm":"` + algorithm + `"`); !bytes.Contains(log, named) {
+			log = bytes.ReplaceAll(log, []byte(start), named)
+		}
+		put(t, dir, filepath.Base(path), log)
 	}
 	return dir
 }
