@@ -65,6 +65,7 @@ const (
 	StepRemove  StepAction = "remove"  // A member loses its vote, or leaves.
 	StepAddress StepAction = "address" // A member gets another address.
 	StepTTL     StepAction = "ttl"     // The TTL changes.
+	StepFinish  StepAction = "finish"  // An undecided step is completed or dropped.
 )
 
 // StepState says how far a step has come.

@@ -23,6 +23,9 @@ type Change struct {
 	Base    uint64        // the version on which it rests
 	Members []algo.Member // all of them, in any order; their IDs are ignored
 	TTL     algo.Duration
+	// Completes, if set, is asked before an undecided change is completed in place of this one. An
+	// error ends the proposal, and leaves that change undecided. It must not block.
+	Completes func(algo.Configuration) error
 }
 
 // successor returns the configuration that a change asks for.

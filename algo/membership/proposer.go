@@ -27,6 +27,8 @@ type proposal struct {
 	retry   algo.Instant       // when the voters are asked again
 	defeats int                // how many ballots were rejected
 
+	completes func(algo.Configuration) error // See Change.
+
 	// The rest belongs to the present ballot.
 	ballot   algo.Stamp // zero while the proposer makes way for another
 	answered []algo.PeerName
@@ -48,7 +50,7 @@ func (m *Machine) propose(c Change, random uint64) {
 		m.done(fmt.Errorf("%w: %w", ErrRefused, err))
 		return
 	}
-	m.proposal = &proposal{want: want}
+	m.proposal = &proposal{want: want, completes: c.Completes}
 }
 
 // newcomer returns the peer that is to get a vote, as long as no ballot may begin because that
@@ -131,6 +133,12 @@ func (m *Machine) receivePromise(from algo.PeerName, a Promise) {
 	if !m.majority() {
 		return
 	}
+	if other := p.latest.Value; other != nil && p.completes != nil && !sameChange(*other, p.want) {
+		if err := p.completes(*other); err != nil {
+			m.done(fmt.Errorf("%w: %w", p.failure(), err))
+			return
+		}
+	}
 	if p.value = p.latest.Value; p.value == nil { // rule A2
 		own := p.want
 		own.Floor = p.floor
@@ -170,16 +178,20 @@ func (m *Machine) conclude(c algo.Configuration) {
 	}
 }
 
+// failure returns what becomes of a proposal that ends now.
+func (p *proposal) failure() error {
+	if p.offered {
+		return ErrUndecided
+	}
+	return ErrRefused
+}
+
 func (m *Machine) cancel() {
 	p := m.proposal
 	if p == nil {
 		return
 	}
-	kind := ErrRefused
-	if p.offered {
-		kind = ErrUndecided
-	}
-	switch {
+	switch kind := p.failure(); {
 	case m.newcomer() != "":
 		m.done(fmt.Errorf("%w: %s is not ready to vote yet", kind, m.newcomer()))
 	case p.ballot.IsZero():

@@ -1947,7 +1947,7 @@ components:
       description: "Step is one new version of the configuration."
       properties:
         action:
-          description: "join, vote, remove, address or ttl"
+          description: "join, vote, remove, address, ttl or finish"
           type: string
         peer:
           description: "that it is about, if any"

@@ -98,6 +98,7 @@ func (c *Cluster) advance(ctx context.Context, change Change, by records.Author,
 		if done = len(steps) == 0; done || now.Version != s.Version {
 			return true
 		}
+		s = *now
 		told := step.WaitsFor
 		step = steps[0]
 		step.State, step.WaitsFor = view.StepWaiting, cmp.Or(step.WaitsFor, now.unsettled(step))
@@ -114,7 +115,7 @@ func (c *Cluster) advance(ctx context.Context, change Change, by records.Author,
 	case step.State == "" || step.WaitsFor != "": // Another operator has made a version meanwhile.
 		return false, nil
 	}
-	return false, c.propose(ctx, step, by, progress)
+	return false, c.propose(ctx, &s, step, by, progress)
 }
 
 // late explains a step that has waited in vain.
@@ -151,15 +152,12 @@ func (c *Cluster) await(ctx context.Context, holds func(*Survey) bool) error {
 
 // propose has the voters decide on a step. It is no error if another change comes first. A step that
 // cannot be recorded is not proposed.
-func (c *Cluster) propose(ctx context.Context, step Step, by records.Author, progress func(view.Step)) error {
-	entry := audit.Change{Version: step.Version, Step: step.Text, TTL: time.Duration(step.Next.TTL).String(), By: by.By, Identity: by.Identity, Reason: by.Reason}
-	for _, name := range step.Next.Voters() {
-		entry.Voters = append(entry.Voters, string(name))
-	}
+func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by records.Author, progress func(view.Step)) error {
+	entry := entryOf(step.Next, step.Text, by)
 	if err := c.Audit.Change("asked for", entry); err != nil {
 		return refuse("%v", err)
 	}
-	_, err := c.Node.Propose(ctx, membership.Change{Base: step.Version - 1, Members: step.Next.Members, TTL: step.Next.TTL})
+	chosen, err := c.Node.Propose(ctx, membership.Change{Base: step.Version - 1, Members: step.Next.Members, TTL: step.Next.TTL, Completes: s.completes})
 	outcome := "done"
 	switch {
 	case err == nil:
@@ -167,6 +165,7 @@ func (c *Cluster) propose(ctx context.Context, step Step, by records.Author, pro
 		defer progress(step.Step)
 	case errors.Is(err, membership.ErrSuperseded):
 		outcome, err = "superseded", nil
+		defer c.found(chosen, "another change came first: "+difference(s.Configuration, chosen), by, progress)
 	case errors.Is(err, membership.ErrRefused):
 		outcome, err = "refused", refuse("%v", err)
 	default:
@@ -174,4 +173,19 @@ func (c *Cluster) propose(ctx context.Context, step Step, by records.Author, pro
 	}
 	_ = c.Audit.Change(outcome, entry) // The peer's log has it, and the step cannot be taken back.
 	return err
+}
+
+// found records and reports a version that was chosen in place of a step. If it was undecided
+// before, no other log says that it is in force.
+func (c *Cluster) found(chosen algo.Configuration, text string, by records.Author, progress func(view.Step)) {
+	_ = c.Audit.Change("found in force", entryOf(chosen, text, by)) // The peer's log has it.
+	progress(view.Step{Action: view.StepFinish, Text: text, State: view.StepDone, Version: chosen.Version})
+}
+
+func entryOf(c algo.Configuration, text string, by records.Author) audit.Change {
+	entry := audit.Change{Version: c.Version, Step: text, TTL: time.Duration(c.TTL).String(), By: by.By, Identity: by.Identity, Reason: by.Reason}
+	for _, name := range c.Voters() {
+		entry.Voters = append(entry.Voters, string(name))
+	}
+	return entry
 }

@@ -90,6 +90,9 @@ func Plan(s Survey, c Change) ([]Step, error) {
 	default:
 		p.replace(remove, add, c.Addr)
 	}
+	if len(p.steps) == 0 && s.undecided() { // Any proposal ends that, even one that changes nothing.
+		p.step(view.StepFinish, "", s.Configuration, "an undecided step is completed or dropped")
+	}
 	if p.err != nil {
 		return nil, p.err
 	}

@@ -122,6 +122,41 @@ func (s *Survey) unsettled(step Step) string {
 	return fmt.Sprintf("the leases of version %d to end (%s) and the notes to be copied", s.Version-1, time.Duration(s.Before))
 }
 
+// undecided reports whether a member has accepted a next version.
+func (s *Survey) undecided() bool {
+	return slices.ContainsFunc(s.Members, func(m algo.Member) bool { return s.Peers[m.Name].Undecided && s.Peers[m.Name].Version == s.Version })
+}
+
+// completes returns an error if an undecided version would have no majority. It cannot be dropped
+// instead, since the voters that are missing may have made it the choice.
+func (s *Survey) completes(next algo.Configuration) error {
+	if s.survives(next) >= 0 {
+		return nil
+	}
+	return fmt.Errorf("version %d is undecided (%s), and has to be completed first, but %s, so it would have no majority. "+
+		"Bring back what is missing and repeat the change or, if it is lost for good, use conch voters recover",
+		next.Version, difference(s.Configuration, next), s.describe(s.missing(next)))
+}
+
+// difference says what a later configuration changes about the votes and the TTL.
+func difference(from, to algo.Configuration) string {
+	var parts []string
+	for _, m := range from.Members {
+		if m.Votes && !to.HasVote(m.Name, m.ID) {
+			parts = append(parts, fmt.Sprintf("%s loses its vote", m.Name))
+		}
+	}
+	for _, m := range to.Members {
+		if m.Votes && !from.HasVote(m.Name, m.ID) {
+			parts = append(parts, fmt.Sprintf("%s gets a vote", m.Name))
+		}
+	}
+	if from.TTL != to.TTL {
+		parts = append(parts, fmt.Sprintf("the TTL changes to %s", time.Duration(to.TTL)))
+	}
+	return cmp.Or(strings.Join(parts, ", "), "the voters and the TTL stay")
+}
+
 // spread reports whether all members that are connected have adopted the version.
 func (s *Survey) spread() bool {
 	return !slices.ContainsFunc(s.Members, func(m algo.Member) bool { return s.Peers[m.Name].Up && s.Peers[m.Name].Version < s.Version })
@@ -130,9 +165,9 @@ func (s *Survey) spread() bool {
 // View returns the survey as programs see it.
 func (s *Survey) View() view.Voters {
 	v := view.Voters{Peer: string(s.Self), Version: s.Version, TTL: time.Duration(s.TTL), Survives: s.survives(s.Configuration), Fixed: s.fixed()}
+	v.Undecided = s.undecided()
 	for _, m := range s.Members {
 		p := s.Peers[m.Name]
-		v.Undecided = v.Undecided || p.Undecided && p.Version == s.Version
 		v.Members = append(v.Members, view.Member{
 			Name: string(m.Name), Addr: cmp.Or(p.Addr, m.Addr), Voter: m.Votes, State: s.state(m), Reason: p.Reason, Managed: p.Managed, Version: p.Version,
 		})

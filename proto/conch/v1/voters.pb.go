@@ -449,7 +449,7 @@ func (x *ChangeVotersResponse) GetVoters() *Configuration {
 // Step is one new version of the configuration.
 type Step struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Action        string                 `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`                     // join, vote, remove, address or ttl
+	Action        string                 `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`                     // join, vote, remove, address, ttl or finish
 	Peer          string                 `protobuf:"bytes,2,opt,name=peer,proto3" json:"peer,omitempty"`                         // that it is about, if any
 	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`                         // what it does, for people
 	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`                       // planned, waiting or done
