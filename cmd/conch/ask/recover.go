@@ -217,6 +217,7 @@ func (r *recovery) risks() string {
 		r.Peer, countLocks(r.Locks), r.Abstains.Round(100*time.Millisecond))
 	fmt.Fprintf(&text, "At risk:\n"+
 		"- A lock can have two holders if the lost voters come back, or were replaced by others that these directories do not know.\n"+
+		"- It can also have two if these directories have missed a rise of the TTL. If they may have, wait for the longest TTL that was ever set before you start the peer.\n"+
 		"- Notes and job records that only the lost voters had are gone, so a job may run again.\n"+
 		"- Tokens go on above %d. If a resource has seen a higher one, because a clock was wrong, give that as --floor.\n", r.Floor)
 	return text.String()

@@ -45,7 +45,8 @@ func TestRecover(t *testing.T) {
 	e.stop("c", syscall.SIGKILL)
 
 	conchtest.Refuses(t, program(), "voters recover "+a, exit.False, "nothing was changed")
-	if out := e.must("voters", "recover", "--dry-run", a, b); !strings.Contains(out, "Lost voters: c.") || !strings.Contains(out, "ARE A MAJORITY") {
+	if out := e.must("voters", "recover", "--dry-run", a, b); !strings.Contains(out, "Lost voters: c.") || !strings.Contains(out, "ARE A MAJORITY") ||
+		!strings.Contains(out, "missed a rise of the TTL") {
 		t.Errorf("the dry run says: %s", out)
 	}
 	floor := time.Now().Add(time.Hour).UnixMicro()
