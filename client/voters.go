@@ -45,21 +45,25 @@ func (c *Client) ChangeVoters(ctx context.Context, change conch.Change, r conch.
 	if err != nil {
 		return view.Voters{}, err
 	}
+	// From Change on, a step may be proposed without a word. This tells a peer that is down from that.
+	_, err = l.voters.Get(ctx, &conchv1.GetVotersRequest{})
+	if err = l.explainVoters(ctx, err); errors.Is(err, ErrNoPeer) || err != nil && ctx.Err() != nil {
+		return view.Voters{}, err
+	}
 	stream, err := l.voters.Change(ctx, &conchv1.ChangeVotersRequest{
 		Add: change.Add, Remove: change.Remove, Move: change.Move, Addr: change.Addr,
 		Ttl: durationpb.New(change.TTL), Wait: durationpb.New(change.Wait), DryRun: change.DryRun, Author: authorOf(by),
 	})
-	begun := false
 	for err == nil {
 		var answer *conchv1.ChangeVotersResponse
 		if answer, err = stream.Receive(); answer.GetVoters() != nil {
 			return viewcodec.DecodeVoters(answer.GetVoters()), nil
 		}
-		if begun = begun || err == nil && !change.DryRun; err == nil && progress != nil {
+		if err == nil && progress != nil {
 			progress(viewcodec.DecodeStep(answer.GetStep()))
 		}
 	}
-	if err = l.explainVoters(ctx, err); begun && (errors.Is(err, ErrNoPeer) || ctx.Err() != nil) {
+	if err = l.explainVoters(ctx, err); !change.DryRun && (errors.Is(err, ErrNoPeer) || ctx.Err() != nil) {
 		err = fmt.Errorf("%w; %w", err, conch.ErrUndecided)
 	}
 	return view.Voters{}, err

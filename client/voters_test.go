@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -248,6 +249,48 @@ func TestChangesAreAudited(t *testing.T) {
 			if !strings.Contains(string(log), want) || strings.Contains(string(log), "1m0s") {
 				t.Errorf("want %s in:\n%s", want, log)
 			}
+		}
+	})
+}
+
+// onAsked is a log that calls a function just before a step is proposed.
+type onAsked func()
+
+func (onAsked) Enabled(context.Context, slog.Level) bool { return true }
+func (f onAsked) WithAttrs([]slog.Attr) slog.Handler     { return f }
+func (f onAsked) WithGroup(string) slog.Handler          { return f }
+
+func (f onAsked) Handle(_ context.Context, r slog.Record) error {
+	if strings.HasSuffix(r.Message, "voters was asked for") {
+		f()
+	}
+	return nil
+}
+
+func TestPeerDiesBeforeItsFirstReport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		asked := make(chan struct{})
+		c := conchtest.New(t, 3, managed, func(cfg *conch.Config) {
+			cfg.Logger = slog.New(onAsked(func() {
+				close(asked)
+				<-time.After(time.Second)
+			}))
+		})
+		<-time.After(3 * conch.DefaultTTL)
+		remote, ended := c.Client("a"), make(chan error, 1)
+		ask := func() {
+			_, err := remote.ChangeVoters(t.Context(), conch.Change{Remove: "c"}, byAnna, func(s view.Step) { t.Errorf("got %+v", s) })
+			ended <- err
+		}
+		go ask()
+		<-asked
+		c.Crash("a")
+		if err := <-ended; !errors.Is(err, client.ErrNoPeer) || !errors.Is(err, conch.ErrUndecided) {
+			t.Errorf("got %v", err)
+		}
+		ask()
+		if err := <-ended; !errors.Is(err, client.ErrNoPeer) || errors.Is(err, conch.ErrUndecided) {
+			t.Errorf("from a peer that was down before, got %v", err)
 		}
 	})
 }
