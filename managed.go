@@ -60,6 +60,10 @@ func (p *Peer) openAgreement(cfg Config, kept env.State, logger *slog.Logger) (a
 // without a vote may have no directory, and then only follows.
 func optIn(kept env.State, a *node.Agreement, votes bool) error {
 	memos, blank := kept.Memos()
+	if dir, ok := kept.(*state.State); ok && votes && dir.Relisted() {
+		return wrong("Managed", "the list of voters has changed: run this voter without this setting until all voters have met. "+
+			"To add it to a cluster that is managed already, empty its directory")
+	}
 	if votes && blank && len(memos) > 0 {
 		return wrong("Managed", "this voter has yet to get the notes of the others: run it without this setting until it has them")
 	}

@@ -85,3 +85,26 @@ func TestManagedIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// A voter that opts in while it is blank from a change of its list would lose its vote for good.
+func TestManagedIsRefusedWithAnotherList(t *testing.T) {
+	addrs, dirs := addresses(t, 4), map[string]string{"a": t.TempDir(), "d": t.TempDir()}
+	join := func(name string, managed bool, voters ...string) error {
+		peer, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: addrs, Voters: voters, Dir: dirs[name], Managed: managed})
+		if err != nil {
+			return err
+		}
+		return peer.Close()
+	}
+	if err := errors.Join(join("a", false, "a", "b", "c"), join("d", false, "a", "b", "c")); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		if err := join("a", true, "a", "b", "d"); err == nil || !strings.Contains(err.Error(), "the list of voters has changed") {
+			t.Errorf("got %v", err)
+		}
+	}
+	if err := errors.Join(join("a", false, "a", "b", "d"), join("d", true, "a", "b", "d")); err != nil {
+		t.Errorf("without the setting, or without a vote to lose, got %v", err)
+	}
+}

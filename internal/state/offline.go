@@ -67,6 +67,7 @@ func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *Lo
 			}
 		}
 		past = slices.DeleteFunc(past, func(list []algo.PeerName) bool { return slices.Equal(list, voters) })
+		s.relisted = slices.ContainsFunc(past, func(list []algo.PeerName) bool { return slices.Contains(list, self) })
 		text, err := json.Marshal(append(past, voters))
 		if err != nil {
 			return err
@@ -79,6 +80,10 @@ func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *Lo
 	s.blank = s.blank || changed
 	return risk, nil
 }
+
+// Relisted reports, after NoteVoters, whether the peer was a voter under another list, and has not
+// heard from all voters since.
+func (s *State) Relisted() bool { return s.relisted }
 
 // loss returns the first of the past lists of which a whole majority no longer votes, or nil.
 func loss(past [][]algo.PeerName, voters []algo.PeerName) *LossError {

@@ -38,6 +38,7 @@ type State struct {
 	promises    []algo.Promise
 	memos       []algo.LockMemo
 	blank       bool
+	relisted    bool
 	managed     bool
 	record      membership.Record
 	// stop is what the last incarnation has kept, as long as this one has taken no
