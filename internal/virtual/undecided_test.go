@@ -39,14 +39,14 @@ func TestUndecidedStepKeepsTheMajority(t *testing.T) {
 		run(t, func(c *cluster) {
 			c.leaveUndecided()
 			c.crash("b")
-			time.Sleep(2 * ttl)
+			pass(2 * ttl)
 			_, err := c.peers[at].ChangeVoters(c.t.Context(), conch.Change{Remove: "b", Add: "d", Addr: virtual.Addr("d")}, byOperator, nil)
 			if !errors.Is(err, conch.ErrRefusedChange) || !strings.Contains(err.Error(), "undecided (c loses its vote)") {
 				c.t.Errorf("got %v", err)
 			}
 			c.works("ac", "abc")
 			c.start("b")
-			time.Sleep(3 * ttl)
+			pass(3 * ttl)
 			if v, err := c.peers[at].ChangeVoters(c.t.Context(), conch.Change{Add: "c"}, byOperator, nil); err != nil || v.Undecided {
 				c.t.Errorf("got %+v, %v", v, err)
 			}
