@@ -41,10 +41,3 @@ type Extended interface {
 	// It returns nil if the message must never be sent to such a peer.
 	Legacy() Message
 }
-
-// Admission is a Message that lets sharers in at its receiver. Their holds are granted when it is
-// sent, so those with higher tokens may enter while it is on its way.
-type Admission interface {
-	// Tokens returns the first and the last token of these holds.
-	Tokens() (first, last Token)
-}

@@ -7,7 +7,6 @@ a, b and c if its steps name them, as in `vote:a`.
 ENTER = "win confirm enter"
 WRITER = f"vote {ENTER}"
 READER = "vote win confirm enter_shared"
-ADMITTED = "vote win confirm admit"
 EXPIRE = "time_passes expire"
 YIELD = "inquire receive_inquire receive_yield"
 RENEW = "renew receive_renew extend"
@@ -169,14 +168,6 @@ COUNTEREXAMPLES = {
     "rule 38: a downgraded hold goes on the list": f"{WRITER} downgrade enter",
     "rule 54: RELEASE names the sharers that have time": f"{READER} {RELEASE} {WRITER}",
     "rule 54: a voter takes over those sharers": f"{READER} {RELEASE} {WRITER}",
-    "rule 55: an owner lists the sharer that it admits": f"{ADMITTED} enter",
-    "rule 56: a peer does not enter after it has vouched for that number": (
-        f"{ADMITTED} vouch_for_admitted owner_hears_left enter receive_admit"
-    ),
-    "rule 56: it enters above all that it has let go": (
-        f"{ADMITTED} enter_shared let_go receive_admit leave_stay owner_hears_left "
-        "say_farewell owner_hears_left enter"
-    ),
     # Holds that move.
     "rule 41: a ticket for the whole lock destroys the token": (
         f"{TICKET} leave enter release_unlocked receive_carried_release {WRITER}"
@@ -264,7 +255,6 @@ EXAMPLES = {
         f"{READER} {PASS} send_wait leave_stay send_left owner_hears_left voter_hears_left enter"
     ),
     "a reader whose term is released": f"{READER} {RELEASE} {READER} leave_stay say_farewell",
-    "readers that are admitted": f"{ADMITTED} receive_admit admit vouch_for_admitted",
     "a reader that outlives a voter": f"{READER} crash record_stay",
     "a reader that is let go": f"{READER} let_go doubt_more",
     "a reader that is denied": f"{READER} time_passes {RENEW} hear_of_time time_passes {RENEW}",

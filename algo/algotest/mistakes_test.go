@@ -83,7 +83,6 @@ func (m mistake) checks() map[string]overlay.Tests {
 		"removed":  in(".", suite+"^memos$/^removed$"),
 		"shares":   in(".", suite+"^shares$"),
 		"tries":    in(".", suite+"^tries$"),
-		"roomy":    in(".", suite+"^shares$/^roomy$"),
 		"swarm":    in(".", suite+"^swarm$"),
 		"moves":    in(".", suite+"^moves$"),
 		"bundles":  in(".", "^TestBundles$"),

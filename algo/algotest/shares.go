@@ -15,11 +15,6 @@ func (s Suite) shares(t *testing.T) {
 			s.play(t, "shares", sim.Random{Seed: seed, Shares: true, Open: seed%4 == 3})
 		}
 	})
-	t.Run("roomy", func(t *testing.T) {
-		for seed := range seeds / 4 {
-			s.play(t, "roomy", sim.Random{Seed: seed, Shares: true, Roomy: true, Open: seed%4 == 3})
-		}
-	})
 	t.Run("timed", func(t *testing.T) {
 		for seed := range [...]uint64{Quick: 5, Brief: 60, Usual: 300, Deep: 30_000}[s.Effort] {
 			if _, f := s.timedShares(seed).Run(); f != nil {

@@ -1,7 +1,6 @@
 package algotest_test
 
-// tryMistakes break the rules about tries, about peers that stop while a lock is shared, and about
-// sharers that are admitted together.
+// tryMistakes break the rules about tries, and about peers that stop while a lock is shared.
 var tryMistakes = []mistake{
 	{
 		what: "y1 a sharer that may have left counts as inside",
@@ -39,63 +38,14 @@ var tryMistakes = []mistake{
 		by:   "script",
 	},
 	{
-		what: "y6 an admitted sharer is listed without time",
-		file: "relay/admit.go",
-		old:  "Share: w.share, Until: o.deadline}",
-		new:  "Share: w.share, Until: o.now}",
-		by:   "roomy",
-	},
-	{
-		what: "y7 ADMIT ignores the limit",
-		file: "relay/admit.go",
-		old:  " && o.room.taken()+parts <= uint64(w.share.Of)",
-		new:  " && parts > 0",
-		by:   "roomy",
-	},
-	{
-		what: "y8 a peer enters after it has answered WAIT",
-		file: "relay/lock.go",
-		old:  "l.candidate.bar(m.Number)",
-		new:  "",
-		by:   "unit",
-	},
-	{
-		what: "y9 a peer enters after it has had the token",
-		file: "relay/admit.go",
-		old:  "l.owner.seen, ",
-		new:  "",
-		by:   "unit",
-	},
-	{
-		what: "y10 an admitted sharer lowers the doubt",
-		file: "relay/stay.go",
-		old:  "h.loopback.candidate.bar(number)",
-		new:  "",
-		by:   "unit",
-	},
-	{
-		what: "y11 ADMIT serves a later request",
-		file: "relay/admit.go",
-		old:  "m.Stamp != c.own || ",
-		new:  "",
-		by:   "unit",
-	},
-	{
-		what: "y12 the token overtakes ADMIT",
-		file: "relay/admit.go",
-		old:  "o.now < o.answerBy &&",
-		new:  "false &&",
-		by:   "scenario", stories: "relay-shares",
-	},
-	{
-		what: "y13 a free voter ignores the sharers of a RELEASE",
+		what: "y6 a free voter ignores the sharers of a RELEASE",
 		file: "relay/voter.go",
 		old:  " || v.votes && v.vote.term.IsZero() {",
 		new:  " {",
 		by:   "keeps",
 	},
 	{
-		what: "y14 a winner leaves the voters sealed while one is down",
+		what: "y7 a winner leaves the voters sealed while one is down",
 		file: "relay/owner.go",
 		old:  " || o.mayShutOut()",
 		new:  "",

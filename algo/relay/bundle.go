@@ -9,7 +9,7 @@ import (
 	"github.com/conchlock/conch/algo"
 )
 
-// A bundle renews many long holds with one message to each voter (rules 60 to 62). That is
+// A bundle renews many long holds with one message to each voter (rules 58 to 60). That is
 // only a shorter way to write their single messages. The receiver gives these to its locks one
 // by one, so no other rule knows of bundles.
 
@@ -61,7 +61,7 @@ type bundleCopy struct {
 	members []slot
 }
 
-// period returns the time between two rounds that a member needs (rule 61).
+// period returns the time between two rounds that a member needs (rule 59).
 func (p *Process) period(m *Member) algo.Duration {
 	if m.Ticket != (algo.Ticket{}) || p.changing() {
 		return p.retry() // Its program expects that (rule 44), or a new voter may not know it yet (rule V6).
@@ -113,7 +113,7 @@ func (p *Process) renewBundles() {
 	}
 }
 
-// renewBundle asks all voters for more time for the members of a bundle (rule 61).
+// renewBundle asks all voters for more time for the members of a bundle (rule 59).
 func (p *Process) renewBundle(i int) {
 	for _, s := range p.bundles[i].members {
 		if l := s.parked(); l != nil && !l.lasts(s.Member) {
@@ -216,7 +216,7 @@ func (b *bundle) upTo(version uint64) int {
 }
 
 // receiveRenewAll takes each member's message as if it had come singly. It leaves out the
-// answers that RENEWED-ALL stands for (rule 62).
+// answers that RENEWED-ALL stands for (rule 60).
 func (p *Process) receiveRenewAll(from int, m RenewAll) {
 	members, known := p.peers[from].update(&m)
 	if !known {
@@ -277,7 +277,7 @@ func (l *bundleLink) update(m *RenewAll) (members []slot, known bool) {
 	return members, true
 }
 
-// receiveRenewedAll takes the answer to each member as if it had come singly (rule 62).
+// receiveRenewedAll takes the answer to each member as if it had come singly (rule 60).
 func (p *Process) receiveRenewedAll(from int, m RenewedAll) {
 	if m.Version == 0 {
 		delete(p.peers[from].told, m.Bundle)

@@ -12,13 +12,11 @@ type candidate struct {
 	own     algo.Stamp   // its open request; zero: none
 	wants   algo.Share   // how much own takes
 	joined  []joined     // the callers that wait with own
-	callers uint32       // how many an ADMIT may let in (rule 55)
-	barred  algo.Token   // own enters with no number up to this one (rule 56)
 	ballots []ballot     // for own, by peer; nil if none has come
 	sharers sharerList   // those that the votes for own have named
 	refresh algo.Instant // when to send own again
 	told    bool         // own has been sent
-	fresh   bool         // own is a guest's, and so new that it may get another stamp (rule 58)
+	fresh   bool         // own is a guest's, and so new that it may get another stamp (rule 56)
 	first   bool         // own brought the token here, and goes first
 	won     Term         // the last term it won
 	passed  algo.Instant // when this peer has passed the token on; 0: it has not, or has it again
@@ -52,11 +50,9 @@ func (c *candidate) stamp() algo.Stamp {
 }
 
 // request returns the REQUEST for the open request.
-func (c *candidate) request() Request {
-	return Request{Stamp: c.own, Now: c.now, Share: c.wants, Callers: c.callers}
-}
+func (c *candidate) request() Request { return Request{Stamp: c.own, Now: c.now, Share: c.wants} }
 
-// tells reports whether peer i is told of this peer's requests (rule 57). The peer to which it has
+// tells reports whether peer i is told of this peer's requests (rule 55). The peer to which it has
 // passed the token would otherwise hear of them a hop later.
 func (c *candidate) tells(i int) bool {
 	return i == c.me || c.hears(i) || i == c.heir && c.passed != 0 && c.reaches(i)
@@ -197,10 +193,7 @@ func (c *candidate) entered() {
 
 // cancel gives the open request up (rule 10). If it has won, the token goes on
 // from here as from an owner that just left.
-func (c *candidate) cancel() { c.withdraw(whyCancel) }
-
-// withdraw ends the open request, and tells those that know it.
-func (c *candidate) withdraw(why algo.Reason) {
+func (c *candidate) cancel() {
 	own := c.own
 	if !c.waits() {
 		panic(fmt.Sprintf("relay: %s cancels %q, which it has not asked for", c.self, c.name))
@@ -211,7 +204,7 @@ func (c *candidate) withdraw(why algo.Reason) {
 	}
 	for i := range c.names {
 		if c.tells(i) {
-			c.send(i, Cancel{Stamp: own}, why)
+			c.send(i, Cancel{Stamp: own}, whyCancel)
 		}
 	}
 }
@@ -235,7 +228,6 @@ func (c *candidate) close() {
 func (c *candidate) tidy() {
 	if !c.waits() {
 		c.sharers, c.joined, c.wants = nil, nil, algo.Share{}
-		c.callers, c.barred = 0, 0
 	}
 }
 

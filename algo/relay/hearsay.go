@@ -6,7 +6,7 @@ import (
 	"github.com/conchlock/conch/algo"
 )
 
-// hearsay is what a guest knows from the voters about those that wait behind it (rule 58). It may
+// hearsay is what a guest knows from the voters about those that wait behind it (rule 56). It may
 // have no link to them, and may never have met them, so these requests are not in its queue.
 type hearsay struct {
 	*scope
@@ -121,9 +121,6 @@ func (o *owner) successor() *rumor {
 // that request.
 func (o *owner) passAlong(e rumor) bool {
 	to, r := o.hearsay.route(&e)
-	if !e.share.Whole() && o.findRoom(e.share) && o.reaches(e.voter) {
-		to, r = e.voter, e.via // More sharers may wait, and only a voter knows them (rule 55).
-	}
 	if !o.mayPass(to) {
 		return o.prepare(to)
 	}

@@ -187,10 +187,6 @@ func (s *snapshot) checkGrant(f *algo.InFlight) error {
 		if v, p := s.site(f.From), s.site(f.To); s.token(m.Term) != nil && !v.bound(m.Term, p.worth(m.Lease)) {
 			return fmt.Errorf("I1: a RENEWED for %v is on its way to %s, and does not bind %s", m.Term, p.self, v.self)
 		}
-	case Admit:
-		if p := s.site(f.To); p.asks(m.Stamp) && p.lock.mayAccept(m.Number) {
-			return s.checkStay(p, &stay{number: m.Number, term: m.Term, deadline: p.now.Add(p.worth(m.Lease))})
-		}
 	case Stayed:
 		if v, p := s.site(f.From), s.site(f.To); p.stay(m.Number) != nil && !v.lists(m.Number, p.worth(m.Lease)) {
 			return fmt.Errorf("I6: a STAYED for %d is on its way, and %s does not name that sharer", m.Number, v.self)
@@ -199,7 +195,7 @@ func (s *snapshot) checkGrant(f *algo.InFlight) error {
 	return nil
 }
 
-// checkGrants is checkGrant for the answers that a RENEWED-ALL stands for (rule 62).
+// checkGrants is checkGrant for the answers that a RENEWED-ALL stands for (rule 60).
 func (s *snapshot) checkGrants(f algo.InFlight, all RenewedAll) (err error) {
 	for m := range s.site(f.To).granted(&all) {
 		if m.Lock == s.name {

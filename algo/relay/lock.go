@@ -87,7 +87,7 @@ func (l *lock) expire() {
 func (l *lock) handle(in *algo.Input) {
 	switch in.Kind {
 	case algo.Acquire:
-		l.acquire(in.Share, in.Others)
+		l.acquire(in.Share)
 	case algo.Cancel:
 		l.candidate.cancel()
 	case algo.Try:
@@ -105,7 +105,7 @@ func (l *lock) handle(in *algo.Input) {
 	case algo.Join:
 		l.candidate.join(in.Share)
 	case algo.Disband:
-		l.candidate.joined, l.candidate.callers = nil, 0 // A caller that came later may go first now (rule 56).
+		l.candidate.joined = nil
 	case algo.Downgrade:
 		l.owner.downgrade(in.Share)
 	case algo.Issue:
@@ -167,10 +167,7 @@ func (l *lock) receive(from int, m algo.Message) {
 	case Stayed:
 		l.stays.receiveStayed(from, m)
 	case Wait:
-		l.candidate.bar(m.Number)
 		l.stays.receiveWait(from, m)
-	case Admit:
-		l.receiveAdmit(from, m)
 	case Left:
 		l.owner.room.remove(m.Number)
 		l.voter.ledger.remove(m.Number)
@@ -189,13 +186,11 @@ func (l *lock) receive(from int, m algo.Message) {
 }
 
 // acquire opens a request, or enters at once with a token that rests here (rule 14).
-func (l *lock) acquire(share algo.Share, others uint32) {
+func (l *lock) acquire(share algo.Share) {
 	if l.owner.inside || l.candidate.waits() {
 		panic(fmt.Sprintf("relay: %s acquires %q twice", l.self, l.name))
 	}
-	if l.candidate.wants = share; !share.Whole() {
-		l.candidate.callers = min(1+others, maxInside)
-	}
+	l.candidate.wants = share
 	if !l.owner.enterAgain() {
 		l.owner.room.callAgain("")
 		l.candidate.ask(false)

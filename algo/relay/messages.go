@@ -24,9 +24,6 @@ type Request struct {
 	Stamp algo.Stamp
 	Now   algo.Instant // the sender's clock
 	Share algo.Share   // how much of the lock it wants
-	// Callers is how many callers, each with that share, an ADMIT may let in. If it is 0, the
-	// sender needs the token.
-	Callers uint32
 }
 
 // Cancel says that the request has ended, and won no term.

@@ -34,7 +34,6 @@ type tenure struct {
 	rest     algo.Instant // while nobody waits: when to give the token up; 0: not yet known
 	asked    algo.Instant // when it last asked for a renewal
 	patience algo.Instant // until when it keeps the token for sharers that lack the memo; 0: none has
-	answerBy algo.Instant // until when it waits for the answers to its ADMITs
 	seat     *Member      // in a bundle, or nil
 	joins    algo.Instant // when the latest hold has lasted long enough for a bundle, or 0
 }
@@ -134,11 +133,7 @@ func (o *owner) act() bool {
 		return o.deadline.Sub(o.now) < o.ttl/2 && o.prolong() || o.ceiling-o.number < block/2 && o.renew() // rule 12
 	case o.awaitsMemo() && (o.next() != o.me || o.starves()):
 		return false
-	case o.admits(o.next()): // rule 55
-		return o.admit(o.next())
-	case o.awaitsAdmitted() && (o.next() != o.me || o.starves()):
-		return false
-	case o.successor() != nil: // rule 58
+	case o.successor() != nil: // rule 56
 		return o.passAlong(*o.successor())
 	case !o.candidate.first && o.starves(): // rule 13
 		return o.turnTo(o.closest())
@@ -289,7 +284,6 @@ func (o *owner) setAlarm(a *alarm) {
 	if o.inside {
 		a.set(o.joins)
 	}
-	a.set(o.answerBy)
 	if o.inside || !o.room.empty() {
 		a.setLease(o.deadline.Add(-o.ttl/2) + 1)
 	}

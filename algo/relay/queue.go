@@ -17,18 +17,15 @@ type queue struct {
 
 // request is a REQUEST as it arrived.
 type request struct {
-	peer    int
-	stamp   algo.Stamp // zero: none
-	share   algo.Share
-	callers uint32
+	peer  int
+	stamp algo.Stamp // zero: none
+	share algo.Share
 	receipt
 	seat
 }
 
 // message returns the request as it came.
-func (w request) message() Request {
-	return Request{Stamp: w.stamp, Now: w.asked, Share: w.share, Callers: w.callers}
-}
+func (w request) message() Request { return Request{Stamp: w.stamp, Now: w.asked, Share: w.share} }
 
 // find returns the place of a peer's request in waiting, or -1.
 func (q *queue) find(i int) int {
@@ -61,7 +58,7 @@ func (q *queue) add(from int, m Request) bool {
 	q.remove(from)
 	k, _ := slices.BinarySearchFunc(q.waiting, m.Stamp, func(w request, s algo.Stamp) int { return w.stamp.Compare(s) })
 	q.waiting = slices.Insert(q.waiting, k, request{
-		peer: from, stamp: m.Stamp, share: m.Share, callers: m.Callers, receipt: receipt{asked: m.Now, got: q.now}, seat: seat{since: since},
+		peer: from, stamp: m.Stamp, share: m.Share, receipt: receipt{asked: m.Now, got: q.now}, seat: seat{since: since},
 	})
 	return true
 }

@@ -13,13 +13,13 @@
 //	candidate  asks for a term (rules 8 to 10)
 //	owner      has the token (rules 11 to 16), and with it the room of the sharers and
 //	           the register of the memo
-//	hearsay    the requests that voters have passed on to a peer without a vote (rule 58)
+//	hearsay    the requests that voters have passed on to a peer without a vote (rule 56)
 //	stays      the peer's own holds that share the lock (rule 30)
 //	carrier    renews the holds that have tickets; the voter keeps their stubs (rules 41 to 47)
 //	tries      tells callers that do not want to wait whether the lock is taken (rule 53)
 //
 // Type quorum counts voters for all of them. A bundle renews the holds of many locks together
-// (rules 60 to 62).
+// (rules 58 to 60).
 package relay
 
 import (
@@ -70,7 +70,7 @@ type Process struct {
 	peers    []peer       // by index; the one at me is up
 	abstains algo.Instant // no vote and no renewal before (rule 7)
 	outlived algo.Instant // until when programs may rely on holds that this peer has let go (rule 47)
-	dials    algo.Instant // no new link to another guest is asked for before (rule 58)
+	dials    algo.Instant // no new link to another guest is asked for before (rule 56)
 	stopped  bool
 	floor    algo.Token // on disk, or about to be
 	folded   algo.Token // base of all locks that were forgotten, in one

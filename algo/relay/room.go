@@ -47,7 +47,7 @@ func (r *room) fits(wants algo.Share) bool {
 }
 
 // call asks a sharer, once, to say when it leaves (rule 29). It reports whether it has. A guest
-// that does not reach the sharer asks through the voters (rule 59).
+// that does not reach the sharer asks through the voters (rule 57).
 func (r *room) call(number algo.Token, wants algo.Share) bool {
 	s := r.find(number)
 	if s == nil || s.called {
@@ -80,7 +80,7 @@ func (r *room) linked(i int) {
 }
 
 // callUnlinked lets a guest ask once more about the sharers that it does not reach. The voters may
-// not have reached them either (rule 59).
+// not have reached them either (rule 57).
 func (r *room) callUnlinked() {
 	for i := range r.sharerList {
 		if s := &r.sharerList[i]; !r.votes && !r.mayCall(r.index(s.Peer), s.Incarnation) {

@@ -2,7 +2,7 @@ package relay
 
 import "github.com/conchlock/conch/algo"
 
-// This file has a hold's side of its bundle (rule 60). A hold has a seat, which is the member
+// This file has a hold's side of its bundle (rule 58). A hold has a seat, which is the member
 // that stands for it, or nil. While that member is just what the hold would ask, the hold does
 // not ask for time by itself. Only a sharer without a ticket still does when it runs short, since a
 // voter that abstains keeps no STAY for later.

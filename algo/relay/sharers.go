@@ -17,8 +17,7 @@ const (
 // sharer is a holder that shares the lock, as an owner or a voter knows it.
 type sharer struct {
 	algo.Sharer
-	admitted algo.Stamp // an owner's: the request for which it has sent ADMIT; zero: none
-	called   bool       // an owner's: it was asked to say when it leaves
+	called bool // an owner's: it was asked to say when it leaves
 	// denied is an owner's, by peer: until when a voter that was asked after Until, and has said
 	// that it is out, lets it stay no more. It is never changed, but replaced.
 	denied []algo.Instant

@@ -7,7 +7,7 @@ import (
 	"github.com/conchlock/conch/algo"
 )
 
-// Peers without a vote, the guests, have lasting links only to the voters (rules 57 to 59).
+// Peers without a vote, the guests, have lasting links only to the voters (rules 55 to 57).
 // This file says who is told what. The voters' part is in usher.go, and the guests' part in
 // hearsay.go. All of it only says who waits, who has the token and who has left, so it adds
 // nothing to the argument for safety.
@@ -16,7 +16,7 @@ import (
 // for that (rule 7), which takes a link between any two.
 const maxNewborn = 16
 
-// hears reports whether peer i is sent every request (rule 57).
+// hears reports whether peer i is sent every request (rule 55).
 func (p *Process) hears(i int) bool {
 	return p.voters.contains(i) || p.peers[i].legacy || p.meshed()
 }
@@ -46,7 +46,7 @@ func (s *scope) tellVoters(o algo.Output) (told bool) {
 }
 
 // spares reports whether a message is left out because its receiver has been out of reach for a
-// TTL (rule 57). Such messages would pile up for a dead peer. One that comes back is told of the
+// TTL (rule 55). Such messages would pile up for a dead peer. One that comes back is told of the
 // open requests, and what these messages would end, ends by its clock.
 func (p *Process) spares(to int, m algo.Message) bool {
 	if o := &p.peers[to]; o.up || p.now < o.lost.Add(p.ttl) {
@@ -105,7 +105,7 @@ func (p *Process) concerned(i int) []*lock {
 	return list
 }
 
-// receiveStar handles the messages of rules 58 and 59.
+// receiveStar handles the messages of rules 56 and 57.
 func (l *lock) receiveStar(from int, m algo.Message) {
 	switch m := m.(type) {
 	case Next:

@@ -150,7 +150,7 @@ func (q *queue) append(e *encoder) {
 	e.numbers(int64(len(q.waiting)))
 	for _, w := range q.waiting {
 		e.stamp(w.stamp)
-		e.numbers(int64(w.asked), int64(w.got), int64(w.share.Take), int64(w.share.Of), int64(w.callers))
+		e.numbers(int64(w.asked), int64(w.got), int64(w.share.Take), int64(w.share.Of))
 		if q.votes && q.hasGuests() {
 			e.numbers(int64(w.since), int64(w.told))
 			e.flags(w.early)
@@ -181,7 +181,6 @@ func (v *voter) append(e *encoder) {
 func (c *candidate) append(e *encoder) {
 	e.stamp(c.own)
 	e.stamp(c.won)
-	e.numbers(int64(c.callers), int64(c.barred))
 	e.flags(c.first, c.told, c.fresh)
 	if c.passed != 0 && !c.voters.contains(c.heir) {
 		e.numbers(int64(c.heir))
@@ -211,7 +210,7 @@ func (o *owner) append(e *encoder) {
 		return
 	}
 	e.stamp(o.term)
-	e.numbers(int64(o.number), int64(o.ceiling), int64(o.deadline), int64(o.rest), int64(o.asked), int64(o.patience), int64(o.answerBy))
+	e.numbers(int64(o.number), int64(o.ceiling), int64(o.deadline), int64(o.rest), int64(o.asked), int64(o.patience))
 	for _, s := range o.support {
 		e.numbers(int64(s.ceiling), int64(s.deadline), int64(s.asked), int64(s.got), int64(s.kept), int64(s.vouched))
 		e.stamp(s.eldest)
@@ -246,7 +245,6 @@ func (l sharerList) append(e *encoder) {
 		e.numbers(int64(s.Number), int64(s.Incarnation), int64(s.Share.Take), int64(s.Share.Of), int64(s.Until), int64(len(s.denied)))
 		e.text(string(s.Peer))
 		e.flags(s.called)
-		e.stamp(s.admitted)
 		for _, until := range s.denied {
 			e.numbers(int64(until))
 		}

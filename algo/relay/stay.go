@@ -80,7 +80,6 @@ func (h *stays) leave(number algo.Token) {
 func (h *stays) letGo(number algo.Token) {
 	h.remove(number)
 	h.doubt = max(h.doubt, number)
-	h.loopback.candidate.bar(number) // A stay with a lower number would lower the doubt.
 }
 
 func (h *stays) remove(number algo.Token) {

@@ -163,7 +163,7 @@ func (t *tries) receiveStays(m Stays) {
 // act does the next thing for a try, and reports whether there was one.
 func (t *tries) act() bool {
 	o := &t.lock.owner
-	if c := &t.lock.candidate; t.repeats > 0 && c.waits() && t.stamp != c.own { // rules 10 and 58
+	if c := &t.lock.candidate; t.repeats > 0 && c.waits() && t.stamp != c.own { // rules 10 and 56
 		t.ask(false)
 		return true
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/conchlock/conch/algo"
 )
 
-// This file is a voter's part in rules 58 and 59. It hears all requests and reaches all peers,
+// This file is a voter's part in rules 56 and 57. It hears all requests and reaches all peers,
 // so it tells each guest in line who comes next.
 
 // seat is what a voter notes with a request for that.

@@ -155,12 +155,6 @@ def i3_only_sharers_stay(p: Peer, h: Hold) -> None:
 
 
 @claim
-def i3_only_sharers_are_admitted(h: Hold, c: Carrier) -> None:
-    if h.offered:
-        assert h.shares and not (c.made and c.hold == h)
-
-
-@claim
 def i3_entries_have_an_order(h: Hold, other: Hold) -> None:
     assert (h.follows[other] or other.follows[h]) == (h.begun and other.begun and h != other)
 

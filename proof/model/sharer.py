@@ -1,4 +1,4 @@
-"""Rules 28 to 34, 38 and 54 to 56: shared locks.
+"""Rules 28 to 34 and 38: shared locks.
 
 What VOTE, TOKEN and RENEW say about sharers is part of the steps that send them.
 """
@@ -17,39 +17,6 @@ def enter_shared(k: Token, h: Hold) -> None:
     h.whole = False
     begin_stay(k, h)
     k.lists[h] = obeys("rule 28: a sharer adds itself to the list")
-
-
-@step
-def admit(k: Token, h: Hold) -> None:
-    """Rule 55. The hold counts as begun from here on, although its peer has yet to hear of it."""
-    begin_hold(k, h)
-    h.whole = False
-    h.shares = True
-    h.offered = True
-    k.until[h] = k.deadline
-    k.lists[h] = obeys("rule 55: an owner lists the sharer that it admits")
-
-
-@step
-def receive_admit(p: Peer, h: Hold) -> None:
-    """Rule 56."""
-    require(h.offered and h.shares)
-    require(not h.ended, "rule 56: a peer does not enter after it has vouched for that number")
-    for other in every(Hold):
-        if p.named[other] and not p.stays[other] and not other.ended:
-            require(other.number < h.number, "rule 56: it enters above all that it has let go")
-    h.ended = False
-    h.offered = False
-    adopt(p, h)
-    p.doubt = min(p.doubt, h.number - 1)
-
-
-@step
-def vouch_for_admitted(h: Hold) -> None:
-    """Rule 56: the peer declines, or says that the sharer is out before ADMIT has arrived."""
-    require(h.offered and h.shares)
-    h.ended = True
-    h.left = True
 
 
 @step

@@ -147,7 +147,6 @@ class Hold:
     term: Term  # It entered in this term, or this term has extended it last.
     number: int
     lease: float
-    offered: bool = False  # ADMIT is on its way.
     called: bool = False  # WAIT was sent.
     left: bool = False  # LEFT was sent.
 

@@ -106,8 +106,7 @@ type peer struct {
 	latest      time.Time // of its last event
 	running     bool      // started, and neither stopped nor known to be killed
 	stopped     bool
-	admitted    algo.Time // when this incarnation last received an ADMIT
-	unseen      bool      // events of this incarnation are missing
+	unseen      bool // events of this incarnation are missing
 	everUnseen  bool
 	heard       []algo.Incarnation // by sender: the own incarnation that last received from it
 	killed      []algo.Incarnation // incarnations that did not stop
@@ -187,7 +186,6 @@ func (c *checker) start(e *trace.Merged) {
 		}
 	}
 	p.starts++
-	p.admitted = 0
 	if e.Algorithm != "" {
 		c.runs[e.Algorithm] = true
 	}

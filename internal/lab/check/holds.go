@@ -25,8 +25,6 @@ type hold struct {
 	at     time.Time
 	since  time.Time // of the enter event
 
-	asked *asking // It is nil unless the hold was admitted.
-
 	leased   bool
 	deadline time.Time // when the lease runs out, by the peer's clock
 
@@ -60,16 +58,15 @@ const (
 
 // entry is what is kept of every entry, to find tokens that come twice.
 type entry struct {
-	token  algo.Token
-	who    int
-	index  uint64 // of the enter event
-	at     int64  // nanoseconds of the wall clock
-	pos    trace.Pos
-	share  algo.Share // at its end
-	shared bool       // It entered with a share.
-	clean  bool       // ended with an exit, and its caller knew of it
-	gone   bool       // ended with its peer
-	lost   bool
+	token algo.Token
+	who   int
+	index uint64 // of the enter event
+	at    int64  // nanoseconds of the wall clock
+	pos   trace.Pos
+	share algo.Share // at its end
+	clean bool       // ended with an exit, and its caller knew of it
+	gone  bool       // ended with its peer
+	lost  bool
 }
 
 func newHold(e *trace.Merged) *hold {
@@ -192,17 +189,13 @@ func (c *checker) token(l *lock, h *hold, past trace.Past) {
 			"token %d was given twice, to %s and to %s", h.token, c.names[l.entries[at].who], h.peer)
 	}
 	for i := len(l.entries) - 1; i >= at && !found; i-- {
-		x, before := &l.entries[i], past
-		if h.asked != nil && x.shared {
-			before = h.asked.past
-		}
-		if before.Has(x.who, x.index) {
+		if x := &l.entries[i]; past.Has(x.who, x.index) {
 			c.violation(tokens, l.name, []trace.Pos{x.pos, h.enter},
 				"%s enters with token %d after %s did with token %d: tokens must grow", h.peer, h.token, c.names[x.who], x.token)
 			break
 		}
 	}
-	l.entries = slices.Insert(l.entries, at, entry{token: h.token, shared: !h.share.Whole(), who: h.who, index: h.index, pos: h.enter, at: h.at.UnixNano()})
+	l.entries = slices.Insert(l.entries, at, entry{token: h.token, who: h.who, index: h.index, pos: h.enter, at: h.at.UnixNano()})
 }
 
 // lease takes what an event says of how long the hold may last.

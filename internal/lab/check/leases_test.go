@@ -63,11 +63,9 @@ func (s *scene) start(peer algo.PeerName) {
 	s.event(peer, trace.Event{Kind: trace.Start})
 }
 
-func (s *scene) message(from, to algo.PeerName, delay time.Duration) { s.send("word", from, to, delay) }
-
-func (s *scene) send(kind string, from, to algo.PeerName, delay time.Duration) {
+func (s *scene) message(from, to algo.PeerName, delay time.Duration) {
 	s.number[from]++
-	m := trace.Message{ID: trace.MessageID{From: from, Incarnation: s.inc[from], Number: s.number[from]}, Kind: kind, From: from, To: to, Clock: s.clock[from] + 1}
+	m := trace.Message{ID: trace.MessageID{From: from, Incarnation: s.inc[from], Number: s.number[from]}, Kind: "word", From: from, To: to, Clock: s.clock[from] + 1}
 	s.event(from, trace.Event{Kind: trace.Send, Message: &m})
 	s.now = s.now.Add(delay)
 	s.clock[to] = max(s.clock[to], m.Clock)

@@ -41,9 +41,6 @@ func (c *checker) receive(e *trace.Merged) {
 		c.violation(fifo, e.Lock, []trace.Pos{e.Pos}, "%s receives message %s again, or after a later one of that link", e.Peer, e.Message.ID)
 		return
 	}
-	if e.Message.Kind == "admit" {
-		c.peers[e.Who].admitted = e.Clock
-	}
 	from, found := slices.BinarySearch(c.names, e.Message.From)
 	restarted := found && c.hears(from, e)
 	if found && e.Sent != nil {

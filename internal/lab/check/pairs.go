@@ -136,9 +136,6 @@ func (c *checker) overBefore(a, b *hold) bool {
 // growth compares the tokens of two holds that only the clocks have put in
 // order.
 func (c *checker) growth(l *lock, first, second *hold) {
-	if second.asked != nil && first.fits(second) && !c.clocks.before(first.who, first.since, second.who, second.asked.at) {
-		return // The second may have been admitted first.
-	}
 	if second.token < first.token {
 		c.doubt(tokens, l.name, []trace.Pos{first.enter, second.enter},
 			"by the clocks of the traces %s entered with token %d after %s had with token %d: tokens must grow",

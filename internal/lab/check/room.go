@@ -3,7 +3,6 @@ package check
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/report/wording"
@@ -53,18 +52,6 @@ func (c *checker) downgrade(l *lock, t *turn, h *hold, e *trace.Merged) *hold {
 	rest.lowest, rest.entry, rest.since, rest.deadline = h.lowest, h.entry, h.since, h.deadline
 	c.enter(l, t, rest, e.Past)
 	return rest
-}
-
-// asking is when a request for a share was made. The owner of the token may admit it at any time
-// from then on, so other sharers with higher tokens may enter before the ADMIT arrives.
-type asking struct {
-	past trace.Past
-	at   time.Time
-}
-
-// isAdmitted reports whether an event belongs to the step in which its peer received an ADMIT.
-func (c *checker) isAdmitted(e *trace.Merged) bool {
-	return !e.Share.Whole() && e.Clock == c.peers[e.Who].admitted
 }
 
 // stranger compares the tokens of two that share a lock, where only the clocks can say who

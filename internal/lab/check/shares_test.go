@@ -191,34 +191,3 @@ func TestManyReaders(t *testing.T) {
 		}
 	}
 }
-
-// An admitted sharer may enter after one with a higher token, but only if it had asked by then.
-func TestAdmittedOrder(t *testing.T) {
-	for name, x := range map[string]struct {
-		kind      string
-		asksFirst bool
-		want      Verdict
-	}{
-		"admitted":          {"admit", true, True},
-		"asks too late":     {"admit", false, False},
-		"it gets the token": {"token", true, False},
-	} {
-		s := newScene(true, nil)
-		ask := func() { s.event("b", trace.Event{Kind: trace.Request, Share: reader}) }
-		if x.asksFirst {
-			ask()
-		}
-		s.meet()
-		s.share("a", 2, 1, reader)
-		if s.meet(); !x.asksFirst {
-			ask()
-		}
-		s.send(x.kind, "c", "b", time.Millisecond)
-		s.clock["b"]-- // It enters in the same step.
-		s.event("b", trace.Event{Kind: trace.Enter, Token: 1, Lowest: 1, Share: reader, Lease: lease})
-		s.leave(2, 1)
-		if r := texts(s.run).run(); r.Verdict != x.want {
-			t.Errorf("%s: %v, want %v", name, r, x.want)
-		}
-	}
-}

@@ -51,8 +51,7 @@ type turn struct {
 	request   trace.Pos
 	stamp     algo.Stamp
 	at        time.Time
-	asked     *asking // the latest request for a share
-	overtaken int     // entries with a younger stamp while asking
+	overtaken int // entries with a younger stamp while asking
 
 	entries  int
 	requests int
@@ -82,9 +81,6 @@ func (c *checker) turn(e *trace.Merged) {
 		}
 		c.expireJourneys(l, e)
 		h := newHold(e)
-		if c.isAdmitted(e) {
-			h.asked = t.asked
-		}
 		for _, other := range slices.Clone(t.holds) {
 			if !other.shares(h) {
 				c.violation(exclusion, l.name, []trace.Pos{other.enter, e.Pos}, "%s enters again before it has left", e.Peer)
@@ -122,9 +118,6 @@ func (c *checker) request(l *lock, t *turn, e *trace.Merged) {
 	}
 	t.asking, t.request, t.at, t.overtaken = true, e.Pos, e.At.Add(-e.Waited), 0
 	t.stamp = e.Stamp()
-	if !e.Share.Whole() && !c.isAdmitted(e) { // Callers that have joined are recorded as they enter.
-		t.asked = &asking{e.Past.Clone(), e.At}
-	}
 	t.requests++
 }
 

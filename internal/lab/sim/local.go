@@ -3,7 +3,6 @@ package sim
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/conchlock/conch/algo"
 )
@@ -153,7 +152,6 @@ func (p *local) call(locks []string, s Step) algo.Input {
 		in.Kind, in.Share = algo.Join, s.Share
 	case s.Op == Request:
 		in.Kind, in.Share = algo.Acquire, s.Share
-		in.Others = uint32(strings.Count(in.Lock, "+")) // They may or may not come.
 	case s.Op == Cancel && p.after[s.Lock] > 0:
 		in.Kind = algo.Disband
 	case s.Op == Cancel:

@@ -114,13 +114,13 @@ func (p *local) disbandAll(locks []string) {
 
 // enter checks an entry: there is room beside all whose leases still run by their own
 // clocks, and beside programs that have outlived their peers. The token is above all earlier
-// ones, unless admit has checked that, and a resource refuses nobody who is inside.
-func (n *Network) enter(p *local, place int, o algo.Output, admitted bool) error {
-	if o.Token <= n.tokens[place] && !admitted {
+// ones, and a resource refuses nobody who is inside.
+func (n *Network) enter(p *local, place int, o algo.Output) error {
+	if o.Token <= n.tokens[place] {
 		return fmt.Errorf("%s enters with token %d after token %d", p.name, o.Token, n.tokens[place])
 	}
 	for l := range places(n.locks, place) {
-		n.tokens[l], n.lowest[l] = max(n.tokens[l], o.Token), max(n.lowest[l], o.Lowest)
+		n.tokens[l], n.lowest[l] = o.Token, max(n.lowest[l], o.Lowest)
 	}
 	own := p.share[place]
 	var taken uint64
@@ -138,22 +138,6 @@ func (n *Network) enter(p *local, place int, o algo.Output, admitted bool) error
 	}
 	if !own.Whole() && taken > uint64(own.Of) {
 		return fmt.Errorf("%s enters while there is no room: %d of %d parts are taken", p.name, taken, own.Of)
-	}
-	return nil
-}
-
-// admit checks that the tokens of an algo.Admission are above all earlier ones.
-func (n *Network) admit(i int, o algo.Output) error {
-	m, ok := o.Message.(algo.Admission)
-	if !ok {
-		return nil
-	}
-	first, last := m.Tokens()
-	for l := range places(n.locks, slices.Index(n.locks, o.Lock)) {
-		if first <= n.tokens[l] {
-			return fmt.Errorf("%s admits %s with token %d after token %d", n.names[i], o.To, first, n.tokens[l])
-		}
-		n.tokens[l] = last
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -410,15 +409,14 @@ func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) 
 		case o.Kind == algo.Floor && o.Token >= forgedNumber:
 			err = fmt.Errorf("%s raises its floor to a token that is made up", n.names[i])
 		case o.Kind == algo.Send:
-			err = cmp.Or(n.admit(i, o), n.transmit(i, o.To, packets[0]))
+			err = n.transmit(i, o.To, packets[0])
 			packets = packets[1:]
 		case o.Kind == algo.Connect:
 			n.demand(i, o.To, true)
 		case o.Kind == algo.Taken:
 			err = n.checkTaken(i, slices.Index(n.locks, o.Lock))
 		case o.Kind == algo.Enter:
-			_, admitted := in.Message.(algo.Admission)
-			err = n.enter(n.peers[i], slices.Index(n.locks, o.Lock), o, admitted)
+			err = n.enter(n.peers[i], slices.Index(n.locks, o.Lock), o)
 		case o.Kind == algo.Written || o.Kind == algo.Shown:
 			err = n.answer(i, slices.Index(n.locks, o.Lock), o)
 		}

@@ -155,7 +155,7 @@ func (x RelayChecked_Verdict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayChecked_Verdict.Descriptor instead.
 func (RelayChecked_Verdict) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{61, 0}
+	return file_peers_proto_rawDescGZIP(), []int{60, 0}
 }
 
 type RelayRecall_Kind int32
@@ -216,7 +216,7 @@ func (x RelayRecall_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayRecall_Kind.Descriptor instead.
 func (RelayRecall_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{62, 0}
+	return file_peers_proto_rawDescGZIP(), []int{61, 0}
 }
 
 // Frame is what the caller sends: one hello, then the others.
@@ -1521,7 +1521,6 @@ type Packet struct {
 	//	*Packet_RelayTry
 	//	*Packet_RelayTaken
 	//	*Packet_RelayFarewell
-	//	*Packet_RelayAdmit
 	//	*Packet_LamportRequest
 	//	*Packet_LamportAck
 	//	*Packet_LamportRelease
@@ -1994,15 +1993,6 @@ func (x *Packet) GetRelayFarewell() *RelayFarewell {
 	return nil
 }
 
-func (x *Packet) GetRelayAdmit() *RelayAdmit {
-	if x != nil {
-		if x, ok := x.Message.(*Packet_RelayAdmit); ok {
-			return x.RelayAdmit
-		}
-	}
-	return nil
-}
-
 func (x *Packet) GetLamportRequest() *LamportRequest {
 	if x != nil {
 		if x, ok := x.Message.(*Packet_LamportRequest); ok {
@@ -2314,10 +2304,6 @@ type Packet_RelayFarewell struct {
 	RelayFarewell *RelayFarewell `protobuf:"bytes,55,opt,name=relay_farewell,json=relayFarewell,proto3,oneof"`
 }
 
-type Packet_RelayAdmit struct {
-	RelayAdmit *RelayAdmit `protobuf:"bytes,56,opt,name=relay_admit,json=relayAdmit,proto3,oneof"`
-}
-
 type Packet_LamportRequest struct {
 	LamportRequest *LamportRequest `protobuf:"bytes,30,opt,name=lamport_request,json=lamportRequest,proto3,oneof"`
 }
@@ -2463,8 +2449,6 @@ func (*Packet_RelayTry) isPacket_Message() {}
 func (*Packet_RelayTaken) isPacket_Message() {}
 
 func (*Packet_RelayFarewell) isPacket_Message() {}
-
-func (*Packet_RelayAdmit) isPacket_Message() {}
 
 func (*Packet_LamportRequest) isPacket_Message() {}
 
@@ -3299,7 +3283,6 @@ type RelayRequest struct {
 	Stamp         *Stamp                 `protobuf:"bytes,1,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	NowNs         int64                  `protobuf:"varint,2,opt,name=now_ns,json=nowNs,proto3" json:"now_ns,omitempty"` // the sender's clock
 	Share         *RelayShare            `protobuf:"bytes,3,opt,name=share,proto3" json:"share,omitempty"`
-	Callers       uint32                 `protobuf:"varint,4,opt,name=callers,proto3" json:"callers,omitempty"` // since version 5: how many a RelayAdmit may let in
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3353,13 +3336,6 @@ func (x *RelayRequest) GetShare() *RelayShare {
 		return x.Share
 	}
 	return nil
-}
-
-func (x *RelayRequest) GetCallers() uint32 {
-	if x != nil {
-		return x.Callers
-	}
-	return 0
 }
 
 type RelayCancel struct {
@@ -4603,99 +4579,7 @@ func (x *RelayStays) GetRoll() uint64 {
 	return 0
 }
 
-// RelayAdmit and RelayFarewell go only to peers that speak version 5 or later.
-type RelayAdmit struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stamp         *Stamp                 `protobuf:"bytes,1,opt,name=stamp,proto3" json:"stamp,omitempty"`
-	Term          *Stamp                 `protobuf:"bytes,2,opt,name=term,proto3" json:"term,omitempty"`
-	Number        uint64                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"` // the first one
-	Callers       uint32                 `protobuf:"varint,4,opt,name=callers,proto3" json:"callers,omitempty"`
-	Lowest        uint64                 `protobuf:"varint,5,opt,name=lowest,proto3" json:"lowest,omitempty"`
-	Lease         *Lease                 `protobuf:"bytes,6,opt,name=lease,proto3" json:"lease,omitempty"`
-	Memo          *RelayRecall           `protobuf:"bytes,7,opt,name=memo,proto3" json:"memo,omitempty"` // left out if there is none
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *RelayAdmit) Reset() {
-	*x = RelayAdmit{}
-	mi := &file_peers_proto_msgTypes[55]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RelayAdmit) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RelayAdmit) ProtoMessage() {}
-
-func (x *RelayAdmit) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[55]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RelayAdmit.ProtoReflect.Descriptor instead.
-func (*RelayAdmit) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{55}
-}
-
-func (x *RelayAdmit) GetStamp() *Stamp {
-	if x != nil {
-		return x.Stamp
-	}
-	return nil
-}
-
-func (x *RelayAdmit) GetTerm() *Stamp {
-	if x != nil {
-		return x.Term
-	}
-	return nil
-}
-
-func (x *RelayAdmit) GetNumber() uint64 {
-	if x != nil {
-		return x.Number
-	}
-	return 0
-}
-
-func (x *RelayAdmit) GetCallers() uint32 {
-	if x != nil {
-		return x.Callers
-	}
-	return 0
-}
-
-func (x *RelayAdmit) GetLowest() uint64 {
-	if x != nil {
-		return x.Lowest
-	}
-	return 0
-}
-
-func (x *RelayAdmit) GetLease() *Lease {
-	if x != nil {
-		return x.Lease
-	}
-	return nil
-}
-
-func (x *RelayAdmit) GetMemo() *RelayRecall {
-	if x != nil {
-		return x.Memo
-	}
-	return nil
-}
-
+// RelayFarewell goes only to peers that speak version 5 or later.
 type RelayFarewell struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Doubt         uint64                 `protobuf:"varint,1,opt,name=doubt,proto3" json:"doubt,omitempty"`
@@ -4705,7 +4589,7 @@ type RelayFarewell struct {
 
 func (x *RelayFarewell) Reset() {
 	*x = RelayFarewell{}
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4717,7 +4601,7 @@ func (x *RelayFarewell) String() string {
 func (*RelayFarewell) ProtoMessage() {}
 
 func (x *RelayFarewell) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4730,7 +4614,7 @@ func (x *RelayFarewell) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayFarewell.ProtoReflect.Descriptor instead.
 func (*RelayFarewell) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{56}
+	return file_peers_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RelayFarewell) GetDoubt() uint64 {
@@ -4753,7 +4637,7 @@ type RelayTry struct {
 
 func (x *RelayTry) Reset() {
 	*x = RelayTry{}
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4765,7 +4649,7 @@ func (x *RelayTry) String() string {
 func (*RelayTry) ProtoMessage() {}
 
 func (x *RelayTry) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4778,7 +4662,7 @@ func (x *RelayTry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTry.ProtoReflect.Descriptor instead.
 func (*RelayTry) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{57}
+	return file_peers_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RelayTry) GetStamp() *Stamp {
@@ -4819,7 +4703,7 @@ type RelayTaken struct {
 
 func (x *RelayTaken) Reset() {
 	*x = RelayTaken{}
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4831,7 +4715,7 @@ func (x *RelayTaken) String() string {
 func (*RelayTaken) ProtoMessage() {}
 
 func (x *RelayTaken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4844,7 +4728,7 @@ func (x *RelayTaken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTaken.ProtoReflect.Descriptor instead.
 func (*RelayTaken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{58}
+	return file_peers_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RelayTaken) GetStamp() *Stamp {
@@ -4875,7 +4759,7 @@ type RelayTicket struct {
 
 func (x *RelayTicket) Reset() {
 	*x = RelayTicket{}
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4887,7 +4771,7 @@ func (x *RelayTicket) String() string {
 func (*RelayTicket) ProtoMessage() {}
 
 func (x *RelayTicket) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4900,7 +4784,7 @@ func (x *RelayTicket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTicket.ProtoReflect.Descriptor instead.
 func (*RelayTicket) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{59}
+	return file_peers_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RelayTicket) GetTerm() *Stamp {
@@ -4951,7 +4835,7 @@ type RelayCheck struct {
 
 func (x *RelayCheck) Reset() {
 	*x = RelayCheck{}
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4963,7 +4847,7 @@ func (x *RelayCheck) String() string {
 func (*RelayCheck) ProtoMessage() {}
 
 func (x *RelayCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4976,7 +4860,7 @@ func (x *RelayCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCheck.ProtoReflect.Descriptor instead.
 func (*RelayCheck) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{60}
+	return file_peers_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RelayCheck) GetTicket() *RelayTicket {
@@ -5019,7 +4903,7 @@ type RelayChecked struct {
 
 func (x *RelayChecked) Reset() {
 	*x = RelayChecked{}
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5031,7 +4915,7 @@ func (x *RelayChecked) String() string {
 func (*RelayChecked) ProtoMessage() {}
 
 func (x *RelayChecked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5044,7 +4928,7 @@ func (x *RelayChecked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayChecked.ProtoReflect.Descriptor instead.
 func (*RelayChecked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{61}
+	return file_peers_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RelayChecked) GetTicket() *RelayTicket {
@@ -5087,7 +4971,7 @@ type RelayRecall struct {
 
 func (x *RelayRecall) Reset() {
 	*x = RelayRecall{}
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5099,7 +4983,7 @@ func (x *RelayRecall) String() string {
 func (*RelayRecall) ProtoMessage() {}
 
 func (x *RelayRecall) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5112,7 +4996,7 @@ func (x *RelayRecall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRecall.ProtoReflect.Descriptor instead.
 func (*RelayRecall) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{62}
+	return file_peers_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RelayRecall) GetKind() RelayRecall_Kind {
@@ -5145,7 +5029,7 @@ type RelayFetch struct {
 
 func (x *RelayFetch) Reset() {
 	*x = RelayFetch{}
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5157,7 +5041,7 @@ func (x *RelayFetch) String() string {
 func (*RelayFetch) ProtoMessage() {}
 
 func (x *RelayFetch) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5170,7 +5054,7 @@ func (x *RelayFetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayFetch.ProtoReflect.Descriptor instead.
 func (*RelayFetch) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{63}
+	return file_peers_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RelayFetch) GetAfter() string {
@@ -5191,7 +5075,7 @@ type RelayMemos struct {
 
 func (x *RelayMemos) Reset() {
 	*x = RelayMemos{}
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5203,7 +5087,7 @@ func (x *RelayMemos) String() string {
 func (*RelayMemos) ProtoMessage() {}
 
 func (x *RelayMemos) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5216,7 +5100,7 @@ func (x *RelayMemos) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemos.ProtoReflect.Descriptor instead.
 func (*RelayMemos) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{64}
+	return file_peers_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RelayMemos) GetMemos() []*RelayMemo {
@@ -5250,7 +5134,7 @@ type RelayDrop struct {
 
 func (x *RelayDrop) Reset() {
 	*x = RelayDrop{}
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5262,7 +5146,7 @@ func (x *RelayDrop) String() string {
 func (*RelayDrop) ProtoMessage() {}
 
 func (x *RelayDrop) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5275,7 +5159,7 @@ func (x *RelayDrop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayDrop.ProtoReflect.Descriptor instead.
 func (*RelayDrop) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{65}
+	return file_peers_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RelayDrop) GetNumber() uint64 {
@@ -5295,7 +5179,7 @@ type RelayProbe struct {
 
 func (x *RelayProbe) Reset() {
 	*x = RelayProbe{}
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5307,7 +5191,7 @@ func (x *RelayProbe) String() string {
 func (*RelayProbe) ProtoMessage() {}
 
 func (x *RelayProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5320,7 +5204,7 @@ func (x *RelayProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayProbe.ProtoReflect.Descriptor instead.
 func (*RelayProbe) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{66}
+	return file_peers_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RelayProbe) GetRound() uint64 {
@@ -5353,7 +5237,7 @@ type RelayRenewAll struct {
 
 func (x *RelayRenewAll) Reset() {
 	*x = RelayRenewAll{}
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5365,7 +5249,7 @@ func (x *RelayRenewAll) String() string {
 func (*RelayRenewAll) ProtoMessage() {}
 
 func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5378,7 +5262,7 @@ func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{67}
+	return file_peers_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RelayRenewAll) GetBundle() uint64 {
@@ -5437,7 +5321,7 @@ type RelayMember struct {
 
 func (x *RelayMember) Reset() {
 	*x = RelayMember{}
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5449,7 +5333,7 @@ func (x *RelayMember) String() string {
 func (*RelayMember) ProtoMessage() {}
 
 func (x *RelayMember) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5462,7 +5346,7 @@ func (x *RelayMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMember.ProtoReflect.Descriptor instead.
 func (*RelayMember) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{68}
+	return file_peers_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RelayMember) GetSerial() uint64 {
@@ -5520,7 +5404,7 @@ type RelayRenewedAll struct {
 
 func (x *RelayRenewedAll) Reset() {
 	*x = RelayRenewedAll{}
-	mi := &file_peers_proto_msgTypes[69]
+	mi := &file_peers_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5532,7 +5416,7 @@ func (x *RelayRenewedAll) String() string {
 func (*RelayRenewedAll) ProtoMessage() {}
 
 func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[69]
+	mi := &file_peers_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5545,7 +5429,7 @@ func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewedAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewedAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{69}
+	return file_peers_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RelayRenewedAll) GetBundle() uint64 {
@@ -5594,7 +5478,7 @@ type RelayAdopted struct {
 
 func (x *RelayAdopted) Reset() {
 	*x = RelayAdopted{}
-	mi := &file_peers_proto_msgTypes[70]
+	mi := &file_peers_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5606,7 +5490,7 @@ func (x *RelayAdopted) String() string {
 func (*RelayAdopted) ProtoMessage() {}
 
 func (x *RelayAdopted) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[70]
+	mi := &file_peers_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5619,7 +5503,7 @@ func (x *RelayAdopted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayAdopted.ProtoReflect.Descriptor instead.
 func (*RelayAdopted) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{70}
+	return file_peers_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RelayAdopted) GetVersion() uint64 {
@@ -5647,7 +5531,7 @@ type RelayMemo struct {
 
 func (x *RelayMemo) Reset() {
 	*x = RelayMemo{}
-	mi := &file_peers_proto_msgTypes[71]
+	mi := &file_peers_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5659,7 +5543,7 @@ func (x *RelayMemo) String() string {
 func (*RelayMemo) ProtoMessage() {}
 
 func (x *RelayMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[71]
+	mi := &file_peers_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5672,7 +5556,7 @@ func (x *RelayMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemo.ProtoReflect.Descriptor instead.
 func (*RelayMemo) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{71}
+	return file_peers_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RelayMemo) GetLock() string {
@@ -5704,7 +5588,7 @@ type RaymondRequest struct {
 
 func (x *RaymondRequest) Reset() {
 	*x = RaymondRequest{}
-	mi := &file_peers_proto_msgTypes[72]
+	mi := &file_peers_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5716,7 +5600,7 @@ func (x *RaymondRequest) String() string {
 func (*RaymondRequest) ProtoMessage() {}
 
 func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[72]
+	mi := &file_peers_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5729,7 +5613,7 @@ func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondRequest.ProtoReflect.Descriptor instead.
 func (*RaymondRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{72}
+	return file_peers_proto_rawDescGZIP(), []int{71}
 }
 
 type RaymondPrivilege struct {
@@ -5740,7 +5624,7 @@ type RaymondPrivilege struct {
 
 func (x *RaymondPrivilege) Reset() {
 	*x = RaymondPrivilege{}
-	mi := &file_peers_proto_msgTypes[73]
+	mi := &file_peers_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5752,7 +5636,7 @@ func (x *RaymondPrivilege) String() string {
 func (*RaymondPrivilege) ProtoMessage() {}
 
 func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[73]
+	mi := &file_peers_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5765,7 +5649,7 @@ func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondPrivilege.ProtoReflect.Descriptor instead.
 func (*RaymondPrivilege) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{73}
+	return file_peers_proto_rawDescGZIP(), []int{72}
 }
 
 type NaimiTrehelRequest struct {
@@ -5777,7 +5661,7 @@ type NaimiTrehelRequest struct {
 
 func (x *NaimiTrehelRequest) Reset() {
 	*x = NaimiTrehelRequest{}
-	mi := &file_peers_proto_msgTypes[74]
+	mi := &file_peers_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5789,7 +5673,7 @@ func (x *NaimiTrehelRequest) String() string {
 func (*NaimiTrehelRequest) ProtoMessage() {}
 
 func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[74]
+	mi := &file_peers_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5802,7 +5686,7 @@ func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelRequest.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{74}
+	return file_peers_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *NaimiTrehelRequest) GetPeer() string {
@@ -5820,7 +5704,7 @@ type NaimiTrehelToken struct {
 
 func (x *NaimiTrehelToken) Reset() {
 	*x = NaimiTrehelToken{}
-	mi := &file_peers_proto_msgTypes[75]
+	mi := &file_peers_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5832,7 +5716,7 @@ func (x *NaimiTrehelToken) String() string {
 func (*NaimiTrehelToken) ProtoMessage() {}
 
 func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[75]
+	mi := &file_peers_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5845,7 +5729,7 @@ func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelToken.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{75}
+	return file_peers_proto_rawDescGZIP(), []int{74}
 }
 
 type MaekawaRequest struct {
@@ -5857,7 +5741,7 @@ type MaekawaRequest struct {
 
 func (x *MaekawaRequest) Reset() {
 	*x = MaekawaRequest{}
-	mi := &file_peers_proto_msgTypes[76]
+	mi := &file_peers_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5869,7 +5753,7 @@ func (x *MaekawaRequest) String() string {
 func (*MaekawaRequest) ProtoMessage() {}
 
 func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[76]
+	mi := &file_peers_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5882,7 +5766,7 @@ func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRequest.ProtoReflect.Descriptor instead.
 func (*MaekawaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{76}
+	return file_peers_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *MaekawaRequest) GetStamp() *Stamp {
@@ -5901,7 +5785,7 @@ type MaekawaLocked struct {
 
 func (x *MaekawaLocked) Reset() {
 	*x = MaekawaLocked{}
-	mi := &file_peers_proto_msgTypes[77]
+	mi := &file_peers_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5913,7 +5797,7 @@ func (x *MaekawaLocked) String() string {
 func (*MaekawaLocked) ProtoMessage() {}
 
 func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[77]
+	mi := &file_peers_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5926,7 +5810,7 @@ func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaLocked.ProtoReflect.Descriptor instead.
 func (*MaekawaLocked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{77}
+	return file_peers_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *MaekawaLocked) GetStamp() *Stamp {
@@ -5945,7 +5829,7 @@ type MaekawaInquire struct {
 
 func (x *MaekawaInquire) Reset() {
 	*x = MaekawaInquire{}
-	mi := &file_peers_proto_msgTypes[78]
+	mi := &file_peers_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5957,7 +5841,7 @@ func (x *MaekawaInquire) String() string {
 func (*MaekawaInquire) ProtoMessage() {}
 
 func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[78]
+	mi := &file_peers_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5970,7 +5854,7 @@ func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaInquire.ProtoReflect.Descriptor instead.
 func (*MaekawaInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{78}
+	return file_peers_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *MaekawaInquire) GetStamp() *Stamp {
@@ -5989,7 +5873,7 @@ type MaekawaFailed struct {
 
 func (x *MaekawaFailed) Reset() {
 	*x = MaekawaFailed{}
-	mi := &file_peers_proto_msgTypes[79]
+	mi := &file_peers_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6001,7 +5885,7 @@ func (x *MaekawaFailed) String() string {
 func (*MaekawaFailed) ProtoMessage() {}
 
 func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[79]
+	mi := &file_peers_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6014,7 +5898,7 @@ func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaFailed.ProtoReflect.Descriptor instead.
 func (*MaekawaFailed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{79}
+	return file_peers_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *MaekawaFailed) GetStamp() *Stamp {
@@ -6033,7 +5917,7 @@ type MaekawaRelinquish struct {
 
 func (x *MaekawaRelinquish) Reset() {
 	*x = MaekawaRelinquish{}
-	mi := &file_peers_proto_msgTypes[80]
+	mi := &file_peers_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6045,7 +5929,7 @@ func (x *MaekawaRelinquish) String() string {
 func (*MaekawaRelinquish) ProtoMessage() {}
 
 func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[80]
+	mi := &file_peers_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6058,7 +5942,7 @@ func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelinquish.ProtoReflect.Descriptor instead.
 func (*MaekawaRelinquish) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{80}
+	return file_peers_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *MaekawaRelinquish) GetStamp() *Stamp {
@@ -6077,7 +5961,7 @@ type MaekawaRelease struct {
 
 func (x *MaekawaRelease) Reset() {
 	*x = MaekawaRelease{}
-	mi := &file_peers_proto_msgTypes[81]
+	mi := &file_peers_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6089,7 +5973,7 @@ func (x *MaekawaRelease) String() string {
 func (*MaekawaRelease) ProtoMessage() {}
 
 func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[81]
+	mi := &file_peers_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6102,7 +5986,7 @@ func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelease.ProtoReflect.Descriptor instead.
 func (*MaekawaRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{81}
+	return file_peers_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *MaekawaRelease) GetStamp() *Stamp {
@@ -6221,7 +6105,7 @@ const file_peers_proto_rawDesc = "" +
 	"\brenewing\x18\x03 \x01(\bR\brenewing\x12\x12\n" +
 	"\x04idle\x18: \x01(\bR\x04idle\"9\n" +
 	"\x05Batch\x120\n" +
-	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xae!\n" +
+	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xef \n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x12\n" +
@@ -6290,9 +6174,7 @@ const file_peers_proto_rawDesc = "" +
 	"\trelay_try\x185 \x01(\v2\x18.conch.peers.v1.RelayTryH\x00R\brelayTry\x12=\n" +
 	"\vrelay_taken\x186 \x01(\v2\x1a.conch.peers.v1.RelayTakenH\x00R\n" +
 	"relayTaken\x12F\n" +
-	"\x0erelay_farewell\x187 \x01(\v2\x1d.conch.peers.v1.RelayFarewellH\x00R\rrelayFarewell\x12=\n" +
-	"\vrelay_admit\x188 \x01(\v2\x1a.conch.peers.v1.RelayAdmitH\x00R\n" +
-	"relayAdmit\x12I\n" +
+	"\x0erelay_farewell\x187 \x01(\v2\x1d.conch.peers.v1.RelayFarewellH\x00R\rrelayFarewell\x12I\n" +
 	"\x0flamport_request\x18\x1e \x01(\v2\x1e.conch.peers.v1.LamportRequestH\x00R\x0elamportRequest\x12=\n" +
 	"\vlamport_ack\x18\x1f \x01(\v2\x1a.conch.peers.v1.LamportAckH\x00R\n" +
 	"lamportAck\x12I\n" +
@@ -6351,12 +6233,11 @@ const file_peers_proto_rawDesc = "" +
 	"\x02to\x18\x01 \x03(\v2\x19.conch.peers.v1.RelayLifeR\x02to\"A\n" +
 	"\tRelayLife\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12 \n" +
-	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\"\x9e\x01\n" +
+	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\"\x84\x01\n" +
 	"\fRelayRequest\x12+\n" +
 	"\x05stamp\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x05stamp\x12\x15\n" +
 	"\x06now_ns\x18\x02 \x01(\x03R\x05nowNs\x120\n" +
-	"\x05share\x18\x03 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\x12\x18\n" +
-	"\acallers\x18\x04 \x01(\rR\acallers\":\n" +
+	"\x05share\x18\x03 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\":\n" +
 	"\vRelayCancel\x12+\n" +
 	"\x05stamp\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x05stamp\"\x91\x02\n" +
 	"\tRelayVote\x12)\n" +
@@ -6449,16 +6330,7 @@ const file_peers_proto_rawDesc = "" +
 	"RelayStays\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\x05share\x18\x02 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\x12\x12\n" +
-	"\x04roll\x18\x03 \x01(\x04R\x04roll\"\x8c\x02\n" +
-	"\n" +
-	"RelayAdmit\x12+\n" +
-	"\x05stamp\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x05stamp\x12)\n" +
-	"\x04term\x18\x02 \x01(\v2\x15.conch.peers.v1.StampR\x04term\x12\x16\n" +
-	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x18\n" +
-	"\acallers\x18\x04 \x01(\rR\acallers\x12\x16\n" +
-	"\x06lowest\x18\x05 \x01(\x04R\x06lowest\x12+\n" +
-	"\x05lease\x18\x06 \x01(\v2\x15.conch.peers.v1.LeaseR\x05lease\x12/\n" +
-	"\x04memo\x18\a \x01(\v2\x1b.conch.peers.v1.RelayRecallR\x04memo\"%\n" +
+	"\x04roll\x18\x03 \x01(\x04R\x04roll\"%\n" +
 	"\rRelayFarewell\x12\x14\n" +
 	"\x05doubt\x18\x01 \x01(\x04R\x05doubt\"\x96\x01\n" +
 	"\bRelayTry\x12+\n" +
@@ -6581,7 +6453,7 @@ func file_peers_proto_rawDescGZIP() []byte {
 }
 
 var file_peers_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 82)
+var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 81)
 var file_peers_proto_goTypes = []any{
 	(Refused_Cause)(0),            // 0: conch.peers.v1.Refused.Cause
 	(RelayChecked_Verdict)(0),     // 1: conch.peers.v1.RelayChecked.Verdict
@@ -6641,33 +6513,32 @@ var file_peers_proto_goTypes = []any{
 	(*RelayTook)(nil),             // 55: conch.peers.v1.RelayTook
 	(*RelayLeft)(nil),             // 56: conch.peers.v1.RelayLeft
 	(*RelayStays)(nil),            // 57: conch.peers.v1.RelayStays
-	(*RelayAdmit)(nil),            // 58: conch.peers.v1.RelayAdmit
-	(*RelayFarewell)(nil),         // 59: conch.peers.v1.RelayFarewell
-	(*RelayTry)(nil),              // 60: conch.peers.v1.RelayTry
-	(*RelayTaken)(nil),            // 61: conch.peers.v1.RelayTaken
-	(*RelayTicket)(nil),           // 62: conch.peers.v1.RelayTicket
-	(*RelayCheck)(nil),            // 63: conch.peers.v1.RelayCheck
-	(*RelayChecked)(nil),          // 64: conch.peers.v1.RelayChecked
-	(*RelayRecall)(nil),           // 65: conch.peers.v1.RelayRecall
-	(*RelayFetch)(nil),            // 66: conch.peers.v1.RelayFetch
-	(*RelayMemos)(nil),            // 67: conch.peers.v1.RelayMemos
-	(*RelayDrop)(nil),             // 68: conch.peers.v1.RelayDrop
-	(*RelayProbe)(nil),            // 69: conch.peers.v1.RelayProbe
-	(*RelayRenewAll)(nil),         // 70: conch.peers.v1.RelayRenewAll
-	(*RelayMember)(nil),           // 71: conch.peers.v1.RelayMember
-	(*RelayRenewedAll)(nil),       // 72: conch.peers.v1.RelayRenewedAll
-	(*RelayAdopted)(nil),          // 73: conch.peers.v1.RelayAdopted
-	(*RelayMemo)(nil),             // 74: conch.peers.v1.RelayMemo
-	(*RaymondRequest)(nil),        // 75: conch.peers.v1.RaymondRequest
-	(*RaymondPrivilege)(nil),      // 76: conch.peers.v1.RaymondPrivilege
-	(*NaimiTrehelRequest)(nil),    // 77: conch.peers.v1.NaimiTrehelRequest
-	(*NaimiTrehelToken)(nil),      // 78: conch.peers.v1.NaimiTrehelToken
-	(*MaekawaRequest)(nil),        // 79: conch.peers.v1.MaekawaRequest
-	(*MaekawaLocked)(nil),         // 80: conch.peers.v1.MaekawaLocked
-	(*MaekawaInquire)(nil),        // 81: conch.peers.v1.MaekawaInquire
-	(*MaekawaFailed)(nil),         // 82: conch.peers.v1.MaekawaFailed
-	(*MaekawaRelinquish)(nil),     // 83: conch.peers.v1.MaekawaRelinquish
-	(*MaekawaRelease)(nil),        // 84: conch.peers.v1.MaekawaRelease
+	(*RelayFarewell)(nil),         // 58: conch.peers.v1.RelayFarewell
+	(*RelayTry)(nil),              // 59: conch.peers.v1.RelayTry
+	(*RelayTaken)(nil),            // 60: conch.peers.v1.RelayTaken
+	(*RelayTicket)(nil),           // 61: conch.peers.v1.RelayTicket
+	(*RelayCheck)(nil),            // 62: conch.peers.v1.RelayCheck
+	(*RelayChecked)(nil),          // 63: conch.peers.v1.RelayChecked
+	(*RelayRecall)(nil),           // 64: conch.peers.v1.RelayRecall
+	(*RelayFetch)(nil),            // 65: conch.peers.v1.RelayFetch
+	(*RelayMemos)(nil),            // 66: conch.peers.v1.RelayMemos
+	(*RelayDrop)(nil),             // 67: conch.peers.v1.RelayDrop
+	(*RelayProbe)(nil),            // 68: conch.peers.v1.RelayProbe
+	(*RelayRenewAll)(nil),         // 69: conch.peers.v1.RelayRenewAll
+	(*RelayMember)(nil),           // 70: conch.peers.v1.RelayMember
+	(*RelayRenewedAll)(nil),       // 71: conch.peers.v1.RelayRenewedAll
+	(*RelayAdopted)(nil),          // 72: conch.peers.v1.RelayAdopted
+	(*RelayMemo)(nil),             // 73: conch.peers.v1.RelayMemo
+	(*RaymondRequest)(nil),        // 74: conch.peers.v1.RaymondRequest
+	(*RaymondPrivilege)(nil),      // 75: conch.peers.v1.RaymondPrivilege
+	(*NaimiTrehelRequest)(nil),    // 76: conch.peers.v1.NaimiTrehelRequest
+	(*NaimiTrehelToken)(nil),      // 77: conch.peers.v1.NaimiTrehelToken
+	(*MaekawaRequest)(nil),        // 78: conch.peers.v1.MaekawaRequest
+	(*MaekawaLocked)(nil),         // 79: conch.peers.v1.MaekawaLocked
+	(*MaekawaInquire)(nil),        // 80: conch.peers.v1.MaekawaInquire
+	(*MaekawaFailed)(nil),         // 81: conch.peers.v1.MaekawaFailed
+	(*MaekawaRelinquish)(nil),     // 82: conch.peers.v1.MaekawaRelinquish
+	(*MaekawaRelease)(nil),        // 83: conch.peers.v1.MaekawaRelease
 }
 var file_peers_proto_depIdxs = []int32{
 	5,   // 0: conch.peers.v1.Frame.hello:type_name -> conch.peers.v1.Hello
@@ -6707,127 +6578,122 @@ var file_peers_proto_depIdxs = []int32{
 	45,  // 34: conch.peers.v1.Packet.relay_release:type_name -> conch.peers.v1.RelayRelease
 	46,  // 35: conch.peers.v1.Packet.relay_token:type_name -> conch.peers.v1.RelayToken
 	36,  // 36: conch.peers.v1.Packet.relay_newborn:type_name -> conch.peers.v1.RelayNewborn
-	66,  // 37: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
-	67,  // 38: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
+	65,  // 37: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
+	66,  // 38: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
 	49,  // 39: conch.peers.v1.Packet.relay_stay:type_name -> conch.peers.v1.RelayStay
 	50,  // 40: conch.peers.v1.Packet.relay_stayed:type_name -> conch.peers.v1.RelayStayed
 	51,  // 41: conch.peers.v1.Packet.relay_wait:type_name -> conch.peers.v1.RelayWait
 	56,  // 42: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
 	57,  // 43: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
-	63,  // 44: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
-	64,  // 45: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
-	68,  // 46: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
-	69,  // 47: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
+	62,  // 44: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
+	63,  // 45: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
+	67,  // 46: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
+	68,  // 47: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
 	53,  // 48: conch.peers.v1.Packet.relay_next:type_name -> conch.peers.v1.RelayNext
 	54,  // 49: conch.peers.v1.Packet.relay_behind:type_name -> conch.peers.v1.RelayBehind
 	55,  // 50: conch.peers.v1.Packet.relay_took:type_name -> conch.peers.v1.RelayTook
 	52,  // 51: conch.peers.v1.Packet.relay_call:type_name -> conch.peers.v1.RelayCall
-	70,  // 52: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
-	72,  // 53: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
-	73,  // 54: conch.peers.v1.Packet.relay_adopted:type_name -> conch.peers.v1.RelayAdopted
+	69,  // 52: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
+	71,  // 53: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
+	72,  // 54: conch.peers.v1.Packet.relay_adopted:type_name -> conch.peers.v1.RelayAdopted
 	8,   // 55: conch.peers.v1.Packet.membership_report:type_name -> conch.peers.v1.MembershipReport
 	9,   // 56: conch.peers.v1.Packet.membership_prepare:type_name -> conch.peers.v1.MembershipPrepare
 	10,  // 57: conch.peers.v1.Packet.membership_promise:type_name -> conch.peers.v1.MembershipPromise
 	11,  // 58: conch.peers.v1.Packet.membership_accept:type_name -> conch.peers.v1.MembershipAccept
 	12,  // 59: conch.peers.v1.Packet.membership_accepted:type_name -> conch.peers.v1.MembershipAccepted
 	13,  // 60: conch.peers.v1.Packet.membership_reject:type_name -> conch.peers.v1.MembershipReject
-	60,  // 61: conch.peers.v1.Packet.relay_try:type_name -> conch.peers.v1.RelayTry
-	61,  // 62: conch.peers.v1.Packet.relay_taken:type_name -> conch.peers.v1.RelayTaken
-	59,  // 63: conch.peers.v1.Packet.relay_farewell:type_name -> conch.peers.v1.RelayFarewell
-	58,  // 64: conch.peers.v1.Packet.relay_admit:type_name -> conch.peers.v1.RelayAdmit
-	29,  // 65: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
-	30,  // 66: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
-	31,  // 67: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
-	32,  // 68: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
-	33,  // 69: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
-	75,  // 70: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
-	76,  // 71: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
-	77,  // 72: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
-	78,  // 73: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
-	79,  // 74: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
-	80,  // 75: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
-	81,  // 76: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
-	82,  // 77: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
-	83,  // 78: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
-	84,  // 79: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
-	23,  // 80: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
-	21,  // 81: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 82: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 83: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
-	34,  // 84: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
-	37,  // 85: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
-	21,  // 86: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
-	47,  // 87: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
-	21,  // 88: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 89: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
-	35,  // 90: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
-	65,  // 91: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
-	48,  // 92: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
-	21,  // 93: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
-	21,  // 94: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
-	21,  // 95: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
-	65,  // 96: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
-	62,  // 97: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
-	21,  // 98: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
-	35,  // 99: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
-	21,  // 100: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
-	65,  // 101: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
-	48,  // 102: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
-	21,  // 103: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
-	21,  // 104: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
-	62,  // 105: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
-	48,  // 106: conch.peers.v1.RelayRelease.inside:type_name -> conch.peers.v1.RelaySharer
-	37,  // 107: conch.peers.v1.RelayRelease.unreached:type_name -> conch.peers.v1.RelayLife
-	21,  // 108: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
-	35,  // 109: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
-	21,  // 110: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
-	65,  // 111: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
-	48,  // 112: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
-	38,  // 113: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
-	47,  // 114: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
-	21,  // 115: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
-	47,  // 116: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
-	62,  // 117: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
-	35,  // 118: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
-	47,  // 119: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
-	51,  // 120: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
-	38,  // 121: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
-	21,  // 122: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 123: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
-	21,  // 124: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
-	47,  // 125: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
-	21,  // 126: conch.peers.v1.RelayAdmit.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 127: conch.peers.v1.RelayAdmit.term:type_name -> conch.peers.v1.Stamp
-	35,  // 128: conch.peers.v1.RelayAdmit.lease:type_name -> conch.peers.v1.Lease
-	65,  // 129: conch.peers.v1.RelayAdmit.memo:type_name -> conch.peers.v1.RelayRecall
-	21,  // 130: conch.peers.v1.RelayTry.stamp:type_name -> conch.peers.v1.Stamp
-	47,  // 131: conch.peers.v1.RelayTry.share:type_name -> conch.peers.v1.RelayShare
-	21,  // 132: conch.peers.v1.RelayTaken.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 133: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
-	47,  // 134: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
-	62,  // 135: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
-	62,  // 136: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
-	1,   // 137: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
-	2,   // 138: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
-	74,  // 139: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
-	71,  // 140: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
-	21,  // 141: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
-	47,  // 142: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
-	62,  // 143: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
-	35,  // 144: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
-	21,  // 145: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 146: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 147: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 148: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 149: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 150: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
-	3,   // 151: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
-	4,   // 152: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
-	152, // [152:153] is the sub-list for method output_type
-	151, // [151:152] is the sub-list for method input_type
-	151, // [151:151] is the sub-list for extension type_name
-	151, // [151:151] is the sub-list for extension extendee
-	0,   // [0:151] is the sub-list for field type_name
+	59,  // 61: conch.peers.v1.Packet.relay_try:type_name -> conch.peers.v1.RelayTry
+	60,  // 62: conch.peers.v1.Packet.relay_taken:type_name -> conch.peers.v1.RelayTaken
+	58,  // 63: conch.peers.v1.Packet.relay_farewell:type_name -> conch.peers.v1.RelayFarewell
+	29,  // 64: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
+	30,  // 65: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
+	31,  // 66: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
+	32,  // 67: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
+	33,  // 68: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
+	74,  // 69: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
+	75,  // 70: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
+	76,  // 71: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
+	77,  // 72: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
+	78,  // 73: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
+	79,  // 74: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
+	80,  // 75: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
+	81,  // 76: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
+	82,  // 77: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
+	83,  // 78: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
+	23,  // 79: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
+	21,  // 80: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 81: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 82: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
+	34,  // 83: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
+	37,  // 84: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
+	21,  // 85: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
+	47,  // 86: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
+	21,  // 87: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 88: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
+	35,  // 89: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
+	64,  // 90: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
+	48,  // 91: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
+	21,  // 92: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
+	21,  // 93: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
+	21,  // 94: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
+	64,  // 95: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
+	61,  // 96: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
+	21,  // 97: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
+	35,  // 98: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
+	21,  // 99: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
+	64,  // 100: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
+	48,  // 101: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
+	21,  // 102: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
+	21,  // 103: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
+	61,  // 104: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
+	48,  // 105: conch.peers.v1.RelayRelease.inside:type_name -> conch.peers.v1.RelaySharer
+	37,  // 106: conch.peers.v1.RelayRelease.unreached:type_name -> conch.peers.v1.RelayLife
+	21,  // 107: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
+	35,  // 108: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
+	21,  // 109: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
+	64,  // 110: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
+	48,  // 111: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
+	38,  // 112: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
+	47,  // 113: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
+	21,  // 114: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
+	47,  // 115: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
+	61,  // 116: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
+	35,  // 117: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
+	47,  // 118: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
+	51,  // 119: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
+	38,  // 120: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
+	21,  // 121: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 122: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
+	21,  // 123: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
+	47,  // 124: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
+	21,  // 125: conch.peers.v1.RelayTry.stamp:type_name -> conch.peers.v1.Stamp
+	47,  // 126: conch.peers.v1.RelayTry.share:type_name -> conch.peers.v1.RelayShare
+	21,  // 127: conch.peers.v1.RelayTaken.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 128: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
+	47,  // 129: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
+	61,  // 130: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
+	61,  // 131: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
+	1,   // 132: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
+	2,   // 133: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
+	73,  // 134: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
+	70,  // 135: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
+	21,  // 136: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
+	47,  // 137: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
+	61,  // 138: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
+	35,  // 139: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
+	21,  // 140: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 141: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 142: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 143: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 144: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
+	21,  // 145: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
+	3,   // 146: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
+	4,   // 147: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
+	147, // [147:148] is the sub-list for method output_type
+	146, // [146:147] is the sub-list for method input_type
+	146, // [146:146] is the sub-list for extension type_name
+	146, // [146:146] is the sub-list for extension extendee
+	0,   // [0:146] is the sub-list for field type_name
 }
 
 func init() { file_peers_proto_init() }
@@ -6890,7 +6756,6 @@ func file_peers_proto_init() {
 		(*Packet_RelayTry)(nil),
 		(*Packet_RelayTaken)(nil),
 		(*Packet_RelayFarewell)(nil),
-		(*Packet_RelayAdmit)(nil),
 		(*Packet_LamportRequest)(nil),
 		(*Packet_LamportAck)(nil),
 		(*Packet_LamportRelease)(nil),
@@ -6913,7 +6778,7 @@ func file_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peers_proto_rawDesc), len(file_peers_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   82,
+			NumMessages:   81,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -10,7 +10,6 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/node"
 )
 
 // readAll lets so many callers at each of these peers read lock x again and again. The function
@@ -46,18 +45,18 @@ func (c *cluster) readAll(names []algo.PeerName, callers int) (stop func() []flo
 	}
 }
 
-// However many machines read, a reader waits for a round trip or two, and a writer gets its turn.
-func TestReadersEnterTogether(t *testing.T) {
+// The token visits the machines that read one after the other, and a visit takes a round trip at
+// most. A caller waits for one round of it, or for two if it has just missed its peer's turn (rule 40).
+func TestManyMachinesRead(t *testing.T) {
 	machines := longtest.Pick(12, 12, 33)
 	for _, x := range []struct {
 		name    string
 		voters  []algo.PeerName
 		callers int
-		median  float64
 	}{
-		{"voters", nil, 1, 1},
-		{"guests", []algo.PeerName{"a", "b", "c"}, 1, 1},
-		{"several callers", []algo.PeerName{"a", "b", "c"}, 4, 2},
+		{"voters", nil, 1},
+		{"guests", []algo.PeerName{"a", "b", "c"}, 1},
+		{"several callers", []algo.PeerName{"a", "b", "c"}, 4},
 	} {
 		apart(t, x.name, machines+len(x.voters), x.voters, func(t *testing.T, c *cluster) {
 			stop := c.readAll(c.names[len(x.voters)+1:], x.callers)
@@ -70,36 +69,9 @@ func TestReadersEnterTogether(t *testing.T) {
 			waits := stop()
 			median, longest := waits[len(waits)/2], waits[len(waits)-1]
 			t.Logf("round trips: median %v and at most %v for %d readers, %v for the writer", median, longest, len(waits), writer)
-			if median > x.median || longest > 8 || writer > 7 {
+			if round := float64(machines + 5); longest > float64(min(x.callers, 2))*round || writer > round {
 				t.Error("that is too long")
 			}
 		})
 	}
-}
-
-// An admitted reader sees the last writer's memo, and keeps the next writer out for as long as it stays.
-func TestAdmittedReader(t *testing.T) {
-	apart(t, "", 4, nil, func(t *testing.T, c *cluster) {
-		writer := c.share("a", "x", whole)
-		if err := setNote(writer, "hello"); err != nil {
-			t.Fatal(err)
-		}
-		calls := []*call{c.call(t.Context(), "b", "x", reader), c.call(t.Context(), "c", "x", reader)}
-		wait(roundTrip)
-		began := time.Now()
-		c.release(writer)
-		holds := []*node.Hold{calls[0].in(t), calls[1].in(t)}
-		if took := trips(began); took > 0.5 {
-			t.Errorf("the readers are inside after %v round trips, want 0.5", took)
-		}
-		next := c.call(t.Context(), "d", "x", whole)
-		for _, h := range holds {
-			c.wantNote(h, "hello")
-			if wait(10 * time.Second); !next.waits() {
-				t.Fatal("a writer is inside beside a reader")
-			}
-			c.release(h)
-		}
-		next.in(t)
-	})
 }
