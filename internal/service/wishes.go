@@ -80,7 +80,7 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 	switch {
 	case r.denied:
 		return nil, nil, errDenied
-	case len(s.wishes) >= maxWishes:
+	case len(s.wishes) >= s.room(r):
 		return nil, nil, errManyWishes
 	case a.waits >= maxWaits:
 		return nil, nil, errManyWaits
@@ -95,6 +95,15 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 	a.waits++
 	a.work.Add(1) // until answer
 	return w, ctx, nil
+}
+
+// room returns how many wishes the session may have before it refuses a request. A hold that is
+// resumed in its own session counts twice until it has replaced itself, so each has a second place.
+func (s *session) room(r ask) int {
+	if r.move != nil && s.wishOf(r.lock, r.move.Number) != nil {
+		return 2 * maxWishes
+	}
+	return maxWishes
 }
 
 // begin asks for the lock of a wish. Only if that takes time, it does so in a goroutine.
