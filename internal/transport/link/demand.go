@@ -46,8 +46,9 @@ func (t *Transport) Connect(name algo.PeerName) {
 
 // demand notes that this side needs the link. It takes no lock.
 func (p *peer) demand() {
-	now := time.Since(p.t.began)
-	if before := p.needed.Swap(int64(now + demandTTLs*p.t.identity().TTL)); before <= int64(now) {
+	before := p.needed.Swap(int64(time.Since(p.t.began) + demandTTLs*p.t.identity().TTL))
+	// The clock is read again, since the link may have gone to sleep just before the swap.
+	if before <= int64(time.Since(p.t.began)) {
 		p.kick()
 	}
 }
