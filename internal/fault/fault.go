@@ -46,7 +46,7 @@ var (
 	ErrAskAgain     = errors.New("the request must be sent again")
 	ErrSuperseded   = errors.New("a later call has replaced this one")
 	ErrTooMany      = errors.New("a limit of the service is reached")
-	ErrOverloaded   = errors.New("the peer is overloaded")
+	ErrOverloaded   = errors.New("the peer is overloaded: try again in a moment, or ask another peer")
 	ErrNotExclusive = errors.New("the hold shares its lock")
 	ErrLetGo        = errors.New("the peer has let the hold go: resume it with its ticket")
 	ErrNoTickets    = errors.New("holds cannot move")
