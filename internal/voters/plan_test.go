@@ -87,6 +87,7 @@ func TestPlan(t *testing.T) {
 		{"a b c-", Change{TTL: time.Minute}, "the TTL changes from 5s to 1m0s"},
 		{"a b c", Change{TTL: 5 * time.Second}, ""},
 		{"a b! c!", Change{TTL: time.Minute}, "! managed is missing at b, c. To opt in"},
+		{"a! b! c!", Change{TTL: time.Minute}, "! First restart each voter that has no dir with one"},
 		{"a?! b c", Change{TTL: time.Minute}, "! ask a voter"},
 	} {
 		steps, err := Plan(surveyOf(c.members), c.change)

@@ -98,8 +98,9 @@ func (s *Survey) fixed() string {
 	case old != nil:
 		return fmt.Sprintf("an earlier version of Conch runs at %s, and would be shut out: upgrade all peers first", strings.Join(old, ", "))
 	case unmanaged != nil:
-		return fmt.Sprintf("the setting managed is missing at %s. To opt in, upgrade all peers, put managed = true and a dir "+
-			"into the configuration of each voter, and restart the voters one at a time", strings.Join(unmanaged, ", "))
+		return fmt.Sprintf("the setting managed is missing at %s. To opt in, upgrade all peers. First restart each voter that has no dir with one, "+
+			"since a directory that is managed from its first start has no vote. Then add managed = true to each voter, and restart it. "+
+			"Restart one voter at a time, and wait until it is ready", strings.Join(unmanaged, ", "))
 	}
 	return ""
 }
