@@ -68,8 +68,15 @@ func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, 
 		}
 		return s.View(), cmp.Or(c.Node.Err(), err)
 	}
+	taken := make(map[string]bool)
+	record := func(step view.Step) {
+		if step.State == view.StepDone && step.Action != view.StepFinish {
+			taken[step.Text] = true
+		}
+		progress(step)
+	}
 	for {
-		done, err := c.advance(ctx, change, by, progress)
+		done, err := c.advance(ctx, change, taken, by, record)
 		if err != nil {
 			return view.Voters{}, err
 		}
@@ -85,7 +92,10 @@ func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, 
 var errLate = errors.New("the step has taken too long")
 
 // advance waits until the next step can be taken, and proposes it. It reports true if none is left.
-func (c *Cluster) advance(ctx context.Context, change Change, by records.Author, progress func(view.Step)) (done bool, err error) {
+//
+// Taken has the texts of the steps that this change has done. None is done twice, because two
+// changes that contradict each other would never end.
+func (c *Cluster) advance(ctx context.Context, change Change, taken map[string]bool, by records.Author, progress func(view.Step)) (done bool, err error) {
 	s := c.survey()
 	limit := cmp.Or(change.Wait, defaultWait) + time.Duration(max(s.TTL, s.Before))
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errLate)
@@ -95,6 +105,10 @@ func (c *Cluster) advance(ctx context.Context, change Change, by records.Author,
 	err = c.await(ctx, func(now *Survey) bool {
 		var steps []Step
 		steps, refused = Plan(*now, change)
+		if len(steps) > 0 && taken[steps[0].Text] {
+			steps, refused = nil, refuse("another change has undone the step in which %s. "+
+				"Find out who else changes the voters, and repeat this change if it is still wanted", steps[0].Text)
+		}
 		if done = len(steps) == 0; done || now.Version != s.Version {
 			return true
 		}
