@@ -135,7 +135,7 @@ func (s *Survey) completes(next algo.Configuration) error {
 		return nil
 	}
 	return fmt.Errorf("version %d is undecided (%s), and has to be completed first, but %s, so it would have no majority. "+
-		"Bring back what is missing and repeat the change or, if it is lost for good, use conch voters recover",
+		"Bring back what is missing and repeat the change or, if it is lost for good, use conch voters recover, even though a majority is left",
 		next.Version, difference(s.Configuration, next), s.describe(s.missing(next)))
 }
 

@@ -100,7 +100,8 @@ type recovery struct {
 	Abstains  time.Duration `json:"abstains"` // in nanoseconds
 	Done      bool          `json:"done"`
 
-	merged state.Recovery
+	merged    state.Recovery
+	undecided uint64 // a version that a directory has accepted and none knows to be in force, or 0
 }
 
 func (o *recoverOptions) run(cmd *cobra.Command, dirs []string) error {
@@ -178,12 +179,16 @@ func planRecovery(left []state.Contents, floor algo.Token) *recovery {
 		floor, bound = max(floor, c.Floor, known.Floor), max(bound, c.Bound)
 		if accepted := c.Record.Value; accepted != nil { // It may have come into force.
 			floor, bound = max(floor, accepted.Floor), max(bound, accepted.TTL+accepted.TTL/5) // That is the largest drift.
+			r.undecided = max(r.undecided, accepted.Version)
 		}
 		for _, m := range c.Memos {
 			if floor = max(floor, m.Number); m.Number > newest[m.Lock].Number {
 				newest[m.Lock] = m.Memo
 			}
 		}
+	}
+	if r.undecided <= latest.Version {
+		r.undecided = 0
 	}
 	for lock, m := range newest {
 		if r.merged.Memos = append(r.merged.Memos, algo.LockMemo{Lock: lock, Memo: m}); m.Text != "" {
@@ -210,7 +215,12 @@ func (r *recovery) risks() string {
 	list := func(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }
 	var text strings.Builder
 	fmt.Fprintf(&text, "Surviving voters: %s. Lost voters: %s.\n", list(r.Survivors), list(r.Lost))
-	if len(r.Survivors) > len(r.Lost) {
+	switch {
+	case len(r.Survivors) <= len(r.Lost):
+	case r.undecided > 0:
+		fmt.Fprintf(&text, "THE SURVIVORS ARE A MAJORITY, but version %d is undecided. Start them and try conch voters replace first. "+
+			"If it is refused because that version would have no majority, and the lost voters cannot come back, only a recovery helps.\n", r.undecided)
+	default:
 		text.WriteString("THE SURVIVORS ARE A MAJORITY. Start them and use conch voters replace, which risks nothing.\n")
 	}
 	fmt.Fprintf(&text, "%s becomes the only voter of a new cluster, with the records of %s. It votes %s after its start.\n\n",
