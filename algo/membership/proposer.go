@@ -126,7 +126,10 @@ func (m *Machine) receivePromise(from algo.PeerName, a Promise) {
 	if p == nil || p.value != nil || !m.counts(from, a.Version, a.Ballot) {
 		return
 	}
-	p.floor = max(p.floor, a.Highest) // rule A4
+	p.floor = max(p.floor, a.Highest)                   // rule A4
+	if a.Value != nil && sameChange(*a.Value, p.want) { // An earlier proposal has left it undecided.
+		p.offered = true
+	}
 	if a.Value != nil && a.Accepted.Compare(p.latest.Accepted) > 0 {
 		p.latest = a
 	}

@@ -78,3 +78,15 @@ func TestUndecidedStepIsFinishedAndRecorded(t *testing.T) {
 		}
 	})
 }
+
+func TestRepeatedStepStaysUndecided(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.leaveUndecided()
+		c.SetFull("b", true)
+		c.SetFull("c", true)
+		_, err := c.peers["a"].ChangeVoters(c.t.Context(), conch.Change{Remove: "c"}, byOperator, nil)
+		if !errors.Is(err, conch.ErrUndecided) || !strings.Contains(err.Error(), "no answer from b, c") {
+			c.t.Errorf("got %v", err)
+		}
+	})
+}

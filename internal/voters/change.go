@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -183,7 +184,8 @@ func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by records.
 	case errors.Is(err, membership.ErrRefused):
 		outcome, err = "refused", refuse("%v", err)
 	default:
-		outcome, err = "left undecided", fault.Errorf(fault.ErrUndecided, "version %d, in which %s: %v", step.Version, step.Text, fault.ErrUndecided)
+		why := strings.TrimPrefix(err.Error(), membership.ErrUndecided.Error()+": ")
+		outcome, err = "left undecided", fault.Errorf(fault.ErrUndecided, "version %d, in which %s: %v (%s)", step.Version, step.Text, fault.ErrUndecided, why)
 	}
 	_ = c.Audit.Change(outcome, entry) // The peer's log has it, and the step cannot be taken back.
 	return err
