@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/view"
 )
 
 func TestOperatorsDoNotUndoEachOtherForEver(t *testing.T) {
@@ -31,5 +32,22 @@ func TestOperatorsDoNotUndoEachOtherForEver(t *testing.T) {
 		if got := c.node("a").Membership().Configuration.Version; got != 2 {
 			c.t.Errorf("they have made %d versions, want one each", got)
 		}
+	})
+}
+
+func TestReplaceSaysThatTheOldVoterIsNoMember(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.install("d", "abcd")
+		c.become("a", "abcD")
+		pass(3 * ttl)
+		for _, try := range []struct{ dry, steps bool }{{true, true}, {false, true}, {false, false}} {
+			told := ""
+			change := conch.Change{Remove: "cc", Add: "d", DryRun: try.dry}
+			_, err := c.peers["a"].ChangeVoters(c.t.Context(), change, byOperator, func(s view.Step) { told += s.Text })
+			if err != nil || strings.Contains(told, "cc is not a member") != try.steps {
+				c.t.Errorf("%+v: got %v after %q", try, err, told)
+			}
+		}
+		c.works("abcd", "abcd")
 	})
 }

@@ -60,6 +60,7 @@ func (c *Cluster) View() (view.Voters, error) {
 // Change takes the steps of a valid change, and returns the configuration after them.
 func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, progress func(view.Step)) (view.Voters, error) {
 	defer c.reach(ctx, change)()
+	progress = c.noteStranger(change, progress)
 	if change.DryRun {
 		s := c.survey()
 		steps, err := Plan(s, change)
@@ -87,6 +88,20 @@ func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, 
 			_ = c.await(ctx, (*Survey).spread) // The view shows which peers lag.
 			return c.View()
 		}
+	}
+}
+
+// noteStranger returns a progress function that adds to each step that the voter to be replaced is
+// not a member, if that is so. Plan cannot refuse such a change once the successor is a member,
+// because a typing error then looks like a replacement that was interrupted.
+func (c *Cluster) noteStranger(change Change, progress func(view.Step)) func(view.Step) {
+	_, member := c.Node.Membership().Configuration.Member(algo.PeerName(change.Remove))
+	if member || change.Add == "" || change.Remove == "" || change.Remove == change.Add {
+		return progress
+	}
+	return func(step view.Step) {
+		step.Text += fmt.Sprintf(" (%s is not a member, so nobody is removed)", change.Remove)
+		progress(step)
 	}
 }
 
