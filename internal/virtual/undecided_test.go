@@ -65,7 +65,7 @@ func TestUndecidedStepIsFinishedAndRecorded(t *testing.T) {
 			c.t.Errorf("got %+v, %v after %q", v, err, told)
 		}
 		c.works("abc", "abc")
-		const want = `"event":"voters found in force","version":1,"step":"another change came first: c loses its vote","voters":["a","b"]`
+		const want = `"event":"voters found in force","version":1,"step":"another change came first: c loses its vote","voters":["a","b"],"ttl":"1s","by":""}`
 		if log, err := os.ReadFile(filepath.Join(dir, "audit.log")); !strings.Contains(string(log), want) {
 			c.t.Errorf("want %s in:\n%s%v", want, log, err)
 		}

@@ -195,7 +195,7 @@ func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by records.
 		defer progress(step.Step)
 	case errors.Is(err, membership.ErrSuperseded):
 		outcome, err = "superseded", nil
-		defer c.found(chosen, "another change came first: "+difference(s.Configuration, chosen), by, progress)
+		defer c.found(chosen, "another change came first: "+difference(s.Configuration, chosen), progress)
 	case errors.Is(err, membership.ErrRefused):
 		outcome, err = "refused", refuse("%v", err)
 	default:
@@ -207,9 +207,10 @@ func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by records.
 }
 
 // found records and reports a version that was chosen in place of a step. If it was undecided
-// before, no other log says that it is in force.
-func (c *Cluster) found(chosen algo.Configuration, text string, by records.Author, progress func(view.Step)) {
-	_ = c.Audit.Change("found in force", entryOf(chosen, text, by)) // The peer's log has it.
+// before, no other log says that it is in force. The entry has no author, since this peer does not
+// know who asked for that version.
+func (c *Cluster) found(chosen algo.Configuration, text string, progress func(view.Step)) {
+	_ = c.Audit.Change("found in force", entryOf(chosen, text, records.Author{})) // The peer's log has it.
 	progress(view.Step{Action: view.StepFinish, Text: text, State: view.StepDone, Version: chosen.Version})
 }
 
