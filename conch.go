@@ -49,6 +49,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/env"
@@ -191,11 +192,11 @@ const DefaultTTL = 5 * time.Second
 
 // MinTTL is the shortest TTL allowed. With a shorter one, heartbeats would be too
 // frequent.
-const MinTTL = 100 * time.Millisecond
+const MinTTL = time.Duration(membership.MinTTL) // 100 ms
 
 // MaxTTL is the longest TTL allowed. After a crash, a lock can stay unavailable for
 // this long.
-const MaxTTL = 24 * time.Hour
+const MaxTTL = time.Duration(membership.MaxTTL) // 24 hours
 
 // MaxDrift is the largest value of Tuning.Drift: ten percent. Clocks that differ by
 // more are broken.

@@ -2,6 +2,7 @@ package algo
 
 import (
 	"fmt"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 
@@ -66,4 +67,13 @@ func CheckText(what, text string) error {
 		}
 	}
 	return nil
+}
+
+// JoinNames returns names for people to read, as in "a, b, c".
+func JoinNames(names []PeerName) string {
+	words := make([]string, len(names))
+	for i, name := range names {
+		words[i] = string(name)
+	}
+	return strings.Join(words, ", ")
 }

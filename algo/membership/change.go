@@ -18,6 +18,10 @@ const (
 	MaxAddr                  = 300 // bytes
 )
 
+// RandomID turns random bits into the ID of a directory or a cluster. It is never 0, and is exact
+// as a number in JSON.
+func RandomID(bits uint64) uint64 { return 1 + bits%(1<<53-1) }
+
 // Change describes the configuration that is to follow a version.
 type Change struct {
 	Base    uint64        // the version on which it rests
@@ -76,7 +80,7 @@ func follows(base, next algo.Configuration) error {
 		return fmt.Errorf("it is no successor of version %d", base.Version)
 	}
 	if changed := append(lostVotes(base, next), lostVotes(next, base)...); len(changed) > 1 {
-		return fmt.Errorf("only one voter can come or go at a time, and this changes %s", list(changed))
+		return fmt.Errorf("only one voter can come or go at a time, and this changes %s", algo.JoinNames(changed))
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ func (m Promise) AppendFields(dst []algo.Field) []algo.Field {
 
 // AppendFields implements algo.Message.
 func (m Accept) AppendFields(dst []algo.Field) []algo.Field {
-	return append(appendBallot(dst, m.Value.Version, m.Ballot), algo.Field{Key: "voters", Value: list(m.Value.Voters())})
+	return append(appendBallot(dst, m.Value.Version, m.Ballot), algo.Field{Key: "voters", Value: algo.JoinNames(m.Value.Voters())})
 }
 
 // AppendFields implements algo.Message.

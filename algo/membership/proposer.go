@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/conchlock/conch/algo"
 )
@@ -200,19 +199,11 @@ func (m *Machine) cancel() {
 	case p.ballot.IsZero():
 		m.done(fmt.Errorf("%w: another change is under way", kind))
 	default:
-		m.done(fmt.Errorf("%w: it needs a majority of the voters, and has no answer from %s", kind, list(m.missing())))
+		m.done(fmt.Errorf("%w: it needs a majority of the voters, and has no answer from %s", kind, algo.JoinNames(m.missing())))
 	}
 }
 
 func (m *Machine) done(err error) {
 	m.proposal = nil
 	m.out = append(m.out, Output{Kind: Done, Configuration: m.record.Configuration, Err: err})
-}
-
-func list(names []algo.PeerName) string {
-	words := make([]string, len(names))
-	for i, name := range names {
-		words[i] = string(name)
-	}
-	return strings.Join(words, ", ")
 }

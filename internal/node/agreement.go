@@ -226,7 +226,7 @@ func (n *Node) propose(ctx context.Context, change membership.Change) error {
 		}
 	}
 	n.endExpired()
-	n.agreeNow(membership.Input{Kind: membership.Propose, Change: change, Random: 1 + rand.Uint64N(1<<53-1)})
+	n.agreeNow(membership.Input{Kind: membership.Propose, Change: change, Random: membership.RandomID(rand.Uint64())})
 	return nil
 }
 

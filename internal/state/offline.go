@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"go.etcd.io/bbolt"
 
@@ -25,15 +24,7 @@ type LossError struct {
 func (e *LossError) Error() string {
 	gone := slices.DeleteFunc(slices.Clone(e.Before), func(v algo.PeerName) bool { return slices.Contains(e.Now, v) })
 	return fmt.Sprintf("the voters were %s and are now %s, so notes and job records that only %s have are lost",
-		commas(e.Before), commas(e.Now), commas(gone))
-}
-
-func commas(names []algo.PeerName) string {
-	var list []string
-	for _, name := range names {
-		list = append(list, string(name))
-	}
-	return strings.Join(list, ", ")
+		algo.JoinNames(e.Before), algo.JoinNames(e.Now), algo.JoinNames(gone))
 }
 
 // NoteVoters records the voters of this incarnation, which are sorted. If the last one had others,

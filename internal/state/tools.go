@@ -24,8 +24,8 @@ func ownerOf(b *bbolt.Bucket) (name algo.PeerName, managed bool) {
 	return algo.PeerName(text), managed
 }
 
-// NewID returns a random ID for a directory. It is neither algo.Founder nor membership.Nobody.
-func NewID() algo.MemberID { return algo.MemberID(1 + rand.Uint64N(1<<53-1)) }
+// NewID returns a random ID for a directory or a cluster. It is neither algo.Founder nor membership.Nobody.
+func NewID() algo.MemberID { return algo.MemberID(membership.RandomID(rand.Uint64())) }
 
 // ErrFounded means that Found has already been called for a directory, or was never needed.
 var ErrFounded = errors.New("it is that of a founder already")
