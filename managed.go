@@ -44,7 +44,7 @@ func (p *Peer) openAgreement(cfg Config, kept env.State, logger *slog.Logger) (a
 		err = p.resumeFirst(kept, &a.Record)
 	default:
 		a.Record.Configuration = p.firstConfiguration()
-		if err = p.noteVoters(kept, logger); err == nil && cfg.Managed {
+		if err = p.noteVoters(cfg, kept, logger); err == nil && cfg.Managed {
 			err = optIn(kept, &a, votes)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 // the tests that must notice.
 var mistakes = []struct{ what, tests, file, old, new string }{
 	{"a voter that finds other voters claims to know all notes", "FewerVoters", "internal/state/offline.go", "s.blank = s.blank || changed", ""},
+	{"a voter in doubt lets new voters deny a note", "DoNotDenyThem", "algo/relay/memos.go", "!p.votes || p.doubts", "!p.votes"},
 	{"the holders of a note may all be removed", "WouldLoseNotes", "internal/state/offline.go", "len(gone) > len(before)/2", "len(gone) > len(before)"},
 	{"a step counts before the notes are copied", "WouldLoseNotes", "internal/state/offline.go", "!s.blank || !slices.Contains(voters, self)", "true"},
 	{"nobody looks whether it is done", "Every|OnceMore", "internal/memo/attempt.go", "if sameKey(done.GetKey(), key) {", "if false {"},

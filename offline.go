@@ -4,15 +4,19 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/state"
 )
 
 // This file deals with voters that were changed while the cluster was stopped.
 
-// noteVoters compares the voters with those that the directory knows.
-func (p *Peer) noteVoters(kept env.State, logger *slog.Logger) error {
+// noteVoters compares the voters with those that the directory knows. It sets p.doubt if this voter
+// may start, but cannot tell whether notes were lost. A managed voter needs no doubt: it either is
+// refused, or has no vote until it has copied the notes.
+func (p *Peer) noteVoters(cfg Config, kept env.State, logger *slog.Logger) error {
 	dir, ok := kept.(*state.State)
 	if !ok || !p.leases {
 		return nil
@@ -25,8 +29,15 @@ func (p *Peer) noteVoters(kept env.State, logger *slog.Logger) error {
 	if err != nil {
 		return &ConfigError{"Dir", fmt.Errorf("note the voters: %w", err)}
 	}
-	if risk != nil {
+	switch {
+	case risk == nil:
+	case cfg.Managed || !slices.Contains(risk.Now, p.name):
 		logger.Warn(risk.Error() + ", if there are any")
+	default:
+		p.doubt = fault.Errorf(fault.ErrIncomplete, "%v, if there are any. To keep them, start the former voters again, "+
+			"and keep at least half of the voters in each change. To accept the loss, stop each voter that says this, "+
+			"remove %s from its directory, and start it", risk, state.File)
+		logger.Warn("notes and jobs do not work: " + p.doubt.Error())
 	}
 	return nil
 }

@@ -3,6 +3,8 @@ package conch_test
 import (
 	"context"
 	"errors"
+	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -126,10 +128,54 @@ func TestClusterWithoutNotesMayHaveAnyVoters(t *testing.T) {
 		s.up("abc", "abc")
 		s.down("abc")
 		s.up("a", "a")
+		if note, err := s.note('a', "x", ""); !errors.Is(err, conch.ErrIncomplete) || !strings.Contains(err.Error(), "remove state.db") {
+			t.Errorf("before the loss is accepted, the note is %q, %v", note, err)
+		}
+		s.down("a")
+		if err := os.Remove(filepath.Join(s.dir, "a", "state.db")); err != nil {
+			t.Fatal(err)
+		}
+		s.up("a", "a")
 		if note, err := s.note('a', "x", "first"); note != "" || err != nil {
 			t.Errorf("the note is %q, %v", note, err)
 		}
 	})
+}
+
+// Only a is left of the former voters, and it has missed the only note. The others are new.
+func TestVotersWithoutNotesDoNotDenyThem(t *testing.T) {
+	for _, voters := range []string{"a", "ade"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStopped(t)
+			s.up("abc", "abc")
+			<-time.After(time.Minute)
+			s.down("a")
+			if _, err := s.note('b', "x", "done"); err != nil {
+				t.Fatal(err)
+			}
+			s.down("bc")
+			for range 2 { // A restart does not end the doubt.
+				s.up(voters, voters)
+				<-time.After(time.Minute)
+				for _, at := range voters {
+					if note, err := s.note(at, "x", ""); err == nil {
+						t.Errorf("%c of %s says that the note is %q", at, voters, note)
+					}
+					if _, err := s.peers[at].Backup(t.Context(), io.Discard, conch.Request{By: "operator"}); !errors.Is(err, conch.ErrIncomplete) {
+						t.Errorf("a backup at %c of %s: %v", at, voters, err)
+					}
+				}
+				if warning := s.peers['a'].Status().Store.Warning; !strings.Contains(warning, "former voters") {
+					t.Errorf("the warning is %q", warning)
+				}
+				s.down(voters)
+			}
+			s.up("abc", "abc")
+			if note, err := s.note('a', "x", ""); note != "done" {
+				t.Errorf("the note is %q, %v", note, err)
+			}
+		})
+	}
 }
 
 func TestLoweredTTLTakesEffectWhenOldLeasesAreOver(t *testing.T) {

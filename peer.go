@@ -53,6 +53,8 @@ type Peer struct {
 
 	closing sync.Once
 	closed  error // what Close returns
+
+	doubt error // why this voter cannot tell what locks remember, or nil; see noteVoters
 }
 
 // start opens what the peer consists of, from the bottom up. What was opened
@@ -101,6 +103,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		Memory:    kept,
 		Transport: links,
 		Agreement: agreement,
+		Doubt:     p.doubt,
 		Recorder:  recorder,
 		Logger:    logger,
 	})
@@ -206,6 +209,7 @@ func (p *Peer) setup(cfg Config, kept env.State, record membership.Record) algo.
 		Promises:    promises,
 		Memos:       memos,
 		Blank:       blank,
+		Doubts:      p.doubt != nil,
 
 		Configuration: adopted,
 		ID:            record.ID,

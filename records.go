@@ -13,7 +13,8 @@ import (
 
 // Errors to compare with errors.Is.
 var (
-	// ErrIncomplete means that too few voters answer for Note, Backup or Restore.
+	// ErrIncomplete means that too few voters answer for Note, Backup or Restore. Holds and jobs
+	// also get it at a voter that was restarted without a majority of its former voters.
 	ErrIncomplete = fault.ErrIncomplete
 	// ErrBadBackup means that the input of Restore is not a backup, or is damaged. Nothing was
 	// changed.

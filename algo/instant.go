@@ -50,6 +50,9 @@ type Setup struct {
 	// Blank means that the disk is empty, either because the peer is new, or because what
 	// it has stored was lost.
 	Blank bool
+	// Doubts means that former voters may have memos that no present one has. The peer then stays
+	// blank, and does not help others to stop being so. It needs Blank, and version 0.
+	Doubts bool
 	// Configuration is the latest one that this peer has adopted, or nil in version 0. It takes the
 	// place of Others, Voters and TTL.
 	Configuration *Configuration

@@ -121,10 +121,11 @@ const (
 
 // recovery is what a blank voter does about that (rule 25).
 type recovery struct {
-	blank bool // it may have had more memos than it has
-	asks  bool // it has begun to ask the other voters
-	again bool // it asks a second time those that are blank, too
-	ends  bool // it is about to have all that there is
+	blank  bool // it may have had more memos than it has
+	doubts bool // See algo.Setup.Doubts.
+	asks   bool // it has begun to ask the other voters
+	again  bool // it asks a second time those that are blank, too
+	ends   bool // it is about to have all that there is
 }
 
 // fetch asks the other voters for their memos, if what was on this voter's disk is lost
@@ -138,6 +139,9 @@ func (p *Process) fetch() {
 		return
 	}
 	p.asks = true
+	if p.doubts {
+		return
+	}
 	for _, v := range p.voters {
 		if o := &p.peers[v]; v != p.me && o.incarnation != 0 && !o.forgets && !o.asked {
 			o.asked = true
@@ -164,7 +168,7 @@ func (p *Process) fetch() {
 
 // receiveFetch answers with the memos that this voter has on disk.
 func (p *Process) receiveFetch(from int, m Fetch) {
-	if !p.votes {
+	if !p.votes || p.doubts {
 		return
 	}
 	page := p.memos.page(algo.Query{After: m.After})

@@ -108,7 +108,7 @@ func New(s algo.Setup) algo.Process {
 		folded:      s.Floor, // section 6: nothing at or below it is offered again
 		locks:       make(map[string]*lock),
 		now:         s.Now,
-		recovery:    recovery{blank: s.Blank},
+		recovery:    recovery{blank: s.Blank, doubts: s.Doubts},
 		erasures:    erasures{round: 1},
 		bundler:     bundler{bundling: Bundling{Locks: 16, Members: MaxMembers}, sweeps: algo.Never},
 	}

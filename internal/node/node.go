@@ -40,8 +40,10 @@ type Config struct {
 	Memory    Memory
 	Transport Transport
 	Agreement Agreement
-	Recorder  trace.Recorder // nil records nothing
-	Logger    *slog.Logger   // for what is no event; nil discards
+	// Doubt is the error of all calls for memos. It is set if and only if Setup.Doubts is.
+	Doubt    error
+	Recorder trace.Recorder // nil records nothing
+	Logger   *slog.Logger   // for what is no event; nil discards
 }
 
 // Memory keeps what must survive this incarnation. Its methods write to disk;

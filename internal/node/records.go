@@ -18,7 +18,7 @@ func (n *Node) rememberer() (algo.Rememberer, error) {
 	if !ok {
 		return nil, fmt.Errorf("%w with the algorithm %s: start all peers with relay", fault.ErrNotesUnsupported, n.cfg.Algorithm)
 	}
-	return r, nil
+	return r, n.cfg.Doubt
 }
 
 // List returns memos that this peer has on disk as a voter.

@@ -31,8 +31,9 @@ func (e *LossError) Error() string {
 // a memo may no longer be on a majority. The peer is then blank, until it has asked all voters.
 //
 // That finds every memo only if each former majority still has a voter. Otherwise NoteVoters fails
-// with a *LossError and changes nothing. If the peer has never stored a memo, the cluster is
-// unlikely to have any, and the loss is only returned as a risk.
+// with a *LossError and changes nothing. If the peer has no memo, the cluster may have none,
+// and the loss is only returned as a risk. A voter then does not record the list, so each start
+// with it returns the risk again.
 func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *LossError, err error) {
 	if s.file == nil {
 		return nil, nil
@@ -59,7 +60,10 @@ func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *Lo
 		}
 		past = slices.DeleteFunc(past, func(list []algo.PeerName) bool { return slices.Equal(list, voters) })
 		s.relisted = slices.ContainsFunc(past, func(list []algo.PeerName) bool { return slices.Contains(list, self) })
-		text, err := json.Marshal(append(past, voters))
+		if risk == nil || !slices.Contains(voters, self) {
+			past = append(past, voters)
+		}
+		text, err := json.Marshal(past)
 		if err != nil {
 			return err
 		}
