@@ -23,6 +23,9 @@ import (
 	"github.com/conchlock/conch/internal/transport/wire"
 )
 
+// fakeQueue is how many packets b keeps for a fake.
+const fakeQueue = 1000
+
 // fake plays peer a, by the letter or not, towards a real b.
 type fake struct {
 	wire.UnimplementedPeersServer
@@ -72,6 +75,7 @@ func newFake(t *testing.T, answer func(*wire.Hello, wire.Peers_LinkServer) error
 	}
 	cfg.Peers = newNetwork(t).config(b).Peers
 	cfg.Peers["a"] = listener.Addr().String()
+	cfg.Limits.Packets = fakeQueue
 	tr, h := start(t, cfg)
 	f.b = h
 	f.conn = connect(t, tr.Addr().String())
@@ -385,9 +389,7 @@ func TestOldSessionStaysEnded(t *testing.T) {
 	}
 	ready(1)
 	contacts(1)
-	for i := 0; len(f.b.Peer("a").Dropped) == 0 && i < 100; i++ {
-		f.b.Send("a", 1000) // never acknowledged
-	}
+	f.b.Send("a", fakeQueue+1) // None is acknowledged.
 	f.b.Wait("a", "is given up", func(p *linktest.Peer) bool { return len(p.Dropped) > 0 })
 	ready(1)
 	ready(1)
