@@ -92,6 +92,7 @@ func TestFullDiskAndDeadVoter(t *testing.T) {
 		c := newCluster(t, "relay", 3)
 		defer c.close()
 		h := c.acquire("a", "x")
+		wait(time.Second) // Until b has heard that c is newborn, it abstains (rule 7).
 		c.disks["b"].failNext(math.MaxInt)
 		c.crash("c")
 		wait(time.Minute)
