@@ -107,7 +107,6 @@ func TestCrowdedDirectly(t *testing.T) {
 	}
 	defer hold.Unlock()
 	s := New(peer)
-	withoutGate(s)
 	defer s.Close()
 	near, far := net.Pipe()
 	s.direct.Serve(t.Context(), far, bufio.NewReader(far))

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"os"
 	"time"
 
@@ -10,50 +11,93 @@ import (
 
 // Renewals and keep-alives wait in the same queues as new requests: for the network poller, for a
 // processor, and for the node. None of these has priorities. So renewals go first by keeping the
-// queues short: a probe takes the same way, and new requests are refused while it is late.
+// queues short: new requests pass a gate in batches, and between two batches a probe takes the way
+// of a renewal. The others wait at the gate, in order.
 
 const (
-	// So many requests are admitted during a probe, however late it is. A program can ask for all its
-	// locks at once, and a peer that is slow for another reason refuses none of its few requests.
-	burst   = maxWishes
-	trickle = 64 // It takes the place of burst if the probe before was late, too.
-	// minLag is the least time that a probe may take, and lagShare is its share of the TTL.
-	minLag   = algo.Duration(20 * time.Millisecond)
+	batch = 256 // So many requests pass between two probes.
+	// burst is how many requests may join a line that is late before any is refused. It covers all
+	// that can wait at a peer, so only a load that goes on is refused, however slow the machine is.
+	burst = maxWaits
+	// The line is late when its first request has waited for this share of the TTL, and for minLag.
 	lagShare = 50
+	minLag   = algo.Duration(20 * time.Millisecond)
 )
 
 var errOverloaded = fault.Errorf(fault.ErrOverloaded, "the peer is overloaded, and takes no new requests so that holds keep their leases: try again in a moment")
 
-// gate decides whether a new request is admitted. The mutex of the sessions guards it.
+// gate decides when a new request begins. The mutex of the sessions guards it.
 type gate struct {
-	probe    func() // It returns when it has been through the queues.
-	probing  bool
-	late     bool         // The latest probe that has returned was late.
-	began    algo.Instant // The latest probe was started then.
-	requests int          // So many requests have come since.
+	probe   func() // It returns when it has been through the queues.
+	passed  int    // So many requests have passed since the latest probe.
+	line    []arrival
+	working bool         // A goroutine runs serveLine.
+	excess  int          // So many requests have found the line late, less than a TTL apart.
+	lateAt  algo.Instant // The latest of them came then.
 }
 
-// admit reports whether the peer takes a new request. The caller holds a.mu.
-func (a *sessions) admit() bool {
+// arrival is a request that waits at the gate.
+type arrival struct {
+	at    algo.Instant
+	begin func()
+}
+
+// overloaded reports whether a new request is to be refused. The caller holds a.mu.
+func (a *sessions) overloaded() bool {
 	g := &a.gate
-	if g.requests++; g.requests <= trickle {
+	if len(g.line) == 0 {
+		return false
+	}
+	now, ttl := a.clock(), a.ttl()
+	if now.Sub(g.line[0].at) <= max(ttl/lagShare, minLag) {
+		return false
+	}
+	if now.Sub(g.lateAt) > ttl {
+		g.excess = 0
+	}
+	g.excess, g.lateAt = min(g.excess, burst)+1, now
+	return g.excess > burst
+}
+
+// pass reports whether the caller may begin a new wish at once. Otherwise the gate begins it in
+// its turn, or answers it as soon as ctx ends. The caller holds all.mu.
+func (s *session) pass(ctx context.Context, w *wish) bool {
+	a, g := s.all, &s.all.gate
+	if !g.working && g.passed < batch {
+		g.passed++
 		return true
 	}
-	now := a.clock()
-	age, limit := now.Sub(g.began), max(a.ttl()/lagShare, minLag)
-	if g.probing {
-		return age <= limit || !g.late && g.requests <= burst
+	stop := context.AfterFunc(ctx, func() { s.answer(ctx, w, nil, context.Cause(ctx)) })
+	g.line = append(g.line, arrival{a.clock(), func() {
+		if stop() {
+			s.begin(ctx, w)
+		}
+	}})
+	if !g.working {
+		g.working = true
+		a.work.Go(a.serveLine)
 	}
-	if age >= limit/4 { // More probes would only add to the load.
-		g.probing, g.began, g.requests = true, now, 0
-		a.work.Go(func() {
-			g.probe()
+	return false
+}
+
+// serveLine begins the requests at the gate, a batch after each probe, until none is left.
+func (a *sessions) serveLine() {
+	g := &a.gate
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for len(g.line) > 0 {
+		a.mu.Unlock()
+		g.probe()
+		a.mu.Lock()
+		for g.passed = 0; g.passed < batch && len(g.line) > 0; g.passed++ {
+			next := g.line[0]
+			g.line[0], g.line = arrival{}, g.line[1:]
+			a.mu.Unlock()
+			next.begin()
 			a.mu.Lock()
-			defer a.mu.Unlock()
-			g.probing, g.late = false, a.clock().Sub(now) > limit
-		})
+		}
 	}
-	return true
+	g.line, g.working = nil, false
 }
 
 // takeTurn waits as a renewal does that has just arrived.

@@ -14,7 +14,6 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/fault"
@@ -24,20 +23,31 @@ import (
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
-// withoutGate makes a server admit all requests, however slow the machine is.
-func withoutGate(s *Server) { s.sessions.gate.began = algo.Never }
-
-// overload lets the probe of a server hang until relieve is called, and uses up its burst.
-func overload(s *Server) (relieve func()) {
-	a, through := s.sessions, make(chan struct{})
-	a.mu.Lock()
-	a.gate = gate{probe: func() { <-through }, began: -1 << 62}
-	for range trickle + 1 + burst {
-		a.admit()
-	}
-	a.mu.Unlock()
-	<-time.After(conch.DefaultTTL/lagShare + time.Millisecond)
+// stall lets new requests wait at the gate of a server until relieve is called.
+func stall(s *Server) (relieve func()) {
+	through := make(chan struct{})
+	s.sessions.mu.Lock()
+	defer s.sessions.mu.Unlock()
+	s.sessions.gate = gate{probe: func() { <-through }, passed: batch}
 	return func() { close(through) }
+}
+
+// overload stalls a server, and uses up its burst.
+func overload(t *testing.T, s *Server) (relieve func()) {
+	t.Helper()
+	relieve, a := stall(s), s.sessions
+	if _, err := open(t, a).want(ask{id: "first", lock: "first"}); err != nil {
+		t.Fatal(err)
+	}
+	<-time.After(conch.DefaultTTL/lagShare + time.Millisecond)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for range burst {
+		if a.overloaded() {
+			t.Fatal("a burst is refused")
+		}
+	}
+	return relieve
 }
 
 func TestOverloadRefusesOnlyNewRequests(t *testing.T) {
@@ -55,7 +65,7 @@ func TestOverloadRefusesOnlyNewRequests(t *testing.T) {
 		if err := acquire("held"); err != nil {
 			t.Fatal(err)
 		}
-		relieve := overload(s)
+		relieve := overload(t, s)
 		if err := acquire("new"); connect.CodeOf(err) != connect.CodeResourceExhausted || !errors.Is(fault.Decode(err), fault.ErrOverloaded) {
 			t.Errorf("a new request: %v", err)
 		}
@@ -85,7 +95,7 @@ func TestOverloadForOlderClients(t *testing.T) {
 		c := mux.NewClient(near, bufio.NewReader(near))
 		defer c.Close()
 		r := &conchv1.AcquireRequest{Session: open(t, s.sessions).id, RequestId: "1", Lock: "x"}
-		defer overload(s)()
+		defer overload(t, s)()
 		err := directly(t.Context(), c, conchv1connect.LocksAcquireProcedure, r, &conchv1.AcquireResponse{})
 		if f, ok := errors.AsType[*mux.Failure](err); !ok || f.Code != uint32(connect.CodeUnavailable) {
 			t.Errorf("the answer is %v", err)
@@ -93,20 +103,46 @@ func TestOverloadForOlderClients(t *testing.T) {
 	})
 }
 
-// A peer that is slow without many requests, as after a pause, refuses none.
+// However slow a peer is, it refuses no part of a burst, and begins the requests in their order.
 func TestSlowPeerAdmitsBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := serveInMemory(t, join(t))
-		a := s.sessions
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		for late, least := range map[bool]int{false: burst, true: trickle} {
-			a.gate = gate{probing: true, late: late, began: a.clock().Add(-a.ttl())}
-			for i := range least + 1 {
-				if got := a.admit(); got != (i < least) {
-					t.Fatalf("request %d of %d is admitted: %t", i, least, got)
-				}
+		stall(s)
+		s.sessions.gate.probe = func() { <-time.After(time.Second) }
+		session, wishes := open(t, s.sessions), make([]*wish, maxWishes)
+		for i := range wishes {
+			var err error
+			if wishes[i], err = session.want(ask{id: fmt.Sprint(i), lock: "x"}); err != nil {
+				t.Fatalf("request %d: %v", i, err)
 			}
+			<-time.After(3 * time.Millisecond)
+		}
+		for _, w := range wishes {
+			if <-w.done; w.err != nil {
+				t.Fatalf("request %s: %v", w.id, w.err)
+			}
+			session.cancelWish(w.id, false)
+		}
+	})
+}
+
+// A request that is cancelled at the gate ends at once, and never takes its lock.
+func TestCancelAtGate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peer := join(t)
+		s, _ := serveInMemory(t, peer)
+		relieve, session := stall(s), open(t, s.sessions)
+		w, err := session.want(ask{id: "1", lock: "x"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if session.cancelWish("1", false); !errors.Is(w.err, errGivenUp) {
+			t.Errorf("the request has ended with %v", w.err)
+		}
+		relieve()
+		synctest.Wait()
+		if _, err := peer.Mutex("x").TryLock(t.Context()); err != nil {
+			t.Error(err)
 		}
 	})
 }
@@ -134,7 +170,7 @@ func TestClientOutlastsOverload(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		time.AfterFunc(time.Minute, overload(s))
+		time.AfterFunc(time.Minute, overload(t, s))
 		if _, err := c.Mutex("x").TryLock(t.Context()); !errors.Is(err, conch.ErrCannotTell) || !strings.Contains(fmt.Sprint(err), "overloaded") {
 			t.Errorf("TryLock: %v", err)
 		}

@@ -51,8 +51,8 @@ func (s *session) want(r ask) (*wish, error) {
 	return w, err
 }
 
-// find does so without asking for the lock: if the wish is new, it returns its context, and
-// begin is to be called.
+// find does so without asking for the lock: if the wish is new and has passed the gate, it returns
+// its context, and begin is to be called.
 func (s *session) find(r ask) (*wish, context.Context, error) {
 	a := s.all
 	a.mu.Lock()
@@ -84,7 +84,7 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 		return nil, nil, errManyWishes
 	case a.waits >= maxWaits:
 		return nil, nil, errManyWaits
-	case r.move == nil && !a.admit(): // A hold that moves is no new request.
+	case r.move == nil && a.overloaded(): // A hold that moves is no new request.
 		return nil, nil, errOverloaded
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
@@ -94,6 +94,9 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 	s.attach(w)
 	a.waits++
 	a.work.Add(1) // until answer
+	if r.move == nil && !s.pass(ctx, w) {
+		return w, nil, nil
+	}
 	return w, ctx, nil
 }
 
