@@ -182,7 +182,7 @@ func TestReadmeFigures(t *testing.T) {
 	for short, long := range map[string]string{
 		"first `Lock` of a name, in round trips":                    "`Lock` of a lock that was never used, in round trips",
 		"`Lock` and `Unlock` of the same free lock, in round trips": "`Lock` and `Unlock` of the same free lock, in round trips",
-		"handoffs a second, with 10 clients":                        "10 clients, one lock: hand-overs a second",
+		"handoffs a second, with 10 clients":                        "10 clients, one lock: handoffs a second",
 	} {
 		if got, want := figures("README.md", short), figures("docs/performance.md", long); !slices.Equal(got, want) {
 			t.Errorf("%s: the README has %v, and docs/performance.md %v", short, got, want)

@@ -14,11 +14,11 @@ import (
 const (
 	firstLock   = "`Lock` of a lock that was never used"
 	lockAgain   = "`Lock` and `Unlock` of the same free lock"
-	handBrief   = "hand-over to a client that has waited for 10 to 20 ms"
-	handRested  = "hand-over to a client that has waited for 175 ms or more"
+	handBrief   = "handoff to a client that has waited for 10 to 20 ms"
+	handRested  = "handoff to a client that has waited for 175 ms or more"
 	tryTaken    = "`TryLock` of a lock that is held elsewhere"
 	readerWait  = "a reader among 33 machines that read"
-	handOvers   = "10 clients, one lock: hand-overs a second"
+	handOvers   = "10 clients, one lock: handoffs a second"
 	fairness    = "the same: Jain's fairness index"
 	longestWait = "the same: longest wait, in ms"
 	ownLocks    = "16 clients with 4 locks each: pairs a second"
@@ -67,7 +67,7 @@ func (d *distance) table() string {
 	for _, figure := range others {
 		line(figure, func(c *cluster) string { return spread(c.figures[figure], 1) })
 	}
-	line("**times as fast at a hand-over as the best case of any other service**", func(c *cluster) string { return d.lead(c, handBrief, handRested) })
+	line("**times as fast at a handoff as the best case of any other service**", func(c *cluster) string { return d.lead(c, handBrief, handRested) })
 	return t.String()
 }
 
