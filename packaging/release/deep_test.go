@@ -65,14 +65,15 @@ func TestMachine(t *testing.T) {
 }
 
 // manualSteps returns the commands of the manual as files for the machine: the blocks that are
-// marked with a name, and the README's line for a crontab.
+// marked with a name, the README's line for a crontab, and the page with the table of changes.
 func manualSteps(t *testing.T, source string) map[string]string {
 	t.Helper()
 	steps := map[string]string{
 		"manual/crontab": regexp.MustCompile(`(?m)^0 3 \* \* \* +conch lock .*\n`).FindString(read(t, source, "README.md")),
+		"manual/voters":  read(t, source, "docs/voters.md"),
 	}
 	marked := regexp.MustCompile("(?s)<!-- machine: (\\w+) -->\n```\n(.*?)```")
-	for _, block := range marked.FindAllStringSubmatch(read(t, source, "docs/deploy.md"), -1) {
+	for _, block := range marked.FindAllStringSubmatch(read(t, source, "docs/deploy.md")+steps["manual/voters"], -1) {
 		steps["manual/"+block[1]] = block[2]
 	}
 	return steps

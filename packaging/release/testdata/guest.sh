@@ -24,15 +24,15 @@ manual() { ok "$(cat "/manual/$1" || echo false)"; }
 as() { setpriv --reuid "$1" --regid "$(id -g "$1")" --init-groups "${@:2}"; }
 export -f as
 ready() { soon 'conch status >/dev/null'; }
-# others [ANYTHING] starts the peers b and c, which stand for other machines; with an argument, with TLS.
-others() {
-	for name in b c; do
-		ok "systemd-run --quiet --unit peer-$name -p Type=notify conch peer --config /root/others.toml --name $name --dir /root/$name ${1:+--tls-cert /root/$name.pem}"
-	done
-}
+# other NAME FILE [ANYTHING] starts a peer that stands for another machine; with a third argument, with TLS.
+other() { ok "systemd-run --quiet --unit peer-$1 -p Type=notify conch peer --config /root/$2 --name $1 --dir /root/$1 ${3:+--tls-cert /root/$1.pem}"; }
+others() { other b others.toml "$@"; other c others.toml "$@"; }
+# change WORDS runs conch voters with words that the manual has, too.
+change() { ok "grep -qF '\`conch voters $1\`' /manual/voters; conch voters $1"; }
 
 # The names in the packaged configuration lead to this machine, so it needs no edit, and apt asks nothing.
 printf '127.0.0.1 localhost\n127.0.0.11 a.example.org\n127.0.0.12 b.example.org\n127.0.0.13 c.example.org\n' >/etc/hosts
+printf '127.0.0.14 d.example.org\n127.0.0.15 e.example.org\n127.0.0.22 b2.example.org\n' >>/etc/hosts
 ln -s /bin/true /usr/local/bin/editor
 echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false";' >/etc/apt/apt.conf.d/yes
 useradd -m anna
@@ -111,8 +111,53 @@ ok 'systemctl kill -s KILL conch; sleep 2'
 ready
 ok '[ $(systemctl show conch -P NRestarts) = 1 ]'
 
+echo '=== Other voters under a running job'
+ok 'rm /tmp/token /tmp/code /tmp/end; conch note set kept before'
+(conch lock long -- sh -c 'echo $CONCH_TOKEN >/tmp/token; until [ -e /tmp/end ]; do sleep 1; done'; echo $? >/tmp/code) &
+soon '[ -s /tmp/token ]'
+exits 77 'conch voters ttl 20s'
+printf '[[rule]]\nwho = "user:root"\nlocks = "*"\nmay = "voters"\n' >>/etc/conch/rules.toml
+ok 'systemctl reload conch; sleep 3'
+exits 1 'conch voters ttl 20s'
+said 'managed'
+manual managed
+ready
+sed -i '1i managed = true' others.toml
+for name in b c; do
+	ok "systemctl restart peer-$name"
+	soon "conch status --addr unix:/root/$name/conch.sock >/dev/null"
+done
+ok 'conch tls issue d e; (cat others.toml; echo "d = \"d.example.org:7400\"") >d.toml; (cat d.toml; echo "e = \"e.example.org:7400\"") >e.toml'
+other d d.toml tls
+exits 1 'sleep 2; conch status --addr unix:/root/d/conch.sock'
+change 'add d=d.example.org:7400'
+said '4 of 4 voters are up'
+other e e.toml tls
+change 'replace c e=e.example.org:7400'
+ok 'systemctl stop peer-c; conch voters remove c'
+said '4 of 4 voters are up'
+ok 'systemctl stop peer-b; rm -r /root/b'
+other b others.toml tls
+change 'replace b b'
+said '4 of 4 voters are up'
+change 'remove d'
+ok 'systemctl stop peer-d'
+change 'remove d'
+ok 'systemctl stop peer-b; sed s/b.example/b2.example/ others.toml >b.toml'
+change 'address b=b2.example.org:7400'
+other b b.toml tls
+soon 'conch voters | grep "3 of 3 voters are up"'
+change 'ttl 20s'
+said 'TTL 20s: 3 of 3 voters are up'
+ok 'systemctl restart conch'
+ready
+ok 'conch voters; conch why long | grep "token $(cat /tmp/token)"; conch note get kept | grep before; grep "e gets a vote" /var/lib/conch/audit.log'
+touch /tmp/end
+soon '[ -s /tmp/code ]'
+ok '[ $(cat /tmp/code) = 0 ]'
+
 echo '=== Purge'
-ok 'systemctl stop peer-b peer-c'
+ok 'systemctl stop peer-b peer-e'
 manual purge
 exits 1 'pgrep -x conch || id conch || find /etc /run /usr /var/lib -name "*conch*" | grep .'
 
