@@ -13,6 +13,7 @@ import (
 var mistakes = []struct{ what, tests, file, old, new string }{
 	{"a voter that finds other voters claims to know all notes", "FewerVoters", "internal/state/offline.go", "s.blank = s.blank || changed", ""},
 	{"a voter in doubt lets new voters deny a note", "DoNotDenyThem", "algo/relay/memos.go", "!p.votes || p.doubts", "!p.votes"},
+	{"a restart ends the doubt", "DoNotDenyThem", "internal/state/offline.go", "risk == nil || !slices.Contains(voters, self)", "true"},
 	{"the holders of a note may all be removed", "WouldLoseNotes", "internal/state/offline.go", "len(gone) > len(before)/2", "len(gone) > len(before)"},
 	{"a step counts before the notes are copied", "WouldLoseNotes", "internal/state/offline.go", "!s.blank || !slices.Contains(voters, self)", "true"},
 	{"nobody looks whether it is done", "Every|OnceMore", "internal/memo/attempt.go", "if sameKey(done.GetKey(), key) {", "if false {"},

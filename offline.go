@@ -24,7 +24,8 @@ func (p *Peer) noteVoters(cfg Config, kept env.State, logger *slog.Logger) error
 	risk, err := dir.NoteVoters(p.name, p.identity.Voters())
 	if _, lost := errors.AsType[*state.LossError](err); lost {
 		return wrong("Voters", "%w. Keep at least half of the voters in each change, and let all run before the next one. "+
-			"Or start the former voters, run conch backup, and restore that into a cluster with empty directories", err)
+			"Or start the former voters, run conch backup, and restore that into a cluster with empty directories. "+
+			"A former voter that is lost for good can start with an empty directory", err)
 	}
 	if err != nil {
 		return &ConfigError{"Dir", fmt.Errorf("note the voters: %w", err)}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/virtual"
 )
 
@@ -53,6 +54,14 @@ func (s *stopped) down(names string) {
 		if p := s.peers[name]; p != nil {
 			p.Close()
 		}
+	}
+}
+
+// forget stops a voter, and accepts the loss of its notes.
+func (s *stopped) forget(name rune) {
+	s.down(string(name))
+	if err := os.Remove(filepath.Join(s.dir, string(name), "state.db")); err != nil {
+		s.t.Fatal(err)
 	}
 }
 
@@ -131,10 +140,7 @@ func TestClusterWithoutNotesMayHaveAnyVoters(t *testing.T) {
 		if note, err := s.note('a', "x", ""); !errors.Is(err, conch.ErrIncomplete) || !strings.Contains(err.Error(), "remove state.db") {
 			t.Errorf("before the loss is accepted, the note is %q, %v", note, err)
 		}
-		s.down("a")
-		if err := os.Remove(filepath.Join(s.dir, "a", "state.db")); err != nil {
-			t.Fatal(err)
-		}
+		s.forget('a')
 		s.up("a", "a")
 		if note, err := s.note('a', "x", "first"); note != "" || err != nil {
 			t.Errorf("the note is %q, %v", note, err)
@@ -175,6 +181,91 @@ func TestVotersWithoutNotesDoNotDenyThem(t *testing.T) {
 				t.Errorf("the note is %q, %v", note, err)
 			}
 		})
+	}
+}
+
+// New voters write nothing while one doubts, and need no restart when it accepts the loss.
+func TestLossOfNotesIsAcceptedAtOneVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStopped(t)
+		s.up("abc", "abc")
+		s.down("abc")
+		s.up("ade", "ade")
+		ctx, cancel := context.WithTimeout(t.Context(), 10*s.ttl)
+		defer cancel()
+		hold, err := s.peers['d'].Mutex("x").Lock(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if hold.SetNote(ctx, []byte("early")) == nil || hold.Unlock() != nil {
+			t.Error("d writes a note, or loses its hold")
+		}
+		s.forget('a')
+		s.up("a", "ade")
+		if note, err := s.note('d', "x", "first"); note != "" || err != nil {
+			t.Errorf("the note is %q, %v", note, err)
+		}
+	})
+}
+
+// A bare majority has a note, and the voters become any others of which one is an old one.
+func TestEveryOfflineChange(t *testing.T) {
+	for _, before := range longtest.Pick(nil, []string{"abc"}, []string{"ab", "abc", "abcd", "abcde"}) {
+		for set := range 1 << longtest.Pick(0, 4, 5) {
+			var after string
+			for i, name := range "abcde" {
+				if set>>i&1 == 1 {
+					after += string(name)
+				}
+			}
+			if strings.ContainsAny(after, before) {
+				t.Run(before+" to "+after, func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) { changeOffline(t, before, after) })
+				})
+			}
+		}
+	}
+}
+
+// changeOffline demands that the note is read if half of the voters stay. Otherwise nobody may deny
+// it, a voter has to name the way back, and that has to work.
+func changeOffline(t *testing.T, before, after string) {
+	s := newStopped(t)
+	s.up(before, before)
+	<-time.After(5 * s.ttl)
+	s.down(before[:(len(before)-1)/2])
+	if _, err := s.note(rune(before[len(before)-1]), "x", "done"); err != nil {
+		t.Fatal(err)
+	}
+	s.down(before)
+	var running, said string
+	kept := 0
+	for _, name := range after {
+		kept += strings.Count(before, string(name))
+		if peer, err := s.join(name, after); err != nil {
+			said += err.Error()
+		} else {
+			s.peers[name], running, said = peer, running+string(name), said+peer.Status().Store.Warning
+		}
+	}
+	safe := 2*kept >= len(before)
+	if strings.Contains(said, "former voters") == safe {
+		t.Fatalf("the voters say %q", said)
+	}
+	<-time.After(5 * s.ttl)
+	for _, at := range running {
+		if !safe && 2*len(running) <= len(after) {
+			break // Nobody gets a lock.
+		}
+		if note, err := s.note(at, "x", ""); safe && note != "done" || !safe && err == nil {
+			t.Errorf("at %c, the note is %q, %v", at, note, err)
+		}
+	}
+	if s.down(after); !safe {
+		s.up(before, before)
+		if note, err := s.note('a', "x", ""); note != "done" {
+			t.Errorf("with the former voters, the note is %q, %v", note, err)
+		}
 	}
 }
 

@@ -210,4 +210,14 @@ var votersMistakes = []mistake{
 		file: "relay/adopt.go", old: "p.reaches(v) && !p.peers[v].voteless", new: "p.reaches(v)",
 		by: "changes",
 	},
+	{
+		what: "doubt: a voter stops being blank",
+		file: "relay/memos.go", old: "if p.doubts {", new: "if false {",
+		by: "changes",
+	},
+	{
+		what: "doubt: a voter lets the others stop being blank",
+		file: "relay/memos.go", old: "!p.votes || p.doubts", new: "!p.votes",
+		by: "changes",
+	},
 }

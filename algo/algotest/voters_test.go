@@ -107,6 +107,13 @@ var votersScripts = map[string]string{
 	"members come and go": abcOf5 + settled("dismiss e") + "request e; run 13s; - enters;" + change("admit e") + "+ enters",
 }
 
+// doubtScripts show rule 25 of relay with a voter a that has lost a majority of its former voters.
+var doubtScripts = map[string]string{
+	"a voter in doubt denies no memo": "peers a; run 30s; request a; + enters; read a; - sees; run 30s; - sees",
+	"nor do the new voters": "peers a b c; run 30s; restart a; run 30s; request b; run; + enters; read b; - sees; run 30s; - sees;" +
+		"wipe a; run 30s; + sees no memo",
+}
+
 // staleAB leaves e with what a and b have said in version 0, and lets only c answer in version 1.
 const staleAB = "answer all; change unvote d; adopt e; adopt c; late a-e b-e d-e; run;"
 
@@ -114,6 +121,11 @@ func TestVotersScripts(t *testing.T) {
 	const cluster = "algorithm relay; ttl 12s; memos kept; memos removed; wall clock; managed cluster;"
 	for name, script := range votersScripts {
 		t.Run(name, func(t *testing.T) { playScript(t, cluster+strings.TrimSuffix(script, ";")) })
+	}
+	for name, script := range doubtScripts {
+		t.Run(name, func(t *testing.T) {
+			playScript(t, "algorithm relay; ttl 12s; memos blank; wall clock; doubts a;"+script)
+		})
 	}
 	// Only a knows the sharer c, and b's first vote goes to a writer. How much time c has left varies.
 	for _, ttl := range []string{"12s", "60s"} {

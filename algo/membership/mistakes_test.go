@@ -9,7 +9,7 @@ import (
 
 func TestMistakes(t *testing.T) {
 	for _, m := range []struct{ what, test, file, old, new string }{
-		{"A1: two voters change at once", "RandomRuns", "change.go", "len(changed) > 1", "len(changed) > 2"},
+		{"A1, V1: two voters change at once", "RandomRuns", "change.go", "len(changed) > 1", "len(changed) > 2"},
 		{"A2: a lower ballot is accepted", "RandomRuns", "acceptor.go", "ballot.Compare(m.record.Promised) < 0", "false"},
 		{"A2: an accepted value is ignored", "RandomRuns", "proposer.go", "p.value = p.latest.Value; p.value == nil", "p.value == nil"},
 		{"A2: any accepted value is taken", "RandomRuns", "proposer.go", "a.Accepted.Compare(p.latest.Accepted) > 0", "p.latest.Value == nil"},

@@ -72,6 +72,7 @@ func (n *Network) start(i int, old *local, wiped bool, last *stop) *local {
 		behind:      old.behind,
 	}
 	p.disk = old.restarted(wiped && (n.Memos || n.Wall) && (old.incarnation > 0 || n.Blank))
+	p.doubts = p.blank && slices.Contains(n.Doubters, p.name) && (old.incarnation == 0 || old.doubts && !wiped)
 	if n.Forget && old.incarnation > 0 {
 		p.clock = algo.Clock{}
 	}
@@ -93,6 +94,7 @@ func (n *Network) start(i int, old *local, wiped bool, last *stop) *local {
 		Crashed:     !wiped,
 		Memos:       p.memos(n.locks),
 		Blank:       p.blank,
+		Doubts:      p.doubts,
 	}
 	if last != nil && last.all {
 		s.Crashed, s.Kept, s.Promises = last.outlived, true, last.promises

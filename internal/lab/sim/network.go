@@ -60,6 +60,8 @@ type Config struct {
 	// Legacy lists the peers that speak version 4 of the link protocol. Both ends of their
 	// links are told so, and their messages pass through algo.Extended.
 	Legacy []algo.PeerName
+	// Doubters lists the voters that start with algo.Setup.Doubts. It needs Blank.
+	Doubters []algo.PeerName
 	// Linking says when two peers without a vote have a link.
 	Linking Linking
 	// Managed lets voters, members and the TTL change. Explorers do not know it.

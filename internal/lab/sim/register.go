@@ -14,6 +14,7 @@ type disk struct {
 	stored [maxLocks]algo.Memo
 	syncs  []algo.LockMemo // what it was told to store, in order; never changed, but replaced
 	blank  bool            // it may have had more
+	doubts bool            // See algo.Setup.Doubts.
 }
 
 // question is what a holder wants to know.

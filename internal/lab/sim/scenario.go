@@ -58,6 +58,7 @@ import (
 //	wall clock          before peers: an empty disk starts from the microseconds that have passed
 //	memos kept          before peers: holders read and write memos, which are lost with a disk
 //	memos blank         the same, and new peers do not know that they are new
+//	doubts A ...        after memos blank: these have lost a majority of their former voters, until wiped
 //	memos removed       after one of these: every second memo that is written is empty
 //	raise A             A is told to use only numbers far above all earlier ones
 //	write A [LOCK]      A, which is inside, writes the next memo
@@ -100,7 +101,7 @@ func (s *Scenario) Exec(line string) (string, error) {
 		return "", fmt.Errorf("the run has ended: %w", s.net.broken)
 	}
 	switch cmd, args := words[0], words[1:]; cmd {
-	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall", "legacy", "links", "managed", "tries":
+	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall", "legacy", "doubts", "links", "managed", "tries":
 		if s.net != nil {
 			return "", fmt.Errorf("%s: the peers have started already", cmd)
 		}
@@ -165,6 +166,8 @@ func (s *Scenario) setUp(cmd string, args []string) (err error) {
 		s.config.Linking, err = parseLinking(args[0])
 	case "legacy":
 		s.config.Legacy = append(s.config.Legacy, peerNames(args)...)
+	case "doubts":
+		s.config.Doubters = append(s.config.Doubters, peerNames(args)...)
 	case "voters":
 		s.config.Voters = peerNames(args)
 		slices.Sort(s.config.Voters)
@@ -413,6 +416,7 @@ func (f *Failure) Scenario() string {
 	}
 	list("voters", f.Config.Voters)
 	list("legacy", f.Config.Legacy)
+	list("doubts", f.Config.Doubters)
 	if f.Config.Linking != Always {
 		fmt.Fprintf(&b, "links %v\n", f.Config.Linking)
 	}
