@@ -91,8 +91,14 @@ func (m member) succeeds(old member) bool {
 	return !local.IsTCP(m.at.addr) || m.sameNames(old) || m.name() == old.name() && m.roll.GetCluster() == old.roll.GetCluster()
 }
 
+// otherCluster explains that two peers do not fit. A cluster gets its ID with its first change, so a
+// client that has had no session since cannot recognize it by that.
 func otherCluster(a, b member) error {
-	return fmt.Errorf("%w: %s, but %s; give only addresses of one cluster", ErrOtherCluster, a, b)
+	advice := "give only addresses of one cluster"
+	if a.id() == 0 && b.id() != 0 && a.roll.GetCluster() == b.roll.GetCluster() {
+		advice += " or, if all its voters have been replaced, restart this program"
+	}
+	return fmt.Errorf("%w: %s, but %s; %s", ErrOtherCluster, a, b, advice)
 }
 
 // admit returns an error if a peer is or may be of another cluster than the earlier ones. If it is

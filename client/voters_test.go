@@ -110,6 +110,26 @@ func TestHoldOutlivesAllVoters(t *testing.T) {
 	})
 }
 
+// A client without a session does not hear of the ID that the cluster gets with its first change.
+func TestIdleClientSaysThatAllVotersMayBeNew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := conchtest.New(t, 1, managed)
+		c.Add("d")
+		idle := c.Client("a,d")
+		if _, err := idle.Status(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		change(t, c.Peer("a"), conch.Change{Remove: "a", Add: "d", Addr: virtual.Addr("d")})
+		c.Crash("a")
+		if _, err := idle.Status(t.Context()); !errors.Is(err, client.ErrOtherCluster) || !strings.Contains(err.Error(), "restart this program") {
+			t.Errorf("got %v", err)
+		}
+		if _, err := c.Client("a,d").Status(t.Context()); err != nil {
+			t.Errorf("a new client: %v", err)
+		}
+	})
+}
+
 // Holds stay at their peer, and their leases follow the TTL.
 func TestHoldsFollowTheTTL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -179,4 +179,7 @@ def _ips_of(host: str) -> list[str]:
 
 
 def _other_cluster(a: Member, b: Member) -> OtherCluster:
-    return OtherCluster(f"{a}, but {b}; give only addresses of one cluster")
+    advice = "give only addresses of one cluster"
+    if not a.id and b.id and a.cluster == b.cluster:  # The ID came after the last session.
+        advice += " or, if all its voters have been replaced, restart this program"
+    return OtherCluster(f"{a}, but {b}; {advice}")
