@@ -34,8 +34,8 @@ func (p *Peer) Ready() error {
 		case !member.Votes && p.leases:
 		case !o.Up:
 			missing = append(missing, fmt.Sprintf("%s (%s)", o.Name, o.Reason))
-		case voteless(m.Configuration, o) != "":
-			missing = append(missing, fmt.Sprintf("%s (%s)", o.Name, voteless(m.Configuration, o)))
+		case voteless(m, o) != "":
+			missing = append(missing, fmt.Sprintf("%s (%s)", o.Name, voteless(m, o)))
 		default:
 			up++
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/virtual"
 	"github.com/conchlock/conch/view"
 )
 
@@ -31,6 +32,41 @@ func TestOperatorsDoNotUndoEachOtherForEver(t *testing.T) {
 		}
 		if got := c.node("a").Membership().Configuration.Version; got != 2 {
 			c.t.Errorf("they have made %d versions, want one each", got)
+		}
+	})
+}
+
+// A voter that waits to be added says how, and gives no advice that would do harm.
+func TestNewVoterSaysHowToAddIt(t *testing.T) {
+	for _, before := range [][]string{nil, {"abc"}} {
+		run(t, func(c *cluster) {
+			c.become("a", before...)
+			c.install("d", "abcd")
+			c.stuck("d", "add it with conch voters add")
+			for _, wrong := range []string{"voters init", "voters replace", "lists of peers"} {
+				if err := c.peers["d"].Ready(); strings.Contains(err.Error(), wrong) {
+					c.t.Errorf("it speaks of %s: %v", wrong, err)
+				}
+			}
+		})
+	}
+}
+
+// A replacement waits twice for the leases of a version, and once more if it follows another change
+// at once. Beyond that, the link to the new voter may have to be dialed a second time.
+func TestReplaceWaitsOnlyForLeases(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.install("d", "abcd")
+		c.install("e", "abcde")
+		pass(time.Minute)
+		for i, waits := range []time.Duration{2, 3} {
+			name, began := "de"[i:i+1], time.Now()
+			if _, err := c.peers["a"].ChangeVoters(c.t.Context(), conch.Change{Remove: "bc"[i : i+1], Add: name, Addr: virtual.Addr(name)}, byOperator, nil); err != nil {
+				c.t.Fatal(err)
+			}
+			if took, lease := time.Since(began), ttl+ttl/400; took > waits*lease+25*time.Millisecond {
+				c.t.Errorf("it takes %s, want %d leases", took, waits)
+			}
 		}
 	})
 }

@@ -41,7 +41,9 @@ func initCommand() *cobra.Command {
 			if err := state.Found(dir, algo.PeerName(name), time.Now()); err != nil && !errors.Is(err, state.ErrFounded) {
 				return err
 			}
-			return exit.Result(cmd, map[string]string{"peer": name, "dir": dir}, "%s is ready for voter %s: start it with managed = true\n", dir, name)
+			return exit.Result(cmd, map[string]string{"peer": name, "dir": dir}, "%s is ready for voter %s of a new cluster: start it with managed = true.\n"+
+				"If %[2]s has voted before and has lost its directory, do not start it, or notes can be lost and a lock can have two holders.\n"+
+				"Empty the directory again, start the peer, and run conch voters replace %[2]s %[2]s.\n", dir, name)
 		},
 	}
 	exit.AddJSON(cmd, "peer and dir")

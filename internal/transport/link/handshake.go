@@ -66,6 +66,12 @@ func (t *Transport) check(h *Hello) *Refusal {
 		if t.cfg.Open {
 			return refuse(CauseMembers, "the voters of %s and %s differ: %s: give all peers the same voters", self, h.From, diff)
 		}
+		switch {
+		case awaitsAdding(own, self, &h.Identity, h.From):
+			return refuse(CauseMembers, addIt, self, h.From)
+		case awaitsAdding(&h.Identity, h.From, own, self):
+			return refuse(CauseMembers, addIt, h.From, self)
+		}
 		return refuse(CauseMembers, "the lists of peers of %s and %s differ: %s: give all peers the same list, and the same voters", self, h.From, diff)
 	}
 	if h.Algorithm != t.cfg.Algorithm {

@@ -35,6 +35,14 @@ func (t *Transport) identity() *Identity { return t.current.Load() }
 // beatOf returns the time between two heartbeats. A stream keeps that of its Hello.
 func beatOf(ttl time.Duration) time.Duration { return ttl / 8 }
 
+const addIt = "%s is no member of the cluster of %s: add it with conch voters add or replace"
+
+// awaitsAdding reports whether a peer that can adopt versions meets a managed voter whose list lacks
+// it. Equal lists would not help, since that voter keeps its voters until a version changes them.
+func awaitsAdding(newcomer *Identity, name algo.PeerName, cluster *Identity, voter algo.PeerName) bool {
+	return newcomer.Follows && cluster.Follows && cluster.Votes(voter) > 0 && !cluster.IsMember(name)
+}
+
 // checkVersions is the part of check for two peers of which one is past version 0.
 func (t *Transport) checkVersions(own *Identity, h *Hello) *Refusal {
 	self, version := t.cfg.Self, max(own.Configuration.Version, h.Configuration.Version)
