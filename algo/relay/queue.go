@@ -82,14 +82,14 @@ func (q *queue) expire() {
 func (q *queue) empty() bool { return len(q.waiting) == 0 }
 
 // lowest returns the peer whose request is first, or -1. A request counts only while an
-// answer would reach its peer.
+// answer would reach its peer, and not while its guest has yet to answer BEHIND (rule 56).
 func (q *queue) lowest() int { return q.lowestBut(-1) }
 
 // lowestBut leaves one peer out.
 func (q *queue) lowestBut(one int) int {
 	for k := range q.waiting {
-		if i := q.waiting[k].peer; q.reaches(i) && i != one {
-			return i
+		if w := &q.waiting[k]; q.reaches(w.peer) && !w.early && w.peer != one {
+			return w.peer
 		}
 	}
 	return -1

@@ -165,6 +165,37 @@ func TestGuestsTakeTurns(t *testing.T) {
 	}
 }
 
+// A guest that has heard nothing for long asks with a low stamp. It still queues behind those that
+// wait, wherever the token is at that moment.
+func TestNewcomerQueues(t *testing.T) {
+	const hot, newcomers = 10, 40
+	for _, setup := range []algo.Duration{6 * trip, 0} {
+		s := newStar(t, hot+newcomers)
+		s.Setup = setup
+		count := s.Entered
+		s.Entered = func(peer int, o algo.Output) {
+			count(peer, o)
+			s.After(trip/10, func() {
+				if s.leave(peer); peer < 3+hot {
+					s.ask(peer, whole)
+				}
+			})
+		}
+		for i := range hot {
+			s.ask(3+i, whole)
+		}
+		for i := 3 + hot; i < 3+hot+newcomers; i++ {
+			s.Pass(trip*hot + trip/7)
+			s.entries = s.entries[len(s.entries)-1:]
+			s.ask(i, whole)
+			s.Pass(2 * trip * hot)
+			if place := slices.IndexFunc(s.entries, func(e entry) bool { return e.peer == i }); place < hot-1 {
+				t.Errorf("links take %v: %d enters at place %d behind %d others", setup, i, place, hot)
+			}
+		}
+	}
+}
+
 // A guest whose successor changes all the time makes few links.
 func TestLinksAreRationed(t *testing.T) {
 	s := newStar(t, 20)
