@@ -67,7 +67,7 @@ func (c *cluster) start(name algo.PeerName) {
 		c.t.Fatal(err)
 	}
 	links := c.network.Config(name, c.started)
-	links.Clock = c.disks[name].Start()
+	links.Clock, links.Leases = c.disks[name].Start(), roster.Leases(c.algorithm)
 	voters := c.names
 	if c.voters != nil {
 		voters, links.Open, links.Members = c.voters, true, link.Equals(c.voters...)

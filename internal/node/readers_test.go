@@ -45,33 +45,77 @@ func (c *cluster) readAll(names []algo.PeerName, callers int) (stop func() []flo
 	}
 }
 
-// The token visits the machines that read one after the other, and a visit takes a round trip at
-// most. A caller waits for one round of it, or for two if it has just missed its peer's turn (rule 40).
+// The token visits the machines that read one after the other. A visit takes half a round trip, or a
+// whole one between guests that cannot reach each other. A caller waits for one round of the token,
+// or for two if it has just missed its peer's turn (rule 40).
 func TestManyMachinesRead(t *testing.T) {
-	machines := longtest.Pick(12, 12, 33)
+	many, three := longtest.Pick(12, 12, 33), []algo.PeerName{"a", "b", "c"}
 	for _, x := range []struct {
-		name    string
-		voters  []algo.PeerName
-		callers int
+		name              string
+		voters            []algo.PeerName
+		machines, callers int
+		visit             float64
 	}{
-		{"voters", nil, 1},
-		{"guests", []algo.PeerName{"a", "b", "c"}, 1},
-		{"several callers", []algo.PeerName{"a", "b", "c"}, 4},
+		{"voters", nil, many, 1, 0.5},
+		{"guests", three, many, 1, 0.5},
+		{"unlinked guests", three, many, 1, 1},
+		{"several callers", three, many, 4, 0.5},
+		{"few peers", nil, 3, many / 3, 0.5},
 	} {
-		apart(t, x.name, machines+len(x.voters), x.voters, func(t *testing.T, c *cluster) {
-			stop := c.readAll(c.names[len(x.voters)+1:], x.callers)
-			wait(3 * time.Second) // The term has to be renewed meanwhile.
+		apart(t, x.name, len(x.voters)+x.machines+1, x.voters, func(t *testing.T, c *cluster) {
+			users := c.names[len(x.voters):]
+			if x.visit == 1 {
+				c.separate(users)
+			}
+			stop := c.readAll(users[1:], x.callers)
+			wait(10 * time.Second) // The links are made, and the term is renewed.
 			began := time.Now()
-			h := c.share(c.names[len(x.voters)], "x", whole)
+			h := c.share(users[0], "x", whole)
 			writer := trips(began)
 			c.release(h)
 			wait(10 * roundTrip)
 			waits := stop()
 			median, longest := waits[len(waits)/2], waits[len(waits)-1]
 			t.Logf("round trips: median %v and at most %v for %d readers, %v for the writer", median, longest, len(waits), writer)
-			if round := float64(machines + 5); longest > float64(min(x.callers, 2))*round || writer > round {
+			round, slowest, rounds := x.visit*float64(x.machines), float64(x.machines+5), float64(min(x.callers, 2))
+			if median > rounds*(round+2) || longest > rounds*slowest || writer > slowest {
 				t.Error("that is too long")
+			}
+			if writer < round-3 {
+				t.Error("the writer has overtaken readers that had asked long before it")
 			}
 		})
 	}
+}
+
+// separate cuts all links among these peers.
+func (c *cluster) separate(names []algo.PeerName) {
+	for i, a := range names {
+		for _, b := range names[:i] {
+			c.sever(a, b)
+		}
+	}
+}
+
+// Two guests that contend make a link, over which the token goes in one message.
+func TestGuestsHandOver(t *testing.T) {
+	apart(t, "in turns", 5, []algo.PeerName{"a", "b", "c"}, func(t *testing.T, c *cluster) {
+		h := c.share("d", "x", whole)
+		for _, name := range []algo.PeerName{"e", "d", "e", "d"} {
+			var left time.Time
+			var leaves sync.WaitGroup
+			leaves.Go(func() {
+				wait(10 * roundTrip)
+				left = time.Now()
+				c.release(h)
+			})
+			next := c.share(name, "x", whole)
+			leaves.Wait()
+			if took := trips(left); took != 0.5 {
+				t.Errorf("%s enters after %v round trips, want 0.5", name, took)
+			}
+			h = next
+		}
+		c.release(h)
+	})
 }

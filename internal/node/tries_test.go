@@ -25,8 +25,10 @@ func apart(t *testing.T, name string, peers int, voters []algo.PeerName, test fu
 			c := newCluster(t, "relay", peers, voters...)
 			defer c.close()
 			c.network.SetDelay(roundTrip/2, roundTrip/2)
-			for _, name := range voters {
-				c.meet(name)
+			if voters != nil {
+				for _, name := range c.names {
+					c.meet(name) // As gossip does. A guest cannot link to one that it does not know.
+				}
 			}
 			wait(6 * time.Second) // The voters of an open cluster abstain at first.
 			test(t, c)
