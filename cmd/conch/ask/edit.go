@@ -146,17 +146,15 @@ func recordsFailed(cmd *cobra.Command, c *client.Client, err error, failure int)
 	if cmd.Context().Err() != nil {
 		return exit.Interrupted(cmd.Context(), errors.New("interrupted"))
 	}
-	if _, about := errors.AsType[*conch.LockError](err); !about && strings.HasPrefix(err.Error(), "conch: ") {
-		err = cmp.Or(errors.Unwrap(err), err)
-	}
+	err = unprefixed(err)
 	if _, late := errors.AsType[lateError](err); late {
-		return exit.With(exit.NoPeer, fmt.Errorf("the peer at %s: %w", c.Addr(), unprefixed(err)))
+		return exit.With(exit.NoPeer, fmt.Errorf("the peer at %s: %w", c.Addr(), err))
 	}
 	if errors.Is(err, conch.ErrNotAcquired) {
 		return exit.With(exit.NotAcquired, err)
 	}
 	if refused(err) && !errors.Is(err, client.ErrDenied) {
-		return exit.With(failure, unprefixed(err))
+		return exit.With(failure, err)
 	}
-	return noAnswer(c, unprefixed(err))
+	return noAnswer(c, err)
 }

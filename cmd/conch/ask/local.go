@@ -99,7 +99,11 @@ func (f *localFlags) asking(run func(*cobra.Command, *client.Client) error) func
 			return err
 		}
 		defer c.Close()
-		return run(cmd, c)
+		err = run(cmd, c)
+		if cmd.Context().Err() != nil && errors.Is(err, context.Canceled) {
+			return exit.Interrupted(cmd.Context(), errors.New("interrupted"))
+		}
+		return err
 	}
 }
 
@@ -162,6 +166,7 @@ func refused(err error) bool {
 
 // noAnswer is a failed call as the end of a command.
 func noAnswer(c *client.Client, err error) error {
+	err = unprefixed(err)
 	if errors.Is(err, errStopped) {
 		err = fmt.Errorf("the peer at %s: %w", c.Addr(), err)
 	}

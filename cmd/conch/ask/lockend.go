@@ -45,11 +45,14 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	return exit.With(o.codeNotAcquired, text)
 }
 
-// unprefixed words an error about a lock without the name of the library, because the
-// command begins its messages with its own.
+// unprefixed words an error of the library without the library's name, because the command
+// begins its messages with its own.
 func unprefixed(err error) error {
 	if failed, ok := errors.AsType[*conch.LockError](err); ok {
 		return fmt.Errorf("lock %q: %w", failed.Lock, failed.Err)
+	}
+	if strings.HasPrefix(err.Error(), "conch: ") {
+		return cmp.Or(errors.Unwrap(err), err)
 	}
 	return err
 }
