@@ -53,3 +53,12 @@ func TestMessagesPileUp(t *testing.T) {
 		t.Errorf("the run ends with %s", answer[len(answer)-200:])
 	}
 }
+
+// The page walks through the frames before it shows why a step was refused, so they are a list
+// even if there are none.
+func TestRefusedStepHasNoFrames(t *testing.T) {
+	var p Player
+	if answer := string(p.JSON("relay/3/1/rara", 2)); !strings.Contains(answer, `"frames":[]`) || !strings.Contains(answer, "is not possible here") {
+		t.Errorf("the answer is %s", answer)
+	}
+}

@@ -43,7 +43,7 @@ func (p *Player) Play(word string, from int) (Run, error) {
 		return Run{}, wrong
 	}
 	from = max(0, min(from, len(steps)))
-	r := Run{Setup: setup, From: from, Cost: costOf(setup)}
+	r := Run{Setup: setup, From: from, Frames: []Frame{}, Cost: costOf(setup)}
 	if wrong != nil {
 		r.Wrong = fmt.Sprintf("The end of this run was not played: %v.", wrong)
 	}
