@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -73,6 +74,23 @@ func TestLinks(t *testing.T) {
 	p.wait(place + ` == "1 / 1" && document.querySelector("#notice").textContent.includes("it waits already")`)
 	p.follow("<img src=x onerror=alert(1)>")
 	p.wait(`document.querySelector("#notice").textContent.includes("<img src=x")`)
+}
+
+// Thousands of messages do not swamp the page, and a step beyond their limit is refused in words.
+func TestMessagesPileUp(t *testing.T) {
+	t.Parallel()
+	p := open(t, serve(t, "play", "--no-browser", "relay/9/1/"+strings.Repeat("raca", 500)))
+	p.wait(place + ` == "501 / 501"`)
+	if drawn := value[int](p, `document.querySelectorAll("[data-message], .flight").length`); drawn == 0 || drawn > 1000 {
+		t.Errorf("%d messages are drawn", drawn)
+	}
+	p.click("#back")
+	p.wait(place + ` == "500 / 501"`)
+	p.click("#step")
+	p.wait(place + ` == "501 / 501" && document.querySelector("#notice").textContent == ""`)
+	p.click("#step")
+	p.wait(`document.querySelector("#notice").textContent.includes("at most 4000 messages")`)
+	p.picture("pile.png")
 }
 
 func TestRuleOff(t *testing.T) {

@@ -5,6 +5,7 @@ import { standing, tone } from "./words.js";
 
 const column = 30; // the width of a step
 const margin = 44; // for the names of the peers
+const earlierMax = 8; // how many messages of a link are drawn that were sent before the visible steps
 
 // Flight is a message from its sending to its end.
 interface Flight {
@@ -66,11 +67,7 @@ export class Diagram {
     const last = Math.min(end, this.start + room + 1);
     const marks: Element[] = [s("rect", { class: "now", x: this.x(at) - column / 2, y: 0, width: column, height, rx: 5 })];
     frame.peers.forEach((_, i) => marks.push(...this.drawLane(source.frames, i, first, last)));
-    for (const f of this.flights.values()) {
-      if (f.message.sent <= last && (f.end ?? end) >= first) {
-        marks.push(...this.drawFlight(f, end));
-      }
-    }
+    marks.push(...this.visible(first, last, end).flatMap((f) => this.drawFlight(f, end)));
     source.frames.slice(first, last + 1).forEach((f, k) => {
       if (f.actor >= 0) {
         const cls = f.verdict.ok ? "event" : "event broken";
@@ -88,6 +85,24 @@ export class Diagram {
       s("rect", { class: "edge", x: 0, y: 0, width: margin - 8, height }),
       ...frame.peers.map((p, i) => s("text", { class: p.phase, x: 16, y: this.y(i), dy: "0.36em" }, p.name)),
     );
+  }
+
+  // visible returns the flights to draw between two steps. Of the messages that have piled up
+  // on a link before, it keeps the oldest, and those that end here.
+  private visible(first: number, last: number, end: number): Flight[] {
+    const earlier = new Map<string, number>();
+    return [...this.flights.values()].filter((f) => {
+      const { sent, from, to } = f.message;
+      if (sent > last || (f.end ?? end) < first) {
+        return false;
+      }
+      if (sent >= first || (f.end !== undefined && f.end <= last)) {
+        return true;
+      }
+      const count = (earlier.get(`${from} ${to}`) ?? 0) + 1;
+      earlier.set(`${from} ${to}`, count);
+      return count <= earlierMax;
+    });
   }
 
   // follow brings the flights up to date with the frames.

@@ -66,10 +66,10 @@ function costs(f: Frame, cost?: Cost): string[] {
   const upkeep = f.upkeep > 0 ? `, and ${f.upkeep} more to keep leases alive` : "";
   const lines = [`This run: ${count(f.counted, "message")} for ${count(f.entries, "entry", "entries")}${each}${upkeep}.`];
   if (cost?.light && cost.heavy === cost.light) {
-    lines.push(`The paper: ${round(cost.lightMean)} for each entry. That is ${cost.light}, for N peers.`);
+    lines.push(`In theory: ${round(cost.lightMean)} for each entry. That is ${cost.light}, for N peers.`);
   } else if (cost?.light) {
     lines.push(
-      `The paper, if nobody else wants the lock: ${round(cost.lightMean)} on average (${cost.light}).`,
+      `In theory, if nobody else wants the lock: ${round(cost.lightMean)} on average (${cost.light}).`,
       `If everybody wants it: ${round(cost.heavyMean)} (${cost.heavy}).`,
     );
   }

@@ -17,6 +17,7 @@ export interface Chosen {
 }
 
 const ring = 2 * Math.PI;
+const queueMax = 8; // how many messages of a link are drawn; the rest appear when they move up
 
 // Stage shows the peers of a frame in a circle, and the messages on their way.
 export class Stage {
@@ -123,7 +124,7 @@ export class Stage {
       ...(writes ? [s("line", { class: r.ok ? "write" : "write refused", x1: from.x, y1: from.y, x2: x, y2: y })] : []),
       s("path", { class: "store", d: `M${x - 26} ${y - 16}v32c0 12 52 12 52 0v-32c0 12-52 12-52 0c0-12 52-12 52 0` }),
       s("text", { x, y: y + 10 }, String(r.token)),
-      s("text", { class: "caption", x, y: y + 42 }, writes && !r.ok ? "refused: older token" : "resource: last token"),
+      s("text", { class: "caption", x, y: y + 42 }, writes && !r.ok ? "refused: older number" : "resource: last number"),
     );
   }
 
@@ -152,7 +153,7 @@ export class Stage {
     if (p.condition !== "running") {
       parts.push(s("text", { class: "mark", x: r * 0.8, y: -r * 0.6 }, p.condition === "dead" ? "✕" : "❚❚"));
     }
-    parts.push(s("text", { class: "caption", y: r + 20 }, caption(p)));
+    parts.push(s("text", { class: "caption", y: r + 20 }, caption(p, this.store.source?.kind === "live")));
     // What is replaced in the middle of a click hears nothing of it.
     parts.forEach((part, k) => g.children[k]?.isEqualNode(part) || (g.children[k] ? g.children[k].replaceWith(part) : g.append(part)));
     while (g.children.length > parts.length) {
@@ -165,7 +166,7 @@ export class Stage {
   private slot(m: Message, behind: number): Point {
     const [a, b] = [this.places[m.from], this.places[m.to]];
     const age = this.at - m.sent;
-    const part = 0.3 + 0.36 * (1 - Math.exp(-age / 5)) - 0.09 * behind;
+    const part = Math.max(0.12, 0.3 + 0.36 * (1 - Math.exp(-age / 5)) - 0.09 * behind);
     const length = Math.hypot(b.x - a.x, b.y - a.y) || 1;
     const aside = 11; // the two directions of a link have a lane each
     return {
@@ -184,6 +185,9 @@ export class Stage {
       const link = `${m.from} ${m.to}`;
       const behind = before.get(link) ?? 0;
       before.set(link, behind + 1);
+      if (behind >= queueMax) {
+        continue;
+      }
       let g = this.shown.get(m.id);
       const to = this.slot(m, behind);
       if (!g) {
@@ -259,12 +263,14 @@ function stateOf(p: Peer): string {
   return p.condition === "running" ? at : `${p.condition}, ${at}`;
 }
 
-function caption(p: Peer): string {
+// caption is what stands below a peer. Where messages are drawn, "token" is one of them, so the
+// fencing token is called a number.
+function caption(p: Peer, live: boolean): string {
   if (p.condition === "dead") {
     return "dead";
   }
   if (p.phase === "inside") {
-    return p.token ? `token ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside"; // A real token is too wide.
+    return p.token ? `${live ? "token" : "number"} ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside"; // A real token is too wide.
   }
   return p.phase === "waiting" ? "waits" : p.clock === undefined ? "" : `clock ${p.clock}`;
 }

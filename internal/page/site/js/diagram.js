@@ -2,6 +2,7 @@ import { get, s, still } from "./dom.js";
 import { standing, tone } from "./words.js";
 const column = 30;
 const margin = 44;
+const earlierMax = 8;
 export class Diagram {
     store;
     svg = get("#diagram");
@@ -48,11 +49,7 @@ export class Diagram {
         const last = Math.min(end, this.start + room + 1);
         const marks = [s("rect", { class: "now", x: this.x(at) - column / 2, y: 0, width: column, height, rx: 5 })];
         frame.peers.forEach((_, i) => marks.push(...this.drawLane(source.frames, i, first, last)));
-        for (const f of this.flights.values()) {
-            if (f.message.sent <= last && (f.end ?? end) >= first) {
-                marks.push(...this.drawFlight(f, end));
-            }
-        }
+        marks.push(...this.visible(first, last, end).flatMap((f) => this.drawFlight(f, end)));
         source.frames.slice(first, last + 1).forEach((f, k) => {
             if (f.actor >= 0) {
                 const cls = f.verdict.ok ? "event" : "event broken";
@@ -67,6 +64,21 @@ export class Diagram {
         this.field.style.transitionDuration = still() ? "0s" : "0.25s";
         this.field.style.transform = `translateX(${-this.start * column}px)`;
         this.names.replaceChildren(s("rect", { class: "edge", x: 0, y: 0, width: margin - 8, height }), ...frame.peers.map((p, i) => s("text", { class: p.phase, x: 16, y: this.y(i), dy: "0.36em" }, p.name)));
+    }
+    visible(first, last, end) {
+        const earlier = new Map();
+        return [...this.flights.values()].filter((f) => {
+            const { sent, from, to } = f.message;
+            if (sent > last || (f.end ?? end) < first) {
+                return false;
+            }
+            if (sent >= first || (f.end !== undefined && f.end <= last)) {
+                return true;
+            }
+            const count = (earlier.get(`${from} ${to}`) ?? 0) + 1;
+            earlier.set(`${from} ${to}`, count);
+            return count <= earlierMax;
+        });
     }
     follow(frames) {
         const known = this.read.length;

@@ -2,6 +2,7 @@ import { get, s, still } from "./dom.js";
 import { hideTip, tip } from "./tip.js";
 import { standing, tone } from "./words.js";
 const ring = 2 * Math.PI;
+const queueMax = 8;
 export class Stage {
     store;
     chosen;
@@ -99,7 +100,7 @@ export class Stage {
         const { x, y } = this.centreAt;
         const writes = frame.step.startsWith("f");
         const from = this.places[r.writer];
-        this.centre.replaceChildren(...(writes ? [s("line", { class: r.ok ? "write" : "write refused", x1: from.x, y1: from.y, x2: x, y2: y })] : []), s("path", { class: "store", d: `M${x - 26} ${y - 16}v32c0 12 52 12 52 0v-32c0 12-52 12-52 0c0-12 52-12 52 0` }), s("text", { x, y: y + 10 }, String(r.token)), s("text", { class: "caption", x, y: y + 42 }, writes && !r.ok ? "refused: older token" : "resource: last token"));
+        this.centre.replaceChildren(...(writes ? [s("line", { class: r.ok ? "write" : "write refused", x1: from.x, y1: from.y, x2: x, y2: y })] : []), s("path", { class: "store", d: `M${x - 26} ${y - 16}v32c0 12 52 12 52 0v-32c0 12-52 12-52 0c0-12 52-12 52 0` }), s("text", { x, y: y + 10 }, String(r.token)), s("text", { class: "caption", x, y: y + 42 }, writes && !r.ok ? "refused: older number" : "resource: last number"));
     }
     node(i) {
         const g = s("g", { tabindex: 0, role: "button" });
@@ -124,7 +125,7 @@ export class Stage {
         if (p.condition !== "running") {
             parts.push(s("text", { class: "mark", x: r * 0.8, y: -r * 0.6 }, p.condition === "dead" ? "✕" : "❚❚"));
         }
-        parts.push(s("text", { class: "caption", y: r + 20 }, caption(p)));
+        parts.push(s("text", { class: "caption", y: r + 20 }, caption(p, this.store.source?.kind === "live")));
         parts.forEach((part, k) => g.children[k]?.isEqualNode(part) || (g.children[k] ? g.children[k].replaceWith(part) : g.append(part)));
         while (g.children.length > parts.length) {
             g.lastElementChild?.remove();
@@ -133,7 +134,7 @@ export class Stage {
     slot(m, behind) {
         const [a, b] = [this.places[m.from], this.places[m.to]];
         const age = this.at - m.sent;
-        const part = 0.3 + 0.36 * (1 - Math.exp(-age / 5)) - 0.09 * behind;
+        const part = Math.max(0.12, 0.3 + 0.36 * (1 - Math.exp(-age / 5)) - 0.09 * behind);
         const length = Math.hypot(b.x - a.x, b.y - a.y) || 1;
         const aside = 11;
         return {
@@ -150,6 +151,9 @@ export class Stage {
             const link = `${m.from} ${m.to}`;
             const behind = before.get(link) ?? 0;
             before.set(link, behind + 1);
+            if (behind >= queueMax) {
+                continue;
+            }
             let g = this.shown.get(m.id);
             const to = this.slot(m, behind);
             if (!g) {
@@ -219,12 +223,12 @@ function stateOf(p) {
     const at = { idle: "not interested", waiting: "waiting", inside: "inside" }[p.phase];
     return p.condition === "running" ? at : `${p.condition}, ${at}`;
 }
-function caption(p) {
+function caption(p, live) {
     if (p.condition === "dead") {
         return "dead";
     }
     if (p.phase === "inside") {
-        return p.token ? `token ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside";
+        return p.token ? `${live ? "token" : "number"} ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside";
     }
     return p.phase === "waiting" ? "waits" : p.clock === undefined ? "" : `clock ${p.clock}`;
 }
