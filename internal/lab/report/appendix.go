@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/report/document"
+	"github.com/conchlock/conch/internal/lab/report/primer"
 	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/plain"
 	"github.com/conchlock/conch/internal/trace"
@@ -26,6 +27,9 @@ func (r *run) appendix(d *draft, most int) error {
 	d.heading(1, r.id("logs"), fmt.Sprintf("Appendix: the logs of run %d", r.number))
 	d.paragraph("What each peer recorded, line by line: the number of the line in ", mono("NAME"+trace.Suffix), " of the run's folder ", mono(r.name),
 		", the peer's wall clock (UTC), its Lamport time, and what happened. Entries, exits and deaths stand out. References such as ", mono("a:17"), " mean line 17 of the log of peer a.")
+	if r.number == 1 {
+		r.legend(d)
+	}
 	readers, _, err := trace.Dir(r.dir, false)
 	if err != nil {
 		return err
@@ -36,6 +40,17 @@ func (r *run) appendix(d *draft, most int) error {
 		}
 	}
 	return r.section(d, most)
+}
+
+// legend explains the words of the logs that the chapters do not use.
+func (r *run) legend(d *draft) {
+	text := say("An ", bold("incarnation"), " is one life of a peer, from a start to a stop or crash. After a crash, its clock jumps ahead of ",
+		"all times that it may have used. ", mono("a-1-4"), " names the fourth message of the first incarnation of a. ",
+		bold("Upkeep"), " marks messages that no entry needs.")
+	if p := primer.Of(r.algorithm()); p != nil && p.Logs != "" {
+		text = say(text, " ", p.Logs)
+	}
+	d.paragraph(text)
 }
 
 // logOf has the log of one peer. Notes in it have no number.

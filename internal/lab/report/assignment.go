@@ -139,12 +139,32 @@ func ruleList(p *primer.Primer) document.List {
 func (a *assignment) overview() {
 	const pictureHeight = 170
 	a.part("runs", "4. The runs")
+	a.paragraph("In a run, the peers compete for one lock and log all that they do. ", a.otherRuns())
 	for _, r := range a.shown {
 		a.heading(3, r.id("run"), r.title())
 		r.atAGlance(a.draft, pictureHeight)
 	}
-	const most = 6
-	a.add(keyFigures(a.runs, most, ""))
+	a.add(keyFigures(a.runs, listedMax, ""))
+	a.remark("The messages per entry differ from the figure in section 3 if not all peers want to enter all the time, or if one crashes.")
+}
+
+// listedMax is how many runs a table lists.
+const listedMax = 6
+
+// otherRuns introduces the runs that are listed but not discussed.
+func (a *assignment) otherRuns() string {
+	var text strings.Builder
+	for _, r := range a.runs[:min(len(a.runs), listedMax)] {
+		if slices.Contains(a.shown, r) {
+			continue
+		}
+		serf := ""
+		if len(r.joins) > 0 {
+			serf = ", whose peers find each other through Serf,"
+		}
+		fmt.Fprintf(&text, "Run %d%s is only in the tables and the appendix. ", r.number, serf)
+	}
+	return text.String()
 }
 
 // correctness argues that the algorithm is safe and live, and gives the checker's verdicts.
@@ -162,7 +182,10 @@ func (a *assignment) correctness() {
 	for _, rule := range a.calm.verdict.Rules {
 		t.Rows = append(t.Rows, cells(checked(rule.Name)))
 	}
-	for _, r := range a.shown {
+	for k, r := range a.runs {
+		if k >= listedMax && !slices.Contains(a.shown, r) {
+			continue
+		}
 		t.Head = append(t.Head, say(fmt.Sprintf("run %d", r.number)))
 		for i, rule := range a.calm.verdict.Rules {
 			t.Rows[i] = append(t.Rows[i], say(r.rule(rule.Name)))

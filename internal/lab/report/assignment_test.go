@@ -124,11 +124,23 @@ func TestAssignmentChoosesItsRuns(t *testing.T) {
 	t.Parallel()
 	said := handIn(t, recorded(t, "relay"), recorded(t, "ricart-agrawala"))
 	for _, want := range []string{
-		"This is entry 3 of run 2.", "So the exit happened before the entry",
-		"In run 1, peer a entered with fencing number 1", "That set off the vote from c to b. Peer b entered at b:", "with fencing number 65538",
+		"This is entry 3 of run 2,", "So the exit happened before the entry",
+		"In run 1, peer a entered at a:", " with fencing number 1 and a lease of ",
+		"Then came the vote from c to b. Peer b entered at b:", "with fencing number 65538",
 		"drawn: killed\n", "drawn: number 65538\n",
 		primer.Of("relay").Crash, primer.Of("ricart-agrawala").Safe,
 	} {
+		if !strings.Contains(said, want) {
+			t.Errorf("the report does not say %q:\n%s", want, said)
+		}
+	}
+}
+
+// A run that is not discussed is still introduced, and has its verdicts in the table.
+func TestAssignmentNamesOtherRuns(t *testing.T) {
+	t.Parallel()
+	said := handIn(t, recorded(t, "lamport"), recorded(t, "relay"), recorded(t, "maekawa"))
+	for _, want := range []string{"Run 3 is only in the tables and the appendix.", checked("mutual exclusion") + " | holds | holds | holds\n"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("the report does not say %q:\n%s", want, said)
 		}

@@ -35,7 +35,7 @@ func (a *assignment) contention() {
 		return
 	}
 	x := list[0]
-	a.paragraph(fmt.Sprintf("This is entry %d of run %d. ", x.number, r.number), "Peer ", x.story.Because)
+	a.paragraph(fmt.Sprintf("This is entry %d of run %d, with times counted from its request. ", x.number, r.number), "Peer ", x.story.Because)
 	a.quote(r, x)
 	if text := r.causality(x); text != nil {
 		a.paragraph(bold("Safety. "), text)
@@ -88,11 +88,16 @@ func (a *assignment) crash() {
 		return
 	}
 	b := r.firstBroken()
-	fate := " and was killed before it left. "
+	fate := ". It was killed before it left. "
 	if b.How == "lost" {
-		fate = " and lost the lock before it left. "
+		fate = ". It lost the lock before it left. "
 	}
-	text := say(fmt.Sprintf("In run %d, peer %s entered with fencing number %d at ", r.number, b.Peer, b.Token), r.at(b.Line, false), fate)
+	lease := ""
+	if e := r.events([]string{b.Line})[b.Line]; e != nil && e.Lease > 0 {
+		lease = " and a lease of " + roughly(time.Duration(e.Lease))
+	}
+	text := say(fmt.Sprintf("In run %d, peer %s entered at ", r.number, b.Peer), r.at(b.Line, false),
+		fmt.Sprintf(" with fencing number %d%s", b.Token, lease), fate)
 	if x := a.Algorithms(r.algorithm()); x != nil {
 		text = say(text, x.Primer.Crash)
 	}
@@ -136,9 +141,9 @@ func (r *run) standstill(s *story.Story) document.Text {
 	if longest == nil {
 		return nil
 	}
-	text := say("The lock stood still for ", roughly(longest.Took), ", from ", r.at(longest.Begin, false), " to ", r.at(longest.End, false), ": ", longest.Text, ". ")
+	text := say("Nobody could enter for ", roughly(longest.Took), ", from ", r.at(longest.Begin, false), " to ", r.at(longest.End, false), ": ", longest.Text, ". ")
 	if len(messages) > 0 {
-		text = say(text, "That set off ", wording.Some(messages, 4), ". ")
+		text = say(text, "Then came ", wording.Some(messages, 4), ". ")
 	}
 	return text
 }
@@ -161,7 +166,8 @@ func (a *assignment) quote(r *run, x told) {
 	t := document.Table{
 		Head:    cells("line", "clock", "ms", "what the peer logged", "rule"),
 		Columns: []document.Column{document.Left, document.Right, document.Right, document.Left, document.Right},
-		Caption: say(fmt.Sprintf("The lines of run %d that led to entry %d, in causal order, with the Lamport time and the milliseconds since the request.", r.number, x.number)),
+		Caption: say(fmt.Sprintf("The lines of run %d that led to entry %d, in causal order, with the Lamport time, ", r.number, x.number),
+			"the milliseconds since the request, and the rule of section 3 that applies."),
 	}
 	events, algorithm := r.events(places), a.Algorithms(r.algorithm())
 	for i, place := range places {
@@ -220,14 +226,14 @@ func ruleOf(a *Algorithm, e *trace.Event) string {
 // diagram draws a part of a run in a single picture. If that does not hold all of it, the
 // caption says so.
 func (a *assignment) diagram(r *run, part spacetime.Options, caption string) {
-	part.Lock, part.Most = r.lock.name, drawnMax
+	part.Lock, part.Most, part.Whole = r.lock.name, drawnMax, true
 	t, err := r.draw(part)
 	if err != nil {
 		return // There is nothing to draw.
 	}
 	width, _ := picture(len(r.peers))
 	pages := t.Pages(width, diagramHeight)
-	text := say(caption)
+	text := say(caption, " Only messages that were sent and received in this time are drawn.")
 	if len(pages) > 1 || t.Cut() {
 		text = say(text, " This is only the beginning; ", mono("conch diagram"), " draws all of it.")
 	}

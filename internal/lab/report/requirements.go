@@ -9,10 +9,7 @@ import (
 
 // requirements lists what the assignment asks for, how it is met, and the evidence.
 func (a *assignment) requirements() {
-	t := document.Table{
-		Head:    cells("requirement", "how it is met", "evidence"),
-		Caption: say(mono("a:17"), " is line 17 in the log of peer a. The logs of each run are in the appendix."),
-	}
+	t := document.Table{Head: cells("requirement", "how it is met", "evidence")}
 	row := func(what string, how, evidence document.Text) {
 		t.Rows = append(t.Rows, cells(bold(what), how, evidence))
 	}
@@ -35,6 +32,7 @@ func (a *assignment) requirements() {
 	row("A report with the logs", say("This document, made from the logs by ", mono("conch report"), "."),
 		say(to(a.runs[0].id("logs"), "The appendix"), "."))
 	a.part("requirements", "2. The requirements")
+	a.paragraph("The evidence cites the logs in the appendix: ", mono("a:17"), " is line 17 in the log of peer a.")
 	a.add(t)
 }
 

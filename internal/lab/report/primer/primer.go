@@ -15,6 +15,7 @@ type Primer struct {
 	Live   string // Live says why every request is granted.
 	Crash  string // Crash says what happens when a holder dies.
 	Limits string // Limits says what these arguments assume.
+	Logs   string // Logs explains what the logs show beyond the rules. It may be empty.
 	Source string // Source names the literature.
 	Code   string // Code is the directory of the implementation.
 }

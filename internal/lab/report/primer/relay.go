@@ -29,7 +29,7 @@ func relay() *Primer {
 			"majorities share a voter, and that voter would support two terms at once, which rule 2 forbids. Expiry opens " +
 			"no gap: the holder counts its lease from the moment it asked, and the voter from the later moment at which it " +
 			"answered, so the holder stops first. The repository has a machine-checked proof of this for a model of the " +
-			"protocol and any number of peers, in the directory proof.",
+			"protocol and any number of peers, in proof/.",
 		Live: "A request reaches every peer, and moves that peer's Lamport clock past its stamp. So only finitely many " +
 			"requests are older, and in time it is the oldest. If the token exists, its holder passes it to the oldest " +
 			"request on leaving (rule 4). If the token was destroyed or lost, the votes become free (rules 5 and 6), and " +
@@ -42,6 +42,8 @@ func relay() *Primer {
 			"does not matter. Liveness assumes that holders leave, that the waiting peer can reach a majority of the " +
 			"voters, and that a round trip takes less than a quarter of a lease. Three voters tolerate one crash, and five " +
 			"tolerate two. Without a majority nobody enters, and safety still holds.",
+		Logs: "With NEWBORN, the peers of a new cluster tell each other that none of them has voted before, so that they " +
+			"need not wait (rule 6). A waiting peer repeats its REQUEST, in case a voter has restarted.",
 		Source: "The combination is Conch's own. The token is from Suzuki and Kasami (1985), votes that can be recalled " +
 			"from Maekawa (1985), leases from Gray and Cheriton (1989), and stamps from Lamport (1978).",
 		Code: "algo/relay",

@@ -326,7 +326,25 @@ func (c *collector) finish() *Timeline {
 		t.steps = slices.DeleteFunc(t.steps, func(st *step) bool { return !st.drawn })
 	}
 	t.arrows = slices.DeleteFunc(t.arrows, func(a *arrow) bool { return !shown(a.sent) && !shown(a.received) })
+	if c.Whole {
+		t.keepWhole()
+	}
 	return t
+}
+
+// keepWhole removes the arrows that lack an end, and the steps that then show nothing.
+func (t *Timeline) keepWhole() {
+	partial := func(a *arrow) bool { return !a.whole() }
+	t.arrows = slices.DeleteFunc(t.arrows, partial)
+	ends := map[*step]bool{}
+	for _, a := range t.arrows {
+		ends[a.sent], ends[a.received] = true, true
+	}
+	for _, st := range t.steps {
+		st.arrivals = slices.DeleteFunc(st.arrivals, partial)
+		st.drawn = ends[st] || len(st.marks) > 0
+	}
+	t.steps = slices.DeleteFunc(t.steps, func(st *step) bool { return !st.drawn })
 }
 
 func shown(st *step) bool { return st != nil && st.drawn }

@@ -67,6 +67,20 @@ func TestBounds(t *testing.T) {
 	}
 }
 
+// With Whole, a part of a run has neither arrows that lead out of it nor their steps.
+func TestWhole(t *testing.T) {
+	o := Options{Begin: begin, From: 5 * time.Millisecond, To: 9 * time.Millisecond}
+	all := collect(t, merge(small().run), o)
+	o.Whole = true
+	whole := collect(t, merge(small().run), o)
+	if all.Messages() != 3 || whole.Messages() != 1 || whole.arrows[0].kind != "vote" {
+		t.Errorf("%d of %d messages are kept, want only the vote of 3", whole.Messages(), all.Messages())
+	}
+	if len(whole.steps) != len(all.steps)-1 {
+		t.Errorf("%d of %d steps are kept, want all but the sending of the note", len(whole.steps), len(all.steps))
+	}
+}
+
 // TestBoundOfSteps has a peer that is alone: it enters without a message, and a
 // long record must not make an endless sheet all the same.
 func TestBoundOfSteps(t *testing.T) {

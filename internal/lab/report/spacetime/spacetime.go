@@ -37,6 +37,7 @@ type Options struct {
 	Path *story.Path
 
 	Upkeep bool // also draw messages that no entry needs
+	Whole  bool // leave out messages of which only one end is within the bounds
 	Most   int  // how many messages are drawn, at most; 0 stands for MostDefault
 }
 
