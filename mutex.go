@@ -23,12 +23,13 @@ var (
 	ErrLost = fault.ErrLost
 	// ErrNotAcquired is returned by TryLock if it did not get the lock.
 	ErrNotAcquired = fault.ErrNotAcquired
-	// ErrTaken is the ErrNotAcquired of a TryLock that another caller was in the way of: that one
-	// holds the lock, or is ahead in line at the same peer.
+	// ErrTaken is the ErrNotAcquired of a TryLock that found another caller holding the lock, or
+	// ahead in line at the same peer.
 	ErrTaken = fault.ErrTaken
 	// ErrCannotTell is the ErrNotAcquired of a TryLock that got no answer in time, so the lock may
-	// be free. No majority is within reach, or the peer that had the lock last is down. A holder
-	// does not answer either if its peer runs a classic algorithm or an earlier version.
+	// be free. No majority is within reach, the peer that had the lock last is down, or a client's
+	// peer is overloaded. A holder does not answer either if its peer runs a classic algorithm or an
+	// earlier version.
 	ErrCannotTell = fault.ErrCannotTell
 	// ErrUnlocked is returned by Unlock if the hold was already unlocked.
 	ErrUnlocked = errors.New("the hold was already unlocked")
@@ -57,7 +58,8 @@ type Mutex struct {
 // Locks need not be created or removed. An unused lock takes no memory, with two
 // exceptions: the voters keep its note and its completed runs, and the classic
 // algorithms with a token keep a few hundred bytes for each lock that was ever used. Up
-// to 131072 locks can be held or waited for at one peer at the same time.
+// to 131072 locks can be held or waited for at one peer at the same time; 16384 with a
+// classic algorithm, or beside a peer of an earlier version.
 func (p *Peer) Mutex(name string) *Mutex { return locks{(*own)(p)}.Mutex(name) }
 
 // With returns the same lock with options that apply to every call of its Lock, TryLock and

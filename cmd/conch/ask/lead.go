@@ -45,7 +45,7 @@ func Lead() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return runLead(cmd, &o, note, args) },
 	}
 	o.addJob(cmd)
-	cmd.Flags().StringVar(&note, "note", "", "what conch leader says of this machine when it leads, such as an address")
+	cmd.Flags().StringVar(&note, "note", "", "text that conch leader shows while this machine leads, such as an address")
 	cmd.Flags().Lookup("command-only").Usage = "give up the lead when the command itself has ended, and let its background processes go on (default: end them if it has failed, and otherwise wait for them)"
 	cmd.Annotations = map[string]string{exit.Everyday: "note shell label"}
 	return cmd
@@ -153,7 +153,7 @@ func Leader() *cobra.Command {
 		Use:               "leader NAME",
 		ValidArgsFunction: completeLocks,
 		Short:             "Show who leads",
-		Long: "Print which peer holds the lock NAME, since when, and what it says of itself. With\n" +
+		Long: "Print which peer holds the lock NAME, since when, and with which label and note. With\n" +
 			"--watch, print it again whenever another one leads, until interrupted. The exit code is 1\n" +
 			"if nobody is known to lead, and 69 if no peer answers. To lead, use conch lead.",
 		Example: "  conch leader scheduler --watch",

@@ -22,7 +22,8 @@ func Peers() *cobra.Command {
 		Short: "List the peers that the peer on this machine knows",
 		Long: "Print the peers that the peer on this machine knows: whether they are connected and\n" +
 			"since when, whether their votes count, their addresses, and which of them are considered\n" +
-			"dead, and why. With --watch, print them again whenever something changes, until\n" +
+			"dead, and why. A peer without a vote lists other such peers as unlinked, unless they\n" +
+			"contend for a lock. With --watch, print them again whenever something changes, until\n" +
 			"interrupted. The exit code is 69 if no peer answers.",
 		Args: cobra.NoArgs,
 		RunE: o.local.asking(o.runPeers),

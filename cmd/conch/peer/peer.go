@@ -51,7 +51,7 @@ func command(o *Options) *cobra.Command {
 	o.AddCluster(cmd)
 	o.addConfig(cmd)
 	f := cmd.Flags()
-	f.BoolVar(&o.Managed, "managed", false, "let conch voters change the voters, their addresses and the TTL while locks are held; for all voters, with --dir, and for good")
+	f.BoolVar(&o.Managed, "managed", false, "let conch voters change the voters, their addresses and the TTL while locks are held; all voters need it and --dir, and it cannot be undone")
 	f.StringVar(&o.socket, "socket", "", "Unix socket at which the peer serves programs on this machine, or none (default: conch.sock in --dir or, without --dir, "+local.DefaultSocket()+")")
 	f.StringVar(&o.mode, "socket-mode", privateMode, "who may use the socket and take locks: 0600 its user, 0660 also its group, 0666 everybody on this machine")
 	f.StringVar(&o.serve, "serve", "", "also serve programs at this address, HOST:PORT. Without --tls-cert it must be a loopback address, such as 127.0.0.1:7420, and every user of this machine can then take locks")

@@ -30,8 +30,8 @@ func TLS() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "tls",
 		Short: "Make and show the certificates by which peers and programs prove who they are",
-		Long: "Make and show the certificates by which peers and programs prove who they are. From\n" +
-			"nothing to three peers whose connections are encrypted:",
+		Long: "Make and show the certificates by which peers and programs prove who they are. The\n" +
+			"examples start three peers whose connections are encrypted.",
 		Example: "  conch tls init\n" +
 			"  conch tls issue a b c\n" +
 			"  conch peer --name a --tls-cert a.pem --peers-file peers.txt    # likewise b and c",
