@@ -20,9 +20,7 @@ def test_lists(text, addrs):
     assert _address.split(text) == addrs
 
 
-@pytest.mark.parametrize(
-    "addr", ["here", "unix:", "a:0", "a:1,", "/s.sock", "http://a:1", "::1"]
-)
+@pytest.mark.parametrize("addr", ["here", "unix:", "a:0", "a:1,", "/s.sock", "http://a:1", "::1"])
 def test_bad_addresses(addr):
     with pytest.raises(conch.ConchError, match="write HOST:PORT or unix:PATH"):
         conch.Conch(addr)
@@ -51,33 +49,25 @@ def test_the_default_address(monkeypatch, tmp_path):
 
 
 def test_no_peer(tmp_path):
-    with pytest.raises(
-        conch.NoPeer, match=r"no peer answers at unix:.*/a: .*/b: "
-    ) as caught:
+    with pytest.raises(conch.NoPeer, match=r"no peer answers at unix:.*/a: .*/b: ") as caught:
         conch.Conch([f"unix:{tmp_path}/a", f"unix:{tmp_path}/b"])
     assert caught.value.code is None
 
 
-@pytest.mark.parametrize(
-    "answer", [(200, {}), (200, []), (502, "bad gateway"), (500, {}), None]
-)
+@pytest.mark.parametrize("answer", [(200, {}), (200, []), (502, "bad gateway"), (500, {}), None])
 def test_something_else_answers(proxy, answer):
     proxy.rules["*"] = lambda call: answer
     with pytest.raises(conch.NoPeer, match=proxy.addr):
         conch.Conch(proxy.addr)
 
 
-def test_addresses_that_are_dead_or_silent_are_passed(
-    cluster, proxy, connect, tmp_path
-):
+def test_addresses_that_are_dead_or_silent_are_passed(cluster, proxy, connect, tmp_path):
     proxy.rules["*"] = proxy.hang
     client = connect([f"unix:{tmp_path}/none", proxy.addr, cluster.addr["c"]])
     assert client.session.endswith(".c")
 
 
-def test_addresses_of_two_clusters(
-    cluster, new_cluster, proxy, connect, name, monkeypatch
-):
+def test_addresses_of_two_clusters(cluster, new_cluster, proxy, connect, name, monkeypatch):
     monkeypatch.setattr("conch._cluster._SURVEY_TIME", 30)
     stranger = new_cluster("abc")
     with pytest.raises(conch.OtherCluster, match="give only addresses of one cluster"):
@@ -97,9 +87,7 @@ def test_addresses_of_two_clusters(
 def test_cluster_that_got_its_id_unseen(name, may_be_ours):
     cluster = _cluster.Cluster(["a:1", "d:1"], None)
     cluster.admit(
-        _cluster.Member(
-            "a:1", {"cluster": "conch", "self": {"name": "a", "voter": True}}
-        )
+        _cluster.Member("a:1", {"cluster": "conch", "self": {"name": "a", "voter": True}})
     )
     roll = {"cluster": name, "clusterId": "7", "self": {"name": "d", "voter": True}}
     with pytest.raises(conch.OtherCluster) as error:
