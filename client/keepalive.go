@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -87,26 +88,46 @@ func (s *session) next() (due, wait time.Duration) {
 // check sends a keep-alive, and returns when the peer has answered or the session has ended.
 // If the answer is late, the connection may be dead, so check tries new ones meanwhile.
 func (s *session) check(wait time.Duration) {
-	var work sync.WaitGroup
-	defer work.Wait()
 	ctx, answered := context.WithCancel(s.ctx)
 	defer answered()
-	trying, failed := context.WithCancel(ctx)
-	work.Go(func() {
-		defer failed()
-		if err := s.ping(ctx, wait); err == nil {
-			answered()
-		}
+	var failed atomic.Bool
+	rescued := make(chan struct{})
+	late := time.AfterFunc(max(s.term()/4, wait+s.pause())+s.grace(), func() {
+		defer close(rescued)
+		defer answered()
+		s.rescue(ctx, &failed)
 	})
-	sleep(trying, max(s.term()/4, wait+s.pause()))
+	if err := s.ping(ctx, wait); err == nil {
+		answered()
+	} else {
+		failed.Store(true)
+	}
+	if late.Stop() {
+		s.rescue(ctx, &failed)
+	} else {
+		<-rescued
+	}
+}
+
+// rescue tries new connections to the session until one works or ctx ends, and looks for another
+// peer meanwhile. The flag says that the call on the old connection has failed, and is not just late.
+func (s *session) rescue(ctx context.Context, failed *atomic.Bool) {
 	if ctx.Err() != nil {
 		return
 	}
+	var work sync.WaitGroup
+	defer work.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	work.Go(func() { s.replace(ctx) })
 	s.c.persist(ctx, func() bool {
-		err := s.reconnect(ctx)
+		th := new(throttle)
+		if !failed.Load() {
+			th.spread.Store(int64(s.grace()))
+		}
+		err := s.reconnect(ctx, th)
 		// A load balancer may have chosen another peer while the old connection is only slow.
-		if trying.Err() != nil || !local.IsTCP(s.link().addr) {
+		if failed.Load() || !local.IsTCP(s.link().addr) {
 			s.notice(err)
 		}
 		return err == nil
@@ -154,8 +175,7 @@ func (s *session) report(ctx context.Context, l *link, wait time.Duration) error
 
 // reconnect replaces the link with a new one that reaches the session. Calls that wait on the
 // old link fail, and are repeated.
-func (s *session) reconnect(ctx context.Context) error {
-	th := new(throttle)
+func (s *session) reconnect(ctx context.Context, th *throttle) error {
 	l, err := race[*link]{[]target{s.link().target}, s.c.paced(newStagger()), func(ctx context.Context, t target) (*link, error) {
 		l := s.c.peers.newLink(t, th)
 		l.wire.Inherit(s.link().wire)
@@ -199,6 +219,7 @@ func (s *session) refresh(ctx context.Context, l *link, wait time.Duration) erro
 		s.listed = answer
 	}
 	s.shown, s.doubted = max(s.shown, asked), false
+	s.extra.Store(int64(answer.GetGrace().AsDuration()))
 	if ttl := answer.GetPeersTtl().AsDuration(); ttl > 0 {
 		s.follow(ttl)
 	}

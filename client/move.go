@@ -145,7 +145,7 @@ func (h *hold) askTicket(ctx context.Context) bool {
 // expect sets the time by which the next renewal must have arrived. Peers renew six times in a
 // lease. The caller holds c.mu.
 func (h *hold) expect(s *session, now algo.Instant) {
-	h.overdue = now.Add(algo.Duration(s.term()/6 + max(s.term()/16, shortHold)))
+	h.overdue = now.Add(algo.Duration(s.term()/6 + max(s.term()/16, shortHold) + s.grace()))
 }
 
 // awaitTrouble waits until ctx or the leg has ended, or a renewal is overdue. Once another peer has

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/conchlock/conch/internal/backoff"
@@ -81,12 +83,15 @@ func (r race[T]) failure(errs []error) error {
 	return errors.Join(slices.CompactFunc(errs, func(a, b error) bool { return a.Error() == b.Error() })...)
 }
 
-// handshakeGap is the least time between two handshakes of one race with one target.
+// handshakeGap is the least time between two handshakes that a throttle admits to one target.
 const handshakeGap = 250 * time.Millisecond
 
-// throttle spaces out the handshakes of a race. Dialing often is cheap. But when packets get
+// throttle spaces out the handshakes of one or several races. Dialing often is cheap. But when packets get
 // through again, a handshake for each dial would swamp the peer at the worst moment.
-type throttle struct{ recent sync.Map }
+type throttle struct {
+	recent sync.Map
+	spread atomic.Int64 // Each gap is longer by a random duration up to this one.
+}
 
 // admits reports whether a new connection may be used. A nil throttle admits all.
 func (th *throttle) admits(t target) bool {
@@ -95,7 +100,7 @@ func (th *throttle) admits(t target) bool {
 	}
 	_, busy := th.recent.LoadOrStore(t, true)
 	if !busy {
-		time.AfterFunc(handshakeGap, func() { th.recent.Delete(t) })
+		time.AfterFunc(handshakeGap+time.Duration(rand.N(th.spread.Load()+1)), func() { th.recent.Delete(t) })
 	}
 	return !busy
 }

@@ -31,6 +31,8 @@ type session struct {
 	id    string
 	ttl   time.Duration
 	limit atomic.Int64 // See term.
+	extra atomic.Int64 // See grace.
+	seeks throttle     // It lies before the attempts to find another peer.
 	moves bool         // The peer knows tickets and keep-alives that wait.
 	brief bool         // Its holds get tickets only when the peer stops. See Config.TTL.
 	via   atomic.Pointer[link]
@@ -64,6 +66,7 @@ func newSession(c *Client, l *link, opened *conchv1.OpenResponse) *session {
 		news: make(chan struct{}, 1), holds: make(map[*hold]bool), over: make(map[farewell]bool), shown: c.clock(),
 	}
 	s.follow(cmp.Or(opened.GetRoll().GetTtl().AsDuration(), s.ttl))
+	s.extra.Store(int64(opened.GetGrace().AsDuration()))
 	s.brief = c.cfg.TTL != 0 && !c.cfg.Eager && s.ttl < opened.GetRoll().GetTtl().AsDuration()
 	s.via.Store(l)
 	s.ctx, s.stop = context.WithCancel(c.ctx)
@@ -75,6 +78,11 @@ func (s *session) link() *link { return s.via.Load() }
 
 // term returns the length of the longest lease that the peer grants now.
 func (s *session) term() time.Duration { return time.Duration(s.limit.Load()) }
+
+// grace returns by how much answers and renewals may be late because the peer has many sessions.
+func (s *session) grace() time.Duration {
+	return max(0, min(time.Duration(s.extra.Load()), s.term()/5))
+}
 
 // follow takes note of the TTL of the peers. The caller holds c.mu, unless the session is new.
 func (s *session) follow(ttl time.Duration) {

@@ -962,6 +962,12 @@ components:
         roll:
           description: "The peer and the voters of its cluster, if the request has set moves. Older peers send none."
           $ref: "#/components/schemas/Roll"
+        grace:
+          description: "as in KeepAliveResponse"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
     KeepAliveRequest:
       type: object
       properties:
@@ -1013,6 +1019,12 @@ components:
         renewal:
           description: "It takes the place of leases if these are still those of the listing in the request."
           $ref: "#/components/schemas/Renewal"
+        grace:
+          description: "A peer with many sessions cannot answer all at once. Wait so much longer for an answer or a\nrenewal before you try another connection."
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
     Renewal:
       type: object
       description: "Renewal has new times for all leases of a listing."

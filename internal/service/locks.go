@@ -92,7 +92,7 @@ func (l *locks) Open(ctx context.Context, r *conchv1.OpenRequest) (*conchv1.Open
 	s.moves = r.GetMoves()
 	l.sessions.mu.Unlock()
 	s.bind(connOf(ctx).Conn, r.GetProcess(), r.GetAlone())
-	answer := &conchv1.OpenResponse{Session: s.id, Ttl: durationpb.New(s.ttl)}
+	answer := &conchv1.OpenResponse{Session: s.id, Ttl: durationpb.New(s.ttl), Grace: s.grace()}
 	if r.GetMoves() {
 		answer.Roll = shortRoll(l.sessions.peer)
 	}
@@ -114,6 +114,7 @@ func (l *locks) KeepAlive(ctx context.Context, r *conchv1.KeepAliveRequest) (*co
 	ttl := s.pace()
 	leases, ended := s.leases()
 	answer := &conchv1.KeepAliveResponse{Leases: leases, Ended: ended, Stopping: l.sessions.isClosed(), PeersTtl: durationpb.New(ttl), ClusterId: env.ClusterID(l.sessions.peer)}
+	answer.Grace = s.grace()
 	s.abridge(answer, r.GetListing())
 	return answer, nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -80,15 +82,45 @@ const maxGather = 20 * time.Millisecond
 // as silent.
 func (s *session) awaitNews(ctx context.Context, wait time.Duration, stop <-chan struct{}) {
 	wait = min(wait, s.ttl/4, time.Duration(s.all.ttl())/4)
-	gather := min(wait/16, maxGather)
-	select {
-	case <-time.After(gather):
-	case <-ctx.Done():
-	}
+	began, timer := time.Now(), time.NewTimer(wait)
+	defer timer.Stop()
 	select {
 	case <-s.fresh:
-	case <-time.After(wait - gather):
+	case <-timer.C:
 	case <-stop:
 	case <-ctx.Done():
 	}
+	gather := min(wait/16, maxGather) - time.Since(began)
+	if gather <= 0 {
+		return
+	}
+	timer.Reset(gather)
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	select {
+	case <-s.fresh: // The answer has this news, too.
+	default:
+	}
+}
+
+// One round of renewals wakes the keep-alives of all sessions, and the last of them is answered late.
+// A program that takes this for a failure opens a connection, which costs the peer far more than
+// an answer, and makes all others later still. So programs are told how long a round may take.
+const (
+	crowd        = 256 // With fewer sessions, a round fits into the time that programs allow anyway.
+	gracePerHead = 300 * time.Microsecond
+)
+
+// grace returns how much later than usual the program should expect answers, or nil. It leaves
+// more than half of a lease for a move.
+func (s *session) grace() *durationpb.Duration {
+	s.all.mu.Lock()
+	n := len(s.all.byID)
+	s.all.mu.Unlock()
+	if n < crowd {
+		return nil
+	}
+	return durationpb.New(min(time.Duration(n)*gracePerHead, min(s.ttl, time.Duration(s.all.ttl()))/5))
 }

@@ -39,3 +39,16 @@ def test_many_holds_live_on_renewals(proxy, connect, name):
     for hold in holds:
         hold.check()
         hold.release()
+
+
+def test_grace_is_bounded(proxy, connect, name):
+    def crowded(call):
+        status, answer = call.forward()
+        return status, {**answer, "grace": "3600s"}
+
+    proxy.rules["Open"] = proxy.rules["KeepAlive"] = crowded
+    hold = connect(proxy.addr, ttl=2).lock(name)
+    until(lambda: len(proxy.seen("KeepAlive")) >= 2, "keep-alives")
+    session = hold._tenure.leg.session
+    assert session.grace == session.term / 5
+    hold.release()

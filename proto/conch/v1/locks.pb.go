@@ -183,7 +183,8 @@ type OpenResponse struct {
 	Session string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"` // a secret: whoever knows it can use the session
 	Ttl     *durationpb.Duration   `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// The peer and the voters of its cluster, if the request has set moves. Older peers send none.
-	Roll          *Roll `protobuf:"bytes,3,opt,name=roll,proto3" json:"roll,omitempty"`
+	Roll          *Roll                `protobuf:"bytes,3,opt,name=roll,proto3" json:"roll,omitempty"`
+	Grace         *durationpb.Duration `protobuf:"bytes,4,opt,name=grace,proto3" json:"grace,omitempty"` // as in KeepAliveResponse
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -235,6 +236,13 @@ func (x *OpenResponse) GetTtl() *durationpb.Duration {
 func (x *OpenResponse) GetRoll() *Roll {
 	if x != nil {
 		return x.Roll
+	}
+	return nil
+}
+
+func (x *OpenResponse) GetGrace() *durationpb.Duration {
+	if x != nil {
+		return x.Grace
 	}
 	return nil
 }
@@ -326,7 +334,10 @@ type KeepAliveResponse struct {
 	// It numbers a long list of leases. Send it with the next call to get a short answer.
 	Listing uint64 `protobuf:"varint,4,opt,name=listing,proto3" json:"listing,omitempty"`
 	// It takes the place of leases if these are still those of the listing in the request.
-	Renewal       *Renewal `protobuf:"bytes,5,opt,name=renewal,proto3" json:"renewal,omitempty"`
+	Renewal *Renewal `protobuf:"bytes,5,opt,name=renewal,proto3" json:"renewal,omitempty"`
+	// A peer with many sessions cannot answer all at once. Wait so much longer for an answer or a
+	// renewal before you try another connection.
+	Grace         *durationpb.Duration `protobuf:"bytes,6,opt,name=grace,proto3" json:"grace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -406,6 +417,13 @@ func (x *KeepAliveResponse) GetListing() uint64 {
 func (x *KeepAliveResponse) GetRenewal() *Renewal {
 	if x != nil {
 		return x.Renewal
+	}
+	return nil
+}
+
+func (x *KeepAliveResponse) GetGrace() *durationpb.Duration {
+	if x != nil {
+		return x.Grace
 	}
 	return nil
 }
@@ -2427,16 +2445,17 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\aprocess\x18\x03 \x01(\tR\aprocess\x12\x14\n" +
 	"\x05alone\x18\x04 \x01(\bR\x05alone\x12\x1a\n" +
 	"\bpunctual\x18\x05 \x01(\bR\bpunctual\x12\x14\n" +
-	"\x05moves\x18\x06 \x01(\bR\x05moves\"y\n" +
+	"\x05moves\x18\x06 \x01(\bR\x05moves\"\xaa\x01\n" +
 	"\fOpenResponse\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\"\n" +
-	"\x04roll\x18\x03 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\x90\x01\n" +
+	"\x04roll\x18\x03 \x01(\v2\x0e.conch.v1.RollR\x04roll\x12/\n" +
+	"\x05grace\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x05grace\"\x90\x01\n" +
 	"\x10KeepAliveRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x19\n" +
 	"\basked_ns\x18\x02 \x01(\x03R\aaskedNs\x12-\n" +
 	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x18\n" +
-	"\alisting\x18\x04 \x01(\x04R\alisting\"\x9d\x02\n" +
+	"\alisting\x18\x04 \x01(\x04R\alisting\"\xce\x02\n" +
 	"\x11KeepAliveResponse\x12'\n" +
 	"\x06leases\x18\x01 \x03(\v2\x0f.conch.v1.LeaseR\x06leases\x12%\n" +
 	"\x05ended\x18\x02 \x03(\v2\x0f.conch.v1.EndedR\x05ended\x12\x1a\n" +
@@ -2446,7 +2465,8 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\n" +
 	"cluster_id\x18\v \x01(\x04R\tclusterId\x12\x18\n" +
 	"\alisting\x18\x04 \x01(\x04R\alisting\x12+\n" +
-	"\arenewal\x18\x05 \x01(\v2\x11.conch.v1.RenewalR\arenewal\"Y\n" +
+	"\arenewal\x18\x05 \x01(\v2\x11.conch.v1.RenewalR\arenewal\x12/\n" +
+	"\x05grace\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x05grace\"Y\n" +
 	"\aRenewal\x12\x19\n" +
 	"\basked_ns\x18\x01 \x01(\x03R\aaskedNs\x123\n" +
 	"\alengths\x18\x02 \x03(\v2\x19.google.protobuf.DurationR\alengths\"\x9e\x01\n" +
@@ -2668,68 +2688,70 @@ var file_conch_v1_locks_proto_depIdxs = []int32{
 	36, // 0: conch.v1.OpenRequest.ttl:type_name -> google.protobuf.Duration
 	36, // 1: conch.v1.OpenResponse.ttl:type_name -> google.protobuf.Duration
 	37, // 2: conch.v1.OpenResponse.roll:type_name -> conch.v1.Roll
-	36, // 3: conch.v1.KeepAliveRequest.wait:type_name -> google.protobuf.Duration
-	7,  // 4: conch.v1.KeepAliveResponse.leases:type_name -> conch.v1.Lease
-	6,  // 5: conch.v1.KeepAliveResponse.ended:type_name -> conch.v1.Ended
-	36, // 6: conch.v1.KeepAliveResponse.peers_ttl:type_name -> google.protobuf.Duration
-	5,  // 7: conch.v1.KeepAliveResponse.renewal:type_name -> conch.v1.Renewal
-	36, // 8: conch.v1.Renewal.lengths:type_name -> google.protobuf.Duration
-	36, // 9: conch.v1.Lease.length:type_name -> google.protobuf.Duration
-	36, // 10: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 11: conch.v1.AcquireRequest.share:type_name -> conch.v1.Share
-	7,  // 12: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
-	36, // 13: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
-	38, // 14: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
-	36, // 15: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
-	39, // 16: conch.v1.BeginRequest.run:type_name -> conch.v1.Run
-	36, // 17: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
-	36, // 18: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
-	36, // 19: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
-	39, // 20: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
-	36, // 21: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
-	38, // 22: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
-	36, // 23: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 24: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
-	7,  // 25: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
-	0,  // 26: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
-	7,  // 27: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
-	1,  // 28: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
-	3,  // 29: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
-	8,  // 30: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
-	10, // 31: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
-	12, // 32: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
-	14, // 33: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
-	16, // 34: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
-	18, // 35: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
-	20, // 36: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
-	22, // 37: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
-	24, // 38: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
-	26, // 39: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
-	28, // 40: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
-	30, // 41: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
-	32, // 42: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
-	34, // 43: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
-	2,  // 44: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
-	4,  // 45: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
-	9,  // 46: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
-	11, // 47: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
-	13, // 48: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
-	15, // 49: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
-	17, // 50: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
-	19, // 51: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
-	21, // 52: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
-	23, // 53: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
-	25, // 54: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
-	27, // 55: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
-	29, // 56: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
-	31, // 57: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
-	33, // 58: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
-	35, // 59: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
-	44, // [44:60] is the sub-list for method output_type
-	28, // [28:44] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	36, // 3: conch.v1.OpenResponse.grace:type_name -> google.protobuf.Duration
+	36, // 4: conch.v1.KeepAliveRequest.wait:type_name -> google.protobuf.Duration
+	7,  // 5: conch.v1.KeepAliveResponse.leases:type_name -> conch.v1.Lease
+	6,  // 6: conch.v1.KeepAliveResponse.ended:type_name -> conch.v1.Ended
+	36, // 7: conch.v1.KeepAliveResponse.peers_ttl:type_name -> google.protobuf.Duration
+	5,  // 8: conch.v1.KeepAliveResponse.renewal:type_name -> conch.v1.Renewal
+	36, // 9: conch.v1.KeepAliveResponse.grace:type_name -> google.protobuf.Duration
+	36, // 10: conch.v1.Renewal.lengths:type_name -> google.protobuf.Duration
+	36, // 11: conch.v1.Lease.length:type_name -> google.protobuf.Duration
+	36, // 12: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	0,  // 13: conch.v1.AcquireRequest.share:type_name -> conch.v1.Share
+	7,  // 14: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
+	36, // 15: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
+	38, // 16: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
+	36, // 17: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
+	39, // 18: conch.v1.BeginRequest.run:type_name -> conch.v1.Run
+	36, // 19: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
+	36, // 20: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
+	36, // 21: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
+	39, // 22: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
+	36, // 23: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
+	38, // 24: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
+	36, // 25: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
+	0,  // 26: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
+	7,  // 27: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
+	0,  // 28: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
+	7,  // 29: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
+	1,  // 30: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
+	3,  // 31: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
+	8,  // 32: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
+	10, // 33: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
+	12, // 34: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
+	14, // 35: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
+	16, // 36: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
+	18, // 37: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
+	20, // 38: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
+	22, // 39: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
+	24, // 40: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
+	26, // 41: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
+	28, // 42: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
+	30, // 43: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
+	32, // 44: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
+	34, // 45: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
+	2,  // 46: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
+	4,  // 47: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
+	9,  // 48: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
+	11, // 49: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
+	13, // 50: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
+	15, // 51: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
+	17, // 52: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
+	19, // 53: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
+	21, // 54: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
+	23, // 55: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
+	25, // 56: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
+	27, // 57: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
+	29, // 58: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
+	31, // 59: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
+	33, // 60: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
+	35, // 61: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
+	46, // [46:62] is the sub-list for method output_type
+	30, // [30:46] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_locks_proto_init() }

@@ -43,6 +43,7 @@ class Session:
         self.moves = "roll" in opened  # The peer knows tickets and keep-alives that wait.
         self.holds: set[Tenure] = set()
         self._follow(parse_duration(opened.get("roll", {}).get("ttl", opened["ttl"])))
+        self.grace = self._grace_in(opened)
         self.retired = self.ended = self.closed = False
 
         self._client, self._changes = client, client.changes
@@ -59,6 +60,10 @@ class Session:
         self.patience = max(self.term / 4, TELL_TIME)  # After it, a connection may be dead.
         for hold in self.holds:
             hold.expect_renewal()
+
+    def _grace_in(self, answer: Message) -> float:
+        """Return by how much answers may be late because the peer has many sessions."""
+        return min(parse_duration(answer.get("grace", "0s")), self.term / 5)
 
     async def call(self, method: str, timeout: float | None, /, **fields: object) -> Message:
         """Call a method of Locks in this session, and draw the conclusions if it fails."""
@@ -167,7 +172,7 @@ class Session:
             while not self.ended:
                 wait = 0 if self._doubted else wait
                 with contextlib.suppress(ConchError):
-                    return await self.refresh(wait + timeout, wait)
+                    return await self.refresh(wait + timeout + self.grace, wait)
                 self._doubted = True
                 replacing = replacing or spawn(self._replace())
                 await asyncio.sleep(next(pauses))
@@ -203,6 +208,7 @@ class Session:
         self._shown, self._doubted = max(self._shown, asked / 1e9), False
         if "peersTtl" in answer and (ttl := parse_duration(answer["peersTtl"])) != self.peers_ttl:
             self._follow(ttl)
+        self.grace = self._grace_in(answer)
         self._client.identify(int(answer.get("clusterId", 0)))
         if answer.get("stopping"):
             self.retire()

@@ -118,8 +118,8 @@ class Tenure:
 
     def expect_renewal(self) -> None:
         """Set the time by which the next lease must have come. Peers renew six times in a term."""
-        term = self.leg.session.term
-        self.overdue = now() + term / 6 + max(term / 16, _moving.SHORT_HOLD)
+        term, grace = self.leg.session.term, self.leg.session.grace
+        self.overdue = now() + term / 6 + max(term / 16, _moving.SHORT_HOLD) + grace
 
     def lose(self, ended: Message | None) -> None:
         """Take note that the peer lists no lease. A hold that it has ended is never resumed."""

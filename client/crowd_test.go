@@ -1,0 +1,85 @@
+package client_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"connectrpc.com/connect/v2"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/local"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
+)
+
+// connections returns how many connections the client has made.
+func (n *network) connections() int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.conns) / 2
+}
+
+// crowd opens so many sessions at peer a that it asks for the longest grace.
+func (n *network) crowd() {
+	wire := must(local.DialWith(n.on.Dial, "unix:conchtest/a", nil))
+	defer wire.Close()
+	calls := conchv1connect.NewLocksClient(connect.NewClient(wire))
+	for grace := time.Duration(0); grace < ttl/5; {
+		grace = must(calls.Open(n.t.Context(), &conchv1.OpenRequest{Ttl: durationpb.New(time.Hour)})).GetGrace().AsDuration()
+	}
+}
+
+// A client whose renewal is overdue may find only the same peer, again and again.
+func TestSearchIsThrottled(t *testing.T) {
+	inNetwork(t, "cut off", func(t *testing.T, n *network) {
+		hold := must(n.client("a", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
+		before := n.connections()
+		n.Cut("a")
+		<-time.After(3 * time.Second)
+		n.Heal()
+		if made := n.connections() - before; made > 2*8 { // An attempt takes two, because the peer refuses the name of its host.
+			t.Errorf("the client has made %d connections", made)
+		}
+		lasts(t, hold)
+	})
+}
+
+func TestCrowdedPeerMayBeLate(t *testing.T) {
+	inNetwork(t, "late answers", func(t *testing.T, n *network) {
+		n.crowd()
+		hold := must(n.client("a,b", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
+		before := n.connections()
+		for range 10 {
+			n.mute(ttl / 5)
+			<-time.After(ttl / 2)
+		}
+		if made := n.connections() - before; made > 0 {
+			t.Errorf("the client has made %d connections", made)
+		}
+		n.drop(time.Hour, "a")
+		lasts(t, hold)
+	})
+}
+
+// The grace takes nothing from what TestBlip shows.
+func TestBlipInCrowd(t *testing.T) {
+	for _, cut := range []bool{false, true} {
+		inNetwork(t, fmt.Sprint("cut=", cut), func(t *testing.T, n *network) {
+			n.crowd()
+			hold := must(n.client("a", client.Config{}).Mutex("x").Lock(t.Context()))
+			for phase := range 12 {
+				<-time.After(ttl + time.Duration(phase)*ttl/67)
+				if n.drop(2*time.Second, "a"); cut {
+					n.Cut("a")
+				}
+				<-time.After(2 * time.Second)
+				n.Heal()
+				if left := lasts(t, hold); left <= ttl/3 {
+					t.Errorf("only %s of the lease was left", left)
+				}
+			}
+		})
+	}
+}
