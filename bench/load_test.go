@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
+	"runtime/debug"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -17,6 +19,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/certs/certstest"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 )
@@ -77,6 +81,7 @@ func (h *holdings) count() Counts {
 type voterTask struct {
 	Config conch.Config
 	Socket string
+	Cert   string // If it is set, programs use TLS over TCP.
 }
 
 // voterChild is a peer that serves programs at a socket and over TCP. It says its TCP address
@@ -86,6 +91,7 @@ func voterChild(in io.Reader, out io.Writer) error {
 	if err := json.Unmarshal([]byte(os.Getenv(taskEnv)), &task); err != nil {
 		return err
 	}
+	runtime.GOMAXPROCS(1) // This is what conch peer does.
 	peer, err := conch.Join(context.Background(), task.Config)
 	if err != nil {
 		return err
@@ -94,7 +100,13 @@ func voterChild(in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	tcp, err := net.Listen("tcp", "127.0.0.1:0")
+	door := local.Door{Logger: slog.Default()}
+	if task.Cert != "" {
+		if door.Certs, err = certs.Open(certs.Settings{Cert: task.Cert}, nil); err != nil {
+			return err
+		}
+	}
+	tcp, err := local.ListenTCP("127.0.0.1:0", door)
 	if err != nil {
 		return err
 	}
@@ -120,8 +132,10 @@ func voterChild(in io.Reader, out io.Writer) error {
 // programsTask is what a programsChild does.
 type programsTask struct {
 	Addr     string
+	TLS      conch.TLS
 	Programs int
-	Locks    int // All of them together hold so many.
+	Pause    time.Duration // It lies between the first requests of two programs.
+	Locks    int           // All of them together hold so many.
 }
 
 // programsChild plays programs that have a session each. The command "hold" lets them take their
@@ -131,10 +145,14 @@ func programsChild(in io.Reader, out io.Writer) error {
 	if err := json.Unmarshal([]byte(os.Getenv(taskEnv)), &task); err != nil {
 		return err
 	}
+	// Real programs have small heaps and machines of their own. Here they should take as little as
+	// possible from the peers, and not all stand still for one garbage collector.
+	runtime.GOMAXPROCS(1)
+	debug.SetGCPercent(200)
 	clients := make([]*client.Client, task.Programs)
 	for i := range clients {
 		var err error
-		if clients[i], err = client.Dial(context.Background(), client.Config{Addr: task.Addr}); err != nil {
+		if clients[i], err = client.Dial(context.Background(), client.Config{Addr: task.Addr, TLS: task.TLS}); err != nil {
 			return err
 		}
 	}
@@ -142,7 +160,12 @@ func programsChild(in io.Reader, out io.Writer) error {
 	return answerCommands(in, out, func(command string) error {
 		name := func(i int) string { return fmt.Sprint(command, "-", os.Getpid(), "-", i) }
 		if command == "hold" {
-			return h.take(task.Locks, func(i int) *conch.Mutex { return clients[i*len(clients)/task.Locks].Mutex(name(i)) })
+			began := time.Now()
+			return h.take(task.Locks, func(i int) *conch.Mutex {
+				program := i * len(clients) / task.Locks
+				<-time.After(time.Until(began.Add(time.Duration(program) * task.Pause)))
+				return clients[program].Mutex(name(i))
+			})
 		}
 		for i, c := range clients {
 			go h.churn(c.Mutex(name(i)))
@@ -155,9 +178,10 @@ func programsChild(in io.Reader, out io.Writer) error {
 type site struct {
 	crew
 	sockets, ports []string
+	tls            conch.TLS // Programs use it at the ports.
 }
 
-func startSite(b *testing.B) (s site) {
+func startSite(b *testing.B, secure bool) (s site) {
 	b.Helper()
 	peers := addresses(b, 3)
 	dir, err := os.MkdirTemp("", "conch") // The path of a socket has to be short.
@@ -165,8 +189,15 @@ func startSite(b *testing.B) (s site) {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { _ = os.RemoveAll(dir) })
+	authority := certstest.New(b, dir)
+	if secure {
+		s.tls.Cert = authority.Program(b, "program")
+	}
 	for _, name := range []string{"a", "b", "c"} {
-		task := voterTask{conch.Config{Name: name, Peers: peers}, filepath.Join(dir, name)}
+		task := voterTask{Config: conch.Config{Name: name, Peers: peers}, Socket: filepath.Join(dir, name)}
+		if secure {
+			task.Cert = authority.Peer(b, name)
+		}
 		s.crew, s.sockets = append(s.crew, enroll(b, "voter", task)), append(s.sockets, local.UnixPrefix+task.Socket)
 	}
 	for _, voter := range s.crew {
@@ -203,7 +234,7 @@ func (c crew) settled(b *testing.B) upkeep {
 func BenchmarkScaleHeld(b *testing.B) {
 	for _, locks := range []int{scaled(10_000), scaled(100_000)} {
 		b.Run(fmt.Sprint("locks=", locks), func(b *testing.B) {
-			s := startSite(b)
+			s := startSite(b, false)
 			before := s.ask(b, askMemory)
 			s.crew[:1].ask(b, strconv.Itoa(locks))
 			s.settled(b)
@@ -217,21 +248,22 @@ func BenchmarkScaleHeld(b *testing.B) {
 // BenchmarkScaleTickets is the upkeep of 10,000 locks with tickets, which ten programs hold
 // through one voter. The bytes include what they exchange with it.
 func BenchmarkScaleTickets(b *testing.B) {
-	s, locks := startSite(b), scaled(10_000)
+	s, locks := startSite(b, false), scaled(10_000)
 	programs := enroll(b, "programs", programsTask{Addr: s.sockets[0], Programs: 10, Locks: locks})
 	crew{programs}.ask(b, "hold")
 	b.ReportMetric(append(s.crew, programs).settled(b).cores[3], "%core-programs")
 }
 
 // BenchmarkScaleSessions is what programs that hold one lock each cost their peer: 1,000 at its
-// socket, and 10,000 that come over TCP, which are spread over the voters.
+// socket, and 10,000 over TCP or 3,000 over TLS, which are spread over the voters.
 func BenchmarkScaleSessions(b *testing.B) {
 	run := func(b *testing.B, s site, addrs []string, each int) {
 		before := s.ask(b, askMemory)[0]
 		var programs crew
 		for _, addr := range addrs {
-			programs = append(programs, enroll(b, "programs", programsTask{Addr: addr, Programs: each, Locks: each}))
+			programs = append(programs, enroll(b, "programs", programsTask{Addr: addr, TLS: s.tls, Programs: each, Pause: 5 * time.Millisecond, Locks: each}))
 		}
+		programs.ask(b, askCost) // All have their sessions.
 		programs.ask(b, "hold")
 		append(s.crew, programs...).settled(b)
 		after := s.ask(b, askMemory)[0]
@@ -239,19 +271,23 @@ func BenchmarkScaleSessions(b *testing.B) {
 		b.ReportMetric((after.Descriptors-before.Descriptors)/float64(each), "descriptors/program")
 	}
 	b.Run(fmt.Sprint("local=", scaled(1000)), func(b *testing.B) {
-		s := startSite(b)
+		s := startSite(b, false)
 		run(b, s, s.sockets[:1], scaled(1000))
 	})
 	b.Run(fmt.Sprint("remote=", scaled(10_000)), func(b *testing.B) {
-		s := startSite(b)
+		s := startSite(b, false)
 		run(b, s, s.ports, (scaled(10_000)+2)/3)
+	})
+	b.Run(fmt.Sprint("tls=", scaled(3000)), func(b *testing.B) {
+		s := startSite(b, true)
+		run(b, s, s.ports, scaled(1000))
 	})
 }
 
 // BenchmarkScaleBusy lets 5,000 programs at one voter take and give back locks as fast as they
 // can, while 100 others hold one each. It counts the holds that either kind loses.
 func BenchmarkScaleBusy(b *testing.B) {
-	s := startSite(b)
+	s := startSite(b, false)
 	quiet := crew{enroll(b, "programs", programsTask{Addr: s.ports[0], Programs: 100, Locks: 100})}
 	busy := crew{enroll(b, "programs", programsTask{Addr: s.ports[0], Programs: scaled(5000)})}
 	quiet.ask(b, "hold")
