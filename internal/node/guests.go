@@ -35,16 +35,10 @@ type usher interface {
 // votes reports whether a peer has a vote. n.mu is held.
 func (n *Node) votes(name algo.PeerName) bool { return slices.Contains(n.cfg.Setup.Voters, name) }
 
-// onDemand reports whether the link to a peer is made only on demand. n.mu is held.
-func (n *Node) onDemand(name algo.PeerName) bool {
-	_, ushers := n.process.(usher)
-	return ushers && !n.votes(n.self) && !n.votes(name)
-}
-
 // expected reports whether it is no cause for a warning that a peer is out of reach. n.mu is held.
 func (n *Node) expected(name algo.PeerName) bool {
 	p := n.peers[name]
-	return p != nil && p.left || n.onDemand(name)
+	return p != nil && p.left || n.cfg.Transport.OnDemand(name)
 }
 
 // Guests lists the peers without a vote that may hold or want a lock or, with an empty name, all of
@@ -73,7 +67,7 @@ func (n *Node) Guests(lock string) (list []PeerStatus) {
 func (n *Node) peerStatus(name algo.PeerName, p *peer) PeerStatus {
 	return PeerStatus{
 		Name: name, Incarnation: p.incarnation, Up: p.up, Since: p.since, Reason: p.reason, Suspected: p.suspected,
-		OnDemand: n.onDemand(name),
+		OnDemand: n.cfg.Transport.OnDemand(name),
 	}
 }
 
@@ -101,7 +95,7 @@ func (n *Node) connect(names []algo.PeerName) (up bool) {
 	defer n.mu.Unlock()
 	up = true
 	for _, name := range names {
-		if p := n.peers[name]; p != nil && n.onDemand(name) {
+		if p := n.peers[name]; p != nil && n.cfg.Transport.OnDemand(name) {
 			n.cfg.Transport.Connect(name)
 			up = up && p.up
 		}

@@ -45,9 +45,11 @@ type Transport interface {
 	// anything is held that h waits for.
 	Add(peer algo.PeerName)
 	Remove(peer algo.PeerName)
-	// Connect asks for a link that is made only on demand, which is one between two
-	// peers without a vote. It lasts for a while after the last Connect or Send. Connect
-	// never blocks, and may do nothing.
+	// OnDemand reports whether the link to a peer is made only on demand, as one between
+	// two peers without a vote usually is. It never blocks.
+	OnDemand(peer algo.PeerName) bool
+	// Connect asks for such a link. It lasts for a while after the last Connect or Send.
+	// Connect never blocks, and may do nothing.
 	Connect(peer algo.PeerName)
 	// Close drains the links for a short while, ends them, and returns when
 	// no call of h is under way or will ever come again.
@@ -77,7 +79,7 @@ type Contact struct {
 }
 
 // Handler is what a transport tells the node. None of its methods blocks for
-// long, and none calls back into the transport except to Send and Connect.
+// long, and none calls back into the transport except to Send, OnDemand and Connect.
 type Handler interface {
 	// Contact announces a link. It replaces every earlier link to that peer; no
 	// packet of an earlier one is received afterwards, nor is one that came on

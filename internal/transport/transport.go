@@ -156,6 +156,9 @@ func (t *Transport) Close() error {
 // Add implements node.Transport.
 func (t *Transport) Add(peer algo.PeerName) { t.links.Add(peer) }
 
+// OnDemand implements node.Transport.
+func (t *Transport) OnDemand(peer algo.PeerName) bool { return t.links.OnDemand(peer) }
+
 // Connect implements node.Transport.
 func (t *Transport) Connect(peer algo.PeerName) { t.links.Connect(peer) }
 

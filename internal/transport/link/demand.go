@@ -26,6 +26,16 @@ const (
 // errUnneeded ends a stream that neither side needs.
 var errUnneeded = errors.New(node.Unneeded)
 
+// OnDemand implements node.Transport.
+func (t *Transport) OnDemand(name algo.PeerName) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.peers[name]; p != nil {
+		return p.optional.Load()
+	}
+	return t.isOptionalLocked(name)
+}
+
 // Connect implements node.Transport.
 func (t *Transport) Connect(name algo.PeerName) {
 	t.mu.Lock()
