@@ -45,7 +45,9 @@ func memberChild(in io.Reader, out io.Writer) error {
 	defer func() { _ = peer.Close() }() // It keeps nothing.
 	for peer.Ready() != nil || slices.ContainsFunc(peer.Status().Peers, func(p conch.PeerStatus) bool { return !p.Up }) {
 		select {
-		case <-time.After(100 * time.Millisecond): // Nothing announces the end of an abstention.
+		// Nothing announces the end of an abstention. A hundred peers that look more often take
+		// the processors from the voters.
+		case <-time.After(time.Second):
 		case <-ctx.Done():
 			return fmt.Errorf("%s has not met all others: %w", config.Name, ctx.Err())
 		}
