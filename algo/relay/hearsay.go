@@ -82,12 +82,32 @@ func (h *hearsay) connect(expects bool) {
 		case !e.fresh || !expects || h.voters.contains(i):
 		case i >= 0 && h.reaches(i):
 			h.connectTo(e.stamp.Peer)
-		case h.now >= h.dials:
-			h.dials = h.now.Add(h.ttl / 8)
+		case h.dials.take(h.now, h.ttl):
 			h.connectTo(e.stamp.Peer)
 		}
 		e.fresh = false
 	}
+}
+
+// ration spaces a guest's new links (rule 56). A busy machine shuffles the line, and the upkeep of
+// links to ever new successors would make it busier still. So the pauses grow to a TTL, which
+// leaves two links that are of no use.
+type ration struct {
+	next  algo.Instant  // no link is asked for before
+	pause algo.Duration // between the latest one and next
+}
+
+// take reports whether a new link may be asked for now, and counts it.
+func (r *ration) take(now algo.Instant, ttl algo.Duration) bool {
+	if now < r.next {
+		return false
+	}
+	if now.Sub(r.next) >= 2*ttl {
+		r.pause = 0
+	}
+	r.pause = min(max(2*r.pause, ttl/8), ttl)
+	r.next = now.Add(r.pause)
+	return true
 }
 
 func (h *hearsay) setAlarm(a *alarm) {

@@ -70,7 +70,7 @@ type Process struct {
 	peers    []peer       // by index; the one at me is up
 	abstains algo.Instant // no vote and no renewal before (rule 7)
 	outlived algo.Instant // until when programs may rely on holds that this peer has let go (rule 47)
-	dials    algo.Instant // no new link to another guest is asked for before (rule 56)
+	dials    ration       // of new links to other guests
 	stopped  bool
 	floor    algo.Token // on disk, or about to be
 	folded   algo.Token // base of all locks that were forgotten, in one

@@ -212,6 +212,26 @@ func TestLinksAreRationed(t *testing.T) {
 	}
 }
 
+// If that goes on, it makes one link in a TTL. After a rest it makes them quickly again.
+func TestLinksStayFew(t *testing.T) {
+	s := newStar(t, 100)
+	s.ask(3, whole)
+	s.enters(3, 1)
+	next := 4
+	for _, phase := range []struct{ waiters, links int }{{80, 13}, {2, 2}} {
+		links := s.Links()
+		for range phase.waiters {
+			s.ask(next, whole)
+			s.Pass(starTTL / 8)
+			s.Step(next, algo.Input{Kind: algo.Cancel, Lock: "x"})
+			next++
+		}
+		if s.Pass(4 * starTTL); s.Links()-links != phase.links {
+			t.Errorf("%d links were made for %d waiters, want %d", s.Links()-links, phase.waiters, phase.links)
+		}
+	}
+}
+
 // A writer hears through the voters when a reader leaves.
 func TestWriterWaitsForUnlinkedReader(t *testing.T) {
 	s := newStar(t, 10)

@@ -13,8 +13,8 @@ import (
 )
 
 // readAll lets so many callers at each of these peers read lock x again and again. The function
-// that it returns stops them, and returns their waits in round trips, sorted.
-func (c *cluster) readAll(names []algo.PeerName, callers int) (stop func() []float64) {
+// that it returns stops them, and returns the waits that began at from or later, in round trips, sorted.
+func (c *cluster) readAll(names []algo.PeerName, callers int, from time.Time) (stop func() []float64) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var (
 		readers sync.WaitGroup
@@ -29,9 +29,11 @@ func (c *cluster) readAll(names []algo.PeerName, callers int) (stop func() []flo
 				if err != nil {
 					return
 				}
-				mu.Lock()
-				waits = append(waits, trips(began))
-				mu.Unlock()
+				if !began.Before(from) {
+					mu.Lock()
+					waits = append(waits, trips(began))
+					mu.Unlock()
+				}
 				wait(roundTrip / 4)
 				c.release(h)
 			}
@@ -59,16 +61,19 @@ func TestManyMachinesRead(t *testing.T) {
 		{"voters", nil, many, 1, 0.5},
 		{"guests", three, many, 1, 0.5},
 		{"unlinked guests", three, many, 1, 1},
-		{"several callers", three, many, 4, 0.5},
+		{"several callers", three, many, 4, 1},
 		{"few peers", nil, 3, many / 3, 0.5},
 	} {
 		apart(t, x.name, len(x.voters)+x.machines+1, x.voters, func(t *testing.T, c *cluster) {
 			users := c.names[len(x.voters):]
+			var linking time.Duration
 			if x.visit == 1 {
 				c.separate(users)
+			} else if x.voters != nil {
+				linking = 10 * time.Second // New links are rationed (rule 56).
 			}
-			stop := c.readAll(users[1:], x.callers)
-			wait(10 * time.Second) // The links are made, and the term is renewed.
+			stop := c.readAll(users[1:], x.callers, time.Now().Add(linking))
+			wait(linking + 5*time.Second) // The term has to be renewed meanwhile.
 			began := time.Now()
 			h := c.share(users[0], "x", whole)
 			writer := trips(began)
@@ -78,7 +83,8 @@ func TestManyMachinesRead(t *testing.T) {
 			median, longest := waits[len(waits)/2], waits[len(waits)-1]
 			t.Logf("round trips: median %v and at most %v for %d readers, %v for the writer", median, longest, len(waits), writer)
 			round, slowest, rounds := x.visit*float64(x.machines), float64(x.machines+5), float64(min(x.callers, 2))
-			if median > rounds*(round+2) || longest > rounds*slowest || writer > slowest {
+			// Now and then a visit waits for a renewal, or two guests change places and lack a link.
+			if median > rounds*(1.25*round+2) || longest > rounds*slowest || writer > slowest {
 				t.Error("that is too long")
 			}
 			if writer < round-3 {
