@@ -254,14 +254,15 @@ func BenchmarkScaleTickets(b *testing.B) {
 	b.ReportMetric(append(s.crew, programs).settled(b).cores[3], "%core-programs")
 }
 
-// BenchmarkScaleSessions is what programs that hold one lock each cost their peer: 1,000 at its
-// socket, and 10,000 over TCP or 3,000 over TLS, which are spread over the voters.
+// BenchmarkScaleSessions is what programs cost their peer: 1,000 at its socket, and 10,000 over TCP
+// or 3,000 over TLS, which are spread over the voters. Each holds a lock, but of the 10,000 only
+// every other one does: otherwise the programs and the voters together need more than two cores.
 func BenchmarkScaleSessions(b *testing.B) {
-	run := func(b *testing.B, s site, addrs []string, each int) {
+	run := func(b *testing.B, s site, addrs []string, each, locks int) {
 		before := s.ask(b, askMemory)[0]
 		var programs crew
 		for _, addr := range addrs {
-			programs = append(programs, enroll(b, "programs", programsTask{Addr: addr, TLS: s.tls, Programs: each, Pause: 5 * time.Millisecond, Locks: each}))
+			programs = append(programs, enroll(b, "programs", programsTask{Addr: addr, TLS: s.tls, Programs: each, Pause: 5 * time.Millisecond, Locks: locks}))
 		}
 		programs.ask(b, askCost) // All have their sessions.
 		programs.ask(b, "hold")
@@ -272,15 +273,15 @@ func BenchmarkScaleSessions(b *testing.B) {
 	}
 	b.Run(fmt.Sprint("local=", scaled(1000)), func(b *testing.B) {
 		s := startSite(b, false)
-		run(b, s, s.sockets[:1], scaled(1000))
+		run(b, s, s.sockets[:1], scaled(1000), scaled(1000))
 	})
 	b.Run(fmt.Sprint("remote=", scaled(10_000)), func(b *testing.B) {
 		s := startSite(b, false)
-		run(b, s, s.ports, (scaled(10_000)+2)/3)
+		run(b, s, s.ports, (scaled(10_000)+2)/3, (scaled(5000)+2)/3)
 	})
 	b.Run(fmt.Sprint("tls=", scaled(3000)), func(b *testing.B) {
 		s := startSite(b, true)
-		run(b, s, s.ports, scaled(1000))
+		run(b, s, s.ports, scaled(1000), scaled(1000))
 	})
 }
 
