@@ -287,7 +287,20 @@ func (f onAsked) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
+// The log does not hold the change up, so a report may still come before the crash. Such a run shows
+// nothing, and is repeated.
 func TestPeerDiesBeforeItsFirstReport(t *testing.T) {
+	for range 100 {
+		if crashBeforeReport(t) {
+			return
+		}
+	}
+	t.Error("the peer has always reported before its crash")
+}
+
+func crashBeforeReport(t *testing.T) (inTime bool) {
+	t.Helper()
+	inTime = true
 	synctest.Test(t, func(t *testing.T) {
 		asked := make(chan struct{})
 		c := conchtest.New(t, 3, managed, func(cfg *conch.Config) {
@@ -299,13 +312,15 @@ func TestPeerDiesBeforeItsFirstReport(t *testing.T) {
 		<-time.After(3 * conch.DefaultTTL)
 		remote, ended := c.Client("a"), make(chan error, 1)
 		ask := func() {
-			_, err := remote.ChangeVoters(t.Context(), conch.Change{Remove: "c"}, byAnna, func(s view.Step) { t.Errorf("got %+v", s) })
+			_, err := remote.ChangeVoters(t.Context(), conch.Change{Remove: "c"}, byAnna, func(view.Step) { inTime = false })
 			ended <- err
 		}
 		go ask()
 		<-asked
 		c.Crash("a")
-		if err := <-ended; !errors.Is(err, client.ErrNoPeer) || !errors.Is(err, conch.ErrUndecided) {
+		if err := <-ended; !inTime {
+			return
+		} else if !errors.Is(err, client.ErrNoPeer) || !errors.Is(err, conch.ErrUndecided) {
 			t.Errorf("got %v", err)
 		}
 		ask()
@@ -313,4 +328,5 @@ func TestPeerDiesBeforeItsFirstReport(t *testing.T) {
 			t.Errorf("from a peer that was down before, got %v", err)
 		}
 	})
+	return inTime
 }
