@@ -83,3 +83,29 @@ func TestBlipInCrowd(t *testing.T) {
 		})
 	}
 }
+
+// A hold that cannot move has no time for grace.
+func TestCrowdWithoutTicket(t *testing.T) {
+	inNetwork(t, "dead connection", func(t *testing.T, n *network) {
+		n.crowd()
+		hold := must(n.client("a", client.Config{TTL: ttl - ttl/50}).Mutex("x").Lock(t.Context()))
+		for phase := range 25 {
+			<-time.After(time.Duration(phase) * ttl / 25)
+			n.drop(time.Millisecond, "a")
+			lasts(t, hold)
+		}
+	})
+}
+
+// The attempts of a hold to get past its own peer are not spread out until its lease ends.
+func TestCrowdBehindBalancer(t *testing.T) {
+	inNetwork(t, "cut off", func(t *testing.T, n *network) {
+		n.crowd()
+		hold := must(n.client("balancer", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
+		n.Cut("a")
+		n.mu.Lock()
+		n.turn = -2 * 6 // Six attempts reach peer a.
+		n.mu.Unlock()
+		lasts(t, hold)
+	})
+}

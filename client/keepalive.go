@@ -92,7 +92,7 @@ func (s *session) check(wait time.Duration) {
 	defer answered()
 	var failed atomic.Bool
 	rescued := make(chan struct{})
-	late := time.AfterFunc(max(s.term()/4, wait+s.pause())+s.grace(), func() {
+	late := time.AfterFunc(max(s.term()/4, wait+s.pause())+s.spare(), func() {
 		defer close(rescued)
 		defer answered()
 		s.rescue(ctx, &failed)
@@ -123,7 +123,7 @@ func (s *session) rescue(ctx context.Context, failed *atomic.Bool) {
 	s.c.persist(ctx, func() bool {
 		th := new(throttle)
 		if !failed.Load() {
-			th.spread.Store(int64(s.grace()))
+			th.spread = s.spare
 		}
 		err := s.reconnect(ctx, th)
 		// A load balancer may have chosen another peer while the old connection is only slow.

@@ -89,7 +89,7 @@ func (n *network) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	peer, began := strings.TrimSuffix(addr, ":1"), time.Now()
 	n.mu.Lock()
 	if peer == "balancer" {
-		peer = string("abc"[n.turn%3])
+		peer = string("abc"[max(n.turn, 0)%3])
 		n.turn++
 	}
 	n.mu.Unlock()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -64,16 +63,15 @@ func (c *Client) find(ctx context.Context, old *session) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	th, grace := new(throttle), time.Duration(0)
+	th := new(throttle)
 	if old != nil {
-		th, grace = &old.seeks, old.grace() // The search is repeated while it finds the same peer.
+		th = &old.seeks // The search is repeated while it finds the same peer.
 		if len(targets) == 1 && !local.IsTCP(targets[0].addr) {
 			return nil, errSamePeer
 		}
 		next := slices.Index(targets, old.link().target) + 1
 		targets = slices.Concat(targets[next:], targets[:next])
 	}
-	th.spread.Store(int64(grace))
 	return race[*session]{targets, c.paced(newStagger()), func(ctx context.Context, t target) (*session, error) {
 		l := c.peers.newLink(t, th)
 		// Behind a load balancer, only the session shows which peer a connection has reached.
@@ -145,7 +143,7 @@ func (c *Client) paced(b backoff.Backoff) backoff.Backoff {
 	b.Max = newBackoff().Max
 	for s := range c.sessions {
 		if s.has(func(h *hold) bool { return h.Cause() == nil }) {
-			b.Max = min(b.Max, s.pause()+s.grace()/4)
+			b.Max = min(b.Max, s.pause())
 		}
 	}
 	return b

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/conchlock/conch/internal/backoff"
@@ -90,7 +89,7 @@ const handshakeGap = 250 * time.Millisecond
 // through again, a handshake for each dial would swamp the peer at the worst moment.
 type throttle struct {
 	recent sync.Map
-	spread atomic.Int64 // Each gap is longer by a random duration up to this one.
+	spread func() time.Duration // If it is set, each gap is longer by a random part of its result.
 }
 
 // admits reports whether a new connection may be used. A nil throttle admits all.
@@ -100,7 +99,11 @@ func (th *throttle) admits(t target) bool {
 	}
 	_, busy := th.recent.LoadOrStore(t, true)
 	if !busy {
-		time.AfterFunc(handshakeGap+time.Duration(rand.N(th.spread.Load()+1)), func() { th.recent.Delete(t) })
+		gap := handshakeGap
+		if th.spread != nil {
+			gap += rand.N(th.spread() + 1)
+		}
+		time.AfterFunc(gap, func() { th.recent.Delete(t) })
 	}
 	return !busy
 }

@@ -5,8 +5,10 @@ import (
 	"os"
 	"time"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/locker"
 )
 
 // Renewals and keep-alives wait in the same queues as new requests: for the network poller, for a
@@ -25,6 +27,8 @@ const (
 )
 
 var errOverloaded = fault.Errorf(fault.ErrOverloaded, "the peer is overloaded, and takes no new requests so that holds keep their leases: try again in a moment")
+
+var errNoTurn = fault.Wait{Text: fault.ErrOverloaded.Error()}.Wrap(conch.ErrCannotTell)
 
 // gate decides when a new request begins. The mutex of the sessions guards it.
 type gate struct {
@@ -48,6 +52,9 @@ func (a *sessions) overloaded() bool {
 	if len(g.line) == 0 {
 		return false
 	}
+	if a.waits >= maxWaits { // There is room again when the line has moved on.
+		return true
+	}
 	now, ttl := a.clock(), a.ttl()
 	if now.Sub(g.line[0].at) <= max(ttl/lagShare, minLag) {
 		return false
@@ -60,15 +67,20 @@ func (a *sessions) overloaded() bool {
 }
 
 // pass reports whether the caller may begin a new wish at once. Otherwise the gate begins it in
-// its turn, or answers it as soon as ctx ends. The caller holds all.mu.
+// its turn, or answers it as soon as ctx ends or a try has taken too long. The caller holds all.mu.
 func (s *session) pass(ctx context.Context, w *wish) bool {
 	a, g := s.all, &s.all.gate
 	if !g.working && g.passed < batch {
 		g.passed++
 		return true
 	}
-	stop := context.AfterFunc(ctx, func() { s.answer(ctx, w, nil, context.Cause(ctx)) })
+	waiting, cancel := ctx, func() {}
+	if w.options.Try {
+		waiting, cancel = context.WithTimeoutCause(ctx, locker.TryFor, errNoTurn)
+	}
+	stop := context.AfterFunc(waiting, func() { s.answer(ctx, w, nil, context.Cause(waiting)) })
 	g.line = append(g.line, arrival{a.clock(), func() {
+		defer cancel()
 		if stop() {
 			s.begin(ctx, w)
 		}

@@ -147,6 +147,36 @@ func TestCancelAtGate(t *testing.T) {
 	})
 }
 
+func TestTryAtGateEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := serveInMemory(t, join(t))
+		c := dialInMemory(t, s)
+		time.AfterFunc(time.Minute, stall(s))
+		began := time.Now()
+		_, err := c.Mutex("x").TryLock(t.Context())
+		if !errors.Is(err, conch.ErrCannotTell) || !strings.Contains(fmt.Sprint(err), "overloaded") || time.Since(began) > time.Second {
+			t.Errorf("after %s: %v", time.Since(began), err)
+		}
+		<-time.After(time.Minute)
+	})
+}
+
+// If the line takes the last room for waiters, that passes, and a program may ask again.
+func TestFullLineIsOverload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := serveInMemory(t, join(t))
+		defer stall(s)()
+		session := open(t, s.sessions)
+		s.sessions.waits = maxWaits - 1
+		if _, err := session.want(ask{id: "1", lock: "x"}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := session.want(ask{id: "2", lock: "y"}); !errors.Is(err, fault.ErrOverloaded) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 // dialInMemory returns a client of a server.
 func dialInMemory(t *testing.T, s *Server) *client.Client {
 	t.Helper()

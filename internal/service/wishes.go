@@ -82,7 +82,7 @@ func (s *session) find(r ask) (*wish, context.Context, error) {
 		return nil, nil, errDenied
 	case len(s.wishes) >= s.room(r):
 		return nil, nil, errManyWishes
-	case a.waits >= maxWaits:
+	case a.waits-len(a.gate.line) >= maxWaits:
 		return nil, nil, errManyWaits
 	case r.move == nil && a.overloaded(): // A hold that moves is no new request.
 		return nil, nil, errOverloaded

@@ -171,8 +171,10 @@ class Session:
         try:
             while not self.ended:
                 wait = 0 if self._doubted else wait
+                # Holds that cannot move, or have lost time already, need the rest of their leases.
+                hurried = self._doubted or not all(hold.ticket for hold in self.holds)
                 with contextlib.suppress(ConchError):
-                    return await self.refresh(wait + timeout + self.grace, wait)
+                    return await self.refresh(wait + timeout + (0 if hurried else self.grace), wait)
                 self._doubted = True
                 replacing = replacing or spawn(self._replace())
                 await asyncio.sleep(next(pauses))
