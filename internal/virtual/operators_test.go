@@ -59,12 +59,12 @@ func TestReplaceWaitsOnlyForLeases(t *testing.T) {
 		c.install("d", "abcd")
 		c.install("e", "abcde")
 		pass(time.Minute)
-		for i, waits := range []time.Duration{2, 3} {
+		for i, waits := range []int{2, 3} {
 			name, began := "de"[i:i+1], time.Now()
 			if _, err := c.peers["a"].ChangeVoters(c.t.Context(), conch.Change{Remove: "bc"[i : i+1], Add: name, Addr: virtual.Addr(name)}, byOperator, nil); err != nil {
 				c.t.Fatal(err)
 			}
-			if took, lease := time.Since(began), ttl+ttl/400; took > waits*lease+25*time.Millisecond {
+			if took, lease := time.Since(began), ttl+ttl/400; took > time.Duration(waits)*lease+25*time.Millisecond {
 				c.t.Errorf("it takes %s, want %d leases", took, waits)
 			}
 		}
