@@ -66,22 +66,21 @@ func conchReaders(ctx context.Context, n *network, _ []string) ([]reader, error)
 	for i := range at {
 		peer, err := conch.Join(ctx, conch.Config{Name: conchName(i), Peers: conchPeers(n.from(i, at)), Voters: []string{conchName(0), conchName(1), conchName(2)}})
 		if err != nil {
-			return nil, err
+			return readers, err
 		}
-		context.AfterFunc(ctx, func() { _ = peer.Close() })
-		readers = append(readers, func(ctx context.Context) (func() error, error) {
+		readers = append(readers, reader{close: peer.Close, lock: func(ctx context.Context) (func() error, error) {
 			hold, err := peer.RWMutex("read").RLock(ctx)
 			return hold.Unlock, err
-		})
+		}})
 	}
 	// A peer's first lock also waits for its links.
-	for _, read := range readers {
-		unlock, err := read(ctx)
+	for _, r := range readers {
+		unlock, err := r.lock(ctx)
 		if err == nil {
 			err = unlock()
 		}
 		if err != nil {
-			return nil, err
+			return readers, err
 		}
 	}
 	return readers, nil

@@ -78,11 +78,13 @@ func etcdReaders(ctx context.Context, n *network, at []string) ([]reader, error)
 	for i := range machines {
 		c, err := dialEtcd(n.from(i, at)[i%len(at)], 0)
 		if err != nil {
-			return nil, err
+			return readers, err
 		}
-		context.AfterFunc(ctx, func() { _ = c.session.Client().Close() })
+		context.AfterFunc(ctx, func() { _ = c.session.Client().Close() }) // RLock takes no context.
 		m := recipe.NewRWMutex(c.session, "/read")
-		readers = append(readers, func(context.Context) (func() error, error) { return m.RUnlock, m.RLock() })
+		readers = append(readers, reader{close: c.session.Client().Close, lock: func(context.Context) (func() error, error) {
+			return m.RUnlock, m.RLock()
+		}})
 	}
 	return readers, nil
 }

@@ -2,8 +2,10 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -96,6 +98,13 @@ func (n *network) proxy(c net.Conn, addr string) {
 // delay passes on what it reads half a round trip later. It reads on meanwhile, so the delay
 // does not limit the throughput. It closes to when from has ended.
 func (n *network) delay(to io.WriteCloser, from io.Reader) {
+	defer to.Close()
+	t, err := newTimer()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "rivals: a proxy drops a connection:", err)
+		return
+	}
+	defer t.close()
 	type chunk struct {
 		due  time.Time
 		data []byte
@@ -112,9 +121,8 @@ func (n *network) delay(to io.WriteCloser, from io.Reader) {
 			chunks <- chunk{time.Now().Add(n.trip / 2), bytes.Clone(buffer[:size])}
 		}
 	}()
-	defer to.Close()
 	for c := range chunks {
-		sleepUntil(c.due)
+		t.sleepUntil(c.due)
 		_, _ = to.Write(c.data) // If that side is gone, the other direction ends the connection.
 	}
 }

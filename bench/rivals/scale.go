@@ -43,8 +43,11 @@ func (b *bench) upkeep(c *cluster, _ int) error {
 	return err
 }
 
-// reader takes a lock for reading, and returns the function that unlocks it.
-type reader func(ctx context.Context) (unlock func() error, err error)
+// reader is a machine that reads.
+type reader struct {
+	lock  func(ctx context.Context) (unlock func() error, err error)
+	close func() error
+}
 
 // readers times how long a reader waits while many machines read, each for 10 ms at a time.
 func (b *bench) readers(c *cluster, _ int) error {
@@ -54,17 +57,22 @@ func (b *bench) readers(c *cluster, _ int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute+10*b.length)
 	defer cancel()
 	readers, err := c.readers(ctx, c.network, c.at)
+	defer func() { // Machines that are left running would slow down the next service.
+		for _, r := range slices.Backward(readers) {
+			_ = r.close()
+		}
+	}()
 	if err != nil {
 		return err
 	}
 	times, errs := make([][]time.Duration, len(readers)), make([]error, len(readers))
 	end := time.Now().Add(10 * b.length)
 	var all sync.WaitGroup
-	for i, read := range readers {
+	for i, r := range readers {
 		all.Go(func() {
 			for errs[i] == nil && time.Now().Before(end) {
 				began := time.Now()
-				unlock, err := read(ctx)
+				unlock, err := r.lock(ctx)
 				if errs[i] = err; err == nil {
 					times[i] = append(times[i], time.Since(began))
 					time.Sleep(10 * time.Millisecond)
