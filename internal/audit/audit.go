@@ -80,11 +80,11 @@ func (l *Log) write(line any) error {
 		l.logger.Error("the audit log cannot be rotated, and grows beyond its limit", "error", err)
 	}
 	_, missing := os.Stat(l.path)
-	f, err := os.OpenFile(l.path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+	f, err := os.OpenFile(l.path, os.O_APPEND|os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return fmt.Errorf("the audit log cannot be written: %w", err)
 	}
-	_, err = f.Write(append(text, '\n'))
+	err = appendLine(f, append(text, '\n'))
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("the audit log cannot be written: %w", err)
 	}
@@ -96,4 +96,22 @@ func (l *Log) write(line any) error {
 		dir.Sync() // as well as the system can: so the file is there after a power cut
 	}
 	return nil
+}
+
+// appendLine keeps a line that is cut short from spoiling the next one. It takes back what a full
+// disk has left of its own line, and ends a line that a crash has left open.
+func appendLine(f *os.File, line []byte) error {
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	var last [1]byte
+	if n, _ := f.ReadAt(last[:], max(0, info.Size()-1)); n == 1 && last[0] != '\n' {
+		line = append([]byte{'\n'}, line...)
+	}
+	n, err := f.Write(line)
+	if err != nil && n > 0 {
+		err = errors.Join(err, os.Truncate(f.Name(), info.Size()))
+	}
+	return err
 }

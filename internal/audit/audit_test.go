@@ -108,3 +108,19 @@ func TestNothingStaysOpen(t *testing.T) {
 		t.Errorf("%d files are open, after %d", second, first)
 	}
 }
+
+// An entry gets a line of its own after one that a crash has cut short.
+func TestAfterHalfALine(t *testing.T) {
+	l := New("a", t.TempDir(), slog.New(slog.DiscardHandler))
+	const half = `{"ts":"20`
+	if err := os.WriteFile(l.path, []byte(half), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.End("done", End{Lock: "x"}); err != nil {
+		t.Fatal(err)
+	}
+	text, err := os.ReadFile(l.path)
+	if first, rest, _ := strings.Cut(string(text), "\n"); err != nil || first != half || !json.Valid([]byte(rest)) {
+		t.Errorf("the log is %q, %v", text, err)
+	}
+}
