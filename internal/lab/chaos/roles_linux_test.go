@@ -3,6 +3,7 @@ package chaos
 import (
 	"errors"
 	"slices"
+	"testing"
 	"time"
 
 	"github.com/conchlock/conch/internal/trace"
@@ -57,7 +58,7 @@ func (a *arena) roles() (map[part]role, error) {
 	for e := range merger.Events() {
 		switch e.Kind {
 		case trace.Request, trace.Cancel, trace.Enter:
-		case trace.Send:
+		case trace.Send, trace.Receive:
 			if e.Message.Kind != "token" {
 				continue
 			}
@@ -92,6 +93,7 @@ func (a *arena) role(r *round, events []trace.Event) role {
 	}
 	has, wants := "", make(map[string]bool)
 	found := bystander
+	underWay := false // A victim has sent the token, and it has not arrived.
 	note := func() {
 		if victim(has) {
 			found = max(found, owner)
@@ -131,7 +133,32 @@ func (a *arena) role(r *round, events []trace.Event) role {
 			if noted && victim(has) {
 				found = max(found, receiver)
 			}
+			if !noted {
+				underWay = victim(name)
+			}
+		case trace.Receive:
+			underWay = underWay && !victim(string(e.Message.From))
 		}
 	}
+	if underWay { // A message is recorded before it leaves, so the token was lost with its sender.
+		found = max(found, owner)
+	}
 	return found
+}
+
+// A victim still has a token that it has sent in vain.
+func TestRoleOfSender(t *testing.T) {
+	a := &arena{peers: []*process{{name: "a"}, {name: "b"}}}
+	began := time.Now()
+	r := &round{began: began, healed: began.Add(ttl)}
+	r.victims = []int{0}
+	token := &trace.Message{Kind: "token", From: "a", To: "b"}
+	sent := trace.Event{At: began.Add(-time.Millisecond), Peer: "a", Kind: trace.Send, Message: token}
+	received := trace.Event{At: began.Add(time.Millisecond), Peer: "b", Kind: trace.Receive, Message: token}
+	if got := a.role(r, []trace.Event{sent}); got != owner {
+		t.Errorf("the token is lost, and a had %s", got)
+	}
+	if got := a.role(r, []trace.Event{sent, received}); got != bystander {
+		t.Errorf("the token has arrived, and a had %s", got)
+	}
 }
