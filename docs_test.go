@@ -160,19 +160,21 @@ func TestGoPage(t *testing.T) {
 	}
 }
 
-// The figures in the README are those of docs/performance.md.
+// The figures in the README are those that docs/performance.md has for 40 ms.
 func TestReadmeFigures(t *testing.T) {
 	t.Parallel()
-	figures := func(path, row string) []string {
+	// figures returns the medians in a row of the first table whose head has the given words.
+	figures := func(path, head, row string) []string {
 		page, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, line, found := strings.Cut(string(page), "\n| "+row+" |")
+		_, table, _ := strings.Cut(string(page), head)
+		table, _, _ = strings.Cut(table, "\n\n")
+		_, line, found := strings.Cut(table, "\n| "+row+" |")
 		if !found {
-			t.Fatalf("%s has no row %q", path, row)
+			t.Fatalf("%s has no row %q below %q", path, row, head)
 		}
-		line, _, _ = strings.Cut(line, "\n")
 		var list []string
 		for _, cell := range strings.Split(line, "|")[:4] {
 			list = append(list, strings.Fields(cell)[0])
@@ -180,11 +182,12 @@ func TestReadmeFigures(t *testing.T) {
 		return list
 	}
 	for short, long := range map[string]string{
-		"first `Lock` of a name, in round trips":                    "`Lock` of a lock that was never used, in round trips",
-		"`Lock` and `Unlock` of the same free lock, in round trips": "`Lock` and `Unlock` of the same free lock, in round trips",
-		"handoffs a second, with 10 clients":                        "10 clients, one lock: handoffs a second",
+		"`Lock` of a free lock":      "`Lock` of a lock that was never used",
+		"handoff to the next waiter": "handoff to a client that has waited for 175 ms or more",
+		"`TryLock` of a held lock":   "`TryLock` of a lock that is held elsewhere",
 	} {
-		if got, want := figures("README.md", short), figures("docs/performance.md", long); !slices.Equal(got, want) {
+		got, want := figures("README.md", "40 ms apart", short), figures("docs/performance.md", "| 40 ms apart", long+", in round trips")
+		if !slices.Equal(got, want) {
 			t.Errorf("%s: the README has %v, and docs/performance.md %v", short, got, want)
 		}
 	}

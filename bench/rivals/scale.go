@@ -115,6 +115,7 @@ var scaleMetrics = []metric{
 	{"the same: % of a core, all voters together", "Sessions/remote=10000", "%core-cluster"},
 	{"the same: bytes of a program at its peer", "Sessions/remote=10000", "B/program"},
 	{"the same: file descriptors of a program", "Sessions/remote=10000", "descriptors/program"},
+	{"3,000 remote programs over TLS, with a lock each: bytes of a program at its peer", "Sessions/tls=3000", "B/program"},
 	{"5,000 programs that lock as fast as they can: holds that 100 quiet ones lose", "Busy", "lost-quiet"},
 	{"the same: holds that the busy ones lose", "Busy", "lost-busy"},
 }

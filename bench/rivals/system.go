@@ -21,7 +21,7 @@ type system struct {
 	// The lease of a lock has the length ttl, or the service's own if that is 0.
 	join func(at []string, process int, ttl time.Duration) (func() (locker, error), error)
 	// readers returns a reader of one lock for each of the machines, which are all a round trip
-	// away from each other. They last until ctx ends. It is nil if that is not measured.
+	// away from each other. The caller closes them, also after an error. It is nil if that is not measured.
 	readers func(ctx context.Context, n *network, at []string) ([]reader, error)
 }
 
