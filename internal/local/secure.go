@@ -172,6 +172,9 @@ const needsTLS = "HTTP/1.1 426 Upgrade Required\r\nUpgrade: TLS/1.3\r\nConnectio
 // refused says who was refused, and why, once when that happens again and again.
 func (s *secured) refused(conn net.Conn, why error) {
 	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+	if op, ok := errors.AsType[*net.OpError](why); ok && op.Addr != nil {
+		why = op.Err // The port would make each refusal a new one.
+	}
 	text := fmt.Sprintf("a program at %s was not let in: %v", host, why)
 	s.mu.Lock()
 	defer s.mu.Unlock()

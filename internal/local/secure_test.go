@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"strings"
 	"testing"
 
@@ -65,5 +66,19 @@ func TestServeSecurely(t *testing.T) {
 		if err := l.Close(); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// Refusals that differ only in the program's port are logged once.
+func TestRefusalIsSaidOnce(t *testing.T) {
+	var log strings.Builder
+	s := &secured{door: Door{Logger: slog.New(slog.NewTextHandler(&log, nil))}, begun: make(map[net.Conn]struct{})}
+	conn, _ := net.Pipe()
+	defer conn.Close()
+	for port := range 3 {
+		s.refused(conn, &net.OpError{Op: "read", Net: "tcp", Addr: &net.TCPAddr{Port: port}, Err: os.ErrDeadlineExceeded})
+	}
+	if n := strings.Count(log.String(), "i/o timeout"); n != 1 {
+		t.Errorf("it is logged %d times:\n%s", n, &log)
 	}
 }
