@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/mux"
 	"github.com/conchlock/conch/internal/virtual"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -147,17 +148,21 @@ func TestCancelAtGate(t *testing.T) {
 	})
 }
 
+// The peer ends a try at the gate by itself, since not every client has a limit of its own.
 func TestTryAtGateEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := serveInMemory(t, join(t))
-		c := dialInMemory(t, s)
-		time.AfterFunc(time.Minute, stall(s))
-		began := time.Now()
-		_, err := c.Mutex("x").TryLock(t.Context())
-		if !errors.Is(err, conch.ErrCannotTell) || !strings.Contains(fmt.Sprint(err), "overloaded") || time.Since(began) > time.Second {
-			t.Errorf("after %s: %v", time.Since(began), err)
+		relieve, session := stall(s), open(t, s.sessions)
+		defer relieve()
+		w, err := session.want(ask{id: "1", lock: "x", options: locker.Request{Try: true}})
+		if err != nil {
+			t.Fatal(err)
 		}
-		<-time.After(time.Minute)
+		<-time.After(locker.TryFor)
+		synctest.Wait()
+		if !errors.Is(w.err, conch.ErrCannotTell) || !strings.Contains(fmt.Sprint(w.err), "overloaded") {
+			t.Errorf("the try has ended with %v", w.err)
+		}
 	})
 }
 
