@@ -190,6 +190,7 @@ func TestWipedVoterIsReplacedByItself(t *testing.T) {
 			t.Fatalf("got %+v", v)
 		}
 		change(t, c.Client("b"), conch.Change{Remove: "b", Add: "b"})
+		<-time.After(time.Second) // A new voter copies the notes once it has its vote (rule V12).
 		c.Crash("a")
 		if note, err := c.Peer("b").Note(t.Context(), "x", 0); string(note) != "kept" {
 			t.Errorf("the note is %q: %v", note, err)
