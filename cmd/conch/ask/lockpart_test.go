@@ -99,11 +99,23 @@ func TestLockNameTaken(t *testing.T) {
 	}
 	defer l.Close()
 	flags := []string{"x", "--name", "d", "--peer", "d=" + addrs[0]}
-	for _, how := range []string{"--try", "--wait=1ms"} {
+	refusal := func(how string) string {
 		r := startLock(t, "", append(append([]string{how}, flags...), "--", "true")...)
-		if code := r.end(); code != exit.NotAcquired || !strings.Contains(r.err.String(), "address already in use") {
-			t.Errorf("%s: exit %d, %s", how, code, r.err.String())
+		if code := r.end(); code != exit.NotAcquired {
+			t.Fatalf("%s: exit %d, %s", how, code, r.err.String())
 		}
+		return r.err.String()
+	}
+	if said := refusal("--try"); !strings.Contains(said, "address already in use") {
+		t.Errorf("--try: %s", said)
+	}
+	// On a busy machine, a short wait is over before the peer in the background has started.
+	said := refusal("--wait=1ms")
+	for wait := 2 * openTime; wait < time.Minute && strings.Contains(said, "no answer within") && !strings.Contains(said, "in use"); wait *= 2 {
+		said = refusal("--wait=" + wait.String())
+	}
+	if !strings.Contains(said, "address already in use") {
+		t.Errorf("--wait: %s", said)
 	}
 	var next []*exec.Cmd
 	for _, name := range []string{"lead", "lock"} {
