@@ -1,6 +1,7 @@
 package local
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 const (
 	// handshakeTime is how long a client may take to prove who it is.
 	handshakeTime = 10 * time.Second
-	// maxHandshakes bounds the connections that have not done so yet.
+	// maxHandshakes bounds the connections that have not done so yet. Others wait to be accepted.
 	maxHandshakes = 1 << 10
 
 	// lastWords bounds how long a client that was refused has to read why, and lastBytes what
@@ -47,6 +48,10 @@ type secured struct {
 	net.Listener
 	door   Door
 	config *tls.Config
+	room   chan struct{}   // It has an element for each connection in begun.
+	turns  chan struct{}   // It has one for each handshake whose turn it is.
+	open   context.Context // It ends with Close.
+	shut   context.CancelFunc
 	ready  chan net.Conn
 	ended  chan struct{} // closed when no more is accepted
 	err    error         // why
@@ -60,6 +65,8 @@ type secured struct {
 // Secure has a listener accept only whom the door lets in.
 func Secure(l net.Listener, door Door) net.Listener {
 	s := &secured{Listener: l, door: door, config: door.config(), ready: make(chan net.Conn), ended: make(chan struct{}), begun: make(map[net.Conn]struct{})}
+	s.room, s.turns = make(chan struct{}, maxHandshakes), make(chan struct{}, turns)
+	s.open, s.shut = context.WithCancel(context.Background())
 	s.work.Go(s.accept)
 	return s
 }
@@ -108,16 +115,18 @@ func (s *secured) accept() {
 			close(s.ended)
 			return
 		}
+		select {
+		case s.room <- struct{}{}:
+		case <-s.open.Done():
+		}
 		s.mu.Lock()
-		room := s.begun != nil && len(s.begun) < maxHandshakes
-		if room {
+		if s.begun != nil {
 			s.begun[conn] = struct{}{}
 			s.work.Go(func() { s.admit(conn) })
-		}
-		s.mu.Unlock()
-		if !room {
+		} else {
 			conn.Close()
 		}
+		s.mu.Unlock()
 	}
 }
 
@@ -129,6 +138,7 @@ func (s *secured) admit(conn net.Conn) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		delete(s.begun, conn)
+		<-s.room
 	}()
 	if err != nil {
 		if err != io.EOF { // who says nothing is no news
@@ -147,14 +157,14 @@ func (s *secured) admit(conn net.Conn) {
 	}
 }
 
-func (s *secured) handshake(conn net.Conn) (net.Conn, error) {
-	conn, isTLS, err := certs.Sniff(conn)
+func (s *secured) handshake(socket net.Conn) (net.Conn, error) {
+	conn, isTLS, err := certs.Sniff(socket)
 	if err != nil {
 		return nil, io.EOF
 	}
 	if isTLS {
-		secure := s.door.Certs.Accept(conn, s.config)
-		return secure, s.door.Certs.Explain(secure.Handshake())
+		secure, err := s.inTurn(conn, socket)
+		return secure, s.door.Certs.Explain(err)
 	}
 	if s.door.Plain {
 		return conn, nil
@@ -203,6 +213,7 @@ func (s *secured) Close() error {
 	}
 	s.begun = nil
 	s.mu.Unlock()
+	s.shut()
 	s.work.Wait()
 	return err
 }

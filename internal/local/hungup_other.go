@@ -1,0 +1,8 @@
+//go:build !unix
+
+package local
+
+import "net"
+
+// hungUp reports false, because a read could wait on this system.
+func hungUp(net.Conn) bool { return false }

@@ -1,0 +1,134 @@
+package local
+
+import (
+	"crypto/tls"
+	"io"
+	"log/slog"
+	"net"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/certs/certstest"
+)
+
+// pipes is a listener in memory.
+type pipes struct {
+	net.Listener
+	backlog chan net.Conn
+}
+
+func (p pipes) Accept() (net.Conn, error) {
+	if conn, ok := <-p.backlog; ok {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (p pipes) Close() error {
+	close(p.backlog)
+	return nil
+}
+
+func (p pipes) dial(t *testing.T) net.Conn {
+	t.Helper()
+	near, far := net.Pipe()
+	t.Cleanup(func() { _ = near.Close() })
+	p.backlog <- far
+	return near
+}
+
+// newDoor returns a door, and the first message of a program.
+func newDoor(t *testing.T) (Door, []byte) {
+	t.Helper()
+	source, err := certs.Open(certs.Settings{Cert: certstest.New(t, t.TempDir()).Peer(t, "a")}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	near, far := net.Pipe()
+	defer far.Close()
+	go func() { _ = tls.Client(near, source.Client("a", "h2")).Handshake() }()
+	hello := make([]byte, 1<<14)
+	n, err := far.Read(hello)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Door{Certs: source, Logger: slog.New(slog.DiscardHandler)}, hello[:n]
+}
+
+// These programs never finish their handshakes, so each uses up its turn.
+func TestHandshakesTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		door, hello := newDoor(t)
+		p := pipes{backlog: make(chan net.Conn)}
+		defer Secure(p, door).Close()
+		for range turns {
+			_, _ = p.dial(t).Write(hello[:len(hello)-1]) // An incomplete message takes no turn.
+		}
+		var answered atomic.Int64
+		for range 4 * turns {
+			conn := p.dial(t)
+			go func() {
+				_, _ = conn.Write(hello)
+				if _, err := conn.Read(make([]byte, 1)); err == nil {
+					answered.Add(1)
+				}
+			}()
+		}
+		for round := range int64(3) { // Close has to end the wait of the rest.
+			<-time.After(min(time.Duration(round), 1) * turnTime)
+			synctest.Wait()
+			if got, want := answered.Load(), (round+1)*turns; got != want {
+				t.Errorf("round %d: %d programs have an answer, want %d", round, got, want)
+			}
+		}
+	})
+}
+
+func TestFullDoorLetsProgramsWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		door, _ := newDoor(t)
+		door.Plain = true
+		p := pipes{backlog: make(chan net.Conn)}
+		l := Secure(p, door)
+		defer l.Close()
+		for range maxHandshakes {
+			p.dial(t)
+		}
+		began, last := time.Now(), p.dial(t)
+		if _, err := io.WriteString(last, "G"); err != nil || time.Since(began) != handshakeTime {
+			t.Fatalf("after %s: %v", time.Since(began), err)
+		}
+		for range maxHandshakes - 1 { // Nobody accepts these, and Close must not wait for that.
+			_, _ = io.WriteString(p.dial(t), "G")
+		}
+		p.dial(t)
+		synctest.Wait()
+	})
+}
+
+func TestNoHandshakeAfterHangUp(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("hungUp cannot tell")
+	}
+	door, hello := newDoor(t)
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	_, _ = conn.Write(hello)
+	_ = conn.CloseWrite()
+	defer Secure(l, door).Close()
+	const alert = 21 // This is the type of a record in TLS.
+	if answer, _ := io.ReadAll(conn); len(answer) == 0 || answer[0] != alert {
+		t.Errorf("the answer has %d bytes, and is no alert", len(answer))
+	}
+}
