@@ -39,6 +39,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/conchlock/conch"
@@ -114,6 +115,7 @@ type Client struct {
 	cfg   Config
 	clock func() algo.Instant
 	peers *directory
+	crowd atomic.Int64 // It is the latest grace of any session, and outlasts it. See patience.
 
 	guard    *lease.Guard
 	expired  chan struct{} // The guard signals here.

@@ -21,9 +21,16 @@ func (n *network) connections() int {
 	return len(n.conns) / 2
 }
 
-// crowd opens so many sessions at peer a that it asks for the longest grace.
-func (n *network) crowd() {
-	wire := must(local.DialWith(n.on.Dial, "unix:conchtest/a", nil))
+// steer makes the balancer give so many connections to peer a before it goes on to b.
+func (n *network) steer(connections int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.turn = 1 - connections
+}
+
+// crowd opens so many sessions at a peer that it asks for the longest grace.
+func (n *network) crowd(peer string) {
+	wire := must(local.DialWith(n.on.Dial, "unix:conchtest/"+peer, nil))
 	defer wire.Close()
 	calls := conchv1connect.NewLocksClient(connect.NewClient(wire))
 	for grace := time.Duration(0); grace < ttl/5; {
@@ -48,7 +55,7 @@ func TestSearchIsThrottled(t *testing.T) {
 
 func TestCrowdedPeerMayBeLate(t *testing.T) {
 	inNetwork(t, "late answers", func(t *testing.T, n *network) {
-		n.crowd()
+		n.crowd("a")
 		hold := must(n.client("a,b", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
 		before := n.connections()
 		for range 10 {
@@ -67,7 +74,7 @@ func TestCrowdedPeerMayBeLate(t *testing.T) {
 func TestBlipInCrowd(t *testing.T) {
 	for _, cut := range []bool{false, true} {
 		inNetwork(t, fmt.Sprint("cut=", cut), func(t *testing.T, n *network) {
-			n.crowd()
+			n.crowd("a")
 			hold := must(n.client("a", client.Config{}).Mutex("x").Lock(t.Context()))
 			for phase := range 12 {
 				<-time.After(ttl + time.Duration(phase)*ttl/67)
@@ -87,7 +94,7 @@ func TestBlipInCrowd(t *testing.T) {
 // A hold that cannot move has no time for grace.
 func TestCrowdWithoutTicket(t *testing.T) {
 	inNetwork(t, "dead connection", func(t *testing.T, n *network) {
-		n.crowd()
+		n.crowd("a")
 		hold := must(n.client("a", client.Config{TTL: ttl - ttl/50}).Mutex("x").Lock(t.Context()))
 		for phase := range 25 {
 			<-time.After(time.Duration(phase) * ttl / 25)
@@ -100,12 +107,67 @@ func TestCrowdWithoutTicket(t *testing.T) {
 // The attempts of a hold to get past its own peer are not spread out until its lease ends.
 func TestCrowdBehindBalancer(t *testing.T) {
 	inNetwork(t, "cut off", func(t *testing.T, n *network) {
-		n.crowd()
+		n.crowd("a")
+		n.steer(2)
 		hold := must(n.client("balancer", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
 		n.Cut("a")
-		n.mu.Lock()
-		n.turn = -2 * 6 // Six attempts reach peer a.
-		n.mu.Unlock()
+		n.steer(2 * 6) // Six attempts reach peer a.
 		lasts(t, hold)
+	})
+}
+
+// The programs of a crowded peer come all at once when it fails, so the next peer answers late.
+func TestCrowdMoves(t *testing.T) {
+	for _, stop := range []bool{false, true} {
+		for _, holds := range []bool{false, true} {
+			inNetwork(t, fmt.Sprintf("stop=%t,holds=%t", stop, holds), func(t *testing.T, n *network) {
+				n.crowd("a")
+				if !holds {
+					must(n.Peer("c").Mutex("x").Lock(t.Context()))
+				}
+				got := waiter(t, n.client("a,b,c", client.Config{Eager: true}).Mutex("x"))
+				<-time.After(ttl)
+				if n.queue(ttl / 5); stop {
+					go n.Stop("a")
+				} else {
+					n.Crash("a")
+				}
+				before := n.connections()
+				if holds {
+					lasts(t, <-got)
+				} else {
+					<-time.After(ttl)
+				}
+				if made := n.connections() - before; made == 0 || made > 2 { // An attempt takes two.
+					t.Errorf("the client has made %d connections", made)
+				}
+			})
+		}
+	}
+}
+
+// A connection without an answer may also lead to a peer that hangs.
+func TestCrowdPassesHungPeer(t *testing.T) {
+	inNetwork(t, "balancer", func(t *testing.T, n *network) {
+		n.crowd("a")
+		n.steer(2)
+		hold := must(n.client("balancer", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
+		<-time.After(ttl)
+		n.hang("a")
+		n.steer(2 * 4) // Four attempts reach peer a, and as many to reconnect.
+		lasts(t, hold)
+	})
+}
+
+func TestCrowdPassesUnreadyPeer(t *testing.T) {
+	inNetwork(t, "cut off", func(t *testing.T, n *network) {
+		n.crowd("a")
+		n.crowd("c")
+		c := n.client("a,c,b", client.Config{})
+		check(must(c.Mutex("x").Lock(t.Context())).Unlock())
+		n.Cut("c")
+		<-time.After(ttl)
+		n.drop(time.Hour, "a")
+		within(t, 2*ttl, waiter(t, c.Mutex("y")))
 	})
 }

@@ -147,12 +147,12 @@ func (d *directory) pick(ctx context.Context) (*link, error) {
 	if len(targets) == 1 {
 		return d.link(targets[0]), nil
 	}
-	return race[*link]{targets, newStagger(), func(ctx context.Context, t target) (*link, error) {
-		l := d.link(t)
+	impatient := func(int) time.Duration { return 0 }
+	return race[*link]{targets, newStagger(), impatient, d.link, func(ctx context.Context, l *link) (*link, error) {
 		roll, err := l.roll(ctx)
 		if err != nil {
 			return nil, err
 		}
-		return l, d.admit(ctx, member{t, roll}, len(targets))
+		return l, d.admit(ctx, member{l.target, roll}, len(targets))
 	}, func(*link) {}}.run(ctx)
 }

@@ -176,8 +176,8 @@ func (s *session) report(ctx context.Context, l *link, wait time.Duration) error
 // reconnect replaces the link with a new one that reaches the session. Calls that wait on the
 // old link fail, and are repeated.
 func (s *session) reconnect(ctx context.Context, th *throttle) error {
-	l, err := race[*link]{[]target{s.link().target}, s.c.paced(newStagger()), func(ctx context.Context, t target) (*link, error) {
-		l := s.c.peers.newLink(t, th)
+	dial := func(t target) *link { return s.c.peers.newLink(t, th) }
+	l, err := race[*link]{[]target{s.link().target}, s.c.paced(newStagger()), s.c.patience, dial, func(ctx context.Context, l *link) (*link, error) {
 		l.wire.Inherit(s.link().wire)
 		err := s.report(ctx, l, 0)
 		if err != nil {
@@ -219,10 +219,10 @@ func (s *session) refresh(ctx context.Context, l *link, wait time.Duration) erro
 		s.listed = answer
 	}
 	s.shown, s.doubted = max(s.shown, asked), false
-	s.extra.Store(int64(answer.GetGrace().AsDuration()))
 	if ttl := answer.GetPeersTtl().AsDuration(); ttl > 0 {
 		s.follow(ttl)
 	}
+	s.grant(answer.GetGrace().AsDuration())
 	if answer.GetStopping() {
 		s.retire()
 		s.age(0)

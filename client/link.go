@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect/v2"
@@ -39,12 +40,19 @@ type link struct {
 	peers   conchv1connect.PeersClient
 	records conchv1connect.RecordsClient
 	voters  conchv1connect.VotersClient
+	stage   atomic.Int32
 }
+
+// These are the stages of a link after the first, in which it has no connection yet.
+const (
+	stageDialed = iota + 1
+	stageOpened // A session was opened over it.
+)
 
 // newLink returns a link with connections of its own. The first one has to pass the throttle,
 // which may be nil. The caller must close the link.
 func (d *directory) newLink(t target, th *throttle) *link {
-	early := th.busy(t)
+	l, early := &link{target: t}, th.busy(t)
 	admitted := sync.OnceValue(func() bool { return th.admits(t) })
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if early {
@@ -58,11 +66,16 @@ func (d *directory) newLink(t target, th *throttle) *link {
 			_ = conn.Close()
 			return nil, context.DeadlineExceeded // It has come too late, which says nothing about the peer.
 		}
+		if err == nil {
+			l.stage.CompareAndSwap(0, stageDialed)
+		}
 		return conn, err
 	}
-	wire, _ := local.DialWith(dial, t.addr, d.certs) // local.Split has checked the address.
-	calls := connect.NewClient(wire)
-	return &link{t, wire, conchv1connect.NewLocksClient(calls), conchv1connect.NewViewsClient(calls), conchv1connect.NewPeersClient(calls), conchv1connect.NewRecordsClient(calls), conchv1connect.NewVotersClient(calls)}
+	l.wire, _ = local.DialWith(dial, t.addr, d.certs) // local.Split has checked the address.
+	calls := connect.NewClient(l.wire)
+	l.calls, l.views, l.peers = conchv1connect.NewLocksClient(calls), conchv1connect.NewViewsClient(calls), conchv1connect.NewPeersClient(calls)
+	l.records, l.voters = conchv1connect.NewRecordsClient(calls), conchv1connect.NewVotersClient(calls)
+	return l
 }
 
 func (l *link) close() { l.wire.Close() }

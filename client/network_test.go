@@ -25,7 +25,9 @@ type network struct {
 	mu      sync.Mutex
 	turn    int
 	dropped map[string]time.Time // It has the end of the latest outage of each peer.
+	hung    string               // This peer accepts connections, but never answers.
 	muted   time.Time            // Answers wait until then.
+	queued  time.Time            // Answers on new connections wait until then.
 	conns   []net.Conn
 }
 
@@ -69,11 +71,32 @@ func (n *network) drop(d time.Duration, peers ...string) {
 	}
 }
 
+// hang is like drop for ever, but dials succeed, as they do at a stopped process or a proxy.
+func (n *network) hang(peer string) {
+	n.drop(time.Hour, peer)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.hung = peer
+}
+
+func (n *network) hangs(peer string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.hung == peer
+}
+
 // mute holds back all answers for a while.
 func (n *network) mute(d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.muted = time.Now().Add(d)
+}
+
+// queue is like mute, but spares the connections that exist.
+func (n *network) queue(d time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.queued = time.Now().Add(d)
 }
 
 // hangUp breaks all connections.
@@ -88,6 +111,7 @@ func (n *network) hangUp() {
 func (n *network) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	peer, began := strings.TrimSuffix(addr, ":1"), time.Now()
 	n.mu.Lock()
+	queued := n.queued
 	if peer == "balancer" {
 		peer = string("abc"[max(n.turn, 0)%3])
 		n.turn++
@@ -96,9 +120,9 @@ func (n *network) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	state := func() (dead bool, muted time.Duration) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		return began.Before(n.dropped[peer]), time.Until(n.muted)
+		return began.Before(n.dropped[peer]), max(time.Until(n.muted), time.Until(queued))
 	}
-	if dead, _ := state(); dead {
+	if dead, _ := state(); dead && !n.hangs(peer) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}

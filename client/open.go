@@ -72,8 +72,8 @@ func (c *Client) find(ctx context.Context, old *session) (*session, error) {
 		next := slices.Index(targets, old.link().target) + 1
 		targets = slices.Concat(targets[next:], targets[:next])
 	}
-	return race[*session]{targets, c.paced(newStagger()), func(ctx context.Context, t target) (*session, error) {
-		l := c.peers.newLink(t, th)
+	dial := func(t target) *link { return c.peers.newLink(t, th) }
+	return race[*session]{targets, c.paced(newStagger()), c.patience, dial, func(ctx context.Context, l *link) (*session, error) {
 		// Behind a load balancer, only the session shows which peer a connection has reached.
 		if old != nil && old.serving.Err() == nil {
 			if err := old.refresh(ctx, l, 0); connect.CodeOf(err) != connect.CodeNotFound {
@@ -98,6 +98,7 @@ func (c *Client) open(ctx context.Context, l *link, targets int) (*session, erro
 		defer l.close()
 		return nil, l.wire.Explain(err)
 	}
+	l.stage.Store(stageOpened)
 	s, roll := newSession(c, l, answer), answer.GetRoll()
 	if roll == nil && targets > 1 { // An older peer has to be asked.
 		roll, err = l.roll(ctx)
@@ -152,7 +153,8 @@ func (c *Client) paced(b backoff.Backoff) backoff.Backoff {
 // persist calls try until it returns true or ctx ends.
 func (c *Client) persist(ctx context.Context, try func() bool) {
 	for retry := newBackoff(); !try(); {
-		if retry = c.paced(retry); !retry.Wait(ctx) {
+		retry = c.paced(retry)
+		if retry.Max = max(retry.Max, c.patience(0)); !retry.Wait(ctx) {
 			return
 		}
 	}

@@ -19,10 +19,12 @@ const raceTime = 10 * time.Second
 // race looks for a target that answers. Its attempts overlap, as in Happy Eyeballs: a slow
 // one keeps its chance, and none has to wait for TCP to repeat a lost packet.
 type race[T any] struct {
-	targets []target
-	stagger backoff.Backoff // It yields the head start of each attempt.
-	try     func(context.Context, target) (T, error)
-	discard func(T) // It gets the results that came too late.
+	targets  []target
+	stagger  backoff.Backoff                   // It yields the head start of each attempt.
+	patience func(connected int) time.Duration // It may ask for a longer one. See Client.patience.
+	link     func(target) *link
+	try      func(context.Context, *link) (T, error)
+	discard  func(T) // It gets the results that came too late.
 }
 
 // run tries the targets in order, and returns the first result. While an attempt hangs, it
@@ -32,14 +34,16 @@ func (r race[T]) run(within context.Context) (none T, _ error) {
 	defer cancel()
 	type outcome struct {
 		index int
+		link  *link
 		value T
 		err   error
 	}
 	outcomes, errs := make(chan outcome), make([]error, len(r.targets))
-	attempt := func(index int) {
-		value, err := r.try(ctx, r.targets[index])
+	running := make(map[*link]time.Time)
+	attempt := func(index int, l *link) {
+		value, err := r.try(ctx, l)
 		select {
-		case outcomes <- outcome{index, value, err}:
+		case outcomes <- outcome{index, l, value, err}:
 		case <-ctx.Done():
 			if err == nil {
 				r.discard(value)
@@ -51,13 +55,19 @@ func (r race[T]) run(within context.Context) (none T, _ error) {
 	for started, failed := 0, 0; failed < max(started, len(r.targets)) && ctx.Err() == nil; {
 		select {
 		case <-next.C:
-			go attempt(started % len(r.targets))
-			started++
+			if !r.waits(running) {
+				index := started % len(r.targets)
+				l := r.link(r.targets[index])
+				running[l] = time.Now()
+				go attempt(index, l)
+				started++
+			}
 			next.Reset(r.stagger.Next())
 		case o := <-outcomes:
 			if o.err == nil {
 				return o.value, nil
 			}
+			delete(running, o.link)
 			if !errors.Is(o.err, context.DeadlineExceeded) {
 				errs[o.index] = o.err
 			}
@@ -68,6 +78,21 @@ func (r race[T]) run(within context.Context) (none T, _ error) {
 		}
 	}
 	return none, cmp.Or(context.Cause(within), r.failure(errs))
+}
+
+// waits reports whether the attempts that began at these times get more time before the next one.
+func (r race[T]) waits(running map[*link]time.Time) bool {
+	connected, youngest := 0, raceTime
+	for l, began := range running {
+		switch l.stage.Load() {
+		case stageOpened: // Its peer is not ready, and waits for the other targets to have their turn.
+			continue
+		case stageDialed:
+			connected++
+		}
+		youngest = min(youngest, time.Since(began))
+	}
+	return youngest < min(r.patience(connected), raceTime)
 }
 
 // failure returns the refusal of a peer if there is one, and otherwise the errors of all targets.

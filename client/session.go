@@ -66,7 +66,7 @@ func newSession(c *Client, l *link, opened *conchv1.OpenResponse) *session {
 		news: make(chan struct{}, 1), holds: make(map[*hold]bool), over: make(map[farewell]bool), shown: c.clock(),
 	}
 	s.follow(cmp.Or(opened.GetRoll().GetTtl().AsDuration(), s.ttl))
-	s.extra.Store(int64(opened.GetGrace().AsDuration()))
+	s.grant(opened.GetGrace().AsDuration())
 	s.seeks.spread = s.spare
 	s.brief = c.cfg.TTL != 0 && !c.cfg.Eager && s.ttl < opened.GetRoll().GetTtl().AsDuration()
 	s.via.Store(l)
@@ -79,33 +79,6 @@ func (s *session) link() *link { return s.via.Load() }
 
 // term returns the length of the longest lease that the peer grants now.
 func (s *session) term() time.Duration { return time.Duration(s.limit.Load()) }
-
-// grace returns by how much answers and renewals may be late because the peer has many sessions.
-func (s *session) grace() time.Duration {
-	return max(0, min(time.Duration(s.extra.Load()), s.term()/5))
-}
-
-// spare returns the part of the grace that the holds can afford now. They need half of a lease to
-// find a peer, and all of it if they cannot move. The caller does not hold c.mu.
-func (s *session) spare() time.Duration {
-	spare := s.grace()
-	if spare == 0 {
-		return 0
-	}
-	s.c.mu.Lock()
-	defer s.c.mu.Unlock()
-	now := s.c.clock()
-	for h := range s.holds {
-		switch {
-		case h.Cause() != nil:
-		case h.ticket == "" && (s.brief || h.fixed):
-			return 0
-		default:
-			spare = min(spare, time.Duration(h.Until().Sub(now))-s.term()/2)
-		}
-	}
-	return max(0, spare)
-}
 
 // follow takes note of the TTL of the peers. The caller holds c.mu, unless the session is new.
 func (s *session) follow(ttl time.Duration) {

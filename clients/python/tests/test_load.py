@@ -52,3 +52,22 @@ def test_grace_is_bounded(proxy, connect, name):
     session = hold._tenure.leg.session
     assert session.grace == session.term / 5
     hold.release()
+
+
+def test_crowd_makes_one_attempt(proxy, connect, name):
+    def crowded(call):
+        status, answer = call.forward()
+        return status, {**answer, "grace": "3600s"}
+
+    def late(call):
+        proxy.closing.wait(0.5)
+        return crowded(call)
+
+    proxy.rules["Open"] = proxy.rules["KeepAlive"] = crowded
+    client = connect(proxy.addr)
+    client.lock(name).release()
+    opened = len(proxy.seen("Open"))
+    proxy.rules["Open"] = late
+    proxy.once("Acquire", lambda call: (404, {"code": "not_found", "message": "it has ended"}))
+    client.lock(name).release()
+    assert len(proxy.seen("Open")) == opened + 1

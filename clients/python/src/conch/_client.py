@@ -6,10 +6,10 @@ import asyncio
 import contextlib
 import functools
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from ._address import UNIX, process
-from ._clock import format_duration
+from ._clock import format_duration, now
 from ._cluster import Cluster, Member
 from ._errors import Closed, ConchError, NoPeer
 from ._http import Target
@@ -23,6 +23,7 @@ from ._waiting import Changes, Interrupted, race
 DEFAULT_TTL = 15.0
 OPEN_TIME = 5.0
 _UNREADY_DELAY = 0.3  # For each other target, a peer without a majority waits this long.
+_GRACES_PER_HANDSHAKE = 5  # A handshake and a move take a peer so many times as long as an answer.
 
 
 @dataclass(frozen=True)
@@ -44,6 +45,7 @@ class _Search:
     avoids: Session | None = None
     over: bool = False
     error: ConchError | None = None
+    links: list[Link] = field(default_factory=list)
 
 
 class Client:
@@ -55,6 +57,7 @@ class Client:
         self.changes = Changes()
         self.sessions: set[Session] = set()
         self.current: Session | None = None
+        self.crowd = 0.0  # It is the latest grace of any session, and outlasts it.
         self.closing = False  # No hold begins any more.
         self._stopped = False  # No session is opened any more.
         self._cluster = Cluster(settings.addrs, settings.credentials)
@@ -106,16 +109,29 @@ class Client:
         delay = _UNREADY_DELAY * (len(targets) - 1) if choice else None
         attempts = [functools.partial(self._open, t, old, delay, search) for t in targets]
         try:
-            return await race(attempts, OPEN_TIME)
+            return await race(attempts, OPEN_TIME, functools.partial(self._waits, search))
         except Interrupted:
             places = ",".join(self.settings.addrs)
             raise NoPeer(f"no peer answers at {places} within {OPEN_TIME:g} s") from None
+
+    def _waits(self, search: _Search) -> bool:
+        """Report whether the attempts that have a connection get more time for their answers.
+
+        All programs of a crowded peer connect at once when it fails, and each should need only one
+        handshake. But a hold keeps time for more attempts, and one that cannot move does not wait.
+        """
+        times = [link.unanswered for link in search.links if link.unanswered is not None]
+        holds = [h for session in self.sessions for h in session.holds if not h.has_ended()]
+        spare = [hold.lease.left() / 2 if hold.ticket else 0 for hold in holds]
+        patience = min([self.crowd * _GRACES_PER_HANDSHAKE * len(times), *spare])
+        return bool(times) and now() - max(times) < patience
 
     async def _open(
         self, target: Target, old: Session | None, delay: float | None, search: _Search
     ) -> Session:
         """Open a session and make it the current one. The delay is None if there is no choice."""
         link, settings = self._cluster.link(target), self.settings
+        search.links.append(link)
         with contextlib.ExitStack() as on_failure:
             on_failure.callback(link.close)
             peer = None

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import socket
 import sys
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from typing import NamedTuple
 
 from ._address import UNIX, host_and_port
@@ -31,8 +31,13 @@ class Connection:
         self._headers: dict[bytes, bytes] = {}
 
     @classmethod
-    async def open(cls, target: Target, credentials: Credentials | None) -> Connection:
-        """Connect to a target. The credentials apply only to TCP."""
+    async def open(
+        cls,
+        target: Target,
+        credentials: Credentials | None,
+        dialed: Callable[[], None] = lambda: None,
+    ) -> Connection:
+        """Connect to a target. Over TCP, call dialed and then use the credentials."""
         if target.addr.startswith(UNIX):
             return cls("localhost", *await _open_unix(target.addr.removeprefix(UNIX)))
         host, port = host_and_port(target.addr)
@@ -45,6 +50,7 @@ class Connection:
         except BaseException:
             sock.close()
             raise
+        dialed()
         if not credentials:
             return cls(target.addr, *await asyncio.open_connection(sock=sock))
         streams = asyncio.open_connection(

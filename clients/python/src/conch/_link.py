@@ -8,6 +8,7 @@ import struct
 from collections.abc import Callable
 from typing import Any
 
+from ._clock import now
 from ._errors import ConchError, NoPeer, refusal
 from ._http import BROKEN, Connection, Target
 from ._tls import Credentials
@@ -33,6 +34,10 @@ class Link:
         self._idle: list[Connection] = []
         self._unknown: set[tuple[str, str]] = set()
         self._closed = False
+        self.unanswered: float | None = None  # A new connection has had no answer since then.
+
+    def _dialed(self) -> None:
+        self.unanswered = now()
 
     async def call(self, method: str, timeout: float | None, /, **fields: object) -> Message:
         """Call a method, such as "Locks/Open". It may be sent twice, so it must be repeatable."""
@@ -59,7 +64,9 @@ class Link:
         for _ in range(_MAX_DETOURS):
             reused = self._idle.pop() if self._idle else None
             try:
-                connection = reused or await Connection.open(self.target, self._credentials)
+                connection = reused or await Connection.open(
+                    self.target, self._credentials, self._dialed
+                )
                 return await self._exchange(connection, method, body)
             except BROKEN as error:
                 self._drop_idle()
@@ -74,7 +81,7 @@ class Link:
         reusable = False
         try:
             status = await connection.post("/conch.v1." + method, "application/json", body)
-            text = await connection.read()
+            text, self.unanswered = await connection.read(), None
             if status == 200:
                 answer = _parse(text)
                 reusable = True
@@ -108,7 +115,7 @@ class Link:
 
     def close(self) -> None:
         """Close the idle connections, and the others when their calls end."""
-        self._closed = True
+        self._closed, self.unanswered = True, None
         self._drop_idle()
 
     def _drop_idle(self) -> None:

@@ -43,7 +43,7 @@ class Session:
         self.moves = "roll" in opened  # The peer knows tickets and keep-alives that wait.
         self.holds: set[Tenure] = set()
         self._follow(parse_duration(opened.get("roll", {}).get("ttl", opened["ttl"])))
-        self.grace = self._grace_in(opened)
+        self.grace = client.crowd = self._grace_in(opened)
         self.retired = self.ended = self.closed = False
 
         self._client, self._changes = client, client.changes
@@ -210,7 +210,7 @@ class Session:
         self._shown, self._doubted = max(self._shown, asked / 1e9), False
         if "peersTtl" in answer and (ttl := parse_duration(answer["peersTtl"])) != self.peers_ttl:
             self._follow(ttl)
-        self.grace = self._grace_in(answer)
+        self.grace = self._client.crowd = self._grace_in(answer)
         self._client.identify(int(answer.get("clusterId", 0)))
         if answer.get("stopping"):
             self.retire()

@@ -73,11 +73,16 @@ async def within(timeout: float | None, work: Coroutine[Any, Any, T]) -> T:
     return await Changes().unless(lambda: False, work, timeout)
 
 
-async def race(attempts: Sequence[Callable[[], Coroutine[Any, Any, T]]], timeout: float) -> T:
+async def race(
+    attempts: Sequence[Callable[[], Coroutine[Any, Any, T]]],
+    timeout: float,
+    waits: Callable[[], bool],
+) -> T:
     """Start the attempts in order, each with a head start, and return the first result.
 
     A slow attempt keeps its chance, and meanwhile all are made again, so that none has to wait for
-    TCP to repeat a lost packet. The race fails when all were made and none is left.
+    TCP to repeat a lost packet. The race fails when all were made and none is left. No attempt
+    starts while waits returns true.
     """
     clock = asyncio.get_running_loop().time
     end = clock() + timeout
@@ -96,7 +101,9 @@ async def race(attempts: Sequence[Callable[[], Coroutine[Any, Any, T]]], timeout
                         return task.result()
                     except ConchError as error:
                         errors.append(error)
-                if started < len(attempts):
+                if waits():
+                    turn = min(clock() + _HEAD_START, end)
+                elif started < len(attempts):
                     break
             if started >= len(attempts) and not running or clock() >= end:
                 break

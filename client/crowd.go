@@ -1,0 +1,75 @@
+package client
+
+import "time"
+
+// A peer with many sessions answers late, and a new connection costs it far more than an answer.
+// If its programs took lateness for failure, their handshakes would keep it from ever catching up.
+// So it asks for grace, and this file says how much of that a client can afford.
+
+// gracesPerHandshake relates the time for a handshake and a move to that for a keep-alive.
+const gracesPerHandshake = 5
+
+// grant takes note of the grace that the peer asks for.
+func (s *session) grant(grace time.Duration) {
+	s.extra.Store(int64(grace))
+	s.c.crowd.Store(int64(s.grace()))
+}
+
+// grace returns by how much answers and renewals may be late because the peer has many sessions.
+func (s *session) grace() time.Duration {
+	return max(0, min(time.Duration(s.extra.Load()), s.term()/5))
+}
+
+// spare returns the part of the grace that the holds can afford now. They need half of a lease to
+// find a peer, and all of it if they cannot move. The caller does not hold c.mu.
+func (s *session) spare() time.Duration {
+	spare := s.grace()
+	if spare == 0 {
+		return 0
+	}
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	now := s.c.clock()
+	for h := range s.holds {
+		switch {
+		case h.Cause() != nil:
+		case h.pinned():
+			return 0
+		default:
+			spare = min(spare, time.Duration(h.Until().Sub(now))-s.term()/2)
+		}
+	}
+	return max(0, spare)
+}
+
+// patience returns the head start of an attempt to reach a peer, while so many attempts have a
+// connection and no answer. All programs of a crowded peer connect at once when it fails, and each
+// should need only one handshake. But a hold keeps time for several more attempts, and one that
+// cannot move has no patience. The caller does not hold c.mu.
+func (c *Client) patience(connected int) time.Duration {
+	patience, part := time.Duration(c.crowd.Load()), time.Duration(10)
+	if connected > 0 {
+		patience, part = patience*gracesPerHandshake*time.Duration(connected), 2
+	}
+	if patience == 0 {
+		return 0
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := c.clock()
+	for s := range c.sessions {
+		for h := range s.holds {
+			switch {
+			case h.Cause() != nil:
+			case h.pinned():
+				return 0
+			default:
+				patience = min(patience, time.Duration(h.Until().Sub(now))/part)
+			}
+		}
+	}
+	return patience
+}
+
+// pinned reports whether the hold depends on its peer, and will go on doing so. The caller holds c.mu.
+func (h *hold) pinned() bool { return h.ticket == "" && (h.leg.s.brief || h.fixed) }
