@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -255,14 +256,13 @@ func BenchmarkScaleTickets(b *testing.B) {
 }
 
 // BenchmarkScaleSessions is what programs cost their peer: 1,000 at its socket, and 10,000 over TCP
-// or 3,000 over TLS, which are spread over the voters. Each holds a lock, but of the 10,000 only
-// every other one does: otherwise the programs and the voters together need more than two cores.
+// or 3,000 over TLS, which are spread over the voters. Each holds a lock.
 func BenchmarkScaleSessions(b *testing.B) {
-	run := func(b *testing.B, s site, addrs []string, each, locks int) {
+	run := func(b *testing.B, s site, addrs []string, each int) {
 		before := s.ask(b, askMemory)[0]
 		var programs crew
 		for _, addr := range addrs {
-			programs = append(programs, enroll(b, "programs", programsTask{Addr: addr, TLS: s.tls, Programs: each, Pause: 5 * time.Millisecond, Locks: locks}))
+			programs = append(programs, enroll(b, "programs", programsTask{Addr: addr, TLS: s.tls, Programs: each, Pause: 5 * time.Millisecond, Locks: each}))
 		}
 		programs.ask(b, askCost) // All have their sessions.
 		programs.ask(b, "hold")
@@ -273,16 +273,31 @@ func BenchmarkScaleSessions(b *testing.B) {
 	}
 	b.Run(fmt.Sprint("local=", scaled(1000)), func(b *testing.B) {
 		s := startSite(b, false)
-		run(b, s, s.sockets[:1], scaled(1000), scaled(1000))
+		run(b, s, s.sockets[:1], scaled(1000))
 	})
 	b.Run(fmt.Sprint("remote=", scaled(10_000)), func(b *testing.B) {
 		s := startSite(b, false)
-		run(b, s, s.ports, (scaled(10_000)+2)/3, (scaled(5000)+2)/3)
+		run(b, s, s.ports, (scaled(10_000)+2)/3)
 	})
 	b.Run(fmt.Sprint("tls=", scaled(3000)), func(b *testing.B) {
 		s := startSite(b, true)
-		run(b, s, s.ports, scaled(1000), scaled(1000))
+		run(b, s, s.ports, scaled(1000))
 	})
+}
+
+// BenchmarkScaleCrash kills a voter at which 500 programs hold a lock each over TLS. All of them
+// have to reach another voter before their leases end, with the CPU time of one process.
+func BenchmarkScaleCrash(b *testing.B) {
+	s, n := startSite(b, true), scaled(500)
+	programs := crew{enroll(b, "programs", programsTask{Addr: strings.Join(s.ports, ","), TLS: s.tls, Programs: n, Locks: n})}
+	programs.ask(b, "hold")
+	<-time.After(conch.DefaultTTL)
+	if err := s.crew[0].cmd.Process.Kill(); err != nil {
+		b.Fatal(err)
+	}
+	<-time.After(2 * conch.DefaultTTL)
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(float64(programs.ask(b, askCost)[0].Lost), "lost")
 }
 
 // BenchmarkScaleBusy lets 5,000 programs at one voter take and give back locks as fast as they

@@ -111,11 +111,12 @@ var scaleMetrics = []metric{
 	{"the same: bytes of a lock at another voter", "Held/locks=100000", "B/lock-voter"},
 	{"1,000 programs at a socket, with a lock each: bytes of a program at its peer", "Sessions/local=1000", "B/program"},
 	{"the same: file descriptors of a program", "Sessions/local=1000", "descriptors/program"},
-	{"10,000 remote programs at three voters, of which 5,000 hold a lock: lost", "Sessions/remote=10000", "lost"},
+	{"10,000 remote programs at three voters, with a lock each: lost", "Sessions/remote=10000", "lost"},
 	{"the same: % of a core, all voters together", "Sessions/remote=10000", "%core-cluster"},
 	{"the same: bytes of a program at its peer", "Sessions/remote=10000", "B/program"},
 	{"the same: file descriptors of a program", "Sessions/remote=10000", "descriptors/program"},
 	{"3,000 remote programs over TLS, with a lock each: bytes of a program at its peer", "Sessions/tls=3000", "B/program"},
+	{"500 programs over TLS, with a lock each, whose peer is killed: lost", "Crash", "lost"},
 	{"5,000 programs that lock as fast as they can: holds that 100 quiet ones lose", "Busy", "lost-quiet"},
 	{"the same: holds that the busy ones lose", "Busy", "lost-busy"},
 }
