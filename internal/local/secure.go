@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/conchlock/conch/internal/backoff"
@@ -141,7 +142,7 @@ func (s *secured) admit(conn net.Conn) {
 		<-s.room
 	}()
 	if err != nil {
-		if err != io.EOF { // who says nothing is no news
+		if !gaveUp(err) {
 			s.refused(conn, err)
 			conn.SetDeadline(time.Now().Add(lastWords))
 			io.CopyN(io.Discard, conn, lastBytes)
@@ -155,6 +156,12 @@ func (s *secured) admit(conn net.Conn) {
 	case <-s.ended:
 		conn.Close()
 	}
+}
+
+// gaveUp reports whether a handshake has failed because the program has hung up. That is no refusal:
+// a program drops its other attempts when one has succeeded.
+func gaveUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 func (s *secured) handshake(socket net.Conn) (net.Conn, error) {

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -130,5 +131,39 @@ func TestNoHandshakeAfterHangUp(t *testing.T) {
 	const alert = 21 // This is the type of a record in TLS.
 	if answer, _ := io.ReadAll(conn); len(answer) == 0 || answer[0] != alert {
 		t.Errorf("the answer has %d bytes, and is no alert", len(answer))
+	}
+}
+
+func TestResetIsNoRefusal(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("a reset has another error number")
+	}
+	var log strings.Builder
+	door, hello := newDoor(t)
+	door.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	conn, err := net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		_, _ = conn.Write(hello)
+		_, _ = conn.Read(make([]byte, 1))
+		_ = conn.SetLinger(0)
+		_ = conn.Close()
+	}()
+	accepted, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := Secure(pipes{backlog: make(chan net.Conn)}, door).(*secured)
+	defer s.Close()
+	s.room <- struct{}{}
+	if s.admit(accepted); log.Len() > 0 {
+		t.Errorf("the log has %s", &log)
 	}
 }
