@@ -42,10 +42,11 @@ func (s *session) spare() time.Duration {
 	return max(0, spare)
 }
 
-// patience returns the head start of an attempt to reach a peer, while so many attempts have a
-// connection and no answer. All programs of a crowded peer connect at once when it fails, and each
-// should need only one handshake. But a hold keeps time for several more attempts, and one that
-// cannot move has no patience. The caller does not hold c.mu.
+// patience returns the head start of an attempt to reach a peer. Connected is the number of attempts
+// that have a connection but no answer. All programs of a crowded peer connect at once when it fails,
+// and each should need only one handshake. But a hold keeps time for more attempts: one ends when it
+// has lasted half as long as the lease still does, which is a third of what was left at its start.
+// A hold that cannot move or is being given back has no patience. The caller does not hold c.mu.
 func (c *Client) patience(connected int) time.Duration {
 	patience, part := time.Duration(c.crowd.Load()), time.Duration(10)
 	if connected > 0 {
@@ -60,6 +61,8 @@ func (c *Client) patience(connected int) time.Duration {
 	for s := range c.sessions {
 		for h := range s.holds {
 			switch {
+			case h.released && h.ticket != "":
+				return 0
 			case h.Cause() != nil:
 			case h.pinned():
 				return 0

@@ -171,3 +171,27 @@ func TestCrowdPassesUnreadyPeer(t *testing.T) {
 		within(t, 2*ttl, waiter(t, c.Mutex("y")))
 	})
 }
+
+// Peer a has a crowd and crashes, b hangs, and c still has a majority.
+func TestCrowdWithHungSuccessor(t *testing.T) {
+	fail := func(n *network) {
+		<-time.After(ttl)
+		n.hang("b")
+		n.Crash("a")
+	}
+	inNetwork(t, "Lock", func(t *testing.T, n *network) {
+		n.crowd("a")
+		c := n.client("a,b,c", client.Config{})
+		check(must(c.Mutex("x").Lock(t.Context())).Unlock())
+		fail(n)
+		within(t, ttl*3/4, waiter(t, c.Mutex("y")))
+	})
+	inNetwork(t, "Unlock", func(t *testing.T, n *network) {
+		n.crowd("a")
+		hold := must(n.client("a,b,c", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
+		rival := n.rival()
+		fail(n)
+		go func() { _ = hold.Unlock() }()
+		within(t, ttl/10, rival)
+	})
+}

@@ -85,14 +85,15 @@ func (r race[T]) waits(running map[*link]time.Time) bool {
 	connected, youngest := 0, raceTime
 	for l, began := range running {
 		switch l.stage.Load() {
-		case stageOpened: // Its peer is not ready, and waits for the other targets to have their turn.
+		case stageOpened: // It has its answer. If it still runs, it lets the other targets go first.
 			continue
 		case stageDialed:
 			connected++
 		}
 		youngest = min(youngest, time.Since(began))
 	}
-	return youngest < min(r.patience(connected), raceTime)
+	// Each target must get its turn, because the next race begins with the same one.
+	return youngest < min(r.patience(connected), raceTime/time.Duration(len(r.targets)+1))
 }
 
 // failure returns the refusal of a peer if there is one, and otherwise the errors of all targets.

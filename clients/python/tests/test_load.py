@@ -2,6 +2,7 @@
 
 import pytest
 from peers import SOON, until
+from proxy import lose_call
 
 import conch
 
@@ -9,6 +10,15 @@ import conch
 def overloaded(call):
     failure = {"type": "conch.v1.Failure", "debug": {"name": "OVERLOADED"}}
     return 429, {"code": "resource_exhausted", "message": "overloaded", "details": [failure]}
+
+
+def crowded(call):
+    status, answer = call.forward()
+    return status, {**answer, "grace": "3600s"}
+
+
+def forgotten(call):
+    return 404, {"code": "not_found", "message": "it has ended"}
 
 
 def test_lock_outlasts_overload(proxy, connect, name):
@@ -42,10 +52,6 @@ def test_many_holds_live_on_renewals(proxy, connect, name):
 
 
 def test_grace_is_bounded(proxy, connect, name):
-    def crowded(call):
-        status, answer = call.forward()
-        return status, {**answer, "grace": "3600s"}
-
     proxy.rules["Open"] = proxy.rules["KeepAlive"] = crowded
     hold = connect(proxy.addr, ttl=2).lock(name)
     until(lambda: len(proxy.seen("KeepAlive")) >= 2, "keep-alives")
@@ -55,10 +61,6 @@ def test_grace_is_bounded(proxy, connect, name):
 
 
 def test_crowd_makes_one_attempt(proxy, connect, name):
-    def crowded(call):
-        status, answer = call.forward()
-        return status, {**answer, "grace": "3600s"}
-
     def late(call):
         proxy.closing.wait(0.5)
         return crowded(call)
@@ -68,6 +70,17 @@ def test_crowd_makes_one_attempt(proxy, connect, name):
     client.lock(name).release()
     opened = len(proxy.seen("Open"))
     proxy.rules["Open"] = late
-    proxy.once("Acquire", lambda call: (404, {"code": "not_found", "message": "it has ended"}))
+    proxy.once("Acquire", forgotten)
     client.lock(name).release()
     assert len(proxy.seen("Open")) == opened + 1
+
+
+def test_crowd_passes_a_peer_that_hangs(cluster, new_proxy, connect, name):
+    first, hung, healthy = (new_proxy(cluster.tcp[peer]) for peer in "abc")
+    first.rules["Open"] = first.rules["KeepAlive"] = crowded
+    hung.rules["*"], healthy.rules["*"] = lose_call, lose_call
+    client = connect(f"{first.addr},{hung.addr},{healthy.addr}")
+    client.lock(name).release()
+    hung.rules["*"], healthy.rules = hung.hang, {}
+    first.once("Acquire", forgotten)
+    client.lock(name, SOON).release()

@@ -109,21 +109,23 @@ class Client:
         delay = _UNREADY_DELAY * (len(targets) - 1) if choice else None
         attempts = [functools.partial(self._open, t, old, delay, search) for t in targets]
         try:
-            return await race(attempts, OPEN_TIME, functools.partial(self._waits, search))
+            return await race(attempts, OPEN_TIME, lambda: self._waits(search, len(targets)))
         except Interrupted:
             places = ",".join(self.settings.addrs)
             raise NoPeer(f"no peer answers at {places} within {OPEN_TIME:g} s") from None
 
-    def _waits(self, search: _Search) -> bool:
+    def _waits(self, search: _Search, targets: int) -> bool:
         """Report whether the attempts that have a connection get more time for their answers.
 
         All programs of a crowded peer connect at once when it fails, and each should need only one
-        handshake. But a hold keeps time for more attempts, and one that cannot move does not wait.
+        handshake. But a hold keeps time for more attempts, and one that cannot move or is being
+        given back does not wait. Each target gets its turn, because the next race begins alike.
         """
         times = [link.unanswered for link in search.links if link.unanswered is not None]
-        holds = [h for session in self.sessions for h in session.holds if not h.has_ended()]
-        spare = [hold.lease.left() / 2 if hold.ticket else 0 for hold in holds]
-        patience = min([self.crowd * _GRACES_PER_HANDSHAKE * len(times), *spare])
+        patience = min(self.crowd * _GRACES_PER_HANDSHAKE * len(times), OPEN_TIME / (targets + 1))
+        for hold in (hold for session in self.sessions for hold in session.holds):
+            if hold.released or not hold.has_ended():  # A hold that is released has no time left.
+                patience = min(patience, hold.lease.left() / 2 if hold.ticket else 0)
         return bool(times) and now() - max(times) < patience
 
     async def _open(
