@@ -1,6 +1,10 @@
 package client
 
-import "time"
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
 
 // A peer with many sessions answers late, and a new connection costs it far more than an answer.
 // If its programs took lateness for failure, their handshakes would keep it from ever catching up.
@@ -40,6 +44,20 @@ func (s *session) spare() time.Duration {
 		}
 	}
 	return max(0, spare)
+}
+
+// standBack lets the sessions with holds go first when a crowded peer is late. It waits while this
+// session has none, its call has not failed, and it has time. It returns false if ctx has ended.
+func (s *session) standBack(ctx context.Context, failed *atomic.Bool) bool {
+	idle := func() bool {
+		s.c.mu.Lock()
+		defer s.c.mu.Unlock()
+		return len(s.holds) == 0 && !failed.Load()
+	}
+	end := time.Now().Add(min(gracesPerHandshake*s.grace(), s.ttl/5))
+	for time.Now().Before(end) && idle() && sleep(ctx, s.pause()) {
+	}
+	return ctx.Err() == nil
 }
 
 // patience returns the head start of an attempt to reach a peer. Connected is the number of attempts

@@ -195,3 +195,21 @@ func TestCrowdWithHungSuccessor(t *testing.T) {
 		within(t, ttl/10, rival)
 	})
 }
+
+func TestCrowdLetsHoldersGoFirst(t *testing.T) {
+	inNetwork(t, "late answers", func(t *testing.T, n *network) {
+		n.crowd("a")
+		c := n.client("a,b", client.Config{})
+		check(must(c.Mutex("x").Lock(t.Context())).Unlock())
+		before := n.connections()
+		for range 10 {
+			n.mute(ttl * 9 / 10)
+			<-time.After(ttl + ttl/7)
+		}
+		if made := n.connections() - before; made > 0 {
+			t.Errorf("a session without holds has made %d connections", made)
+		}
+		n.drop(time.Hour, "a")
+		within(t, 2*ttl, waiter(t, c.Mutex("x")))
+	})
+}

@@ -112,7 +112,7 @@ func (s *session) check(wait time.Duration) {
 // rescue tries new connections to the session until one works or ctx ends, and looks for another
 // peer meanwhile. The flag says that the call on the old connection has failed, and is not just late.
 func (s *session) rescue(ctx context.Context, failed *atomic.Bool) {
-	if ctx.Err() != nil {
+	if !s.standBack(ctx, failed) {
 		return
 	}
 	var work sync.WaitGroup
