@@ -121,22 +121,27 @@ var scaleMetrics = []metric{
 	{"the same: holds that the busy ones lose", "Busy", "lost-busy"},
 }
 
-// scale runs the benchmarks of large clusters, and returns their table.
+// scale runs the benchmarks of large clusters, and returns their table. One that fails, as it does
+// on a machine that is too small for it, says so in its rows.
 func scale() (string, error) {
 	run := exec.Command("go", "test", "./bench", "-run", "^$", "-bench", "^BenchmarkScale", "-benchtime", "1x", "-timeout", "30m")
 	run.Dir, run.Stderr = "../..", os.Stderr
 	out, err := run.Output()
-	if err != nil {
+	failed := strings.Contains(string(out), "--- FAIL: BenchmarkScale")
+	if err != nil && !failed {
 		return "", fmt.Errorf("%s: %w\n%s", run, err, out)
 	}
 	fmt.Fprintf(os.Stderr, "%s", out)
 	table := "| large clusters, on loopback | Conch |\n|---|---|\n"
 	for _, m := range scaleMetrics {
 		value, err := m.find(string(out))
-		if err != nil {
+		cell := number(value)
+		if err != nil && !failed {
 			return "", err
+		} else if err != nil {
+			cell = "the benchmark has failed"
 		}
-		table += fmt.Sprintf("| %s | %s |\n", m.label, number(value))
+		table += fmt.Sprintf("| %s | %s |\n", m.label, cell)
 	}
 	return table, nil
 }
