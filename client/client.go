@@ -115,7 +115,7 @@ type Client struct {
 	cfg   Config
 	clock func() algo.Instant
 	peers *directory
-	crowd atomic.Int64 // It is the latest grace of any session, and outlasts it. See patience.
+	crowd atomic.Pointer[crowd]
 
 	guard    *lease.Guard
 	expired  chan struct{} // The guard signals here.

@@ -13,10 +13,19 @@ import (
 // gracesPerHandshake relates the time for a handshake and a move to that for a keep-alive.
 const gracesPerHandshake = 5
 
+// crowd is the latest grace of any session of a client. It outlasts the session by crowdTime, in
+// which the other programs of that peer find new ones, too.
+type crowd struct {
+	grace time.Duration
+	at    time.Time
+}
+
+const crowdTime = 2 * raceTime
+
 // grant takes note of the grace that the peer asks for.
 func (s *session) grant(grace time.Duration) {
 	s.extra.Store(int64(grace))
-	s.c.crowd.Store(int64(s.grace()))
+	s.c.crowd.Store(&crowd{s.grace(), time.Now()})
 }
 
 // grace returns by how much answers and renewals may be late because the peer has many sessions.
@@ -47,15 +56,16 @@ func (s *session) spare() time.Duration {
 }
 
 // standBack lets the sessions with holds go first when a crowded peer is late. It waits while this
-// session has none, its call has not failed, and it has time. It returns false if ctx has ended.
+// session has no hold or farewell, its call has not failed, and it has time. It returns false if ctx
+// has ended.
 func (s *session) standBack(ctx context.Context, failed *atomic.Bool) bool {
 	idle := func() bool {
 		s.c.mu.Lock()
 		defer s.c.mu.Unlock()
-		return len(s.holds) == 0 && !failed.Load()
+		return len(s.holds) == 0 && len(s.over) == 0 && !failed.Load()
 	}
 	end := time.Now().Add(min(gracesPerHandshake*s.grace(), s.ttl/5))
-	for time.Now().Before(end) && idle() && sleep(ctx, s.pause()) {
+	for time.Now().Before(end) && idle() && sleep(ctx, min(s.pause(), time.Until(end))) {
 	}
 	return ctx.Err() == nil
 }
@@ -66,12 +76,13 @@ func (s *session) standBack(ctx context.Context, failed *atomic.Bool) bool {
 // has lasted half as long as the lease still does, which is a third of what was left at its start.
 // A hold that cannot move or is being given back has no patience. The caller does not hold c.mu.
 func (c *Client) patience(connected int) time.Duration {
-	patience, part := time.Duration(c.crowd.Load()), time.Duration(10)
+	latest := c.crowd.Load()
+	if latest == nil || latest.grace == 0 || time.Since(latest.at) > crowdTime {
+		return 0
+	}
+	patience, part := latest.grace, time.Duration(10)
 	if connected > 0 {
 		patience, part = patience*gracesPerHandshake*time.Duration(connected), 2
-	}
-	if patience == 0 {
-		return 0
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,7 +90,7 @@ func (c *Client) patience(connected int) time.Duration {
 	for s := range c.sessions {
 		for h := range s.holds {
 			switch {
-			case h.released && h.ticket != "":
+			case h.released:
 				return 0
 			case h.Cause() != nil:
 			case h.pinned():

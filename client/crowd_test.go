@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -211,5 +212,60 @@ func TestCrowdLetsHoldersGoFirst(t *testing.T) {
 		}
 		n.drop(time.Hour, "a")
 		within(t, 2*ttl, waiter(t, c.Mutex("x")))
+	})
+}
+
+// orphan returns a client without a session, whose latest peer a had a crowd.
+func (n *network) orphan() *client.Client {
+	n.crowd("a")
+	c := n.client("a,b,c", client.Config{})
+	check(must(c.Mutex("x").Lock(n.t.Context())).Unlock())
+	<-time.After(ttl/2 - ttl/100) // The next keep-alive finds the peer restarted.
+	n.Crash("a")
+	n.Restart("a")
+	<-time.After(2 * ttl)
+	return c
+}
+
+func TestCrowdThatHasGone(t *testing.T) {
+	inNetwork(t, "a deadline", func(t *testing.T, n *network) {
+		c := n.orphan()
+		n.hang("a")
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		if _, err := c.Mutex("y").Lock(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	inNetwork(t, "long ago", func(t *testing.T, n *network) {
+		c := n.orphan()
+		<-time.After(time.Minute)
+		n.hang("a")
+		within(t, time.Second, waiter(t, c.Mutex("y")))
+	})
+	inNetwork(t, "not ready", func(t *testing.T, n *network) {
+		c := n.orphan()
+		n.crowd("a")
+		n.Cut("a")
+		n.drop(time.Hour, "b")
+		<-time.After(ttl)
+		within(t, ttl, waiter(t, c.Mutex("y")))
+	})
+}
+
+// Others wait for a request that was given up, so its session does not stand back.
+func TestCrowdWithFarewell(t *testing.T) {
+	inNetwork(t, "dead connection", func(t *testing.T, n *network) {
+		n.crowd("a")
+		hold := must(n.Peer("b").Mutex("x").Lock(t.Context()))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		time.AfterFunc(time.Second/2, func() { n.drop(time.Millisecond, "a") })
+		if _, err := n.client("a", client.Config{}).Mutex("x").Lock(ctx); err == nil {
+			t.Fatal("the lock has two holders")
+		}
+		rival := n.rival()
+		check(hold.Unlock())
+		within(t, ttl/2, rival)
 	})
 }

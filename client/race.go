@@ -50,12 +50,14 @@ func (r race[T]) run(within context.Context) (none T, _ error) {
 			}
 		}
 	}
+	end, _ := ctx.Deadline() // Each target must get its turn, because the next race begins with the same one.
+	turn := time.Until(end) / time.Duration(len(r.targets)+1)
 	next := time.NewTimer(0)
 	defer next.Stop()
 	for started, failed := 0, 0; failed < max(started, len(r.targets)) && ctx.Err() == nil; {
 		select {
 		case <-next.C:
-			if !r.waits(running) {
+			if !r.waits(running, turn) {
 				index := started % len(r.targets)
 				l := r.link(r.targets[index])
 				running[l] = time.Now()
@@ -81,19 +83,19 @@ func (r race[T]) run(within context.Context) (none T, _ error) {
 }
 
 // waits reports whether the attempts that began at these times get more time before the next one.
-func (r race[T]) waits(running map[*link]time.Time) bool {
+// None gets more than a turn.
+func (r race[T]) waits(running map[*link]time.Time, turn time.Duration) bool {
 	connected, youngest := 0, raceTime
 	for l, began := range running {
 		switch l.stage.Load() {
 		case stageOpened: // It has its answer. If it still runs, it lets the other targets go first.
-			continue
+			return false
 		case stageDialed:
 			connected++
 		}
 		youngest = min(youngest, time.Since(began))
 	}
-	// Each target must get its turn, because the next race begins with the same one.
-	return youngest < min(r.patience(connected), raceTime/time.Duration(len(r.targets)+1))
+	return youngest < min(r.patience(connected), turn)
 }
 
 // failure returns the refusal of a peer if there is one, and otherwise the errors of all targets.

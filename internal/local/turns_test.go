@@ -80,7 +80,9 @@ func TestHandshakesTakeTurns(t *testing.T) {
 			}()
 		}
 		for round := range int64(3) { // Close has to end the wait of the rest.
-			<-time.After(min(time.Duration(round), 1) * turnTime)
+			if round > 0 {
+				<-time.After(turnTime)
+			}
 			synctest.Wait()
 			if got, want := answered.Load(), (round+1)*turns; got != want {
 				t.Errorf("round %d: %d programs have an answer, want %d", round, got, want)

@@ -45,6 +45,7 @@ class _Search:
     avoids: Session | None = None
     over: bool = False
     error: ConchError | None = None
+    hurried: bool = False  # A peer that is not ready waits for the other targets.
     links: list[Link] = field(default_factory=list)
 
 
@@ -126,7 +127,7 @@ class Client:
         for hold in (hold for session in self.sessions for hold in session.holds):
             if hold.released or not hold.has_ended():  # A hold that is released has no time left.
                 patience = min(patience, hold.lease.left() / 2 if hold.ticket else 0)
-        return bool(times) and now() - max(times) < patience
+        return bool(times) and not search.hurried and now() - max(times) < patience
 
     async def _open(
         self, target: Target, old: Session | None, delay: float | None, search: _Search
@@ -173,6 +174,7 @@ class Client:
             if same:
                 raise NoPeer("no other peer answers")
         if not peer.ready:
+            self._search.hurried = True
             await asyncio.sleep(delay)
         self._cluster.admit(peer)
         return peer
