@@ -176,8 +176,9 @@ func TestReadmeFigures(t *testing.T) {
 			t.Fatalf("%s has no row %q below %q", path, row, head)
 		}
 		var list []string
-		for _, cell := range strings.Split(line, "|")[:4] {
-			list = append(list, strings.Fields(cell)[0])
+		for _, cell := range strings.Split(line, "|")[:5] {
+			median, _, _ := strings.Cut(strings.TrimSpace(cell), " ")
+			list = append(list, median)
 		}
 		return list
 	}
