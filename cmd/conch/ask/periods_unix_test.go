@@ -54,8 +54,8 @@ func TestPeriods(t *testing.T) {
 			restart(t, c.Peers[(slices.Index(c.Peers, runs)+1)%len(c.Peers)])
 		case 2:
 			killed++
-			restart(t, runs)
-			runner(t, c, about) // the first one was ended by now
+			// The job would keep its lock if its peer were back within the lease.
+			restartAfter(t, runs, func() { runner(t, c, about) })
 		}
 		if err := os.WriteFile(about+".go", nil, 0o600); err != nil {
 			t.Fatal(err)
@@ -161,9 +161,16 @@ func runner(t *testing.T, c *cluster.Cluster, about string) (at *cluster.Peer) {
 // restart kills a peer and starts it again.
 func restart(t *testing.T, p *cluster.Peer) {
 	t.Helper()
+	restartAfter(t, p, func() {})
+}
+
+// restartAfter is like restart, but calls a function while the peer is down.
+func restartAfter(t *testing.T, p *cluster.Peer, meanwhile func()) {
+	t.Helper()
 	if err := p.Kill(""); err != nil {
 		t.Fatal(err)
 	}
+	meanwhile()
 	if err := p.Start(0); err != nil {
 		t.Fatal(err)
 	}

@@ -21,8 +21,9 @@ import (
 
 // A peer that is interrupted inside its own section leaves it before it lets go
 // of the lock. The shared file is a pipe here that takes the exit line late.
+//
+// It is not parallel, because a child of another test would keep the pipe open until its exec.
 func TestInterruptedInside(t *testing.T) {
-	t.Parallel()
 	path := filepath.Join(t.TempDir(), "pipe")
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)
@@ -42,11 +43,7 @@ func TestInterruptedInside(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer func() { // not while a child that another test starts still has a copy: a writer would not wait
-			syscall.ForkLock.RLock()
-			defer syscall.ForkLock.RUnlock()
-			f.Close()
-		}()
+		defer f.Close()
 		line, err := bufio.NewReader(f).ReadString('\n')
 		if err != nil {
 			t.Fatal(err)
