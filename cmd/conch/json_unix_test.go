@@ -109,7 +109,8 @@ func TestJSONEventsOfLock(t *testing.T) {
 		{"x --once k", "true", "acquired x k token|ended x k token 0|exit 0"},
 		{"x --once k", "true", "done x k|exit 0"},
 		{"x --code-done 9", "true", "warning|acquired x token|ended x token 0|exit 0"},
-		{"x --on-ask TERM", inner + " ask x --by me --addr " + addr + " >/dev/null 2>&1 & exec sleep 1000", "acquired x token|asked x me token|ended x token 143|exit 143"},
+		// A process in the background might outlast the command, and cause a warning.
+		{"x --on-ask TERM", "exec >/dev/null 2>&1; trap 'exit 143' TERM; " + inner + " ask x --by me --addr " + addr + "; while :; do sleep 0.1; done", "acquired x token|asked x me token|ended x token 143|exit 143"},
 		{"x", inner + " unlock x --force --reason r --addr " + addr + " >/dev/null 2>&1 & exec sleep 1000", "acquired x token|lost x token|ended x token 143|exit 74"},
 		{"x --take 2", "true", "exit 64"},
 	} {
