@@ -121,27 +121,22 @@ var scaleMetrics = []metric{
 	{"the same: holds that the busy ones lose", "Busy", "lost-busy"},
 }
 
-// scale runs the benchmarks of large clusters, and returns their table. One that fails, as it does
-// on a machine that is too small for it, says so in its rows.
+// scale runs the benchmarks of large clusters, and returns their table.
 func scale() (string, error) {
 	run := exec.Command("go", "test", "./bench", "-run", "^$", "-bench", "^BenchmarkScale", "-benchtime", "1x", "-timeout", "30m")
 	run.Dir, run.Stderr = "../..", os.Stderr
 	out, err := run.Output()
-	failed := strings.Contains(string(out), "--- FAIL: BenchmarkScale")
-	if err != nil && !failed {
+	if err != nil {
 		return "", fmt.Errorf("%s: %w\n%s", run, err, out)
 	}
 	fmt.Fprintf(os.Stderr, "%s", out)
 	table := "| large clusters, on loopback | Conch |\n|---|---|\n"
 	for _, m := range scaleMetrics {
 		value, err := m.find(string(out))
-		cell := number(value)
-		if err != nil && !failed {
+		if err != nil {
 			return "", err
-		} else if err != nil {
-			cell = "the benchmark has failed"
 		}
-		table += fmt.Sprintf("| %s | %s |\n", m.label, cell)
+		table += fmt.Sprintf("| %s | %s |\n", m.label, number(value))
 	}
 	return table, nil
 }
