@@ -22,8 +22,8 @@ type crowd struct {
 
 const crowdTime = 2 * raceTime
 
-// grant takes note of the grace that the peer asks for.
-func (s *session) grant(grace time.Duration) {
+// noteGrace records the grace that the peer asks for.
+func (s *session) noteGrace(grace time.Duration) {
 	s.extra.Store(int64(grace))
 	s.c.crowd.Store(&crowd{s.grace(), time.Now()})
 }
@@ -72,9 +72,11 @@ func (s *session) standBack(ctx context.Context, failed *atomic.Bool) bool {
 
 // patience returns the head start of an attempt to reach a peer. Connected is the number of attempts
 // that have a connection but no answer. All programs of a crowded peer connect at once when it fails,
-// and each should need only one handshake. But a hold keeps time for more attempts: one ends when it
-// has lasted half as long as the lease still does, which is a third of what was left at its start.
-// A hold that cannot move or is being given back has no patience. The caller does not hold c.mu.
+// and each should need only one handshake.
+//
+// A hold must keep time for more attempts. So the result is at most half of what is left of its
+// lease, or a tenth if no attempt has a connection. It is zero if a hold cannot move or is being
+// given back. The caller does not hold c.mu.
 func (c *Client) patience(connected int) time.Duration {
 	latest := c.crowd.Load()
 	if latest == nil || latest.grace == 0 || time.Since(latest.at) > crowdTime {

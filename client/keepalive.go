@@ -222,7 +222,7 @@ func (s *session) refresh(ctx context.Context, l *link, wait time.Duration) erro
 	if ttl := answer.GetPeersTtl().AsDuration(); ttl > 0 {
 		s.follow(ttl)
 	}
-	s.grant(answer.GetGrace().AsDuration())
+	s.noteGrace(answer.GetGrace().AsDuration())
 	if answer.GetStopping() {
 		s.retire()
 		s.age(0)

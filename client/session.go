@@ -66,7 +66,7 @@ func newSession(c *Client, l *link, opened *conchv1.OpenResponse) *session {
 		news: make(chan struct{}, 1), holds: make(map[*hold]bool), over: make(map[farewell]bool), shown: c.clock(),
 	}
 	s.follow(cmp.Or(opened.GetRoll().GetTtl().AsDuration(), s.ttl))
-	s.grant(opened.GetGrace().AsDuration())
+	s.noteGrace(opened.GetGrace().AsDuration())
 	s.seeks.spread = s.spare
 	s.brief = c.cfg.TTL != 0 && !c.cfg.Eager && s.ttl < opened.GetRoll().GetTtl().AsDuration()
 	s.via.Store(l)

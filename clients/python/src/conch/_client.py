@@ -120,7 +120,7 @@ class Client:
 
         All programs of a crowded peer connect at once when it fails, and each should need only one
         handshake. But a hold keeps time for more attempts, and one that cannot move or is being
-        given back does not wait. Each target gets its turn, because the next race begins alike.
+        given back does not wait. Each target gets its turn, because races keep their order.
         """
         times = [link.unanswered for link in search.links if link.unanswered is not None]
         patience = min(self.crowd * _GRACES_PER_HANDSHAKE * len(times), OPEN_TIME / (targets + 1))
