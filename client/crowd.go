@@ -64,7 +64,7 @@ func (s *session) standBack(ctx context.Context, failed *atomic.Bool) bool {
 		defer s.c.mu.Unlock()
 		return len(s.holds) == 0 && len(s.over) == 0 && !failed.Load()
 	}
-	end := time.Now().Add(min(gracesPerHandshake*s.grace(), s.ttl/5))
+	end := time.Now().Add(min(gracesPerHandshake*s.grace(), s.ttl/5, s.ttl-s.term()))
 	for time.Now().Before(end) && idle() && sleep(ctx, min(s.pause(), time.Until(end))) {
 	}
 	return ctx.Err() == nil

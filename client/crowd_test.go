@@ -237,6 +237,15 @@ func TestCrowdThatHasGone(t *testing.T) {
 			t.Error(err)
 		}
 	})
+	inNetwork(t, "a deadline and two silent peers", func(t *testing.T, n *network) {
+		c := n.orphan()
+		n.drop(time.Hour, "a", "b")
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		if _, err := c.Mutex("y").Lock(ctx); err != nil {
+			t.Error(err)
+		}
+	})
 	inNetwork(t, "long ago", func(t *testing.T, n *network) {
 		c := n.orphan()
 		<-time.After(time.Minute)
@@ -267,5 +276,19 @@ func TestCrowdWithFarewell(t *testing.T) {
 		rival := n.rival()
 		check(hold.Unlock())
 		within(t, ttl/2, rival)
+	})
+}
+
+// A short session needs the rest of its TTL for a new connection.
+func TestCrowdWithShortSession(t *testing.T) {
+	inNetwork(t, "dead connection", func(t *testing.T, n *network) {
+		n.crowd("a")
+		check(must(n.client("a", client.Config{TTL: ttl}).Mutex("x").Lock(t.Context())).Unlock())
+		before := n.connections()
+		n.drop(time.Millisecond, "a")
+		<-time.After(ttl * 4 / 5)
+		if n.connections() == before {
+			t.Error("the client has made no new connection")
+		}
 	})
 }

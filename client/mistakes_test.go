@@ -35,7 +35,7 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 	{"a voter takes a forced end for an unlock", "TestUnansweredUnlock", "../algo/relay/stubs.go", "case stub.Revoked:", "case false:"},
 	{"Unlock gives up with its peer", "TestUnlockFindsAPeer", "release.go", `h.ticket != "" && !lost`, "false"},
 	{"Unlock believes a peer that never had the hold", "TestUnlockAfterLostResume", "release.go", " && !answer.GetEnded()", ""},
-	{"all programs of a crowded peer dial again and again", "TestCrowdMoves", "race.go", "if !r.waits(running, turn) {", "if _ = turn; true {"},
+	{"all programs of a crowded peer dial again and again", "TestCrowdMoves", "race.go", "if r.waits(running, turn) {", "if _ = turn; false {"},
 	{"a hold spends its lease on a peer that hangs", "TestCrowdPassesHungPeer", "crowd.go", "h.Until().Sub(now))/part)", "h.Until().Sub(now))*part)"},
 	{"sessions without holds dial a crowded peer early", "TestCrowdLetsHoldersGoFirst", "crowd.go", "len(s.holds) == 0 && len(s.over) == 0", "false"},
 	{"a peer that is not ready holds up the race", "TestCrowdPassesUnreadyPeer", "open.go", "l.stage.Store(stageOpened)", ""},

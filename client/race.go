@@ -57,13 +57,15 @@ func (r race[T]) run(within context.Context) (none T, _ error) {
 	for started, failed := 0, 0; failed < max(started, len(r.targets)) && ctx.Err() == nil; {
 		select {
 		case <-next.C:
-			if !r.waits(running, turn) {
-				index := started % len(r.targets)
-				l := r.link(r.targets[index])
-				running[l] = time.Now()
-				go attempt(index, l)
-				started++
+			if r.waits(running, turn) {
+				next.Reset(min(r.stagger.Min, r.stagger.Max)) // A growing pause would overshoot the turn.
+				continue
 			}
+			index := started % len(r.targets)
+			l := r.link(r.targets[index])
+			running[l] = time.Now()
+			go attempt(index, l)
+			started++
 			next.Reset(r.stagger.Next())
 		case o := <-outcomes:
 			if o.err == nil {
