@@ -13,12 +13,12 @@ import (
 //	CONCH_TESTS=deep go test ./conchtest -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	t.Parallel()
-	for _, m := range []struct{ what, tests, file, old, new string }{
-		{"a crash is an orderly stop", "CrashReleasesNothing", "process.go", "c.world.Crash(p.peer)", ""},
-		{"a restart forgets notes", "StateSurvivesRestart", "../internal/virtual/disk.go", "return i.lastMemos, i.lastBlank", "return nil, false"},
-		{"a view lists 100 readers", "SuiteThroughPeers/many_readers", "../internal/node/lockstate.go", "range l.holds() {", "range l.holds()[:min(len(l.holds()), 100)] {"},
-		{"a client names no peers", "SuiteThroughClients/names_peers", "../client/session.go", "Peers: answer.GetWaitsFor(), ", ""},
+	for _, m := range []struct{ what, tests, in, old, new string }{
+		{"a crash is an orderly stop", "CrashReleasesNothing", "Cluster.Crash", "c.world.Crash(p.peer)", ""},
+		{"a restart forgets notes", "StateSurvivesRestart", "../internal/virtual/incarnation.Memos", "return i.lastMemos, i.lastBlank", "return nil, false"},
+		{"a view lists 100 readers", "SuiteThroughPeers/many_readers", "../internal/node/Node.lockState", "range l.holds() {", "range l.holds()[:min(len(l.holds()), 100)] {"},
+		{"a client names no peers", "SuiteThroughClients/names_peers", "../client/session.tell", "Peers: answer.GetWaitsFor(), ", ""},
 	} {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "1m")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")
 	}
 }

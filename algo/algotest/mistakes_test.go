@@ -17,7 +17,7 @@ import (
 // checks below run; the code itself has no switches.
 type mistake struct {
 	what     string // what goes wrong
-	file     string // below algo
+	in       string // the function, after its directory below algo
 	old, new string // old is there exactly once
 	by       string // the checks that must catch it
 	also     []edit // further edits, where a rule has two legs
@@ -25,7 +25,7 @@ type mistake struct {
 }
 
 // edit replaces old, which is there exactly once, by new.
-type edit struct{ file, old, new string }
+type edit struct{ in, old, new string }
 
 // everyMistake lists them all, relay's last.
 func everyMistake() []mistake {
@@ -61,8 +61,8 @@ func TestMistakes(t *testing.T) {
 
 // edits lists what is to be edited.
 func (m mistake) edits() (list []overlay.Edit) {
-	for _, e := range append([]edit{{m.file, m.old, m.new}}, m.also...) {
-		list = append(list, overlay.Edit{File: filepath.Join("..", e.file), Old: e.old, New: e.new})
+	for _, e := range append([]edit{{m.in, m.old, m.new}}, m.also...) {
+		list = append(list, overlay.Edit{In: filepath.Join("..", e.in), Old: e.old, New: e.new})
 	}
 	return list
 }
@@ -75,7 +75,7 @@ func (m mistake) checks() map[string]overlay.Tests {
 	// Two algorithms are enough for the code that all of them share.
 	about := cmp.Or(m.algorithm(), "ricart-agrawala|token-ring")
 	suite := "^TestConformance$/^(" + about + ")$/"
-	own := "../" + filepath.Dir(m.file)
+	own := "../" + filepath.Dir(m.in)
 	return map[string]overlay.Tests{
 		"random":   in(".", suite+"^random$"),
 		"open":     in(".", suite+"^open$"),
@@ -98,12 +98,12 @@ func (m mistake) checks() map[string]overlay.Tests {
 	}
 }
 
-// algorithm names the algorithm that the file is part of, or none if several
+// algorithm names the algorithm that the edited function is part of, or none if several
 // share it. Packages are called like their algorithms, without dashes and
 // without what says more than is needed inside algo ("token-ring" is ring).
 func (m mistake) algorithm() string {
 	for _, name := range roster.Names() {
-		if strings.HasSuffix(strings.ReplaceAll(name, "-", ""), filepath.Dir(m.file)) {
+		if strings.HasSuffix(strings.ReplaceAll(name, "-", ""), filepath.Dir(m.in)) {
 			return name
 		}
 	}

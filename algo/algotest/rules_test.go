@@ -17,8 +17,8 @@ const (
 // unchecked keeps the checks quiet that look into the machines, so that a run goes on until
 // everybody can see what is wrong.
 var unchecked = []edit{
-	{"../internal/lab/play/world.go", "true, roster.Invariant(s.Algorithm)", "true, nil"},
-	{"../internal/lab/sim/local.go", "if r.err = p.process.Check(); r.err == nil {", "if false {"},
+	{"../internal/lab/play/newWorld", "true, roster.Invariant(s.Algorithm)", "true, nil"},
+	{"../internal/lab/sim/local.step", "if r.err = p.process.Check(); r.err == nil {", "if false {"},
 }
 
 // rules are the handful for each algorithm that shows most.

@@ -1,7 +1,6 @@
 package sqltest
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/internal/lab/longtest"
@@ -10,21 +9,21 @@ import (
 
 // mistakes are the rules of fence/sql.go, each broken on purpose. SQLite shows all
 // but the last, which only PostgreSQL can.
-var mistakes = []struct{ what, run, old, new string }{
-	{"an equal token is refused", "/SQLite", "conch_fence.token <= $9", "conch_fence.token < $9"},
-	{"an older token is taken", "/SQLite", "\nWHERE conch_fence.token <= $9", ""},
-	{"a newer token is refused", "/SQLite", "conch_fence.token <= $9", "conch_fence.token >= $9"},
-	{"the highest token is not raised", "/SQLite", "ELSE excluded.token", "ELSE conch_fence.token"},
-	{"no token is looked at", "/SQLite", "if err := token.Check(); err != nil {", "if err := token.Check(); false {"},
-	{"a name is another lock's when it is typed differently", "/SQLite", "token > $9)", "token < 0)"},
-	{"who takes names as they are typed sees no newer token", "/SQLite", "if lock != h.lock {", "if false {"},
-	{"who shares a lock is refused when a later holder has written", "/SQLite", "int64(h.lowest)}", "int64(token)}"},
-	{"who shares a lock lets in again whom a later holder has kept out", "/SQLite", "THEN conch_fence.token", "THEN excluded.token"},
-	{"who shares a lock is refused under a name as it was typed", "/SQLite", "int64(h.lowest), lock", "int64(token), lock"},
-	{"the check comes after the write", "/SQLite", "\tif err := Check(ctx, tx, lock, token); err != nil {\n\t\treturn err\n\t}\n\tif err := write(tx); err != nil {", "\tif err := write(tx); err != nil {\n\t\treturn err\n\t}\n\ttx.Commit()\n\tif err := Check(ctx, tx, lock, token); err != nil {"},
-	{"a refused transaction is committed", "/SQLite", "\tif err := Check(ctx, tx, lock, token); err != nil {", "\tif err := Check(ctx, tx, lock, token); err != nil {\n\t\twrite(tx)\n\t\ttx.Commit()"},
-	{"a failed write is committed", "/SQLite", "\tif err := write(tx); err != nil {", "\tif err := write(tx); err != nil {\n\t\ttx.Commit()"},
-	{"the check is not in the transaction", "/PostgreSQL", "\tif err := Check(ctx, tx, lock, token); err != nil {", "\tapart, err := db.BeginTx(ctx, options)\n\tif err != nil {\n\t\treturn err\n\t}\n\terr = Check(ctx, apart, lock, token)\n\tapart.Commit()\n\tif err != nil {"},
+var mistakes = []struct{ what, run, in, old, new string }{
+	{"an equal token is refused", "/SQLite", "../raiseSQL", "conch_fence.token <= $9", "conch_fence.token < $9"},
+	{"an older token is taken", "/SQLite", "../raiseSQL", "\nWHERE conch_fence.token <= $9", ""},
+	{"a newer token is refused", "/SQLite", "../raiseSQL", "conch_fence.token <= $9", "conch_fence.token >= $9"},
+	{"the highest token is not raised", "/SQLite", "../raiseSQL", "ELSE excluded.token", "ELSE conch_fence.token"},
+	{"no token is looked at", "/SQLite", "../check", "if err := token.Check(); err != nil {", "if err := token.Check(); false {"},
+	{"a name is another lock's when it is typed differently", "/SQLite", "../raiseSQL", "token > $9)", "token < 0)"},
+	{"who takes names as they are typed sees no newer token", "/SQLite", "../Check", "if lock != h.lock {", "if false {"},
+	{"who shares a lock is refused when a later holder has written", "/SQLite", "../Check", "int64(h.lowest)}", "int64(token)}"},
+	{"who shares a lock lets in again whom a later holder has kept out", "/SQLite", "../raiseSQL", "THEN conch_fence.token", "THEN excluded.token"},
+	{"who shares a lock is refused under a name as it was typed", "/SQLite", "../Check", "int64(h.lowest), lock", "int64(token), lock"},
+	{"the check comes after the write", "/SQLite", "../InTx", "\tif err := Check(ctx, tx, lock, token); err != nil {\n\t\treturn err\n\t}\n\tif err := write(tx); err != nil {", "\tif err := write(tx); err != nil {\n\t\treturn err\n\t}\n\ttx.Commit()\n\tif err := Check(ctx, tx, lock, token); err != nil {"},
+	{"a refused transaction is committed", "/SQLite", "../InTx", "\tif err := Check(ctx, tx, lock, token); err != nil {", "\tif err := Check(ctx, tx, lock, token); err != nil {\n\t\twrite(tx)\n\t\ttx.Commit()"},
+	{"a failed write is committed", "/SQLite", "../InTx", "\tif err := write(tx); err != nil {", "\tif err := write(tx); err != nil {\n\t\ttx.Commit()"},
+	{"the check is not in the transaction", "/PostgreSQL", "../InTx", "\tif err := Check(ctx, tx, lock, token); err != nil {", "\tapart, err := db.BeginTx(ctx, options)\n\tif err != nil {\n\t\treturn err\n\t}\n\terr = Check(ctx, apart, lock, token)\n\tapart.Commit()\n\tif err != nil {"},
 }
 
 // TestMistakes makes every mistake and demands that a test catches it:
@@ -32,10 +31,6 @@ var mistakes = []struct{ what, run, old, new string }{
 //	cd fence/sqltest && CONCH_TESTS=deep go test -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		file := "../sql.go"
-		if strings.Contains(m.old, "token.Check()") {
-			file = "../fence.go"
-		}
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: file, Old: m.old, New: m.new}, "(Check|Shared|Names|Rollback|Crowd|OneAtATime)"+m.run, "5m")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "(Check|Shared|Names|Rollback|Crowd|OneAtATime)"+m.run, "5m")
 	}
 }

@@ -11,10 +11,10 @@ import (
 //
 //	CONCH_TESTS=deep go test ./internal/audit -run TestMistakes -v
 func TestMistakes(t *testing.T) {
-	for _, m := range []struct{ what, old, new string }{
-		{"refusals push the ends out", "if len(ends) > 0 {", "if false {"},
-		{"the ends have no limit", "for int64(len(ends)) > l.limit {", "for false {"},
+	for _, m := range []struct{ what, in, old, new string }{
+		{"refusals push the ends out", "Log.makeRoom", "if len(ends) > 0 {", "if false {"},
+		{"the ends have no limit", "Log.appendEnds", "for int64(len(ends)) > l.limit {", "for false {"},
 	} {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: "rotate.go", Old: m.old, New: m.new}, "DisplaceNoEnd|OldestEnds", "2m", ".")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "DisplaceNoEnd|OldestEnds", "2m", ".")
 	}
 }

@@ -8,13 +8,13 @@ import (
 )
 
 // mistakes let the clock go back, or read what it has not read yet, or read long ago.
-var mistakes = []struct{ what, old, new string }{
-	{"a steered clock is believed", "passed - passed/10", "passed"},
-	{"a sleep is missed while a reading is carried on", "last != nil && !hasMoved(wall-before, last.shift)", "last != nil"},
-	{"a sleep is missed", "known == nil || hasMoved(wall-after, known.shift)", "known == nil"},
-	{"a reading is carried on that is old already", "case after-before > precision:", "case after < before:"},
-	{"a reading is carried on for ever", "passed < carried", "passed < 1000*carried"},
-	{"an older reading takes the place of a newer one", "c.last.CompareAndSwap(last, next):", "c.last.Swap(next) != next:"},
+var mistakes = []struct{ what, in, old, new string }{
+	{"a steered clock is believed", "awake.now", "passed - passed/10", "passed"},
+	{"a sleep is missed while a reading is carried on", "awake.now", "last != nil && !hasMoved(wall-before, last.shift)", "last != nil"},
+	{"a sleep is missed", "awake.now", "known == nil || hasMoved(wall-after, known.shift)", "known == nil"},
+	{"a reading is carried on that is old already", "awake.now", "case after-before > precision:", "case after < before:"},
+	{"a reading is carried on for ever", "awake.now", "passed < carried", "passed < 1000*carried"},
+	{"an older reading takes the place of a newer one", "awake.now", "c.last.CompareAndSwap(last, next):", "c.last.Swap(next) != next:"},
 }
 
 // TestMistakes makes every mistake and demands that a test notices:
@@ -22,6 +22,6 @@ var mistakes = []struct{ what, old, new string }{
 //	CONCH_TESTS=deep go test ./internal/clock -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: "clock_linux.go", Old: m.old, New: m.new}, "Awake", "1m")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "Awake", "1m")
 	}
 }

@@ -14,10 +14,10 @@ import (
 //
 //	CONCH_TESTS=deep go test ./internal/local -run TestMistakes -v
 func TestMistakes(t *testing.T) {
-	for _, m := range []struct{ what, old, new string }{
-		{"a user with two peers gets one of them", "&& !leadsTo(list, info) {", "&& !leadsTo(list, info) && false {"},
-		{"a wrong file leads to the user's own peer", `return "", fmt.Errorf("%s: %w", file, err)`, "return own, nil"},
+	for _, m := range []struct{ what, in, old, new string }{
+		{"a user with two peers gets one of them", "defaultAddr", "&& !leadsTo(list, info) {", "&& !leadsTo(list, info) && false {"},
+		{"a wrong file leads to the user's own peer", "defaultAddr", `return "", fmt.Errorf("%s: %w", file, err)`, "return own, nil"},
 	} {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: "default.go", Old: m.old, New: m.new}, "AddrFile|TwoPeers", "2m", ".")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "AddrFile|TwoPeers", "2m", ".")
 	}
 }

@@ -10,13 +10,13 @@ import (
 // TestMistakes breaks the rules of the record, and demands that a test notices.
 func TestMistakes(t *testing.T) {
 	t.Parallel()
-	for _, m := range []struct{ what, tests, file, old, new string }{
-		{"a period behind the horizon runs", "BacklogOfPeriods", "attempt.go", "if m.tooOld(key) {", "if false {"},
-		{"a dropped key leaves no fingerprint", "BacklogOfKeys", "forgotten.go", "m.keepLowest(slices.Concat(f.GetFingerprints(), fingerprint(key)))", ""},
-		{"the horizon passes a period that lasts", "TwoLengths", "forgotten.go", "ok && !p.End().After(now) && (end.IsZero() || p.End().Before(end))", "ok && end.IsZero()"},
-		{"earlier versions drop nothing", "EarlierVersion", "forgotten.go", "if bytes.Equal(f.GetNewest(), newest) {", "if true {"},
-		{"no room is reserved for the result", "Room", "attempt.go", "m.kept.Padding = make([]byte, lacks)", ""},
+	for _, m := range []struct{ what, tests, in, old, new string }{
+		{"a period behind the horizon runs", "BacklogOfPeriods", "Memo.Check", "if m.tooOld(key) {", "if false {"},
+		{"a dropped key leaves no fingerprint", "BacklogOfKeys", "Memo.leaveFingerprint", "m.keepLowest(slices.Concat(f.GetFingerprints(), fingerprint(key)))", ""},
+		{"the horizon passes a period that lasts", "TwoLengths", "Memo.nextToDrop", "ok && !p.End().After(now) && (end.IsZero() || p.End().Before(end))", "ok && end.IsZero()"},
+		{"earlier versions drop nothing", "EarlierVersion", "Memo.catchUp", "if bytes.Equal(f.GetNewest(), newest) {", "if true {"},
+		{"no room is reserved for the result", "Room", "Memo.reserve", "m.kept.Padding = make([]byte, lacks)", ""},
 	} {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "2m")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")
 	}
 }

@@ -8,20 +8,20 @@ import (
 )
 
 // mistakes are rules of steering and of time, each broken on purpose, and the tests that must notice.
-var mistakes = []struct{ what, tests, file, old, new string }{
-	{"any hold of the lock is meant", "SteerMeans", "shares.go", "if l.hold != nil && l.hold.token == token {", "if l.hold != nil {"},
-	{"nobody hears that it was asked", "Changed", "steer.go", "	n.notify(name)\n", ""},
-	{"nobody hears that another one waits", "Changed", "locks.go", "		n.together(l)\n		n.notify(l.name)\n	}\n	if w", "		n.together(l)\n	}\n	if w"},
-	{"nobody hears that somebody gives up", "Changed", "locks.go", "	n.notify(l.name)\n	if i == 0", "	if i == 0"},
-	{"the process is ticked by a slow timer", "SlowTimers", "lease.go", "tickMin))))", "tickMin)*10/9)))"},
-	{"nobody hears of steps", "Changed", "step.go", "	n.notify(in.Lock)\n", ""},
-	{"a hold that was ended is left at once", "ForcedHold", "../lease/lease.go", "schedule(l, l.deadline)", "schedule(l, 0)"},
-	{"a hold that was ended is renewed", "ForcedHold", "../lease/lease.go", "\tif l.cause != nil {\n\t\treturn false\n\t}\n", ""},
-	{"nothing ends it when its lease does", "ForcedHold", "../lease/lease.go", "schedule(l, l.deadline)", "remove(l)"},
-	{"its caller is not told", "ForcedHold", "steer.go", "h.Ask(w.By, w.Reason, cause)", "_ = cause"},
-	{"a context ends by a slow timer", "SlowTimers", "../lease/guard.go", "clock.Timer(time.Duration(wait))", "clock.Timer(time.Duration(wait*10/9))"},
-	{"a voter with a full disk says nothing", "FullDisks", "../../algo/relay/recall.go", "if v.failing || ", "if "},
-	{"a writer waits for a dead voter in place of a full one", "FullDiskAndDead", "../../algo/relay/register.go", " || !r.reaches(v) && r.needs(v)", ""},
+var mistakes = []struct{ what, tests, in, old, new string }{
+	{"any hold of the lock is meant", "SteerMeans", "lock.find", "if l.hold != nil && l.hold.token == token {", "if l.hold != nil {"},
+	{"nobody hears that it was asked", "Changed", "Node.steer", "	n.notify(name)\n", ""},
+	{"nobody hears that another one waits", "Changed", "Node.enqueue", "		n.together(l)\n		n.notify(l.name)\n	}\n	if w", "		n.together(l)\n	}\n	if w"},
+	{"nobody hears that somebody gives up", "Changed", "Node.abandon", "	n.notify(l.name)\n	if i == 0", "	if i == 0"},
+	{"the process is ticked by a slow timer", "SlowTimers", "Node.arm", "tickMin))))", "tickMin)*10/9)))"},
+	{"nobody hears of steps", "Changed", "Node.carryOut", "	n.notify(in.Lock)\n", ""},
+	{"a hold that was ended is left at once", "ForcedHold", "../lease/Lease.end", "schedule(l, l.deadline)", "schedule(l, 0)"},
+	{"a hold that was ended is renewed", "ForcedHold", "../lease/Lease.Extend", "\tif l.cause != nil {\n\t\treturn false\n\t}\n", ""},
+	{"nothing ends it when its lease does", "ForcedHold", "../lease/Lease.end", "schedule(l, l.deadline)", "remove(l)"},
+	{"its caller is not told", "ForcedHold", "Node.steer", "h.Ask(w.By, w.Reason, cause)", "_ = cause"},
+	{"a context ends by a slow timer", "SlowTimers", "../lease/Guard.arm", "clock.Timer(time.Duration(wait))", "clock.Timer(time.Duration(wait*10/9))"},
+	{"a voter with a full disk says nothing", "FullDisks", "../../algo/relay/voter.store", "if v.failing || ", "if "},
+	{"a writer waits for a dead voter in place of a full one", "FullDiskAndDead", "../../algo/relay/register.refused", " || !r.reaches(v) && r.needs(v)", ""},
 }
 
 // TestMistakes makes every mistake and demands that a test notices:
@@ -29,6 +29,6 @@ var mistakes = []struct{ what, tests, file, old, new string }{
 //	CONCH_TESTS=deep go test ./internal/node -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "1m")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")
 	}
 }

@@ -282,25 +282,25 @@ func TestResumeIsWithdrawn(t *testing.T) {
 }
 
 func TestMistakesOfMoves(t *testing.T) {
-	for _, m := range []struct{ what, tests, file, old, new string }{
-		{"an abandoned hold is released", "HoldMoves", "../node/carried.go", "case h.carried != nil:", "case false:"},
-		{"a closing peer releases a carried hold", "HoldMoves", "../node/locks.go", "n.evict(h,", "n.leave(h,"},
-		{"the end of a lease releases a carried hold", "OldLeaseEnds", "../node/lease.go", "n.evict(h,", "n.leave(h,"},
-		{"a hold that has moved counts as lost", "HoldMoves", "../node/lease.go", "= trace.LetGo, true", "= trace.Lost, true"},
-		{"a forced end leaves the ticket valid", "SteerMoved", "../node/steer.go", "w.End && h.carried != nil", "false"},
-		{"a withdrawn hold is renewed", "ResumeIsWithdrawn", "../node/resume.go", "n.withdrawn = append(n.withdrawn, h)", ""},
-		{"a peer forgets that it was outlived", "RebootWaits", "../node/node.go", "carries && carrier", "false && carries && carrier"},
-		{"a peer without a directory does, too", "SurvivesAllPeers", "sessions.go", "max(s.all.outlived, end)", "0"},
-		{"the end of a session is an unlock", "HoldMoves", "sessions.go", "s.abandon(w, errEnded, lost)", "s.giveBack(w, errEnded, lost)"},
-		{"the death of any process is an unlock", "HoldMoves", "caller.go", "if s.alone {", "if true {"},
-		{"a silent program keeps its hold", "IsNotResumed", "silent.go", "s.patience() / 2", "s.patience() * 2"},
-		{"a stop waits for holds with tickets", "TicketWhileStopping", "drain.go", "if !w.letGo {", "if true {"},
-		{"renewals are not pushed", "NotesMove", "moves.go", "m.Renewed = s.refresh", "m.Renewed = func() {}"},
-		{"a call from before the move is admitted", "NotesMove", "wishes.go", "sequence: r.first", ""},
-		{"a late Resume keeps the lock", "ResumeAfterRelease", "wishes.go", "case s.released(w):", "case false:"},
-		{"anybody may show a ticket", "ResumeNeedsRight", "wishes.go", "case r.denied:", "case r.denied && r.move == nil:"},
-		{"a damaged ticket goes to the voters", "BadTickets", "tickets.go", " || !t.wellFormed()", ""},
+	for _, m := range []struct{ what, tests, in, old, new string }{
+		{"an abandoned hold is released", "HoldMoves", "../node/Hold.Abandon", "case h.carried != nil:", "case false:"},
+		{"a closing peer releases a carried hold", "HoldMoves", "../node/Node.giveUp", "n.evict(h,", "n.leave(h,"},
+		{"the end of a lease releases a carried hold", "OldLeaseEnds", "../node/Node.endExpired", "n.evict(h,", "n.leave(h,"},
+		{"a hold that has moved counts as lost", "HoldMoves", "../node/Node.drop", "= trace.LetGo, true", "= trace.Lost, true"},
+		{"a forced end leaves the ticket valid", "SteerMoved", "../node/Node.steer", "w.End && h.carried != nil", "false"},
+		{"a withdrawn hold is renewed", "ResumeIsWithdrawn", "../node/Node.resumed", "n.withdrawn = append(n.withdrawn, h)", ""},
+		{"a peer forgets that it was outlived", "RebootWaits", "../node/Node.stop", "carries && carrier", "false && carries && carrier"},
+		{"a peer without a directory does, too", "SurvivesAllPeers", "session.lease", "max(s.all.outlived, end)", "0"},
+		{"the end of a session is an unlock", "HoldMoves", "session.end", "s.abandon(w, errEnded, lost)", "s.giveBack(w, errEnded, lost)"},
+		{"the death of any process is an unlock", "HoldMoves", "session.die", "if s.alone {", "if true {"},
+		{"a silent program keeps its hold", "IsNotResumed", "session.lapses", "s.patience() / 2", "s.patience() * 2"},
+		{"a stop waits for holds with tickets", "TicketWhileStopping", "sessions.drain", "if !w.letGo {", "if true {"},
+		{"renewals are not pushed", "NotesMove", "session.checkResume", "m.Renewed = s.refresh", "m.Renewed = func() {}"},
+		{"a call from before the move is admitted", "NotesMove", "session.find", "sequence: r.first", ""},
+		{"a late Resume keeps the lock", "ResumeAfterRelease", "session.answer", "case s.released(w):", "case false:"},
+		{"anybody may show a ticket", "ResumeNeedsRight", "session.find", "case r.denied:", "case r.denied && r.move == nil:"},
+		{"a damaged ticket goes to the voters", "BadTickets", "parseTicket", " || !t.wellFormed()", ""},
 	} {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, m.tests, "1m")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")
 	}
 }

@@ -9,15 +9,15 @@ import (
 
 // These are mistakes of the runtime around package membership.
 func TestMistakes(t *testing.T) {
-	for _, m := range []struct{ what, test, file, old, new string }{
-		{"A5: a voter answers although its disk is full", "FullDisk", "../node/adopt.go", "return err == nil", "return true"},
-		{"A6: an empty directory is a founder's", "WipedVoterMeetsOneThatWasAway", "../../managed.go", "blank || !votes", "blank && !votes"},
-		{"A6: a peer without the setting is a founder", "PeerWithoutTheSettingFollows", "../../managed.go", "= membership.Nobody", "= algo.Founder"},
-		{"A9: a managed directory starts without the setting", "VoterWithoutTheSetting", "../../managed.go", "case a.Managed && !cfg.Managed:", "case false:"},
-		{"A10: the bound is not raised", "CrashAfterNewTTL", "../node/adopt.go", "&& bound > a.bound", "&& false"},
-		{"A10: the bound is lowered too soon", "CrashAfterNewTTL", "../node/adopt.go", " || n.now < a.lapses || a.config.Version > 0 && n.now < n.settles()", ""},
-		{"a stream keeps its heartbeat", "HeartbeatsFollowTheTTL", "../transport/link/in.go", "in.beat.Store(int64(beatOf(h.TTL)))", "in.beat.Store(int64(beatOf(t.cfg.TTL)))"},
+	for _, m := range []struct{ what, test, in, old, new string }{
+		{"A5: a voter answers although its disk is full", "FullDisk", "../node/Node.keep", "return err == nil", "return true"},
+		{"A6: an empty directory is a founder's", "WipedVoterMeetsOneThatWasAway", "../../optIn", "blank || !votes", "blank && !votes"},
+		{"A6: a peer without the setting is a founder", "PeerWithoutTheSettingFollows", "../../Peer.openAgreement", "= membership.Nobody", "= algo.Founder"},
+		{"A9: a managed directory starts without the setting", "VoterWithoutTheSetting", "../../Peer.openAgreement", "case a.Managed && !cfg.Managed:", "case false:"},
+		{"A10: the bound is not raised", "CrashAfterNewTTL", "../node/Node.keep", "&& bound > a.bound", "&& false"},
+		{"A10: the bound is lowered too soon", "CrashAfterNewTTL", "../node/Node.shortenBound", " || n.now < a.lapses || a.config.Version > 0 && n.now < n.settles()", ""},
+		{"a stream keeps its heartbeat", "HeartbeatsFollowTheTTL", "../transport/link/incoming.hello", "in.beat.Store(int64(beatOf(h.TTL)))", "in.beat.Store(int64(beatOf(t.cfg.TTL)))"},
 	} {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, "^Test"+m.test+"$", "2m")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "2m")
 	}
 }

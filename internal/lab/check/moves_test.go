@@ -91,16 +91,16 @@ func TestMoves(t *testing.T) {
 }
 
 func TestMistakesOfMoves(t *testing.T) {
-	for _, m := range []struct{ what, file, old, new string }{
-		{"letting go ends a hold", "moves.go", "case trace.LetGo:\n\t\tdelete(j.carriers, e.Who)\n\tcase trace.Exit,", "case trace.LetGo, trace.Exit,"},
-		{"a hold with a ticket dies with its peer", "moves.go", "case trace.Ticket, trace.LetGo,", "case trace.LetGo,"},
-		{"only the first lease counts", "moves.go", "j.leases[e.Who] = e.At.Add(e.Lease)", ""},
-		{"a hold that ran out is not looked at again", "moves.go", "j = c.revive(l, j.hold, e)", "return"},
-		{"a late renewal revives a hold that has left", "moves.go", "if j.left = true; j.hold", "if j.hold"},
-		{"a hold that is not resumed is compared with nobody", "moves.go", "j.hold.endIndex = math.MaxUint64\n\tc.end(l, new(turn), j.hold, how, nil)", "j.hold.endIndex, j.hold.pairs = math.MaxUint64, nil\n\tc.end(l, new(turn), j.hold, how, nil)"},
-		{"any token can be resumed", "moves.go", "!e.Past.Blind &&", "false &&"},
-		{"a hold ends at the peer where it entered", "holds.go", "e.Pos, e.Who, e.Index", "e.Pos, h.who, e.Index"},
+	for _, m := range []struct{ what, in, old, new string }{
+		{"letting go ends a hold", "checker.follow", "case trace.LetGo:\n\t\tdelete(j.carriers, e.Who)\n\tcase trace.Exit,", "case trace.LetGo, trace.Exit,"},
+		{"a hold with a ticket dies with its peer", "checker.follow", "case trace.Ticket, trace.LetGo,", "case trace.LetGo,"},
+		{"only the first lease counts", "checker.carry", "j.leases[e.Who] = e.At.Add(e.Lease)", ""},
+		{"a hold that ran out is not looked at again", "checker.carry", "j = c.revive(l, j.hold, e)", "return"},
+		{"a late renewal revives a hold that has left", "checker.follow", "if j.left = true; j.hold", "if j.hold"},
+		{"a hold that is not resumed is compared with nobody", "checker.strand", "j.hold.endIndex = math.MaxUint64\n\tc.end(l, new(turn), j.hold, how, nil)", "j.hold.endIndex, j.hold.pairs = math.MaxUint64, nil\n\tc.end(l, new(turn), j.hold, how, nil)"},
+		{"any token can be resumed", "checker.depart", "!e.Past.Blind &&", "false &&"},
+		{"a hold ends at the peer where it entered", "checker.end", "e.Pos, e.Who, e.Index", "e.Pos, h.who, e.Index"},
 	} {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{File: m.file, Old: m.old, New: m.new}, "TestMoves", "1m")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "TestMoves", "1m")
 	}
 }

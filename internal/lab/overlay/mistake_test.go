@@ -2,12 +2,16 @@ package overlay
 
 import (
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/internal/lab/longtest"
 )
 
-const sample = "testdata/sample/sample_test.go"
+const sample = "testdata/sample/answer"
 
 func TestOnlyAssertionsCatch(t *testing.T) {
 	longtest.Skip(t)
@@ -35,10 +39,34 @@ func TestOnlyAssertionsCatch(t *testing.T) {
 	}
 }
 
-func TestEditAppliesOnce(t *testing.T) {
-	for old, applies := range map[string]bool{"return 42": true, "return 43": false, "42": false} {
-		if err := Check([]Edit{{sample, old, ""}}); (err == nil) != applies {
-			t.Errorf("replacing %q: got error %v", old, err)
+func TestEditNamesADeclaration(t *testing.T) {
+	const code = `package p
+
+const limit = 1
+
+func one() int { return 1 }
+
+func (q *queue[T]) one() int { return 1 }
+
+func two() int { return 1 + 1 }
+`
+	dir := t.TempDir()
+	file := filepath.Join(dir, "p.go")
+	if err := os.WriteFile(file, []byte(code), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ in, old, want string }{
+		{"one", "1", "func one() int { return X }"},
+		{"queue.one", "1", "T]) one() int { return X }"},
+		{"limit", "1", "limit = X"},
+		{"two", "1", "there 2 times"},
+		{"two", "3", "there 0 times"},
+		{"three", "1 + 1", "not there, but in two"},
+		{"one", "}\n\nfunc (q", "there 0 times"},
+	} {
+		edited, err := apply([]Edit{{filepath.Join(dir, c.in), c.old, "X"}})
+		if got := fmt.Sprint(edited[file], err); !strings.Contains(got, c.want) || strings.Count(edited[file], "X") > 1 {
+			t.Errorf("replacing %q in %s: got %s, want %s", c.old, c.in, got, c.want)
 		}
 	}
 }

@@ -8,44 +8,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/conchlock/conch/internal/lab/longtest"
 )
-
-// Edit replaces Old, which is in File exactly once, by New.
-type Edit struct{ File, Old, New string }
-
-// Check returns an error if an edit has nothing to replace, or not only one.
-func Check(edits []Edit) error {
-	_, err := apply(edits)
-	return err
-}
-
-// apply returns what the edits make of each file, by its absolute path.
-func apply(edits []Edit) (map[string]string, error) {
-	edited := make(map[string]string)
-	for _, e := range edits {
-		file, err := filepath.Abs(e.File)
-		if err != nil {
-			return nil, err
-		}
-		code, before := edited[file]
-		if !before {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				return nil, err
-			}
-			code = string(text)
-		}
-		if n := strings.Count(code, e.Old); n != 1 {
-			return nil, fmt.Errorf("%s has %d times, not once: %s", e.File, n, e.Old)
-		}
-		edited[file] = strings.Replace(code, e.Old, e.New, 1)
-	}
-	return edited, nil
-}
 
 // Test runs "go test" with args at the level "all" while edits are in place, and returns what it
 // printed. The error is nil if the tests passed.
