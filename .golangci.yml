@@ -75,7 +75,7 @@ linters:
         # The library runs without the code that plays and judges runs.
         lab-is-no-part-of-a-peer:
           list-mode: lax
-          files: ["!$test", "!${base-path}/{algo/algotest,bench,cmd,internal/lab}/**"]
+          files: ["!$test", "!${base-path}/{algo/algotest,bench,cmd,internal/lab,internal/testkit}/**"]
           deny: [pkg: github.com/conchlock/conch/internal/lab/]
         # The node declares the transport that it needs, so links in memory serve it too.
         node-knows-no-grpc:

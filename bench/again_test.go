@@ -5,7 +5,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo/roster"
-	"github.com/conchlock/conch/internal/certs/certstest"
+	"github.com/conchlock/conch/internal/testkit/certstest"
 	"github.com/conchlock/conch/metrics"
 )
 

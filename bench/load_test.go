@@ -21,9 +21,9 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/certs/certstest"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
+	"github.com/conchlock/conch/internal/testkit/certstest"
 )
 
 // The benchmarks in this file run three voters and their programs as processes, with the default

@@ -12,7 +12,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/certs/certstest"
+	"github.com/conchlock/conch/internal/testkit/certstest"
 )
 
 // certificates issues one for each of so many peers, and returns their directory.

@@ -13,9 +13,9 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/lab/mutextest"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
+	"github.com/conchlock/conch/internal/testkit/mutextest"
 )
 
 // addresses returns free loopback addresses for so many peers.

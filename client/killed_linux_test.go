@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/lab/pulse"
+	"github.com/conchlock/conch/internal/testkit/pulse"
 )
 
 // askEnv makes of this test's program one that asks for lock x at an address.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 func (n *slowNet) lock(m *conch.Mutex, options ...conch.Option) *conch.Hold {
@@ -128,7 +128,7 @@ func TestExpiredHoldIsCancelled(t *testing.T) {
 func TestRandomLateCalls(t *testing.T) {
 	t.Parallel()
 	seeds := longtest.Pick[uint64](10, 40, 1000)
-	if testing.Short() {
+	if longtest.Race {
 		seeds = 10
 	}
 	for seed := range seeds {

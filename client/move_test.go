@@ -16,7 +16,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/view"
 )
 
@@ -100,7 +100,7 @@ func TestHoldMoves(t *testing.T) {
 func phases(t *testing.T, f failure, test func(*testing.T, *network, *conch.Hold)) {
 	t.Helper()
 	step := longtest.Pick(415*time.Millisecond, 83*time.Millisecond, 7*time.Millisecond)
-	if testing.Short() { // The race detector finds nothing new in more phases.
+	if longtest.Race { // The race detector finds nothing new in more phases.
 		step = 415 * time.Millisecond
 	}
 	for phase := time.Duration(0); phase < ttl/3; phase += step {

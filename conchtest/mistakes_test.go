@@ -3,8 +3,8 @@ package conchtest_test
 import (
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/lab/overlay"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
 // TestMistakes breaks the faults of a cluster, steering and errors, and demands that a test

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/conchtest"
-	"github.com/conchlock/conch/internal/lab/mutextest"
+	"github.com/conchlock/conch/internal/testkit/mutextest"
 )
 
 func TestSuiteThroughPeers(t *testing.T) {

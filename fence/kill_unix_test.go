@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // childEnv names the directory in which a child process is to write. The test
@@ -122,10 +122,7 @@ func TestKill(t *testing.T) {
 	log, whole := open(t, filepath.Join(dir, "log")), open(t, filepath.Join(dir, "whole"))
 	rng := rand.New(rand.NewPCG(1, 1))
 	writers := [2]*child{startChild(t, dir), startChild(t, dir)}
-	kills := 60
-	if testing.Short() {
-		kills = 12
-	}
+	kills := longtest.Pick(12, 60, 60)
 	last, written := Token(0), 0
 	for i := range kills {
 		writers[i%2].kill(t, 1+rng.IntN(5))

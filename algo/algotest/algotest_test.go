@@ -8,7 +8,7 @@ import (
 
 	"github.com/conchlock/conch/algo/algotest"
 	"github.com/conchlock/conch/algo/roster"
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // TestMain lets the heap grow: explorers keep what they reach, so that looking for

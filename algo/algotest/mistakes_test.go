@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/algo/roster"
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/lab/overlay"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
 // mistake is an edit that breaks a rule. It is laid over the code while the

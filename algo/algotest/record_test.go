@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/overlay"
+	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
 // recordings is where the page has them.

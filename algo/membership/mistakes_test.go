@@ -3,8 +3,8 @@ package membership_test
 import (
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/lab/overlay"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
 func TestMistakes(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // This is a model of how an empty memo goes for good (rules 50 to 52), small enough to visit every

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // Commands in docs/deploy.md and docs/operations.md print what these say they do, with real peers.
@@ -19,9 +19,7 @@ func TestChaptersOperations(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
 	}
-	if testing.Short() {
-		t.Skip("it crashes peers, and waits for leases")
-	}
+	longtest.SkipUnderRace(t)
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the figures of the chapters anew")
@@ -30,9 +30,7 @@ func TestChapters(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
 	}
-	if testing.Short() {
-		t.Skip("simulates for long")
-	}
+	longtest.SkipUnderRace(t)
 	t.Parallel()
 	for _, name := range append(roster.Names(), firstChapter) {
 		path, text := readChapter(t, name)

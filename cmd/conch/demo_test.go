@@ -15,7 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/compare"
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // TestDemo runs the demo as it is, with real processes, and then looks at what
@@ -36,8 +36,9 @@ func TestDemo(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.args, func(t *testing.T) {
-			if testing.Short() && strings.Contains(tt.args, "serf") {
-				t.Skip("each takes seconds; leave out -short")
+			if strings.Contains(tt.args, "serf") {
+				longtest.Skip(t)
+				longtest.SkipUnderRace(t)
 			}
 			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "run")
@@ -79,10 +80,10 @@ func toldBy(demo, story string) bool {
 	return legend != "" && strings.Contains(demo, legend) && strings.Contains(demo, told)
 }
 
-// briefTTL returns the TTL of demos that wait for leases to end. With -short it is longer, since
-// peers under the race detector cannot keep up with a short one on a small machine.
+// briefTTL returns the TTL of demos that wait for leases to end. It is longer under the race
+// detector, with which peers cannot keep up with a short one on a small machine.
 func briefTTL() string {
-	if testing.Short() {
+	if longtest.Race {
 		return "3s"
 	}
 	return "300ms"
@@ -208,9 +209,7 @@ func TestDemoReport(t *testing.T) {
 // asks everybody costs the same whatever the moments are.
 func TestCompareReal(t *testing.T) {
 	longtest.Skip(t)
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	longtest.SkipUnderRace(t)
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
 	code, stdout, stderr := runConch(t, "compare", "--real", "--algorithms", "ricart-agrawala,lamport", "--entries", "9", "--json")

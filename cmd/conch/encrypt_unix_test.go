@@ -16,9 +16,9 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/certs/certstest"
 	"github.com/conchlock/conch/internal/lab/cluster"
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/certstest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // secured is three peers that compete for a lock all the time, while their certificates or keys

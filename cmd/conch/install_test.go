@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 const modulePath = "github.com/conchlock/conch"

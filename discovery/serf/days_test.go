@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // freeAddr is an address where nobody listens.
@@ -224,10 +225,7 @@ func TestAllDownAndUp(t *testing.T) {
 // TestThirty starts thirty peers at once that all know one address.
 func TestThirty(t *testing.T) {
 	inMemory(t, func(t *testing.T, f *fabric) {
-		n := 30
-		if testing.Short() {
-			n = 10
-		}
+		n := longtest.Pick(10, 30, 30)
 		first := f.start(t, "p0")
 		begin := time.Now()
 		peers := []*peer{first}

@@ -3,8 +3,8 @@ package sqltest
 import (
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/lab/overlay"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
 // mistakes are the rules of fence/sql.go, each broken on purpose. SQLite shows all

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 const mainModule = "github.com/conchlock/conch"

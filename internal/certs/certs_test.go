@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/certs/certstest"
+	"github.com/conchlock/conch/internal/testkit/certstest"
 )
 
 // open opens the source of a certificate's file.

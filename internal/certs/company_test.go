@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/certs"
-	ct "github.com/conchlock/conch/internal/certs/certstest"
+	ct "github.com/conchlock/conch/internal/testkit/certstest"
 )
 
 const idOfA = "spiffe://example.org/peer/a"

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/certs"
-	ct "github.com/conchlock/conch/internal/certs/certstest"
+	ct "github.com/conchlock/conch/internal/testkit/certstest"
 )
 
 func must[T any](v T, err error) T {

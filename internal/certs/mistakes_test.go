@@ -3,8 +3,8 @@ package certs_test
 import (
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/lab/overlay"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
 // mistakes are ways to let in who has proven nothing.
@@ -19,8 +19,8 @@ var mistakes = []struct{ what, pkg, tests, in, old, new string }{
 	{"any trust domain passes for the pinned one", ".", "Names", "Names.Of", "!slices.Contains(n.domains, in)", "false"},
 	{"a host of a subdomain has a name", ".", "Names", "pattern.match", "ends && !subdomain", "ends && (subdomain || true)"},
 	{"a peer may say any name", "../transport", "Impostors", "../transport/proven", "id != (certs.Identity{Kind: certs.Peer, Name: string(name)})", "false"},
-	{"who does not use TLS is let in", "../..", "TLSRefuses", "../transport/door.admit", "isTLS || d.certs.Optional()", "isTLS || true"},
-	{"peers fall back to connections without TLS", "../..", "TLSRefuses", "../transport/Transport.connect", "errors.Is(err, certs.ErrPlain) && t.certs.Optional()", "errors.Is(err, certs.ErrPlain)"},
+	{"who does not use TLS is let in", "../apitest", "TLSRefuses", "../transport/door.admit", "isTLS || d.certs.Optional()", "isTLS || true"},
+	{"peers fall back to connections without TLS", "../apitest", "TLSRefuses", "../transport/Transport.connect", "errors.Is(err, certs.ErrPlain) && t.certs.Optional()", "errors.Is(err, certs.ErrPlain)"},
 }
 
 // TestMistakes makes every mistake and demands that a test catches it:

@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/conchlock/conch/internal/lab/pulse"
+	"github.com/conchlock/conch/internal/testkit/pulse"
 )
 
 // TestMain lets the test binary be what the tests need: Run takes over a whole

@@ -17,11 +17,11 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/certs/certstest"
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
+	"github.com/conchlock/conch/internal/testkit/certstest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // ingress is a real proxy. Its configuration, in testdata, passes on only what names localhost.

@@ -5,8 +5,8 @@ package local
 import (
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/lab/overlay"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
 // TestMistakes lets a program use another cluster than its user means, and demands that a test

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/certs/certstest"
+	"github.com/conchlock/conch/internal/testkit/certstest"
 )
 
 // With certificates any address is served at. At a loopback address programs may still come

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/certs/certstest"
+	"github.com/conchlock/conch/internal/testkit/certstest"
 )
 
 // pipes is a listener in memory.

@@ -3,8 +3,8 @@ package mux
 import (
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/lab/overlay"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
 // mistakes lose answers.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // readAll lets so many callers at each of these peers read lock x again and again. The function

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // docs/api/openapi.yaml says what the schema says. go generate ./proto/conch/v1

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -77,7 +78,7 @@ func used() int {
 // some with what they hold.
 func TestClientsDie(t *testing.T) {
 	clients := 10_000
-	if testing.Short() {
+	if !longtest.Wanted() || longtest.Race {
 		clients = 1000
 	}
 	peer := join(t)

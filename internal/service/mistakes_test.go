@@ -3,8 +3,8 @@ package service
 import (
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/lab/overlay"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
 // mistakes let programs do what no rule allows or mistreat silent ones, and the tests that must notice.

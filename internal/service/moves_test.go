@@ -10,8 +10,8 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/lab/overlay"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 

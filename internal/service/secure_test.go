@@ -12,8 +12,8 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/certs/certstest"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/testkit/certstest"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/testkit/linktest"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
-	"github.com/conchlock/conch/internal/transport/linktest"
 )
 
 // tapped is a connection that calls a function before each write, with a channel that is closed

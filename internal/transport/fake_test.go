@@ -14,12 +14,12 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/testkit/linktest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/codec"
 	"github.com/conchlock/conch/internal/transport/link"
-	"github.com/conchlock/conch/internal/transport/linktest"
 	"github.com/conchlock/conch/internal/transport/wire"
 )
 

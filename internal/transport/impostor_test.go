@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/transport/linktest"
+	"github.com/conchlock/conch/internal/testkit/linktest"
 	"github.com/conchlock/conch/internal/transport/wire"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/certs/certstest"
+	"github.com/conchlock/conch/internal/testkit/certstest"
+	"github.com/conchlock/conch/internal/testkit/linktest"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
-	"github.com/conchlock/conch/internal/transport/linktest"
 )
 
 // network is real gRPC over loopback, with a proxy on each way.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/conchlock/conch/internal/lab/pulse"
+	"github.com/conchlock/conch/internal/testkit/pulse"
 )
 
 func TestMain(m *testing.M) { os.Exit(pulse.Main(m)) }

@@ -12,9 +12,9 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/testkit/linktest"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
-	"github.com/conchlock/conch/internal/transport/linktest"
 )
 
 // pair starts a and b, which know each other by addresses of the form HOST:PORT, and a's

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/certs/certstest"
-	"github.com/conchlock/conch/internal/transport/linktest"
+	"github.com/conchlock/conch/internal/testkit/certstest"
+	"github.com/conchlock/conch/internal/testkit/linktest"
 )
 
 // log is a log that a test reads while it is written.

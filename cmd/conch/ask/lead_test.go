@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 func TestLeadPause(t *testing.T) {
@@ -33,9 +34,7 @@ func TestLeadPause(t *testing.T) {
 
 // The lead passes on when a command has ended, whatever its exit code; one at a time runs.
 func TestLeadPassesOn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
+	longtest.Skip(t)
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	log := filepath.Join(t.TempDir(), "log")
@@ -114,9 +113,7 @@ func TestOnceWithoutVoter(t *testing.T) {
 // A command does not wait until the leader's note is confirmed: in a new cluster that takes
 // all voters.
 func TestLeadBeforeNote(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
+	longtest.Skip(t)
 	t.Parallel()
 	addr := twoOfThree(t)
 	leads := filepath.Join(t.TempDir(), "leads")
@@ -130,9 +127,7 @@ func TestLeadBeforeNote(t *testing.T) {
 
 // Others see who leads. A signal ends the command first, and then conch lead with its code.
 func TestLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
+	longtest.Skip(t)
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	if code, _, stderr := runConch(t, "leader", "x", "--addr", addr); code != exit.False || !strings.Contains(stderr, "nobody holds it") {

@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // lockRun is one conch lock.
@@ -60,9 +61,7 @@ func (r *lockRun) end() int {
 
 // The command's exit code is conch lock's, and its environment says what it holds.
 func TestLockExitCodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
+	longtest.Skip(t)
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	self := os.Args[0]
@@ -282,9 +281,7 @@ func TestLockKeeperTyped(t *testing.T) {
 
 // A peer that is gone, or hangs, costs the command its lock: it is ended in time.
 func TestLockLost(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
+	longtest.Skip(t)
 	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
 		t.Run(sig.String(), func(t *testing.T) {
@@ -321,9 +318,7 @@ func TestLockTakesPart(t *testing.T) {
 // A span in the environment is shown to those who ask who holds the lock, and the command
 // has it as it was. What is none is named, and costs nothing else.
 func TestLockTraceparent(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
+	longtest.Skip(t)
 	_, addr := conchtest.Alone(t)
 	for _, tt := range []struct{ env, want, err string }{
 		{"", "", ""},

@@ -11,14 +11,13 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // A command succeeds once for each key, and conch why says who has done it. One that fails
 // leaves the rest to the next.
 func TestLockOnce(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
+	longtest.Skip(t)
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	log := filepath.Join(t.TempDir(), "log")

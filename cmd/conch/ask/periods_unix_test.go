@@ -16,7 +16,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/cluster"
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // Three machines come for a job in each period, as cron has them, while peers are killed: now
@@ -25,9 +25,7 @@ import (
 //
 // Time is the test's: the key is that of --every 1h at the hour that it has come to.
 func TestPeriods(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
+	longtest.Skip(t)
 	t.Parallel()
 	c := conchtest.Three(t, "", time.Second)
 	dir, job := newJob(t)

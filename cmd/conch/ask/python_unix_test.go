@@ -14,8 +14,8 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // python is a program for the conch.py of the first releases, which the package in clients/python
@@ -70,9 +70,7 @@ func (p *python) ends(t *testing.T) {
 // A Python program holds a lock for much longer than a lease lasts, with a token that
 // grows, and gives it back; who waits too long is told.
 func TestPythonLocks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
+	longtest.Skip(t)
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	p := startPython(t, addr, `
@@ -152,9 +150,6 @@ with Conch(label="a test").lock("x") as hold:
 // A Python program whose peer is killed, or hangs, is told before the lease ends.
 func TestPythonLost(t *testing.T) {
 	longtest.Skip(t)
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
 	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
 		peer, addr := conchtest.Alone(t)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 func TestVotersRefusesBadUsage(t *testing.T) {

@@ -17,17 +17,15 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // Jobs and a leader keep their tokens through rolling restarts, half of them by kill -9, while
 // others wait. The jobs use the socket of one peer each, or TLS through HAProxy.
 func TestRollingRestarts(t *testing.T) {
 	longtest.Skip(t)
-	if testing.Short() {
-		t.Skip("a peer has to restart within two seconds, which the race detector does not allow; leave out -short")
-	}
+	longtest.SkipUnderRace(t)
 	for _, way := range []string{"socket", "haproxy"} {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()

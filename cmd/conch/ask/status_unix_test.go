@@ -9,14 +9,13 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/view"
 )
 
 // A peer that is ready says that jobs would wait, also for the other voter.
 func TestStatusWarnsOfStores(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
+	longtest.Skip(t)
 	t.Parallel()
 	addr := twoOfThree(t)
 	conchtest.Wait(t, "the warning of voter b", func() bool {

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/lab/pulse"
+	"github.com/conchlock/conch/internal/testkit/pulse"
 )
 
 // asConch makes a test binary behave as conch.

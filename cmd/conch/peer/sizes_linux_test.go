@@ -12,8 +12,8 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // A voter with a full store fits twice into the memory limit and the volume that it gets in

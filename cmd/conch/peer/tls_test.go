@@ -8,7 +8,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/certs/certstest"
+	"github.com/conchlock/conch/internal/testkit/certstest"
 )
 
 // conch config check judges certificates, rules and addresses as this peer would use them.

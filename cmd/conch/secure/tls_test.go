@@ -13,7 +13,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/certs/certstest"
+	"github.com/conchlock/conch/internal/testkit/certstest"
 )
 
 // runTLS runs a line of conch tls in a directory, which DIR stands for.

@@ -14,7 +14,8 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/export"
-	"github.com/conchlock/conch/internal/trace/tracetest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 )
 
 func TestDiagram(t *testing.T) {
@@ -68,9 +69,7 @@ func TestDiagram(t *testing.T) {
 
 // TestWideDiagram wants room for the labels of many peers.
 func TestWideDiagram(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds; leave out -short")
-	}
+	longtest.Skip(t)
 	t.Parallel()
 	for peers, want := range map[int]string{3: `width="760"`, 9: `width="760"`, 20: `width="1200"`} {
 		dir := writeRun(t, tracetest.Play(tracetest.Config{Seed: 2, Peers: peers, Entries: 1}))

@@ -15,10 +15,10 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/report/story"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
-	"github.com/conchlock/conch/internal/trace/tracetest"
 )
 
 // writeRun writes traces to a directory.

@@ -20,7 +20,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/compare"
-	"github.com/conchlock/conch/internal/trace/tracetest"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "make the report in docs/report anew")

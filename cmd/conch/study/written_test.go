@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/trace/tracetest"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 )
 
 // With --json, the commands that write files list them, and the warnings of stderr.

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/certs/certstest"
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/lab/pulse"
+	"github.com/conchlock/conch/internal/testkit/certstest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/pulse"
 )
 
 var chaosSeed = flag.Uint64("seed", 0, "decides the schedule of the faults; chance if 0")
@@ -71,9 +71,7 @@ type arena struct {
 // TestChaos puts peers under fire and judges what became of it.
 func TestChaos(t *testing.T) {
 	longtest.Skip(t)
-	if testing.Short() {
-		t.Skip("it takes seconds of real time; leave out -short")
-	}
+	longtest.SkipUnderRace(t)
 	t.Run("list", func(t *testing.T) {
 		(&arena{t: t}).run(longtest.Pick(0, 34*time.Second, 10*time.Minute))
 	})

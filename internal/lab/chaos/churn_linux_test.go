@@ -12,7 +12,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery/serf"
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // churnGuests is how many peers come and go at a time.
@@ -23,9 +23,7 @@ const churnGuests = 4
 // them: neither goroutines nor memory.
 func TestChurn(t *testing.T) {
 	longtest.Skip(t)
-	if testing.Short() {
-		t.Skip("it takes seconds of real time; leave out -short")
-	}
+	longtest.SkipUnderRace(t)
 	lasts := longtest.Pick(0, 6*time.Second, 15*time.Minute)
 	voters := []string{"a", "b", "c"}
 	var join []string

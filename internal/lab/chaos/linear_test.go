@@ -8,7 +8,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // Histories that no lock may show are refused, and those that one may are not.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/conchlock/conch/internal/trace/tracetest"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 )
 
 // BenchmarkDir checks a trace of about 100,000 events; CONCH_BIG_TRACE names a

@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/trace/tracetest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 )
 
-// leases is many small runs with leases; not so many with -short.
+// leases is many small runs with leases; a third as many at the quick level.
 func leases(n int) []tracetest.Leases {
-	if testing.Short() {
+	if !longtest.Wanted() {
 		n /= 3
 	}
 	chance := rand.New(rand.NewPCG(9, 9))

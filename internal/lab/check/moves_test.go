@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/lab/longtest"
-	"github.com/conchlock/conch/internal/lab/overlay"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
 	"github.com/conchlock/conch/internal/trace"
 )
 

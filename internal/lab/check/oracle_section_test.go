@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
-	"github.com/conchlock/conch/internal/trace/tracetest"
 )
 
 // oracleSection judges the file that the holders of one lock share, stay by

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
-	"github.com/conchlock/conch/internal/trace/tracetest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew")

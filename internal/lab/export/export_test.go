@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
-	"github.com/conchlock/conch/internal/trace/tracetest"
 )
 
 func merge(run tracetest.Trace) *trace.Merger {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/trace/tracetest"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 )
 
 // A hold that has moved appears at each of its peers, with its token.

@@ -13,8 +13,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/lab/pulse"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/testkit/pulse"
 	"github.com/conchlock/conch/internal/trace"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/report/spacetime"
 	"github.com/conchlock/conch/internal/lab/report/story"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
-	"github.com/conchlock/conch/internal/trace/tracetest"
 )
 
 func movedRun() *trace.Merger {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/testkit/linktest"
 	"github.com/conchlock/conch/internal/transport/link"
-	"github.com/conchlock/conch/internal/transport/linktest"
 	"github.com/conchlock/conch/internal/transport/memory"
 )
 

@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/testkit/linktest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/transport/link"
-	"github.com/conchlock/conch/internal/transport/linktest"
 	"github.com/conchlock/conch/internal/transport/memory"
 )
 
@@ -118,10 +119,7 @@ func TestDelay(t *testing.T) {
 
 // Storms of many seeds, at several speeds of the network.
 func TestStorm(t *testing.T) {
-	seeds := uint64(150)
-	if testing.Short() {
-		seeds = 15
-	}
+	seeds := longtest.Pick[uint64](15, 50, 150)
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -136,10 +134,7 @@ func TestStorm(t *testing.T) {
 
 // Tides of many seeds, at several speeds of the network.
 func TestTide(t *testing.T) {
-	seeds := uint64(300)
-	if testing.Short() {
-		seeds = 30
-	}
+	seeds := longtest.Pick[uint64](30, 100, 300)
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/conchlock/conch/internal/transport/linktest"
+	"github.com/conchlock/conch/internal/testkit/linktest"
 )
 
 // What is queued while the writer sends leaves right after it.

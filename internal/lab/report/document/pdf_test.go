@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // TestSameBytes writes each document twice.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/lab/longtest"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew")

@@ -10,8 +10,9 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
-	"github.com/conchlock/conch/internal/trace/tracetest"
 )
 
 // TestStoriesOfAlgorithms has a run of each algorithm written down, the first
@@ -33,10 +34,7 @@ func TestStoriesOfAlgorithms(t *testing.T) {
 
 // TestStoriesAddUp tells all entries of many runs of all algorithms.
 func TestStoriesAddUp(t *testing.T) {
-	seeds := uint64(40)
-	if testing.Short() {
-		seeds = 12
-	}
+	seeds := longtest.Pick[uint64](12, 40, 40)
 	for _, algorithm := range roster.Names() {
 		t.Run(algorithm, func(t *testing.T) {
 			kinds := map[PartKind]int{}
@@ -50,7 +48,7 @@ func TestStoriesAddUp(t *testing.T) {
 				}
 			}
 			for _, kind := range []PartKind{Message, Inside, Down} {
-				if kinds[kind] == 0 && !testing.Short() {
+				if kinds[kind] == 0 && longtest.Wanted() {
 					t.Errorf("nobody waited for %s: %v", kind, kinds)
 				}
 			}

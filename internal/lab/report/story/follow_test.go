@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo/roster"
-	"github.com/conchlock/conch/internal/trace/tracetest"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 )
 
 // until is what is on disk when the peers' traces are read one after the other,

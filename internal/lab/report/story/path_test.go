@@ -3,7 +3,7 @@ package story
 import (
 	"testing"
 
-	"github.com/conchlock/conch/internal/trace/tracetest"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 )
 
 // TestPathIsTheStory wants a path to hold what the story tells of, and the end

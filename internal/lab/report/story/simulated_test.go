@@ -9,8 +9,8 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/lab/sim"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
-	"github.com/conchlock/conch/internal/trace/tracetest"
 )
 
 // simulation plays an algorithm by chance and records what happens as the

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
-	"github.com/conchlock/conch/internal/trace/tracetest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew")

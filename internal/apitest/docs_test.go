@@ -1,0 +1,212 @@
+package apitest
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+)
+
+// root is the root of the repository.
+const root = "../.."
+
+var goBlock = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
+
+// frame is what a page's code stands in. What it says of "view" and the like is there
+// because a page shows no imports.
+const frame = `package page
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"log"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/fence"
+	"github.com/conchlock/conch/metrics"
+	"github.com/conchlock/conch/tracing"
+	"github.com/conchlock/conch/view"
+)
+
+var (
+	ctx   = context.Background()
+	peers conch.Peers
+	_     view.Lock
+	_     = log.Printf
+	_     = fence.With
+	_     sql.DB
+	_     = metrics.New
+	_     = prometheus.MustRegister
+	_     = tracing.New
+	_     = errors.Is
+	_     = time.Hour
+)
+
+func work(context.Context, conch.Token)        {}
+func write(context.Context, conch.Token) error { return nil }
+`
+
+// Go code in pages of docs builds, as it stands there. (That of
+// docs/fence.md is in package fence's examples.)
+func TestDocsCode(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	code := frame
+	for path, given := range map[string][]string{
+		"docs/seeing.md":  {"var peer *conch.Peer"},
+		"docs/metrics.md": {"", "var peer *conch.Peer"},
+		"docs/jobs.md":    {"var peer *conch.Peer", "var peer *conch.Peer"},
+		"docs/sharing.md": {"var peer *conch.Peer"},
+	} {
+		page, err := os.ReadFile(filepath.Join(root, path))
+		if err != nil {
+			t.Fatal(err)
+		}
+		blocks := goBlock.FindAllStringSubmatch(string(page), -1)
+		if len(blocks) != len(given) {
+			t.Fatalf("%s has %d pieces of code, want %d", path, len(blocks), len(given))
+		}
+		for i, b := range blocks {
+			code += fmt.Sprintf("\nfunc _() {\n%s\n//line %s:%d\n%s", given[i], path, 1+strings.Count(string(page[:strings.Index(string(page), b[1])]), "\n"), b[1])
+			for _, name := range []string{"peer", "hold", "err"} {
+				if regexp.MustCompile(`\b` + name + `\b.*:=`).MatchString(b[1]) {
+					code += "\t_ = " + name + "\n"
+				}
+			}
+			code += "}\n"
+		}
+	}
+	if out, err := goTool(t, "build", code); err != nil {
+		t.Errorf("%v\n%s\n%s", err, out, code)
+	}
+}
+
+// The program in the README runs as it is pasted.
+func TestReadmeProgram(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	page, err := os.ReadFile(filepath.Join(root, "README.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks := goBlock.FindAllStringSubmatch(string(page), -1)
+	if len(blocks) != 1 {
+		t.Fatalf("README.md has %d pieces of code, want 1", len(blocks))
+	}
+	program := strings.Replace(blocks[0][1], "127.0.0.1:7400", addresses(t, 1)["a"], 1)
+	if out, err := goTool(t, "run", program); err != nil || !strings.Contains(out, "nobody else is inside; the token is ") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// goTool has go do something with code that is a package of this module for as long.
+func goTool(t *testing.T, verb, code string) (out string, err error) {
+	t.Helper()
+	page, err := filepath.Abs("../page")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	written, overlay := filepath.Join(dir, "page.go"), filepath.Join(dir, "overlay.json")
+	list, err := json.Marshal(map[string]map[string]string{"Replace": {filepath.Join(page, "page.go"): written}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(written, []byte(code), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(overlay, list, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	text, err := exec.Command("go", verb, "-overlay", overlay, page).CombinedOutput()
+	return string(text), err
+}
+
+// The code in docs/go.md is taken from examples/worker, whose tests run it. A piece may leave
+// out lines, but has no others, and keeps their order.
+func TestGoPage(t *testing.T) {
+	t.Parallel()
+	var texts []string
+	for _, path := range []string{"docs/go.md", "examples/worker/main.go", "examples/worker/main_test.go"} {
+		text, err := os.ReadFile(filepath.Join(root, path))
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts = append(texts, strings.ReplaceAll(string(text), "\t", ""))
+	}
+	blocks := goBlock.FindAllStringSubmatch(texts[0], -1)
+	if len(blocks) == 0 {
+		t.Fatal("docs/go.md has no code")
+	}
+	for _, b := range blocks {
+		rest := texts[1] + texts[2]
+		for line := range strings.Lines(b[1]) {
+			at := strings.Index(rest, "\n"+line)
+			if at < 0 {
+				t.Fatalf("docs/go.md has a line that is not in examples/worker: %s", line)
+			}
+			rest = rest[at+len(line):]
+		}
+	}
+}
+
+// The figures in the README are those that docs/performance.md has for 40 ms.
+func TestReadmeFigures(t *testing.T) {
+	t.Parallel()
+	// figures returns the medians in a row of the first table whose head has the given words.
+	figures := func(path, head, row string) []string {
+		page, err := os.ReadFile(filepath.Join(root, path))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, table, _ := strings.Cut(string(page), head)
+		table, _, _ = strings.Cut(table, "\n\n")
+		_, line, found := strings.Cut(table, "\n| "+row+" |")
+		if !found {
+			t.Fatalf("%s has no row %q below %q", path, row, head)
+		}
+		var list []string
+		for _, cell := range strings.Split(line, "|")[:5] {
+			median, _, _ := strings.Cut(strings.TrimSpace(cell), " ")
+			list = append(list, median)
+		}
+		return list
+	}
+	for short, long := range map[string]string{
+		"`Lock` of a free lock":      "`Lock` of a lock that was never used",
+		"handoff to the next waiter": "handoff to a client that has waited for 175 ms or more",
+		"`TryLock` of a held lock":   "`TryLock` of a lock that is held elsewhere",
+	} {
+		got, want := figures("README.md", "40 ms apart", short), figures("docs/performance.md", "| 40 ms apart", long+", in round trips")
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: the README has %v, and docs/performance.md %v", short, got, want)
+		}
+	}
+}
+
+// The test in docs/testing.md is the one that runs in examples/testing.
+func TestTestingPage(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile(filepath.Join(root, "docs/testing.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	example, err := os.ReadFile(filepath.Join(root, "examples/testing/reports_test.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if block := goBlock.FindStringSubmatch(string(page)); block == nil || !strings.Contains(string(example), block[1]) {
+		t.Error("the code in docs/testing.md differs from examples/testing/reports_test.go")
+	}
+}

@@ -1,0 +1,58 @@
+package apitest
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/conchlock/conch/conchtest"
+)
+
+// What is removed takes no room in the end, also after a restart. If a voter was absent, that takes
+// another removal.
+func TestRemovalFreesAllRoom(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := threeVoters(t)
+		d := c.Peer("d")
+		for i := range 20 {
+			runs(t, c.Client("a"), fmt.Sprint("job ", i), "1")
+			if _, err := d.Forget(t.Context(), fmt.Sprint("job ", i), 0, "", operator); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if used := roomUsed(c); used != 0 {
+			t.Errorf("%d bytes are used", used)
+		}
+
+		setNote(t, d, "x", "old")
+		c.Stop("c")
+		setNote(t, d, "x", "")
+		c.Restart("c")
+		if used := roomUsed(c); used == 0 {
+			t.Error("the empty memo is gone although a voter has missed it")
+		}
+		wantNote(t, d, "x", "")
+		setNote(t, d, "x", "")
+		roomUsed(c)
+		for _, voter := range []string{"a", "b", "c"} {
+			c.Restart(voter)
+		}
+		if used := roomUsed(c); used != 0 {
+			t.Errorf("%d bytes are used after a restart", used)
+		}
+		setNote(t, d, "x", "new")
+		wantNote(t, d, "x", "new")
+	})
+}
+
+// roomUsed returns how many bytes the voters use once they have come to rest.
+func roomUsed(c *conchtest.Cluster) (used int64) {
+	c.Settle()
+	time.Sleep(15 * time.Second)
+	for _, p := range c.Peers() {
+		used += p.Status().Store.Used
+	}
+	return used
+}

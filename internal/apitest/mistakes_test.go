@@ -1,0 +1,57 @@
+package apitest
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+// mistakes are rules of runs that are done once, and of leaders, each broken on purpose, and
+// the tests that must notice.
+var mistakes = []struct{ what, tests, in, old, new string }{
+	{"a voter that finds other voters claims to know all notes", "FewerVoters", "../state/State.NoteVoters", "s.blank = s.blank || changed", ""},
+	{"a voter in doubt lets new voters deny a note", "DoNotDenyThem", "../../algo/relay/Process.receiveFetch", "!p.votes || p.doubts", "!p.votes"},
+	{"a restart ends the doubt", "DoNotDenyThem", "../state/State.NoteVoters", "risk == nil || !slices.Contains(voters, self)", "true"},
+	{"the holders of a note may all be removed", "WouldLoseNotes", "../state/loss", "len(gone) > len(before)/2", "len(gone) > len(before)"},
+	{"a step counts before the notes are copied", "WouldLoseNotes", "../state/State.NoteVoters", "!s.blank || !slices.Contains(voters, self)", "true"},
+	{"nobody looks whether it is done", "Every|OnceMore", "../memo/Memo.Check", "if sameKey(done.GetKey(), key) {", "if false {"},
+	{"it runs if that is not known", "OnceMore", "../../Hold.undone", `return fmt.Errorf("%w: whether %q is done is not known: %w", ErrNoRecord, h.run.Key, err)`, "return nil"},
+	{"it runs although its record cannot be kept", "RecordCannotBeKept", "../../Hold.begin", `return fmt.Errorf("%w: the record of %q cannot be kept: %w", ErrNoRecord, r.Key, err)`, "return nil"},
+	{"a run that was told to stop counts as done", "ToldToStop", "../../Hold.finish", "err == nil && ctx.Err() != nil", "false"},
+	{"a loss while looking ends the wait", "OnceMore", "../../Mutex.acquireForRun", "errors.Is(err, ErrLost) && ctx.Err() == nil", "errors.Is(err, ErrLost) && ctx.Err() != nil"},
+	{"periods begin with the zone of the caller", "Period", "../period/Schedule.At", "t.UTC().Add(-s.at)", "t.Add(-s.at)"},
+	{"periods begin where they like", "Period", "../period/Schedule.At", "Period{s, t.Add(s.at)}", "Period{s, t}"},
+	{"a run that has failed counts as done", "OnceMore", "../../Hold.finish", "if err == nil {\n\t\treturn h.Complete(", "if true {\n\t\treturn h.Complete("},
+	{"the lead is given up too early", "LeadEndsWithContext", "../../Hold.Run", "\treturn h.finish(", "\th.Unlock()\n\treturn h.finish("},
+	{"a lost lead is lost for ever", "TestSuite/leads_again", "../../Mutex.Lead", "errors.Is(unlocked, ErrLost)", "errors.Is(unlocked, ErrClosed)"},
+	{"the context of Run outlives the hold", "TestSuite/contexts_end", "../../Hold.Run", "defer h.inner.Tie(cancel)()", ""},
+	{"the context of LockAll outlives a hold", "TestSuite/contexts_end", "../../Holds.add", "h.cancel(cause)", ""},
+	{"Run works under a lost hold", "TestSuite/run_after", "../../Hold.Run", "err := h.inner.Err(); err != nil", "err := h.inner.Err(); false"},
+	{"a leader waits for itself", "LeadInsideLead", "../../Mutex.acquire", "m.heldWithin(ctx)", "false"},
+	{"a panic keeps the lead", "LeadPanics", "../../Hold.do", "defer func() { unlocked = h.Unlock() }()", ""},
+}
+
+// TestMistakes makes every mistake and demands that a test notices:
+//
+//	CONCH_TESTS=deep go test ./internal/apitest -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	t.Parallel()
+	for _, m := range slices.Concat(mistakes, recordMistakes) {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")
+	}
+}
+
+// recordMistakes are rules of listings, backups and restores, likewise.
+var recordMistakes = []struct{ what, tests, in, old, new string }{
+	{"a backup need not be complete", "JobsAreListed", "../records/scan.advance", "whole < needed", "whole < needed-1"},
+	{"a voter's own memos are the newest", "JobsAreListed", "../records/scan.page", "return m.Number > newest[m.Lock].Number }", "return newest[m.Lock].Number == 0 && false }"},
+	{"the longest page counts", "BackupOfManyPages", "../records/scan.advance", "slices.Min(ends)", "slices.Max(ends)"},
+	{"any checksum will do", "DamagedBackup", "../records/parse", `return b, errors.New("it was changed or damaged: its checksum is wrong")`, "return b, nil"},
+	{"a restore replaces notes", "RestoreReplacesNothing", "../memo/Memo.Restore", "case len(k.GetNote()) == 0:", "case true:"},
+	{"a term that goes on keeps its low numbers", "RestoreRaisesTokens", "../../algo/relay/owner.enterAgain", "o.number < o.least || ", ""},
+	{"voters go on offering low numbers", "RestoreRaisesTokens", "../../algo/relay/voter.voteFor", "v.base = max(v.base, v.least)", ""},
+	{"a crash undoes the raise", "RestoreRaisesTokens", "../../algo/relay/Process.raise", "p.promise(p.least)", ""},
+	{"tokens may be ahead of the clock", "RestoreOfVersion1", "../node/Node.Raise", "time.UnixMicro(int64(above))", "time.Now()"},
+}

@@ -1,0 +1,61 @@
+// Package longtest tells tests how thorough to be. The variable CONCH_TESTS selects one of
+// three levels:
+//
+//	go test ./...                              quick
+//	CONCH_TESTS=all go test ./...              also the slow tests, as in .ci/run
+//	CONCH_TESTS=deep go test -timeout 0 ./...  also long runs and deliberate mistakes, as in .ci/deep
+package longtest
+
+import (
+	"fmt"
+	"os"
+	"testing"
+)
+
+// All is the entry of the environment that selects the level "all".
+const All = "CONCH_TESTS=all"
+
+// Pick returns the value for the current level. It panics if the level is unknown, so that a
+// typing error cannot turn tests off.
+func Pick[T any](quick, all, deep T) T {
+	switch level := os.Getenv("CONCH_TESTS"); level {
+	case "":
+		return quick
+	case "all":
+		return all
+	case "deep":
+		return deep
+	default:
+		panic(fmt.Sprintf("CONCH_TESTS=%s: set it to all or deep, or leave it unset", level))
+	}
+}
+
+// Wanted reports whether the slow tests are to run.
+func Wanted() bool { return Pick(false, true, true) }
+
+// Deep reports whether the level is "deep".
+func Deep() bool { return Pick(false, false, true) }
+
+// Skip skips a slow test at the quick level.
+func Skip(t testing.TB) {
+	t.Helper()
+	if !Wanted() {
+		t.Skip("to run it, set " + All)
+	}
+}
+
+// SkipUnlessDeep skips a test at every level but "deep".
+func SkipUnlessDeep(t testing.TB) {
+	t.Helper()
+	if !Deep() {
+		t.Skip("to run it, set CONCH_TESTS=deep")
+	}
+}
+
+// SkipUnderRace skips a test that cannot keep its deadlines with the race detector.
+func SkipUnderRace(t testing.TB) {
+	t.Helper()
+	if Race {
+		t.Skip("the race detector is too slow for its deadlines")
+	}
+}

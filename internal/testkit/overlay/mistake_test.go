@@ -1,0 +1,72 @@
+package overlay
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+)
+
+const sample = "testdata/sample/answer"
+
+func TestOnlyAssertionsCatch(t *testing.T) {
+	longtest.Skip(t)
+	for _, c := range []struct {
+		name, run, code string
+		want            error
+	}{
+		{"wrong result", "Answer", "return 41", nil},
+		{"broken contract", "Answer", `panic("no answer")`, nil},
+		{"harmless edit", "Answer", "return 6 * 7", errNotCaught},
+		{"time limit", "Answer", "select {}", errNoAssertion},
+		{"build failure", "Answer", "return", errNoAssertion},
+		{"crash", "Answer", "var p *int; return *p", errNoAssertion},
+		{"broken test", "Broken", "return 41", errControl},
+		{"skipped test", "Skipped", "return 41", errSkipped},
+		{"renamed test", "Missing", "return 41", errNoTests},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			tests := Tests{Run: c.run, Within: "5s", Packages: []string{"./testdata/sample"}}
+			m := mutant{edits: []Edit{{sample, "return 42", c.code}}, dir: t.TempDir()}
+			if _, err := tests.catch(m); !errors.Is(err, c.want) {
+				t.Errorf("got %v, want %v", err, c.want)
+			}
+		})
+	}
+}
+
+func TestEditNamesADeclaration(t *testing.T) {
+	const code = `package p
+
+const limit = 1
+
+func one() int { return 1 }
+
+func (q *queue[T]) one() int { return 1 }
+
+func two() int { return 1 + 1 }
+`
+	dir := t.TempDir()
+	file := filepath.Join(dir, "p.go")
+	if err := os.WriteFile(file, []byte(code), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ in, old, want string }{
+		{"one", "1", "func one() int { return X }"},
+		{"queue.one", "1", "T]) one() int { return X }"},
+		{"limit", "1", "limit = X"},
+		{"two", "1", "there 2 times"},
+		{"two", "3", "there 0 times"},
+		{"three", "1 + 1", "not there, but in two"},
+		{"one", "}\n\nfunc (q", "there 0 times"},
+	} {
+		edited, err := apply([]Edit{{filepath.Join(dir, c.in), c.old, "X"}})
+		if got := fmt.Sprint(edited[file], err); !strings.Contains(got, c.want) || strings.Count(edited[file], "X") > 1 {
+			t.Errorf("replacing %q in %s: got %s, want %s", c.old, c.in, got, c.want)
+		}
+	}
+}

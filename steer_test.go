@@ -1,0 +1,44 @@
+package conch
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/node"
+)
+
+// An order to end a hold that is over, or never existed, ends no other hold and is not logged as
+// done. The API cannot send such an order on purpose, because it looks the holder up first.
+func TestOrderForAnotherToken(t *testing.T) {
+	t.Parallel()
+	addrs, err := loopback.Free(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	p, err := Join(t.Context(), Config{Name: "a", Peers: Peers{"a": addrs[0]}, Dir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	hold, err := p.Mutex("x").Lock(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer hold.Unlock()
+
+	order := node.Demand{Token: algo.Token(hold.Token() - 1), By: "latecomer", Reason: "it hangs", End: true}
+	if told, err := (local{p.node, p.audit}).Steer("x", order); told != nil || err != nil {
+		t.Errorf("Steer returned %v, %v", told, err)
+	}
+	if err := hold.Context().Err(); err != nil {
+		t.Errorf("the hold has ended: %v", err)
+	}
+	if text, _ := os.ReadFile(filepath.Join(dir, "audit.log")); strings.Contains(string(text), order.By) {
+		t.Errorf("the audit log has the order: %s", text)
+	}
+}
