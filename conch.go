@@ -2,6 +2,19 @@
 // server. The peers of a cluster agree among themselves, over gRPC, which of them may
 // enter the critical section.
 //
+// # Where to start
+//
+//   - Most programs use a peer that already runs on their machine (conch peer). They connect
+//     with [github.com/conchlock/conch/client], which gives them the [Mutex] and [Hold] of
+//     this package.
+//   - A program can also be a peer itself, and then needs no other process. See [Join].
+//   - To run a job once in the whole cluster, or once in each period, pass [Once] or [Every]
+//     to [Mutex.Do]. To keep a task running on one machine, use [Mutex.Lead].
+//   - Code that takes a [Locks] works with both a client and a peer. Test it with
+//     [github.com/conchlock/conch/conchtest], which runs a cluster in memory.
+//
+// # Being a peer
+//
 // A program joins a cluster of peers that know each other's addresses, and then locks
 // named mutexes. Locks are independent of each other:
 //
@@ -61,6 +74,8 @@ type Peers = discovery.Peers
 // Config describes a peer and the cluster it belongs to. Name is required, and so is
 // either Peers or Discovery. The zero value of every other field is a good default.
 type Config struct {
+	sealedEnv
+
 	// Name is this peer's name. It must match [a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])? and
 	// be among the peers. No two processes may use the same name.
 	Name string
@@ -221,16 +236,17 @@ const (
 //
 // The context applies only to Join itself: to that wait, and to a Discovery that needs
 // the network. Once Join has returned, ctx has no effect on the peer.
-func Join(ctx context.Context, cfg Config) (*Peer, error) { return join(ctx, cfg, env.RealPeer()) }
-
-// join is Join in a given environment.
-func join(ctx context.Context, cfg Config, on env.Peer) (*Peer, error) {
+func Join(ctx context.Context, cfg Config) (*Peer, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	peers, err := cfg.complete()
 	if err != nil {
 		return nil, fmt.Errorf("conch: %w", err)
+	}
+	on := env.RealPeer()
+	if sealed := env.Open(&cfg); sealed != nil {
+		on = *sealed
 	}
 	p := &Peer{
 		env: on, name: algo.PeerName(cfg.Name), addrs: peers, identity: cfg.identity(peers),
@@ -242,6 +258,7 @@ func join(ctx context.Context, cfg Config, on env.Peer) (*Peer, error) {
 		}
 		return nil, fmt.Errorf("conch: peer %s: %w", cfg.Name, err)
 	}
+	p.seal()
 	if p.observer != nil {
 		p.observer.Joined(p)
 	}

@@ -45,6 +45,8 @@ type Token = fence.Token
 // lock, however many there are and at whichever peers. Its methods are safe for
 // concurrent use, and each call of Lock waits separately.
 type Mutex struct {
+	sealedBinder
+
 	from    locker.Source
 	name    string
 	wrong   error    // Every call fails with it, if it is not nil.

@@ -29,6 +29,8 @@ import (
 
 // Peer is one peer of a cluster. Its methods are safe for concurrent use.
 type Peer struct {
+	sealedParts
+
 	env         env.Peer
 	name        algo.PeerName
 	addrs       Peers         // those known beforehand

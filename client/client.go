@@ -63,6 +63,8 @@ var ErrOtherCluster = errors.New("the peers are of different clusters")
 // Config says which peer to use. The zero value selects the peer on this machine that
 // serves at the default address.
 type Config struct {
+	sealedEnv
+
 	// Addr is the address at which the peer serves programs: unix:PATH, or HOST:PORT. A
 	// peer on another machine requires TLS. The default is $CONCH_ADDR, or else the address
 	// in the file /etc/conch/addr if the user may read it, or else a Unix socket:
@@ -109,6 +111,9 @@ type Config struct {
 	Eager bool
 }
 
+// sealedEnv lets tests of this module replace the clock and the network. See env.On.
+type sealedEnv = env.Sealed[*env.Client]
+
 // Client is a connection to a cluster, through one peer at a time. Its methods are safe for
 // concurrent use.
 type Client struct {
@@ -140,16 +145,17 @@ type locks interface {
 	Semaphore(name string, n int) *conch.Semaphore
 }
 
-func (c *Client) locks() locks { return env.Locks(c).(locks) }
+func (c *Client) locks() locks { return env.Open(new(conch.Mutex)).Locks(c) }
 
 // New returns a client without contacting the peer, which need not be running yet. The
 // client contacts it when a method needs it. The first call of Lock opens a session,
 // and waits for the peer to appear as it waits for the lock. The error says what is
 // wrong with Config.Addr.
-func New(cfg Config) (*Client, error) { return newClient(cfg, env.RealClient()) }
-
-// newClient is New in a given environment.
-func newClient(cfg Config, on env.Client) (*Client, error) {
+func New(cfg Config) (*Client, error) {
+	on := env.RealClient()
+	if sealed := env.Open(&cfg); sealed != nil {
+		on = *sealed
+	}
 	var err error
 	if cfg.Addr, err = local.Addr(cfg.Addr); err != nil {
 		return nil, fmt.Errorf("client: %w", err)

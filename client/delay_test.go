@@ -72,11 +72,10 @@ func (n *slowNet) client(older bool, decide func(method string) fate) *client.Cl
 		n.work.Go(func() { n.carry(near, far, older, decide) })
 		return program, nil
 	}
-	made, err := env.NewClient(client.Config{Addr: "unix:a"}, env.Client{Clock: n.world.Now, Dial: dial})
+	c, err := client.New(env.On(client.Config{Addr: "unix:a"}, env.Client{Clock: n.world.Now, Dial: dial}))
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	c := made.(*client.Client)
 	n.t.Cleanup(func() { _ = c.Close() })
 	return c
 }

@@ -110,7 +110,7 @@ func TestUnlockAfterLostResume(t *testing.T) {
 					return dropping{conn, &armed}, nil
 				},
 			}
-			c := must(env.NewClient(client.Config{Addr: "a:1,b:1", Eager: true}, on)).(*client.Client)
+			c := must(client.New(env.On(client.Config{Addr: "a:1,b:1", Eager: true}, on)))
 			defer c.Close()
 			hold := must(c.Mutex("x").Lock(t.Context()))
 			n.drop(time.Hour, "a")

@@ -84,7 +84,7 @@ type holders interface {
 	EndAnyHold(context.Context, string, conch.Request) (view.Holder, error)
 }
 
-func (c *Client) holders() holders { return env.Holders(remoteBoard{c}).(holders) }
+func (c *Client) holders() holders { return env.Open(new(conch.Mutex)).Holders(remoteBoard{c}) }
 
 // remoteBoard is the board.Source of a client.
 type remoteBoard struct{ *Client }

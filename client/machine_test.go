@@ -76,11 +76,10 @@ func (m *machine) alone(cfg conch.Config) string {
 // dial returns a client with a session, as client.Dial does.
 func (m *machine) dial(cfg client.Config) *client.Client {
 	m.t.Helper()
-	made, err := env.NewClient(cfg, env.Client{Clock: m.world.Now, Dial: m.connect})
+	c, err := client.New(env.On(cfg, env.Client{Clock: m.world.Now, Dial: m.connect}))
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	c := made.(*client.Client)
 	m.t.Cleanup(func() { _ = c.Close() })
 	if err := client.OpenSession(m.t.Context(), c); err != nil {
 		m.t.Fatal(err)

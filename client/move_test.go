@@ -366,7 +366,7 @@ func TestForcedBeforeTicket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newSlowNet(t)
 		slow := client.EnvOf(n.client(false, firstCall("Ticket", fate{delay: time.Second})))
-		c := must(env.NewClient(client.Config{Addr: "unix:a", Eager: true}, slow)).(*client.Client)
+		c := must(client.New(env.On(client.Config{Addr: "unix:a", Eager: true}, slow)))
 		defer func() { check(c.Close()) }()
 		got := waiter(t, c.Mutex("x"))
 		<-time.After(time.Second / 2)

@@ -56,7 +56,7 @@ func (n *network) client(hosts string, cfg client.Config) *client.Client {
 		}
 		return []string{host}, nil
 	}
-	c := must(env.NewClient(cfg, env.Client{Clock: n.on.Clock, Dial: n.dial, Lookup: lookup})).(*client.Client)
+	c := must(client.New(env.On(cfg, env.Client{Clock: n.on.Clock, Dial: n.dial, Lookup: lookup})))
 	n.t.Cleanup(func() { _ = c.Close() })
 	return c
 }

@@ -61,7 +61,7 @@ type editor interface {
 	Restore(context.Context, io.Reader, conch.Request) (view.Restored, error)
 }
 
-func (c *Client) editor() editor { return env.Editor(remoteRecords{c}).(editor) }
+func (c *Client) editor() editor { return env.Open(new(conch.Mutex)).Editor(remoteRecords{c}) }
 
 // remoteRecords is the records.Source of a client.
 type remoteRecords struct{ c *Client }

@@ -46,11 +46,10 @@ func (c *Cluster) Client(name string, configure ...func(*client.Config)) *client
 		}
 		return conn, nil
 	}
-	made, err := env.NewClient(cfg, env.Client{Clock: c.world.Now, Dial: dial})
+	remote, err := client.New(env.On(cfg, env.Client{Clock: c.world.Now, Dial: dial}))
 	if err != nil {
 		c.t.Fatalf("conchtest: %v", err)
 	}
-	remote := made.(*client.Client)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.clients[remote] = conns

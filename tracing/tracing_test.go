@@ -56,7 +56,7 @@ func (s *scripted) Acquire(_ context.Context, _ string, o locker.Request) (locke
 
 // mutex is the lock x, as package client makes one.
 func mutex(from locker.Source) *conch.Mutex {
-	return env.Locks(from).(interface{ Mutex(string) *conch.Mutex }).Mutex("x")
+	return env.Open(new(conch.Mutex)).Locks(from).Mutex("x")
 }
 
 // scriptedHold has token 100.

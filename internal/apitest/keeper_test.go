@@ -30,7 +30,7 @@ type keeper struct {
 func newKeeper() *keeper { return &keeper{turn: make(chan struct{}, 1)} }
 
 // mutex returns the lock as programs see it.
-func (k *keeper) mutex() *conch.Mutex { return locksOf(k).Mutex("x") }
+func (k *keeper) mutex() *conch.Mutex { return env.Open(new(conch.Mutex)).Locks(k).Mutex("x") }
 
 func (k *keeper) Acquire(ctx context.Context, _ string, _ locker.Request) (locker.Hold, error) {
 	select {
@@ -126,13 +126,3 @@ func size(m *memo.Memo) int {
 	encoded, _ := m.Encode() // The memos of these tests are far from the limit.
 	return len(encoded)
 }
-
-// mutexes are the methods of a peer that make mutexes.
-type mutexes interface {
-	Mutex(string) *conch.Mutex
-	RWMutex(string) *conch.RWMutex
-	Semaphore(string, int) *conch.Semaphore
-}
-
-// locksOf returns the mutexes of a source other than a peer.
-func locksOf(from locker.Source) mutexes { return env.Locks(from).(mutexes) }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/view"
 )
@@ -157,7 +158,7 @@ func (s *sized) Acquire(ctx context.Context, lock string, o locker.Request) (loc
 func TestLockAllNamedTwice(t *testing.T) {
 	t.Parallel()
 	s := &sized{keeper: newKeeper()}
-	locks := locksOf(s)
+	locks := env.Open(new(conch.Mutex)).Locks(s)
 	whole, reader := locks.Mutex("x"), locks.RWMutex("x").RLocker()
 	slots := func(k, n int) *conch.Mutex { return locks.Semaphore("x", n).Locker(k) }
 	for _, c := range []struct {

@@ -40,7 +40,7 @@ func TestManagedWithTLS(t *testing.T) {
 	must(state.Found(dirs["a"], "a", time.Now()))
 	a, b := join("a"), join("b")
 	join("c")
-	at := env.Records(a).Node
+	at := env.Open(a).Node
 	become := func(members ...algo.Member) {
 		t.Helper()
 		now := at.Membership().Configuration

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/env"
 )
 
 func TestPeriod(t *testing.T) {
@@ -132,7 +133,7 @@ func TestOnceBadInput(t *testing.T) {
 			t.Errorf("With: got %v, want %q", err, want)
 		}
 	}
-	if _, err := locksOf(newKeeper()).RWMutex("x").RLock(t.Context(), conch.Once("k")); err == nil || !strings.Contains(err.Error(), "whole lock") {
+	if _, err := env.Open(new(conch.Mutex)).Locks(newKeeper()).RWMutex("x").RLock(t.Context(), conch.Once("k")); err == nil || !strings.Contains(err.Error(), "whole lock") {
 		t.Errorf("several run at a time: %v", err)
 	}
 	hold, err := k.mutex().Lock(t.Context())

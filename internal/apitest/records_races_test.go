@@ -36,7 +36,7 @@ func TestSlowReadOfARemovedNote(t *testing.T) {
 		setNote(t, c.Peer("d"), "x", "")
 		a := c.Restart("a")
 		c.Settle()
-		cluster, until := env.Records(a), time.Now().Add(time.Minute)
+		cluster, until := env.Open(a).Records, time.Now().Add(time.Minute)
 		remote := cluster.Remote
 		cluster.Remote = func(peer algo.PeerName) records.Store {
 			return tampered{remote(peer), func(list func() (algo.Page, error)) (algo.Page, error) {
@@ -55,12 +55,12 @@ func TestRestoreOverAnUnconfirmedMemo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old, c := threeVoters(t), threeVoters(t)
 		setNote(t, old.Peer("a"), "x", "saved")
-		cluster := env.Records(c.Peer("d"))
+		cluster := env.Open(c.Peer("d")).Records
 		remote := cluster.Remote
 		cluster.Remote = func(peer algo.PeerName) records.Store {
 			return tampered{remote(peer), func(list func() (algo.Page, error)) (algo.Page, error) {
 				if peer == "a" {
-					return env.Records(old.Peer("a")).Node.List(algo.Query{})
+					return env.Open(old.Peer("a")).Node.List(algo.Query{})
 				}
 				return list()
 			}}
@@ -103,7 +103,7 @@ func TestNoteDuringTheHoldersChange(t *testing.T) {
 		tries := 0
 		err = h.Remember(t.Context(), func(m *memo.Memo) error {
 			if tries++; tries == 1 {
-				if _, err := env.Records(c.Peer("b")).Edit(t.Context(), records.Edit{Kind: records.SetNote, Lock: "x", Token: h.Token(), Note: []byte("kept")}, records.Author{By: "me"}); err != nil {
+				if _, err := env.Open(c.Peer("b")).Records.Edit(t.Context(), records.Edit{Kind: records.SetNote, Lock: "x", Token: h.Token(), Note: []byte("kept")}, records.Author{By: "me"}); err != nil {
 					return err
 				}
 			}

@@ -1,5 +1,8 @@
 // Package env describes what a peer and a client run on: a network, a clock and a disk.
 // Programs get those of the machine. Tests can get them in memory, from package virtual.
+//
+// [Sealed] carries an environment into packages conch and client, and the parts of a peer out to
+// its service, without adding to the public API.
 package env
 
 import (

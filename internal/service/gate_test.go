@@ -188,11 +188,10 @@ func dialInMemory(t *testing.T, s *Server) *client.Client {
 	l := virtual.NewListener()
 	s.Serve(l)
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return l.Dial(ctx) }
-	made, err := env.NewClient(client.Config{Addr: "unix:a"}, env.Client{Clock: s.sessions.clock, Dial: dial})
+	c, err := client.New(env.On(client.Config{Addr: "unix:a"}, env.Client{Clock: s.sessions.clock, Dial: dial}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := made.(*client.Client)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }

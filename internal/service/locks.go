@@ -113,7 +113,7 @@ func (l *locks) KeepAlive(ctx context.Context, r *conchv1.KeepAliveRequest) (*co
 	}
 	ttl := s.pace()
 	leases, ended := s.leases()
-	answer := &conchv1.KeepAliveResponse{Leases: leases, Ended: ended, Stopping: l.sessions.isClosed(), PeersTtl: durationpb.New(ttl), ClusterId: env.ClusterID(l.sessions.peer)}
+	answer := &conchv1.KeepAliveResponse{Leases: leases, Ended: ended, Stopping: l.sessions.isClosed(), PeersTtl: durationpb.New(ttl), ClusterId: env.Open(l.sessions.peer).Node.ClusterID()}
 	answer.Grace = s.grace()
 	s.abridge(answer, r.GetListing())
 	return answer, nil

@@ -102,7 +102,7 @@ func encodePeers(peers []conch.PeerStatus) (list []*conchv1.Peer) {
 
 // shortRoll returns the roll of a peer without the other peers that have no vote.
 func shortRoll(peer *conch.Peer) *conchv1.Roll {
-	s := env.Standing(peer).(conch.Status)
+	s := env.Open(peer).Standing()
 	s.Peers = slices.DeleteFunc(s.Peers, func(p conch.PeerStatus) bool { return !p.Voter })
 	s.Unlinked = nil
 	return roll(&s, peer.Ready())

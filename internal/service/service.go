@@ -72,8 +72,8 @@ func New(peer *conch.Peer) *Server {
 	locks := &locks{sessions: s.sessions, done: s.ctx.Done()}
 	conchv1connect.RegisterLocksHandler(calls, locks)
 	conchv1connect.RegisterViewsHandler(calls, &views{peer: peer, sessions: s.sessions, ctx: s.ctx})
-	conchv1connect.RegisterRecordsHandler(calls, &editor{cluster: env.Records(peer), access: &s.sessions.access, ctx: s.ctx})
-	conchv1connect.RegisterVotersHandler(calls, &operator{cluster: env.Voters(peer), access: &s.sessions.access, ctx: s.ctx})
+	conchv1connect.RegisterRecordsHandler(calls, &editor{cluster: env.Open(peer).Records, access: &s.sessions.access, ctx: s.ctx})
+	conchv1connect.RegisterVotersHandler(calls, &operator{cluster: env.Open(peer).Voters, access: &s.sessions.access, ctx: s.ctx})
 	(&health{peer: peer.Done(), done: s.ctx.Done()}).register(calls)
 	grpcreflect.Register(calls)
 	s.direct = newDirect(locks)

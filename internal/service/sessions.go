@@ -115,7 +115,7 @@ var (
 func newSessions(peer *conch.Peer) *sessions {
 	status := peer.Status()
 	a := &sessions{
-		peer: peer, cluster: status.Cluster, queue: env.Queue(peer), clock: env.Of(peer).Clock, run: rand.Text()[:8], ttl: env.TTL(peer),
+		peer: peer, cluster: status.Cluster, queue: env.Open(peer).Queue, clock: env.Open(peer).Env.Clock, run: rand.Text()[:8], ttl: env.Open(peer).Node.TTL,
 		name: status.Name, byID: make(map[string]*session), released: make(chan struct{}, 1), warn: func(string) {},
 	}
 	a.gate.probe = a.takeTurn

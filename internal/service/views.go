@@ -135,7 +135,7 @@ func (v *views) steer(ctx context.Context, right rules.Action, typed string, d n
 	if err := v.sessions.access.check(ctx, right, lock); err != nil {
 		return view.Holder{}, err
 	}
-	h, err := env.Board(v.peer).Steer(ctx, lock, d)
+	h, err := env.Open(v.peer).Board.Steer(ctx, lock, d)
 	if err != nil {
 		return h, refuse(&conch.LockError{Lock: lock, Err: err})
 	}

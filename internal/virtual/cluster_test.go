@@ -173,7 +173,7 @@ func (c *cluster) hold(at string) *conch.Hold {
 	return hold
 }
 
-func (c *cluster) node(name string) *node.Node { return env.Records(c.peers[name]).Node }
+func (c *cluster) node(name string) *node.Node { return env.Open(c.peers[name]).Node }
 
 // change describes members with a vote by small letters, and those without one by capitals.
 func (c *cluster) change(at, members string) membership.Change {

@@ -67,16 +67,12 @@ func (w *World) Now() algo.Instant { return algo.Instant(time.Since(w.epoch)) }
 // Join starts a peer, as conch.Join does. An earlier peer of the same name must have been
 // closed. The new one inherits its state, even without a Config.Dir.
 func (w *World) Join(ctx context.Context, cfg conch.Config) (*conch.Peer, error) {
-	peer, err := env.Join(ctx, cfg, env.Peer{
+	return conch.Join(ctx, env.On(cfg, env.Peer{
 		Clock:  w.Now,
 		Boot:   "virtual " + w.epoch.Format(time.RFC3339Nano),
 		Listen: w.listen,
 		State:  w.disk(cfg.Name).open,
-	})
-	if err != nil {
-		return nil, err
-	}
-	return peer.(*conch.Peer), nil
+	}))
 }
 
 func (w *World) disk(name string) *disk {
@@ -94,7 +90,7 @@ func (w *World) Crash(peer *conch.Peer) {
 	name := algo.PeerName(peer.Name())
 	w.links.Crash(name)
 	w.remove(name)
-	env.Crash(peer, fmt.Errorf("peer %s has crashed", name))
+	env.Open(peer).Node.Fail(fmt.Errorf("peer %s has crashed", name))
 }
 
 // Reboot makes a peer that is closed forget its votes, as a reboot of its machine would.
