@@ -13,7 +13,9 @@ import (
 // TestBundles plays the runs of the swarm, of moves and of changing voters, with peers that bundle
 // every hold that they can, and with holds that last for several leases.
 func TestBundles(t *testing.T) {
-	draws := map[string]func(sim.Timed) sim.Timed{"swarm": sim.Timed.Swarm, "moves": sim.Timed.Moving, "voters": sim.Timed.Reconfiguring}
+	draws := map[string]func(sim.Timed) sim.Timed{
+		"swarm": sim.Timed.Swarm, "moves": sim.Timed.Moving, "voters": sim.Timed.Reconfiguring, "combined": sim.Timed.Combined,
+	}
 	for name, draw := range draws {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

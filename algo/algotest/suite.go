@@ -54,6 +54,7 @@ func (s Suite) Run(t *testing.T) {
 		part("moves", s.moves)
 		part("voters", s.voters)
 		part("tries", s.tries)
+		part("combined", s.combined)
 	}
 }
 

@@ -21,6 +21,11 @@ func (s Suite) voters(t *testing.T) {
 	s.playTimed(t, "voters", sim.Timed.Reconfiguring, [...]uint64{Quick: 15, Brief: 150, Usual: 150, Deep: 100_000}[s.Effort])
 }
 
+// combined plays such runs with the features that the others keep apart.
+func (s Suite) combined(t *testing.T) {
+	s.playTimed(t, "combined", sim.Timed.Combined, [...]uint64{Quick: 15, Brief: 100, Usual: 100, Deep: 100_000}[s.Effort])
+}
+
 // playTimed plays the run that draw makes of each seed, with everything allowed.
 func (s Suite) playTimed(t *testing.T, what string, draw func(sim.Timed) sim.Timed, seeds uint64) {
 	for seed := range seeds {

@@ -49,9 +49,14 @@ func (d *driver) act(c int) {
 				return
 			}
 		}
+		if d.tickets && d.rng.IntN(8) > 0 && d.leaveByTicket(s) {
+			return
+		}
 		s.Op = Release
 	}
-	d.do(s)
+	if d.do(s); d.combined {
+		d.interject(s)
+	}
 }
 
 // drawShare draws how much of a lock a caller asks for.

@@ -20,13 +20,14 @@ import (
 // or, by seed, a minority of the voters is out of reach. Every peer that is connected to a
 // majority must get in while that lasts, within a lease more for each peer.
 type Calm struct {
-	Seed   uint64
-	Leases bool // the algorithm lives by leases
-	Delay  Span
-	Load   Load
-	cut    links
-	loose  bool // nobody has said whether it does: the bound is one that holds either way
-	limit  int  // if not 0, so many steps are enough, and judge nothing
+	Seed    uint64
+	Leases  bool // the algorithm lives by leases
+	Delay   Span
+	Load    Load
+	cut     links
+	tickets bool // most holders get a ticket before they leave
+	loose   bool // nobody has said whether it does: the bound is one that holds either way
+	limit   int  // if not 0, so many steps are enough, and judge nothing
 }
 
 // Bound is how long one may wait when nothing goes wrong. With leases, what went
@@ -52,7 +53,7 @@ func (c *Calm) Bound(peers int, ttl algo.Duration) algo.Duration {
 func (c *Calm) play(n *Network, stats *Stats) {
 	n.repeat(Adopt.is)
 	d := newDriver(n, rand.New(rand.NewPCG(c.Seed, 2)), c.Delay, c.Load)
-	d.limit = c.limit
+	d.limit, d.tickets = c.limit, c.tickets
 	bound := c.Bound(len(n.peers), n.versions.longest)
 	d.begun, d.bound = n.passed, bound
 	var p *partition
@@ -107,6 +108,9 @@ func (c *Calm) format(names []algo.PeerName) string {
 	if c.Load.Idle > 0 {
 		s += fmt.Sprintf(" idle=%d", c.Load.Idle)
 	}
+	if c.tickets {
+		s += " tickets=true"
+	}
 	if len(c.cut) > 0 {
 		s += " cut=" + c.cut.format(names)
 	}
@@ -128,6 +132,8 @@ func (n *Network) parseCalm(args []string) (*Calm, error) {
 		case "leases":
 			c.Leases, err = strconv.ParseBool(value)
 			c.loose = false
+		case "tickets":
+			c.tickets, err = strconv.ParseBool(value)
 		case "cut":
 			c.cut, err = n.parseLinks(strings.Split(value, ","))
 		case "idle":

@@ -68,14 +68,6 @@ func (c *changer) round() {
 	c.agenda.set(c.changing(), next)
 }
 
-func (c *changer) try(s Step) bool {
-	possible := c.net.broken == nil && c.net.Possible(s)
-	if possible {
-		c.do(s)
-	}
-	return possible
-}
-
 // drawLag draws how long the news of a version takes to reach a peer.
 func (c *changer) drawLag() algo.Duration {
 	if c.quiet || c.rng.IntN(3) > 0 {

@@ -36,13 +36,14 @@ type driver struct {
 
 	// In the first act.
 
-	plan    *faultPlan // nil in the second
-	faults  [faultSlots]fault
-	stats   *Stats
-	mover   *mover             // nil if holds get no tickets
-	changer *changer           // nil if the configuration is fixed
-	uneven  bool               // as in Timed
-	traffic map[string]traffic // by kind of message
+	plan     *faultPlan // nil in the second
+	faults   [faultSlots]fault
+	stats    *Stats
+	mover    *mover             // nil if holds get no tickets
+	changer  *changer           // nil if the configuration is fixed
+	uneven   bool               // as in Timed
+	combined bool               // as in Timed
+	traffic  map[string]traffic // by kind of message
 
 	// In the second act.
 
@@ -50,6 +51,7 @@ type driver struct {
 	bound   algo.Duration // how long one may wait
 	longest algo.Duration // that anybody has waited since the act began
 	limit   int           // how many steps are enough; 0: any number
+	tickets bool          // as in Calm
 }
 
 // runner is a peer as a program that runs.
@@ -182,11 +184,15 @@ func (d *driver) happen(id int) {
 		if op == Down && d.net.pair(i, j).down {
 			op = Up
 		}
-		d.do(Step{Op: op, Peer: uint8(i), Other: uint8(j)})
+		if s := (Step{Op: op, Peer: uint8(i), Other: uint8(j)}); op != Deliver && d.net.dormant(i, j) && !d.net.Possible(s) {
+			d.refreshPair(i, j) // A change of the voters has put the link to sleep.
+		} else {
+			d.do(s)
+		}
 	case id < d.syncing(0):
 		d.do(Step{Op: Wake, Peer: uint8(id - d.waking(0))})
 	case id < d.calling(0):
-		d.do(Step{Op: Sync, Peer: uint8(id - d.syncing(0))})
+		d.do(Step{Op: d.drawSync(), Peer: uint8(id - d.syncing(0))})
 	case id < d.failing(0):
 		d.act(id - d.calling(0))
 	case id == d.moving():
@@ -196,6 +202,15 @@ func (d *driver) happen(id int) {
 	default:
 		d.fail(id - d.failing(0))
 	}
+}
+
+// try takes a step if it is possible, and reports whether it was.
+func (d *driver) try(s Step) bool {
+	possible := d.net.broken == nil && d.net.Possible(s)
+	if possible {
+		d.do(s)
+	}
+	return possible
 }
 
 // do takes a step and puts on the agenda what follows from it.

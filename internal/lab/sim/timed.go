@@ -42,13 +42,15 @@ type Timed struct {
 
 	Invariant algo.Invariant
 
-	// Only Swarm, Moving and Reconfiguring set the following.
+	// Only Swarm, Moving, Reconfiguring and Combined set the following.
 
 	moving   bool // holds get tickets
 	rolling  bool // one peer fails at a time
 	quiet    bool // nothing fails while the configuration changes
 	uneven   bool // in the first act some messages take a fraction of Delay
 	unloaded bool // in the second act no caller asks again, which makes it far cheaper
+	tickets  bool // in the second act most holds end by a ticket
+	combined bool // callers try locks, disks fail, tokens are raised, and links sleep
 }
 
 // Span is a range of durations.
@@ -150,12 +152,15 @@ func (t Timed) plan(rng *rand.Rand) timedPlan {
 	if t.Shares {
 		c.Parts, c.Locks = 2+uint32(t.Seed%2), []string{"x", "x+", "x++"}[:1+t.Seed/2%3]
 	}
+	if t.Voters > 0 {
+		c.Voters, c.Open = c.Peers[:t.Voters], t.Open
+	}
 	if t.Leases && t.Faults != 0 && !t.Managed {
 		c.drawLegacy(t.Seed)
 		c.drawLinking(t.Seed)
 	}
-	if t.Voters > 0 {
-		c.Voters, c.Open = c.Peers[:t.Voters], t.Open
+	if t.combined {
+		c.combine(t)
 	}
 	if c.Drift == 0 {
 		c.Drift = []int64{1000, 20_000}[rng.IntN(2)] // as it is by default, and so large that mistakes show
@@ -226,7 +231,7 @@ func (t Timed) calm(p timedPlan) *Calm {
 	if len(p.cut) > 0 {
 		load.Idle = p.idle
 	}
-	return &Calm{Seed: t.Seed, Leases: t.Leases, Delay: p.delay, Load: load, cut: p.cut}
+	return &Calm{Seed: t.Seed, Leases: t.Leases, Delay: p.delay, Load: load, cut: p.cut, tickets: t.tickets}
 }
 
 // Run plays the run. The failure is nil if no rule was broken; it is as short
@@ -255,7 +260,7 @@ func (t Timed) play(noted bool) (Stats, *Failure) {
 		return stats, f
 	}
 	d := newDriver(n, rng, p.delay, p.load)
-	d.stats, d.plan, d.uneven = &stats, &p.faults, t.uneven
+	d.stats, d.plan, d.uneven, d.combined = &stats, &p.faults, t.uneven, t.combined
 	if noted {
 		n.seen = f.note
 	}
