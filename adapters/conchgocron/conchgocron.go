@@ -2,12 +2,13 @@
 // with locks of Conch.
 //
 // With Task, each run of a job is done by one of the schedulers. Another one takes over if the
-// run fails, is told to stop, or loses its lock:
+// run fails, panics, is skipped by a hook, is told to stop, or loses its lock:
 //
 //	task := conchgocron.Task(peer.Mutex("report"), report, conch.Each(conch.Day, "Europe/Berlin", 0))
 //	scheduler.NewJob(gocron.CronJob("CRON_TZ=Europe/Berlin 0 3 * * *", false), task)
 //
-// A Locker needs no change to the tasks, but gocron lets it neither stop them nor see their results:
+// A Locker needs no change to the tasks, but it can neither stop them nor see their results. It
+// records a run as done even if the job has returned an error or was skipped; see NewLocker:
 //
 //	gocron.NewScheduler(gocron.WithDistributedLocker(conchgocron.NewLocker(peer, time.Minute)))
 //

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"runtime"
 	"time"
 
 	"github.com/go-co-op/gocron/v2"
@@ -30,9 +31,14 @@ type locker struct {
 // on one of the schedulers that use it; see conch.Every. Choose the interval of the jobs.
 // For jobs with different ones, give each its own with gocron.WithDistributedJobLocker.
 //
-// Name the jobs (gocron.WithName): the lock of a job is called like it. A run counts as done
-// when it has returned, even with an error or during Shutdown, as gocron does not tell how it
-// has ended. If its scheduler dies before that, another one runs the job.
+// Name the jobs (gocron.WithName): the lock of a job is called like it.
+//
+// Prefer Task, because gocron does not tell a Locker how a run has ended. If the scheduler dies
+// during a run, including from a panic of the job, another one runs the job. In all other cases the
+// run is recorded as done, even if
+//   - the job returns an error, or returns early during Shutdown,
+//   - a hook skips the job (gocron.BeforeJobRunsSkipIfBeforeFuncErrors), or
+//   - gocron recovers from the job's panic (gocron.AfterJobRunsWithPanic).
 //
 // A Locker cannot stop a job that loses its lock. It takes the lock again, and the other schedulers
 // let it go first. Only if it stays cut off from the voters does one of them start the job beside
@@ -131,6 +137,9 @@ func (r *run) Unlock(ctx context.Context) error {
 	<-r.kept
 	late.Stop()
 	r.giveUp()
+	if unwinding() {
+		return errors.Join(r.hold.Fail(context.WithoutCancel(ctx), errPanicked), r.hold.Unlock())
+	}
 	err := r.hold.Complete(context.WithoutCancel(ctx))
 	if err != nil {
 		r.log.Warn("conchgocron: the run is not recorded", "error", err)
@@ -138,4 +147,23 @@ func (r *run) Unlock(ctx context.Context) error {
 		r.log.Warn("conchgocron: the job was told to stop, and counts as done; with conchgocron.Task it would not")
 	}
 	return errors.Join(err, r.hold.Unlock())
+}
+
+var errPanicked = errors.New("the job panicked or called runtime.Goexit")
+
+// unwinding reports whether the caller runs as a deferred call during a panic or runtime.Goexit.
+// It inspects the stack because recover would stop the panic, and works only in the deferred
+// function itself, which belongs to gocron.
+func unwinding() bool {
+	var callers [32]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
+	for {
+		frame, more := frames.Next()
+		if frame.Function == "runtime.gopanic" || frame.Function == "runtime.Goexit" {
+			return true
+		}
+		if !more {
+			return false
+		}
+	}
 }
