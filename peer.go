@@ -103,6 +103,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		New:       process,
 		Clock:     p.env.Clock,
 		Memory:    kept,
+		Volatile:  cfg.Dir == "" && p.env.Volatile,
 		Transport: links,
 		Agreement: agreement,
 		Doubt:     p.doubt,

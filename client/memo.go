@@ -27,7 +27,11 @@ func (h *hold) recallInto(ctx context.Context, digest *[]byte) (*memo.Memo, erro
 	if err != nil {
 		return nil, err
 	}
-	return memo.FromMessage(m)
+	recalled, err := memo.FromMessage(m)
+	if err == nil {
+		recalled.Volatile = h.volatile.Load()
+	}
+	return recalled, err
 }
 
 // recall reads the memo. A sharer keeps it: nobody changes it meanwhile, and after a move the peer
@@ -45,6 +49,7 @@ func (h *hold) recall(ctx context.Context, digest *[]byte) (*conchv1.Memo, error
 			*digest = answer.GetDigest()
 		}
 		m = cmp.Or(answer.GetMemo(), new(conchv1.Memo))
+		h.volatile.Store(answer.GetVolatile())
 		return err
 	})
 	if err != nil {

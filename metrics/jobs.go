@@ -16,7 +16,7 @@ import (
 // These describe the jobs of the whole cluster. Their label is "lock", since Prometheus uses
 // "job" for itself.
 var (
-	jobsKnown    = prometheus.NewDesc("conch_jobs_known", "1 if enough voters have answered to tell the state of all jobs, else 0. Without that, the other metrics of jobs are absent.", nil, nil)
+	jobsKnown    = prometheus.NewDesc("conch_jobs_known", "1 if the state of all jobs is known, else 0. If too few voters answer, the other metrics of jobs are absent.", nil, nil)
 	jobOverdue   = prometheus.NewDesc("conch_job_overdue", "1 if a period of the job has ended without a success, else 0. For the lock \"other\", the number of such jobs.", []string{"lock"}, nil)
 	jobFailing   = prometheus.NewDesc("conch_job_failing", "1 if the last run of the job has failed, else 0. For the lock \"other\", the number of such jobs.", []string{"lock"}, nil)
 	jobSucceeded = prometheus.NewDesc("conch_job_last_success_timestamp_seconds", "When the last successful run of the job began, in seconds since 1970.", []string{"lock"}, nil)
@@ -48,9 +48,8 @@ func (j *jobs) collect(peer *conch.Peer, limit int) []prometheus.Metric {
 	ctx, cancel := context.WithTimeout(context.Background(), jobsPatience)
 	defer cancel()
 	all, err := peer.Jobs(ctx, "")
-	known := err == nil && all.Incomplete == "" // Old records would make a healthy job overdue.
-	j.metrics = []prometheus.Metric{newGauge(jobsKnown, number(known))}
-	if known {
+	j.metrics = []prometheus.Metric{newGauge(jobsKnown, number(err == nil && all.Incomplete == ""))}
+	if err == nil && !all.Stale { // Old records would make a healthy job overdue.
 		j.metrics = append(j.metrics, jobMetrics(all.Jobs, limit)...)
 	}
 	j.until = time.Now().Add(jobsFresh)

@@ -97,3 +97,26 @@ func TestJobLabelsAreBounded(t *testing.T) {
 		wantSeries(t, m, `conch_job_failing{lock="other"} 2`, `conch_job_failing{lock="x"} 1`, `conch_job_failing{lock="y"} 1`)
 	})
 }
+
+// A view of all locks lists only the first 1,000. Jobs beyond those are reported all the same.
+func TestJobMetricsWithManyLocksInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, m := observed(t, metrics.Options{})
+		lock := func(name string, options ...conch.Option) *conch.Hold {
+			hold, err := c.Peer("b").Mutex(name).Lock(t.Context(), options...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return hold
+		}
+		lock("running", conch.Once("1"))
+		if err := lock("without-result", conch.Once("1")).Unlock(); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(2 * time.Second)
+		for i := range 1001 {
+			lock(fmt.Sprint("account-", i))
+		}
+		wantSeries(t, m, `conch_job_failing{lock="other"} 0`, `conch_job_failing{lock="running"} 0`, `conch_job_failing{lock="without-result"} 1`, "conch_jobs_known 1")
+	})
+}

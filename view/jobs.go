@@ -11,6 +11,9 @@ type Jobs struct {
 	// Incomplete says why jobs or their latest runs may be missing. It is empty if none are,
 	// which can be so although some voters are silent.
 	Incomplete string `json:"incomplete,omitempty"`
+	// Stale is set if too few voters have answered, so that any of the listed jobs may be out of
+	// date. Otherwise Incomplete is only about single jobs, and the others are correct.
+	Stale bool `json:"stale,omitempty"`
 }
 
 // Restored says what a restore has done with the locks of a backup.

@@ -1224,6 +1224,9 @@ components:
           description: "It stands for this content of the memo, in a RememberRequest."
           type: string
           contentEncoding: base64
+        volatile:
+          description: "The peer is a voter without a state directory, and keeps the memo only in memory."
+          type: boolean
     SetNoteRequest:
       type: object
       properties:
@@ -1704,6 +1707,9 @@ components:
         next:
           description: "If it is not empty, call again with this as after."
           type: string
+        stale:
+          description: "Too few voters have answered, so the listed jobs may be out of date."
+          type: boolean
     Author:
       type: object
       description: "Author says who makes a call, for the audit log."

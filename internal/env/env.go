@@ -30,6 +30,8 @@ type Peer struct {
 	Listen func(transport.Config) (Network, error)
 	// State begins the next incarnation of a peer that has no directory.
 	State func(state.Moment) State
+	// Volatile is set if that State inherits nothing from the previous incarnation.
+	Volatile bool
 }
 
 // Client is what a client runs on.
@@ -84,6 +86,8 @@ func RealPeer() Peer {
 		Boot:   clock.Boot(),
 		Listen: listenTCP,
 		State:  func(at state.Moment) State { return state.WallClock(at.Wall) },
+
+		Volatile: true,
 	}
 }
 

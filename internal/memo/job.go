@@ -39,7 +39,7 @@ func (m *Memo) Job(name string, holder algo.Token, now time.Time) view.Job {
 		return j
 	}
 	if p, ok := period.Parse(latest.Key); ok {
-		j.Schedule, j.Due = p.Schedule.String(), m.due(&j, p)
+		j.Schedule, j.Due = p.Schedule.String(), printableTime(m.due(&j, p))
 		j.Overdue = !now.Before(j.Due)
 	}
 	return j
@@ -48,7 +48,7 @@ func (m *Memo) Job(name string, holder algo.Token, now time.Time) view.Job {
 func decodeFailure(a *conchv1.Attempt) *view.Failure {
 	return &view.Failure{
 		Run: decodeRun(a.GetRun()), ExitCode: int(a.GetExitCode()), Error: a.GetError(),
-		Count: int(a.GetFailures()), Since: a.GetSince().AsTime(),
+		Count: int(a.GetFailures()), Since: printableTime(a.GetSince().AsTime()),
 	}
 }
 

@@ -29,7 +29,11 @@ const (
 
 // Memo is what a lock remembers. The zero value is that of a lock that remembers nothing.
 // It keeps fields that a later version has written and this one does not know.
-type Memo struct{ kept conchv1.Memo }
+type Memo struct {
+	kept conchv1.Memo
+	// Volatile is set if the memo comes from a voter without a state directory. It is not stored.
+	Volatile bool
+}
 
 // Run is a job that has succeeded.
 type Run = view.Run

@@ -50,7 +50,20 @@ func (m *Memo) Add(r Run) (err error) {
 }
 
 func decodeRun(r *conchv1.Run) Run {
-	return Run{Key: r.GetKey(), By: r.GetBy(), At: r.GetAt().AsTime(), Took: r.GetTook().AsDuration(), Program: r.GetProgram()}
+	return Run{Key: r.GetKey(), By: r.GetBy(), At: printableTime(r.GetAt().AsTime()), Took: r.GetTook().AsDuration(), Program: r.GetProgram()}
+}
+
+// printableTime limits a time to the years 1 to 9999, in every zone. JSON and protobuf cannot encode
+// other times, and a single one would make a whole list fail.
+func printableTime(t time.Time) time.Time {
+	first, last := time.Date(1, 1, 2, 0, 0, 0, 0, time.UTC), time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)
+	switch {
+	case t.Before(first):
+		return first
+	case t.After(last):
+		return last
+	}
+	return t
 }
 
 // encodeRun cuts By further if the key is long, so that a run with a program takes no more room

@@ -52,7 +52,11 @@ func (h *Hold) Recall(ctx context.Context) (*memo.Memo, error) {
 	case r.unsure:
 		return nil, fault.ErrNoteUncertain
 	}
-	return memo.Decode([]byte(r.memo.Text))
+	m, err := memo.Decode([]byte(r.memo.Text))
+	if err == nil {
+		m.Volatile = h.node.volatile()
+	}
+	return m, err
 }
 
 // Remember changes what the lock remembers, and waits until a majority of the voters has that

@@ -38,6 +38,7 @@ type Config struct {
 	// called by several goroutines.
 	Clock     func() algo.Instant
 	Memory    Memory
+	Volatile  bool // Memory does not survive a restart.
 	Transport Transport
 	Agreement Agreement
 	// Doubt is the error of all calls for memos. It is set if and only if Setup.Doubts is.

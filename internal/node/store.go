@@ -36,6 +36,7 @@ type trouble uint8
 
 const (
 	noTrouble trouble = iota
+	storeVolatile
 	storeFilling
 	diskFilling
 	storeBlank
@@ -69,9 +70,14 @@ func (n *Node) storeStatus() (s view.Store, worst trouble) {
 		worst, s.Warning = diskFilling, fmt.Sprintf("its disk has less than %d MiB left; when it is full, notes and jobs fail", lowDisk>>20)
 	case s.Limit > 0 && s.Used*100 >= s.Limit*nearlyFull:
 		worst, s.Warning = storeFilling, fmt.Sprintf("notes and job records take %d%% of its store; when it is full, they fail: remove those that nobody needs", (s.Used*100+s.Limit/2)/s.Limit)
+	case s.Used > 0 && n.cfg.Volatile:
+		worst, s.Warning = storeVolatile, "it has no state directory, so it keeps notes and job records only in memory, and a job may run again after a restart: start it with --dir"
 	}
 	return s, worst
 }
+
+// volatile reports whether this peer is a voter that keeps its memos only in memory.
+func (n *Node) volatile() bool { return n.cfg.Volatile && n.Store().Limit > 0 }
 
 // awaitedVoter returns a voter that is down while this one, which is blank, asks the others
 // for their memos. It returns "" if there is none.

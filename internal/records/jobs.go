@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -22,8 +25,8 @@ func AllJobs(ctx context.Context, from Source, prefix string) (view.Jobs, error)
 		var more view.Jobs
 		more, next, err = from.Jobs(ctx, prefix, next)
 		all.Jobs = append(all.Jobs, more.Jobs...)
-		if all.Incomplete == "" {
-			all.Incomplete, all.Silent = more.Incomplete, more.Silent
+		if all.Incomplete == "" || more.Stale {
+			all.Incomplete, all.Stale, all.Silent = more.Incomplete, more.Stale, more.Silent
 		}
 	}
 	if err != nil {
@@ -71,7 +74,7 @@ func (c *Cluster) VisibleJobs(ctx context.Context, prefix, after string, visible
 		return view.Jobs{}, "", err
 	}
 	if l.list.Silent = s.silentVoters(); s.doubt != nil {
-		l.list.Incomplete = s.doubt.Error()
+		l.list.Incomplete, l.list.Stale = s.doubt.Error(), true
 	}
 	return l.list, next, nil
 }
@@ -115,22 +118,10 @@ func (l *listing) findEnded(ctx context.Context, q algo.Query) error {
 	if len(l.open) == 0 {
 		return nil
 	}
-	v, err := l.Look(ctx, "")
-	if err != nil {
+	if err := l.dropRunning(ctx); err != nil || len(l.open) == 0 {
 		return err
 	}
-	if v.More > 0 {
-		l.list.Incomplete = cmp.Or(l.list.Incomplete, "too many locks are in use to tell whether all runs that have begun still go on")
-		return nil
-	}
-	last := ""
-	for lock, r := range l.open {
-		if mayGoOn(v.Lock(lock), r.token, l.list.Jobs[r.index].Running) {
-			delete(l.open, lock)
-		} else {
-			last = max(last, lock)
-		}
-	}
+	last := slices.Max(slices.Collect(maps.Keys(l.open)))
 	for s := l.scan(q); !s.done && s.query.After < last; {
 		memos, err := s.next(ctx)
 		if err != nil {
@@ -142,6 +133,54 @@ func (l *listing) findEnded(ctx context.Context, q algo.Query) error {
 	}
 	return nil
 }
+
+// dropRunning removes the runs that may still go on from l.open.
+func (l *listing) dropRunning(ctx context.Context) error {
+	v, err := l.Look(ctx, "")
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(l.open, func(lock string, _ openRun) bool { return l.running(&v, lock) })
+	if v.More == 0 && len(v.Silent) == 0 {
+		return nil
+	}
+	// A view of all locks lists a limited number of them, and does not count those that it omits
+	// for silent peers. So the remaining locks are looked up one by one.
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	for locks := range slices.Chunk(slices.Sorted(maps.Keys(l.open)), lookupBatch) {
+		views, errs := make([]view.View, len(locks)), make([]error, len(locks))
+		var all sync.WaitGroup
+		for i, lock := range locks {
+			if errs[i] = ctx.Err(); errs[i] == nil {
+				all.Go(func() { views[i], errs[i] = l.Look(ctx, lock) })
+			}
+		}
+		all.Wait()
+		for i, lock := range locks {
+			if errs[i] != nil {
+				l.list.Incomplete = cmp.Or(l.list.Incomplete, fmt.Sprintf("cannot tell whether the job %q is still running: %v", lock, errs[i]))
+			}
+			if errs[i] != nil || l.running(&views[i], lock) {
+				delete(l.open, lock)
+			}
+		}
+	}
+	return nil
+}
+
+// running reports whether, according to a view, the open run of a lock may still go on.
+func (l *listing) running(v *view.View, lock string) bool {
+	r := l.open[lock]
+	return mayGoOn(v.Lock(lock), r.token, l.list.Jobs[r.index].Running)
+}
+
+const (
+	// lookupBatch is how many single locks are looked up at once.
+	lookupBatch = 128
+	// lookupTime bounds all these lookups, so that a scrape of the metrics does not time out.
+	lookupTime = 2 * time.Second
+)
 
 // viewLag is by how much a view of the holders may lag behind the memos.
 const viewLag = time.Second

@@ -90,7 +90,7 @@ func (l *locks) Recall(ctx context.Context, r *conchv1.RecallRequest) (*conchv1.
 	err := l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
 		m, err := w.hold.Recall(ctx)
 		if err == nil {
-			answer.Memo = m.Message()
+			answer.Memo, answer.Volatile = m.Message(), m.Volatile
 		}
 		if err == nil && r.GetDigest() {
 			answer.Digest = m.Digest()

@@ -7,7 +7,7 @@ import (
 
 // EncodeJobs returns the message that says what a list of jobs says.
 func EncodeJobs(list *view.Jobs) *conchv1.ListJobsResponse {
-	to := &conchv1.ListJobsResponse{Peer: list.Peer, At: EncodeTime(list.At), Silent: encodeSilent(list.Silent), Incomplete: list.Incomplete}
+	to := &conchv1.ListJobsResponse{Peer: list.Peer, At: EncodeTime(list.At), Silent: encodeSilent(list.Silent), Incomplete: list.Incomplete, Stale: list.Stale}
 	for i := range list.Jobs {
 		to.Jobs = append(to.Jobs, EncodeJob(&list.Jobs[i]))
 	}
@@ -16,7 +16,7 @@ func EncodeJobs(list *view.Jobs) *conchv1.ListJobsResponse {
 
 // DecodeJobs returns what a message says. Its lists are never nil.
 func DecodeJobs(r *conchv1.ListJobsResponse) view.Jobs {
-	to := view.Jobs{Peer: r.GetPeer(), At: DecodeTime(r.GetAt()), Jobs: []view.Job{}, Silent: decodeSilent(r.GetSilent()), Incomplete: r.GetIncomplete()}
+	to := view.Jobs{Peer: r.GetPeer(), At: DecodeTime(r.GetAt()), Jobs: []view.Job{}, Silent: decodeSilent(r.GetSilent()), Incomplete: r.GetIncomplete(), Stale: r.GetStale()}
 	for _, j := range r.GetJobs() {
 		to.Jobs = append(to.Jobs, DecodeJob(j))
 	}

@@ -144,7 +144,12 @@ func pollJobs(ctx context.Context, i int, s Source, tell func(News) error) {
 func write(w http.ResponseWriter, to *http.ResponseController, n News) bool {
 	text, err := json.Marshal(n)
 	if err != nil {
-		panic(err) // it is made of text, numbers and times
+		// An older peer can report a time that JSON cannot encode. The stream must go on.
+		why := "the answer of the peer cannot be shown: " + err.Error()
+		if n.Jobs != nil {
+			return write(w, to, News{Source: n.Source, Jobs: &view.Jobs{Incomplete: why}})
+		}
+		return write(w, to, News{Source: n.Source, Gone: why})
 	}
 	_ = to.SetWriteDeadline(time.Now().Add(patience)) // the server may have none to set
 	if _, err := fmt.Fprintf(w, "data: %s\n\n", text); err != nil {

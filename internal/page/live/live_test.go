@@ -112,3 +112,22 @@ func TestQuiet(t *testing.T) {
 		})
 	}
 }
+
+// farAhead is an older peer with a job that is due after the year 9999.
+type farAhead struct{ quiet }
+
+func (*farAhead) Jobs(context.Context, string) (view.Jobs, error) {
+	return view.Jobs{Jobs: []view.Job{{Due: time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)}}}, nil
+}
+
+func TestStreamSurvivesATimeThatJSONCannotEncode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		w := httptest.NewRecorder()
+		Handler(new(farAhead)).ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "/api/live", nil))
+		if got := w.Body.String(); !strings.Contains(got, `"view"`) || !strings.Contains(got, "cannot be shown") {
+			t.Errorf("the stream has:\n%s", got)
+		}
+	})
+}

@@ -1329,7 +1329,8 @@ func (x *RecallRequest) GetDigest() bool {
 type RecallResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Memo          *Memo                  `protobuf:"bytes,1,opt,name=memo,proto3" json:"memo,omitempty"`
-	Digest        []byte                 `protobuf:"bytes,10,opt,name=digest,proto3" json:"digest,omitempty"` // It stands for this content of the memo, in a RememberRequest.
+	Digest        []byte                 `protobuf:"bytes,10,opt,name=digest,proto3" json:"digest,omitempty"`      // It stands for this content of the memo, in a RememberRequest.
+	Volatile      bool                   `protobuf:"varint,11,opt,name=volatile,proto3" json:"volatile,omitempty"` // The peer is a voter without a state directory, and keeps the memo only in memory.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1376,6 +1377,13 @@ func (x *RecallResponse) GetDigest() []byte {
 		return x.Digest
 	}
 	return nil
+}
+
+func (x *RecallResponse) GetVolatile() bool {
+	if x != nil {
+		return x.Volatile
+	}
+	return false
 }
 
 type SetNoteRequest struct {
@@ -2531,11 +2539,12 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12-\n" +
 	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x16\n" +
 	"\x06digest\x18\n" +
-	" \x01(\bR\x06digest\"L\n" +
+	" \x01(\bR\x06digest\"h\n" +
 	"\x0eRecallResponse\x12\"\n" +
 	"\x04memo\x18\x01 \x01(\v2\x0e.conch.v1.MemoR\x04memo\x12\x16\n" +
 	"\x06digest\x18\n" +
-	" \x01(\fR\x06digest\"\xb3\x01\n" +
+	" \x01(\fR\x06digest\x12\x1a\n" +
+	"\bvolatile\x18\v \x01(\bR\bvolatile\"\xb3\x01\n" +
 	"\x0eSetNoteRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +

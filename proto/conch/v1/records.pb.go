@@ -85,6 +85,7 @@ type ListJobsResponse struct {
 	Silent        []*Silent              `protobuf:"bytes,4,rep,name=silent,proto3" json:"silent,omitempty"`         // the voters that have not answered
 	Incomplete    string                 `protobuf:"bytes,5,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // why jobs or runs may be missing; empty if none are
 	Next          string                 `protobuf:"bytes,6,opt,name=next,proto3" json:"next,omitempty"`             // If it is not empty, call again with this as after.
+	Stale         bool                   `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`          // Too few voters have answered, so the listed jobs may be out of date.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -159,6 +160,13 @@ func (x *ListJobsResponse) GetNext() string {
 		return x.Next
 	}
 	return ""
+}
+
+func (x *ListJobsResponse) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
 }
 
 // Author says who makes a call, for the audit log.
@@ -854,7 +862,7 @@ const file_conch_v1_records_proto_rawDesc = "" +
 	"\x16conch/v1/records.proto\x12\bconch.v1\x1a\x13conch/v1/memo.proto\x1a\x14conch/v1/views.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"?\n" +
 	"\x0fListJobsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
-	"\x05after\x18\x02 \x01(\tR\x05after\"\xd3\x01\n" +
+	"\x05after\x18\x02 \x01(\tR\x05after\"\xe9\x01\n" +
 	"\x10ListJobsResponse\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12!\n" +
@@ -863,7 +871,8 @@ const file_conch_v1_records_proto_rawDesc = "" +
 	"\n" +
 	"incomplete\x18\x05 \x01(\tR\n" +
 	"incomplete\x12\x12\n" +
-	"\x04next\x18\x06 \x01(\tR\x04next\"0\n" +
+	"\x04next\x18\x06 \x01(\tR\x04next\x12\x14\n" +
+	"\x05stale\x18\a \x01(\bR\x05stale\"0\n" +
 	"\x06Author\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xa4\x01\n" +
