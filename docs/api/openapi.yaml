@@ -47,7 +47,7 @@ paths:
     post:
       operationId: Locks.Open
       tags: [conch.v1.Locks]
-      description: "Open begins a session."
+      description: "Open begins a session. A busy peer does not refuse it, because the program may bring holds.\nRESOURCE_EXHAUSTED: the peer, or this client, has too many sessions."
       requestBody:
         required: true
         content:
@@ -110,7 +110,7 @@ paths:
     post:
       operationId: Locks.Acquire
       tags: [conch.v1.Locks]
-      description: "Acquire waits for a lock. With the request_id of a request that is open, or was\ngranted, it is that request: so it can be called again after a broken connection.\nWhile it is under way the session does not end. NOT_FOUND: the session has\nended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.\nUNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,\nand its asked_ns is not new. RESOURCE_EXHAUSTED: a limit is reached, or the peer is\noverloaded. Nothing has happened then."
+      description: "Acquire waits for a lock. With the request_id of a request that is open, or was\ngranted, it is that request: so it can be called again after a broken connection.\nWhile it is under way the session does not end. NOT_FOUND: the session has\nended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.\nUNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,\nand its asked_ns is not new. RESOURCE_EXHAUSTED: a limit is reached, or the peer is\noverloaded and takes no new holds. Nothing has happened then."
       requestBody:
         required: true
         content:
@@ -341,7 +341,7 @@ paths:
     post:
       operationId: Locks.Resume
       tags: [conch.v1.Locks]
-      description: "Resume takes a hold into this session, with the same token. It answers within half of\nroll.ttl, and may be repeated in the same session. Accept its lease only while the one\nbefore still runs. Once it is sent, accept no lease from an earlier move.\nUNAVAILABLE: try again with a higher move, here or elsewhere. ABORTED: the ticket was used\nfor this move or a later one. FAILED_PRECONDITION: the hold is over, or the voters do not\nknow it. INVALID_ARGUMENT: the ticket is damaged, or of another lock or cluster."
+      description: "Resume takes a hold into this session, with the same token. It answers within half of\nroll.ttl, and may be repeated in the same session. Calls go before new requests, and queue if\nthere are many; older peers refuse more than 2,048 at a time as RESOURCE_EXHAUSTED.\nAccept its lease only while the one before still runs. Once it is sent, accept no lease\nfrom an earlier move.\nUNAVAILABLE: try again with a higher move, here or elsewhere. ABORTED: the ticket was used\nfor this move or a later one. FAILED_PRECONDITION: the hold is over, or the voters do not\nknow it. INVALID_ARGUMENT: the ticket is damaged, or of another lock or cluster."
       requestBody:
         required: true
         content:
@@ -968,6 +968,9 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        noMajority:
+          description: "as in KeepAliveResponse"
+          type: boolean
     KeepAliveRequest:
       type: object
       properties:
@@ -1020,11 +1023,14 @@ components:
           description: "It takes the place of leases if these are still those of the listing in the request."
           $ref: "#/components/schemas/Renewal"
         grace:
-          description: "A peer with many sessions cannot answer all at once. Wait so much longer for an answer or a\nrenewal before you try another connection."
+          description: "A busy peer cannot answer all sessions at once, and says here how late its next answer may\nbe. Wait that much longer for an answer or a renewal before you try another connection. It\nis at most a quarter of peers_ttl, and absent if the peer is not busy."
           type: string
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        noMajority:
+          description: "The peer does not reach a majority of the voters, so it can neither grant nor renew a lock.\nThe session and its requests go on. Prefer another peer, if one answers without this flag.\nOlder peers never set it."
+          type: boolean
     Renewal:
       type: object
       description: "Renewal has new times for all leases of a listing."

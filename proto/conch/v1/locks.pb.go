@@ -184,7 +184,8 @@ type OpenResponse struct {
 	Ttl     *durationpb.Duration   `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// The peer and the voters of its cluster, if the request has set moves. Older peers send none.
 	Roll          *Roll                `protobuf:"bytes,3,opt,name=roll,proto3" json:"roll,omitempty"`
-	Grace         *durationpb.Duration `protobuf:"bytes,4,opt,name=grace,proto3" json:"grace,omitempty"` // as in KeepAliveResponse
+	Grace         *durationpb.Duration `protobuf:"bytes,4,opt,name=grace,proto3" json:"grace,omitempty"`                              // as in KeepAliveResponse
+	NoMajority    bool                 `protobuf:"varint,5,opt,name=no_majority,json=noMajority,proto3" json:"no_majority,omitempty"` // as in KeepAliveResponse
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -245,6 +246,13 @@ func (x *OpenResponse) GetGrace() *durationpb.Duration {
 		return x.Grace
 	}
 	return nil
+}
+
+func (x *OpenResponse) GetNoMajority() bool {
+	if x != nil {
+		return x.NoMajority
+	}
+	return false
 }
 
 type KeepAliveRequest struct {
@@ -335,9 +343,14 @@ type KeepAliveResponse struct {
 	Listing uint64 `protobuf:"varint,4,opt,name=listing,proto3" json:"listing,omitempty"`
 	// It takes the place of leases if these are still those of the listing in the request.
 	Renewal *Renewal `protobuf:"bytes,5,opt,name=renewal,proto3" json:"renewal,omitempty"`
-	// A peer with many sessions cannot answer all at once. Wait so much longer for an answer or a
-	// renewal before you try another connection.
-	Grace         *durationpb.Duration `protobuf:"bytes,6,opt,name=grace,proto3" json:"grace,omitempty"`
+	// A busy peer cannot answer all sessions at once, and says here how late its next answer may
+	// be. Wait that much longer for an answer or a renewal before you try another connection. It
+	// is at most a quarter of peers_ttl, and absent if the peer is not busy.
+	Grace *durationpb.Duration `protobuf:"bytes,6,opt,name=grace,proto3" json:"grace,omitempty"`
+	// The peer does not reach a majority of the voters, so it can neither grant nor renew a lock.
+	// The session and its requests go on. Prefer another peer, if one answers without this flag.
+	// Older peers never set it.
+	NoMajority    bool `protobuf:"varint,12,opt,name=no_majority,json=noMajority,proto3" json:"no_majority,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -426,6 +439,13 @@ func (x *KeepAliveResponse) GetGrace() *durationpb.Duration {
 		return x.Grace
 	}
 	return nil
+}
+
+func (x *KeepAliveResponse) GetNoMajority() bool {
+	if x != nil {
+		return x.NoMajority
+	}
+	return false
 }
 
 // Renewal has new times for all leases of a listing.
@@ -2453,17 +2473,19 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\aprocess\x18\x03 \x01(\tR\aprocess\x12\x14\n" +
 	"\x05alone\x18\x04 \x01(\bR\x05alone\x12\x1a\n" +
 	"\bpunctual\x18\x05 \x01(\bR\bpunctual\x12\x14\n" +
-	"\x05moves\x18\x06 \x01(\bR\x05moves\"\xaa\x01\n" +
+	"\x05moves\x18\x06 \x01(\bR\x05moves\"\xcb\x01\n" +
 	"\fOpenResponse\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\"\n" +
 	"\x04roll\x18\x03 \x01(\v2\x0e.conch.v1.RollR\x04roll\x12/\n" +
-	"\x05grace\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x05grace\"\x90\x01\n" +
+	"\x05grace\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x05grace\x12\x1f\n" +
+	"\vno_majority\x18\x05 \x01(\bR\n" +
+	"noMajority\"\x90\x01\n" +
 	"\x10KeepAliveRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x19\n" +
 	"\basked_ns\x18\x02 \x01(\x03R\aaskedNs\x12-\n" +
 	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x18\n" +
-	"\alisting\x18\x04 \x01(\x04R\alisting\"\xce\x02\n" +
+	"\alisting\x18\x04 \x01(\x04R\alisting\"\xef\x02\n" +
 	"\x11KeepAliveResponse\x12'\n" +
 	"\x06leases\x18\x01 \x03(\v2\x0f.conch.v1.LeaseR\x06leases\x12%\n" +
 	"\x05ended\x18\x02 \x03(\v2\x0f.conch.v1.EndedR\x05ended\x12\x1a\n" +
@@ -2474,7 +2496,9 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"cluster_id\x18\v \x01(\x04R\tclusterId\x12\x18\n" +
 	"\alisting\x18\x04 \x01(\x04R\alisting\x12+\n" +
 	"\arenewal\x18\x05 \x01(\v2\x11.conch.v1.RenewalR\arenewal\x12/\n" +
-	"\x05grace\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x05grace\"Y\n" +
+	"\x05grace\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x05grace\x12\x1f\n" +
+	"\vno_majority\x18\f \x01(\bR\n" +
+	"noMajority\"Y\n" +
 	"\aRenewal\x12\x19\n" +
 	"\basked_ns\x18\x01 \x01(\x03R\aaskedNs\x123\n" +
 	"\alengths\x18\x02 \x03(\v2\x19.google.protobuf.DurationR\alengths\"\x9e\x01\n" +

@@ -177,7 +177,8 @@ var (
 
 // LocksClient is a client for the conch.v1.Locks service.
 type LocksClient interface {
-	// Open begins a session.
+	// Open begins a session. A busy peer does not refuse it, because the program may bring holds.
+	// RESOURCE_EXHAUSTED: the peer, or this client, has too many sessions.
 	Open(context.Context, *v1.OpenRequest) (*v1.OpenResponse, error)
 	// KeepAlive says that the program is there, and tells how long its leases last.
 	// Call it every third of the TTL. NOT_FOUND: the session has ended, and so have
@@ -194,7 +195,7 @@ type LocksClient interface {
 	// ended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.
 	// UNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,
 	// and its asked_ns is not new. RESOURCE_EXHAUSTED: a limit is reached, or the peer is
-	// overloaded. Nothing has happened then.
+	// overloaded and takes no new holds. Nothing has happened then.
 	Acquire(context.Context, *v1.AcquireRequest) (*v1.AcquireResponse, error)
 	// Cancel cancels a request, or gives back what it was granted. It may be repeated. A call
 	// of Acquire with this request_id that comes later opens none.
@@ -240,8 +241,10 @@ type LocksClient interface {
 	// FAILED_PRECONDITION: as for Recall.
 	Ticket(context.Context, *v1.TicketRequest) (*v1.TicketResponse, error)
 	// Resume takes a hold into this session, with the same token. It answers within half of
-	// roll.ttl, and may be repeated in the same session. Accept its lease only while the one
-	// before still runs. Once it is sent, accept no lease from an earlier move.
+	// roll.ttl, and may be repeated in the same session. Calls go before new requests, and queue if
+	// there are many; older peers refuse more than 2,048 at a time as RESOURCE_EXHAUSTED.
+	// Accept its lease only while the one before still runs. Once it is sent, accept no lease
+	// from an earlier move.
 	// UNAVAILABLE: try again with a higher move, here or elsewhere. ABORTED: the ticket was used
 	// for this move or a later one. FAILED_PRECONDITION: the hold is over, or the voters do not
 	// know it. INVALID_ARGUMENT: the ticket is damaged, or of another lock or cluster.
@@ -276,7 +279,8 @@ func (s LocksWatchClientStream) Close() error {
 
 // LocksHandler is an implementation of the conch.v1.Locks service.
 type LocksHandler interface {
-	// Open begins a session.
+	// Open begins a session. A busy peer does not refuse it, because the program may bring holds.
+	// RESOURCE_EXHAUSTED: the peer, or this client, has too many sessions.
 	Open(context.Context, *v1.OpenRequest) (*v1.OpenResponse, error)
 	// KeepAlive says that the program is there, and tells how long its leases last.
 	// Call it every third of the TTL. NOT_FOUND: the session has ended, and so have
@@ -293,7 +297,7 @@ type LocksHandler interface {
 	// ended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.
 	// UNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,
 	// and its asked_ns is not new. RESOURCE_EXHAUSTED: a limit is reached, or the peer is
-	// overloaded. Nothing has happened then.
+	// overloaded and takes no new holds. Nothing has happened then.
 	Acquire(context.Context, *v1.AcquireRequest) (*v1.AcquireResponse, error)
 	// Cancel cancels a request, or gives back what it was granted. It may be repeated. A call
 	// of Acquire with this request_id that comes later opens none.
@@ -339,8 +343,10 @@ type LocksHandler interface {
 	// FAILED_PRECONDITION: as for Recall.
 	Ticket(context.Context, *v1.TicketRequest) (*v1.TicketResponse, error)
 	// Resume takes a hold into this session, with the same token. It answers within half of
-	// roll.ttl, and may be repeated in the same session. Accept its lease only while the one
-	// before still runs. Once it is sent, accept no lease from an earlier move.
+	// roll.ttl, and may be repeated in the same session. Calls go before new requests, and queue if
+	// there are many; older peers refuse more than 2,048 at a time as RESOURCE_EXHAUSTED.
+	// Accept its lease only while the one before still runs. Once it is sent, accept no lease
+	// from an earlier move.
 	// UNAVAILABLE: try again with a higher move, here or elsewhere. ABORTED: the ticket was used
 	// for this move or a later one. FAILED_PRECONDITION: the hold is over, or the voters do not
 	// know it. INVALID_ARGUMENT: the ticket is damaged, or of another lock or cluster.
