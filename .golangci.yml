@@ -82,6 +82,24 @@ linters:
           list-mode: lax
           files: ["!$test", "${base-path}/internal/node/**"]
           deny: [pkg: github.com/conchlock/conch/internal/transport, pkg: google.golang.org]
+        # Sessions are rules over plain values. The service speaks the protocols, and hands them the
+        # peer as an interface.
+        sessions-know-no-protocol:
+          list-mode: strict
+          files: ["!$test", "${base-path}/internal/session/**"]
+          allow:
+            - $gostd
+            - github.com/conchlock/conch/algo$
+            - github.com/conchlock/conch/internal/clock
+            - github.com/conchlock/conch/internal/fault
+            - github.com/conchlock/conch/internal/locker
+            - github.com/conchlock/conch/internal/memo
+            - github.com/conchlock/conch/internal/rules
+        # Every call reaches a session through the service, which checks the caller's rights.
+        only-the-service-has-sessions:
+          list-mode: lax
+          files: ["!$test", "!${base-path}/internal/service/**"]
+          deny: [pkg: github.com/conchlock/conch/internal/session]
         # The command is flags, wiring and exit codes. Not even tests may depend on it.
         command-is-a-leaf:
           list-mode: lax

@@ -21,7 +21,7 @@ type access struct {
 // Obey has the server allow only what the rules do that are in force at each call. Keep is
 // told what was refused; it must not block. Obey is called before the first Serve.
 func (s *Server) Obey(inForce func() *rules.Set, keep func(audit.Refusal)) {
-	s.sessions.access = access{inForce, keep}
+	s.access = access{inForce, keep}
 }
 
 // who returns the identity of the program that makes a call. Without rules nobody asks.

@@ -3,7 +3,6 @@ package service
 import (
 	"bytes"
 	"compress/gzip"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -19,6 +18,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/conchlock/conch/internal/session"
 	"github.com/conchlock/conch/internal/virtual"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -64,7 +64,7 @@ func TestBadJSON(t *testing.T) {
 			{acquire, `{"requestId":"1","lock":"x"}`, nil, 404, "not_found", "open a new one"},
 			{acquire, `{"requestId":"1","lock":"x","wait":"-1s"}`, nil, 400, "invalid_argument", "cannot be negative"},
 			{acquire, `{"requestId":"1","lock":"` + strings.Repeat("a", 201) + `"}`, nil, 400, "invalid_argument", "lock name"},
-			{"/conch.v1.Locks/Cancel", `{"requestId":"` + strings.Repeat("a", maxRequestID+1) + `"}`, nil, 400, "invalid_argument", "request_id has 65 bytes"},
+			{"/conch.v1.Locks/Cancel", `{"requestId":"` + strings.Repeat("a", session.MaxRequestID+1) + `"}`, nil, 400, "invalid_argument", "request_id has 65 bytes"},
 			{"/conch.v1.Locks/Release", `{"token":"-1"}`, nil, 400, "invalid_argument", "token"},
 			{"/conch.v1.Locks/Steal", "{}", nil, 501, "unimplemented", "Steal"},
 		} {
@@ -85,7 +85,7 @@ func TestBadJSON(t *testing.T) {
 				t.Errorf("%s as %s: HTTP status %d, want %d", tt.path, tt.contentType, w.Code, tt.status)
 			}
 		}
-		if n := s.sessions.count(); n != 0 {
+		if n := s.sessions.Len(); n != 0 {
 			t.Errorf("bad requests have opened %d sessions", n)
 		}
 		// Keys may be spelt in both ways.
@@ -153,64 +153,27 @@ func TestWaitZero(t *testing.T) {
 func TestLimits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		peer := join(t)
-		server, wire := serveInMemory(t, peer)
+		server, wire := serveInMemory(t, join(t), func(cfg *session.Config) { cfg.MaxSessions, cfg.MaxWaiting = 2, session.MaxRequests })
 		calls := conchv1connect.NewLocksClient(wire)
-		s, err := server.sessions.open(t.Context(), time.Hour, "")
-		if err != nil {
-			t.Fatal(err)
+		full, other := open(t, server), open(t, server)
+		defer full.Close()
+		defer other.Close()
+		ask := func(s *session.Session, id string) {
+			s.Acquire(session.Request{ID: id, Lock: "x"}, 0, func(session.Lease, error) {})
 		}
-		for i := range maxWishes {
-			if _, err := s.want(ask{id: fmt.Sprint(i), lock: "x"}); err != nil {
-				t.Fatal(err)
+		wantRefused := func(s *session.Session, words string) {
+			synctest.Wait()
+			_, err := calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: s.ID(), RequestId: "more", Lock: "x"})
+			if connect.CodeOf(err) != connect.CodeResourceExhausted || !strings.Contains(err.Error(), words) {
+				t.Errorf("got %v, want a refusal with %q", err, words)
 			}
 		}
-		_, err = calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: s.id, RequestId: "more", Lock: "x"})
-		if connect.CodeOf(err) != connect.CodeResourceExhausted {
-			t.Errorf("one wish more: %v", err)
+		for i := range session.MaxRequests { // The first one is granted, and the others wait.
+			ask(full, fmt.Sprint(i))
 		}
-		const maxRefused = 2 * generation
-		for i := range 2 * maxRefused {
-			s.cancelWish(fmt.Sprint("never", i), false)
-		}
-		if n := len(s.past.recent) + len(s.past.older); n > maxRefused {
-			t.Errorf("%d wishes that never came are remembered", n)
-		}
-		if _, err := s.want(ask{id: fmt.Sprint("never", 2*maxRefused-maxRefused/2), lock: "x"}); !errors.Is(err, errGivenUp) {
-			t.Errorf("one of the last that were given up: %v", err)
-		}
-		s.end(false)
-		server.sessions.work.Wait()
-		server.sessions.mu.Lock()
-		if n := server.sessions.waits; n != 0 {
-			t.Errorf("%d wishes are open, and all were given up", n)
-		}
-		server.sessions.waits = maxWaits - 1
-		server.sessions.mu.Unlock()
-		other, err := server.sessions.open(t.Context(), time.Hour, "")
-		if err != nil {
-			t.Fatal(err)
-		}
-		hold, err := peer.Mutex("y").Lock(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := other.want(ask{id: "1", lock: "y"}); err != nil {
-			t.Error(err)
-		}
-		_, err = calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: other.id, RequestId: "2", Lock: "y"})
-		if connect.CodeOf(err) != connect.CodeResourceExhausted {
-			t.Errorf("too many that wait: %v", err)
-		}
-		if err := hold.Unlock(); err != nil {
-			t.Error(err)
-		}
-		other.end(false)
-		for server.sessions.count() < maxSessions {
-			if _, err := server.sessions.open(t.Context(), time.Hour, ""); err != nil {
-				t.Fatal(err)
-			}
-		}
+		wantRefused(full, "holds or wants 1024 locks")
+		ask(other, "last")
+		wantRefused(other, "wait 1024 times")
 		if _, err := calls.Open(t.Context(), &conchv1.OpenRequest{}); connect.CodeOf(err) != connect.CodeResourceExhausted {
 			t.Errorf("one session more: %v", err)
 		}

@@ -105,7 +105,7 @@ func TestClientsDie(t *testing.T) {
 		conn := say(t, path, "/conch.v1.Locks/Acquire", fmt.Sprintf(`{"session":%q,"requestId":"1","lock":%q}`, opened.Session, lock))
 		conn.Close()
 	}
-	eventually(t, "all sessions end", func() bool { return s.sessions.count() == 0 })
+	eventually(t, "all sessions end", func() bool { return s.sessions.Len() == 0 })
 	eventually(t, "nobody waits any more", func() bool {
 		for _, l := range peer.Status().Locks {
 			if l.Waiters > 0 || l.Name != "held" && l.Held {
@@ -171,7 +171,7 @@ func TestAllGiveUp(t *testing.T) {
 			t.Error(err)
 		}
 		eventually(t, "nobody waits", waiting(0))
-		if n := s.sessions.count(); n != 0 {
+		if n := s.sessions.Len(); n != 0 {
 			t.Errorf("%d sessions", n)
 		}
 		if err := hold.Unlock(); err != nil {

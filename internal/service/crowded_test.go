@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"connectrpc.com/connect/v2"
 	"google.golang.org/grpc"
@@ -17,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/conchlock/conch/internal/mux"
+	"github.com/conchlock/conch/internal/session"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -60,10 +60,10 @@ func TestWaitsStarveNobody(t *testing.T) {
 			if err := call(conchv1connect.LocksAcquireProcedure, &conchv1.AcquireRequest{Session: open.GetSession(), RequestId: "0", Lock: "x"}, &held); err != nil {
 				t.Fatal(err)
 			}
-			for i := range maxWishes - 1 {
+			for i := range session.MaxRequests - 1 {
 				go call(conchv1connect.LocksAcquireProcedure, &conchv1.AcquireRequest{Session: open.GetSession(), RequestId: fmt.Sprint(i + 1), Lock: "x"}, &conchv1.AcquireResponse{})
 			}
-			eventually(t, "all wait", func() bool { l := peer.Status().Locks; return len(l) == 1 && l[0].Waiters == maxWishes-1 })
+			eventually(t, "all wait", func() bool { l := peer.Status().Locks; return len(l) == 1 && l[0].Waiters == session.MaxRequests-1 })
 			if err := call(conchv1connect.LocksReleaseProcedure, &conchv1.ReleaseRequest{Session: open.GetSession(), Lock: "x", Token: held.GetLease().GetToken()}, &conchv1.ReleaseResponse{}); err != nil {
 				t.Error(err)
 			}
@@ -112,22 +112,20 @@ func TestCrowdedDirectly(t *testing.T) {
 	s.direct.Serve(t.Context(), far, bufio.NewReader(far))
 	c := mux.NewClient(near, bufio.NewReader(near))
 	defer c.Close()
-	var session *session
+	var id string
 	acquire := func(session string, i int) error {
 		return directly(t.Context(), c, conchv1connect.LocksAcquireProcedure, &conchv1.AcquireRequest{Session: session, RequestId: fmt.Sprint(i), Lock: "x"}, &conchv1.AcquireResponse{})
 	}
 	for i := range maxLasting + 1 {
-		if i%maxWishes == 0 {
-			if session, err = s.sessions.open(t.Context(), time.Hour, ""); err != nil {
-				t.Fatal(err)
-			}
+		if i%session.MaxRequests == 0 {
+			id = open(t, s).ID()
 		}
 		if i < maxLasting {
-			go acquire(session.id, i)
+			go func(id string) { _ = acquire(id, i) }(id)
 		}
 	}
 	eventually(t, "all wait", func() bool { return peer.Status().Locks[0].Waiters == maxLasting })
-	if err := acquire(session.id, maxLasting); !strings.Contains(fmt.Sprint(err), "that is the limit") {
+	if err := acquire(id, maxLasting); !strings.Contains(fmt.Sprint(err), "that is the limit") {
 		t.Errorf("one more: %v", err)
 	}
 	var failed *mux.Failure

@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/mux"
+	"github.com/conchlock/conch/internal/session"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -119,7 +120,10 @@ func (d *direct) call(c *mux.Call, procedure string, request []byte) {
 			fail(c, unreadable(err))
 			return
 		}
-		leave := d.locks.acquire(c.Context(), &r, func(a *conchv1.AcquireResponse, err error) { respond(c, a, err) })
+		leave := d.locks.acquire(c.Context(), &r, func(lease session.Lease, err error) {
+			answer, err := granted(lease, err)
+			respond(c, answer, err)
+		})
 		c.Gone(func() { leave(context.Canceled) })
 		return
 	}

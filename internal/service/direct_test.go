@@ -150,10 +150,10 @@ func TestConnectionEnds(t *testing.T) {
 	}
 	eventually(t, "both wait", waiters(2))
 	clients[0].Close()
-	eventually(t, "one has ended", func() bool { return s.sessions.count() == 1 }) // the other one's TTL has passed before
+	eventually(t, "one has ended", func() bool { return s.sessions.Len() == 1 }) // the other one's TTL has passed before
 	eventually(t, "one waits", waiters(1))
 	clients[1].Close()
-	eventually(t, "both have ended", func() bool { return s.sessions.count() == 0 })
+	eventually(t, "both have ended", func() bool { return s.sessions.Len() == 0 })
 }
 
 // FuzzDirect lets a client say anything in any call that goes the short way. It wants an
@@ -178,20 +178,15 @@ func FuzzDirect(f *testing.F) {
 	peer := join(f)
 	f.Fuzz(func(t *testing.T, procedure string, request []byte) {
 		s := New(peer)
-		mine, err := s.sessions.open(t.Context(), time.Hour, "")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := mine.want(ask{id: "held", lock: "mine"}); err != nil {
-			t.Fatal(err)
-		}
+		mine := open(t, s)
+		take(t, mine, "mine")
 		near, far := net.Pipe()
 		s.direct.Serve(t.Context(), far, bufio.NewReader(far))
 		c := mux.NewClient(near, bufio.NewReader(near))
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Millisecond) // it hangs up
 		defer cancel()
 		procedure = "/conch.v1.Locks/" + procedure
-		body := strings.ReplaceAll(string(request), known, mine.id)
+		body := strings.ReplaceAll(string(request), known, mine.ID())
 		if _, err := c.Call(ctx, procedure[:min(len(procedure), 255)], []byte(body)); errors.Is(err, mux.ErrBroken) && len(body) <= maxMessage {
 			t.Errorf("%s: %v", procedure, err)
 		}

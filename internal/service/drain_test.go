@@ -47,23 +47,3 @@ func TestCloseWaits(t *testing.T) {
 		}
 	})
 }
-
-// Whatever gives holds back is heard of by Close, which may wait for them.
-func TestGivenBackIsSignalled(t *testing.T) {
-	t.Parallel()
-	all := newSessions(join(t))
-	defer all.close()
-	for what, giveBack := range map[string]func(s *session, w *wish){
-		"Release": func(s *session, w *wish) { s.release(w.lock, w.hold.Token(), false) },
-		"Cancel":  func(s *session, w *wish) { s.cancelWish(w.id, false) },
-		"Close":   func(s *session, _ *wish) { s.end(false) },
-	} {
-		s, w := granted(t, all, "1")
-		giveBack(s, w)
-		select {
-		case <-all.released:
-		default:
-			t.Errorf("%s is not", what)
-		}
-	}
-}

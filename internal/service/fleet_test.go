@@ -74,7 +74,7 @@ func (f *fleet) start(name string) {
 	f.servers[name] = New(peer)
 }
 
-func (f *fleet) peer(name string) *conch.Peer { return f.servers[name].sessions.peer }
+func (f *fleet) peer(name string) *conch.Peer { return f.servers[name].direct.locks.peer }
 
 func (f *fleet) stop(name string) {
 	f.must(nil, f.servers[name].Close())
@@ -218,8 +218,14 @@ func (p *traveler) setNote(note string, sequence uint64) error {
 
 // die tells the peer that the program's process has ended.
 func (p *traveler) die(alone bool) {
-	s, err := p.calls.sessions.lookup(p.t.Context(), p.session, 0)
+	s, err := p.calls.sessions.FindAny(p.session, nil)
 	p.must(s, err)
-	s.alone = alone
-	s.die()
+	s.Bind(deadProcess{}, alone)
+	synctest.Wait()
 }
+
+// deadProcess is a session.Process that has ended.
+type deadProcess struct{}
+
+func (deadProcess) Wait() bool { return true }
+func (deadProcess) Close()     {}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/session"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -54,18 +55,11 @@ func FuzzLocks(f *testing.F) {
 	peer := join(f)
 	f.Fuzz(func(t *testing.T, path, kind string, body []byte) {
 		s := New(peer)
-		mine, err := s.sessions.open(t.Context(), time.Hour, "")
-		if err != nil {
-			t.Fatal(err)
-		}
-		w, err := mine.want(ask{id: "held", lock: "mine"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		<-w.done
+		mine := open(t, s)
+		take(t, mine, "mine")
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Millisecond) // it hangs up
 		defer cancel()
-		r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://localhost/", strings.NewReader(strings.ReplaceAll(string(body), known, mine.id)))
+		r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://localhost/", strings.NewReader(strings.ReplaceAll(string(body), known, mine.ID())))
 		r.URL.Path = "/conch.v1.Locks/" + path
 		if strings.HasPrefix(path, "/") {
 			r.URL.Path = path
@@ -86,16 +80,16 @@ func FuzzLocks(f *testing.F) {
 
 // leavesNothing ends a service that has had one session, and wants that a request has made
 // one more at most, and left nothing held or wanted.
-func leavesNothing(t *testing.T, s *Server, mine *session, peer *conch.Peer) {
+func leavesNothing(t *testing.T, s *Server, mine *session.Session, peer *conch.Peer) {
 	t.Helper()
-	if n := s.sessions.count(); n > 2 {
+	if n := s.sessions.Len(); n > 2 {
 		t.Errorf("%d sessions", n)
 	}
-	mine.end(false) // else Close waits for what was told of its leases
+	mine.Close() // else Close waits for what was told of its leases
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
-	if n := s.sessions.count(); n != 0 {
+	if n := s.sessions.Len(); n != 0 {
 		t.Errorf("%d sessions are left", n)
 	}
 	for _, l := range peer.Status().Locks {

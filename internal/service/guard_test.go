@@ -39,10 +39,10 @@ func TestWebPages(t *testing.T) {
 		{[]string{"Sec-Fetch-Site", "cross-site"}, "web page of another origin (Sec-Fetch-Site: cross-site)"},
 		{[]string{"Sec-Fetch-Site", "same-site"}, "web page of another origin"},
 	} {
-		before := s.sessions.count()
+		before := s.sessions.Len()
 		for _, kind := range []string{"application/json", "application/grpc-web+proto", "text/plain"} {
 			w := post(s, "/conch.v1.Locks/Open", kind, "{}", tt.header...)
-			opened := s.sessions.count() - before
+			opened := s.sessions.Len() - before
 			switch {
 			case tt.want != "" && opened > 0:
 				t.Errorf("%v as %s opens a session", tt.header, kind)

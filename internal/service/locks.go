@@ -16,15 +16,26 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/rules"
+	"github.com/conchlock/conch/internal/session"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
+)
+
+// These are the default and the limits of a session's TTL.
+const (
+	ttlDefault = 15 * time.Second
+	ttlMin     = time.Second
+	ttlMax     = time.Hour
 )
 
 // locks gives locks to clients. It implements conchv1connect.LocksHandler.
 type locks struct {
-	sessions *sessions
-	done     <-chan struct{} // closed when the server ends
+	peer     *conch.Peer
+	cluster  string
+	sessions *session.Table
+	access   *access
 }
 
 // refuse turns an error into an answer with a code and a detail. Released clients read the
@@ -36,8 +47,11 @@ func refuse(err error) error {
 	if e, ok := errors.AsType[*conch.LockError](err); ok {
 		return fault.Encode(err, e.Lock, e.Err.Error())
 	}
-	if e, ok := errors.AsType[*noSession](err); ok {
-		return fault.Encode(err, "", "the session with the peer "+e.fate())
+	if e, ok := errors.AsType[*session.NotFoundError](err); ok {
+		return fault.Encode(err, "", "the session with the peer "+e.Fate())
+	}
+	if e, ok := errors.AsType[session.ConflictError](err); ok {
+		return invalid("%v", e)
 	}
 	return fault.Encode(err, "", "")
 }
@@ -78,128 +92,125 @@ func (l *locks) Open(ctx context.Context, r *conchv1.OpenRequest) (*conchv1.Open
 	if err := checkText("label", label); err != nil {
 		return nil, err
 	}
-	if err := l.sessions.access.checkNamed(ctx); err != nil {
+	if err := l.access.checkNamed(ctx); err != nil {
 		return nil, err
 	}
-	s, err := l.sessions.open(ctx, ttl, label)
+	conn := connOf(ctx)
+	// Older versions of package client are punctual without saying so. Nothing else names its
+	// process over an upgraded connection.
+	punctual := r.GetPunctual() || conn.upgrade != 0 && r.GetProcess() != ""
+	s, err := l.sessions.Open(session.Options{Owner: l.access.who(ctx), Label: label, TTL: ttl, Punctual: punctual, Moves: r.GetMoves()})
 	if err != nil {
 		return nil, refuse(err)
 	}
-	l.sessions.mu.Lock()
-	// Older versions of package client are punctual without saying so. Nothing else names its
-	// process over an upgraded connection.
-	s.punctual = r.GetPunctual() || connOf(ctx).upgrade != 0 && r.GetProcess() != ""
-	s.moves = r.GetMoves()
-	l.sessions.mu.Unlock()
-	s.bind(connOf(ctx).Conn, r.GetProcess(), r.GetAlone())
-	answer := &conchv1.OpenResponse{Session: s.id, Ttl: durationpb.New(s.ttl), Grace: s.grace()}
+	if process := local.CallerOf(conn.Conn, r.GetProcess()); process != nil {
+		s.Bind(process, r.GetAlone())
+	}
+	answer := &conchv1.OpenResponse{Session: s.ID(), Ttl: durationpb.New(ttl), Grace: encodeGrace(s.Grace())}
 	if r.GetMoves() {
-		answer.Roll = shortRoll(l.sessions.peer)
+		answer.Roll = shortRoll(l.peer)
 	}
 	return answer, nil
 }
 
 // KeepAlive implements conchv1connect.LocksHandler.
 func (l *locks) KeepAlive(ctx context.Context, r *conchv1.KeepAliveRequest) (*conchv1.KeepAliveResponse, error) {
-	s, err := l.sessions.find(ctx, r.GetSession(), r.GetAskedNs())
+	s, err := l.sessions.Find(r.GetSession(), l.access.who(ctx), r.GetAskedNs())
 	if err != nil {
 		return nil, refuse(err)
 	}
-	if wait := r.GetWait().AsDuration(); wait > 0 {
-		s.awaitNews(ctx, wait, l.done)
-		if r.GetListing() != 0 {
-			s.awaitRound()
+	answer := encodeReport(s.KeepAlive(ctx, r.GetWait().AsDuration(), r.GetListing()))
+	answer.ClusterId, answer.Grace = env.Open(l.peer).Node.ClusterID(), encodeGrace(s.Grace())
+	return answer, nil
+}
+
+// Watch implements conchv1connect.LocksHandler.
+func (l *locks) Watch(ctx context.Context, r *conchv1.WatchSessionRequest, stream conchv1connect.LocksWatchServerStream) error {
+	s, err := l.sessions.FindAny(r.GetSession(), l.access.who(ctx))
+	if err != nil {
+		return refuse(err)
+	}
+	next, stop := s.Watch(ctx)
+	defer stop()
+	if err := stream.SendHeaders(); err != nil {
+		return err
+	}
+	for {
+		if err := next(); errors.Is(err, fault.ErrClosed) {
+			return unavailable()
+		} else if err != nil {
+			return refuse(err)
+		}
+		if err := stream.Send(&conchv1.WatchSessionResponse{}); err != nil {
+			return err
 		}
 	}
-	ttl := s.pace()
-	leases, ended := s.leases()
-	answer := &conchv1.KeepAliveResponse{Leases: leases, Ended: ended, Stopping: l.sessions.isClosed(), PeersTtl: durationpb.New(ttl), ClusterId: env.Open(l.sessions.peer).Node.ClusterID()}
-	answer.Grace = s.grace()
-	s.abridge(answer, r.GetListing())
-	return answer, nil
 }
 
 // Close implements conchv1connect.LocksHandler.
 func (l *locks) Close(ctx context.Context, r *conchv1.CloseRequest) (*conchv1.CloseResponse, error) {
-	if s, err := l.sessions.lookup(ctx, r.GetSession(), 0); err == nil {
-		s.end(false)
+	if s, err := l.sessions.FindAny(r.GetSession(), l.access.who(ctx)); err == nil {
+		s.Close()
 	}
 	return &conchv1.CloseResponse{}, nil // one that has ended before is closed
 }
 
 // Acquire implements conchv1connect.LocksHandler.
 func (l *locks) Acquire(ctx context.Context, r *conchv1.AcquireRequest) (*conchv1.AcquireResponse, error) {
-	return awaitAnswer(ctx, func(answer func(*conchv1.AcquireResponse, error)) func(error) { return l.acquire(ctx, r, answer) })
+	return granted(awaitLease(ctx, func(answer func(session.Lease, error)) func(error) { return l.acquire(ctx, r, answer) }))
 }
 
-// awaitAnswer begins a call and waits for its answer. It leaves the call when ctx ends.
-func awaitAnswer(ctx context.Context, begin func(answer func(*conchv1.AcquireResponse, error)) (leave func(error))) (*conchv1.AcquireResponse, error) {
+// granted encodes the outcome of Acquire.
+func granted(lease session.Lease, err error) (*conchv1.AcquireResponse, error) {
+	if err != nil {
+		return nil, refuse(err)
+	}
+	return &conchv1.AcquireResponse{Lease: encodeLease(lease)}, nil
+}
+
+// awaitLease begins a call and waits for its answer. It leaves the call when ctx ends.
+func awaitLease(ctx context.Context, begin func(answer func(session.Lease, error)) (leave func(error))) (session.Lease, error) {
 	type outcome struct {
-		answer *conchv1.AcquireResponse
-		err    error
+		lease session.Lease
+		err   error
 	}
 	answered := make(chan outcome, 1)
-	leave := begin(func(answer *conchv1.AcquireResponse, err error) { answered <- outcome{answer, err} })
+	leave := begin(func(lease session.Lease, err error) { answered <- outcome{lease, err} })
 	defer context.AfterFunc(ctx, func() { leave(context.Cause(ctx)) })()
 	o := <-answered
-	return o.answer, o.err
+	return o.lease, o.err
 }
 
-// acquire is Acquire without a goroutine that waits: it calls answer once, now or later.
-// Whoever does not wait any more calls leave, which may be too late.
-func (l *locks) acquire(ctx context.Context, r *conchv1.AcquireRequest, answer func(*conchv1.AcquireResponse, error)) (leave func(why error)) {
-	c, err := l.wish(ctx, r)
+// acquire decodes a call and passes it to session.Session.Acquire, whose contract it shares.
+func (l *locks) acquire(ctx context.Context, r *conchv1.AcquireRequest, answer func(session.Lease, error)) (leave func(why error)) {
+	want, err := decodeAcquire(r)
+	var s *session.Session
+	if err == nil {
+		s, err = l.sessions.Find(r.GetSession(), l.access.who(ctx), r.GetAskedNs())
+	}
 	if err != nil {
-		answer(nil, refuse(err))
+		answer(session.Lease{}, err)
 		return func(error) {}
 	}
-	c.answer = answer
-	var limit *time.Duration
-	if r.GetWait() != nil && !(c.w.options.Try && noWait(r)) { // a try ends by itself
-		limit = new(r.GetWait().AsDuration())
-	}
-	c.await(limit)
-	return c.leave
+	return s.Acquire(want, r.GetWait().AsDuration(), answer)
 }
 
-// noWait says that a lock is wanted only if it is free. That is a try, since to find out takes
-// a moment.
-func noWait(r *conchv1.AcquireRequest) bool {
-	return r.GetWait() != nil && r.GetWait().AsDuration() == 0
-}
-
-// wish begins a call about a wish.
-func (l *locks) wish(ctx context.Context, r *conchv1.AcquireRequest) (*call, error) {
+// decodeAcquire turns a call into a request, or says what is wrong with it.
+func decodeAcquire(r *conchv1.AcquireRequest) (session.Request, error) {
 	lock, err := checkAcquire(r)
 	if err != nil {
-		return nil, err
+		return session.Request{}, err
 	}
 	share, err := shareOf(r.GetShare())
 	if err != nil {
-		return nil, err
+		return session.Request{}, err
 	}
-	s, err := l.sessions.find(ctx, r.GetSession(), r.GetAskedNs())
-	if err != nil {
-		return nil, err
-	}
-	label := cmp.Or(printable(r.GetLabel()), s.label)
-	return s.call(ask{
-		id: r.GetRequestId(), lock: lock, typed: r.GetLock(), asked: r.GetAskedNs(),
-		options: locker.Request{Share: share, Label: label, Trace: r.GetTrace(), Leads: r.GetLeads(), Try: r.GetTry() || noWait(r)},
-	})
-}
-
-// call begins a call about a request, if the program may take the lock.
-func (s *session) call(r ask) (*call, error) {
-	r.denied = !s.all.access.allows(s.owner, rules.Take, r.lock)
-	w, err := s.want(r)
-	switch {
-	case errors.Is(err, errDenied):
-		return nil, s.all.access.refused(s.owner, rules.Take, r.lock)
-	case err != nil:
-		return nil, err
-	}
-	return &call{s: s, w: w}, nil
+	// It takes a moment to find out whether a lock is free, so a wait of 0 is a try, which ends by itself.
+	try := r.GetTry() || r.GetWait() != nil && r.GetWait().AsDuration() == 0
+	return session.Request{
+		ID: r.GetRequestId(), Lock: lock, Spelling: r.GetLock(), Asked: r.GetAskedNs(),
+		Options: locker.Request{Share: share, Label: printable(r.GetLabel()), Trace: r.GetTrace(), Leads: r.GetLeads(), Try: try},
+	}, nil
 }
 
 // checkAcquire finds what is wrong with a request, and returns the lock's name.
@@ -217,8 +228,8 @@ func checkAcquire(r *conchv1.AcquireRequest) (lock string, err error) {
 }
 
 func checkID(id string) error {
-	if id == "" || len(id) > maxRequestID {
-		return invalid("request_id has %d bytes: use 1 to %d, new for each request", len(id), maxRequestID)
+	if id == "" || len(id) > session.MaxRequestID {
+		return invalid("request_id has %d bytes: use 1 to %d, new for each request", len(id), session.MaxRequestID)
 	}
 	return nil
 }
@@ -228,17 +239,17 @@ func (l *locks) Cancel(ctx context.Context, r *conchv1.CancelRequest) (*conchv1.
 	if err := checkID(r.GetRequestId()); err != nil { // it is remembered
 		return nil, err
 	}
-	s, err := l.sessions.lookup(ctx, r.GetSession(), 0)
+	s, err := l.sessions.FindAny(r.GetSession(), l.access.who(ctx))
 	if err != nil {
 		return nil, refuse(err)
 	}
-	wait := s.cancelWish(r.GetRequestId(), r.GetLost())
+	wait := s.Cancel(r.GetRequestId(), r.GetLost())
 	return &conchv1.CancelResponse{WaitsFor: wait.Peers, Waiting: wait.Text}, nil
 }
 
 // Release implements conchv1connect.LocksHandler.
 func (l *locks) Release(ctx context.Context, r *conchv1.ReleaseRequest) (*conchv1.ReleaseResponse, error) {
-	s, err := l.sessions.lookup(ctx, r.GetSession(), 0)
+	s, err := l.sessions.FindAny(r.GetSession(), l.access.who(ctx))
 	if err != nil {
 		return nil, refuse(err)
 	}
@@ -246,5 +257,6 @@ func (l *locks) Release(ctx context.Context, r *conchv1.ReleaseRequest) (*conchv
 	if err != nil {
 		return &conchv1.ReleaseResponse{Ended: true}, nil // nobody can have it
 	}
-	return s.release(lock, algo.Token(r.GetToken()), r.GetLost()), nil
+	was := s.Release(lock, algo.Token(r.GetToken()), r.GetLost())
+	return &conchv1.ReleaseResponse{Ended: was.Ended, Lost: was.Lost, LetGo: was.LetGo}, nil
 }

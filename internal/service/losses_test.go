@@ -2,6 +2,7 @@ package service
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/conchlock/conch"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -22,10 +23,7 @@ func (e ends) Observe(event conch.Event) {
 // lease it was not: so whoever looks at the peer's metrics sees it.
 func TestLosses(t *testing.T) {
 	t.Parallel()
-	ended := make(ends, 1)
-	peer := joinWith(t, conch.Config{Observer: ended})
-	s, wire := serveInMemory(t, peer)
-	calls := conchv1connect.NewLocksClient(wire)
+	var s *Server
 	release := func(lost bool) func(*testing.T, conchv1connect.LocksClient, string, uint64) {
 		return func(t *testing.T, calls conchv1connect.LocksClient, session string, token uint64) {
 			if _, err := calls.Release(t.Context(), &conchv1.ReleaseRequest{Session: session, Lock: "x", Token: token, Lost: lost}); err != nil {
@@ -45,24 +43,24 @@ func TestLosses(t *testing.T) {
 				t.Error(err)
 			}
 		}, conch.Exited},
-		{"the program is silent", func(_ *testing.T, _ conchv1connect.LocksClient, session string, _ uint64) {
-			s.sessions.mu.Lock()
-			silent := s.sessions.byID[session]
-			silent.expires = 0 // as if its TTL were over
-			s.sessions.mu.Unlock()
-			silent.expire()
-		}, conch.LostHold},
+		{"the program is silent", func(*testing.T, conchv1connect.LocksClient, string, uint64) {}, conch.LostHold},
 		{"the peer is about to end, and has told it so", func(t *testing.T, calls conchv1connect.LocksClient, session string, token uint64) {
-			s.sessions.turnAway()
+			s.sessions.Stop()
 			release(true)(t, calls, session, token)
 		}, conch.Exited},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			session, token := acquired(t, calls)
-			tt.end(t, calls, session, token)
-			if got := <-ended; got != tt.want {
-				t.Errorf("its end is an event %d, want %d", got, tt.want)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				ended := make(ends, 1)
+				server, wire := serveInMemory(t, joinWith(t, conch.Config{Observer: ended}))
+				s = server
+				calls := conchv1connect.NewLocksClient(wire)
+				session, token := acquired(t, calls)
+				tt.end(t, calls, session, token)
+				if got := <-ended; got != tt.want {
+					t.Errorf("its end is an event %d, want %d", got, tt.want)
+				}
+			})
 		})
 	}
 }

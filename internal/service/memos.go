@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/mux"
+	"github.com/conchlock/conch/internal/session"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -25,70 +26,44 @@ type aboutHold interface {
 // waitingRequest is one that may wait for other peers, and says for how long.
 type waitingRequest interface{ GetWait() *durationpb.Duration }
 
-// withHold calls f for a hold of a session, with its wish. If that fails because the hold has
-// ended, the error says so.
-func (l *locks) withHold(ctx context.Context, r aboutHold, f func(ctx context.Context, w *wish) error) error {
+// withHold calls f for a hold of a session. If that fails because the hold has ended, the error
+// says so.
+func (l *locks) withHold(ctx context.Context, r aboutHold, f func(ctx context.Context, h session.Hold) error) error {
 	if w, waits := r.(waitingRequest); waits && w.GetWait() != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, w.GetWait().AsDuration())
 		defer cancel()
 	}
-	_, w, err := l.held(ctx, r, 0)
+	s, lock, err := l.findHolder(ctx, r, 0)
 	if err != nil {
 		return err
 	}
-	return refuse(w.explain(f(ctx, w)))
+	return refuse(s.Use(lock, algo.Token(r.GetToken()), func(h session.Hold) error { return f(ctx, h) }))
 }
 
-// held finds the hold that a call is about.
-func (l *locks) held(ctx context.Context, r aboutHold, asked int64) (*session, *wish, error) {
-	s, err := l.sessions.find(ctx, r.GetSession(), asked)
+// findHolder returns the session that a call is about, and the canonical name of the lock.
+func (l *locks) findHolder(ctx context.Context, r aboutHold, asked int64) (*session.Session, string, error) {
+	s, err := l.sessions.Find(r.GetSession(), l.access.who(ctx), asked)
 	if err != nil {
-		return nil, nil, refuse(err)
+		return nil, "", refuse(err)
 	}
 	lock, err := algo.LockName(r.GetLock())
 	if err != nil {
-		return nil, nil, invalid("%v", err)
+		return nil, "", invalid("%v", err)
 	}
-	s.all.mu.Lock()
-	w := s.wishOf(lock, algo.Token(r.GetToken()))
-	s.all.mu.Unlock()
-	if w == nil {
-		return nil, nil, refuse(fault.Errorf(fault.ErrLost, "the session does not hold lock %q with token %d, or not any more", lock, r.GetToken()))
-	}
-	return s, w, nil
+	return s, lock, nil
 }
 
-// explain replaces the error of a call, which may be nil, if the hold has ended here.
-func (w *wish) explain(err error) error {
-	switch cause := w.hold.Err(); {
-	case err == nil || cause == nil:
-		return err
-	case errors.Is(cause, fault.ErrLetGo):
-		return cause
-	default:
-		return fault.Errorf(fault.ErrLost, "lock %q is not held any more: %v", w.lock, cause)
-	}
-}
-
-// remember changes what the lock remembers, unless the call comes too late. It checks that
-// during the caller's turn, so no other change can come between the check and the write.
-func (w *wish) remember(ctx context.Context, sequence uint64, change func(*memo.Memo) error) error {
-	return w.hold.Remember(ctx, func(m *memo.Memo) error {
-		w.order.Lock()
-		defer w.order.Unlock()
-		if err := w.order.admit(ctx, sequence); err != nil {
-			return err
-		}
-		return change(m)
-	})
+// orderOf returns the place of a call among the changes to a hold.
+func orderOf(ctx context.Context, sequence uint64) session.Order {
+	return session.Order{Sequence: sequence, Connection: connOf(ctx).upgrade}
 }
 
 // Recall implements conchv1connect.LocksHandler.
 func (l *locks) Recall(ctx context.Context, r *conchv1.RecallRequest) (*conchv1.RecallResponse, error) {
 	answer := &conchv1.RecallResponse{}
-	err := l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
-		m, err := w.hold.Recall(ctx)
+	err := l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
+		m, err := h.Recall(ctx)
 		if err == nil {
 			answer.Memo, answer.Volatile = m.Message(), m.Volatile
 		}
@@ -105,8 +80,8 @@ func (l *locks) SetNote(ctx context.Context, r *conchv1.SetNoteRequest) (*conchv
 	if err := memo.CheckNote(r.GetNote()); err != nil {
 		return nil, invalid("%v", err)
 	}
-	err := l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
-		return w.remember(ctx, r.GetSequence(), func(m *memo.Memo) error { return m.SetNote(r.GetNote(), w.hold.Token()) })
+	err := l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
+		return h.RememberInOrder(ctx, orderOf(ctx, r.GetSequence()), func(m *memo.Memo) error { return m.SetNote(r.GetNote(), h.Token()) })
 	})
 	return &conchv1.SetNoteResponse{}, err
 }
@@ -118,8 +93,8 @@ func (l *locks) Remember(ctx context.Context, r *conchv1.RememberRequest) (*conc
 		return nil, invalid("%v", err)
 	}
 	answer := &conchv1.RememberResponse{}
-	err = l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
-		err := w.remember(ctx, r.GetSequence(), func(m *memo.Memo) error {
+	err = l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
+		err := h.RememberInOrder(ctx, orderOf(ctx, r.GetSequence()), func(m *memo.Memo) error {
 			if len(r.GetDigest()) > 0 && !bytes.Equal(r.GetDigest(), m.Digest()) && !bytes.Equal(next.Digest(), m.Digest()) {
 				return memo.ErrStale
 			}

@@ -128,7 +128,8 @@ func TestTicketWhileStopping(t *testing.T) {
 	withFleet(t, func(t *testing.T, f *fleet) {
 		p, drained := f.enter(nil), make(chan struct{})
 		go func() {
-			p.calls.sessions.drain()
+			p.calls.sessions.Stop()
+			p.calls.sessions.Drain(func(string) {})
 			close(drained)
 		}()
 		if happens(drained, fleetTTL/10) {
@@ -290,15 +291,15 @@ func TestMistakesOfMoves(t *testing.T) {
 		{"a forced end leaves the ticket valid", "SteerMoved", "../node/Node.steer", "w.End && h.carried != nil", "false"},
 		{"a withdrawn hold is renewed", "ResumeIsWithdrawn", "../node/Node.resumed", "n.withdrawn = append(n.withdrawn, h)", ""},
 		{"a peer forgets that it was outlived", "RebootWaits", "../node/Node.stop", "carries && carrier", "false && carries && carrier"},
-		{"a peer without a directory does, too", "SurvivesAllPeers", "session.lease", "max(s.all.outlived, end)", "0"},
-		{"the end of a session is an unlock", "HoldMoves", "session.end", "s.abandon(w, errEnded, lost)", "s.giveBack(w, errEnded, lost)"},
-		{"the death of any process is an unlock", "HoldMoves", "session.die", "if s.alone {", "if true {"},
-		{"a silent program keeps its hold", "IsNotResumed", "session.lapses", "s.patience() / 2", "s.patience() * 2"},
-		{"a stop waits for holds with tickets", "TicketWhileStopping", "sessions.drain", "if !w.letGo {", "if true {"},
-		{"renewals are not pushed", "NotesMove", "session.checkResume", "m.Renewed = s.refresh", "m.Renewed = func() {}"},
-		{"a call from before the move is admitted", "NotesMove", "session.find", "sequence: r.first", ""},
-		{"a late Resume keeps the lock", "ResumeAfterRelease", "session.answer", "case s.released(w):", "case false:"},
-		{"anybody may show a ticket", "ResumeNeedsRight", "session.find", "case r.denied:", "case r.denied && r.move == nil:"},
+		{"a peer without a directory does, too", "SurvivesAllPeers", "../session/Session.lease", "max(t.outlived, end)", "0"},
+		{"the end of a session is an unlock", "HoldMoves", "../session/Session.end", "s.abandon(r, errEnded, timedOut)", "s.release(r, errEnded, timedOut)"},
+		{"the death of any process is an unlock", "HoldMoves", "../session/Session.die", "if alone {", "if true {"},
+		{"a silent program keeps its hold", "IsNotResumed", "../session/Session.lapses", "s.patience() / 2", "s.patience() * 2"},
+		{"a stop waits for holds with tickets", "TicketWhileStopping", "../session/Table.Drain", "if !r.letGo {", "if true {"},
+		{"renewals are not pushed", "NotesMove", "../session/Session.begin", "move.Renewed = s.refresh", "move.Renewed = func() {}"},
+		{"a call from before the move is admitted", "NotesMove", "../session/Session.admit", "min(want.Sequence, math.MaxUint64-1) + 1", "min(0, math.MaxUint64)"},
+		{"a late Resume keeps the lock", "ResumeAfterRelease", "../session/Session.settle", "case s.resumesReleased(r):", "case false:"},
+		{"anybody may show a ticket", "ResumeNeedsRight", "../session/Session.admit", "case !allowed:", "case !allowed && want.Move == nil:"},
 		{"a damaged ticket goes to the voters", "BadTickets", "parseTicket", " || !t.wellFormed()", ""},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/session"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -63,17 +64,17 @@ func (l *locks) Begin(ctx context.Context, r *conchv1.BeginRequest) (*conchv1.Be
 		return nil, err
 	}
 	var v memo.Verdict
-	err = l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
-		run.By = cmp.Or(run.By, w.options.Label)
-		m, err := w.hold.Recall(ctx)
+	err = l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
+		run.By = cmp.Or(run.By, h.Label())
+		m, err := h.Recall(ctx)
 		if err != nil {
 			return err
 		}
 		if v = m.Check(run); v.Done != "" {
 			return nil
 		}
-		return w.hold.Remember(ctx, func(m *memo.Memo) (err error) {
-			v, err = m.Begin(run, w.hold.Token())
+		return h.Remember(ctx, func(m *memo.Memo) (err error) {
+			v, err = m.Begin(run, h.Token())
 			return err
 		})
 	})
@@ -82,9 +83,9 @@ func (l *locks) Begin(ctx context.Context, r *conchv1.BeginRequest) (*conchv1.Be
 
 // Fail implements conchv1connect.LocksHandler.
 func (l *locks) Fail(ctx context.Context, r *conchv1.FailRequest) (*conchv1.FailResponse, error) {
-	err := l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
-		return w.hold.Remember(ctx, func(m *memo.Memo) error {
-			return m.Fail(w.hold.Token(), time.Now(), int(r.GetExitCode()), r.GetError())
+	err := l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
+		return h.Remember(ctx, func(m *memo.Memo) error {
+			return m.Fail(h.Token(), time.Now(), int(r.GetExitCode()), r.GetError())
 		})
 	})
 	if errors.Is(err, memo.ErrNotBegun) {
@@ -99,9 +100,9 @@ func (l *locks) Complete(ctx context.Context, r *conchv1.CompleteRequest) (*conc
 	if err != nil {
 		return nil, err
 	}
-	err = l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
-		run.By = cmp.Or(run.By, w.options.Label)
-		return w.hold.Remember(ctx, func(m *memo.Memo) error { return m.Complete(run, w.hold.Token(), time.Now()) })
+	err = l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
+		run.By = cmp.Or(run.By, h.Label())
+		return h.Remember(ctx, func(m *memo.Memo) error { return m.Complete(run, h.Token(), time.Now()) })
 	})
 	return &conchv1.CompleteResponse{}, err
 }

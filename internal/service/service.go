@@ -1,6 +1,7 @@
 // Package service is what a running peer offers to the programs on its machine: the
 // calls of proto/conch/v1, as gRPC, as gRPC for browsers, and as JSON over HTTP, all
-// at one socket.
+// at one socket. A handler decodes its call, checks the caller's rights, and encodes the answer.
+// What clients hold and wait for is kept by package session.
 package service
 
 import (
@@ -21,7 +22,10 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/mux"
+	"github.com/conchlock/conch/internal/rules"
+	"github.com/conchlock/conch/internal/session"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
@@ -39,21 +43,29 @@ const (
 	// for a lock would keep its session for ever.
 	silenceTime = 10 * time.Second
 	// maxLasting bounds the calls of one connection that may last, as Acquire does. A
-	// program has one session, so it reaches maxWishes before. Over HTTP/2 there is room for
+	// program has one session, so it reaches session.MaxRequests before. Over HTTP/2 there is room for
 	// others beside them: whoever cannot give a lock back keeps everybody waiting.
 	maxLasting    = 1 << 12
 	roomForOthers = 1 << 8
+	// maxSessions bounds the sessions, and maxWaiting their requests that wait. Each of these takes
+	// some 6 KB.
+	maxSessions = 1 << 16
+	maxWaiting  = 1 << 16
 	// drainTime is how long Close waits for calls under way. Those that watch are
 	// told to end, and do at once. It is short because an idle connection of HTTP/2 takes
 	// all of it, while the leases of holds that wait for the restart run down.
 	drainTime = 250 * time.Millisecond
 )
 
+var errManyCalls = fault.Errorf(fault.ErrTooMany, "%d calls of one connection wait for an answer, and that is the limit", maxLasting)
+
 // Server serves one peer's calls.
 type Server struct {
 	http     *http.Server
 	direct   *direct
-	sessions *sessions
+	sessions *session.Table
+	access   access
+	warn     func(text string)
 	serves   sync.WaitGroup
 	ctx      context.Context // ends the calls that last
 	cancel   context.CancelFunc
@@ -64,16 +76,27 @@ type Server struct {
 
 // New returns a server for a peer. It lasts until Close, which comes before the
 // peer's.
-func New(peer *conch.Peer) *Server {
-	s := &Server{sessions: newSessions(peer)}
+func New(peer *conch.Peer) *Server { return newServer(peer, func(*session.Config) {}) }
+
+// newServer is New with a function that may change the configuration of the sessions.
+func newServer(peer *conch.Peer, adjust func(*session.Config)) *Server {
+	s, status := &Server{warn: func(string) {}}, peer.Status()
+	cfg := session.Config{
+		Peer: status.Name, Queue: env.Open(peer).Queue, Clock: env.Open(peer).Env.Clock, TTL: env.Open(peer).Node.TTL,
+		MayTake:      func(who rules.Identity, lock string) bool { return s.access.allows(who, rules.Take, lock) },
+		Refuse:       func(who rules.Identity, lock string) error { return s.access.refused(who, rules.Take, lock) },
+		AwaitNetwork: awaitPoller, MaxSessions: maxSessions, MaxWaiting: maxWaiting,
+	}
+	adjust(&cfg)
+	s.sessions = session.New(cfg)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	calls := connect.NewServer()
-	conchv1connect.RegisterPeersHandler(calls, &peers{peer: peer, access: &s.sessions.access, ctx: s.ctx})
-	locks := &locks{sessions: s.sessions, done: s.ctx.Done()}
+	conchv1connect.RegisterPeersHandler(calls, &peers{peer: peer, access: &s.access, ctx: s.ctx})
+	locks := &locks{peer: peer, cluster: status.Cluster, sessions: s.sessions, access: &s.access}
 	conchv1connect.RegisterLocksHandler(calls, locks)
-	conchv1connect.RegisterViewsHandler(calls, &views{peer: peer, sessions: s.sessions, ctx: s.ctx})
-	conchv1connect.RegisterRecordsHandler(calls, &editor{cluster: env.Open(peer).Records, access: &s.sessions.access, ctx: s.ctx})
-	conchv1connect.RegisterVotersHandler(calls, &operator{cluster: env.Open(peer).Voters, access: &s.sessions.access, ctx: s.ctx})
+	conchv1connect.RegisterViewsHandler(calls, &views{peer: peer, sessions: s.sessions, access: &s.access, ctx: s.ctx})
+	conchv1connect.RegisterRecordsHandler(calls, &editor{cluster: env.Open(peer).Records, access: &s.access, ctx: s.ctx})
+	conchv1connect.RegisterVotersHandler(calls, &operator{cluster: env.Open(peer).Voters, access: &s.access, ctx: s.ctx})
 	(&health{peer: peer.Done(), done: s.ctx.Done()}).register(calls)
 	grpcreflect.Register(calls)
 	s.direct = newDirect(locks)
@@ -107,7 +130,7 @@ func strictJSON() *connectproto.JSONCodec {
 
 // Warn has f told, before the first Serve, what people should know meanwhile: so far, for
 // whom Close waits.
-func (s *Server) Warn(f func(text string)) { s.sessions.warn = f }
+func (s *Server) Warn(f func(text string)) { s.warn = f }
 
 // Log has what net/http reports, such as a handler that has panicked, logged as warnings
 // to l. It is called before the first Serve.
@@ -126,12 +149,17 @@ func (s *Server) Serve(l net.Listener) {
 	})
 }
 
+// Outlived reports whether a program may still rely on a hold that this peer has carried. A
+// peer without a directory must tell its next run so: see conch.Config.Crashed.
+func (s *Server) Outlived() bool { return s.sessions.Outlived() }
+
 // Close ends all calls, gives back what clients hold, and closes the listeners. It waits
 // for clients that hold something: until they have given it back, or what they were told
 // of their leases has ended. Those that watch their session are told at once.
 func (s *Server) Close() error {
 	s.cancel()
-	s.sessions.drain()
+	s.sessions.Stop()
+	s.sessions.Drain(s.warn)
 	ctx, cancel := context.WithTimeout(context.Background(), drainTime)
 	defer cancel()
 	err := s.http.Shutdown(ctx)
@@ -139,7 +167,7 @@ func (s *Server) Close() error {
 		err = s.http.Close()
 	}
 	s.direct.Close()
-	s.sessions.close()
+	s.sessions.Close()
 	s.serves.Wait()
 	return errors.Join(err, s.failed)
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/session"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -30,21 +30,8 @@ func (l *locks) Downgrade(ctx context.Context, r *conchv1.DowngradeRequest) (*co
 	if share.Whole() {
 		return nil, invalid("share: %d of %d parts is the whole lock, which the session has already", share.Take, share.Of)
 	}
-	err = l.withHold(ctx, r, func(ctx context.Context, w *wish) error {
-		w.order.Lock()
-		defer w.order.Unlock()
-		switch now := w.hold.Share(); {
-		case now == share && (w.options.Share.Whole() || w.move != nil):
-			return w.hold.Err() // The call is repeated.
-		case !now.Whole():
-			return fault.Errorf(fault.ErrNotExclusive, "the session shares lock %q already, and does not hold it alone", w.lock)
-		}
-		if err := w.order.admit(ctx, r.GetSequence()); err != nil {
-			return err
-		}
-		// A program that is refused goes on as a writer, so no copy of this call may succeed.
-		w.order.sequence = max(w.order.sequence, r.GetSequence()+1)
-		return w.hold.Downgrade(share)
+	err = l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
+		return h.Downgrade(ctx, orderOf(ctx, r.GetSequence()), share)
 	})
 	return &conchv1.DowngradeResponse{}, err
 }

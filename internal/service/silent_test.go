@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/session"
 	"github.com/conchlock/conch/internal/virtual"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
@@ -31,9 +32,9 @@ func atDesk(t *testing.T, f func(*testing.T, desk)) {
 			t.Fatal(err)
 		}
 		defer func() { _ = peer.Close() }()
-		all := newSessions(peer)
-		defer all.close()
-		f(t, desk{&locks{sessions: all}, t, peer})
+		s := New(peer)
+		defer s.sessions.Close()
+		f(t, desk{s.direct.locks, t, peer})
 	})
 }
 
@@ -73,14 +74,14 @@ func TestSilentWaiters(t *testing.T) {
 		atDesk(t, func(t *testing.T, d desk) {
 			first, err := d.peer.Mutex("x").Lock(t.Context())
 			d.must(first, err)
-			var session string
+			var id string
 			for i := range 3 {
 				if i == 0 || !c.oneProgram {
-					session = d.session(c.punctual)
+					id = d.session(c.punctual)
 				}
-				r := &conchv1.AcquireRequest{Session: session, RequestId: fmt.Sprint(i), Lock: "x", AskedNs: 1}
-				leave := d.acquire(t.Context(), r, func(_ *conchv1.AcquireResponse, err error) {
-					if err != nil && !c.hangUp && connect.CodeOf(err) != connect.CodeUnavailable {
+				r := &conchv1.AcquireRequest{Session: id, RequestId: fmt.Sprint(i), Lock: "x", AskedNs: 1}
+				leave := d.acquire(t.Context(), r, func(_ session.Lease, err error) {
+					if err != nil && !c.hangUp && connect.CodeOf(refuse(err)) != connect.CodeUnavailable {
 						t.Errorf("%s: a skipped program is not told to ask again: %v", name, err)
 					}
 				})
@@ -125,7 +126,7 @@ func TestStopKeepsHolders(t *testing.T) {
 	atDesk(t, func(t *testing.T, d desk) {
 		session := d.session(true)
 		d.hold(session, 1)
-		d.sessions.turnAway()
+		d.sessions.Stop()
 		answer, err := d.KeepAlive(t.Context(), &conchv1.KeepAliveRequest{Session: session})
 		if len(answer.GetLeases()) != 0 || len(answer.GetEnded()) != 1 {
 			t.Errorf("KeepAlive returns %v, %v, want one ended hold", answer, err)

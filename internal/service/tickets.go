@@ -31,11 +31,10 @@ type ticket struct {
 
 const ticketPrefix = "conch-ticket-"
 
-func newTicket(cluster, lock string, t algo.Ticket, h locker.PeerHold) ticket {
-	share := h.Share()
+func newTicket(cluster, lock string, m locker.Move) ticket {
 	return ticket{
-		Cluster: cluster, Lock: lock, Time: t.Term.Time, Peer: t.Term.Peer, Incarnation: t.Term.Incarnation,
-		Token: t.Number, Take: share.Take, Of: share.Of, Key: t.Key, Lowest: h.Lowest(), Since: h.Since().UnixMilli(),
+		Cluster: cluster, Lock: lock, Time: m.Term.Time, Peer: m.Term.Peer, Incarnation: m.Term.Incarnation,
+		Token: m.Number, Take: m.Share.Take, Of: m.Share.Of, Key: m.Key, Lowest: m.Lowest, Since: m.Since.UnixMilli(),
 	}
 }
 

@@ -131,7 +131,7 @@ func TestNoTickets(t *testing.T) {
 		f.refused(err, connect.CodeUnimplemented, "start all peers with relay")
 		p.ticket = ticket{Cluster: "conch", Lock: "x", Peer: "a"}.encode()
 		f.refused(p.resume(t.Context()), connect.CodeUnimplemented, "start all peers with relay")
-		p.calls.sessions.turnAway()
+		p.calls.sessions.Stop()
 		p.wantEnded(false)
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/rules"
+	"github.com/conchlock/conch/internal/session"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -22,7 +23,8 @@ import (
 // views shows the locks of the cluster. It implements conchv1connect.ViewsHandler.
 type views struct {
 	peer     *conch.Peer
-	sessions *sessions
+	sessions *session.Table
+	access   *access
 	ctx      context.Context // ends when the server does
 }
 
@@ -30,7 +32,7 @@ type views struct {
 func (v *views) Get(ctx context.Context, r *conchv1.GetViewRequest) (*conchv1.GetViewResponse, error) {
 	lock, err := checkSeen(r.GetLock())
 	if err == nil {
-		err = v.sessions.access.checkLook(ctx, lock)
+		err = v.access.checkLook(ctx, lock)
 	}
 	if err != nil {
 		return nil, err
@@ -39,7 +41,7 @@ func (v *views) Get(ctx context.Context, r *conchv1.GetViewRequest) (*conchv1.Ge
 	if err != nil {
 		return nil, refuse(err)
 	}
-	v.sessions.access.show(ctx, &seen)
+	v.access.show(ctx, &seen)
 	return &conchv1.GetViewResponse{View: fit(viewcodec.Encode(&seen), maxView)}, nil
 }
 
@@ -49,25 +51,25 @@ func (v *views) Watch(ctx context.Context, r *conchv1.WatchViewRequest, stream c
 	if err != nil {
 		return err
 	}
-	var s *session
+	var s *session.Session
 	if r.GetSession() != "" {
-		if s, err = v.sessions.find(ctx, r.GetSession(), 0); err != nil {
+		if s, err = v.sessions.Find(r.GetSession(), v.access.who(ctx), 0); err != nil {
 			return refuse(err)
 		}
 	}
-	if err := v.sessions.access.checkLook(ctx, lock); err != nil { // even if there is nothing to tell yet
+	if err := v.access.checkLook(ctx, lock); err != nil { // even if there is nothing to tell yet
 		return err
 	}
 	ctx, cancel := untilClosed(ctx, v.ctx)
 	defer cancel()
 	return refuse(v.peer.Watch(ctx, lock, func(seen view.View) error {
-		if err := v.sessions.access.checkLook(ctx, lock); err != nil {
+		if err := v.access.checkLook(ctx, lock); err != nil {
 			return err
 		}
-		v.sessions.access.show(ctx, &seen)
+		v.access.show(ctx, &seen)
 		answer := &conchv1.WatchViewResponse{View: fit(viewcodec.Encode(&seen), maxView)}
 		if s != nil {
-			if id := s.caller(r.GetRequestId()); id != 0 { // the wish may come later than this call
+			if id := s.ViewID(r.GetRequestId()); id != 0 { // the request may come later than this call
 				l := seen.Lock(lock)
 				answer.Place = uint32(l.Place(seen.Peer, id))
 			}
@@ -132,7 +134,7 @@ func (v *views) steer(ctx context.Context, right rules.Action, typed string, d n
 	if err != nil {
 		return view.Holder{}, invalid("%v", err)
 	}
-	if err := v.sessions.access.check(ctx, right, lock); err != nil {
+	if err := v.access.check(ctx, right, lock); err != nil {
 		return view.Holder{}, err
 	}
 	h, err := env.Open(v.peer).Board.Steer(ctx, lock, d)

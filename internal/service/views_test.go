@@ -3,8 +3,6 @@ package service
 import (
 	"context"
 	"errors"
-	"fmt"
-	"runtime"
 	"testing"
 	"testing/synctest"
 
@@ -27,54 +25,6 @@ func acquired(t *testing.T, calls conchv1connect.LocksClient) (session string, t
 		t.Fatal(err)
 	}
 	return s.GetSession(), a.GetLease().GetToken()
-}
-
-// What the program itself gives back is no news to it: else each Release would cost a
-// sign of life.
-func TestNoNews(t *testing.T) {
-	t.Parallel()
-	peer := join(t)
-	a := newSessions(peer)
-	s, err := a.open(t.Context(), ttlDefault, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, end := s.watch(t.Context())
-	defer end()
-	w, err := s.want(ask{id: "1", lock: "x"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	<-w.done
-	if s.release("x", w.hold.Token(), false).GetEnded() {
-		t.Error("the hold had ended before its release")
-	}
-	if len(s.come) != 0 {
-		t.Error("it is told of its own Release")
-	}
-}
-
-// To hear of news of its holds costs a session no goroutine for each.
-func TestNewsOfMany(t *testing.T) {
-	a := newSessions(join(t))
-	defer a.close()
-	s, err := a.open(t.Context(), ttlDefault, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, end := s.watch(t.Context())
-	defer end()
-	before := runtime.NumGoroutine()
-	for i := range 200 {
-		w, err := s.want(ask{id: fmt.Sprint(i), lock: fmt.Sprint("lock", i)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		<-w.done
-	}
-	if n := runtime.NumGoroutine() - before; n > 20 {
-		t.Errorf("200 holds have %d goroutines", n)
-	}
 }
 
 // The place of a wish is told, also if who watches was faster than the wish.

@@ -1,11 +1,9 @@
-package service
+package session
 
 import (
 	"context"
-	"os"
 	"time"
 
-	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
@@ -18,9 +16,6 @@ import (
 
 const (
 	batch = 256 // So many requests pass between two probes.
-	// burst is how many requests may join a line that is late before any is refused. It covers all
-	// that can wait at a peer, so only a load that goes on is refused, however slow the machine is.
-	burst = maxWaits
 	// The line is late when its first request has waited for this share of the TTL, and for minLag.
 	lagShare = 50
 	minLag   = algo.Duration(20 * time.Millisecond)
@@ -28,12 +23,11 @@ const (
 
 var errOverloaded = fault.Errorf(fault.ErrOverloaded, "the peer is overloaded, and takes no new requests so that holds keep their leases: try again in a moment")
 
-var errNoTurn = fault.Wait{Text: fault.ErrOverloaded.Error()}.Wrap(conch.ErrCannotTell)
+var errNoTurn = fault.Wait{Text: fault.ErrOverloaded.Error()}.Wrap(fault.ErrCannotTell)
 
-// gate decides when a new request begins. The mutex of the sessions guards it.
+// gate decides when a new request begins. The mutex Table.mu guards it.
 type gate struct {
-	probe   func() // It returns when it has been through the queues.
-	passed  int    // So many requests have passed since the latest probe.
+	passed  int // So many requests have passed since the latest probe.
 	line    []arrival
 	working bool         // A goroutine runs serveLine.
 	excess  int          // So many requests have found the line late, less than a TTL apart.
@@ -46,16 +40,18 @@ type arrival struct {
 	begin func()
 }
 
-// overloaded reports whether a new request is to be refused. The caller holds a.mu.
-func (a *sessions) overloaded() bool {
-	g := &a.gate
+// overloaded reports whether a new request is to be refused. As many requests as can wait at the
+// peer may join a line that is late. So only a load that goes on is refused, however slow the
+// machine is. The caller holds t.mu.
+func (t *Table) overloaded() bool {
+	g, burst := &t.gate, t.cfg.MaxWaiting
 	if len(g.line) == 0 {
 		return false
 	}
-	if a.waits >= maxWaits { // There is room again when the line has moved on.
+	if t.waiting >= t.cfg.MaxWaiting { // There is room again when the line has moved on.
 		return true
 	}
-	now, ttl := a.clock(), a.ttl()
+	now, ttl := t.cfg.Clock(), t.cfg.TTL()
 	if now.Sub(g.line[0].at) <= max(ttl/lagShare, minLag) {
 		return false
 	}
@@ -66,81 +62,57 @@ func (a *sessions) overloaded() bool {
 	return g.excess > burst
 }
 
-// pass reports whether the caller may begin a new wish at once. Otherwise the gate begins it in
-// its turn, or answers it as soon as ctx ends or a try has taken too long. The caller holds all.mu.
-func (s *session) pass(ctx context.Context, w *wish) bool {
-	a, g := s.all, &s.all.gate
+// pass reports whether the caller may begin a new request at once. Otherwise the gate begins it in
+// its turn, or answers it as soon as ctx ends or a try has taken too long. The caller holds table.mu.
+func (s *Session) pass(ctx context.Context, r *request) bool {
+	t, g := s.table, &s.table.gate
 	if !g.working && g.passed < batch {
 		g.passed++
 		return true
 	}
 	waiting, cancel := ctx, func() {}
-	if w.options.Try {
+	if r.Options.Try {
 		waiting, cancel = context.WithTimeoutCause(ctx, locker.TryFor, errNoTurn)
 	}
-	stop := context.AfterFunc(waiting, func() { s.answer(ctx, w, nil, context.Cause(waiting)) })
-	g.line = append(g.line, arrival{a.clock(), func() {
+	stop := context.AfterFunc(waiting, func() { s.settle(ctx, r, nil, context.Cause(waiting)) })
+	g.line = append(g.line, arrival{t.cfg.Clock(), func() {
 		defer cancel()
 		if stop() {
-			s.begin(ctx, w)
+			s.begin(ctx, r)
 		}
 	}})
 	if !g.working {
 		g.working = true
-		a.work.Go(a.serveLine)
+		t.work.Go(t.serveLine)
 	}
 	return false
 }
 
 // serveLine begins the requests at the gate, a batch after each probe, until none is left.
-func (a *sessions) serveLine() {
-	g := &a.gate
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (t *Table) serveLine() {
+	g := &t.gate
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for len(g.line) > 0 {
-		a.mu.Unlock()
-		g.probe()
-		a.mu.Lock()
+		t.mu.Unlock()
+		t.probe()
+		t.mu.Lock()
 		for g.passed = 0; g.passed < batch && len(g.line) > 0; g.passed++ {
 			next := g.line[0]
 			g.line[0], g.line = arrival{}, g.line[1:]
-			a.mu.Unlock()
+			t.mu.Unlock()
 			next.begin()
-			a.mu.Lock()
+			t.mu.Lock()
 		}
 	}
 	g.line, g.working = nil, false
 }
 
-// takeTurn waits as a renewal does that has just arrived.
-func (a *sessions) takeTurn() {
-	awaitPoller()
-	a.awaitNode()
+// probe waits as a renewal does that has just arrived.
+func (t *Table) probe() {
+	t.cfg.AwaitNetwork()
+	t.awaitNode()
 }
 
 // awaitNode returns when the node has finished the step that it is taking.
-func (a *sessions) awaitNode() { _ = a.queue.Movable() }
-
-// awaitPoller waits until the network poller has woken the readers of all connections that have
-// something to read now. It returns at once where pipes cannot be polled.
-func awaitPoller() {
-	r, w, err := os.Pipe()
-	if err != nil {
-		return
-	}
-	defer r.Close()
-	defer w.Close()
-	raw, err := r.SyscallConn()
-	if err != nil {
-		return
-	}
-	written := false
-	_ = raw.Read(func(uintptr) (done bool) {
-		if written {
-			return true
-		}
-		written = true
-		_, err := w.Write([]byte{0})
-		return err != nil
-	})
-}
+func (t *Table) awaitNode() { _ = t.cfg.Queue.Movable() }

@@ -1,4 +1,4 @@
-package service
+package session
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/fault"
 )
 
-// A call may arrive late or twice: a program repeats it when a connection breaks, and the
+// A call may arrive late or twice: a client repeats it when a connection breaks, and the
 // first copy may still be on its way. Release, Cancel, Close and Complete name what they
 // end or record, so a copy does no harm. This file has the rules for the other calls.
 
@@ -22,7 +22,7 @@ var (
 
 // history remembers the requests of a session that are over, so that a late Acquire does not
 // take a lock for nobody. It tells a copy from a new request with the same id by the
-// program's clock, which the call carries as asked_ns.
+// client's clock, which the call carries as Request.Asked.
 type history struct {
 	// Each generation maps request ids to their latest clock readings. When recent is full,
 	// it replaces older.
@@ -32,7 +32,7 @@ type history struct {
 	floor, nextFloor int64
 	// These are the latest holds that were lost, for a Release that comes again.
 	lost []holdID
-	// These say what the latest failed requests were waiting for. A program that gives up
+	// These say what the latest failed requests were waiting for. A client that gives up
 	// at the same moment as the peer learns that from Cancel.
 	waits []failedWait
 }
@@ -43,7 +43,7 @@ type failedWait struct {
 	fault.Wait
 }
 
-// holdID is how a program names a hold.
+// holdID is how a client names a hold.
 type holdID struct {
 	lock  string
 	token algo.Token
@@ -74,7 +74,7 @@ func (h *history) add(id string, asked, now int64) {
 	h.recent[id] = asked
 }
 
-// check returns why a call must not open a new request, or nil. Only a punctual program
+// check returns why a call must not open a new request, or nil. Only a punctual client
 // promises readings that can be compared between requests.
 func (h *history) check(id string, asked int64, punctual bool) error {
 	last, known := h.recent[id]
@@ -83,7 +83,7 @@ func (h *history) check(id string, asked int64, punctual bool) error {
 	}
 	switch {
 	case last == forGood:
-		return errGivenUp
+		return errCancelled
 	case asked == 0:
 		return nil
 	case known && asked <= last, punctual && h.floor != 0 && asked < h.floor:
@@ -113,32 +113,38 @@ func (h *history) takeWait(id string) (w fault.Wait) {
 	return w
 }
 
-// order keeps the changes to one hold in the order in which its program sent them.
-type order struct {
+// Order is the place of a change among those that a client makes to one hold.
+type Order struct {
+	// Sequence is the client's number for the change, or 0 if it has sent none.
+	Sequence uint64
+	// Connection is used if Sequence is 0. Older versions of package client send no numbers. But
+	// they use one connection at a time, and cancel a call before they send the next. So a number
+	// that grows with each connection gives the order. It is 0 for all other clients.
+	Connection uint64
+}
+
+// changes keeps the changes to one hold in the order in which its client sent them.
+type changes struct {
 	// Its holder checks a change and makes it in one step.
 	sync.Mutex
-	sequence uint64 // No call with a lower number is admitted.
-	upgrade  uint64 // No call without a number is admitted from an earlier connection.
+	least Order // No change with a lower number is admitted.
 }
 
 // admit returns an error if a change comes too late. The caller holds the mutex.
-//
-// Older versions of package client send no sequence numbers. But they use one upgraded
-// connection at a time, and cancel a call before they send the next, which gives the order.
-func (o *order) admit(ctx context.Context, sequence uint64) error {
-	switch upgrade := connOf(ctx).upgrade; {
+func (c *changes) admit(ctx context.Context, o Order) error {
+	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return ctx.Err()
-	case sequence != 0:
-		if sequence < o.sequence {
+	case o.Sequence != 0:
+		if o.Sequence < c.least.Sequence {
 			return errOvertaken
 		}
-		o.sequence = sequence
-	case upgrade != 0:
-		if upgrade < o.upgrade {
+		c.least.Sequence = o.Sequence
+	case o.Connection != 0:
+		if o.Connection < c.least.Connection {
 			return errOvertaken
 		}
-		o.upgrade = upgrade
+		c.least.Connection = o.Connection
 	}
 	return nil
 }
