@@ -39,7 +39,7 @@ type Query struct {
 type Page struct {
 	List    []LockMemo // sorted by lock
 	More    bool       // There are more after the last one.
-	Blank   bool       // The peer may have had memos that it lacks now.
+	Blank   bool       // The peer has no vote, or may have had memos that it lacks now.
 	Highest Token      // No higher number was used on the peer's word.
 }
 
@@ -54,6 +54,11 @@ type Rememberer interface {
 	MemoWaitsFor(lock string) []PeerName
 	// List returns memos that this peer has on disk, as many as fit into a message.
 	List(q Query) Page
+	// Covers reports whether these answers to a Query, by peer, include every confirmed memo
+	// that it selects, or a newer one.
+	Covers(pages map[PeerName]Page) bool
+	// Confirms reports whether a memo is safe on the disks of these peers.
+	Confirms(peers []PeerName) bool
 }
 
 // Stock describes the memos that a voter keeps.

@@ -81,13 +81,29 @@ func (m *memos) page(q algo.Query) Memos {
 // List implements algo.Rememberer.
 func (p *Process) List(q algo.Query) algo.Page {
 	if !p.votes {
-		return algo.Page{}
+		return algo.Page{Blank: true}
 	}
 	page := p.memos.page(q)
 	for i := 0; q.Bare && i < len(page.List); i++ {
 		page.List[i].Text = ""
 	}
 	return algo.Page{List: page.List, More: page.More, Blank: p.blank, Highest: p.Highest()}
+}
+
+// Covers implements algo.Rememberer. It counts as an owner does (rule 23), or as a blank voter does
+// if all voters have answered (rule 25). A voter that has lost its vote with its disk never counts.
+func (p *Process) Covers(pages map[algo.PeerName]algo.Page) bool {
+	answered := func(v int) bool {
+		_, listed := pages[p.names[v]]
+		return listed && !p.peers[v].voteless
+	}
+	knows := func(v int) bool { return answered(v) && !pages[p.names[v]].Blank }
+	return p.informed(knows) || p.voters.all(answered)
+}
+
+// Confirms implements algo.Rememberer (rule 21).
+func (p *Process) Confirms(peers []algo.PeerName) bool {
+	return p.voters.majority(func(v int) bool { return slices.Contains(peers, p.names[v]) })
 }
 
 // Fetch asks a voter for the memos of all locks after one of that name. Its sender has

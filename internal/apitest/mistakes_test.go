@@ -45,7 +45,7 @@ func TestMistakes(t *testing.T) {
 
 // recordMistakes are rules of listings, backups and restores, likewise.
 var recordMistakes = []struct{ what, tests, in, old, new string }{
-	{"a backup need not be complete", "JobsAreListed", "../records/scan.advance", "whole < needed", "whole < needed-1"},
+	{"a backup need not be complete", "JobsAreListed", "../records/scan.advance", "!s.Node.Covers(pages)", "false"},
 	{"a voter's own memos are the newest", "JobsAreListed", "../records/scan.page", "return m.Number > newest[m.Lock].Number }", "return newest[m.Lock].Number == 0 && false }"},
 	{"the longest page counts", "BackupOfManyPages", "../records/scan.advance", "slices.Min(ends)", "slices.Max(ends)"},
 	{"any checksum will do", "DamagedBackup", "../records/parse", `return b, errors.New("it was changed or damaged: its checksum is wrong")`, "return b, nil"},

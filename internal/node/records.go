@@ -32,6 +32,22 @@ func (n *Node) List(q algo.Query) (algo.Page, error) {
 	return r.List(q), nil
 }
 
+// Covers reports whether the answers of these peers to List include every confirmed memo.
+func (n *Node) Covers(pages map[algo.PeerName]algo.Page) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r, err := n.rememberer()
+	return err == nil && r.Covers(pages)
+}
+
+// Confirms reports whether a memo is safe on the disks of these peers.
+func (n *Node) Confirms(peers []algo.PeerName) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r, err := n.rememberer()
+	return err == nil && r.Confirms(peers)
+}
+
 // HoldOf returns the hold of a lock that has a token, if it is at this peer.
 func (n *Node) HoldOf(name string, token algo.Token) (*Hold, error) {
 	n.mu.Lock()

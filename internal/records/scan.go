@@ -26,9 +26,7 @@ var errSlow = fmt.Errorf("no answer within %s", pageTime)
 
 // scan reads the newest memos of the voters, a page at a time, in the order of their locks.
 //
-// A confirmed memo is on the disks of a majority. So the scan finds it, or a newer one, if the
-// voters that answer and know all their memos include one of every majority (rule 23 of relay), or
-// if all voters answer.
+// It counts no quorum itself: the algorithm decides whether the answers include every confirmed memo.
 type scan struct {
 	*Cluster
 	voters  []algo.PeerName
@@ -38,7 +36,7 @@ type scan struct {
 	silent  map[algo.PeerName]view.Silent // These voters are not asked again.
 	doubt   error                         // It says why a confirmed memo may be missing, or is nil.
 	highest algo.Token
-	copies  map[string]int // It counts, for the locks of the last page, the voters that have the newest memo.
+	copies  map[string][]algo.PeerName // It names, for the locks of the last page, the voters that have the newest memo.
 }
 
 func (c *Cluster) scan(q algo.Query) *scan {
@@ -79,7 +77,7 @@ func (s *scan) next(ctx context.Context) ([]algo.LockMemo, error) {
 			s.query, s.doubt = q, doubt
 			continue
 		}
-		disputed := slices.ContainsFunc(list, func(m algo.LockMemo) bool { return s.copies[m.Lock] < len(s.voters)-len(s.silent) })
+		disputed := slices.ContainsFunc(list, func(m algo.LockMemo) bool { return len(s.copies[m.Lock]) < len(s.voters)-len(s.silent) })
 		if !disputed || s.Clock().Sub(began) < s.Node.TTL() {
 			return list, err
 		}
@@ -121,11 +119,11 @@ func (s *scan) page(ctx context.Context) ([]algo.LockMemo, error) {
 		answers = append(answers, answer{Page: own, voter: s.Self})
 	}
 	s.advance(answers)
-	s.copies = make(map[string]int, len(newest))
+	s.copies = make(map[string][]algo.PeerName, len(newest))
 	for _, a := range answers {
 		for _, m := range a.List {
 			if m.Number == newest[m.Lock].Number {
-				s.copies[m.Lock]++
+				s.copies[m.Lock] = append(s.copies[m.Lock], a.voter)
 			}
 		}
 	}
@@ -171,17 +169,14 @@ func (s *scan) ask(ctx context.Context, voter algo.PeerName, bare bool) answer {
 // advance moves the scan to the end of the shortest page, up to which all answers are whole, and
 // judges whether these are enough.
 func (s *scan) advance(answers []answer) {
-	var ends, blank []string
-	whole := 0
+	var ends []string
+	pages := make(map[algo.PeerName]algo.Page, len(answers))
 	for _, a := range answers {
-		switch {
-		case a.err != nil:
+		if a.err != nil {
 			s.silent[a.voter] = view.Silent{Peer: string(a.voter), Reason: a.err.Error(), Since: time.Now()}
-		case a.Blank:
-			blank = append(blank, string(a.voter))
-		default:
-			whole++
+			continue
 		}
+		pages[a.voter] = a.Page
 		if s.highest = max(s.highest, a.Highest); a.More {
 			ends = append(ends, a.List[len(a.List)-1].Lock)
 		}
@@ -189,23 +184,24 @@ func (s *scan) advance(answers []answer) {
 	if s.done = len(ends) == 0; !s.done {
 		s.query.After = slices.Min(ends)
 	}
-	needed := (len(s.voters) + 1) / 2
-	if s.version > 0 { // A memo may be on a majority only of the version before.
-		needed = len(s.voters)/2 + 1
-	}
-	if whole < needed && len(s.silent) > 0 {
-		s.doubt = s.tooFew(blank)
+	if !s.Node.Covers(pages) {
+		s.doubt = s.tooFew(pages)
 	}
 }
 
 // tooFew says which voters cannot tell their memos.
-func (s *scan) tooFew(blank []string) error {
+func (s *scan) tooFew(pages map[algo.PeerName]algo.Page) error {
 	var reasons []string
 	for _, v := range s.silentVoters() {
 		reasons = append(reasons, v.Peer+": "+v.Reason)
 	}
-	for _, v := range blank {
-		reasons = append(reasons, v+": it may not have all records yet")
+	for _, v := range s.voters {
+		if pages[v].Blank {
+			reasons = append(reasons, string(v)+": it may not have all records yet")
+		}
+	}
+	if len(reasons) == 0 { // Earlier releases do not say that they are blank if they have no vote.
+		reasons = []string{"some voters have lost their state directories: see conch voters"}
 	}
 	return fault.Errorf(fault.ErrIncomplete, "%v (%s)", fault.ErrIncomplete, strings.Join(reasons, "; "))
 }
@@ -227,5 +223,5 @@ func (c *Cluster) read(ctx context.Context, lock string) (text string, confirmed
 	if err = cmp.Or(err, s.doubt); err != nil || len(list) == 0 {
 		return "", false, err
 	}
-	return list[0].Text, s.copies[lock] > len(s.voters)/2, nil
+	return list[0].Text, c.Node.Confirms(s.copies[lock]), nil
 }

@@ -16,6 +16,8 @@ func TestMistakes(t *testing.T) {
 		{"A9: a managed directory starts without the setting", "VoterWithoutTheSetting", "../../Peer.openAgreement", "case a.Managed && !cfg.Managed:", "case false:"},
 		{"A10: the bound is not raised", "CrashAfterNewTTL", "../node/Node.keep", "&& bound > a.bound", "&& false"},
 		{"A10: the bound is lowered too soon", "CrashAfterNewTTL", "../node/Node.shortenBound", " || n.now < a.lapses || a.config.Version > 0 && n.now < n.settles()", ""},
+		{"an empty disk counts for a list", "WipedVoterDoesNotVouchForRecords", "../../algo/relay/Process.Covers", "p.informed(knows)", "p.informed(knows) || p.voters.count(answered) > 1"},
+		{"a voter without its vote counts for a list", "NoBackupFromAMinorityOfDisks", "../../algo/relay/Process.Covers", " && !p.peers[v].voteless", ""},
 		{"a stream keeps its heartbeat", "HeartbeatsFollowTheTTL", "../transport/link/incoming.hello", "in.beat.Store(int64(beatOf(h.TTL)))", "in.beat.Store(int64(beatOf(t.cfg.TTL)))"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "2m")

@@ -1,0 +1,93 @@
+package virtual_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"testing"
+
+	"github.com/conchlock/conch"
+)
+
+var operator = conch.Request{By: "the operator"}
+
+// runIdle runs a test with fixed voters and with managed ones. Nobody competes for a lock.
+func runIdle(t *testing.T, test func(c *cluster)) {
+	for name, managed := range map[string]bool{"fixed": false, "managed": true} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(c *cluster) {
+				c.idle.Store(true)
+				pass(2 * ttl)
+				test(c)
+			}, func(cfg *conch.Config) { cfg.Managed = managed })
+		})
+	}
+}
+
+// soon returns a context that ends if the voters keep a call waiting.
+func (c *cluster) soon() context.Context {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 10*ttl)
+	c.t.Cleanup(cancel)
+	return ctx
+}
+
+func (c *cluster) setNote(at, lock, note string) {
+	c.t.Helper()
+	if err := c.peers[at].SetNote(c.soon(), lock, 0, []byte(note), operator); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// jobRuns reports whether a job has run, and was not done before.
+func (c *cluster) jobRuns(at, key string) bool {
+	c.t.Helper()
+	err := c.peers[at].Mutex("job").Do(c.soon(), func(context.Context, conch.Token) error { return nil }, conch.Once(key))
+	if err != nil && !errors.Is(err, conch.ErrDone) {
+		c.t.Fatal(err)
+	}
+	return err == nil
+}
+
+// Only a and b have the records. While a is down, and b has lost its disk, nobody may deny them.
+func TestWipedVoterDoesNotVouchForRecords(t *testing.T) {
+	runIdle(t, func(c *cluster) {
+		c.stop("c")
+		c.setNote("a", "import", "4711")
+		c.jobRuns("a", "december")
+		c.stop("a")
+		c.stop("b")
+		c.Wipe("b")
+		c.start("b")
+		c.start("c")
+		pass(5 * ttl)
+		for _, at := range []string{"b", "c"} {
+			peer := c.peers[at]
+			if note, err := peer.Note(c.soon(), "import", 0); !errors.Is(err, conch.ErrIncomplete) {
+				c.t.Errorf("the note at %s is %q, %v", at, note, err)
+			}
+			if jobs, err := peer.Jobs(c.soon(), ""); err != nil || jobs.Incomplete == "" {
+				c.t.Errorf("the jobs at %s are %+v, %v", at, jobs, err)
+			}
+			if locks, err := peer.Backup(c.soon(), io.Discard, operator); !errors.Is(err, conch.ErrIncomplete) {
+				c.t.Errorf("a backup at %s has %d locks, %v", at, locks, err)
+			}
+		}
+		c.start("a")
+		pass(ttl)
+		if note, err := c.peers["b"].Note(c.soon(), "import", 0); string(note) != "4711" {
+			c.t.Errorf("with all voters, the note is %q, %v", note, err)
+		}
+	})
+}
+
+// Managed voters that have lost their disks do not count even if all voters answer.
+func TestNoBackupFromAMinorityOfDisks(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.install("b", "abc")
+		c.install("c", "abc")
+		pass(5 * ttl)
+		if locks, err := c.peers["a"].Backup(c.soon(), io.Discard, operator); !errors.Is(err, conch.ErrIncomplete) {
+			t.Errorf("the backup has %d locks, %v", locks, err)
+		}
+	})
+}
