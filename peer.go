@@ -212,6 +212,7 @@ func (p *Peer) setup(cfg Config, kept env.State, record membership.Record) algo.
 		Promises:    promises,
 		Memos:       memos,
 		Blank:       blank,
+		CatchUp:     true,
 		Doubts:      p.doubt != nil,
 
 		Configuration: adopted,

@@ -50,6 +50,9 @@ type Setup struct {
 	// Blank means that the disk is empty, either because the peer is new, or because what
 	// it has stored was lost.
 	Blank bool
+	// CatchUp means that the disk may be an older copy, so that it lacks memos without being Blank.
+	// No peer can rule that out, so the runtime always sets it.
+	CatchUp bool
 	// Doubts means that former voters may have memos that no present one has. The peer then stays
 	// blank, and does not help others to stop being so. It needs Blank, and version 0.
 	Doubts bool

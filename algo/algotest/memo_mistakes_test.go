@@ -181,6 +181,13 @@ var memoMistakes = []mistake{
 		by:   "unit",
 	},
 	{
+		what: "a voter erases while it catches up",
+		in:   "relay/Process.erase",
+		old:  "!p.behind && ",
+		new:  "",
+		by:   "unit",
+	},
+	{
 		what: "a blank voter erases",
 		in:   "relay/Process.erase",
 		old:  "!p.blank && ",

@@ -29,12 +29,7 @@ func (p *Process) copyMemos() {
 	if !p.copies() || p.stopped || p.ends {
 		return
 	}
-	for _, v := range p.voters {
-		if o := &p.peers[v]; v != p.me && p.agrees(v) && !o.asked {
-			o.asked = true
-			p.tell(v, Fetch{}, whyCopies)
-		}
-	}
+	p.askForMemos(whyCopies)
 	if p.voters.majority(func(v int) bool { return v == p.me || p.peers[v].said != silent }) {
 		p.ends, p.endsIn = true, p.current()
 		p.promise(p.unknown)
@@ -70,7 +65,7 @@ func (p *Process) isStale() bool { return p.config != nil && !p.votes && p.remem
 // wipe makes this peer blank. A peer without a vote misses removals, so its memos would come back if
 // it voted again (rule V12).
 func (p *Process) wipe() {
-	p.memos, p.blank, p.doomed = memos{}, true, nil
+	p.memos, p.blank, p.behind, p.doomed = memos{}, true, false, nil
 	if !p.wipes {
 		p.wipes = true
 		p.out = append(p.out, algo.Output{Kind: algo.Store, Memo: &algo.Memo{Number: algo.Token(p.current()), Erase: true}})

@@ -96,13 +96,13 @@ func (v *voter) receiveDrop(m Drop) {
 	}
 }
 
-// erase erases the memos whose time has come (rule 51). Older memos may still be on their way to a blank
-// voter, and a peer of an earlier version answers no PROBE.
+// erase erases the memos whose time has come (rule 51). Older memos may still be on their way to a voter
+// that fetches, and a peer of an earlier version answers no PROBE.
 func (p *Process) erase() {
 	for len(p.doomed) > 0 && p.doomed[0].due <= p.now {
 		d := p.doomed[0]
 		p.doomed = p.doomed[1:]
-		if !p.blank && !p.copies() && !p.stopped && !slices.ContainsFunc(p.peers, func(o peer) bool { return o.noDrops }) {
+		if !p.blank && !p.behind && !p.copies() && !p.stopped && !slices.ContainsFunc(p.peers, func(o peer) bool { return o.noDrops }) {
 			p.out = append(p.out, algo.Output{Kind: algo.Store, Lock: d.lock, Memo: &algo.Memo{Number: d.number, Erase: true}})
 		}
 	}

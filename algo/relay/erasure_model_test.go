@@ -11,7 +11,7 @@ import (
 // This is a model of how an empty memo goes for good (rules 50 to 52), small enough to visit every
 // state. There are three voters and one lock. An owner replaces a text by an empty memo. Meanwhile an
 // earlier holder's RENEWs with the text may arrive at any time, any voter may be absent for any time,
-// and voters may lose their disks, one at a time, and fetch from the others.
+// and voters may restart or lose their disks, one at a time, and fetch from the others.
 
 // design says which rules are in force.
 type design struct {
@@ -19,6 +19,7 @@ type design struct {
 	support  bool // Rule 50: a voter's word counts only while its support lasts.
 	waits    bool // Rule 51: a voter waits for a TTL.
 	notBlank bool // Rule 51: a blank voter erases nothing.
+	caughtUp bool // Rule 51: nor does one that still fetches after a restart.
 	probes   bool // Rule 52: a voter probes a link before it stores an older memo.
 	doubts   bool // Rule 52: so does one that has lost its disk.
 }
@@ -41,6 +42,7 @@ type modelPage struct {
 type modelVoter struct {
 	disk            content
 	blank, abstains bool
+	behind          bool // It has restarted, and fetches.
 	pages           [2]modelPage
 	counted         bool // The owner counts its word that it has the empty memo.
 	told            bool // A DROP is on its way, or waits here.
@@ -56,7 +58,7 @@ type modelState struct {
 	begun     bool // The owner has, so the earlier holder has a TTL left at most.
 	confirmed bool
 	dropped   bool
-	wipes     uint8
+	wipes     uint8 // So many more disks may be lost, or voters restart.
 }
 
 // resurrects reports whether a majority would give the text to a holder after its removal.
@@ -92,7 +94,7 @@ func (d design) steps(s *modelState, try func(name string, voter int, possible b
 	})
 	for i, v := range s.voters {
 		try("% stores the empty memo", i, !v.abstains, func(s *modelState, v *modelVoter) { s.begun, v.disk, v.counted = true, emptyMemo, !s.dropped })
-		try("% erases it", i, v.told && v.disk == emptyMemo && (!s.believes || !d.waits) && (!v.blank || !d.notBlank), func(_ *modelState, v *modelVoter) {
+		try("% erases it", i, v.told && v.disk == emptyMemo && (!s.believes || !d.waits) && (!v.blank || !d.notBlank) && (!v.behind || !d.caughtUp), func(_ *modelState, v *modelVoter) {
 			v.disk, v.told, v.erased, v.flushed = nothing, false, true, false
 			v.renew, v.echo, v.renewBehind = v.renew || v.renewBehind, false, false // The round is a new one.
 		})
@@ -112,14 +114,17 @@ func (d design) steps(s *modelState, try func(name string, voter int, possible b
 		try("% loses its disk", i, s.wipes > 0 && s.count(func(v modelVoter) bool { return v.blank }) == 0, func(s *modelState, v *modelVoter) {
 			s.wipes, *v = s.wipes-1, modelVoter{blank: true, abstains: true, wiped: true, late: s.begun, counted: v.counted}
 		})
+		try("% restarts", i, s.wipes > 0 && !v.blank, func(s *modelState, v *modelVoter) {
+			s.wipes, *v = s.wipes-1, modelVoter{disk: v.disk, behind: true, counted: v.counted}
+		})
 		try("% stops abstaining", i, v.abstains && !(v.late && s.believes), func(_ *modelState, v *modelVoter) { v.abstains, v.counted = false, v.counted && !d.support })
 		for k, page := range v.pages {
-			try("a voter answers the FETCH of %", i, v.blank && !v.abstains && !page.sent, func(s *modelState, v *modelVoter) {
+			try("a voter answers the FETCH of %", i, (v.blank || v.behind) && !v.abstains && !page.sent, func(s *modelState, v *modelVoter) {
 				v.pages[k] = modelPage{sent: true, content: s.voters[(i+1+k)%3].disk}
 			})
 			try("MEMOS arrives at %", i, page.sent && !page.received, func(_ *modelState, v *modelVoter) {
 				if v.disk, v.pages[k] = max(v.disk, page.content), (modelPage{sent: true, received: true}); v.pages[1-k].received {
-					v.blank, v.pages = false, [2]modelPage{}
+					v.blank, v.behind, v.pages = false, false, [2]modelPage{}
 				}
 			})
 		}
@@ -170,7 +175,7 @@ func (d design) explore(wipes uint8) (steps []string, frees bool, states int) {
 
 func TestErasureModel(t *testing.T) {
 	longtest.Skip(t)
-	rules := design{all: true, support: true, waits: true, notBlank: true, probes: true, doubts: true}
+	rules := design{all: true, support: true, waits: true, notBlank: true, caughtUp: true, probes: true, doubts: true}
 	steps, frees, states := rules.explore(longtest.Pick[uint8](1, 1, 2))
 	if t.Logf("%d states", states); steps != nil || !frees {
 		t.Errorf("the memo can go for good: %t; the text comes back after: %q", frees, steps)
@@ -180,8 +185,8 @@ func TestErasureModel(t *testing.T) {
 // Each rule is needed. With -v, the test prints the shortest run that shows it.
 func TestErasureModelWithoutARule(t *testing.T) {
 	longtest.SkipUnlessDeep(t)
-	for i := range 6 {
-		d := design{all: i != 0, support: i != 1, waits: i != 2, notBlank: i != 3, probes: i != 4, doubts: i != 5}
+	for i := range 7 {
+		d := design{all: i != 0, support: i != 1, waits: i != 2, notBlank: i != 3, probes: i != 4, doubts: i != 5, caughtUp: i != 6}
 		steps, _, _ := d.explore(1)
 		if t.Logf("%+v:\n%s", d, strings.Join(steps, "\n")); steps == nil {
 			t.Errorf("%+v is safe, too", d)

@@ -156,3 +156,27 @@ func TestIgnoresLapsedWordForDrop(t *testing.T) {
 		}
 	}
 }
+
+// After a start, a voter takes the memos of every other one, also of the last to answer. Those may
+// be older than a removal, so it erases nothing until then.
+func TestIgnoresDropWhileCatchingUp(t *testing.T) {
+	e := &eraser{now: algo.Instant(100 * ttl)}
+	e.process = relay.New(algo.Setup{
+		Self: "a", Incarnation: 2, Others: []algo.PeerName{"b", "c"}, Voters: []algo.PeerName{"a", "b", "c"}, TTL: ttl, Now: e.now,
+		Kept: true, CatchUp: true, Memos: []algo.LockMemo{{Lock: "lock", Memo: removal}},
+	})
+	e.step(algo.Input{Kind: algo.Contact, From: "b", Incarnation: 1})
+	e.step(algo.Input{Kind: algo.Contact, From: "c", Incarnation: 1})
+	e.receive(relay.Memos{})
+	e.receive(relay.Drop{Number: removal.Number})
+	e.pass(3 * ttl)
+	late := relay.Memos{List: []algo.LockMemo{{Lock: "lock", Memo: oldMemo}, {Lock: "other", Memo: oldMemo}}}
+	e.step(algo.Input{Kind: algo.Receive, From: "c", Message: late})
+	if other := e.process.(algo.Rememberer).Memo("other"); e.memo() != removal || other != oldMemo {
+		t.Fatalf("it has %#v and %#v", e.memo(), other)
+	}
+	e.receive(relay.Drop{Number: removal.Number})
+	if e.pass(3 * ttl); e.memo() != (algo.Memo{}) {
+		t.Errorf("when it has caught up, it keeps %#v", e.memo())
+	}
+}

@@ -107,7 +107,7 @@ func (p *Process) Confirms(peers []algo.PeerName) bool {
 }
 
 // Fetch asks a voter for the memos of all locks after one of that name. Its sender has
-// lost what was on its disk, or is new.
+// just started, or has adopted a version.
 type Fetch struct{ After string }
 
 // Memos answers a Fetch. It is about no single lock.
@@ -135,8 +135,9 @@ const (
 	whole
 )
 
-// recovery is what a blank voter does about that (rule 25).
+// recovery is what a voter does about memos that its disk may lack (rule 25).
 type recovery struct {
+	behind bool // its disk may be an older copy, and some other voter has yet to send its memos
 	blank  bool // it may have had more memos than it has
 	doubts bool // See algo.Setup.Doubts.
 	asks   bool // it has begun to ask the other voters
@@ -147,6 +148,7 @@ type recovery struct {
 // fetch asks the other voters for their memos, if what was on this voter's disk is lost
 // (rule 25). It begins when no lease can rest any longer on what was there.
 func (p *Process) fetch() {
+	p.catchUp()
 	if p.config != nil {
 		p.copyMemos()
 		return
@@ -158,12 +160,7 @@ func (p *Process) fetch() {
 	if p.doubts {
 		return
 	}
-	for _, v := range p.voters {
-		if o := &p.peers[v]; v != p.me && o.incarnation != 0 && !o.forgets && !o.asked {
-			o.asked = true
-			p.tell(v, Fetch{}, whyFetches)
-		}
-	}
+	p.askForMemos(whyFetches)
 	enough := p.voters.inEveryMajority(func(v int) bool { return p.peers[v].said == whole })
 	answered := p.voters.all(func(v int) bool { return v == p.me || p.peers[v].said != silent })
 	switch {
@@ -182,6 +179,27 @@ func (p *Process) fetch() {
 	}
 }
 
+// catchUp fetches the memos of all other voters after a start (rule 25). The voter cannot tell
+// whether its disk was rolled back, and then any one of them may have the only other copy. It
+// answers from its own disk meanwhile, so a voter that is down delays nothing.
+func (p *Process) catchUp() {
+	if !p.behind || p.stopped {
+		return
+	}
+	p.askForMemos(whyCatchesUp)
+	p.behind = !p.voters.all(func(v int) bool { return v == p.me || p.peers[v].forgets || p.peers[v].said != silent })
+}
+
+// askForMemos sends FETCH to the other voters, once on each link and in each version.
+func (p *Process) askForMemos(why algo.Reason) {
+	for _, v := range p.voters {
+		if o := &p.peers[v]; v != p.me && o.incarnation != 0 && p.agrees(v) && !o.forgets && !o.asked {
+			o.asked = true
+			p.tell(v, Fetch{}, why)
+		}
+	}
+}
+
 // receiveFetch answers with the memos that this voter has on disk.
 func (p *Process) receiveFetch(from int, m Fetch) {
 	if !p.votes || p.doubts {
@@ -196,7 +214,7 @@ func (p *Process) receiveFetch(from int, m Fetch) {
 // receiveMemos stores what another voter has.
 func (p *Process) receiveMemos(from int, m Memos) {
 	o := &p.peers[from]
-	if wanted := p.copies() || p.blank && p.config == nil; !wanted || p.stopped || !p.voters.contains(from) {
+	if wanted := p.behind || p.copies() || p.blank && p.config == nil; !wanted || p.stopped || !p.voters.contains(from) {
 		return
 	}
 	for i := range m.List {
@@ -250,6 +268,7 @@ func (p *Process) tell(to int, m algo.Message, why algo.Reason) {
 }
 
 var (
-	whyFetches = algo.Reason{Text: "has an empty disk, and asks what locks remember"}
-	whyFetched = algo.Reason{Text: "tells what locks remember"}
+	whyFetches   = algo.Reason{Text: "has an empty disk, and asks what locks remember"}
+	whyCatchesUp = algo.Reason{Text: "has started again, and asks what locks remember"}
+	whyFetched   = algo.Reason{Text: "tells what locks remember"}
 )

@@ -130,6 +130,7 @@ func New(s algo.Setup) algo.Process {
 	slices.Sort(p.voters)
 	p.votes = p.voters.contains(p.me)
 	p.resumeVersion(s)
+	p.behind = s.CatchUp && p.votes && !p.blank
 	if !s.Kept {
 		p.abstains = s.Now.Add(max(s.Bound, p.ttl+p.slack(p.ttl))) // rule 7
 		if s.Blank {

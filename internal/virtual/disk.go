@@ -20,7 +20,7 @@ type disk struct {
 	memos  map[string]algo.LockMemo
 	blank  bool
 	record *membership.Record // nil unless it is managed
-	full   bool               // It takes no record.
+	full   bool               // It takes no memo and no record.
 }
 
 // record is what a disk holds besides memos.
@@ -47,6 +47,12 @@ func (d *disk) open(at state.Moment) env.State {
 	return &incarnation{d, last, slices.SortedFunc(maps.Values(d.memos), byLock), d.blank}
 }
 
+func (d *disk) clone() *disk {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return &disk{saved: d.saved, memos: maps.Clone(d.memos), blank: d.blank, record: d.record}
+}
+
 func (d *disk) Raise(t algo.Time) (algo.Time, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -64,6 +70,9 @@ func (d *disk) RaiseFloor(t algo.Token) error {
 func (d *disk) Store(list []algo.LockMemo) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.full {
+		return errFull
+	}
 	for _, m := range list {
 		switch old := d.memos[m.Lock].Number; {
 		case m.Lock == "":

@@ -285,8 +285,13 @@ func TestFullDisk(t *testing.T) {
 		if !errors.Is(err, membership.ErrRefused) || !strings.Contains(err.Error(), "no answer from b, c") {
 			c.t.Fatal(err)
 		}
-		c.works("abc", "abc")
+		for _, at := range []string{"a", "b", "c"} { // Locks go on, though notes cannot be stored.
+			if members, err := c.members(at), c.hold(at).Unlock(); members != "abc" || err != nil {
+				c.t.Fatalf("%s has the members %s, and its hold ends with %v", at, members, err)
+			}
+		}
 		c.SetFull("b", false)
+		c.works("abc", "abc")
 		c.become("a", "abC")
 		if err := c.peers["c"].Err(); err == nil || !strings.Contains(err.Error(), "keep version 1") {
 			c.t.Fatalf("c cannot keep the version, and goes on: %v", err)

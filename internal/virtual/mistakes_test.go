@@ -18,6 +18,8 @@ func TestMistakes(t *testing.T) {
 		{"A10: the bound is lowered too soon", "CrashAfterNewTTL", "../node/Node.shortenBound", " || n.now < a.lapses || a.config.Version > 0 && n.now < n.settles()", ""},
 		{"an empty disk counts for a list", "WipedVoterDoesNotVouchForRecords", "../../algo/relay/Process.Covers", "p.informed(knows)", "p.informed(knows) || p.voters.count(answered) > 1"},
 		{"a voter without its vote counts for a list", "NoBackupFromAMinorityOfDisks", "../../algo/relay/Process.Covers", " && !p.peers[v].voteless", ""},
+		{"a voter trusts its disk after a start", "JobStaysDoneAfterSnapshot", "../../Peer.setup", "CatchUp:     true", "CatchUp: false"},
+		{"a majority is enough to catch up", "JobStaysDoneAfterSnapshot", "../../algo/relay/Process.catchUp", "p.voters.all(", "p.voters.majority("},
 		{"a stream keeps its heartbeat", "HeartbeatsFollowTheTTL", "../transport/link/incoming.hello", "in.beat.Store(int64(beatOf(h.TTL)))", "in.beat.Store(int64(beatOf(t.cfg.TTL)))"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "2m")

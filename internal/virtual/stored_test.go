@@ -91,3 +91,35 @@ func TestNoBackupFromAMinorityOfDisks(t *testing.T) {
 		}
 	})
 }
+
+// Only a and c know that the job is done, and then c is rolled back. Whichever voter answers it
+// first, it has the record again before a stops.
+func TestJobStaysDoneAfterSnapshot(t *testing.T) {
+	for name, late := range map[string]bool{"a answers at once": false, "a answers late": true} {
+		t.Run(name, func(t *testing.T) {
+			runIdle(t, func(c *cluster) {
+				if c.configs["a"].Managed {
+					c.install("d", "abcd")
+					c.become("a", "abcD") // The cluster leaves version 0.
+				}
+				rollBack := c.Snapshot("c")
+				c.cut("b", "ac", true)
+				pass(2 * ttl)
+				c.jobRuns("a", "december")
+				pass(2 * ttl)
+				c.cut("b", "ac", false)
+				c.crash("c")
+				rollBack()
+				c.cut("a", "c", late)
+				c.start("c")
+				pass(3 * ttl)
+				c.cut("a", "c", false)
+				pass(3 * ttl)
+				c.stop("a")
+				if c.jobRuns("b", "december") {
+					c.t.Error("the job has run a second time")
+				}
+			})
+		})
+	}
+}

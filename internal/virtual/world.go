@@ -112,7 +112,19 @@ func (w *World) Wipe(name string) {
 	}
 }
 
-// SetFull makes a peer's disk refuse configurations and answers about them, or take them again.
+// Snapshot copies the disk of a peer, which may be running. The function that it returns puts the
+// copy in place of the disk. Call that while the peer does not run. The machine has rebooted by then.
+func (w *World) Snapshot(name string) (rollBack func()) {
+	saved := w.disk(name).clone()
+	saved.saved.kept, saved.saved.promises = false, nil
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.disks[name] = saved.clone()
+	}
+}
+
+// SetFull makes a peer's disk refuse memos, configurations and answers about them, or take them again.
 func (w *World) SetFull(name string, full bool) {
 	d := w.disk(name)
 	d.mu.Lock()

@@ -47,7 +47,7 @@ type Config struct {
 	Forget  bool            // a restart forgets the Lamport clock, too
 	Memos   bool            // holders read and write memos, which are lost with a disk
 	Parts   uint32          // callers ask for parts of locks as well, out of so many; 0: only for whole locks
-	Removes bool            // every second memo that is written is empty, so that voters erase it
+	Removes bool            // every second memo that is written is empty, so that voters erase it; they also catch up after a restart
 	Blank   bool            // peers that are new do not know that they are, and may have had memos
 	Tries   bool            // callers ask whether locks are taken, and the answers are checked; explorers do not know it
 	// Wall makes an empty disk start from the microseconds that have passed, as in the
