@@ -50,6 +50,9 @@ type Setup struct {
 	// Blank means that the disk is empty, either because the peer is new, or because what
 	// it has stored was lost.
 	Blank bool
+	// Damaged means that the disk has lost some memos, though not the peer's vote. It needs Blank.
+	// The incarnation that finds the damage must not be Kept.
+	Damaged bool
 	// CatchUp means that the disk may be an older copy, so that it lacks memos without being Blank.
 	// No peer can rule that out, so the runtime always sets it.
 	CatchUp bool

@@ -65,5 +65,6 @@ type Rememberer interface {
 type Stock struct {
 	Used, Limit int  // in bytes
 	Blank       bool // It may have had more, and has not yet got them from the other voters.
+	Damaged     bool // It is blank because some were damaged.
 	Failing     bool // Its disk has refused the latest one.
 }

@@ -103,7 +103,7 @@ var memoMistakes = []mistake{
 	{
 		what: "m70 the first answer makes up for a lost disk",
 		in:   "relay/Process.fetch",
-		old:  "enough := p.voters.inEveryMajority(",
+		old:  "enough := p.informed(",
 		new:  "enough := 0 < p.voters.count(",
 		by:   "memos",
 	},

@@ -160,6 +160,11 @@ var votersMistakes = []mistake{
 		by: "changes",
 	},
 	{
+		what: "V10c a voter with a damaged memo counts itself",
+		in:   "relay/Process.recovers", old: " || p.damaged", new: "",
+		by: "changes",
+	},
+	{
 		what: "V11a half of the voters tell the newest memo",
 		in:   "relay/register.learn", old: "!r.informed(knows)", new: "!r.voters.inEveryMajority(knows)",
 		by: "changes",

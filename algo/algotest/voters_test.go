@@ -83,6 +83,10 @@ var votersScripts = map[string]string{
 		settled("unvote e") + change("unvote d") + "request b; run; read b; + sees 1",
 	"V10 a voter settles with the memos on disk": abcOf5 + choose("ttl 12s") +
 		"adopt all; deliver all; pass 13s; answer all; - a is ready; sync all; answer all; + a is ready",
+	"V10 a damaged voter does not count itself": abcOf5 + settled("ttl 12s") + "late a-b; request a; run; write a; run; + has written; release a; run 13s;" +
+		"late a-b a-c; damage c; run 30s; request b; run; + enters; read b; run; - sees; late a-b; run 3s; + sees 1",
+	"V10 a sole voter has nobody to ask": soleA + settled("ttl 12s") + "damage a; run 13s;" +
+		"request a; run; read a; + sees",
 	"V11 half of the voters have missed a hold": allOf6 + "late f-c f-d; request f; run; program 1 issue f; run;" +
 		"program 1 write; program 1 arrive f; run; + has written; late f-c f-d a-c a-d b-c b-d;" + change("unvote e") + moveToE +
 		"late f-c f-d a-c a-d b-c b-d a-e b-e; run; - rejects; late f-c f-d a-c a-d b-c b-d; run; + carries hold 1;" +

@@ -17,11 +17,11 @@ func (p *Process) copies() bool { return p.config != nil && p.votes && !p.fetche
 
 // mustCopy reports whether copyMemos has work that no message brings about. That is so only at a start.
 func (p *Process) mustCopy() bool {
-	return p.isStale() || p.copies() && len(p.voters) == 1 && !p.ends && !p.stopped
+	return p.isStale() || p.copies() && len(p.voters) == 1 && !p.damaged && !p.ends && !p.stopped
 }
 
 // copyMemos fetches all memos from a majority that is in this version (rule V10). A blank voter
-// counts, since it has not lost anything: a voter of this version has never lost its disk.
+// counts, since it is new: a voter of this version has never lost its disk.
 func (p *Process) copyMemos() {
 	if p.isStale() {
 		p.wipe()
@@ -65,7 +65,8 @@ func (p *Process) isStale() bool { return p.config != nil && !p.votes && p.remem
 // wipe makes this peer blank. A peer without a vote misses removals, so its memos would come back if
 // it voted again (rule V12).
 func (p *Process) wipe() {
-	p.memos, p.blank, p.behind, p.doomed = memos{}, true, false, nil
+	p.memos, p.blank, p.doomed = memos{}, true, nil
+	p.behind, p.damaged = false, false
 	if !p.wipes {
 		p.wipes = true
 		p.out = append(p.out, algo.Output{Kind: algo.Store, Memo: &algo.Memo{Number: algo.Token(p.current()), Erase: true}})

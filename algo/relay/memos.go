@@ -137,23 +137,28 @@ const (
 
 // recovery is what a voter does about memos that its disk may lack (rule 25).
 type recovery struct {
-	behind bool // its disk may be an older copy, and some other voter has yet to send its memos
-	blank  bool // it may have had more memos than it has
-	doubts bool // See algo.Setup.Doubts.
-	asks   bool // it has begun to ask the other voters
-	again  bool // it asks a second time those that are blank, too
-	ends   bool // it is about to have all that there is
+	behind  bool // its disk may be an older copy, and some other voter has yet to send its memos
+	blank   bool // it may have had more memos than it has
+	damaged bool // See algo.Setup.Damaged.
+	doubts  bool // See algo.Setup.Doubts.
+	asks    bool // it has begun to ask the other voters
+	again   bool // it asks a second time those that are blank, too
+	ends    bool // it is about to have all that there is
 }
+
+// recovers reports whether this peer is blank and may have lost memos. From version 1 on, a blank
+// voter is new unless its disk was damaged (rule V10).
+func (p *Process) recovers() bool { return p.blank && (p.config == nil || p.damaged) }
 
 // fetch asks the other voters for their memos, if what was on this voter's disk is lost
 // (rule 25). It begins when no lease can rest any longer on what was there.
 func (p *Process) fetch() {
 	p.catchUp()
-	if p.config != nil {
+	if !p.recovers() {
 		p.copyMemos()
 		return
 	}
-	if !p.blank || !p.votes || p.stopped || p.ends || p.now < p.abstains {
+	if !p.votes || p.stopped || p.ends || p.now < p.abstains {
 		return
 	}
 	p.asks = true
@@ -161,7 +166,7 @@ func (p *Process) fetch() {
 		return
 	}
 	p.askForMemos(whyFetches)
-	enough := p.voters.inEveryMajority(func(v int) bool { return p.peers[v].said == whole })
+	enough := p.informed(func(v int) bool { return p.peers[v].said == whole })
 	answered := p.voters.all(func(v int) bool { return v == p.me || p.peers[v].said != silent })
 	switch {
 	case enough || answered && p.again:
@@ -214,7 +219,7 @@ func (p *Process) receiveFetch(from int, m Fetch) {
 // receiveMemos stores what another voter has.
 func (p *Process) receiveMemos(from int, m Memos) {
 	o := &p.peers[from]
-	if wanted := p.behind || p.copies() || p.blank && p.config == nil; !wanted || p.stopped || !p.voters.contains(from) {
+	if wanted := p.behind || p.copies() || p.recovers(); !wanted || p.stopped || !p.voters.contains(from) {
 		return
 	}
 	for i := range m.List {
@@ -250,7 +255,7 @@ func (p *Process) stored(in algo.Input) {
 	if p.config != nil {
 		p.copied()
 	}
-	p.blank, p.ends = false, false
+	p.blank, p.damaged, p.ends = false, false, false
 	for _, l := range p.sorted() {
 		l.step(algo.Input{Kind: algo.Stored})
 	}

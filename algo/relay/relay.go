@@ -131,6 +131,7 @@ func New(s algo.Setup) algo.Process {
 	p.votes = p.voters.contains(p.me)
 	p.resumeVersion(s)
 	p.behind = s.CatchUp && p.votes && !p.blank
+	p.damaged = s.Damaged && p.votes
 	if !s.Kept {
 		p.abstains = s.Now.Add(max(s.Bound, p.ttl+p.slack(p.ttl))) // rule 7
 		if s.Blank {
@@ -261,7 +262,7 @@ func (p *Process) Wake() algo.Instant {
 	if len(p.wakes) > 0 {
 		at = min(at, p.wakes[0].wake)
 	}
-	if p.blank && p.votes && !p.asks && !p.stopped && p.config == nil {
+	if p.recovers() && p.votes && !p.asks && !p.stopped {
 		at = min(at, p.abstains)
 	}
 	if p.mustCopy() {

@@ -66,7 +66,7 @@ func (p *Process) AppendState(dst []byte) []byte {
 	e := encoder(dst)
 	e.numbers(int64(p.incarnation), int64(p.abstains), int64(p.floor), int64(p.folded), int64(p.ballot), int64(p.doubted), int64(p.unknown), int64(p.least), int64(p.outlived))
 	e.numbers(int64(p.dials.next), int64(p.dials.pause))
-	e.flags(p.stopped, p.behind, p.blank, p.asks, p.again, p.ends)
+	e.flags(p.stopped, p.behind, p.blank, p.damaged, p.asks, p.again, p.ends)
 	if p.config != nil {
 		e.numbers(int64(p.before), int64(p.joins), int64(p.lapses), int64(p.endsIn))
 		e.flags(p.fetched, p.wipes)

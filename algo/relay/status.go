@@ -81,7 +81,7 @@ func (p *Process) Stock() algo.Stock {
 	if !p.votes {
 		return algo.Stock{}
 	}
-	return algo.Stock{Used: p.memos.size, Limit: memosMax, Blank: p.blank, Failing: p.failing}
+	return algo.Stock{Used: p.memos.size, Limit: memosMax, Blank: p.blank, Damaged: p.damaged, Failing: p.failing}
 }
 
 // MemoWaitsFor implements algo.Rememberer.

@@ -206,6 +206,10 @@ func (x *changing) end(holder uint8) Step {
 		}
 	case 9:
 		x.net.try(Step{Op: Lose, Peer: min(holder, other), Other: max(holder, other)})
+	case 10:
+		if x.net.Removes && x.net.mayLose(int(other)) && !x.net.isOld(int(other)) {
+			return Step{Op: Damage, Peer: other}
+		}
 	}
 	return Step{Op: Release, Peer: holder}
 }

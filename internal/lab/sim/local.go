@@ -94,6 +94,7 @@ func (n *Network) start(i int, old *local, wiped bool, last *stop) *local {
 		Crashed:     !wiped,
 		Memos:       p.memos(n.locks),
 		Blank:       p.blank,
+		Damaged:     p.damaged,
 		CatchUp:     n.Removes && old.incarnation > 0,
 		Doubts:      p.doubts,
 	}

@@ -11,10 +11,11 @@ import (
 
 // disk is where a peer keeps memos. Nothing is on it before a Sync.
 type disk struct {
-	stored [maxLocks]algo.Memo
-	syncs  []algo.LockMemo // what it was told to store, in order; never changed, but replaced
-	blank  bool            // it may have had more
-	doubts bool            // See algo.Setup.Doubts.
+	stored  [maxLocks]algo.Memo
+	syncs   []algo.LockMemo // what it was told to store, in order; never changed, but replaced
+	blank   bool            // it may have had more
+	damaged bool            // See algo.Setup.Damaged.
+	doubts  bool            // See algo.Setup.Doubts.
 }
 
 // question is what a holder wants to know.
@@ -28,8 +29,11 @@ func (d *disk) restarted(lost bool) disk {
 	if lost {
 		return disk{blank: true}
 	}
-	return disk{stored: d.stored, blank: d.blank}
+	return disk{stored: d.stored, blank: d.blank, damaged: d.damaged}
 }
+
+// damage drops the memo of the first lock.
+func (d *disk) damage() { d.stored[0], d.blank, d.damaged = algo.Memo{}, true, true }
 
 // memos lists what is on the disk.
 func (d *disk) memos(locks []string) (list []algo.LockMemo) {
@@ -58,9 +62,9 @@ func (d *disk) sync(lock int) {
 	d.syncs = d.syncs[1:]
 	switch {
 	case lock < 0 && m.Erase:
-		d.stored, d.blank = [maxLocks]algo.Memo{}, true
+		d.stored, d.blank, d.damaged = [maxLocks]algo.Memo{}, true, false
 	case lock < 0:
-		d.blank = false
+		d.blank, d.damaged = false, false
 	case m.Erase && m.Number == d.stored[lock].Number:
 		d.stored[lock] = algo.Memo{}
 	case !m.Erase && m.Number > d.stored[lock].Number:

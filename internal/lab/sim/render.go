@@ -62,7 +62,7 @@ func (n *Network) Tell(e Event) string {
 	case Replace:
 		n.tellReplace(&b, e)
 		return b.String()
-	case Restart, Wipe:
+	case Restart, Wipe, Damage:
 		p := n.peers[s.Peer]
 		fmt.Fprintf(&b, "%d %s starts again, as incarnation %d", p.clock.Now(), who, p.incarnation)
 		if s.Op == Wipe {

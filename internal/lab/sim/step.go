@@ -39,12 +39,13 @@ const (
 	Change                  // the next version is chosen; Other is the kind of change
 	Adopt                   // Peer adopts the version Other, or the latest if that is 0
 	Try                     // Peer, which waits for Lock, wants to know whether it is taken
+	Damage                  // Peer dies, and comes back without the memo of the first lock, which it has found damaged
 )
 
 var opNames = [...]string{Request: "request", Cancel: "cancel", Release: "release", Deliver: "deliver",
 	Contact: "contact", Restart: "restart", Lose: "lose", Wipe: "wipe", Replace: "replace",
 	Down: "down", Up: "up", Leave: "leave", Write: "write", Read: "read", Downgrade: "downgrade", Sync: "sync", Wake: "wake", Pass: "pass", Stray: "stray", Program: "program", Fail: "fail", Raise: "raise",
-	Answer: "answer", Change: "change", Adopt: "adopt", Try: "try"}
+	Answer: "answer", Change: "change", Adopt: "adopt", Try: "try", Damage: "damage"}
 
 func (o Op) String() string { return opNames[o] }
 
@@ -101,7 +102,7 @@ func (n *Network) Format(s Step) string {
 }
 
 // Enabled appends every step that is possible now, in a fixed order. It leaves out Stray, Fail,
-// Raise and Program, except that carriers let go while a network settles.
+// Raise, Damage and Program, except that carriers let go while a network settles.
 func (n *Network) Enabled(dst []Step) []Step {
 	for i := range n.peers {
 		p := uint8(i)
@@ -313,6 +314,9 @@ func (n *Network) Do(s Step) (Event, error) {
 		return n.step(s, j, in, k.packet, k.time)
 	case Contact:
 		in, sent = n.contact(i, j)
+	case Damage:
+		n.peers[i].damage()
+		return Event{Step: s}, n.restart(i, false, nil)
 	case Restart, Wipe:
 		return Event{Step: s}, n.restart(i, s.Op == Wipe, nil)
 	case Replace:
