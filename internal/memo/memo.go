@@ -71,6 +71,9 @@ func (m *Memo) SetNote(note []byte, by algo.Token) error {
 	if err := CheckNote(note); err != nil {
 		return err
 	}
+	if len(note) == 0 {
+		by = 0 // Voters erase a memo only if nothing is left in it.
+	}
 	m.kept.Note, m.kept.NoteToken = slices.Clone(note), uint64(by)
 	return nil
 }

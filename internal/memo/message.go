@@ -21,6 +21,9 @@ func FromMessage(kept *conchv1.Memo) (*Memo, error) {
 	}
 	m := new(Memo)
 	proto.Merge(&m.kept, kept)
+	if len(kept.GetNote()) == 0 {
+		m.kept.NoteToken = 0 // Earlier clients leave their token with an empty note.
+	}
 	for _, r := range m.kept.GetRuns() {
 		if err := checkRun(r); err != nil {
 			return nil, err

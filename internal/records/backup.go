@@ -212,9 +212,11 @@ func (c *Cluster) restore(ctx context.Context, s Saved, by Author) (o outcome) {
 	if err != nil {
 		return outcome{err: err}
 	}
-	merge := func(m *memo.Memo) (bool, error) {
-		o.changed, o.kept = m.Restore(saved)
-		return o.changed, nil
+	merge := func(m *memo.Memo) error {
+		if o.changed, o.kept = m.Restore(saved); !o.changed {
+			return errUnchanged
+		}
+		return nil
 	}
 	if text, confirmed, err := c.read(ctx, s.Lock); err == nil && confirmed {
 		if m, err := memo.Decode([]byte(text)); err == nil {
@@ -233,9 +235,13 @@ func (c *Cluster) restore(ctx context.Context, s Saved, by Author) (o outcome) {
 	defer func() { _ = h.Release() }() // A change that was confirmed stays.
 	writing, cancel := context.WithTimeout(ctx, restoreTime)
 	defer cancel()
-	o.err = change(writing, h, merge)
+	if err := h.Remember(writing, merge); !errors.Is(err, errUnchanged) {
+		o.err = err
+	}
 	return o
 }
+
+var errUnchanged = errors.New("the memo is as it was")
 
 // raise makes the tokens of all later holds higher than a given one. The voters see to that in new
 // terms, and every peer in the terms that go on (rule 49 of relay).

@@ -163,35 +163,18 @@ func (e Edit) within(ctx context.Context, h locker.Hold) (r Result, err error) {
 		}
 		return Result{Note: m.Note()}, nil
 	}
-	err = change(ctx, h, func(m *memo.Memo) (bool, error) {
+	// A removal is written even if there seems to be nothing to remove: a write that has failed may
+	// be on one voter's disk, and would otherwise turn up later.
+	err = h.Remember(ctx, func(m *memo.Memo) error {
 		switch {
-		case e.Kind == Forget && e.Key == "":
+		case e.Kind == SetNote:
+			return m.SetNote(e.Note, h.Token())
+		case e.Key == "":
 			r.Found = m.ForgetAll()
-		case e.Kind == Forget:
-			r.Found = m.Forget(e.Key)
-		case len(e.Note) == 0:
-			return len(m.Note()) > 0 || m.NoteToken() != 0, m.SetNote(nil, 0)
 		default:
-			return true, m.SetNote(e.Note, h.Token())
+			r.Found = m.Forget(e.Key)
 		}
-		return r.Found, nil
+		return nil
 	})
 	return r, err
-}
-
-var errUnchanged = errors.New("the memo is as it was")
-
-// change writes the memo of a hold if edit reports that it has changed it.
-func change(ctx context.Context, h locker.Hold, edit func(*memo.Memo) (changed bool, err error)) error {
-	err := h.Remember(ctx, func(m *memo.Memo) error {
-		changed, err := edit(m)
-		if err == nil && !changed {
-			return errUnchanged
-		}
-		return err
-	})
-	if errors.Is(err, errUnchanged) {
-		return nil
-	}
-	return err
 }

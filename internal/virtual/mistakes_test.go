@@ -20,6 +20,7 @@ func TestMistakes(t *testing.T) {
 		{"a voter without its vote counts for a list", "NoBackupFromAMinorityOfDisks", "../../algo/relay/Process.Covers", " && !p.peers[v].voteless", ""},
 		{"a voter trusts its disk after a start", "JobStaysDoneAfterSnapshot", "../../Peer.setup", "CatchUp:     true", "CatchUp: false"},
 		{"a majority is enough to catch up", "JobStaysDoneAfterSnapshot", "../../algo/relay/Process.catchUp", "p.voters.all(", "p.voters.majority("},
+		{"a removal that finds nothing writes nothing", "RemovalOutranksAFailedWrite", "../records/Edit.within", "	err = h.Remember(", "if m, err := h.Recall(ctx); err == nil && len(m.Note())+len(e.Note) == 0 { return r, nil }\nerr = h.Remember("},
 		{"a stream keeps its heartbeat", "HeartbeatsFollowTheTTL", "../transport/link/incoming.hello", "in.beat.Store(int64(beatOf(h.TTL)))", "in.beat.Store(int64(beatOf(t.cfg.TTL)))"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "2m")

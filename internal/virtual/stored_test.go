@@ -123,3 +123,43 @@ func TestJobStaysDoneAfterSnapshot(t *testing.T) {
 		})
 	}
 }
+
+// A write that has failed is on the disk of a alone. A removal by the others, which find nothing
+// to remove, outranks it all the same.
+func TestRemovalOutranksAFailedWrite(t *testing.T) {
+	runIdle(t, func(c *cluster) {
+		hold, err := c.peers["a"].Mutex("job").Lock(c.soon())
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		c.cut("a", "bc", true)
+		if hold.SetNote(c.soon(), []byte("old")) == nil {
+			c.t.Fatal("a note was set without a majority")
+		}
+		c.crash("a")
+		c.cut("a", "bc", false)
+		c.setNote("b", "job", "")
+		c.start("a")
+		pass(3 * ttl)
+		if note, err := c.peers["a"].Note(c.soon(), "job", 0); len(note) > 0 || err != nil {
+			c.t.Errorf("after its removal, the note is %q, %v", note, err)
+		}
+	})
+}
+
+func TestRemovedNoteTakesNoRoom(t *testing.T) {
+	runIdle(t, func(c *cluster) {
+		used := c.peers["b"].Status().Store.Used
+		for _, note := range []string{"paid", ""} {
+			err := c.peers["a"].Mutex("order").DoHold(c.soon(), func(ctx context.Context, h *conch.Hold) error { return h.SetNote(ctx, []byte(note)) })
+			if err != nil {
+				c.t.Fatal(err)
+			}
+		}
+		c.setNote("a", "never used", "")
+		pass(3 * ttl)
+		if more := c.peers["b"].Status().Store.Used - used; more != 0 {
+			c.t.Errorf("locks without notes take %d bytes", more)
+		}
+	})
+}
