@@ -119,19 +119,3 @@ func (p *Peer) warnOutdated(cfg Config, c algo.Configuration, logger *slog.Logge
 			"version", c.Version, "voters", c.Voters(), "ttl", time.Duration(c.TTL))
 	}
 }
-
-// voteless says why a peer that the configuration names as a voter has no vote, if that is so.
-func voteless(all node.Membership, s node.MemberState) string {
-	c := all.Configuration
-	linked := slices.ContainsFunc(all.Peers, func(o node.MemberState) bool { return o.Up && o.Name != s.Name })
-	switch m, _ := c.Member(s.Name); {
-	case !m.Votes || !s.Known || c.HasVote(s.Name, s.ID):
-		return ""
-	case c.Version == 0 && !linked && len(c.Voters()) > 1: // It cannot tell yet whether it is wiped, or waits to be added.
-		return "its directory is new, so it has no vote yet"
-	case c.Version == 0:
-		return fmt.Sprintf("its directory is new: run conch voters replace %[1]s %[1]s or, only if the cluster has never granted a lock, stop it and run conch voters init", s.Name)
-	default:
-		return fmt.Sprintf("it does not have the directory with which it became a voter: run conch voters replace %[1]s %[1]s", s.Name)
-	}
-}

@@ -10,7 +10,7 @@ import (
 )
 
 // PeersChanged returns a channel that is closed as soon as the information about peers
-// in Status changes.
+// in Status changes, which includes its Health.
 func (p *Peer) PeersChanged() <-chan struct{} { return p.node.PeersChanged() }
 
 // Status is what a peer knows at one moment.
@@ -27,6 +27,8 @@ type Status struct {
 	Since       time.Time     `json:"since"`       // when it started
 	Peers       []PeerStatus  `json:"peers"`       // the others, sorted by name, except for those in Unlinked
 	Locks       []LockStatus  `json:"locks"`       // those held or waited for at this peer, sorted by name
+	// Health says whether the peer is ready, and how many more failures the cluster survives.
+	Health view.Health `json:"health"`
 	// Abstains is how much longer this peer grants no votes, in nanoseconds. After a
 	// start that did not follow a Close, the peer may have forgotten which votes it had
 	// granted, so it waits until they have expired.
@@ -109,7 +111,7 @@ func (p *Peer) status(now node.Status) Status {
 	if p.search != nil {
 		s.Gossip = p.search.Addr()
 	}
-	s.Managed, s.ClusterID = p.managed, p.node.ClusterID()
+	s.Managed, s.ClusterID, s.Health = p.managed, p.node.ClusterID(), p.Health()
 	s.Abstains, s.CertificateEnds, s.Store = now.Abstains, p.links.OwnCertificateEnds(), now.Store
 	for _, o := range now.Peers {
 		list := &s.Peers
@@ -117,7 +119,7 @@ func (p *Peer) status(now node.Status) Status {
 			list = &s.Unlinked
 		}
 		*list = append(*list, PeerStatus{
-			Name: string(o.Name), Addr: p.links.Located(o.Name), Voter: slices.Contains(voters, o.Name), Incarnation: uint64(o.Incarnation),
+			Name: string(o.Name), Addr: p.links.Route(o.Name).Addr, Voter: slices.Contains(voters, o.Name), Incarnation: uint64(o.Incarnation),
 			Up: o.Up, Since: o.Since, Reason: o.Reason, RoundTrip: p.links.RoundTrip(o.Name), Suspected: o.Suspected,
 			CertificateEnds: p.links.CertificateEnds(o.Name),
 		})

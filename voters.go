@@ -8,6 +8,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/voters"
 	"github.com/conchlock/conch/view"
 )
@@ -35,7 +36,8 @@ type Change struct {
 	// Remove is the peer that loses its vote. While it runs, it goes on serving its programs. A peer
 	// that is down also leaves the list of peers.
 	Remove string
-	// Move is the member that gets another address. It must be down at its present one.
+	// Move is the member that gets another address. If it is up, that has to be the address at
+	// which it answers.
 	Move string
 	// Addr is the address of Add or Move, HOST:PORT. Leave it empty if gossip finds the peers, or to
 	// keep the address of a member.
@@ -56,11 +58,11 @@ func (c Change) Check() error { return voters.Change(c).Check() }
 // openVoters connects the peer to the agreement on configurations.
 func (p *Peer) openVoters(cfg Config) {
 	p.managed = cfg.Managed
-	p.voters = &voters.Cluster{Self: p.name, Node: p.node, Audit: p.audit, Located: func(name algo.PeerName) string {
+	p.voters = &voters.Cluster{Self: p.name, Node: p.node, Audit: p.audit, Route: func(name algo.PeerName) link.Route {
 		if name == p.name {
-			return p.advertise
+			return link.Route{Addr: p.advertise}
 		}
-		return p.links.Located(name)
+		return p.links.Route(name)
 	}}
 	if !p.leases {
 		p.voters.Classic = cfg.Algorithm

@@ -117,18 +117,24 @@ func (c *Client) WatchPeers(ctx context.Context, tell func(conch.Status) error) 
 	})
 }
 
-// Ready returns nil if locks can be acquired at the peer now, as far as it knows.
-// Otherwise the error says in one line what is missing, and names the peers. See
-// conch.Peer.Ready. The error wraps ErrNoPeer if no peer answers.
-func (c *Client) Ready(ctx context.Context) error {
+// Health returns whether the peer is ready, and how many more failures the cluster survives. See
+// conch.Peer.Health. The error wraps ErrNoPeer if no peer answers.
+func (c *Client) Health(ctx context.Context) (view.Health, error) {
 	answer, err := ask(ctx, c, peersOf, conchv1connect.PeersClient.Get, &conchv1.GetPeersRequest{})
 	if err != nil {
-		return err
+		return view.Health{}, err
 	}
-	if why := answer.GetRoll().GetUnready(); why != "" {
-		return errors.New(why)
+	return viewcodec.DecodeHealth(answer.GetRoll()), nil
+}
+
+// Ready returns nil if the peer is ready. Otherwise the error says in one line what is missing,
+// and names the peers. See conch.Peer.Ready. The error wraps ErrNoPeer if no peer answers.
+func (c *Client) Ready(ctx context.Context) error {
+	h, err := c.Health(ctx)
+	if err == nil && !h.Ready {
+		return errors.New(h.Reason)
 	}
-	return nil
+	return err
 }
 
 func decodePeers(peers []*conchv1.Peer) (list []conch.PeerStatus) {
@@ -148,7 +154,7 @@ func statusOf(r *conchv1.Roll, locks []*conchv1.LockStatus) conch.Status {
 	s := conch.Status{
 		Name: self.GetName(), Listen: r.GetListen(), Addr: self.GetAddr(), Gossip: r.GetGossip(), Voter: self.GetVoter(),
 		Cluster: r.GetCluster(), Algorithm: r.GetAlgorithm(), TTL: r.GetTtl().AsDuration(),
-		Managed: r.GetManaged(), ClusterID: r.GetClusterId(),
+		Managed: r.GetManaged(), ClusterID: r.GetClusterId(), Health: viewcodec.DecodeHealth(r),
 		Incarnation: self.GetIncarnation(), Since: self.GetSince().AsTime(), Abstains: r.GetAbstains().AsDuration(),
 		CertificateEnds: viewcodec.DecodeTime(self.GetCertificateEnds()), Store: viewcodec.DecodeStore(r.GetStore()),
 	}

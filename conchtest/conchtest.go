@@ -28,6 +28,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/virtual"
+	"github.com/conchlock/conch/view"
 )
 
 // Cluster is a set of peers in memory. Its methods are safe for concurrent use. They fail
@@ -193,6 +194,11 @@ func (c *Cluster) unsettled() error {
 				return fmt.Errorf("%s is not connected to %s: %s", s.Name, other.Name, other.Reason)
 			case other.Up && (!reaches || other.Incarnation != c.Peer(other.Name).Status().Incarnation):
 				return fmt.Errorf("%s has not noticed that it lost its connection to %s", s.Name, other.Name)
+			}
+		}
+		for _, v := range s.Health.Voters {
+			if v.State == view.MemberDown && slices.ContainsFunc(s.Peers, func(p conch.PeerStatus) bool { return p.Name == v.Name && p.Up }) {
+				return fmt.Errorf("%s does not know yet whether %s has its vote", s.Name, v.Name)
 			}
 		}
 		if s.Abstains > 0 {

@@ -4,11 +4,15 @@ import (
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/conchlock/conch/view"
 )
 
 // What is asked of the peer when somebody looks, instead of being counted.
 var (
-	ready      = prometheus.NewDesc("conch_ready", "1 if locks can be acquired at this peer now, else 0. /readyz and Peer.Ready say why not.", nil, nil)
+	ready      = prometheus.NewDesc("conch_ready", "1 if locks can be acquired at this peer now and, if it is a voter, it votes; else 0. /readyz and Peer.Ready say why not.", nil, nil)
+	tolerance  = prometheus.NewDesc("conch_failure_tolerance", "How many more voters may fail before this peer has no majority. Negative if it has none now.", nil, nil)
+	voterState = prometheus.NewDesc("conch_voter_state", "1 for the state that the voter is in, as this peer sees it: up, down, or wiped if it has lost the directory to which its vote belongs.", []string{"peer", "state"}, nil)
 	abstaining = prometheus.NewDesc("conch_abstaining_seconds", "How much longer this peer grants no votes, because it may have forgotten the votes that it granted before its restart; 0 if it grants votes.", nil, nil)
 	held       = prometheus.NewDesc("conch_locks_held", "Locks that are held at this peer.", nil, nil)
 	wanted     = prometheus.NewDesc("conch_locks_wanted", "Locks that callers at this peer are waiting for.", nil, nil)
@@ -32,7 +36,7 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 	for _, c := range m.counted() {
 		c.Describe(to)
 	}
-	for _, d := range []*prometheus.Desc{ready, abstaining, held, wanted, waiting, peerUp, ends, roundTrip, storeUsed, storeLimit, storeFault,
+	for _, d := range []*prometheus.Desc{ready, tolerance, voterState, abstaining, held, wanted, waiting, peerUp, ends, roundTrip, storeUsed, storeLimit, storeFault,
 		jobsKnown, jobOverdue, jobFailing, jobSucceeded, jobTook} {
 		to <- d
 	}
@@ -52,7 +56,13 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	}
 	s := peer.Status()
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) { to <- newGauge(d, value, labels...) }
-	gauge(ready, number(peer.Ready() == nil))
+	gauge(ready, number(s.Health.Ready))
+	gauge(tolerance, float64(s.Health.Survives))
+	for _, v := range s.Health.Voters {
+		for _, state := range []view.MemberState{view.MemberUp, view.MemberDown, view.MemberWiped} {
+			gauge(voterState, number(v.State == state), v.Name, string(state))
+		}
+	}
 	gauge(abstaining, s.Abstains.Seconds())
 	var holds, wants, calls int
 	for i, l := range s.Locks {

@@ -1,6 +1,9 @@
 package view
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Voters is the configuration of a cluster, and the state of its members, as one peer sees them.
 type Voters struct {
@@ -19,15 +22,32 @@ type Voters struct {
 	Fixed string `json:"fixed,omitempty"`
 }
 
+// Summary says in one line how many voters are up, and how many more may fail.
+func (v *Voters) Summary() string {
+	up, all := 0, 0
+	for _, m := range v.Members {
+		if m.Voter {
+			all++
+		}
+		if m.Voter && m.State == MemberUp {
+			up++
+		}
+	}
+	return fmt.Sprintf("%d of %d voters are up, %s", up, all, tolerance(v.Survives))
+}
+
 // Member is a peer that the configuration names.
 type Member struct {
 	Name    string      `json:"name"`
-	Addr    string      `json:"addr"` // empty if gossip has not found it yet
+	Addr    string      `json:"addr"` // where it answers or is looked for; empty if gossip has not found it yet
 	Voter   bool        `json:"voter"`
 	State   MemberState `json:"state"`
-	Reason  string      `json:"reason,omitempty"` // why it is down
+	Reason  string      `json:"reason,omitempty"` // why it is down, or does not vote
 	Managed bool        `json:"managed"`          // It is connected, and runs with Config.Managed.
 	Version uint64      `json:"version"`          // the one that it has adopted, if it is connected
+	// ConfiguredAddr is the address in the cluster's configuration, if the member answers at another
+	// one. New members are only told this one, until it is corrected.
+	ConfiguredAddr string `json:"configured_addr,omitempty"`
 }
 
 // MemberState says whether a member can do its part.

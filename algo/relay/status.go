@@ -16,6 +16,12 @@ func (p *Process) Abstains() algo.Instant {
 	return p.abstains
 }
 
+// Voteless reports whether another peer has said, on its present link, that it casts no vote.
+func (p *Process) Voteless(peer algo.PeerName) bool {
+	i := p.index(peer)
+	return i >= 0 && p.peers[i].voteless
+}
+
 // Lent says to whom this voter has lent its vote for a lock, a candidate or whoever had
 // the token last, and until when; empty if to nobody.
 func (p *Process) Lent(lock string) (algo.PeerName, algo.Instant) {

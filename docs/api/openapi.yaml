@@ -790,7 +790,7 @@ components:
         cluster:
           type: string
         unready:
-          description: "why self is not ready to give locks; empty if it is"
+          description: "why self cannot acquire locks, or is a voter that does not vote; empty if it is ready"
           type: string
         at:
           description: "when this was so, by the wall clock of self"
@@ -817,6 +817,43 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/Peer"
+        health:
+          description: "absent if self runs an earlier release"
+          $ref: "#/components/schemas/Health"
+    Health:
+      type: object
+      description: "Health says which voters can vote, as the peer that is asked sees it."
+      properties:
+        votes:
+          description: "that peer casts votes now"
+          type: boolean
+        majority:
+          description: "enough voters can vote for that peer to acquire locks"
+          type: boolean
+        survives:
+          description: "how many more voters may fail; negative without a majority"
+          type: integer
+          format: int32
+        voters:
+          description: "sorted by name"
+          type: array
+          items:
+            $ref: "#/components/schemas/Voter"
+    Voter:
+      type: object
+      description: "Voter says whether a voter can vote."
+      properties:
+        name:
+          type: string
+        state:
+          description: "up, down, or wiped (it has lost the directory to which its vote belongs)"
+          type: string
+        votes:
+          description: "it is up, and is not known to abstain"
+          type: boolean
+        reason:
+          description: "why it does not vote, and what to do about it"
+          type: string
     Store:
       type: object
       description: "Store describes the notes and runs that a voter keeps."
@@ -848,7 +885,7 @@ components:
         name:
           type: string
         addr:
-          description: "where it is looked for; empty if nobody has said so yet"
+          description: "where it answers or is looked for; empty if nobody has said so yet"
           type: string
         voter:
           description: "its vote counts in quorums"
@@ -1525,6 +1562,9 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/Warning"
+        incomplete:
+          description: "Why locks may be held that this view does not show. If it is set, a lock without a holder may\nbe held or free. It is empty if enough voters answer."
+          type: string
     Warning:
       type: object
       description: "Warning says why a voter cannot keep notes and runs, or soon will not."
@@ -1916,7 +1956,7 @@ components:
           description: "It is up, down, wiped (it has lost the directory to which its vote belongs), or unlinked (neither\nit nor the peer that was asked has a vote, and they have no link now)."
           type: string
         reason:
-          description: "why it is down"
+          description: "why it is down, or does not vote"
           type: string
         managed:
           description: "it is up, and runs with the setting managed"
@@ -1925,6 +1965,9 @@ components:
           description: "that it has adopted, if it is up"
           type: string
           format: uint64
+        configuredAddr:
+          description: "the address in the configuration, if the member answers at another one"
+          type: string
     ChangeVotersRequest:
       type: object
       description: "ChangeVotersRequest sets add, remove, both of these, move or ttl."

@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/transport"
+	"github.com/conchlock/conch/internal/transport/link"
 )
 
 // Peer is what a peer runs on.
@@ -58,7 +59,7 @@ type Network interface {
 	// Records does the same for the notes and job records.
 	Records(self records.Store) func(algo.PeerName) records.Store
 	Locate(peer algo.PeerName, addr string)
-	Located(peer algo.PeerName) string
+	Route(peer algo.PeerName) link.Route
 	Rest(peer algo.PeerName, rests bool)
 	RoundTrip(peer algo.PeerName) time.Duration
 	CertificateEnds(peer algo.PeerName) time.Time

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
@@ -235,6 +236,7 @@ type Membership struct {
 	Configuration algo.Configuration // in force here
 	Managed       bool
 	Open          bool          // Peers that are no members come and go.
+	Abstains      time.Duration // as in Status
 	Peers         []MemberState // all that are known, members or not, and this one; sorted by name
 }
 
@@ -261,6 +263,7 @@ func (n *Node) Membership() Membership {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	all := Membership{Configuration: n.agreement.config, Managed: n.cfg.Agreement.Managed, Open: n.cfg.Setup.Open}
+	all.Abstains = n.abstention(n.cfg.Clock())
 	names := append(slices.Collect(maps.Keys(n.peers)), n.self)
 	slices.Sort(names)
 	for _, name := range names {
@@ -273,6 +276,12 @@ func (n *Node) Membership() Membership {
 		if p != nil {
 			s.Up, s.Reason, s.Follows = p.up, p.reason, p.follows
 			s.Unlinked = n.peerStatus(name, p).Unlinked()
+		}
+		if p != nil && p.follows && !n.cfg.Agreement.Follows && n.votes(name) {
+			// A voter that has not opted in gets no reports, but hears which voters have no vote.
+			if s.Known, s.Managed = true, true; p.voteless {
+				s.ID = membership.Nobody
+			}
 		}
 		if p == nil || !p.gone {
 			all.Peers = append(all.Peers, s)

@@ -36,6 +36,7 @@ func (n *Node) Contact(c Contact) {
 	n.meet(c)
 	n.out = n.process.Step(in, n.out[:0])
 	n.carryOut(in)
+	n.noteVote(c.Peer)
 }
 
 // Receive implements Handler.

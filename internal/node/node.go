@@ -103,6 +103,7 @@ type Node struct {
 	withdrawn []*Hold          // These were resumed in this step, for callers that have left.
 
 	agreement agreement
+	abstained bool // Its abstention after the start, if there was one, is over.
 
 	memos    memos
 	recorded bool                     // something, in this turn
@@ -129,6 +130,7 @@ type peer struct {
 	forgets     bool      // its version keeps no memos
 	noTickets   bool      // its version has no tickets
 	follows     bool      // it can adopt versions of the configuration
+	voteless    bool      // it has said that it casts no vote
 	found       bool      // Join has told of it
 	left        bool      // it has closed its links in good order, and has not been up since
 	legacy      bool      // it speaks a version of the link protocol below 5

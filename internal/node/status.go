@@ -29,6 +29,39 @@ type abstainer interface {
 	// Abstains returns until when it grants nothing; an instant that is past if
 	// it does.
 	Abstains() algo.Instant
+	// Voteless reports whether another peer has said that it casts no vote.
+	Voteless(peer algo.PeerName) bool
+}
+
+// abstention returns for how much longer this peer grants nothing. n.mu is held.
+func (n *Node) abstention(now algo.Instant) time.Duration {
+	if a, ok := n.process.(abstainer); ok {
+		return time.Duration(max(0, a.Abstains().Sub(now)))
+	}
+	return 0
+}
+
+// awaitVote returns when this peer's abstention ends, and wakes those who watch the peers once it
+// has. n.mu is held.
+func (n *Node) awaitVote() algo.Instant {
+	if n.abstained {
+		return algo.Never
+	}
+	if left := n.abstention(n.now); left > 0 {
+		return n.now.Add(algo.Duration(left))
+	}
+	n.abstained = true
+	n.move()
+	return algo.Never
+}
+
+// noteVote takes over what the process has heard about the vote of a peer. n.mu is held.
+func (n *Node) noteVote(name algo.PeerName) {
+	a, ok := n.process.(abstainer)
+	if p := n.peers[name]; ok && p.voteless != a.Voteless(name) {
+		p.voteless = !p.voteless
+		n.move()
+	}
 }
 
 // PeerStatus is what a node knows of another peer.
@@ -66,9 +99,7 @@ func (n *Node) Standing() Status {
 
 // standing is Standing with n.mu held.
 func (n *Node) standing() (s Status) {
-	if a, ok := n.process.(abstainer); ok {
-		s.Abstains = time.Duration(max(0, a.Abstains().Sub(n.now)))
-	}
+	s.Abstains = n.abstention(n.now)
 	s.Store, _ = n.storeStatus()
 	for _, name := range slices.Sorted(maps.Keys(n.peers)) {
 		if p := n.peers[name]; !p.gone {
@@ -115,8 +146,12 @@ func (n *Node) describe(intro string, waits []algo.PeerName) fault.Wait {
 	names, words := make([]string, len(waits)), make([]string, len(waits))
 	for i, name := range waits {
 		names[i], words[i] = string(name), string(name)
-		if p := n.peers[name]; p != nil && !p.up {
+		switch p := n.peers[name]; {
+		case p == nil:
+		case !p.up:
 			words[i] += ", which is down: " + p.reason
+		case p.voteless && n.votes(name):
+			words[i] += ", which has no vote because its directory is new"
 		}
 	}
 	return fault.Wait{Peers: names, Text: intro + strings.Join(words, "; ")}

@@ -42,6 +42,9 @@ func (n *Node) receive(from algo.PeerName, incarnation algo.Incarnation, p *Pack
 	}
 	n.out = n.process.Step(in, n.out[:0])
 	n.carryOut(in)
+	if p.Lock == "" {
+		n.noteVote(from)
+	}
 }
 
 // advance moves the Lamport clock for an input, past the time at which its cause

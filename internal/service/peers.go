@@ -29,7 +29,7 @@ func (p *peers) Get(ctx context.Context, r *conchv1.GetPeersRequest) (*conchv1.G
 		return nil, err
 	}
 	s := p.peer.Status()
-	answer := &conchv1.GetPeersResponse{Roll: roll(&s, p.peer.Ready())}
+	answer := &conchv1.GetPeersResponse{Roll: roll(&s)}
 	if r.GetLocks() {
 		who := p.access.who(ctx)
 		answer.Locks = slices.DeleteFunc(inUse(&s), func(l *conchv1.LockStatus) bool { return !p.access.allows(who, rules.See, l.GetName()) })
@@ -45,7 +45,7 @@ func (p *peers) Watch(ctx context.Context, _ *conchv1.WatchPeersRequest, stream 
 		if err := p.access.checkNamed(ctx); err != nil {
 			return err
 		}
-		return stream.Send(&conchv1.WatchPeersResponse{Roll: roll(&s, p.peer.Ready())})
+		return stream.Send(&conchv1.WatchPeersResponse{Roll: roll(&s)})
 	}))
 }
 
@@ -63,8 +63,8 @@ func untilClosed(call, server context.Context) (context.Context, context.CancelF
 // unavailable ends the calls that last, when the server does.
 func unavailable() error { return connect.NewError(connect.CodeUnavailable, "the peer is closed") }
 
-// roll says who is there, by a peer's status, and why it is not ready, if it is not.
-func roll(s *conch.Status, unready error) *conchv1.Roll {
+// roll says who is there, by a peer's status.
+func roll(s *conch.Status) *conchv1.Roll {
 	r := &conchv1.Roll{
 		Cluster:   s.Cluster,
 		Algorithm: s.Algorithm,
@@ -77,9 +77,8 @@ func roll(s *conch.Status, unready error) *conchv1.Roll {
 		Abstains:  durationpb.New(s.Abstains),
 		At:        timestamppb.Now(),
 		Store:     viewcodec.EncodeStore(s.Store),
-	}
-	if unready != nil {
-		r.Unready = unready.Error()
+		Unready:   s.Health.Reason,
+		Health:    viewcodec.EncodeHealth(s.Health),
 	}
 	r.Self.CertificateEnds = viewcodec.EncodeTime(s.CertificateEnds)
 	r.Others, r.Unlinked = encodePeers(s.Peers), encodePeers(s.Unlinked)
@@ -105,7 +104,7 @@ func shortRoll(peer *conch.Peer) *conchv1.Roll {
 	s := env.Open(peer).Standing()
 	s.Peers = slices.DeleteFunc(s.Peers, func(p conch.PeerStatus) bool { return !p.Voter })
 	s.Unlinked = nil
-	return roll(&s, peer.Ready())
+	return roll(&s)
 }
 
 // inUse says which locks are held or wanted at it.

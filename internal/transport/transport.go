@@ -224,6 +224,9 @@ func (t *Transport) RoundTrip(peer algo.PeerName) time.Duration { return t.links
 // peer.
 func (t *Transport) Located(peer algo.PeerName) string { return t.links.Located(peer) }
 
+// Route returns the way to a peer.
+func (t *Transport) Route(peer algo.PeerName) link.Route { return t.links.Route(peer) }
+
 // Where implements link.Carrier.
 func (t *Transport) Where(to algo.PeerName) string { return t.peers[to] }
 

@@ -13,6 +13,7 @@ func EncodeVoters(v view.Voters) *conchv1.Configuration {
 	for _, m := range v.Members {
 		c.Members = append(c.Members, &conchv1.Member{
 			Name: m.Name, Addr: m.Addr, Voter: m.Voter, State: string(m.State), Reason: m.Reason, Managed: m.Managed, Version: m.Version,
+			ConfiguredAddr: m.ConfiguredAddr,
 		})
 	}
 	return c
@@ -24,7 +25,7 @@ func DecodeVoters(c *conchv1.Configuration) view.Voters {
 	for _, m := range c.GetMembers() {
 		v.Members = append(v.Members, view.Member{
 			Name: m.GetName(), Addr: m.GetAddr(), Voter: m.GetVoter(), State: view.MemberState(m.GetState()), Reason: m.GetReason(),
-			Managed: m.GetManaged(), Version: m.GetVersion(),
+			Managed: m.GetManaged(), Version: m.GetVersion(), ConfiguredAddr: m.GetConfiguredAddr(),
 		})
 	}
 	return v

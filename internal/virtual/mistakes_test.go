@@ -21,6 +21,8 @@ func TestMistakes(t *testing.T) {
 		{"a voter trusts its disk after a start", "JobStaysDoneAfterSnapshot", "../../Peer.setup", "CatchUp:     true", "CatchUp: false"},
 		{"a majority is enough to catch up", "JobStaysDoneAfterSnapshot", "../../algo/relay/Process.catchUp", "p.voters.all(", "p.voters.majority("},
 		{"a removal that finds nothing writes nothing", "RemovalOutranksAFailedWrite", "../records/Edit.within", "	err = h.Remember(", "if m, err := h.Recall(ctx); err == nil && len(m.Note())+len(e.Note) == 0 { return r, nil }\nerr = h.Remember("},
+		{"a wiped voter counts as healthy", "WipedVoterIsNotReady", "../voters/Survey.Health", "case own.State == view.MemberWiped:", "case false:"},
+		{"a refused peer advises a recovery", "RefusedPeerDoesNotAdviseRecovery", "../voters/Survey.remedy", "s.refused() || ", ""},
 		{"a stream keeps its heartbeat", "HeartbeatsFollowTheTTL", "../transport/link/incoming.hello", "in.beat.Store(int64(beatOf(h.TTL)))", "in.beat.Store(int64(beatOf(t.cfg.TTL)))"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "2m")

@@ -10,6 +10,7 @@ import (
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/transport"
+	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/transport/memory"
 )
 
@@ -36,10 +37,13 @@ func (w *World) listen(cfg transport.Config) (env.Network, error) {
 }
 
 func (e *endpoint) Addr() string                          { return Addr(string(e.self)) }
-func (*endpoint) Located(peer algo.PeerName) string       { return Addr(string(peer)) }
 func (*endpoint) RoundTrip(algo.PeerName) time.Duration   { return 0 }
 func (*endpoint) CertificateEnds(algo.PeerName) time.Time { return time.Time{} }
 func (*endpoint) OwnCertificateEnds() time.Time           { return time.Time{} }
+
+func (e *endpoint) Route(peer algo.PeerName) link.Route {
+	return link.Route{Addr: Addr(string(peer)), Refused: e.Transport.Route(peer).Refused}
+}
 
 func (e *endpoint) Close() error {
 	defer e.world.remove(e.self)

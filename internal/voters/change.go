@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/view"
 )
 
@@ -28,32 +30,39 @@ type Cluster struct {
 	Self    algo.PeerName
 	Classic string // See Survey.
 	Node    *node.Node
-	// Located returns the address at which this peer looks for another.
-	Located func(algo.PeerName) string
-	Audit   *audit.Log
+	// Route returns the way from this peer to a member.
+	Route func(algo.PeerName) link.Route
+	Audit *audit.Log
 }
 
-func (c *Cluster) survey() Survey {
+// Survey returns what this peer knows now.
+func (c *Cluster) Survey() *Survey {
 	m := c.Node.Membership()
-	s := Survey{Configuration: m.Configuration, Self: c.Self, Classic: c.Classic, Open: m.Open, Peers: make(map[algo.PeerName]Peer, len(m.Peers))}
+	s := &Survey{
+		Configuration: m.Configuration, Self: c.Self, Classic: c.Classic, Open: m.Open, Abstains: m.Abstains, Stopped: c.Node.Err(),
+		Peers: make(map[algo.PeerName]Peer, len(m.Peers)),
+	}
+	voters := s.Voters()
 	for _, p := range m.Peers {
 		peer := Peer{Reason: p.Reason, Unlinked: p.Unlinked}
-		if m, _ := s.Member(p.Name); p.Up && !p.Known && p.Follows && (m.Votes || s.Version > 0) {
+		if p.Up && !p.Known && p.Follows && (s.Version > 0 || slices.Contains(voters, p.Name)) {
 			peer.Reason = "it has only just connected"
 		} else if p.Up {
 			peer = Peer{Up: true, Follows: p.Follows, Managed: p.Managed, ID: p.ID, Version: p.Version, Settled: p.Settled, Undecided: p.Undecided}
 		}
-		if _, member := s.Member(p.Name); member {
-			peer.Addr = c.Located(p.Name)
-		}
 		s.Peers[p.Name] = peer
+	}
+	for _, m := range s.Members {
+		peer, route := s.Peers[m.Name], c.Route(m.Name)
+		peer.Addr, peer.Refuses = route.Addr, route.Refused
+		s.Peers[m.Name] = peer
 	}
 	return s
 }
 
 // View returns the configuration and the state of its members.
 func (c *Cluster) View() (view.Voters, error) {
-	s := c.survey()
+	s := c.Survey()
 	return s.View(), c.Node.Err()
 }
 
@@ -62,8 +71,8 @@ func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, 
 	defer c.reach(ctx, change)()
 	progress = c.noteStranger(change, progress)
 	if change.DryRun {
-		s := c.survey()
-		steps, err := Plan(s, change)
+		s := c.Survey()
+		steps, err := Plan(*s, change)
 		for _, step := range steps {
 			step.State = view.StepPlanned
 			progress(step.Step)
@@ -112,7 +121,7 @@ var errLate = errors.New("the step has taken too long")
 // Taken has the texts of the steps that this change has done. None is done twice, because two
 // changes that contradict each other would never end.
 func (c *Cluster) advance(ctx context.Context, change Change, taken map[string]bool, by records.Author, progress func(view.Step)) (done bool, err error) {
-	s := c.survey()
+	s := c.Survey()
 	limit := cmp.Or(change.Wait, defaultWait) + time.Duration(max(s.TTL, s.Before))
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errLate)
 	defer cancel()
@@ -128,7 +137,7 @@ func (c *Cluster) advance(ctx context.Context, change Change, taken map[string]b
 		if done = len(steps) == 0; done || now.Version != s.Version {
 			return true
 		}
-		s = *now
+		s = now
 		told := step.WaitsFor
 		step = steps[0]
 		step.State, step.WaitsFor = view.StepWaiting, cmp.Or(step.WaitsFor, now.unsettled(step))
@@ -145,12 +154,12 @@ func (c *Cluster) advance(ctx context.Context, change Change, taken map[string]b
 	case step.State == "" || step.WaitsFor != "": // Another operator has made a version meanwhile.
 		return false, nil
 	}
-	return false, c.propose(ctx, &s, step, by, progress)
+	return false, c.propose(ctx, s, step, by, progress)
 }
 
 // late explains a step that has waited in vain.
 func (c *Cluster) late(step Step, limit time.Duration) error {
-	s, name := c.survey(), algo.PeerName(step.Peer)
+	s, name := c.Survey(), algo.PeerName(step.Peer)
 	text := fmt.Sprintf("it has waited %s for %s", limit, step.WaitsFor)
 	if p := s.Peers[name]; step.Action == view.StepVote && !p.Up {
 		text += fmt.Sprintf(" (%s). %s has no vote, so no harm is done. Start it and repeat the change", cmp.Or(p.Reason, "gossip has not found it"), name)
@@ -168,7 +177,7 @@ func (c *Cluster) late(step Step, limit time.Duration) error {
 func (c *Cluster) await(ctx context.Context, holds func(*Survey) bool) error {
 	for c.Node.Err() == nil && ctx.Err() == nil {
 		changed := c.Node.PeersChanged()
-		if s := c.survey(); holds(&s) {
+		if s := c.Survey(); holds(s) {
 			return nil
 		}
 		select {

@@ -72,8 +72,7 @@ func Plan(s Survey, c Change) ([]Step, error) {
 		return nil, fault.Errorf(fault.ErrUnmanaged, "the setting managed is missing at %s: ask a voter instead", s.Self)
 	}
 	if s.survives(s.Configuration) < 0 {
-		return nil, refuse("%s, so there is no majority to decide. Bring voters back or, if they are lost for good, use conch voters recover",
-			s.describe(s.missing(s.Configuration)))
+		return nil, refuse("%s has no majority to decide with: %s. %s", s.Self, s.shortage(), s.remedy())
 	}
 	s.Peers = maps.Clone(s.Peers)
 	p := &planner{Survey: s}
@@ -157,7 +156,8 @@ func (p *planner) move(name algo.PeerName, addr string) {
 }
 
 // place returns a member at the address that the operator has given, if any. A peer that answers
-// keeps its address, so a typing error cuts nobody off. The member leaving may have the same one.
+// only gets the address at which it does, so a typing error cuts nobody off. The member leaving may
+// have the same one.
 func (p *planner) place(m algo.Member, addr string, leaving algo.PeerName) algo.Member {
 	other := slices.IndexFunc(p.Members, func(o algo.Member) bool { return o.Addr == addr && o.Name != m.Name && o.Name != leaving })
 	switch {
@@ -167,10 +167,12 @@ func (p *planner) place(m algo.Member, addr string, leaving algo.PeerName) algo.
 	case addr == "" && m.Addr == "":
 		p.refuse("%s is not a member yet: give its address, as in %[1]s=HOST:PORT", m.Name)
 	case addr == "" || addr == m.Addr:
+	case p.Peers[m.Name].Up && addr == p.Peers[m.Name].Addr: // If another member has it, that entry is out of date, too.
+		m.Addr = addr
 	case other >= 0:
 		p.refuse("%s is the address of %s", addr, p.Members[other].Name)
 	case p.Peers[m.Name].Up:
-		p.refuse("%s still answers at %s, and would be cut off if %s were wrong: stop it or move it first", m.Name, m.Addr, addr)
+		p.refuse("%s still answers at %s, and would be cut off if %s were wrong: stop it or move it first", m.Name, cmp.Or(p.Peers[m.Name].Addr, m.Addr), addr)
 	default:
 		m.Addr = addr
 	}

@@ -66,7 +66,7 @@ func TestPlan(t *testing.T) {
 		{"a b c-", Change{Remove: "b"}, "! c is down, so without the vote of b there would be no majority"},
 		{"a b c*", Change{Remove: "b"}, "! c is wiped, so"},
 		{"a", Change{Remove: "a"}, "! the last voter"},
-		{"a b- c-", Change{Remove: "c"}, "! conch voters recover"},
+		{"a b- c-", Change{Remove: "c"}, "! only if they are lost for good, use conch voters recover"},
 
 		{"a b c", Change{Remove: "c", Add: "d", Addr: "d:1"}, "d joins at d:1 without a vote; (d to answer at d:1) d gets a vote; c loses its vote"},
 		{"a b c-", Change{Remove: "c", Add: "d", Addr: "c:1"}, "c, which is down, is removed, and d joins at c:1 without a vote; (d to answer at c:1) d gets a vote"},

@@ -4,6 +4,9 @@
 // Plan is a pure function of the present state, and Cluster.Change plans anew after each step. So a
 // change that was interrupted goes on when it is repeated. The safety of locks rests on the
 // agreement alone. This package keeps a change from costing the majority.
+//
+// Survey.Health judges the same state for operators: whether a peer is ready, and how many more
+// failures the cluster survives.
 package voters
 
 import (
@@ -26,15 +29,21 @@ type Survey struct {
 	Classic string
 	// Open says that gossip finds the peers, so that only voters are members.
 	Open bool
+	// Abstains is for how much longer this peer grants no votes after its start.
+	Abstains time.Duration
+	// Stopped is why this peer has stopped, or nil.
+	Stopped error
 	// Peers has all peers that are known, including this one.
 	Peers map[algo.PeerName]Peer
 }
 
-// Peer is the state of one peer. If it is down, only Reason, Addr and Unlinked are set.
+// Peer is the state of one peer. If it is down, only Reason, Addr, Refuses and Unlinked are set.
 type Peer struct {
 	Up     bool
 	Reason string // why it is down
-	Addr   string // where it is looked for
+	Addr   string // where it answers or, if it is down, where it is looked for
+	// Refuses means that it is not Up, but runs: the handshake with this peer has failed.
+	Refuses bool
 	// Unlinked means that it is not Up, but may run: neither it nor this peer has a vote.
 	Unlinked bool
 	Follows  bool // It can adopt versions. An older release cannot, nor can a voter that is not managed.
@@ -45,29 +54,6 @@ type Peer struct {
 	Settled bool
 	// Undecided means that it has accepted a next version, and does not know the outcome.
 	Undecided bool
-}
-
-// state returns the state of a member.
-func (s *Survey) state(m algo.Member) view.MemberState {
-	switch p := s.Peers[m.Name]; {
-	case p.Unlinked:
-		return view.MemberUnlinked
-	case !p.Up:
-		return view.MemberDown
-	case m.Votes && p.ID != m.ID:
-		return view.MemberWiped
-	}
-	return view.MemberUp
-}
-
-// missing returns the voters of a configuration that cannot vote.
-func (s *Survey) missing(c algo.Configuration) []algo.Member {
-	return slices.DeleteFunc(slices.Clone(c.Members), func(m algo.Member) bool { return !m.Votes || s.state(m) == view.MemberUp })
-}
-
-// survives returns how many more voters of a configuration may fail.
-func (s *Survey) survives(c algo.Configuration) int {
-	return (len(c.Voters())+1)/2 - 1 - len(s.missing(c))
 }
 
 // describe says what is wrong with members, as in "b is down and c is wiped".
@@ -165,13 +151,17 @@ func (s *Survey) spread() bool {
 
 // View returns the survey as programs see it.
 func (s *Survey) View() view.Voters {
-	v := view.Voters{Peer: string(s.Self), Version: s.Version, TTL: time.Duration(s.TTL), Survives: s.survives(s.Configuration), Fixed: s.fixed()}
+	v := view.Voters{Peer: string(s.Self), Version: s.Version, TTL: time.Duration(s.TTL), Survives: s.Health().Survives, Fixed: s.fixed()}
 	v.Undecided = s.undecided()
 	for _, m := range s.Members {
 		p := s.Peers[m.Name]
-		v.Members = append(v.Members, view.Member{
-			Name: string(m.Name), Addr: cmp.Or(p.Addr, m.Addr), Voter: m.Votes, State: s.state(m), Reason: p.Reason, Managed: p.Managed, Version: p.Version,
-		})
+		member := view.Member{
+			Name: string(m.Name), Addr: cmp.Or(p.Addr, m.Addr), Voter: m.Votes, State: s.state(m), Reason: s.trouble(m), Managed: p.Managed, Version: p.Version,
+		}
+		if !s.Open && member.Addr != m.Addr {
+			member.ConfiguredAddr = m.Addr
+		}
+		v.Members = append(v.Members, member)
 	}
 	return v
 }

@@ -1,9 +1,7 @@
 package ask
 
 import (
-	"context"
 	"errors"
-	"io"
 	"strings"
 	"time"
 
@@ -38,7 +36,7 @@ func (o *viewOptions) runPeers(cmd *cobra.Command, c *client.Client) error {
 		on := newScreen(out)
 		return again(cmd, c, c.WatchPeers, func(s conch.Status) error {
 			if o.json {
-				return o.peers(ctx, c, out, &s)
+				return o.encode(out, show.RollOf(&s, time.Now()))
 			}
 			var key, text strings.Builder
 			err := errors.Join(show.Peers(&key, stillStatus(s), time.Unix(0, 0)), show.Peers(&text, &s, time.Now()))
@@ -50,29 +48,8 @@ func (o *viewOptions) runPeers(cmd *cobra.Command, c *client.Client) error {
 	if err != nil {
 		return noAnswer(c, err)
 	}
-	return o.peers(ctx, c, out, &s)
-}
-
-// peers prints them once.
-func (o *viewOptions) peers(ctx context.Context, c *client.Client, out io.Writer, s *conch.Status) error {
-	if !o.json {
-		return show.Peers(show.Fit(out), s, time.Now())
+	if o.json {
+		return o.encode(out, show.RollOf(&s, time.Now()))
 	}
-	why, err := unready(ctx, c)
-	if err != nil {
-		return err
-	}
-	return o.encode(out, show.RollOf(s, why, time.Now()))
-}
-
-// unready says why a peer is not ready to give locks; nothing if it is.
-func unready(ctx context.Context, c *client.Client) (why string, err error) {
-	_, err = within(ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, c.Ready(ctx) })
-	switch {
-	case refused(err):
-		return err.Error(), nil
-	case err != nil:
-		return "", noAnswer(c, err)
-	}
-	return "", nil
+	return show.Peers(show.Fit(out), &s, time.Now())
 }

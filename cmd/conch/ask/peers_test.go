@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/view"
 )
 
 // conch peers tells who is there, and tells it again when that changes.
@@ -94,12 +95,12 @@ func TestPeersJSON(t *testing.T) {
 	t.Parallel()
 	s := &conch.Status{
 		Name: "a", Addr: "h:1", Listen: ":1", Voter: true, Cluster: "c", Algorithm: "relay", TTL: time.Second, Incarnation: 7, Since: noon, Abstains: 1500 * time.Millisecond,
-		Peers: []conch.PeerStatus{{Name: "b", Up: true, Since: noon, RoundTrip: time.Microsecond}},
+		Peers: []conch.PeerStatus{{Name: "b", Up: true, Since: noon, RoundTrip: time.Microsecond}}, Health: view.Health{Reason: "why"},
 	}
 	const want = `{"self":{"name":"a","addr":"h:1","voter":true,"incarnation":"7","up":true,"since":"2026-11-28T12:00:00Z","reason":"","suspected":"","round_trip":null},` +
 		`"others":[{"name":"b","addr":"","voter":false,"incarnation":"0","up":true,"since":"2026-11-28T12:00:00Z","reason":"","suspected":"","round_trip":"0.000001s"}],` +
 		`"listen":":1","gossip":"","abstains":"1.5s","algorithm":"relay","cluster":"c","unready":"why","at":"2026-11-28T12:00:00Z"}`
-	if got, err := json.Marshal(show.RollOf(s, "why", noon)); err != nil || string(got) != want {
+	if got, err := json.Marshal(show.RollOf(s, noon)); err != nil || string(got) != want {
 		t.Errorf("got  %s, %v\nwant %s", got, err, want)
 	}
 }

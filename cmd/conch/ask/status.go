@@ -17,8 +17,9 @@ func Status() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of the cluster, as the peer on this machine sees it",
-		Long: "Print whether the peer on this machine is ready, the other peers, and the locks of the\n" +
-			"whole cluster. Warnings name the voters that cannot keep notes and jobs, or soon will not.\n" +
+		Long: "Print whether the peer on this machine is ready, how many more failures the cluster\n" +
+			"survives, the other peers, and the locks of the whole cluster. Warnings name the voters\n" +
+			"that have lost their vote, and those that cannot keep notes and jobs, or soon will not.\n" +
 			"The exit code is 0 if the peer is ready, 1 if not, and 69 if no peer answers.",
 		Args: cobra.NoArgs,
 		RunE: o.local.asking(o.runStatus),
@@ -34,10 +35,6 @@ func (o *viewOptions) runStatus(cmd *cobra.Command, c *client.Client) error {
 	if err != nil {
 		return noAnswer(c, err)
 	}
-	why, err := unready(ctx, c)
-	if err != nil {
-		return err
-	}
 	v, err := within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, "") })
 	if err != nil {
 		return noAnswer(c, err)
@@ -46,11 +43,11 @@ func (o *viewOptions) runStatus(cmd *cobra.Command, c *client.Client) error {
 		err = o.encode(out, struct {
 			Roll show.Roll  `json:"peers"`
 			View *view.View `json:"view"`
-		}{show.RollOf(&s, why, v.At), &v})
+		}{show.RollOf(&s, v.At), &v})
 	} else {
-		err = show.Status(show.Fit(out), &s, why, &v)
+		err = show.Status(show.Fit(out), &s, &v)
 	}
-	if err == nil && why != "" {
+	if err == nil && !s.Health.Ready {
 		return exit.With(exit.False, nil)
 	}
 	return err

@@ -11,7 +11,6 @@ import (
 	"net/http/pprof"
 	"os"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -179,7 +178,10 @@ func adminHandler(peer *conch.Peer, from prometheus.Gatherer) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(from, promhttp.HandlerOpts{MaxRequestsInFlight: adminScrapes}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, "the peer runs", peer.Err()) })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { answer(w, readyText(peer), peer.Ready()) })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		text, err := readyText(peer.Status())
+		answer(w, text, err)
+	})
 	// Not the command line: it is nobody's business which files it names.
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
@@ -190,12 +192,14 @@ func adminHandler(peer *conch.Peer, from prometheus.Gatherer) *http.ServeMux {
 
 // readyText is what a peer says if it is ready. Trouble with its store does not change that,
 // since a load balancer would take the peer away from programs that only need locks.
-func readyText(peer *conch.Peer) string {
-	const ready = "locks can be had here"
-	if warning := peer.Status().Store.Warning; warning != "" {
-		return ready + "; warning: " + warning
+func readyText(s conch.Status) (string, error) {
+	switch {
+	case !s.Health.Ready:
+		return "", errors.New(s.Health.Reason)
+	case s.Store.Warning != "":
+		return s.Health.String() + "; warning: " + s.Store.Warning, nil
 	}
-	return ready
+	return s.Health.String(), nil
 }
 
 // answer says in one line that all is well, or what is not.
@@ -205,7 +209,7 @@ func answer(w http.ResponseWriter, well string, err error) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	if err != nil {
 		w.WriteHeader(http.StatusServiceUnavailable)
-		well = strings.ReplaceAll(err.Error(), "\n", "; ")
+		well = oneLine(err.Error())
 	}
 	// Who asks may be gone; there is nobody else to tell.
 	_, _ = io.WriteString(w, well+"\n")

@@ -159,18 +159,15 @@ func (c *console) show(ctx context.Context, verb, name string) {
 		return
 	}
 	var text strings.Builder
-	s, unready := c.peer.Status(), ""
-	if err := c.peer.Ready(); err != nil {
-		unready = err.Error()
-	}
+	s := c.peer.Status()
 	switch verb {
 	case "status":
-		show.Status(&text, &s, unready, &v)
+		show.Status(&text, &s, &v)
 	case "peers":
 		show.Peers(&text, &s, v.At)
 	case "why":
 		show.Why(&text, &v, name)
 	}
-	e := show.Event{Kind: verb, Lock: name, Peers: new(show.RollOf(&s, unready, v.At)), View: &v}
+	e := show.Event{Kind: verb, Lock: name, Peers: new(show.RollOf(&s, v.At)), View: &v}
 	c.out.tell(e, "%s", strings.TrimSuffix(text.String(), "\n"))
 }

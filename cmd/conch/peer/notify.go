@@ -6,11 +6,10 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/algo/roster"
-	"github.com/conchlock/conch/cmd/conch/show"
 )
 
 // notifier tells the service manager that has started this process how it is, as
@@ -73,7 +72,10 @@ type observed interface {
 // run says that the peer serves, how it is whenever that changes, and, for the
 // watchdog, that it still takes steps: Status waits for the step that is under way, so
 // a peer that hangs in one is silent. When ctx ends it says that the peer stops.
-func (n *notifier) run(ctx context.Context, peer observed, algorithm string) {
+//
+// READY=1 and the watchdog do not depend on the peer's health. A peer that is not ready has to
+// keep running, so that it can be repaired.
+func (n *notifier) run(ctx context.Context, peer observed) {
 	if n == nil {
 		return
 	}
@@ -81,7 +83,8 @@ func (n *notifier) run(ctx context.Context, peer observed, algorithm string) {
 	said, ready := "", false
 	for {
 		changed := peer.PeersChanged() // before Status, so that no change is missed
-		text := statusLine(peer.Status(), algorithm)
+		s := peer.Status()
+		text := oneLine(fmt.Sprintf("peer %s is %s", s.Name, s.Health))
 		var again <-chan time.Time
 		switch {
 		case !ready: // without that, the manager ends the peer
@@ -105,26 +108,5 @@ func (n *notifier) run(ctx context.Context, peer observed, algorithm string) {
 	}
 }
 
-// statusLine says in one line who is there, this peer included.
-func statusLine(s conch.Status, algorithm string) string {
-	voters, votes, up := 0, 0, 0
-	for _, p := range show.Everybody(&s) {
-		if p.Up {
-			up++
-		}
-		if p.Voter {
-			voters++
-			if p.Up {
-				votes++
-			}
-		}
-	}
-	text := fmt.Sprintf("peer %s: %d of %d votes, %d of %d peers up", s.Name, votes, voters, up, 1+len(s.Peers))
-	switch {
-	case roster.Leases(algorithm) && votes <= voters/2:
-		text += "; without a majority, no lock can be acquired here"
-	case !roster.Leases(algorithm) && votes < voters:
-		text += "; no lock can be acquired until all are back"
-	}
-	return text
-}
+// oneLine replaces the line breaks in a text, which may quote another peer.
+func oneLine(text string) string { return strings.ReplaceAll(text, "\n", "; ") }

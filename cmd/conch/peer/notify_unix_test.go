@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/view"
 )
 
 // managerSocket is where a service manager would listen. The function returns the next
@@ -66,14 +67,14 @@ func TestNotify(t *testing.T) {
 	}
 	until := func(want string) {
 		t.Helper()
-		for said := ""; said != want; {
+		for said := ""; !strings.HasPrefix(said, want); {
 			if said = next(); said != "WATCHDOG=1" && !strings.HasPrefix(said, "STATUS=") {
 				t.Fatalf("the peer says %q, and not %q", said, want)
 			}
 		}
 	}
 	a := start("a", "NOTIFY_SOCKET="+path, "WATCHDOG_USEC=200000")
-	if said, want := next(), "READY=1\nSTATUS=peer a: 1 of 3 votes, 1 of 3 peers up; without a majority, no lock can be acquired here"; said != want {
+	if said, want := next(), "READY=1\nSTATUS=peer a is not ready: 1 of 3 voters are up, and 2 are needed; missing: b ("; !strings.HasPrefix(said, want) {
 		t.Fatalf("the peer says %q, want %q", said, want)
 	}
 	if conn, err := net.Dial("unix", filepath.Join(filepath.Dir(path), "a")); err != nil {
@@ -83,9 +84,9 @@ func TestNotify(t *testing.T) {
 	}
 	until("WATCHDOG=1")
 	b := start("b")
-	until("STATUS=peer a: 2 of 3 votes, 2 of 3 peers up")
+	until("STATUS=peer a is ready: 2 of 3 voters can vote, and the cluster survives no failure")
 	b.Process.Kill()
-	until("STATUS=peer a: 1 of 3 votes, 1 of 3 peers up; without a majority, no lock can be acquired here")
+	until("STATUS=peer a is not ready: 1 of 3 voters are up, and 2 are needed; missing: b (")
 	a.Process.Signal(syscall.SIGTERM)
 	const stopping = "STOPPING=1\nSTATUS=stopping: waiting until its programs have released their locks"
 	for {
@@ -93,7 +94,7 @@ func TestNotify(t *testing.T) {
 		if said == stopping {
 			break
 		}
-		if said != "WATCHDOG=1" {
+		if said != "WATCHDOG=1" && !strings.HasPrefix(said, "STATUS=peer a is not ready: ") {
 			t.Fatalf("the peer says %q", said)
 		}
 	}
@@ -151,7 +152,7 @@ func (h *hanging) Status() conch.Status {
 	if h.answers--; h.answers < 0 {
 		<-h.freed
 	}
-	return conch.Status{Name: "a", Voter: true}
+	return conch.Status{Name: "a", Voter: true, Health: view.Health{Reason: "it is\nwiped"}}
 }
 
 func (h *hanging) PeersChanged() <-chan struct{} { return nil }
@@ -181,13 +182,13 @@ func TestNotifyHangs(t *testing.T) {
 		n := &notifier{conn: conn, watchdog: 10 * time.Second}
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { n.run(ctx, peer, "relay"); close(done) }()
+		go func() { n.run(ctx, peer); close(done) }()
 		time.Sleep(time.Hour)
 		synctest.Wait()
 		if got := conn.n["WATCHDOG=1"]; got != 2 {
 			t.Errorf("of a peer that hangs after 10 s, it was said %d times that it is alive", got)
 		}
-		if got := conn.n["READY=1\nSTATUS=peer a: 1 of 1 votes, 1 of 1 peers up"]; got != 1 || len(conn.n) != 2 {
+		if got := conn.n["READY=1\nSTATUS=peer a is not ready: it is; wiped"]; got != 1 || len(conn.n) != 2 {
 			t.Errorf("it was said: %v", conn.n)
 		}
 		cancel()
@@ -204,11 +205,11 @@ func TestNotifyBusy(t *testing.T) {
 		n := &notifier{conn: conn}
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { n.run(ctx, &hanging{answers: 100}, "relay"); close(done) }()
+		go func() { n.run(ctx, &hanging{answers: 100}); close(done) }()
 		time.Sleep(time.Hour)
 		cancel()
 		<-done
-		if got := conn.n["READY=1\nSTATUS=peer a: 1 of 1 votes, 1 of 1 peers up"]; got != 1 || len(conn.n) != 2 {
+		if got := conn.n["READY=1\nSTATUS=peer a is not ready: it is; wiped"]; got != 1 || len(conn.n) != 2 {
 			t.Errorf("it was said: %v", conn.n)
 		}
 	})

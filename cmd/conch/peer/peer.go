@@ -4,7 +4,6 @@
 package peer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +17,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/local"
@@ -172,7 +170,7 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 			notices.Logger().Warn(text, "peer", peer.Name())
 		}
 	})
-	working.Go(func() { manager.run(ctx, peer, cmp.Or(o.Algorithm, roster.Default)) })
+	working.Go(func() { manager.run(ctx, peer) })
 	working.Go(func() { o.config.answerReloads(ctx, hangUps, notices.Logger().With("peer", peer.Name())) })
 	if o.section.every > 0 {
 		working.Go(func() {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -14,14 +15,10 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// Status writes whether locks can be had, who is there, and all locks.
-func Status(out io.Writer, s *conch.Status, unready string, v *view.View) error {
+// Status writes the health of a peer, who is there, and all locks.
+func Status(out io.Writer, s *conch.Status, v *view.View) error {
 	fmt.Fprintf(out, "peer %s of cluster %s, %s, for %s\n", s.Name, s.Cluster, s.Algorithm, Age(v.At.Sub(s.Since)))
-	if unready != "" {
-		fmt.Fprintf(out, "NOT READY: %s\n", unready)
-	} else {
-		fmt.Fprintf(out, "locks can be acquired: %s vote\n", strings.Join(upVoters(s), ", "))
-	}
+	health(out, s.Name, s.Health)
 	for _, w := range v.Warnings {
 		fmt.Fprintf(out, "WARNING: %s\n", w)
 	}
@@ -34,14 +31,20 @@ func Status(out io.Writer, s *conch.Status, unready string, v *view.View) error 
 	return nil
 }
 
-// upVoters lists the voters that are up.
-func upVoters(s *conch.Status) (names []string) {
-	for _, p := range Everybody(s) {
-		if p.Up && p.Voter {
-			names = append(names, p.Name)
+// health writes whether a peer is ready, and warns of the voters that look well but have no vote.
+func health(out io.Writer, self string, h view.Health) {
+	if !h.Ready {
+		fmt.Fprintf(out, "NOT READY: %s\n", h.Reason)
+	}
+	if !h.Ready && !h.Majority { // The reason names all voters that are missing.
+		return
+	}
+	fmt.Fprintf(out, "locks can be acquired: %s\n", h.Summary())
+	for _, v := range h.Voters {
+		if v.State == view.MemberWiped && v.Name != self {
+			fmt.Fprintf(out, "WARNING: voter %s has no vote: %s\n", v.Name, v.Reason)
 		}
 	}
-	return names
 }
 
 // unlinkedRemark explains the state of a peer without a vote at another such peer.
@@ -60,6 +63,9 @@ func Peers(out io.Writer, s *conch.Status, at time.Time) error {
 		if p.Incarnation > 0 {
 			incarnation = fmt.Sprint(p.Incarnation)
 		}
+		if slices.ContainsFunc(s.Health.Voters, func(v view.Voter) bool { return v.Name == p.Name && v.State == view.MemberWiped }) {
+			state = string(view.MemberWiped)
+		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s%s\n", p.Name, state, Age(at.Sub(p.Since)), role(p.Voter), incarnation, cmp.Or(p.Addr, "-"), trip, certificate(until(p)), remark)
 	}
 	remark := "this peer"
@@ -69,7 +75,7 @@ func Peers(out io.Writer, s *conch.Status, at time.Time) error {
 	if s.Abstains > 0 {
 		remark += fmt.Sprintf("; has just started: grants nothing for another %s", s.Abstains.Round(time.Millisecond))
 	}
-	row(&Everybody(s)[0], "up", "-", remark)
+	row(&everybody(s)[0], "up", "-", remark)
 	for _, p := range s.Peers {
 		state, trip := "down", "-"
 		var remarks []string
@@ -107,8 +113,8 @@ func until(p *conch.PeerStatus) string {
 	return "-"
 }
 
-// Everybody lists the peer that was asked, and then the others.
-func Everybody(s *conch.Status) []conch.PeerStatus {
+// everybody lists the peer that was asked, and then the others.
+func everybody(s *conch.Status) []conch.PeerStatus {
 	self := conch.PeerStatus{Name: s.Name, Addr: s.Addr, Voter: s.Voter, Incarnation: s.Incarnation, Up: true, Since: s.Since, CertificateEnds: s.CertificateEnds}
 	return append([]conch.PeerStatus{self}, s.Peers...)
 }

@@ -22,6 +22,8 @@ type Roll struct {
 	At        time.Time  `json:"at"`
 	Store     view.Store `json:"store,omitzero"`
 	Unlinked  []rollPeer `json:"unlinked,omitempty"`
+	// Health is nil if the peer runs an earlier release.
+	Health *view.Health `json:"health,omitempty"`
 }
 
 type rollPeer struct {
@@ -46,18 +48,22 @@ func (s seconds) MarshalText() ([]byte, error) {
 	return append(strconv.AppendFloat(nil, time.Duration(s).Seconds(), 'f', -1, 64), 's'), nil
 }
 
-// RollOf returns a status for --json. The text unready says why the peer is not ready, if it is not.
-func RollOf(s *conch.Status, unready string, at time.Time) Roll {
+// RollOf returns a status for --json.
+func RollOf(s *conch.Status, at time.Time) Roll {
 	var all []rollPeer
-	for _, p := range append(Everybody(s), s.Unlinked...) {
+	for _, p := range append(everybody(s), s.Unlinked...) {
 		to := rollPeer{Name: p.Name, Addr: p.Addr, Voter: p.Voter, Incarnation: p.Incarnation, Up: p.Up, Since: p.Since, Reason: p.Reason, Suspected: p.Suspected, CertificateEnds: p.CertificateEnds}
 		if p.RoundTrip > 0 {
 			to.RoundTrip = new(seconds(p.RoundTrip))
 		}
 		all = append(all, to)
 	}
-	return Roll{
+	r := Roll{
 		Self: all[0], Others: all[1 : 1+len(s.Peers)], Unlinked: all[1+len(s.Peers):], Listen: s.Listen, Gossip: s.Gossip, Abstains: seconds(s.Abstains),
-		Algorithm: s.Algorithm, Cluster: s.Cluster, Unready: unready, At: at.UTC(), Store: s.Store,
+		Algorithm: s.Algorithm, Cluster: s.Cluster, Unready: s.Health.Reason, At: at.UTC(), Store: s.Store,
 	}
+	if len(s.Health.Voters) > 0 {
+		r.Health = &s.Health
+	}
+	return r
 }

@@ -150,6 +150,27 @@ func (t *Transport) RoundTrip(name algo.PeerName) time.Duration {
 // peer.
 func (t *Transport) Located(name algo.PeerName) string { return t.where(name) }
 
+// Route is the way to a peer.
+type Route struct {
+	// Addr is where the peer answers if its link is up, and otherwise where it is dialed first.
+	Addr string
+	// Refused means that a peer has answered the latest attempt, but the two do not fit.
+	Refused bool
+}
+
+// Route returns the way to a peer. It waits for calls of the Handler about that peer.
+func (t *Transport) Route(name algo.PeerName) Route {
+	r := Route{Addr: t.where(name)}
+	if p := t.peer(name); p != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if r.Refused = p.refused && !p.up; p.up {
+			r.Addr = p.reached
+		}
+	}
+	return r
+}
+
 // where says where a peer is dialed, empty if nobody has said. It may be called
 // with or without the peer's mu.
 func (t *Transport) where(name algo.PeerName) string {

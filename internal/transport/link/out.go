@@ -240,6 +240,7 @@ func (p *peer) outEnded(o *outgoing) (useful bool) {
 		p.turn++
 	}
 	cause := context.Cause(o.ctx)
+	_, p.refused = errors.AsType[*Refusal](cause)
 	switch {
 	case errors.Is(cause, errRenewed):
 		p.kick()

@@ -62,6 +62,7 @@ type peer struct {
 	trip     time.Duration    // the last one that was measured, by a Welcome; 0: none
 	out      *outgoing        // being dialed, or dialed
 	turn     int              // how many of them have not found the peer
+	refused  bool             // the latest attempt has ended with a Refusal
 	reached  string           // the address where it was last found
 	in       *incoming        // said Ready to
 	pending  *incoming        // waits until an own dial has found its incarnation

@@ -35,7 +35,7 @@ func (t *Transport) identity() *Identity { return t.current.Load() }
 // beatOf returns the time between two heartbeats. A stream keeps that of its Hello.
 func beatOf(ttl time.Duration) time.Duration { return ttl / 8 }
 
-const addIt = "%s is no member of the cluster of %s: add it with conch voters add or replace"
+const addIt = "%s is no member of the cluster of %s: add it with conch voters add or replace at %[2]s"
 
 // awaitsAdding reports whether a peer that can adopt versions meets a managed voter whose list lacks
 // it. Equal lists would not help, since that voter keeps its voters until a version changes them.

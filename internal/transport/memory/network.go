@@ -263,6 +263,9 @@ func (t *Transport) Retry(peer algo.PeerName) { t.links.Retry(peer) }
 // Rest is a hint that a peer is not there, or is.
 func (t *Transport) Rest(peer algo.PeerName, rests bool) { t.links.Rest(peer, rests) }
 
+// Route is link.Transport.Route.
+func (t *Transport) Route(peer algo.PeerName) link.Route { return t.links.Route(peer) }
+
 // Renew replaces the stream to a peer by a new one.
 func (t *Transport) Renew(peer algo.PeerName) { t.links.Renew(peer) }
 

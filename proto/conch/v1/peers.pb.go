@@ -215,7 +215,7 @@ type Roll struct {
 	Abstains  *durationpb.Duration   `protobuf:"bytes,5,opt,name=abstains,proto3" json:"abstains,omitempty"`
 	Algorithm string                 `protobuf:"bytes,7,opt,name=algorithm,proto3" json:"algorithm,omitempty"`
 	Cluster   string                 `protobuf:"bytes,8,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Unready   string                 `protobuf:"bytes,9,opt,name=unready,proto3" json:"unready,omitempty"`   // why self is not ready to give locks; empty if it is
+	Unready   string                 `protobuf:"bytes,9,opt,name=unready,proto3" json:"unready,omitempty"`   // why self cannot acquire locks, or is a voter that does not vote; empty if it is ready
 	At        *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`             // when this was so, by the wall clock of self
 	Ttl       *durationpb.Duration   `protobuf:"bytes,10,opt,name=ttl,proto3" json:"ttl,omitempty"`          // how long a lease of the cluster lasts
 	Store     *Store                 `protobuf:"bytes,11,opt,name=store,proto3" json:"store,omitempty"`      // absent if self keeps no notes and runs
@@ -226,6 +226,7 @@ type Roll struct {
 	// If self has no vote: the other peers without one to which it has no link now. They are not among
 	// the others, and a voter knows whether they are up.
 	Unlinked      []*Peer `protobuf:"bytes,58,rep,name=unlinked,proto3" json:"unlinked,omitempty"`
+	Health        *Health `protobuf:"bytes,12,opt,name=health,proto3" json:"health,omitempty"` // absent if self runs an earlier release
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -358,6 +359,151 @@ func (x *Roll) GetUnlinked() []*Peer {
 	return nil
 }
 
+func (x *Roll) GetHealth() *Health {
+	if x != nil {
+		return x.Health
+	}
+	return nil
+}
+
+// Health says which voters can vote, as the peer that is asked sees it.
+type Health struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Votes         bool                   `protobuf:"varint,1,opt,name=votes,proto3" json:"votes,omitempty"`       // that peer casts votes now
+	Majority      bool                   `protobuf:"varint,2,opt,name=majority,proto3" json:"majority,omitempty"` // enough voters can vote for that peer to acquire locks
+	Survives      int32                  `protobuf:"varint,3,opt,name=survives,proto3" json:"survives,omitempty"` // how many more voters may fail; negative without a majority
+	Voters        []*Voter               `protobuf:"bytes,4,rep,name=voters,proto3" json:"voters,omitempty"`      // sorted by name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Health) Reset() {
+	*x = Health{}
+	mi := &file_conch_v1_peers_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Health) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Health) ProtoMessage() {}
+
+func (x *Health) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_peers_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Health.ProtoReflect.Descriptor instead.
+func (*Health) Descriptor() ([]byte, []int) {
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Health) GetVotes() bool {
+	if x != nil {
+		return x.Votes
+	}
+	return false
+}
+
+func (x *Health) GetMajority() bool {
+	if x != nil {
+		return x.Majority
+	}
+	return false
+}
+
+func (x *Health) GetSurvives() int32 {
+	if x != nil {
+		return x.Survives
+	}
+	return 0
+}
+
+func (x *Health) GetVoters() []*Voter {
+	if x != nil {
+		return x.Voters
+	}
+	return nil
+}
+
+// Voter says whether a voter can vote.
+type Voter struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`   // up, down, or wiped (it has lost the directory to which its vote belongs)
+	Votes         bool                   `protobuf:"varint,3,opt,name=votes,proto3" json:"votes,omitempty"`  // it is up, and is not known to abstain
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // why it does not vote, and what to do about it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Voter) Reset() {
+	*x = Voter{}
+	mi := &file_conch_v1_peers_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Voter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Voter) ProtoMessage() {}
+
+func (x *Voter) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_peers_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Voter.ProtoReflect.Descriptor instead.
+func (*Voter) Descriptor() ([]byte, []int) {
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Voter) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Voter) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *Voter) GetVotes() bool {
+	if x != nil {
+		return x.Votes
+	}
+	return false
+}
+
+func (x *Voter) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // Store describes the notes and runs that a voter keeps.
 type Store struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -373,7 +519,7 @@ type Store struct {
 
 func (x *Store) Reset() {
 	*x = Store{}
-	mi := &file_conch_v1_peers_proto_msgTypes[5]
+	mi := &file_conch_v1_peers_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -385,7 +531,7 @@ func (x *Store) String() string {
 func (*Store) ProtoMessage() {}
 
 func (x *Store) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_peers_proto_msgTypes[5]
+	mi := &file_conch_v1_peers_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -398,7 +544,7 @@ func (x *Store) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Store.ProtoReflect.Descriptor instead.
 func (*Store) Descriptor() ([]byte, []int) {
-	return file_conch_v1_peers_proto_rawDescGZIP(), []int{5}
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Store) GetUsed() int64 {
@@ -447,7 +593,7 @@ func (x *Store) GetWarning() string {
 type Peer struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Name            string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Addr            string                 `protobuf:"bytes,2,opt,name=addr,proto3" json:"addr,omitempty"`                                               // where it is looked for; empty if nobody has said so yet
+	Addr            string                 `protobuf:"bytes,2,opt,name=addr,proto3" json:"addr,omitempty"`                                               // where it answers or is looked for; empty if nobody has said so yet
 	Voter           bool                   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`                                            // its vote counts in quorums
 	Incarnation     uint64                 `protobuf:"varint,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                                // larger at each of its starts; 0 before the first contact
 	Up              bool                   `protobuf:"varint,5,opt,name=up,proto3" json:"up,omitempty"`                                                  // messages can be exchanged both ways
@@ -462,7 +608,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_conch_v1_peers_proto_msgTypes[6]
+	mi := &file_conch_v1_peers_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -474,7 +620,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_peers_proto_msgTypes[6]
+	mi := &file_conch_v1_peers_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -487,7 +633,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_conch_v1_peers_proto_rawDescGZIP(), []int{6}
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Peer) GetName() string {
@@ -577,7 +723,7 @@ type LockStatus struct {
 
 func (x *LockStatus) Reset() {
 	*x = LockStatus{}
-	mi := &file_conch_v1_peers_proto_msgTypes[7]
+	mi := &file_conch_v1_peers_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -589,7 +735,7 @@ func (x *LockStatus) String() string {
 func (*LockStatus) ProtoMessage() {}
 
 func (x *LockStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_peers_proto_msgTypes[7]
+	mi := &file_conch_v1_peers_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -602,7 +748,7 @@ func (x *LockStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockStatus.ProtoReflect.Descriptor instead.
 func (*LockStatus) Descriptor() ([]byte, []int) {
-	return file_conch_v1_peers_proto_rawDescGZIP(), []int{7}
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *LockStatus) GetName() string {
@@ -673,7 +819,7 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\x05locks\x18\x02 \x03(\v2\x14.conch.v1.LockStatusR\x05locks\"\x13\n" +
 	"\x11WatchPeersRequest\"8\n" +
 	"\x12WatchPeersResponse\x12\"\n" +
-	"\x04roll\x18\x01 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\xf0\x03\n" +
+	"\x04roll\x18\x01 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\x9a\x04\n" +
 	"\x04Roll\x12\"\n" +
 	"\x04self\x18\x01 \x01(\v2\x0e.conch.v1.PeerR\x04self\x12&\n" +
 	"\x06others\x18\x02 \x03(\v2\x0e.conch.v1.PeerR\x06others\x12\x16\n" +
@@ -690,7 +836,18 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\amanaged\x18\x14 \x01(\bR\amanaged\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x15 \x01(\x04R\tclusterId\x12*\n" +
-	"\bunlinked\x18: \x03(\v2\x0e.conch.v1.PeerR\bunlinked\"\x96\x01\n" +
+	"\bunlinked\x18: \x03(\v2\x0e.conch.v1.PeerR\bunlinked\x12(\n" +
+	"\x06health\x18\f \x01(\v2\x10.conch.v1.HealthR\x06health\"\x7f\n" +
+	"\x06Health\x12\x14\n" +
+	"\x05votes\x18\x01 \x01(\bR\x05votes\x12\x1a\n" +
+	"\bmajority\x18\x02 \x01(\bR\bmajority\x12\x1a\n" +
+	"\bsurvives\x18\x03 \x01(\x05R\bsurvives\x12'\n" +
+	"\x06voters\x18\x04 \x03(\v2\x0f.conch.v1.VoterR\x06voters\"_\n" +
+	"\x05Voter\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
+	"\x05votes\x18\x03 \x01(\bR\x05votes\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x96\x01\n" +
 	"\x05Store\x12\x12\n" +
 	"\x04used\x18\x01 \x01(\x03R\x04used\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x03R\x05limit\x12\x14\n" +
@@ -737,44 +894,48 @@ func file_conch_v1_peers_proto_rawDescGZIP() []byte {
 	return file_conch_v1_peers_proto_rawDescData
 }
 
-var file_conch_v1_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_conch_v1_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_conch_v1_peers_proto_goTypes = []any{
 	(*GetPeersRequest)(nil),       // 0: conch.v1.GetPeersRequest
 	(*GetPeersResponse)(nil),      // 1: conch.v1.GetPeersResponse
 	(*WatchPeersRequest)(nil),     // 2: conch.v1.WatchPeersRequest
 	(*WatchPeersResponse)(nil),    // 3: conch.v1.WatchPeersResponse
 	(*Roll)(nil),                  // 4: conch.v1.Roll
-	(*Store)(nil),                 // 5: conch.v1.Store
-	(*Peer)(nil),                  // 6: conch.v1.Peer
-	(*LockStatus)(nil),            // 7: conch.v1.LockStatus
-	(*durationpb.Duration)(nil),   // 8: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 9: google.protobuf.Timestamp
+	(*Health)(nil),                // 5: conch.v1.Health
+	(*Voter)(nil),                 // 6: conch.v1.Voter
+	(*Store)(nil),                 // 7: conch.v1.Store
+	(*Peer)(nil),                  // 8: conch.v1.Peer
+	(*LockStatus)(nil),            // 9: conch.v1.LockStatus
+	(*durationpb.Duration)(nil),   // 10: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 11: google.protobuf.Timestamp
 }
 var file_conch_v1_peers_proto_depIdxs = []int32{
 	4,  // 0: conch.v1.GetPeersResponse.roll:type_name -> conch.v1.Roll
-	7,  // 1: conch.v1.GetPeersResponse.locks:type_name -> conch.v1.LockStatus
+	9,  // 1: conch.v1.GetPeersResponse.locks:type_name -> conch.v1.LockStatus
 	4,  // 2: conch.v1.WatchPeersResponse.roll:type_name -> conch.v1.Roll
-	6,  // 3: conch.v1.Roll.self:type_name -> conch.v1.Peer
-	6,  // 4: conch.v1.Roll.others:type_name -> conch.v1.Peer
-	8,  // 5: conch.v1.Roll.abstains:type_name -> google.protobuf.Duration
-	9,  // 6: conch.v1.Roll.at:type_name -> google.protobuf.Timestamp
-	8,  // 7: conch.v1.Roll.ttl:type_name -> google.protobuf.Duration
-	5,  // 8: conch.v1.Roll.store:type_name -> conch.v1.Store
-	6,  // 9: conch.v1.Roll.unlinked:type_name -> conch.v1.Peer
-	9,  // 10: conch.v1.Peer.since:type_name -> google.protobuf.Timestamp
-	8,  // 11: conch.v1.Peer.round_trip:type_name -> google.protobuf.Duration
-	9,  // 12: conch.v1.Peer.certificate_ends:type_name -> google.protobuf.Timestamp
-	9,  // 13: conch.v1.LockStatus.since:type_name -> google.protobuf.Timestamp
-	9,  // 14: conch.v1.LockStatus.deadline:type_name -> google.protobuf.Timestamp
-	0,  // 15: conch.v1.Peers.Get:input_type -> conch.v1.GetPeersRequest
-	2,  // 16: conch.v1.Peers.Watch:input_type -> conch.v1.WatchPeersRequest
-	1,  // 17: conch.v1.Peers.Get:output_type -> conch.v1.GetPeersResponse
-	3,  // 18: conch.v1.Peers.Watch:output_type -> conch.v1.WatchPeersResponse
-	17, // [17:19] is the sub-list for method output_type
-	15, // [15:17] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	8,  // 3: conch.v1.Roll.self:type_name -> conch.v1.Peer
+	8,  // 4: conch.v1.Roll.others:type_name -> conch.v1.Peer
+	10, // 5: conch.v1.Roll.abstains:type_name -> google.protobuf.Duration
+	11, // 6: conch.v1.Roll.at:type_name -> google.protobuf.Timestamp
+	10, // 7: conch.v1.Roll.ttl:type_name -> google.protobuf.Duration
+	7,  // 8: conch.v1.Roll.store:type_name -> conch.v1.Store
+	8,  // 9: conch.v1.Roll.unlinked:type_name -> conch.v1.Peer
+	5,  // 10: conch.v1.Roll.health:type_name -> conch.v1.Health
+	6,  // 11: conch.v1.Health.voters:type_name -> conch.v1.Voter
+	11, // 12: conch.v1.Peer.since:type_name -> google.protobuf.Timestamp
+	10, // 13: conch.v1.Peer.round_trip:type_name -> google.protobuf.Duration
+	11, // 14: conch.v1.Peer.certificate_ends:type_name -> google.protobuf.Timestamp
+	11, // 15: conch.v1.LockStatus.since:type_name -> google.protobuf.Timestamp
+	11, // 16: conch.v1.LockStatus.deadline:type_name -> google.protobuf.Timestamp
+	0,  // 17: conch.v1.Peers.Get:input_type -> conch.v1.GetPeersRequest
+	2,  // 18: conch.v1.Peers.Watch:input_type -> conch.v1.WatchPeersRequest
+	1,  // 19: conch.v1.Peers.Get:output_type -> conch.v1.GetPeersResponse
+	3,  // 20: conch.v1.Peers.Watch:output_type -> conch.v1.WatchPeersResponse
+	19, // [19:21] is the sub-list for method output_type
+	17, // [17:19] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_peers_proto_init() }
@@ -788,7 +949,7 @@ func file_conch_v1_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_peers_proto_rawDesc), len(file_conch_v1_peers_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -228,13 +228,16 @@ func (x *WatchViewResponse) GetPlace() uint32 {
 
 // View is what is known of locks.
 type View struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`         // which was asked
-	At            *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`             // when this was so, by its wall clock, as all times here
-	Locks         []*Lock                `protobuf:"bytes,3,rep,name=locks,proto3" json:"locks,omitempty"`       // those held or wanted, sorted by name
-	More          uint32                 `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`        // locks that are not listed, at least
-	Silent        []*Silent              `protobuf:"bytes,5,rep,name=silent,proto3" json:"silent,omitempty"`     // the peers that do not answer: what they hold and want is not here
-	Warnings      []*Warning             `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"` // only in a view of all locks; sorted by peer
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Peer     string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`         // which was asked
+	At       *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`             // when this was so, by its wall clock, as all times here
+	Locks    []*Lock                `protobuf:"bytes,3,rep,name=locks,proto3" json:"locks,omitempty"`       // those held or wanted, sorted by name
+	More     uint32                 `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`        // locks that are not listed, at least
+	Silent   []*Silent              `protobuf:"bytes,5,rep,name=silent,proto3" json:"silent,omitempty"`     // the peers that do not answer: what they hold and want is not here
+	Warnings []*Warning             `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"` // only in a view of all locks; sorted by peer
+	// Why locks may be held that this view does not show. If it is set, a lock without a holder may
+	// be held or free. It is empty if enough voters answer.
+	Incomplete    string `protobuf:"bytes,7,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -309,6 +312,13 @@ func (x *View) GetWarnings() []*Warning {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *View) GetIncomplete() string {
+	if x != nil {
+		return x.Incomplete
+	}
+	return ""
 }
 
 // Warning says why a voter cannot keep notes and runs, or soon will not.
@@ -1019,14 +1029,17 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"request_id\x18\x03 \x01(\tR\trequestId\"M\n" +
 	"\x11WatchViewResponse\x12\"\n" +
 	"\x04view\x18\x01 \x01(\v2\x0e.conch.v1.ViewR\x04view\x12\x14\n" +
-	"\x05place\x18\x02 \x01(\rR\x05place\"\xd9\x01\n" +
+	"\x05place\x18\x02 \x01(\rR\x05place\"\xf9\x01\n" +
 	"\x04View\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12$\n" +
 	"\x05locks\x18\x03 \x03(\v2\x0e.conch.v1.LockR\x05locks\x12\x12\n" +
 	"\x04more\x18\x04 \x01(\rR\x04more\x12(\n" +
 	"\x06silent\x18\x05 \x03(\v2\x10.conch.v1.SilentR\x06silent\x12-\n" +
-	"\bwarnings\x18\x06 \x03(\v2\x11.conch.v1.WarningR\bwarnings\"1\n" +
+	"\bwarnings\x18\x06 \x03(\v2\x11.conch.v1.WarningR\bwarnings\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\a \x01(\tR\n" +
+	"incomplete\"1\n" +
 	"\aWarning\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\"\xf8\x01\n" +

@@ -205,12 +205,13 @@ type Member struct {
 	Voter bool                   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
 	// It is up, down, wiped (it has lost the directory to which its vote belongs), or unlinked (neither
 	// it nor the peer that was asked has a vote, and they have no link now).
-	State         string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
-	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`    // why it is down
-	Managed       bool   `protobuf:"varint,6,opt,name=managed,proto3" json:"managed,omitempty"` // it is up, and runs with the setting managed
-	Version       uint64 `protobuf:"varint,7,opt,name=version,proto3" json:"version,omitempty"` // that it has adopted, if it is up
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	State          string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
+	Reason         string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`                                       // why it is down, or does not vote
+	Managed        bool   `protobuf:"varint,6,opt,name=managed,proto3" json:"managed,omitempty"`                                    // it is up, and runs with the setting managed
+	Version        uint64 `protobuf:"varint,7,opt,name=version,proto3" json:"version,omitempty"`                                    // that it has adopted, if it is up
+	ConfiguredAddr string `protobuf:"bytes,8,opt,name=configured_addr,json=configuredAddr,proto3" json:"configured_addr,omitempty"` // the address in the configuration, if the member answers at another one
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
@@ -290,6 +291,13 @@ func (x *Member) GetVersion() uint64 {
 		return x.Version
 	}
 	return 0
+}
+
+func (x *Member) GetConfiguredAddr() string {
+	if x != nil {
+		return x.ConfiguredAddr
+	}
+	return ""
 }
 
 // ChangeVotersRequest sets add, remove, both of these, move or ttl.
@@ -546,7 +554,7 @@ const file_conch_v1_voters_proto_rawDesc = "" +
 	"\amembers\x18\x04 \x03(\v2\x10.conch.v1.MemberR\amembers\x12\x1a\n" +
 	"\bsurvives\x18\x05 \x01(\x05R\bsurvives\x12\x14\n" +
 	"\x05fixed\x18\x06 \x01(\tR\x05fixed\x12\x1c\n" +
-	"\tundecided\x18\a \x01(\bR\tundecided\"\xa8\x01\n" +
+	"\tundecided\x18\a \x01(\bR\tundecided\"\xd1\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x14\n" +
@@ -554,7 +562,8 @@ const file_conch_v1_voters_proto_rawDesc = "" +
 	"\x05state\x18\x04 \x01(\tR\x05state\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x18\n" +
 	"\amanaged\x18\x06 \x01(\bR\amanaged\x12\x18\n" +
-	"\aversion\x18\a \x01(\x04R\aversion\"\x86\x02\n" +
+	"\aversion\x18\a \x01(\x04R\aversion\x12'\n" +
+	"\x0fconfigured_addr\x18\b \x01(\tR\x0econfiguredAddr\"\x86\x02\n" +
 	"\x13ChangeVotersRequest\x12\x10\n" +
 	"\x03add\x18\x01 \x01(\tR\x03add\x12\x16\n" +
 	"\x06remove\x18\x02 \x01(\tR\x06remove\x12\x12\n" +

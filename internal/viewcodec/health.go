@@ -1,0 +1,26 @@
+package viewcodec
+
+import (
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/view"
+)
+
+// EncodeHealth returns the health of a peer as the service sends it. Its Reason goes into the
+// field unready of the Roll.
+func EncodeHealth(h view.Health) *conchv1.Health {
+	to := &conchv1.Health{Votes: h.Votes, Majority: h.Majority, Survives: int32(h.Survives)}
+	for _, v := range h.Voters {
+		to.Voters = append(to.Voters, &conchv1.Voter{Name: v.Name, State: string(v.State), Votes: v.Votes, Reason: v.Reason})
+	}
+	return to
+}
+
+// DecodeHealth returns the health that a peer has reported.
+func DecodeHealth(r *conchv1.Roll) view.Health {
+	h := r.GetHealth()
+	to := view.Health{Ready: r.GetUnready() == "", Reason: r.GetUnready(), Votes: h.GetVotes(), Majority: h.GetMajority(), Survives: int(h.GetSurvives())}
+	for _, v := range h.GetVoters() {
+		to.Voters = append(to.Voters, view.Voter{Name: v.GetName(), State: view.MemberState(v.GetState()), Votes: v.GetVotes(), Reason: v.GetReason()})
+	}
+	return to
+}

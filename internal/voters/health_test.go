@@ -1,0 +1,137 @@
+package voters
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/view"
+)
+
+// These change a survey in ways that surveyOf has no marks for.
+func abstaining(s *Survey) { s.Abstains = time.Second }
+func classic(s *Survey)    { s.Classic = "lamport" }
+func changed(s *Survey)    { s.Version = 1 }
+func stopped(s *Survey)    { s.Stopped = errors.New("it is closed") }
+func removed(s *Survey)    { s.Configuration = without(s.Configuration, "a") }
+func refusedByB(s *Survey) { s.Peers["b"] = Peer{Refuses: true} }
+func asItIs(*Survey)       {}
+
+func TestHealth(t *testing.T) {
+	for _, c := range []struct {
+		members  string
+		change   func(*Survey)
+		votes    bool
+		survives int
+		want     string // the beginning of the text
+	}{
+		{"a b c", asItIs, true, 1, "ready: 3 of 3 voters can vote, and the cluster survives 1 failure"},
+		{"a b c d e", asItIs, true, 2, "ready: 5 of 5 voters can vote, and the cluster survives 2 failures"},
+		{"a b c d", asItIs, true, 1, "ready: 4 of 4"},
+		{"a", asItIs, true, 0, "ready: 1 of 1 voters can vote, and the cluster survives no failure"},
+		{"a b c- d?", asItIs, true, 0, "ready: 2 of 3"},
+		{"a b c*", asItIs, true, 0, "ready: 2 of 3"},
+		{"a? b c d e?-", asItIs, false, 1, "ready: 3 of 3"},
+		{"gossip a? b c d", asItIs, false, 1, "ready: 3 of 3"},
+
+		{"a* b c", asItIs, false, 0, "not ready: a has no vote: its directory is new: run conch voters replace a a"},
+		{"a* b c", changed, false, 0, "not ready: a has no vote: it does not have the directory"},
+		{"a b c", abstaining, false, 0, "not ready: a grants no votes for another 1s"},
+		{"a b c-", abstaining, false, -1, "not ready: a grants no votes for another 1s"},
+		{"a b- c-", asItIs, true, -1, "not ready: 1 of 3 voters are up, and 2 are needed; missing: b (), c ()"},
+		{"a b- c*", asItIs, true, -1, "not ready: 1 of 3 voters can vote, and 2 are needed"},
+		{"a* b* c*", asItIs, false, -2, "not ready: 0 of 3 voters can vote, and 2 are needed; missing: a (its directory is new), " +
+			"b (its directory is new), c (its directory is new). If the cluster has never granted a lock"},
+		{"a b c", stopped, false, 1, "not ready: it is closed"},
+		{"a b c d", removed, false, 1, "not ready: a is no member"},
+		{"a b c", classic, true, 0, "ready: 3 of 3"},
+		{"a b c-", classic, true, -1, "not ready: 2 of 3 peers are up, and this algorithm needs all"},
+	} {
+		s := surveyOf(c.members)
+		c.change(&s)
+		h := s.Health()
+		if !strings.HasPrefix(h.String(), c.want) || h.Votes != c.votes || h.Survives != c.survives || h.Majority != (c.survives >= 0) {
+			t.Errorf("%s: got %#v\nwant %q, votes %t, survives %d", c.members, h, c.want, c.votes, c.survives)
+		}
+		if got := s.View().Survives; got != h.Survives {
+			t.Errorf("%s: the list of voters survives %d failures, but the health %d", c.members, got, h.Survives)
+		}
+	}
+}
+
+// A recovery splits a cluster that has a majority. A peer advises it only if it knows that the
+// majority is lost, or if it is an intact voter that hears nothing from the others.
+func TestAdviceToRecover(t *testing.T) {
+	for _, c := range []struct {
+		members string
+		change  func(*Survey)
+		want    bool
+	}{
+		{"a b- c-", asItIs, true},
+		{"a b* c*", changed, true},
+		{"a* b* c", changed, true},
+		{"a b- c-", refusedByB, false},
+		{"a* b- c- d-", asItIs, false},
+		{"a* b- c- d-", refusedByB, false},
+		{"a* b-", asItIs, false},
+		{"a* b- c*", refusedByB, false},
+		{"a? b- c- d-", changed, false},
+	} {
+		s := surveyOf(c.members)
+		c.change(&s)
+		_, err := Plan(s, Change{TTL: time.Minute})
+		if err == nil || strings.Contains(err.Error()+s.Health().Reason, "voters recover") != c.want {
+			t.Errorf("%s: got %v; want the advice: %t", c.members, err, c.want)
+		}
+	}
+}
+
+func TestUnseen(t *testing.T) {
+	for _, c := range []struct {
+		members, silent string
+		change          func(*Survey)
+		want            string
+	}{
+		{"a b c", "", asItIs, ""},
+		{"a b c", "c", asItIs, ""},
+		{"a b", "b", asItIs, ""},
+		{"a b c d?", "c d", asItIs, ""},
+		{"a* b* c*", "", asItIs, ""},
+		{"a b c", "b c", asItIs, "no answer from b, c"},
+		{"a b* c", "c", asItIs, "no answer from c"},
+		{"a b c", "c", abstaining, "no answer from c"},
+		{"a b c", "c", classic, "no answer from c"},
+		{"a b c d e f g", "b c d e f g", asItIs, "no answer from b, c, d, e, and 2 more peers"},
+	} {
+		s := surveyOf(c.members)
+		c.change(&s)
+		var silent []view.Silent
+		for name := range strings.FieldsSeq(c.silent) {
+			silent = append(silent, view.Silent{Peer: name})
+		}
+		if got := s.Unseen(silent); got != c.want {
+			t.Errorf("%s without %s: got %q, want %q", c.members, c.silent, got, c.want)
+		}
+	}
+}
+
+// Two members that have swapped their addresses can be corrected one after the other.
+func TestMoveToAddressInUse(t *testing.T) {
+	s := surveyOf("a b c")
+	for name, addr := range map[algo.PeerName]string{"b": "c:1", "c": "b:1"} {
+		p := s.Peers[name]
+		p.Addr = addr
+		s.Peers[name] = p
+	}
+	if m := s.View().Members[1]; m.Addr != "c:1" || m.ConfiguredAddr != "b:1" {
+		t.Errorf("b is shown as %+v", m)
+	}
+	if _, err := Plan(s, Change{Move: "b", Addr: "x:1"}); err == nil || !strings.Contains(err.Error(), "b still answers at c:1") {
+		t.Errorf("a move to another address: %v", err)
+	}
+	if steps, err := Plan(s, Change{Move: "b", Addr: "c:1"}); err != nil || len(steps) != 1 {
+		t.Errorf("a move to the address in use: %v, %v", steps, err)
+	}
+}

@@ -1,0 +1,67 @@
+package view
+
+import "fmt"
+
+// Health says whether a peer is ready, and how many more failures its cluster survives, as that
+// peer sees it. It is about locks: trouble with notes and job records is in Store.
+//
+// Only the peer itself knows that it abstains after a crash. The others count its vote as soon as
+// it is connected, which is up to one TTL early.
+type Health struct {
+	// Ready means that locks can be acquired at this peer and, if it is a voter, that it votes.
+	Ready  bool   `json:"ready"`
+	Reason string `json:"reason,omitempty"` // why it is not ready, in one line
+	Votes  bool   `json:"votes"`            // This peer casts votes now.
+	// Majority means that enough voters can vote for this peer to acquire locks. The classic
+	// algorithms need all peers.
+	Majority bool `json:"majority"`
+	// Survives is how many more voters may fail before the majority is lost. It is negative if
+	// this peer has no majority now.
+	Survives int `json:"survives"`
+	// Voters has all voters, sorted by name. It is empty if the peer runs an earlier release, and
+	// then only Ready and Reason are known.
+	Voters []Voter `json:"voters"`
+}
+
+// Voter says whether a voter can vote.
+type Voter struct {
+	Name   string      `json:"name"`
+	State  MemberState `json:"state"`
+	Votes  bool        `json:"votes"`            // It is up, and is not known to abstain.
+	Reason string      `json:"reason,omitempty"` // why it does not vote, and what to do about it
+}
+
+// Summary says in one line how many voters can vote, and how many more may fail.
+func (h Health) Summary() string {
+	if len(h.Voters) == 0 {
+		return "this peer runs an earlier release, which does not report how many voters can vote"
+	}
+	voting := 0
+	for _, v := range h.Voters {
+		if v.Votes {
+			voting++
+		}
+	}
+	return fmt.Sprintf("%d of %d voters can vote, %s", voting, len(h.Voters), tolerance(h.Survives))
+}
+
+// String says in one line whether the peer is ready, followed by the Summary or the Reason.
+func (h Health) String() string {
+	if !h.Ready {
+		return "not ready: " + h.Reason
+	}
+	return "ready: " + h.Summary()
+}
+
+// tolerance ends a sentence about the voters with the number of failures that they survive.
+func tolerance(survives int) string {
+	switch {
+	case survives < 0:
+		return "which is too few for this peer to acquire locks"
+	case survives == 0:
+		return "and the cluster survives no failure"
+	case survives == 1:
+		return "and the cluster survives 1 failure"
+	}
+	return fmt.Sprintf("and the cluster survives %d failures", survives)
+}
