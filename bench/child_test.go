@@ -3,15 +3,14 @@
 package bench
 
 import (
-	"bufio"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"slices"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/conchlock/conch/bench/internal/floor"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // childEnv names what a child process is to do. The test binary starts itself.
@@ -25,7 +24,7 @@ func TestMain(m *testing.M) {
 	err := fmt.Errorf("no role is called %q", role)
 	switch role {
 	case "floor":
-		err = floorChild(os.Stdin, os.Stdout)
+		err = floor.Serve(os.Stdin, os.Stdout)
 	case "link":
 		err = linkChild(os.Stdin, os.Stdout)
 	case "crowd":
@@ -53,70 +52,43 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// child is another process of the benchmark. It ends when its input does.
-type child struct {
-	cmd *exec.Cmd
-	in  io.WriteCloser
-	out *bufio.Reader
-}
-
-// startChild starts a process in a role. Who started it calls finish.
-func startChild(b *testing.B, role string, env ...string) *child {
+// startChild starts a process in a role. It ends when its input does.
+func startChild(b *testing.B, role string, env ...string) *child.Process {
 	b.Helper()
 	return startOn(b, 0, role, env...)
 }
 
 // startOn starts it on a core of its own, the first is 1; on any if that is 0.
-func startOn(b *testing.B, core int, role string, env ...string) *child {
+func startOn(b *testing.B, core int, role string, env ...string) *child.Process {
 	b.Helper()
-	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(append(os.Environ(), childEnv+"="+role), env...)
+	cmd := child.Self()
 	cmd.Stderr = os.Stderr
-	in, err := cmd.StdinPipe()
-	if err != nil {
+	var p *child.Process
+	if err := onCore(core, func() { p = child.Start(b, cmd, append(env, childEnv+"="+role)...) }); err != nil {
 		b.Fatal(err)
 	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		b.Fatal(err)
-	}
-	if err := onCore(core, cmd.Start); err != nil {
-		b.Fatal(err)
-	}
-	return &child{cmd, in, bufio.NewReader(out)}
-}
-
-// line waits for the next line that the process says.
-func (c *child) line(b *testing.B) string {
-	b.Helper()
-	line, err := c.out.ReadString('\n')
-	if err != nil {
-		b.Fatalf("a process of the benchmark says no more: %v", err)
-	}
-	return strings.TrimSpace(line)
-}
-
-// finish ends the process and returns the rest of what it says.
-func (c *child) finish(b *testing.B) []byte {
-	b.Helper()
-	c.in.Close()
-	rest, err := io.ReadAll(c.out)
-	if err == nil {
-		err = c.cmd.Wait()
-	}
-	if err != nil {
-		b.Errorf("a process of the benchmark: %v", err)
-	}
-	return rest
+	return p
 }
 
 // startServer starts a process that listens until the benchmark ends, and
 // returns its address, the first thing that it says.
-func startServer(b *testing.B, role string) (c *child, addr string) {
+func startServer(b *testing.B, role string) (c *child.Process, addr string) {
 	b.Helper()
 	c = startChild(b, role)
-	b.Cleanup(func() { c.finish(b) })
-	return c, c.line(b)
+	b.Cleanup(c.Finish)
+	return c, c.Line()
+}
+
+// startFloor returns a function that makes one round trip of the floor.
+func startFloor(b *testing.B) func() error {
+	b.Helper()
+	_, addr := startServer(b, "floor")
+	stream, err := floor.Dial(addr)
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { stream.Close() })
+	return stream.RoundTrip
 }
 
 // sample is how long something took, each time. Of a ping-pong it is half of

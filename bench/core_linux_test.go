@@ -9,9 +9,10 @@ import (
 
 // onCore starts a process that runs on one core only, the first is 1; on any if that
 // is 0. The thread that starts it hands its own down.
-func onCore(core int, start func() error) error {
+func onCore(core int, start func()) error {
 	if core == 0 {
-		return start()
+		start()
+		return nil
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -33,5 +34,6 @@ func onCore(core int, start func() error) error {
 		return err
 	}
 	defer unix.SchedSetaffinity(0, &before)
-	return start()
+	start()
+	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // crowdTask is what a peer's process with many callers does.
@@ -96,7 +97,7 @@ func crowd(b *testing.B, locks, waiters int) (all tally) {
 	const peers = 3
 	task := crowdTask{Locks: locks, Time: crowdTime}
 	task.Config.Peers = addresses(b, peers)
-	var processes []*child
+	var processes []*child.Process
 	for i := range peers {
 		task.Config.Name, task.Waiters = string(rune('a'+i)), (waiters+i)/peers
 		text, err := json.Marshal(task)
@@ -106,14 +107,14 @@ func crowd(b *testing.B, locks, waiters int) (all tally) {
 		processes = append(processes, startChild(b, "crowd", taskEnv+"="+string(text)))
 	}
 	for _, p := range processes {
-		p.line(b) // joined
+		p.Line() // joined
 	}
 	for _, p := range processes {
-		fmt.Fprintln(p.in, "go")
+		fmt.Fprintln(p.In, "go")
 	}
 	for _, p := range processes {
 		var one tally
-		if err := json.Unmarshal([]byte(p.line(b)), &one); err != nil {
+		if err := json.Unmarshal([]byte(p.Line()), &one); err != nil {
 			b.Fatal(err)
 		}
 		all.Entries = append(all.Entries, one.Entries...)
@@ -121,8 +122,8 @@ func crowd(b *testing.B, locks, waiters int) (all tally) {
 		all.Ever += one.Ever
 	}
 	for _, p := range processes {
-		p.finish(b)
-		all.CPU += p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()
+		p.Finish()
+		all.CPU += p.ProcessState.UserTime() + p.ProcessState.SystemTime()
 	}
 	return all
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/metrics"
 )
 
@@ -138,7 +139,7 @@ func joinOrAsk(ctx context.Context, config conch.Config) (interface {
 }
 
 // startPeer starts a peerChild, at a machine of several, the first is 0.
-func startPeer(b *testing.B, machine int, task peerTask, env ...string) *child {
+func startPeer(b *testing.B, machine int, task peerTask, env ...string) *child.Process {
 	b.Helper()
 	return startOn(b, task.core(machine), "peer", append(env, task.env(b))...)
 }
@@ -158,7 +159,7 @@ func (t *peerTask) env(b *testing.B) string {
 func compete(b *testing.B, peers int, task peerTask) []stay {
 	b.Helper()
 	task.Config.Peers = addresses(b, peers)
-	var processes []*child
+	var processes []*child.Process
 	for i := range peers {
 		task.Config.Name = string(rune('a' + i))
 		if task.Certs != "" {
@@ -170,21 +171,22 @@ func compete(b *testing.B, peers int, task peerTask) []stay {
 }
 
 // race lets processes fight for the lock.
-func race(b *testing.B, processes []*child) []stay {
+func race(b *testing.B, processes []*child.Process) []stay {
 	b.Helper()
 	for _, p := range processes {
-		p.line(b) // joined
+		p.Line() // joined
 	}
 	for _, p := range processes {
-		fmt.Fprintln(p.in, "go")
+		fmt.Fprintln(p.In, "go")
 	}
 	for _, p := range processes {
-		p.line(b) // done
+		p.Line() // done
 	}
 	var all []stay
 	for _, p := range processes {
 		var stays []stay
-		if err := json.Unmarshal(p.finish(b), &stays); err != nil {
+		p.Finish()
+		if err := json.Unmarshal([]byte(p.Line()), &stays); err != nil {
 			b.Fatal(err)
 		}
 		all = append(all, stays...)
@@ -233,7 +235,7 @@ func BenchmarkHandoff(b *testing.B) {
 }
 
 func benchmarkHandoff(b *testing.B, peers int, task peerTask) {
-	roundTrip := floor(b)
+	roundTrip := startFloor(b)
 	before := measureFloor(b, roundTrip)
 	task.Entries = b.N + 100
 	if tokenRests(task.Config.Algorithm) {
@@ -288,58 +290,4 @@ func measureFloor(b *testing.B, roundTrip func() error) sample {
 		b.Fatal(err)
 	}
 	return times
-}
-
-// BenchmarkFirstAcquire measures Lock of locks that nobody has used, with two
-// other peers that want nothing. It takes a round trip to both, or with maekawa to
-// one of them.
-func BenchmarkFirstAcquire(b *testing.B) {
-	for _, algorithm := range roster.Names() {
-		if tokenRests(algorithm) {
-			continue // it rests with the peer that measures
-		}
-		b.Run(algorithm, func(b *testing.B) { benchmarkFirst(b, conch.Config{Algorithm: algorithm}) })
-		b.Run(algorithm+"/trace=on", func(b *testing.B) {
-			benchmarkFirst(b, conch.Config{Algorithm: algorithm, TraceDir: b.TempDir()})
-		})
-	}
-}
-
-func benchmarkFirst(b *testing.B, config conch.Config) {
-	roundTrip := floor(b)
-	floorWay := measureFloor(b, roundTrip)
-	config.Peers = addresses(b, 3)
-	var others []*child
-	for i, name := range []string{"b", "c"} {
-		config.Name = name
-		others = append(others, startPeer(b, i+1, peerTask{Config: config}))
-	}
-	config.Name = "a"
-	peer, err := conch.Join(b.Context(), config)
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer peer.Close()
-	var took sample
-	for i := range b.N + 100 {
-		start := time.Now()
-		hold, err := peer.Mutex(fmt.Sprint("lock", i)).Lock(b.Context())
-		if err != nil {
-			b.Fatal(err)
-		}
-		if i >= 100 {
-			took = append(took, time.Since(start))
-		}
-		if err := hold.Unlock(); err != nil {
-			b.Fatal(err)
-		}
-	}
-	floorWay = append(floorWay, measureFloor(b, roundTrip)...)
-	took.report(b, "")
-	floorWay.report(b, "floor-")
-	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(float64(took.quantile(0.5))/float64(2*floorWay.quantile(0.5)), "p50/round-trip")
-	for _, p := range others {
-		p.finish(b)
-	}
 }

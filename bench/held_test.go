@@ -68,14 +68,14 @@ func BenchmarkServedHeld(b *testing.B) {
 			return (h - heap + s - stacks) / holders / heldLocks
 		}
 		programs := startChild(b, "holders", askEnv+"="+s.addr)
-		programs.line(b)
+		programs.Line()
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(used(), "B/lock-at-once")
 		<-time.After(3 * time.Second)
 		b.ReportMetric(used(), "B/lock")
-		fmt.Fprintln(programs.in, "go")
-		programs.line(b)
-		programs.finish(b)
+		fmt.Fprintln(programs.In, "go")
+		programs.Line()
+		programs.Finish()
 		<-time.After(30 * time.Second)
 		b.ReportMetric(used(), "B/lock-given-back")
 	}

@@ -97,7 +97,7 @@ func startLink(b *testing.B, mode string, receive func([]node.Packet)) *end {
 	if err != nil {
 		b.Fatal(err)
 	}
-	fmt.Fprintf(c.in, "%s\n%s\n", t.Addr(), mode)
+	fmt.Fprintf(c.In, "%s\n%s\n", t.Addr(), mode)
 	e := &end{up: make(chan struct{}), receive: receive}
 	if err := t.Start(e); err != nil {
 		b.Fatal(err)
@@ -112,7 +112,7 @@ func startLink(b *testing.B, mode string, receive func([]node.Packet)) *end {
 func BenchmarkLinkPingPong(b *testing.B) {
 	back := make(chan struct{}, 1)
 	e := startLink(b, "each", func([]node.Packet) { back <- struct{}{} })
-	plain := floor(b)
+	plain := startFloor(b)
 	base := max(b.N/2, 100)
 	before, err := measure(base, plain)
 	if err != nil {

@@ -202,7 +202,7 @@ func startSite(b *testing.B, secure bool) (s site) {
 		s.crew, s.sockets = append(s.crew, enroll(b, "voter", task)), append(s.sockets, local.UnixPrefix+task.Socket)
 	}
 	for _, voter := range s.crew {
-		s.ports = append(s.ports, voter.line(b))
+		s.ports = append(s.ports, voter.Line())
 	}
 	return s
 }
@@ -292,7 +292,7 @@ func BenchmarkScaleCrash(b *testing.B) {
 	programs := crew{enroll(b, "programs", programsTask{Addr: strings.Join(s.ports, ","), TLS: s.tls, Programs: n, Locks: n})}
 	programs.ask(b, "hold")
 	<-time.After(conch.DefaultTTL)
-	if err := s.crew[0].cmd.Process.Kill(); err != nil {
+	if err := s.crew[0].Process.Kill(); err != nil {
 		b.Fatal(err)
 	}
 	<-time.After(2 * conch.DefaultTTL)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // leaveNote leaves a note of so many bytes with a lock.
@@ -28,10 +29,10 @@ func BenchmarkSetNote(b *testing.B) {
 }
 
 func benchmarkSetNote(b *testing.B, dir func() string) {
-	roundTrip := floor(b)
+	roundTrip := startFloor(b)
 	floorWay := measureFloor(b, roundTrip)
 	config := conch.Config{Peers: addresses(b, 3)}
-	var others []*child
+	var others []*child.Process
 	for i, name := range []string{"b", "c"} {
 		config.Name, config.Dir = name, dir()
 		others = append(others, startPeer(b, i+1, peerTask{Config: config}))
@@ -66,6 +67,6 @@ func benchmarkSetNote(b *testing.B, dir func() string) {
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(float64(took.quantile(0.5))/float64(2*floorWay.quantile(0.5)), "p50/round-trip")
 	for _, p := range others {
-		p.finish(b)
+		p.Finish()
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay"
 	"github.com/conchlock/conch/internal/lab/sim"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // memberTurns is how often each peer of BenchmarkScalePeers takes the one lock.
@@ -94,16 +95,16 @@ func ownUse() (sockets, kib int, err error) {
 }
 
 // askMembers gives all peers a command, if there is one, and returns their reports.
-func askMembers(b *testing.B, peers []*child, command string) (reports []memberReport, connections float64) {
+func askMembers(b *testing.B, peers []*child.Process, command string) (reports []memberReport, connections float64) {
 	b.Helper()
 	for _, p := range peers {
-		if _, err := io.WriteString(p.in, command); err != nil {
+		if _, err := io.WriteString(p.In, command); err != nil {
 			b.Fatal(err)
 		}
 	}
 	reports = make([]memberReport, len(peers))
 	for i, p := range peers {
-		if err := json.Unmarshal([]byte(p.line(b)), &reports[i]); err != nil {
+		if err := json.Unmarshal([]byte(p.Line()), &reports[i]); err != nil {
 			b.Fatal(err)
 		}
 		connections += float64(reports[i].Sockets) / 2
@@ -126,7 +127,7 @@ func BenchmarkScalePeers(b *testing.B) {
 	for _, addr := range addresses(b, 3+others) {
 		config.Peers[fmt.Sprint("p", len(config.Peers))] = addr
 	}
-	peers := make([]*child, len(config.Peers))
+	peers := make([]*child.Process, len(config.Peers))
 	for i := range peers {
 		config.Name = fmt.Sprint("p", i)
 		task, err := json.Marshal(config)
@@ -134,7 +135,7 @@ func BenchmarkScalePeers(b *testing.B) {
 			b.Fatal(err)
 		}
 		peers[i] = startChild(b, "member", taskEnv+"="+string(task))
-		defer peers[i].finish(b)
+		defer peers[i].Finish()
 	}
 	askMembers(b, peers, "")
 	idle, connections := askMembers(b, peers, "report\n")

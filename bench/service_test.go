@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
+	"github.com/conchlock/conch/internal/testkit/child"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -76,8 +77,8 @@ func servedChild(in io.Reader, out io.Writer) error {
 func startServed(b *testing.B, machine int, task peerTask) (addr string) {
 	b.Helper()
 	c := startOn(b, task.core(machine), "served", task.env(b))
-	b.Cleanup(func() { c.finish(b) })
-	return c.line(b)
+	b.Cleanup(c.Finish)
+	return c.Line()
 }
 
 // emptyCall is a unary call over HTTP/2 that does nothing.
@@ -231,13 +232,13 @@ func benchmarkWaiting(b *testing.B, task waitersTask) {
 		b.Fatal(err)
 	}
 	programs := startChild(b, "waiters", taskEnv+"="+string(text))
-	if line := programs.line(b); line != "connected" {
+	if line := programs.Line(); line != "connected" {
 		b.Fatal(line)
 	}
 	heap1, stacks1 := footprint()
 	goroutines := runtime.NumGoroutine()
-	fmt.Fprintln(programs.in, "go")
-	programs.line(b)
+	fmt.Fprintln(programs.In, "go")
+	programs.Line()
 	for waiting := 0; waiting < task.Sessions; runtime.Gosched() {
 		waiting = 0
 		for _, l := range s.Status().Locks {
@@ -251,7 +252,7 @@ func benchmarkWaiting(b *testing.B, task waitersTask) {
 	b.ReportMetric((stacks2-stacks1)/1024/float64(task.Sessions), "KiB-stack/session")
 	b.ReportMetric((heap2-heap1+stacks2-stacks1)/1024/float64(task.Sessions), "KiB/session")
 	b.ReportMetric(float64(runtime.NumGoroutine()-goroutines)/float64(task.Sessions), "goroutines/session")
-	programs.finish(b)
+	programs.Finish()
 }
 
 // askEnv tells a child whose role is peer to ask a served peer, as a program does.
@@ -277,11 +278,11 @@ func BenchmarkServedHandoff(b *testing.B) {
 }
 
 func benchmarkServedHandoff(b *testing.B, task peerTask) {
-	plain, stream := socket(b), floor(b)
+	plain, stream := socket(b), startFloor(b)
 	socketWay, streamWay := measureFloor(b, plain), measureFloor(b, stream)
 	own := handoffs(b, compete(b, 2, task))
 	peers := addresses(b, 2)
-	var programs []*child
+	var programs []*child.Process
 	for machine, name := range []string{"a", "b"} {
 		task.Config = conch.Config{Name: name, Peers: peers}
 		addr := startServed(b, machine, task)

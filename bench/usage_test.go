@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // cost is what a child process has used so far. It is read from /proc, so it needs Linux.
@@ -77,19 +79,19 @@ func field(text string, i int) float64 {
 }
 
 // crew are child processes that answer commands.
-type crew []*child
+type crew []*child.Process
 
 // ask gives all of them a command, and returns their answers.
 func (c crew) ask(b *testing.B, command string) []cost {
 	b.Helper()
 	for _, member := range c {
-		if _, err := fmt.Fprintln(member.in, command); err != nil {
+		if _, err := fmt.Fprintln(member.In, command); err != nil {
 			b.Fatal(err)
 		}
 	}
 	costs := make([]cost, len(c))
 	for i, member := range c {
-		if err := json.Unmarshal([]byte(member.line(b)), &costs[i]); err != nil {
+		if err := json.Unmarshal([]byte(member.Line()), &costs[i]); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -121,7 +123,7 @@ func (c crew) watch(b *testing.B, d time.Duration) (u upkeep) {
 const crewTime = 2 * time.Minute
 
 // enroll starts a child process that answers commands, and is killed when the benchmark ends.
-func enroll(b *testing.B, role string, task any) *child {
+func enroll(b *testing.B, role string, task any) *child.Process {
 	b.Helper()
 	if runtime.GOOS != "linux" {
 		b.Skip("it reads /proc")
@@ -131,12 +133,7 @@ func enroll(b *testing.B, role string, task any) *child {
 		b.Fatal(err)
 	}
 	c := startChild(b, role, taskEnv+"="+string(text))
-	kill := func() { _ = c.cmd.Process.Kill() } // An orderly end would take longer than the benchmark.
-	limit := time.AfterFunc(crewTime, kill)
-	b.Cleanup(func() {
-		limit.Stop()
-		kill()
-		_ = c.cmd.Wait()
-	})
+	limit := time.AfterFunc(crewTime, c.Kill)
+	b.Cleanup(func() { limit.Stop() })
 	return c
 }

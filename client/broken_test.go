@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,22 +18,17 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/mux"
 	"github.com/conchlock/conch/internal/service"
+	"github.com/conchlock/conch/internal/testkit/proxy"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
-// proxy stands between a client and its peer, and breaks their connections.
-type proxy struct {
-	m  *machine
-	to string
-
-	mu    sync.Mutex
-	conns []net.Conn
-	shut  bool
-	tries int  // while it was shut
-	older bool // the peer behind it knows no short way
-	asked bool // for the short way
-	plain bool // the peer behind it knows no notes
-	late  *late
+// middle is a proxy between a client and its peer. It can also make the peer look older.
+type middle struct {
+	*proxy.Proxy
+	older atomic.Bool // The peer does not know the upgrade to frames.
+	asked atomic.Bool // A client has asked for that upgrade.
+	plain atomic.Bool // The peer has no notes.
+	late  atomic.Pointer[late]
 }
 
 // late is the next thing that a program says over a connection which breaks then, and that
@@ -45,18 +41,19 @@ type late struct {
 
 // forward is where a proxy's program speaks to its peer.
 type forward struct {
-	p         *proxy
+	p         *middle
 	near, far net.Conn
 }
 
 func (f forward) Write(b []byte) (int, error) {
-	f.p.mu.Lock()
-	l := f.p.late
-	f.p.late = nil
-	if f.p.plain {
+	if f.p.plain.Load() {
 		b = bytes.ReplaceAll(b, []byte("Locks/Recall"), []byte("Locks/Unread"))
 	}
-	f.p.mu.Unlock()
+	if f.p.older.Load() && bytes.Contains(b, []byte(mux.Path)) {
+		f.p.asked.Store(true)
+		b = bytes.ReplaceAll(b, []byte(mux.Path), []byte("/conch/0"))
+	}
+	l := f.p.late.Swap(nil)
 	if l == nil {
 		return f.far.Write(b)
 	}
@@ -69,64 +66,22 @@ func (f forward) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func (m *machine) newProxy(to string) (*proxy, string) {
-	p := &proxy{m: m, to: strings.TrimPrefix(to, "unix:")}
-	addr := to + "-proxy"
-	l := m.listen(addr)
-	go func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go p.carry(conn)
-		}
-	}()
+// newProxy returns a proxy for the peer at an address, and the address of the proxy.
+func (m *machine) newProxy(to string) (*middle, string) {
+	p, addr := new(middle), to+"-proxy"
+	p.Proxy = proxy.New(m.listen(addr), proxy.Config{
+		Dial: func() (net.Conn, error) {
+			return m.connect(context.Background(), "unix", strings.TrimPrefix(to, "unix:"))
+		},
+		Intercept: func(near, far net.Conn) io.Writer { return forward{p, near, far} },
+	})
 	return p, addr
 }
 
-func (p *proxy) carry(near net.Conn) {
-	far, err := p.m.connect(context.Background(), "unix", p.to)
-	if err == nil {
-		defer far.Close()
-	}
-	p.mu.Lock()
-	if err != nil || p.shut {
-		p.tries++
-		p.mu.Unlock()
-		near.Close()
-		return
-	}
-	p.conns = append(p.conns, near, far)
-	older := p.older
-	p.mu.Unlock()
-	go func() {
-		_, _ = io.Copy(near, far)
-		near.Close()
-	}()
-	if older {
-		first := make([]byte, 1024)
-		n, err := near.Read(first)
-		if err != nil {
-			far.Close()
-			return
-		}
-		p.mu.Lock()
-		p.asked = p.asked || bytes.Contains(first[:n], []byte(mux.Path))
-		p.mu.Unlock()
-		far.Write(bytes.ReplaceAll(first[:n], []byte(mux.Path), []byte("/conch/0")))
-	}
-	io.Copy(forward{p, near, far}, near)
-}
-
-// cut breaks all connections; shut lets no new one come.
-func (p *proxy) cut(shut bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, c := range p.conns {
-		c.Close()
-	}
-	p.conns, p.shut = nil, shut
+// cut breaks all connections, and sets whether new ones are refused.
+func (p *middle) cut(refuse bool) {
+	p.Set(func(f *proxy.Faults) { f.Refuse = refuse })
+	p.Break()
 }
 
 // A broken connection costs neither a hold nor a place in the queue.
@@ -204,11 +159,9 @@ func TestCutOff(t *testing.T) {
 		if hold.Context().Err() == nil {
 			t.Error("two believe that they are inside")
 		}
-		p.mu.Lock()
-		if p.tries > 25 { // in a second: often at first, then less and less
-			t.Errorf("the peer that does not answer was called %d times", p.tries)
+		if p.Refused() > 25 { // in a second: often at first, then less and less
+			t.Errorf("the peer that does not answer was called %d times", p.Refused())
 		}
-		p.mu.Unlock()
 		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
 			t.Errorf("Unlock: %v", err)
 		}
@@ -259,9 +212,7 @@ func TestLateCall(t *testing.T) {
 		p, through := m.newProxy(addr)
 		ours, theirs := m.dial(client.Config{Addr: through}), m.dial(client.Config{Addr: addr})
 		l := &late{make(chan struct{}), make(chan struct{}), make(chan struct{})}
-		p.mu.Lock()
-		p.late = l
-		p.mu.Unlock()
+		p.late.Store(l)
 		hold, err := ours.Mutex("x").Lock(t.Context())
 		if err != nil {
 			t.Fatal(err)

@@ -146,10 +146,10 @@ func TestOlderPeer(t *testing.T) {
 				time.Sleep(time.Millisecond)
 			}
 			p, through := m.newProxy(addr)
-			p.older = true
+			p.older.Store(true)
 			list = append(list, m.dial(client.Config{Addr: through}))
 			synctest.Wait()
-			if !p.asked {
+			if !p.asked.Load() {
 				t.Error("nobody has asked for the short way, so this test tries nothing")
 			}
 		}

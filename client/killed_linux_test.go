@@ -1,16 +1,15 @@
 package client_test
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/pulse"
 )
 
@@ -40,43 +39,21 @@ func ask(addr string, alone bool) any {
 	return hold.Deadline().UnixNano()
 }
 
-// program is one that asks for lock x, in a process of its own.
-type program struct {
-	*exec.Cmd
-	out *bufio.Scanner
-}
-
-func startProgram(t *testing.T, addr string) *program {
+// startProgram starts a process that asks for lock x.
+func startProgram(t *testing.T, addr string) *child.Process {
 	t.Helper()
-	p := &program{Cmd: exec.Command(os.Args[0])}
-	p.Env = append(os.Environ(), askEnv+"="+addr)
-	out, err := p.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.kill)
-	p.out = bufio.NewScanner(out)
-	if p.out.Scan(); p.out.Text() != "asks" {
-		t.Fatalf("the program says %q", p.out.Text())
-	}
+	p := child.Start(t, child.Self(), askEnv+"="+addr)
+	p.Expect("asks")
 	return p
 }
 
-func (p *program) kill() {
-	p.Process.Kill()
-	p.Wait()
-}
-
-// holds waits until the program has the lock, and returns until when.
-func (p *program) holds(t *testing.T) time.Time {
+// heldUntil waits until the program has the lock, and returns until when.
+func heldUntil(t *testing.T, p *child.Process) time.Time {
 	t.Helper()
 	var at int64
-	p.out.Scan()
-	if _, err := fmt.Sscan(p.out.Text(), &at); err != nil {
-		t.Fatalf("the program says %q", p.out.Text())
+	line := p.Line()
+	if _, err := fmt.Sscan(line, &at); err != nil {
+		t.Fatalf("the program says %q", line)
 	}
 	return time.Unix(0, at)
 }
@@ -94,7 +71,7 @@ func TestKilled(t *testing.T) {
 		}
 		p := startProgram(t, addrs[0])
 		awaitWaiters(t, peers[0], "x", 1)
-		p.kill()
+		p.Kill()
 		awaitWaiters(t, peers[0], "x", 0)
 		if err := hold.Unlock(); err != nil {
 			t.Error(err)
@@ -103,15 +80,15 @@ func TestKilled(t *testing.T) {
 	t.Run("who holds, and was alone", func(t *testing.T) {
 		_, addrs := peersOf(t, 1, time.Hour)
 		p := startProgram(t, "alone "+addrs[0])
-		p.holds(t)
-		p.kill()
+		heldUntil(t, p)
+		p.Kill()
 		enters(t, dial(t, client.Config{Addr: addrs[0]}), "x")
 	})
 	t.Run("who holds", func(t *testing.T) {
 		_, addrs := peersOf(t, 1, time.Second)
 		p := startProgram(t, addrs[0])
-		until := p.holds(t)
-		p.kill()
+		until := heldUntil(t, p)
+		p.Kill()
 		enters(t, dial(t, client.Config{Addr: addrs[0]}), "x")
 		if early := time.Until(until); early > 0 {
 			t.Errorf("somebody else enters %s before its lease ends, and its children may be at work", early)

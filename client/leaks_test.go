@@ -80,9 +80,7 @@ func TestBrokenUnlockIsTold(t *testing.T) {
 				t.Fatal(err)
 			}
 			l := &late{make(chan struct{}), make(chan struct{}), make(chan struct{})}
-			p.mu.Lock()
-			p.late = l
-			p.mu.Unlock()
+			p.late.Store(l)
 			if err := hold.Unlock(); err != nil {
 				t.Error(err)
 			}

@@ -39,9 +39,7 @@ func testLossIsCounted(t *testing.T, l *late) {
 	addr := m.alone(conch.Config{Observer: ended})
 	p, through := m.newProxy(addr)
 	c := m.dial(client.Config{Addr: through, TTL: time.Second})
-	p.mu.Lock()
-	p.late = l
-	p.mu.Unlock()
+	p.late.Store(l)
 	hold, err := c.Mutex("x").Lock(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -50,9 +50,7 @@ func TestNoteOfOlderPeer(t *testing.T) {
 		m := newMachine(t)
 		addr := m.alone(conch.Config{TTL: time.Minute})
 		p, through := m.newProxy(addr)
-		p.mu.Lock()
-		p.plain = true
-		p.mu.Unlock()
+		p.plain.Store(true)
 		hold, err := m.dial(client.Config{Addr: through}).Mutex("x").Lock(t.Context())
 		if err != nil {
 			t.Fatal(err)

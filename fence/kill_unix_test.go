@@ -3,18 +3,17 @@
 package fence
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -75,41 +74,20 @@ func writeUntilKilled(dir string) error {
 	}
 }
 
-// child is a process that writes.
-type child struct {
-	cmd   *exec.Cmd
-	lines *bufio.Scanner
-	log   *strings.Builder
-}
-
-func startChild(t *testing.T, dir string) *child {
+// startWriter starts a process that writes, and prints a line each time.
+func startWriter(t *testing.T, dir string) *child.Process {
 	t.Helper()
-	c := &child{cmd: exec.Command(os.Args[0]), log: new(strings.Builder)}
-	c.cmd.Env = append(os.Environ(), childEnv+"="+dir)
-	c.cmd.Stderr = c.log
-	out, err := c.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.lines = bufio.NewScanner(out)
-	if err := c.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return child.Start(t, child.Self(), childEnv+"="+dir)
 }
 
-// kill ends the process after some more writes, in the middle of another.
-func (c *child) kill(t *testing.T, after int) {
+// killWriter ends the process after some more writes, in the middle of another.
+func killWriter(t *testing.T, p *child.Process, after int) {
 	t.Helper()
 	for range after {
-		if !c.lines.Scan() {
-			break
-		}
+		p.Line()
 	}
-	c.cmd.Process.Kill()
-	c.cmd.Wait()
-	if c.log.Len() > 0 {
-		t.Error(c.log)
+	if p.Kill(); p.Err.Len() > 0 {
+		t.Error(&p.Err)
 	}
 }
 
@@ -121,11 +99,11 @@ func TestKill(t *testing.T) {
 	dir := t.TempDir()
 	log, whole := open(t, filepath.Join(dir, "log")), open(t, filepath.Join(dir, "whole"))
 	rng := rand.New(rand.NewPCG(1, 1))
-	writers := [2]*child{startChild(t, dir), startChild(t, dir)}
-	kills := longtest.Pick(12, 60, 60)
+	writers := [2]*child.Process{startWriter(t, dir), startWriter(t, dir)}
+	kills := 60
 	last, written := Token(0), 0
 	for i := range kills {
-		writers[i%2].kill(t, 1+rng.IntN(5))
+		killWriter(t, writers[i%2], 1+rng.IntN(5))
 		tokens, highest := readLog(t, log)
 		for _, token := range tokens[written:] {
 			if token < last {
@@ -137,10 +115,10 @@ func TestKill(t *testing.T) {
 			t.Fatalf("%d was written, and %d is the highest", last, highest)
 		}
 		checkWhole(t, whole)
-		writers[i%2] = startChild(t, dir)
+		writers[i%2] = startWriter(t, dir)
 	}
 	for _, w := range writers {
-		w.kill(t, 1)
+		killWriter(t, w, 1)
 	}
 	t.Logf("%d processes were killed while they wrote %d times, with tokens up to %d", kills, written, last)
 }

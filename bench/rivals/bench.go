@@ -74,7 +74,7 @@ func (b *bench) measure(d *distance) error {
 }
 
 // turns gives each service one turn, and measures the floor before each.
-func (b *bench) turns(d *distance, f *floor, scenarios []scenario, round int) error {
+func (b *bench) turns(d *distance, f *distantFloor, scenarios []scenario, round int) error {
 	for _, c := range d.clusters {
 		fmt.Fprintf(os.Stderr, "%v apart, turn %d of %d: %s\n", d.trip, round+1, b.rounds+1, c.name)
 		trip, err := f.roundTrip()

@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/conchlock/conch/bench/internal/floor"
 )
 
 func main() {
@@ -28,7 +30,7 @@ func run(args []string) error {
 	if len(args) > 0 {
 		switch args[0] {
 		case "floor":
-			return floorMain()
+			return floor.Serve(os.Stdin, os.Stdout)
 		case "etcd":
 			return etcdMain(args)
 		case "olric":

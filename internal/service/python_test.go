@@ -3,14 +3,13 @@
 package service
 
 import (
-	"bufio"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"testing"
 
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // A Python program gets locks again after its peer was restarted, and a forked child gives
@@ -26,7 +25,7 @@ func TestPythonGoesOn(t *testing.T) {
 	}
 	peer := join(t)
 	first, path := serve(t, peer)
-	p := exec.Command(python, "-c", `
+	program := exec.Command(python, "-c", `
 from conch import *
 c = Conch(ttl=60)
 with c.lock("x") as hold:
@@ -45,31 +44,8 @@ input()
 c.lock("x", wait=0).release()
 print("again")
 `)
-	p.Env = append(os.Environ(), "CONCH_ADDR=unix:"+path, "PYTHONPATH=../../examples/python", "PYTHONDONTWRITEBYTECODE=1")
-	p.Stderr = os.Stderr
-	in, err := p.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := p.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { p.Process.Kill(); p.Wait() }()
-	lines := bufio.NewReader(out)
-	says := func(want string) {
-		t.Helper()
-		if line, err := lines.ReadString('\n'); line != want+"\n" {
-			t.Fatalf("the program says %q, want %q: %v", line, want, err)
-		}
-	}
-	says("note: b'' None b'row 17'")
-	says("child: 0")
-	says("held")
-	says("restart")
+	p := child.Start(t, program, "CONCH_ADDR=unix:"+path, "PYTHONPATH=../../examples/python", "PYTHONDONTWRITEBYTECODE=1")
+	p.Expect("note: b'' None b'row 17'", "child: 0", "held", "restart")
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +56,7 @@ print("again")
 	second := New(peer)
 	second.Serve(l)
 	defer second.Close()
-	fmt.Fprintln(in)
-	says("again")
-	io.Copy(io.Discard, lines)
+	fmt.Fprintln(p.In)
+	p.Expect("again")
+	p.Wait()
 }

@@ -2,8 +2,10 @@ package transport_test
 
 import (
 	"fmt"
+	"net"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/testkit/certstest"
 	"github.com/conchlock/conch/internal/testkit/linktest"
+	"github.com/conchlock/conch/internal/testkit/proxy"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
 )
@@ -18,26 +21,48 @@ import (
 // network is real gRPC over loopback, with a proxy on each way.
 type network struct {
 	t        *testing.T
-	ways     map[[2]algo.PeerName]*proxy
+	ways     map[[2]algo.PeerName]*way
 	unlisted map[algo.PeerName]bool
 
 	authority *certstest.Authority // nil: connections are not encrypted
 }
 
+// way is the proxy between one peer and another.
+type way struct {
+	*proxy.Proxy
+	target atomic.Value // the address of the other peer, a string; empty while it is down
+}
+
+func newWay(t *testing.T) *way {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := new(way)
+	w.Proxy = proxy.New(listener, proxy.Config{Dial: func() (net.Conn, error) {
+		target, _ := w.target.Load().(string)
+		if target == "" {
+			return nil, net.ErrClosed
+		}
+		return net.Dial("tcp", target)
+	}})
+	return w
+}
+
 var names = []algo.PeerName{"a", "b", "c"}
 
 func newNetwork(t *testing.T) *network {
-	n := &network{t: t, ways: make(map[[2]algo.PeerName]*proxy), unlisted: make(map[algo.PeerName]bool)}
+	n := &network{t: t, ways: make(map[[2]algo.PeerName]*way), unlisted: make(map[algo.PeerName]bool)}
 	for _, from := range names {
 		for _, to := range names {
 			if from != to {
-				n.ways[[2]algo.PeerName{from, to}] = newProxy(t)
+				n.ways[[2]algo.PeerName{from, to}] = newWay(t)
 			}
 		}
 	}
 	t.Cleanup(func() {
 		for _, p := range n.ways {
-			p.close()
+			p.Close()
 		}
 	})
 	return n
@@ -52,7 +77,7 @@ func (n *network) config(c link.Config) transport.Config {
 			continue
 		}
 		if p := n.ways[[2]algo.PeerName{c.Self, name}]; p != nil {
-			peers[name] = p.addr()
+			peers[name] = p.Addr()
 		} else if name != c.Self {
 			peers[name] = "127.0.0.1:1"
 		}
@@ -78,16 +103,16 @@ func (n *network) Transport(cfg link.Config, stray bool) linktest.Transport {
 		n.t.Fatal(err)
 	}
 	if !stray {
-		n.to(cfg.Self, func(p *proxy) { p.target = t.Addr().String() })
+		n.lead(cfg.Self, t.Addr().String())
 	}
 	return t
 }
 
-// to changes every way to a peer.
-func (n *network) to(name algo.PeerName, f func(*proxy)) {
-	for way, p := range n.ways {
-		if way[1] == name {
-			p.change(func() { f(p) })
+// lead makes every way to a peer end at an address, or refuse new connections if that is empty.
+func (n *network) lead(name algo.PeerName, addr string) {
+	for ends, w := range n.ways {
+		if ends[1] == name {
+			w.target.Store(addr)
 		}
 	}
 }
@@ -95,7 +120,7 @@ func (n *network) to(name algo.PeerName, f func(*proxy)) {
 func (n *network) Unlist(name algo.PeerName) { n.unlisted[name] = true }
 
 func (n *network) Where(from, to algo.PeerName) string {
-	return n.ways[[2]algo.PeerName{from, to}].addr()
+	return n.ways[[2]algo.PeerName{from, to}].Addr()
 }
 
 func (n *network) Address(t linktest.Transport) string {
@@ -103,32 +128,26 @@ func (n *network) Address(t linktest.Transport) string {
 }
 
 func (n *network) Cut(from, to algo.PeerName) {
-	p := n.ways[[2]algo.PeerName{from, to}]
-	p.change(func() { p.cut = true; p.breakLocked() })
+	n.ways[[2]algo.PeerName{from, to}].Set(func(f *proxy.Faults) { f.Refuse = true })
 }
 
 func (n *network) CutAfter(from, to algo.PeerName, units int) {
-	p := n.ways[[2]algo.PeerName{from, to}]
-	p.change(func() { p.budget = units })
+	n.ways[[2]algo.PeerName{from, to}].Set(func(f *proxy.Faults) { f.BreakAfter = units })
 }
 
 func (n *network) Stall(from, to algo.PeerName) {
-	p := n.ways[[2]algo.PeerName{from, to}]
-	p.change(func() { p.stall = true })
+	n.ways[[2]algo.PeerName{from, to}].Set(func(f *proxy.Faults) { f.Stall = true })
 }
 
 func (n *network) Heal(from, to algo.PeerName) {
-	p := n.ways[[2]algo.PeerName{from, to}]
-	p.change(func() { p.cut, p.stall, p.budget = false, false, -1 })
+	n.ways[[2]algo.PeerName{from, to}].Set(func(f *proxy.Faults) { *f = proxy.Faults{} })
 }
 
 func (n *network) Crash(name algo.PeerName) {
-	for way, p := range n.ways {
-		switch name {
-		case way[0]:
-			p.breakConns()
-		case way[1]:
-			p.change(func() { p.target = ""; p.breakLocked() })
+	n.lead(name, "")
+	for ends, w := range n.ways {
+		if ends[0] == name || ends[1] == name {
+			w.Break()
 		}
 	}
 }

@@ -48,7 +48,7 @@ func TestRenewal(t *testing.T) {
 	cfg := n.config(linktest.Config("a", 1))
 	cfg.Logger = slog.New(slog.NewTextHandler(&said, nil))
 	tr, a := start(t, cfg)
-	n.to("a", func(p *proxy) { p.target = tr.Addr().String() })
+	n.lead("a", tr.Addr().String())
 	b, _ := linktest.Start(t, n, linktest.Config("b", 1), false)
 	a.WaitUp("b")
 	b.WaitUp("a")
@@ -81,7 +81,7 @@ func TestRenewal(t *testing.T) {
 
 	issue(n.authority, "a", 2*time.Hour)
 	issue(n.authority, "b", 4*time.Hour)
-	n.to("b", func(p *proxy) { p.target = "" }) // who connects from now on is turned away
+	n.lead("b", "") // who connects from now on is turned away
 	renew("b cannot be reached again", now, 3*time.Hour)
 	said.until("a connection cannot be renewed, and goes on as it is")
 	for h, p := range map[*linktest.Handler]linktest.Peer{a: a.Peer("b"), b: b.Peer("a")} {
@@ -117,10 +117,10 @@ func TestRefusedConnection(t *testing.T) {
 			cfgB := n.config(linktest.Config("b", 1))
 			cfgB.Logger = slog.New(slog.NewTextHandler(&said, nil))
 			trB, b := start(t, cfgB)
-			n.to("b", func(p *proxy) { p.target = trB.Addr().String() })
+			n.lead("b", trB.Addr().String())
 			cfgA.Certs = source
 			trA, a := start(t, cfgA)
-			n.to("a", func(p *proxy) { p.target = trA.Addr().String() })
+			n.lead("a", trA.Addr().String())
 			a.Wait("b", "says "+c.atA, func(p *linktest.Peer) bool { return strings.Contains(strings.Join(p.Reasons, "\n"), c.atA) })
 			b.Wait("a", "says "+c.atB, func(p *linktest.Peer) bool { return strings.Contains(strings.Join(p.Reasons, "\n"), c.atB) })
 			said.until("refused a connection", c.atB)

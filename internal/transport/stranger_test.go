@@ -55,7 +55,7 @@ func TestStrangers(t *testing.T) {
 		}
 		silent.Close()
 	}()
-	n.to("a", func(p *proxy) { p.target = tr.Addr().String() })
+	n.lead("a", tr.Addr().String())
 	a.WaitUp("b")
 	b.WaitUp("a")
 	addr := tr.Addr().String()

@@ -3,9 +3,7 @@
 package ask
 
 import (
-	"bufio"
 	"encoding/json"
-	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -16,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // A peer whose file descriptors are used up goes on, keeps what its programs hold, and
@@ -31,23 +30,8 @@ func TestDescriptorsUsedUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	peer := exec.Command("sh", "-c", `ulimit -n 40 && exec "$@"`, "sh", os.Args[0], "peer", "--name", "a", "--peer", "a="+addrs[0], "--dir", dir, "--ttl", "1m", "--log-level", "off", "--log-format", "json") // a busy machine costs nobody a lease
-	out, err := peer.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	complaints, err := peer.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := peer.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { peer.Process.Kill(); peer.Wait() }()
-	if line, err := bufio.NewReader(out).ReadString('\n'); err != nil {
-		t.Fatalf("the peer says %q: %v", line, err)
-	}
-	go io.Copy(io.Discard, out)
+	peer := child.Start(t, exec.Command("sh", "-c", `ulimit -n 40 && exec "$@"`, "sh", os.Args[0], "peer", "--name", "a", "--peer", "a="+addrs[0], "--dir", dir, "--ttl", "1m", "--log-level", "off", "--log-format", "json")) // a busy machine costs nobody a lease
+	peer.Line()                                                                                                                                                                                                                // It serves.
 	socket := filepath.Join(dir, "conch.sock")
 	program, err := client.Dial(t.Context(), client.Config{Addr: "unix:" + socket, TTL: time.Minute})
 	if err != nil {
@@ -66,10 +50,9 @@ func TestDescriptorsUsedUp(t *testing.T) {
 		}
 		conns = append(conns, conn)
 	}
-	if line, err := bufio.NewReader(complaints).ReadString('\n'); !strings.Contains(line, "too many open files") || !json.Valid([]byte(line)) {
-		t.Fatalf("the peer says %q: %v", line, err)
+	if line := peer.ErrLine(); !strings.Contains(line, "too many open files") || !json.Valid([]byte(line)) {
+		t.Fatalf("the peer says %q", line)
 	}
-	go io.Copy(io.Discard, complaints)
 	for range 20 { // over connections that are there
 		h, err := program.Mutex("y").Lock(t.Context())
 		if err != nil {
@@ -82,8 +65,8 @@ func TestDescriptorsUsedUp(t *testing.T) {
 	for _, conn := range conns {
 		conn.Close()
 	}
-	if r := startLock(t, "unix:"+socket, "y", "--", "true"); r.end() != 0 {
-		t.Errorf("when there is room again: %s", r.err.String())
+	if r := startLock(t, "unix:"+socket, "y", "--", "true"); r.Wait() != 0 {
+		t.Errorf("when there is room again: %s", r.Err.String())
 	}
 	if err := hold.Unlock(); err != nil {
 		t.Errorf("what was held before: %v", err)

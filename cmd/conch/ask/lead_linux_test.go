@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // killPeer kills the peer in the background that has an address.
@@ -59,8 +59,8 @@ func TestLeadOutlivesPeer(t *testing.T) {
 	killPeer(t, addrs[0])
 	conchtest.Wait(t, "the next one", led(2))
 	r.Process.Signal(syscall.SIGTERM)
-	if code := r.end(); code != 128+int(syscall.SIGTERM) {
-		t.Errorf("exit %d\n%s", code, r.err.String())
+	if code := r.Wait(); code != 128+int(syscall.SIGTERM) {
+		t.Errorf("exit %d\n%s", code, r.Err.String())
 	}
 }
 
@@ -95,16 +95,17 @@ func TestLeadTerminalClosed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &lockRun{t: t, Cmd: exec.CommandContext(t.Context(), os.Args[0], "lead", "x", "--addr", addr, "--", "sh", "-c", `echo main >>"$0"; exec sleep 1000`, string(log))}
-	r.Stdin, r.SysProcAttr = terminal, &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	if err := errors.Join(r.Start(), terminal.Close()); err != nil {
+	cmd := child.Self("lead", "x", "--addr", addr, "--", "sh", "-c", `echo main >>"$0"; exec sleep 1000`, string(log))
+	cmd.Stdin, cmd.SysProcAttr = terminal, &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	r := child.Start(t, cmd)
+	if err := terminal.Close(); err != nil {
 		t.Fatal(err)
 	}
 	log.await(t, "main")
 	if err := hangUp(); err != nil {
 		t.Fatal(err)
 	}
-	if code := r.end(); code != 128+int(syscall.SIGHUP) {
+	if code := r.Wait(); code != 128+int(syscall.SIGHUP) {
 		t.Errorf("exit %d", code)
 	}
 }

@@ -3,9 +3,7 @@
 package ask
 
 import (
-	"bufio"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -16,6 +14,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -38,7 +37,7 @@ func TestLeadPassesOn(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	log := filepath.Join(t.TempDir(), "log")
-	var all []*lockRun
+	var all []*child.Process
 	for _, name := range []string{"one", "two"} {
 		all = append(all, startConch(t, addr, "elect", "x", "--shell", "--", "echo "+name+" begins >>"+log+"; echo "+name+" ends >>"+log+"; exit 3"))
 	}
@@ -48,10 +47,10 @@ func TestLeadPassesOn(t *testing.T) {
 	})
 	for _, r := range all {
 		r.Process.Signal(syscall.SIGTERM)
-		if code := r.end(); code != 128+int(syscall.SIGTERM) && code != 3 { // it may come while the command runs
-			t.Errorf("exit %d\n%s", code, r.err.String())
+		if code := r.Wait(); code != 128+int(syscall.SIGTERM) && code != 3 { // it may come while the command runs
+			t.Errorf("exit %d\n%s", code, r.Err.String())
 		}
-		if text := r.err.String(); !strings.Contains(text, "has ended with exit code 3; this machine is a candidate again in 1s") {
+		if text := r.Err.String(); !strings.Contains(text, "has ended with exit code 3; this machine is a candidate again in 1s") {
 			t.Errorf("it says %s", text)
 		}
 	}
@@ -81,12 +80,8 @@ func twoOfThree(t *testing.T) (addr string) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"a", "b"} { // and no c
-		p := exec.Command(os.Args[0], "peer", "--name", name, "--peer", "a="+addrs[0], "--peer", "b="+addrs[1], "--peer", "c="+addrs[2],
-			"--socket", filepath.Join(dir, name), "--log-level", "off")
-		if err := p.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { p.Process.Kill(); p.Wait() })
+		child.Start(t, child.Self("peer", "--name", name, "--peer", "a="+addrs[0], "--peer", "b="+addrs[1], "--peer", "c="+addrs[2],
+			"--socket", filepath.Join(dir, name), "--log-level", "off"))
 	}
 	conchtest.Wait(t, "the peer", func() bool { _, err := os.Stat(filepath.Join(dir, "a")); return err == nil })
 	return "unix:" + filepath.Join(dir, "a")
@@ -95,16 +90,9 @@ func twoOfThree(t *testing.T) (addr string) {
 // Whoever wants to run something once in a new cluster hears why nothing happens.
 func TestOnceWithoutVoter(t *testing.T) {
 	t.Parallel()
-	r := exec.Command(os.Args[0], "lock", "x", "--once", "k", "--addr", twoOfThree(t), "--", "true")
-	said, err := r.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := r.Start(); err != nil {
-		t.Fatal(err)
-	}
-	if line, err := bufio.NewReader(said).ReadString('\n'); !strings.Contains(line, `conch lock: waiting for voters that know whether "k" is done`) {
-		t.Errorf("it says %q, %v", line, err)
+	r := child.Start(t, child.Self("lock", "x", "--once", "k", "--addr", twoOfThree(t), "--", "true"))
+	if line := r.ErrLine(); !strings.Contains(line, `conch lock: waiting for voters that know whether "k" is done`) {
+		t.Errorf("it says %q", line)
 	}
 	r.Process.Signal(syscall.SIGTERM)
 	r.Wait()
@@ -120,8 +108,8 @@ func TestLeadBeforeNote(t *testing.T) {
 	r := startConch(t, addr, "lead", "x", "--note", "here", "--", "sh", "-c", "touch "+leads+"; exec sleep 1000")
 	conchtest.Wait(t, "the command to begin", func() bool { _, err := os.Stat(leads); return err == nil })
 	r.Process.Signal(syscall.SIGTERM)
-	if code := r.end(); code != 128+int(syscall.SIGTERM) {
-		t.Errorf("exit %d\n%s", code, r.err.String())
+	if code := r.Wait(); code != 128+int(syscall.SIGTERM) {
+		t.Errorf("exit %d\n%s", code, r.Err.String())
 	}
 }
 
@@ -147,8 +135,8 @@ func TestLeader(t *testing.T) {
 		t.Errorf("as JSON: %s", stdout)
 	}
 	r.Process.Signal(syscall.SIGTERM)
-	if code := r.end(); code != 7 {
-		t.Errorf("exit %d\n%s", code, r.err.String())
+	if code := r.Wait(); code != 7 {
+		t.Errorf("exit %d\n%s", code, r.Err.String())
 	}
 	for line, want := range map[string]string{
 		"leader x -- ./serve --fast": "conch lead x -- ./serve --fast\n",

@@ -4,7 +4,6 @@ package ask
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
@@ -19,44 +18,21 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
-// lockRun is one conch lock.
-type lockRun struct {
-	*exec.Cmd
-	t        *testing.T
-	out, err bytes.Buffer
-}
-
-func startLock(t *testing.T, addr string, args ...string) *lockRun {
+func startLock(t *testing.T, addr string, args ...string) *child.Process {
 	t.Helper()
 	return startConch(t, addr, append([]string{"lock"}, args...)...)
 }
 
-func startConch(t *testing.T, addr string, args ...string) *lockRun {
+// startConch starts a command that uses the peer at addr, and has no input.
+func startConch(t *testing.T, addr string, args ...string) *child.Process {
 	t.Helper()
-	r := &lockRun{Cmd: exec.Command(os.Args[0], args...), t: t}
-	r.WaitDelay = 10 * time.Second
-	r.Env = append(os.Environ(), "CONCH_ADDR="+addr)
-	r.Stdout, r.Stderr = &r.out, &r.err
-	if err := r.Start(); err != nil {
-		t.Fatal(err)
-	}
+	r := child.Start(t, child.Self(args...), "CONCH_ADDR="+addr)
+	_ = r.In.Close() // It is closed already if the command has ended.
 	return r
-}
-
-// end waits for its end, and returns the exit code as a shell has it.
-func (r *lockRun) end() int {
-	err := r.Wait()
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
-		r.t.Fatal(err)
-	}
-	if status := r.ProcessState.Sys().(syscall.WaitStatus); status.Signaled() {
-		return 128 + int(status.Signal())
-	}
-	return r.ProcessState.ExitCode()
 }
 
 // The command's exit code is conch lock's, and its environment says what it holds.
@@ -108,35 +84,18 @@ func TestLockExitCodes(t *testing.T) {
 			args[i] = strings.ReplaceAll(args[i], "\t", " ")
 		}
 		r := startLock(t, addr, args...)
-		if code := r.end(); code != tt.code || r.out.String() != tt.out || !strings.Contains(r.err.String(), tt.err) {
-			t.Errorf("conch lock %s: exit %d, want %d; stdout %q, stderr %q", tt.args, code, tt.code, r.out.String(), r.err.String())
+		if code := r.Wait(); code != tt.code || r.Out.String() != tt.out || !strings.Contains(r.Err.String(), tt.err) {
+			t.Errorf("conch lock %s: exit %d, want %d; stdout %q, stderr %q", tt.args, code, tt.code, r.Out.String(), r.Err.String())
 		}
 	}
 }
 
 // holding starts a command that holds x and has said so. It ends with its stdin.
-func holding(t *testing.T, addr string, flags ...string) (*lockRun, io.Closer) {
+func holding(t *testing.T, addr string, flags ...string) (*child.Process, io.Closer) {
 	t.Helper()
-	r := &lockRun{Cmd: exec.Command(os.Args[0], append(append([]string{"lock", "x"}, flags...), "--", "sh", "-c", "echo in; exec cat")...), t: t}
-	r.Env = append(os.Environ(), "CONCH_ADDR="+addr)
-	in, err := r.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := r.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Stderr = &r.err
-	if err := r.Start(); err != nil {
-		t.Fatal(err)
-	}
-	line, err := bufio.NewReader(out).ReadString('\n')
-	if line != "in\n" {
-		t.Fatalf("the command says %q: %v; %s", line, err, r.err.String())
-	}
-	t.Cleanup(func() { r.Process.Kill() })
-	return r, in
+	r := child.Start(t, child.Self(append(append([]string{"lock", "x"}, flags...), "--", "sh", "-c", "echo in; exec cat")...), "CONCH_ADDR="+addr)
+	r.Expect("in")
+	return r, r.In
 }
 
 // Who does not get the lock in time says so, with a code of its own.
@@ -150,22 +109,22 @@ func TestLockNotAcquired(t *testing.T) {
 		if len(flags) == 4 {
 			want = 5
 		}
-		if code := r.end(); code != want || r.out.Len() > 0 || !strings.Contains(r.err.String(), "not acquired") || !strings.Contains(r.err.String(), "; held at a for ") || !strings.Contains(r.err.String(), "process") {
-			t.Errorf("%v: exit %d, stdout %q, stderr %q", flags, code, r.out.String(), r.err.String())
+		if code := r.Wait(); code != want || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "not acquired") || !strings.Contains(r.Err.String(), "; held at a for ") || !strings.Contains(r.Err.String(), "process") {
+			t.Errorf("%v: exit %d, stdout %q, stderr %q", flags, code, r.Out.String(), r.Err.String())
 		}
 	}
 	for _, flag := range []string{"--try", "--wait=50ms"} {
-		if r := startLock(t, addr, "x", flag, "--code-not-acquired", "0", "--", "echo", "never"); r.end() != 0 || r.out.Len()+r.err.Len() > 0 {
-			t.Errorf("%s, and that is fine: %v, stdout %q, stderr %q", flag, r.ProcessState, r.out.String(), r.err.String())
+		if r := startLock(t, addr, "x", flag, "--code-not-acquired", "0", "--", "echo", "never"); r.Wait() != 0 || r.Out.Len()+r.Err.Len() > 0 {
+			t.Errorf("%s, and that is fine: %v, stdout %q, stderr %q", flag, r.ProcessState, r.Out.String(), r.Err.String())
 		}
 	}
 	r := startLock(t, addr, "x", "--", "echo", "at last")
 	in.Close()
-	if code := holder.end(); code != 0 {
-		t.Errorf("the holder ends with %d: %s", code, holder.err.String())
+	if code := holder.Wait(); code != 0 {
+		t.Errorf("the holder ends with %d: %s", code, holder.Err.String())
 	}
-	if code := r.end(); code != 0 || r.out.String() != "at last\n" {
-		t.Errorf("exit %d, %q, %q", code, r.out.String(), r.err.String())
+	if code := r.Wait(); code != 0 || r.Out.String() != "at last\n" {
+		t.Errorf("exit %d, %q, %q", code, r.Out.String(), r.Err.String())
 	}
 }
 
@@ -183,20 +142,15 @@ func TestLockLabel(t *testing.T) {
 		{[]string{"--shell", "--", "PASSWORD=hunter2", script}, ": /bin/sh"},
 		{[]string{"--label", "the nightly job", "--", "/bin/sh", "-c", script}, "the nightly job"},
 	} {
-		r := &lockRun{Cmd: exec.Command(os.Args[0], append([]string{"lock", "x"}, tt.args...)...), t: t}
-		r.Env = append(os.Environ(), "CONCH_ADDR="+addr, "SHELL=/bin/sh")
-		r.Stdout, r.Stderr = &r.out, &r.err
-		if err := r.Start(); err != nil {
-			t.Fatal(err)
-		}
-		code := r.end()
+		r := child.Start(t, exec.Command(os.Args[0], append([]string{"lock", "x"}, tt.args...)...), "CONCH_ADDR="+addr, "SHELL=/bin/sh")
+		code := r.Wait()
 		var v struct {
 			Locks []struct{ Holder struct{ Label string } }
 		}
-		if err := json.Unmarshal(r.out.Bytes(), &v); err != nil || code != 0 || len(v.Locks) != 1 {
-			t.Fatalf("%q: exit %d, %v: %s%s", tt.args, code, err, r.out.String(), r.err.String())
+		if err := json.Unmarshal(r.Out.Bytes(), &v); err != nil || code != 0 || len(v.Locks) != 1 {
+			t.Fatalf("%q: exit %d, %v: %s%s", tt.args, code, err, r.Out.String(), r.Err.String())
 		}
-		if got := v.Locks[0].Holder.Label; !strings.HasSuffix(got, tt.want) || strings.Contains(r.out.String(), "hunter2") {
+		if got := v.Locks[0].Holder.Label; !strings.HasSuffix(got, tt.want) || strings.Contains(r.Out.String(), "hunter2") {
 			t.Errorf("%q: the label is %q", tt.args, got)
 		}
 	}
@@ -229,8 +183,8 @@ func TestLockCommandOnly(t *testing.T) {
 	if r.Wait(); r.ProcessState.ExitCode() != 3 {
 		t.Errorf("the command: %v", r.ProcessState)
 	}
-	if next := startLock(t, addr, "x", "--wait", "1m", "--", "true"); next.end() != 0 {
-		t.Errorf("the next one: %s", next.err.String())
+	if next := startLock(t, addr, "x", "--wait", "1m", "--", "true"); next.Wait() != 0 {
+		t.Errorf("the next one: %s", next.Err.String())
 	}
 	io.WriteString(in, "still here\n")
 	if line, err := bufio.NewReader(out).ReadString('\n'); line != "still here\n" {
@@ -265,8 +219,8 @@ func TestLockKilled(t *testing.T) {
 	if _, err := lines.ReadByte(); err != io.EOF {
 		t.Errorf("somebody lives: %v", err)
 	}
-	if r := startLock(t, addr, "x", "--", "true"); r.end() != 0 {
-		t.Errorf("after the holder was killed: %s", r.err.String())
+	if r := startLock(t, addr, "x", "--", "true"); r.Wait() != 0 {
+		t.Errorf("after the holder was killed: %s", r.Err.String())
 	}
 }
 
@@ -290,8 +244,8 @@ func TestLockLost(t *testing.T) {
 			holder, _ := holding(t, addr, "--ttl", "8s", "--code-lost", "75")
 			began := time.Now()
 			peer.Process.Signal(sig)
-			if code := holder.end(); code != 75 || !strings.Contains(holder.err.String(), "was lost while the command ran") {
-				t.Errorf("exit %d after %s: %s", code, time.Since(began), holder.err.String())
+			if code := holder.Wait(); code != 75 || !strings.Contains(holder.Err.String(), "was lost while the command ran") {
+				t.Errorf("exit %d after %s: %s", code, time.Since(began), holder.Err.String())
 			}
 			peer.Process.Signal(syscall.SIGCONT)
 		})
@@ -306,12 +260,12 @@ func TestLockTakesPart(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := startLock(t, "unix:/nowhere", "x", "--name", "a", "--peer", "a="+addrs[0], "--", "sh", "-c", "echo $CONCH_LOCK")
-	if code := r.end(); code != 0 || r.out.String() != "x\n" {
-		t.Errorf("exit %d, %q, %q", code, r.out.String(), r.err.String())
+	if code := r.Wait(); code != 0 || r.Out.String() != "x\n" {
+		t.Errorf("exit %d, %q, %q", code, r.Out.String(), r.Err.String())
 	}
 	r = startLock(t, "unix:/nowhere", "x", "--name", "b", "--peer", "a="+addrs[0], "--", "true")
-	if code := r.end(); code != exit.Misused || !strings.Contains(r.err.String(), "b is not among the peers (a)") {
-		t.Errorf("exit %d, %q", code, r.err.String())
+	if code := r.Wait(); code != exit.Misused || !strings.Contains(r.Err.String(), "b is not among the peers (a)") {
+		t.Errorf("exit %d, %q", code, r.Err.String())
 	}
 }
 
@@ -329,16 +283,16 @@ func TestLockTraceparent(t *testing.T) {
 	} {
 		t.Setenv("TRACEPARENT", tt.env)
 		holder := startLock(t, addr, "x", "--", "sh", "-c", `printf '%s\n' "$TRACEPARENT"; exec `+os.Args[0]+" why x --json")
-		code := holder.end()
-		first, rest, _ := strings.Cut(holder.out.String(), "\n")
+		code := holder.Wait()
+		first, rest, _ := strings.Cut(holder.Out.String(), "\n")
 		var v struct {
 			Locks []struct{ Holder struct{ Trace string } }
 		}
 		if err := json.Unmarshal([]byte(rest), &v); err != nil || code != 0 || len(v.Locks) != 1 {
-			t.Fatalf("%q: exit %d, %v: %s%s", tt.env, code, err, holder.out.String(), holder.err.String())
+			t.Fatalf("%q: exit %d, %v: %s%s", tt.env, code, err, holder.Out.String(), holder.Err.String())
 		}
-		if got := v.Locks[0].Holder.Trace; first != tt.env || got != tt.want || !strings.Contains(holder.err.String(), tt.err) || tt.err == "" && holder.err.Len() > 0 {
-			t.Errorf("%q: the command has %q, others see %q; %s", tt.env, first, got, holder.err.String())
+		if got := v.Locks[0].Holder.Trace; first != tt.env || got != tt.want || !strings.Contains(holder.Err.String(), tt.err) || tt.err == "" && holder.Err.Len() > 0 {
+			t.Errorf("%q: the command has %q, others see %q; %s", tt.env, first, got, holder.Err.String())
 		}
 	}
 }
@@ -354,8 +308,8 @@ func TestLockCannotTell(t *testing.T) {
 	_, addr := conchtest.Alone(t, "--peer", "b="+silent.Addr().String())
 	for code, flags := range map[int][]string{exit.NotAcquired: nil, 0: {"--code-not-acquired", "0", "--and", "y"}} {
 		r := startLock(t, addr, append(append([]string{"x", "--try"}, flags...), "--", "echo", "never")...)
-		if r.end() != code || r.out.Len() > 0 || !strings.Contains(r.err.String(), "cannot tell whether it is free") {
-			t.Errorf("%v: %v, stdout %q, stderr %q", flags, r.ProcessState, r.out.String(), r.err.String())
+		if r.Wait() != code || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "cannot tell whether it is free") {
+			t.Errorf("%v: %v, stdout %q, stderr %q", flags, r.ProcessState, r.Out.String(), r.Err.String())
 		}
 	}
 }

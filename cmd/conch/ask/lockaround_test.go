@@ -3,15 +3,14 @@
 package ask
 
 import (
-	"bufio"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // An environment outlives the holds that it tells of, and may come from another cluster.
@@ -26,8 +25,8 @@ func TestLockInheritedEnvironment(t *testing.T) {
 		"x -- env CONCH_ADDR=" + other + " " + self + " lock x --wait 5m -- echo in",
 		"x -- env CONCH_ADDR=" + other + " " + self + " lock y -- " + self + " lock x -- echo in",
 	} {
-		if r := startLock(t, addr, strings.Fields(args)...); r.end() != 0 || r.out.String() != "in\n" {
-			t.Errorf("%s: %v, %s", args, r.ProcessState, r.err.String())
+		if r := startLock(t, addr, strings.Fields(args)...); r.Wait() != 0 || r.Out.String() != "in\n" {
+			t.Errorf("%s: %v, %s", args, r.ProcessState, r.Err.String())
 		}
 	}
 	late := exec.Command(self, "lock", "x", "--wait", "5m", "--", "echo", "in")
@@ -42,33 +41,14 @@ func TestLockInheritedEnvironment(t *testing.T) {
 func TestLockEnvironmentOfAnother(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
-	holder := exec.Command(os.Args[0], "lock", "x", "--", "sh", "-c", `echo "$CONCH_HELD_BY"; exec cat`)
-	holder.Env = append(os.Environ(), "CONCH_ADDR="+addr)
-	in, _ := holder.StdinPipe()
-	out, _ := holder.StdoutPipe()
-	if err := holder.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { in.Close(); holder.Wait() })
-	held, err := bufio.NewReader(out).ReadString('\n')
-	if err != nil {
-		t.Fatal(err)
-	}
-	next := exec.Command(os.Args[0], "lock", "x", "--", "true")
-	next.Env = append(os.Environ(), "CONCH_ADDR="+addr, aroundEnv+"="+held)
-	said, _ := next.StderrPipe()
-	if err := next.Start(); err != nil {
-		t.Fatal(err)
-	}
-	line, _ := bufio.NewReader(said).ReadString('\n')
+	holder := child.Start(t, child.Self("lock", "x", "--", "sh", "-c", `echo "$CONCH_HELD_BY"; exec cat`), "CONCH_ADDR="+addr)
+	next := child.Start(t, child.Self("lock", "x", "--", "true"), "CONCH_ADDR="+addr, aroundEnv+"="+holder.Line())
+	line := next.ErrLine()
 	if want := fmt.Sprintf("is held by process %d", holder.Process.Pid); !strings.Contains(line, want) {
 		t.Errorf("it says %q, want %q", line, want)
 	}
-	in.Close()
-	io.Copy(io.Discard, said)
-	if err := next.Wait(); err != nil {
-		t.Error(err)
-	}
+	holder.Finish()
+	next.Exits(0)
 }
 
 // A command that waits for the lock that is held for it ends the wait, also if it does not
@@ -83,8 +63,8 @@ func TestLockWaitsForItself(t *testing.T) {
 		"(" + self + " lock x --wait 1h -- true & )",
 	} {
 		r := startLock(t, addr, "x", "--", "sh", "-c", script)
-		if r.end(); !strings.Contains(r.err.String(), "it would wait for itself") {
-			t.Errorf("%s: %v, %s", script, r.ProcessState, r.err.String())
+		if r.Wait(); !strings.Contains(r.Err.String(), "it would wait for itself") {
+			t.Errorf("%s: %v, %s", script, r.ProcessState, r.Err.String())
 		}
 	}
 }

@@ -36,8 +36,8 @@ func TestLockOnce(t *testing.T) {
 	} {
 		args := append([]string{"x", label, program, "--shell"}, strings.Fields(tt.flags)...)
 		r := startLock(t, addr, append(args, "--", "echo '"+tt.flags+"' >>"+log+"; "+tt.command)...)
-		if code := r.end(); code != tt.code || r.out.Len()+r.err.Len() > 0 {
-			t.Errorf("conch lock %s: exit %d, want %d; %q, %q", tt.flags, code, tt.code, r.out.String(), r.err.String())
+		if code := r.Wait(); code != tt.code || r.Out.Len()+r.Err.Len() > 0 {
+			t.Errorf("conch lock %s: exit %d, want %d; %q, %q", tt.flags, code, tt.code, r.Out.String(), r.Err.String())
 		}
 	}
 	text, err := os.ReadFile(log)
@@ -67,11 +67,11 @@ func TestLockOnceToldToStop(t *testing.T) {
 		} else if err := r.Process.Signal(sig); err != nil {
 			t.Fatal(err)
 		}
-		if code := r.end(); code != 0 || !strings.Contains(r.err.String(), "does not count as done") {
-			t.Errorf("%s: exit %d, %s", name, code, r.err.String())
+		if code := r.Wait(); code != 0 || !strings.Contains(r.Err.String(), "does not count as done") {
+			t.Errorf("%s: exit %d, %s", name, code, r.Err.String())
 		}
-		if r = startLock(t, addr, "x", "--once", name, "--", "echo", "ran"); r.end() != 0 || r.out.String() != "ran\n" || r.err.Len() > 0 {
-			t.Errorf("after %s: %q, %q", name, r.out.String(), r.err.String())
+		if r = startLock(t, addr, "x", "--once", name, "--", "echo", "ran"); r.Wait() != 0 || r.Out.String() != "ran\n" || r.Err.Len() > 0 {
+			t.Errorf("after %s: %q, %q", name, r.Out.String(), r.Err.String())
 		}
 	}
 }
@@ -89,8 +89,8 @@ func TestLockOnceWarns(t *testing.T) {
 	} {
 		r := startLock(t, addr, strings.Fields(c.line)...)
 		has := func(text, want string) bool { return strings.Contains(text, want) && (text == "") == (want == "") }
-		if r.end() != 0 || !has(r.out.String(), c.out) || !has(r.err.String(), c.warning) {
-			t.Errorf("conch lock %s: %v, %q, %q", c.line, r.ProcessState, r.out.String(), r.err.String())
+		if r.Wait() != 0 || !has(r.Out.String(), c.out) || !has(r.Err.String(), c.warning) {
+			t.Errorf("conch lock %s: %v, %q, %q", c.line, r.ProcessState, r.Out.String(), r.Err.String())
 		}
 	}
 }

@@ -3,44 +3,26 @@
 package ask
 
 import (
-	"bufio"
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
-// job is a command that takes part itself, has the lock, and lasts until its stdin ends.
-type job struct {
-	*exec.Cmd
-	in io.Closer
-}
-
-func startJob(t *testing.T, lock string, flags []string, files ...*os.File) *job {
+// startJob starts a command that takes part itself, has the lock, and lasts until its stdin ends.
+func startJob(t *testing.T, lock string, flags []string, files ...*os.File) *child.Process {
 	t.Helper()
-	j := &job{Cmd: exec.Command(os.Args[0], append(append([]string{"lock", lock}, flags...), "--", "sh", "-c", "echo in; exec cat")...)}
-	j.ExtraFiles, j.Stderr = files, os.Stderr
-	j.in, _ = j.StdinPipe()
-	out, _ := j.StdoutPipe()
-	if err := j.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { j.end() })
-	if line, err := bufio.NewReader(out).ReadString('\n'); line != "in\n" {
-		t.Fatalf("the job for %s says %q: %v", lock, line, err)
-	}
-	return j
-}
-
-func (j *job) end() error {
-	j.in.Close()
-	return j.Wait()
+	cmd := child.Self(append(append([]string{"lock", lock}, flags...), "--", "sh", "-c", "echo in; exec cat")...)
+	cmd.ExtraFiles = files
+	job := child.Start(t, cmd)
+	job.Expect("in")
+	return job
 }
 
 // Jobs of one machine that take part themselves do not get in each other's way, and each ends
@@ -61,23 +43,19 @@ func TestLockJobsOverlap(t *testing.T) {
 	file.Close()
 	second := startJob(t, "y", flags)
 	r := startLock(t, "", append(append([]string{"x", "--try"}, flags...), "--", "true")...)
-	if code := r.end(); code != exit.NotAcquired || !strings.Contains(r.err.String(), "held at d for") {
-		t.Errorf("--try: exit %d, %s", code, r.err.String())
+	if code := r.Wait(); code != exit.NotAcquired || !strings.Contains(r.Err.String(), "held at d for") {
+		t.Errorf("--try: exit %d, %s", code, r.Err.String())
 	}
-	if err := first.end(); err != nil {
-		t.Errorf("the first job: %v", err)
-	}
+	first.Finish()
 	given.SetReadDeadline(time.Now().Add(time.Minute))
 	if _, err := io.ReadAll(given); err != nil {
 		t.Errorf("a file of the first job is still open: %v", err)
 	}
 	r = startLock(t, "", append(append([]string{"x"}, flags...), "--", "true")...)
-	if code := r.end(); code != 0 {
-		t.Errorf("the next one: exit %d, %s", code, r.err.String())
+	if code := r.Wait(); code != 0 {
+		t.Errorf("the next one: exit %d, %s", code, r.Err.String())
 	}
-	if err := second.end(); err != nil {
-		t.Errorf("the second job: %v", err)
-	}
+	second.Finish()
 	l, err := net.Listen("tcp", addrs[0])
 	if err != nil {
 		t.Fatalf("after the last job: %v", err)
@@ -101,10 +79,10 @@ func TestLockNameTaken(t *testing.T) {
 	flags := []string{"x", "--name", "d", "--peer", "d=" + addrs[0]}
 	refusal := func(how string) string {
 		r := startLock(t, "", append(append([]string{how}, flags...), "--", "true")...)
-		if code := r.end(); code != exit.NotAcquired {
-			t.Fatalf("%s: exit %d, %s", how, code, r.err.String())
+		if code := r.Wait(); code != exit.NotAcquired {
+			t.Fatalf("%s: exit %d, %s", how, code, r.Err.String())
 		}
-		return r.err.String()
+		return r.Err.String()
 	}
 	if said := refusal("--try"); !strings.Contains(said, "address already in use") {
 		t.Errorf("--try: %s", said)
@@ -117,23 +95,15 @@ func TestLockNameTaken(t *testing.T) {
 	if !strings.Contains(said, "address already in use") {
 		t.Errorf("--wait: %s", said)
 	}
-	var next []*exec.Cmd
+	var next []*child.Process
 	for _, name := range []string{"lead", "lock"} {
-		c := exec.Command(os.Args[0], append(append([]string{name}, flags...), "--", "true")...)
-		said, _ := c.StderrPipe()
-		if err := c.Start(); err != nil {
-			t.Fatal(err)
-		}
-		if line, _ := bufio.NewReader(said).ReadString('\n'); !strings.HasPrefix(line, "conch "+name+": waiting for the name of the peer") {
+		c := child.Start(t, child.Self(append(append([]string{name}, flags...), "--", "true")...))
+		if line := c.ErrLine(); !strings.HasPrefix(line, "conch "+name+": waiting for the name of the peer") {
 			t.Errorf("it says %q", line)
 		}
-		go io.Copy(io.Discard, said)
 		next = append(next, c)
 	}
-	next[0].Process.Kill() // it would go on and on
-	next[0].Wait()
+	next[0].Kill() // it would go on and on
 	l.Close()
-	if err := next[1].Wait(); err != nil {
-		t.Error(err)
-	}
+	next[1].Exits(0)
 }

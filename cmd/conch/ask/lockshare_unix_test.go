@@ -18,8 +18,8 @@ func TestLockShared(t *testing.T) {
 	for _, flags := range [][]string{{"--shared"}, {"--slots", "3"}, {"--slots", "5", "--take", "2"}} {
 		script := `"$0" lock x "$@" --wait 60s -- sh -c 'test "$CONCH_LOWEST" -lt "$CONCH_TOKEN"' && ! "$0" lock x --try -- true 2>/dev/null`
 		r := startLock(t, addr, append(append([]string{"x", "--wait", "60s"}, flags...), append([]string{"--", "sh", "-c", script, os.Args[0]}, flags...)...)...)
-		if code := r.end(); code != 0 {
-			t.Errorf("%v: exit %d, %s", flags, code, r.err.String())
+		if code := r.Wait(); code != 0 {
+			t.Errorf("%v: exit %d, %s", flags, code, r.Err.String())
 		}
 	}
 }
@@ -29,8 +29,8 @@ func TestAskSharers(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	r := startLock(t, addr, "x", "--shared", "--", "sh", "-c", `"$0" ask x | grep "all who share it, among them the holder at peer a"`, os.Args[0])
-	if code := r.end(); code != 0 {
-		t.Errorf("exit %d, %s", code, r.err.String())
+	if code := r.Wait(); code != 0 {
+		t.Errorf("exit %d, %s", code, r.Err.String())
 	}
 }
 
@@ -48,8 +48,8 @@ func TestUnlockSharer(t *testing.T) {
 	if !strings.Contains(out, "; its place is free when it has left, in ") {
 		t.Errorf("unlock: %s", out)
 	}
-	if code := r.end(); code != exit.Lost {
-		t.Errorf("exit %d, %s", code, r.err.String())
+	if code := r.Wait(); code != exit.Lost {
+		t.Errorf("exit %d, %s", code, r.Err.String())
 	}
 }
 
@@ -58,8 +58,8 @@ func TestLockAnd(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	r := startLock(t, addr, "y", "--and", "x", "--and", "z", "--and", "x", "--", "sh", "-c", `test "$CONCH_LOCK" = y && test "$CONCH_HELD" = "$(printf 'x\ny\nz')"`)
-	if code := r.end(); code != 0 {
-		t.Errorf("exit %d, %s", code, r.err.String())
+	if code := r.Wait(); code != 0 {
+		t.Errorf("exit %d, %s", code, r.Err.String())
 	}
 }
 
@@ -68,12 +68,12 @@ func TestLockAndMessages(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	lost := startLock(t, addr, "x", "--and", "y", "--", "sh", "-c", `"$0" unlock --force y --by me --reason r; exec sleep 1000`, os.Args[0])
-	if code := lost.end(); code != exit.Lost || !strings.Contains(lost.err.String(), `lock "y" was lost while the command ran: me has ended it: r`) {
-		t.Errorf("exit %d, %s", code, lost.err.String())
+	if code := lost.Wait(); code != exit.Lost || !strings.Contains(lost.Err.String(), `lock "y" was lost while the command ran: me has ended it: r`) {
+		t.Errorf("exit %d, %s", code, lost.Err.String())
 	}
 	missing := startLock(t, addr, "y", "--label", "the other", "--", "sh", "-c", `CONCH_HELD_BY= "$0" lock x --and y --try -- true`, os.Args[0])
-	if code := missing.end(); code != exit.NotAcquired || !strings.Contains(missing.err.String(), "; the other") {
-		t.Errorf("exit %d, %s", code, missing.err.String())
+	if code := missing.Wait(); code != exit.NotAcquired || !strings.Contains(missing.Err.String(), "; the other") {
+		t.Errorf("exit %d, %s", code, missing.Err.String())
 	}
 }
 
@@ -92,8 +92,8 @@ func TestLockShareFlags(t *testing.T) {
 		{"--slots 3 --once k", "omit --shared and --slots"},
 	} {
 		r := startLock(t, "unix:/nowhere", append(append([]string{"x"}, strings.Split(c.flags, " ")...), "--", "true")...)
-		if code := r.end(); code != exit.Misused || !strings.Contains(r.err.String(), c.want) {
-			t.Errorf("%s: exit %d, %s", c.flags, code, r.err.String())
+		if code := r.Wait(); code != exit.Misused || !strings.Contains(r.Err.String(), c.want) {
+			t.Errorf("%s: exit %d, %s", c.flags, code, r.Err.String())
 		}
 	}
 }
@@ -104,8 +104,8 @@ func TestMoreSlotsThanHolders(t *testing.T) {
 	_, addr := conchtest.Alone(t)
 	for flags, warned := range map[string]bool{"--slots 1001": true, "--slots 1000": false, "--slots 2000 --take 2": false} {
 		r := startLock(t, addr, strings.Fields("pool "+flags+" -- true")...)
-		if code := r.end(); code != 0 || strings.Contains(r.err.String(), "at most 1000") != warned {
-			t.Errorf("%s: exit %d, %s", flags, code, r.err.String())
+		if code := r.Wait(); code != 0 || strings.Contains(r.Err.String(), "at most 1000") != warned {
+			t.Errorf("%s: exit %d, %s", flags, code, r.Err.String())
 		}
 	}
 }

@@ -3,10 +3,7 @@
 package ask
 
 import (
-	"bufio"
-	"io"
 	"os"
-	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,6 +11,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/view"
 )
 
@@ -27,24 +25,13 @@ func TestNestedSlotWaits(t *testing.T) {
 		code, _, _ := runConch(t, "leader", "pool", "--addr", addr)
 		return code == exit.OK
 	})
-	nested := exec.CommandContext(t.Context(), self, "lock", "pool", "--slots", "2", "--", self, "lock", "pool", "--slots", "2", "--", "true")
-	nested.Env = append(os.Environ(), "CONCH_ADDR="+addr)
-	said, err := nested.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := nested.Start(); err != nil {
-		t.Fatal(err)
-	}
-	if line, err := bufio.NewReader(said).ReadString('\n'); !strings.Contains(line, `waiting for a slot of "pool"`) {
-		t.Errorf("it says %q, %v", line, err)
+	nested := child.Start(t, child.Self("lock", "pool", "--slots", "2", "--", self, "lock", "pool", "--slots", "2", "--", "true"), "CONCH_ADDR="+addr)
+	if line := nested.ErrLine(); !strings.Contains(line, `waiting for a slot of "pool"`) {
+		t.Errorf("it says %q", line)
 	}
 	signalRun(t, other, syscall.SIGTERM)
-	other.end()
-	rest, _ := io.ReadAll(said)
-	if err := nested.Wait(); err != nil {
-		t.Errorf("%v: %s", err, rest)
-	}
+	other.Wait()
+	nested.Exits(0)
 }
 
 // It does not wait if the commands around it have all the slots.
@@ -53,8 +40,8 @@ func TestNestedSlotWithoutRoom(t *testing.T) {
 	_, addr := conchtest.Alone(t)
 	slot := " -- " + os.Args[0] + " lock pool --slots 2"
 	r := startLock(t, addr, strings.Fields("pool --slots 2"+slot+slot+" -- true")...)
-	if code := r.end(); code != exit.NotAcquired || !strings.Contains(r.err.String(), "it would wait for itself") {
-		t.Errorf("exit %d, %s", code, r.err.String())
+	if code := r.Wait(); code != exit.NotAcquired || !strings.Contains(r.Err.String(), "it would wait for itself") {
+		t.Errorf("exit %d, %s", code, r.Err.String())
 	}
 }
 

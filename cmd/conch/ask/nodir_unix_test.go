@@ -19,8 +19,8 @@ func TestJobRecordOnlyInMemoryGetsAWarning(t *testing.T) {
 	_, durable := conchtest.Alone(t)
 	for addr, want := range map[string]bool{local.UnixPrefix + socket: true, durable: false} {
 		job := startLock(t, addr, "report", "--once", "today", "--", "true")
-		if code := job.end(); code != exit.OK || strings.Contains(job.err.String(), warning) != want {
-			t.Errorf("the job exits with %d, want a warning: %t: %s", code, want, job.err.String())
+		if code := job.Wait(); code != exit.OK || strings.Contains(job.Err.String(), warning) != want {
+			t.Errorf("the job exits with %d, want a warning: %t: %s", code, want, job.Err.String())
 		}
 		if _, out, _ := runConch(t, "status", "--addr", addr); strings.Contains(out, warning) != want {
 			t.Errorf("status, want a warning: %t: %s", want, out)

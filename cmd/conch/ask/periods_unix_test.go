@@ -41,7 +41,7 @@ func TestPeriods(t *testing.T) {
 		var machines sync.WaitGroup
 		for _, p := range c.Peers {
 			machines.Go(func() { // cron would start it anew at the next time
-				for startLock(t, p.Addr(), "job", "--once", key, "--", job, about, p.Name).end() != 0 {
+				for startLock(t, p.Addr(), "job", "--once", key, "--", job, about, p.Name).Wait() != 0 {
 				}
 			})
 		}
@@ -88,8 +88,8 @@ func TestNotRecorded(t *testing.T) {
 	if err := os.WriteFile(about+".go", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code := r.end(); code != 0 || !strings.Contains(r.err.String(), `"0" is not recorded as done and may run again`) {
-		t.Errorf("without a majority: exit %d, %s", code, r.err.String())
+	if code := r.Wait(); code != 0 || !strings.Contains(r.Err.String(), `"0" is not recorded as done and may run again`) {
+		t.Errorf("without a majority: exit %d, %s", code, r.Err.String())
 	}
 	for _, p := range c.Peers[1:] {
 		if err := p.Start(0); err != nil {
@@ -98,8 +98,8 @@ func TestNotRecorded(t *testing.T) {
 		conchtest.Wait(t, "the peer", p.Listens)
 	}
 	again := func() {
-		if r := startLock(t, c.Peers[1].Addr(), "job", "--once", "0", "--", job, about, "b"); r.end() != 0 {
-			t.Error(r.err.String())
+		if r := startLock(t, c.Peers[1].Addr(), "job", "--once", "0", "--", job, about, "b"); r.Wait() != 0 {
+			t.Error(r.Err.String())
 		}
 	}
 	again() // it runs unless the first peer has kept the record, and passes it on now

@@ -3,10 +3,7 @@
 package ask
 
 import (
-	"bufio"
-	"bytes"
 	"io"
-	"os"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -15,56 +12,20 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
-// python is a program for the conch.py of the first releases, which the package in clients/python
-// must still run. It reads from its input when it is to go on.
-type python struct {
-	*exec.Cmd
-	in     io.WriteCloser
-	out    *bufio.Reader
-	errors bytes.Buffer
-}
-
-func startPython(t *testing.T, addr, program string) *python {
+// startPython starts a program for the conch.py of the first releases, which the package in
+// clients/python must still run. It reads from its input when it is to go on.
+func startPython(t *testing.T, addr, program string) *child.Process {
 	t.Helper()
 	path, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("there is no python3 to try the Python client with")
 	}
-	p := &python{Cmd: exec.Command(path, "-c", "from conch import *\n"+program)}
-	p.Env = append(os.Environ(), "CONCH_ADDR="+addr, "PYTHONPATH=../../../examples/python", "PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1")
-	p.Stderr = &p.errors
-	if p.in, err = p.StdinPipe(); err != nil {
-		t.Fatal(err)
-	}
-	out, err := p.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.out = bufio.NewReader(out)
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { p.Process.Kill() })
-	return p
-}
-
-// says wants the next line to be this.
-func (p *python) says(t *testing.T, want string) {
-	t.Helper()
-	if line, err := p.out.ReadString('\n'); line != want+"\n" {
-		t.Fatalf("the Python program says %q, want %q: %v; %s", line, want, err, p.errors.String())
-	}
-}
-
-func (p *python) ends(t *testing.T) {
-	t.Helper()
-	p.in.Close()
-	if err := p.Wait(); err != nil {
-		t.Errorf("the Python program ends with %v: %s", err, p.errors.String())
-	}
+	return child.Start(t, exec.Command(path, "-c", "from conch import *\n"+program),
+		"CONCH_ADDR="+addr, "PYTHONPATH=../../../examples/python", "PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1")
 }
 
 // A Python program holds a lock for much longer than a lease lasts, with a token that
@@ -100,31 +61,31 @@ c.close()
 try: c.lock("x")
 except ConchError as e: print(e.code)
 `)
-	p.says(t, "in True")
-	p.says(t, "both")
-	if r := startLock(t, addr, "x", "--try", "--", "true"); r.end() != exit.NotAcquired {
-		t.Errorf("somebody else gets in: %s", r.err.String())
+	p.Expect("in True")
+	p.Expect("both")
+	if r := startLock(t, addr, "x", "--try", "--", "true"); r.Wait() != exit.NotAcquired {
+		t.Errorf("somebody else gets in: %s", r.Err.String())
 	}
-	io.WriteString(p.in, "\n")
-	p.says(t, "busy: deadline_exceeded")
-	p.says(t, "True")
-	p.says(t, "shared True")
-	p.says(t, "failed_precondition")
-	p.says(t, "invalid_argument")
-	p.says(t, "'of the program itself'")
-	p.says(t, "not_found")
-	if r := startLock(t, addr, "x", "--wait", "5s", "--", "true"); r.end() != 0 {
-		t.Errorf("the lock was not given back: %s", r.err.String())
+	io.WriteString(p.In, "\n")
+	p.Expect("busy: deadline_exceeded")
+	p.Expect("True")
+	p.Expect("shared True")
+	p.Expect("failed_precondition")
+	p.Expect("invalid_argument")
+	p.Expect("'of the program itself'")
+	p.Expect("not_found")
+	if r := startLock(t, addr, "x", "--wait", "5s", "--", "true"); r.Wait() != 0 {
+		t.Errorf("the lock was not given back: %s", r.Err.String())
 	}
-	p.ends(t)
+	p.Finish()
 }
 
 // Of a Python program and a command that are to do a job once, one does it.
 func TestPythonOnce(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
-	if r := startLock(t, addr, "x", "--once", "first", "--", "true"); r.end() != 0 {
-		t.Fatal(r.err.String())
+	if r := startLock(t, addr, "x", "--once", "first", "--", "true"); r.Wait() != 0 {
+		t.Fatal(r.Err.String())
 	}
 	p := startPython(t, addr, `
 with Conch(label="a test").lock("x") as hold:
@@ -135,12 +96,12 @@ with Conch(label="a test").lock("x") as hold:
     try: hold.complete("")
     except ConchError as e: print(e)
 `)
-	p.says(t, "True False")
-	p.says(t, "True True b'row 17'")
-	p.says(t, "run: the key is empty")
-	p.ends(t)
-	if r := startLock(t, addr, "x", "--once", "second", "--code-done", "9", "--", "echo", "again"); r.end() != 9 || r.out.String() != "" {
-		t.Errorf("it is done again: %s%s", r.out.String(), r.err.String())
+	p.Expect("True False")
+	p.Expect("True True b'row 17'")
+	p.Expect("run: the key is empty")
+	p.Finish()
+	if r := startLock(t, addr, "x", "--once", "second", "--code-done", "9", "--", "echo", "again"); r.Wait() != 9 || r.Out.String() != "" {
+		t.Errorf("it is done again: %s%s", r.Out.String(), r.Err.String())
 	}
 	if _, stdout, _ := runConch(t, "why", "x", "--addr", addr); !strings.Contains(stdout, "by a test") {
 		t.Errorf("conch why: %s", stdout)
@@ -167,13 +128,13 @@ except Lost as e: print(str(e).split(":")[0])
 try: Conch()
 except ConchError as e: print(str(e).split(" at ")[0])
 `)
-		p.says(t, "in")
+		p.Expect("in")
 		peer.Process.Signal(sig)
-		io.WriteString(p.in, "\n")
-		p.says(t, "lock 'x' is lost")
-		p.says(t, "no peer answers")
+		io.WriteString(p.In, "\n")
+		p.Expect("lock 'x' is lost")
+		p.Expect("no peer answers")
 		peer.Process.Signal(syscall.SIGCONT)
-		p.ends(t)
+		p.Finish()
 	}
 }
 
@@ -183,12 +144,11 @@ func TestPythonKilled(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	p := startPython(t, addr, "h = Conch(ttl=1).lock('x')\nprint('in')\ninput()\n")
-	p.says(t, "in")
+	p.Expect("in")
 	other := startPython(t, addr, "with Conch(ttl=1).lock('x'): print('next')\n")
-	p.Process.Kill()
-	p.Wait()
-	other.says(t, "next")
-	other.ends(t)
+	p.Kill()
+	other.Expect("next")
+	other.Finish()
 }
 
 // The same over TCP, if the peer is asked to serve there.
@@ -198,20 +158,9 @@ func TestServe(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	peer := exec.Command(os.Args[0], "peer", "--name", "a", "--peer", "a="+addrs[0], "--socket", "none", "--serve", addrs[1], "--log-level", "warn")
-	out, err := peer.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := peer.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { peer.Process.Kill(); peer.Wait() }()
-	if line, err := bufio.NewReader(out).ReadString('\n'); err != nil {
-		t.Fatalf("the peer says %q: %v", line, err)
-	}
-	if r := startLock(t, addrs[1], "x", "--", "echo", "in"); r.end() != 0 || r.out.String() != "in\n" {
-		t.Errorf("conch lock: %s", r.err.String())
+	child.Start(t, child.Self("peer", "--name", "a", "--peer", "a="+addrs[0], "--socket", "none", "--serve", addrs[1], "--log-level", "warn")).Line()
+	if r := startLock(t, addrs[1], "x", "--", "echo", "in"); r.Wait() != 0 || r.Out.String() != "in\n" {
+		t.Errorf("conch lock: %s", r.Err.String())
 	}
 	conchtest.Refuses(t, program(), "peer --name a --peer a=127.0.0.1:1 --serve 0.0.0.0:7420", exit.Misused, "can be reached from other machines")
 	conchtest.Refuses(t, program(), "peer --name a --peer a=127.0.0.1:1 --serve :7420", exit.Misused, "give it one (--tls-cert")
@@ -219,7 +168,7 @@ func TestServe(t *testing.T) {
 	conchtest.Refuses(t, program(), "peer --name a --peer a="+addrs[2]+" --socket none --serve "+addrs[1], exit.False, "--serve: listen tcp")
 	if strings.HasPrefix(addrs[1], "127.") {
 		p := startPython(t, addrs[1], "with Conch().lock('x'): print('in')\n")
-		p.says(t, "in")
-		p.ends(t)
+		p.Expect("in")
+		p.Finish()
 	}
 }

@@ -52,8 +52,8 @@ func TestPeerOutlivesItsReaders(t *testing.T) {
 		t.Error(err)
 	}
 	for range 3 { // each leaves lines in the log
-		if r := startLock(t, "unix:"+filepath.Join(dir, "conch.sock"), "x", "--", "true"); r.end() != 0 {
-			t.Fatal(r.err.String())
+		if r := startLock(t, "unix:"+filepath.Join(dir, "conch.sock"), "x", "--", "true"); r.Wait() != 0 {
+			t.Fatal(r.Err.String())
 		}
 	}
 	if err := peer.Process.Signal(os.Interrupt); err != nil {

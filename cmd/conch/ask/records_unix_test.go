@@ -28,7 +28,7 @@ func TestRecordCommands(t *testing.T) {
 	ask, file := asker(t, addr), filepath.Join(t.TempDir(), "saved")
 	ask(exit.OK, "no job is known", "jobs")
 	ask(exit.OK, `"jobs": []`, "jobs", "--json")
-	if startLock(t, addr, "good", "--once", "1", "--", "true").end() != 0 || startLock(t, addr, "bad", "--every", "24h", "--", "sh", "-c", "exit 3").end() != 3 {
+	if startLock(t, addr, "good", "--once", "1", "--", "true").Wait() != 0 || startLock(t, addr, "bad", "--every", "24h", "--", "sh", "-c", "exit 3").Wait() != 3 {
 		t.Fatal("the jobs have not run")
 	}
 	ask(exit.OK, "ago, exit 3", "jobs")
@@ -61,14 +61,14 @@ func TestNoteInsideLock(t *testing.T) {
 	_, addr := conchtest.Alone(t)
 	script := `echo one | "$0" note set 'x y' && "$0" note get 'x y' && "$0" note rm 'x y' && ! "$0" note get 'x y' && printf %s "$CONCH_HELD_BY"`
 	r := startConch(t, "unix:"+filepath.Join(t.TempDir(), "nobody"), "lock", "x y", "--addr", addr, "--", "sh", "-c", script, os.Args[0])
-	code := r.end()
-	held, ok := strings.CutPrefix(r.out.String(), "one\n")
+	code := r.Wait()
+	held, ok := strings.CutPrefix(r.Out.String(), "one\n")
 	if code != 0 || !ok {
-		t.Fatalf("exit %d: %s%s", code, r.out.String(), r.err.String())
+		t.Fatalf("exit %d: %s%s", code, r.Out.String(), r.Err.String())
 	}
 	late := startLock(t, addr, "other", "--", "env", aroundEnv+"="+held, os.Args[0], "note", "set", "x y", "late")
-	if code := late.end(); code != exit.Lost {
-		t.Errorf("after the hold: exit %d, %s", code, late.err.String())
+	if code := late.Wait(); code != exit.Lost {
+		t.Errorf("after the hold: exit %d, %s", code, late.Err.String())
 	}
 	asker(t, addr)(exit.False, "", "note", "get", "x y")
 }

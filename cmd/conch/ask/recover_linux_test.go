@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -51,19 +52,19 @@ func TestRecover(t *testing.T) {
 	}
 	floor := time.Now().Add(time.Hour).UnixMicro()
 	asked := spawn(t, os.Args[0], "voters", "recover", a, b, "--floor", strconv.FormatInt(floor, 10))
-	asked.says(t, "Type yes")
-	if _, err := asked.input.(*os.File).WriteString("yes\n"); err != nil {
+	asked.Await("Type yes")
+	if _, err := io.WriteString(asked.In, "yes\n"); err != nil {
 		t.Fatal(err)
 	}
-	asked.exits(t, 0)
+	asked.Exits(0)
 
 	e.start("a", "abc")
 	e.start("c", "abc") // It is of the old cluster, and must be refused.
 	job := spawn(t, os.Args[0], "lock", "x", "--addr", e.sockets("a"), "--", "sh", "-c", "echo $CONCH_TOKEN")
-	job.exits(t, 0)
-	fields := strings.Fields(job.said.String())
+	job.Exits(0)
+	fields := strings.Fields(job.Printed())
 	if token, _ := strconv.ParseInt(fields[len(fields)-1], 10, 64); token <= floor {
-		t.Errorf("the token is not above %d: %s", floor, &job.said)
+		t.Errorf("the token is not above %d: %s", floor, job.Printed())
 	}
 	if note := e.must("note", "get", "x", "--addr", e.sockets("a")); !strings.HasPrefix(note, "missed by a") {
 		t.Errorf("the note is %q", note)

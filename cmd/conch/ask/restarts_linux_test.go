@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -83,8 +84,8 @@ func TestDroppedPackets(t *testing.T) {
 	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
 		t.Skipf("no network namespace: %v", err)
 	}
-	spawn(t, "ip", "link", "set", "lo", "up").exits(t, 0)
-	nft := func(script string) { spawn(t, "nft", script).exits(t, 0) }
+	spawn(t, "ip", "link", "set", "lo", "up").Exits(0)
+	nft := func(script string) { spawn(t, "nft", script).Exits(0) }
 	nft("add table ip t; add set ip t down { type inet_service; flags timeout; }; add chain ip t in { type filter hook input priority 0; };" +
 		"add rule ip t in tcp dport @down drop; add rule ip t in tcp sport @down drop")
 	s := newSite(t)
@@ -110,20 +111,20 @@ func TestDroppedPackets(t *testing.T) {
 func TestWaitsForPeer(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	lock := func(flags ...string) *process {
+	lock := func(flags ...string) *child.Process {
 		return spawn(t, os.Args[0], slices.Concat([]string{"lock", "x", "--addr", s.socket(0)}, flags, []string{"--", "cat"})...)
 	}
 	watcher := spawn(t, os.Args[0], "leader", "x", "--watch", "--addr", s.socket(0))
-	watcher.says(t, "nobody")
+	watcher.Await("nobody")
 	s.stop(0, syscall.SIGTERM)
 	patient := lock("--wait", "1h")
-	lock().exits(t, exit.NoPeer)
-	lock("--wait", "100ms").exits(t, exit.NoPeer)
-	watcher.says(t, "waiting for one")
+	lock().Exits(exit.NoPeer)
+	lock("--wait", "100ms").Exits(exit.NoPeer)
+	watcher.Await("waiting for one")
 	s.start(0)
-	watcher.says(t, "peer a has led")
-	_ = patient.input.Close()
-	patient.exits(t, 0)
+	watcher.Await("peer a has led")
+	_ = patient.In.Close()
+	patient.Exits(0)
 }
 
 // --wait ends even if the peer that jobs share is paused.
@@ -133,10 +134,10 @@ func TestWaitEndsAtPausedPeer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lock := func(args ...string) *process {
+	lock := func(args ...string) *child.Process {
 		return spawn(t, os.Args[0], append([]string{"lock", "--name", "paused", "--peer", "paused=" + addrs[0]}, args...)...)
 	}
-	lock("x", "--", "sh", "-c", "echo inside; exec cat").says(t, "inside")
+	lock("x", "--", "sh", "-c", "echo inside; exec cat").Await("inside")
 	lines, _ := filepath.Glob("/proc/*/cmdline")
 	for _, path := range lines {
 		if line, _ := os.ReadFile(path); bytes.Contains(line, []byte("--peer=paused="+addrs[0])) {
@@ -147,5 +148,5 @@ func TestWaitEndsAtPausedPeer(t *testing.T) {
 			}
 		}
 	}
-	lock("y", "--wait", "1s", "--", "true").exits(t, exit.NotAcquired)
+	lock("y", "--wait", "1s", "--", "true").Exits(exit.NotAcquired)
 }

@@ -50,8 +50,8 @@ func TestRules(t *testing.T) {
 		}
 	}
 	conchtest.Wait(t, "the job to hold the lock", seen("x is held at peer a"))
-	if r := startConch(t, addrs[0], "lock", "y", "--tls-cert", job, "--", "true"); r.end() != exit.Denied {
-		t.Errorf("another lock: %s", r.err.String())
+	if r := startConch(t, addrs[0], "lock", "y", "--tls-cert", job, "--", "true"); r.Wait() != exit.Denied {
+		t.Errorf("another lock: %s", r.Err.String())
 	}
 	if code, said := from("unlock", "x", "--force", "--reason", "mine"); code != exit.Denied || !strings.Contains(said, "the rules of this peer do not let program:job end a hold of lock \"x\"") {
 		t.Errorf("exit %d, %s", code, said)
@@ -65,8 +65,8 @@ func TestRules(t *testing.T) {
 	if code, out, err := runConch(t, "unlock", "x", "--force", "--reason", "it hangs", "--addr", socket); code != exit.OK {
 		t.Errorf("exit %d, %s%s", code, out, err)
 	}
-	if code := holds.end(); code != exit.Lost {
-		t.Errorf("the job: exit %d, %s", code, holds.err.String())
+	if code := holds.Wait(); code != exit.Lost {
+		t.Errorf("the job: exit %d, %s", code, holds.Err.String())
 	}
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(strings.TrimPrefix(socket, local.UnixPrefix)), "audit.log"))
 	if err != nil {

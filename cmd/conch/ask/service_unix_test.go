@@ -11,9 +11,10 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
-func signalRun(t *testing.T, r *lockRun, s syscall.Signal) {
+func signalRun(t *testing.T, r *child.Process, s syscall.Signal) {
 	t.Helper()
 	if err := r.Process.Signal(s); err != nil {
 		t.Fatal(err)
@@ -26,12 +27,12 @@ type serviceLog string
 func newServiceLog(t *testing.T) serviceLog { return serviceLog(filepath.Join(t.TempDir(), "log")) }
 
 // lead starts a candidate. Its script finds the log in $0.
-func (l serviceLog) lead(t *testing.T, addr, label, script string) *lockRun {
+func (l serviceLog) lead(t *testing.T, addr, label, script string) *child.Process {
 	t.Helper()
 	r := startConch(t, addr, "lead", "x", "--label", label, "--", "sh", "-c", script, string(l))
 	t.Cleanup(func() {
 		_ = r.Process.Signal(syscall.SIGTERM) // A failed test may have ended it.
-		r.end()
+		r.Wait()
 	})
 	return r
 }
@@ -112,5 +113,5 @@ func TestLeadEndsOrphans(t *testing.T) {
 		t.Error("the worker runs beside the next leader")
 	}
 	signalRun(t, r, syscall.SIGTERM)
-	r.end()
+	r.Wait()
 }

@@ -22,11 +22,11 @@ func TestLockSignaledWhileUnlocking(t *testing.T) {
 	conchtest.Wait(t, "the command to end", func() bool { return !hasChildren(r.Process.Pid) })
 	r.Process.Signal(syscall.SIGTERM)
 	peer.Process.Signal(syscall.SIGCONT)
-	if code := r.end(); code != 0 {
-		t.Errorf("it ends with %v: %s", r.ProcessState, r.err.String())
+	if code := r.Wait(); code != 0 {
+		t.Errorf("it ends with %v: %s", r.ProcessState, r.Err.String())
 	}
-	if next := startLock(t, addr, "x", "--wait", "5s", "--", "true"); next.end() != 0 {
-		t.Errorf("the next one: %s", next.err.String())
+	if next := startLock(t, addr, "x", "--wait", "5s", "--", "true"); next.Wait() != 0 {
+		t.Errorf("the next one: %s", next.Err.String())
 	}
 }
 

@@ -10,15 +10,16 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/view"
 )
 
 // endedBy returns the signal that has ended it, or 0.
-func (r *lockRun) endedBy() syscall.Signal {
-	r.end()
+func endedBy(t *testing.T, r *child.Process) syscall.Signal {
+	r.Wait()
 	status := r.ProcessState.Sys().(syscall.WaitStatus)
 	if status.CoreDump() {
-		r.t.Error("it has left a core dump")
+		t.Error("it has left a core dump")
 	}
 	if !status.Signaled() {
 		return 0
@@ -34,12 +35,12 @@ func TestLockDiesOfTheSignal(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1} {
 		r, _ := holding(t, addr)
 		r.Process.Signal(sig)
-		if got := r.endedBy(); got != sig || r.err.Len() > 0 {
-			t.Errorf("%v ends the command, and conch lock ends with %v: %s", sig, r.ProcessState, r.err.String())
+		if got := endedBy(t, r); got != sig || r.Err.Len() > 0 {
+			t.Errorf("%v ends the command, and conch lock ends with %v: %s", sig, r.ProcessState, r.Err.String())
 		}
 	}
 	for script, code := range map[string]int{"exit 130": 130, "kill -TERM $$": 143, "kill -KILL $$": 137} {
-		if r := startLock(t, addr, "x", "--", "sh", "-c", script); r.end() != code || r.ProcessState.ExitCode() != code {
+		if r := startLock(t, addr, "x", "--", "sh", "-c", script); r.Wait() != code || r.ProcessState.ExitCode() != code {
 			t.Errorf("%s: conch lock ends with %v", script, r.ProcessState)
 		}
 	}
@@ -56,8 +57,8 @@ func TestLockSignaledWhileWaiting(t *testing.T) {
 		conchtest.Wait(t, "it to be in the queue", func() bool { return queue(t, addr) == 1 })
 		r.Process.Signal(sig)
 		r.Process.Signal(sig)
-		if got := r.endedBy(); got != sig || r.err.String() != "conch: interrupted while waiting for lock \"x\"\n" {
-			t.Errorf("%v ends it with %v: %s", sig, r.ProcessState, r.err.String())
+		if got := endedBy(t, r); got != sig || r.Err.String() != "conch: interrupted while waiting for lock \"x\"\n" {
+			t.Errorf("%v ends it with %v: %s", sig, r.ProcessState, r.Err.String())
 		}
 		if n := queue(t, addr); n != 0 {
 			t.Errorf("after %v there are %d in the queue", sig, n)
@@ -81,18 +82,13 @@ func TestLockInTheBackgroundOfAScript(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	holder, in := holding(t, addr)
-	r := &lockRun{Cmd: exec.Command("sh", "-c", `trap "" INT QUIT; exec "$@"`, "sh", os.Args[0], "lock", "x", "--", "sh", "-c", "kill -INT $$; kill -QUIT $$; kill -INT $PPID; echo alive"), t: t}
-	r.Env = append(os.Environ(), "CONCH_ADDR="+addr)
-	r.Stdout, r.Stderr = &r.out, &r.err
-	if err := r.Start(); err != nil {
-		t.Fatal(err)
-	}
+	r := child.Start(t, exec.Command("sh", "-c", `trap "" INT QUIT; exec "$@"`, "sh", os.Args[0], "lock", "x", "--", "sh", "-c", "kill -INT $$; kill -QUIT $$; kill -INT $PPID; echo alive"), "CONCH_ADDR="+addr)
 	conchtest.Wait(t, "it to be in the queue", func() bool { return queue(t, addr) == 1 })
 	r.Process.Signal(syscall.SIGINT)
 	r.Process.Signal(syscall.SIGQUIT)
 	in.Close()
-	holder.end()
-	if code := r.end(); code != 0 || r.out.String() != "alive\n" {
-		t.Errorf("%v: %q, %q", r.ProcessState, r.out.String(), r.err.String())
+	holder.Wait()
+	if code := r.Wait(); code != 0 || r.Out.String() != "alive\n" {
+		t.Errorf("%v: %q, %q", r.ProcessState, r.Out.String(), r.Err.String())
 	}
 }

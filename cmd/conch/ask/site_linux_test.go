@@ -3,7 +3,6 @@ package ask
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
@@ -20,6 +18,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/testkit/certstest"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/view"
 )
 
@@ -31,62 +30,16 @@ type site struct {
 	listen, serve []string
 	cert          string // It is the certificate of the jobs.
 	flags         [3][]string
-	peers         [3]*process
+	peers         [3]*child.Process
 	jobs          []*longJob
 }
 
-// process is a child that is killed when the test ends.
-type process struct {
-	*exec.Cmd
-	input io.Closer
-	said  conchtest.Screen
-	done  chan struct{}
-}
-
-func spawn(t *testing.T, program string, args ...string) *process {
+// spawn starts a program as a service manager does: in a session of its own.
+func spawn(t *testing.T, program string, args ...string) *child.Process {
 	t.Helper()
-	p := &process{Cmd: exec.CommandContext(t.Context(), program, args...), done: make(chan struct{})}
-	p.Stdout, p.Stderr, p.WaitDelay = &p.said, &p.said, time.Second
-	p.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL} // It runs like a service.
-	var err error
-	if p.input, err = p.StdinPipe(); err == nil {
-		err = p.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		defer close(p.done)
-		_ = p.Wait() // ProcessState has the result.
-	}()
-	t.Cleanup(func() { <-p.done })
-	return p
-}
-
-func (p *process) ended() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
-}
-
-// exits waits for the process to end with a code.
-func (p *process) exits(t *testing.T, code int) {
-	t.Helper()
-	if conchtest.Wait(t, "the end of "+p.String(), p.ended); p.ProcessState.ExitCode() != code {
-		t.Fatalf("%v: %v, want %d: %s", p.Args[1:], p.ProcessState, code, &p.said)
-	}
-}
-
-// says waits until the process has printed a text.
-func (p *process) says(t *testing.T, text string) {
-	t.Helper()
-	said := func() bool { return strings.Contains(p.said.String(), text) }
-	if conchtest.Wait(t, text, func() bool { return said() || p.ended() }); !said() {
-		t.Fatalf("%v has ended without saying %q: %s", p.Args[1:], text, &p.said)
-	}
+	cmd := exec.Command(program, args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	return child.Start(t, cmd)
 }
 
 func newSite(t *testing.T) *site {
@@ -108,7 +61,7 @@ func newSite(t *testing.T) *site {
 	}
 	t.Cleanup(func() {
 		for i := 0; t.Failed() && i < len(s.peers); i++ {
-			t.Log(&s.peers[i].said)
+			t.Log(s.peers[i].Printed())
 		}
 	})
 	s.settle()
@@ -121,9 +74,9 @@ func (s *site) start(i int) { s.peers[i] = spawn(s.t, os.Args[0], s.flags[i]...)
 
 func (s *site) stop(i int, signal syscall.Signal) {
 	if err := s.peers[i].Process.Signal(signal); err != nil {
-		s.t.Fatalf("%v: %s", err, &s.peers[i].said)
+		s.t.Fatalf("%v: %s", err, s.peers[i].Printed())
 	}
-	<-s.peers[i].done
+	s.peers[i].Wait()
 }
 
 // await waits until a condition is true at a peer, and fails as soon as a job is lost.
@@ -163,14 +116,14 @@ func (s *site) settle() {
 // longJob is a command that holds a lock until its input ends, and another one that waits for it.
 type longJob struct {
 	lock           string
-	holder, waiter *process
+	holder, waiter *child.Process
 	first          string // The holder had printed this when it had entered.
 }
 
 // run starts a job with conch lock or conch lead.
 func (s *site) run(verb, addr, waitAt string, flags ...string) {
 	j := &longJob{lock: fmt.Sprint("job", len(s.jobs))}
-	start := func(addr string, flags ...string) *process {
+	start := func(addr string, flags ...string) *child.Process {
 		if local.IsTCP(addr) {
 			flags = append(flags, "--tls-cert", s.cert)
 		}
@@ -180,8 +133,8 @@ func (s *site) run(verb, addr, waitAt string, flags ...string) {
 		return spawn(s.t, os.Args[0], slices.Concat([]string{verb, j.lock, "--addr", addr}, flags, []string{"--", "sh", "-c", `echo "in $CONCH_TOKEN."; exec cat`})...)
 	}
 	j.holder = start(addr, flags...)
-	j.holder.says(s.t, ".\n")
-	j.first, j.waiter = j.holder.said.String(), start(waitAt)
+	j.holder.Await(".\n")
+	j.first, j.waiter = j.holder.Printed(), start(waitAt)
 	s.jobs = append(s.jobs, j)
 	s.await(0, "a waiter", func(c *client.Client) bool {
 		v, _ := c.Look(s.t.Context(), j.lock)
@@ -192,8 +145,8 @@ func (s *site) run(verb, addr, waitAt string, flags ...string) {
 // check fails unless the holder is undisturbed and the waiter still waits.
 func (j *longJob) check(t *testing.T) {
 	t.Helper()
-	if j.holder.ended() || j.waiter.ended() || j.holder.said.String() != j.first || j.waiter.said.String() != "" {
-		t.Fatalf("%s: the holder says %q, and the waiter %q", j.lock, &j.holder.said, &j.waiter.said)
+	if j.holder.Ended() || j.waiter.Ended() || j.holder.Printed() != j.first || j.waiter.Printed() != "" {
+		t.Fatalf("%s: the holder says %q, and the waiter %q", j.lock, j.holder.Printed(), j.waiter.Printed())
 	}
 }
 
@@ -201,11 +154,11 @@ func (j *longJob) check(t *testing.T) {
 func (s *site) finish() {
 	for _, j := range s.jobs {
 		j.check(s.t)
-		_ = j.holder.input.Close()
+		_ = j.holder.In.Close()
 	}
 	for _, j := range s.jobs {
-		if j.waiter.says(s.t, ".\n"); j.holder.Args[1] == "lock" {
-			j.holder.exits(s.t, 0)
+		if j.waiter.Await(".\n"); j.holder.Args[1] == "lock" {
+			j.holder.Exits(0)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func TestSteerJSON(t *testing.T) {
 			t.Errorf("%v: exit %d, %v: %s%s", args, code, err, out, stderr)
 		}
 	}
-	if code := holds.end(); code != exit.Lost {
+	if code := holds.Wait(); code != exit.Lost {
 		t.Errorf("the holder exits with %d", code)
 	}
 }
@@ -95,14 +95,14 @@ func TestSeeAndSteer(t *testing.T) {
 	if out := ask(exit.OK, "unlock", "x", "--force", "--reason", "it hangs", "--by", "me"); !strings.Contains(out, "the lock is free when it has left, in ") {
 		t.Errorf("unlock: %s", out)
 	}
-	if code := holds.end(); code != exit.Lost || !strings.Contains(holds.err.String(), "me has ended it: it hangs") {
-		t.Errorf("who held it: exit %d, %s", code, holds.err.String())
+	if code := holds.Wait(); code != exit.Lost || !strings.Contains(holds.Err.String(), "me has ended it: it hangs") {
+		t.Errorf("who held it: exit %d, %s", code, holds.Err.String())
 	}
-	if !strings.Contains(holds.err.String(), `me asks for lock "x": the disk`) {
-		t.Errorf("who held it was not asked: %s%s", holds.out.String(), holds.err.String())
+	if !strings.Contains(holds.Err.String(), `me asks for lock "x": the disk`) {
+		t.Errorf("who held it was not asked: %s%s", holds.Out.String(), holds.Err.String())
 	}
-	if code := waits.end(); code != exit.OK {
-		t.Errorf("who waited: exit %d, %s", code, waits.err.String())
+	if code := waits.Wait(); code != exit.OK {
+		t.Errorf("who waited: exit %d, %s", code, waits.Err.String())
 	}
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(strings.TrimPrefix(addr, "unix:")), "audit.log"))
 	if err != nil || strings.Count(string(text), "it hangs") != 2 {

@@ -1,37 +1,22 @@
 package ask
 
 import (
-	"bufio"
 	"io"
 	"net/http"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // conch ui serves the page, and what the peer says.
 func TestUI(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
-	ui := exec.Command(os.Args[0], "ui", "report", "--no-browser", "--addr", addr)
-	out, err := ui.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := ui.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer ui.Wait()
-	defer ui.Process.Kill()
-	line, err := bufio.NewReader(out).ReadString('\n')
-	if err != nil {
-		t.Fatal(err)
-	}
-	base, found := strings.CutSuffix(strings.TrimSpace(line), "#live/report")
+	line := child.Start(t, child.Self("ui", "report", "--no-browser", "--addr", addr)).Line()
+	base, found := strings.CutSuffix(line, "#live/report")
 	if !found {
 		t.Errorf("the address is %s", line)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -28,7 +29,7 @@ type estate struct {
 	ttl   time.Duration
 	addrs []string // Six are for links, and six for gossip.
 	serf  bool
-	peers map[string]*process
+	peers map[string]*child.Process
 }
 
 func newEstate(t *testing.T, ttl time.Duration, serf bool) *estate {
@@ -38,11 +39,11 @@ func newEstate(t *testing.T, ttl time.Duration, serf bool) *estate {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	e := &estate{t, dir, ttl, addrs, serf, map[string]*process{}}
+	e := &estate{t, dir, ttl, addrs, serf, map[string]*child.Process{}}
 	t.Cleanup(func() {
 		for name, p := range e.peers {
 			if t.Failed() {
-				t.Logf("%s: %s", name, &p.said)
+				t.Logf("%s: %s", name, p.Printed())
 			}
 		}
 	})
@@ -81,7 +82,7 @@ func (e *estate) start(name, knows string) {
 	e.peers[name] = spawn(e.t, os.Args[0], append([]string{"peer"}, e.flags(name, knows)...)...)
 	conchtest.Wait(e.t, "peer "+name, func() bool {
 		code, _, _ := runConch(e.t, "peers", "--addr", e.sockets(name))
-		return code == 0 || e.peers[name].ended()
+		return code == 0 || e.peers[name].Ended()
 	})
 }
 
@@ -89,7 +90,7 @@ func (e *estate) stop(name string, signal syscall.Signal) {
 	if err := e.peers[name].Process.Signal(signal); err != nil {
 		e.t.Fatal(err)
 	}
-	<-e.peers[name].done
+	e.peers[name].Wait()
 }
 
 func (e *estate) sockets(names string) string {
@@ -220,11 +221,11 @@ func TestVotersChangeUnderLoad(t *testing.T) {
 func changeUnderLoad(e *estate) {
 	t, y, last := e.t, new(tally), "abd"
 	e.ready("abc")
-	holders := make(map[*process]string) // Each had said this when it had entered.
+	holders := make(map[*child.Process]string) // Each had said this when it had entered.
 	for _, args := range [][]string{{"lock", "whole"}, {"lock", "shared", "--shared"}, {"lead", "leader", "--note", "here"}} {
 		p := spawn(t, os.Args[0], append(args, "--addr", e.sockets("cbadef"), "--", "sh", "-c", `echo "in $CONCH_TOKEN."; exec cat`)...)
-		p.says(t, ".\n")
-		holders[p] = p.said.String()
+		p.Await(".\n")
+		holders[p] = p.Printed()
 	}
 	stop := e.load(y, "abc")
 	e.start("d", "abcd")
@@ -253,7 +254,7 @@ func changeUnderLoad(e *estate) {
 	}
 	stop()
 	for p, first := range holders {
-		if said := p.said.String(); p.ended() || said != first {
+		if said := p.Printed(); p.Ended() || said != first {
 			t.Errorf("%v was disturbed: %s", p.Args[1:3], said)
 		}
 	}

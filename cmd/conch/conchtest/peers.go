@@ -1,11 +1,8 @@
 package conchtest
 
 import (
-	"bufio"
 	"context"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -13,11 +10,12 @@ import (
 	"github.com/conchlock/conch/internal/lab/cluster"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // Alone starts a peer that is a cluster by itself, with more flags if need be, and returns
 // where it serves programs.
-func Alone(t *testing.T, flags ...string) (peer *exec.Cmd, addr string) {
+func Alone(t *testing.T, flags ...string) (peer *child.Process, addr string) {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
 	if err != nil {
@@ -29,20 +27,10 @@ func Alone(t *testing.T, flags ...string) (peer *exec.Cmd, addr string) {
 		t.Fatal(err)
 	}
 	args := []string{"peer", "--name", "a", "--peer", "a=" + addrs[0], "--dir", dir, "--ttl", "1m", "--log-level", "warn"} // a busy machine costs nobody a lease
-	p := exec.Command(os.Args[0], append(args, flags...)...)
-	p.Stderr = os.Stderr
-	out, err := p.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { p.Process.Kill(); p.Wait() })
-	if line, err := bufio.NewReader(out).ReadString('\n'); err != nil {
-		t.Fatalf("the peer says %q: %v", line, err)
-	}
-	go io.Copy(io.Discard, out)
+	cmd := child.Self(append(args, flags...)...)
+	cmd.Stderr = os.Stderr
+	p := child.Start(t, cmd)
+	p.Line() // It serves.
 	return p, local.UnixPrefix + filepath.Join(dir, local.SocketName)
 }
 

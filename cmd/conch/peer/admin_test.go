@@ -21,6 +21,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/certstest"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // adminPeer runs conch peer --admin in this process, as peer a, and returns where it
@@ -32,7 +33,7 @@ func adminPeer(t *testing.T, peers conch.Peers, flags ...string) (url string, en
 		args = append(args, "--peer", name+"="+addr)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	out, done := &conchtest.Screen{}, make(chan int, 1)
+	out, done := &child.Output{}, make(chan int, 1)
 	go func() { done <- run(ctx, append(args, flags...), strings.NewReader(""), out, out) }()
 	says := regexp.MustCompile(`a serves metrics and health at https?://(127\.0\.0\.1:\d+): `)
 	conchtest.Wait(t, "the address", func() bool {

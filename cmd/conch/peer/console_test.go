@@ -10,6 +10,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // Typed commands, one peer: what a person sees.
@@ -24,7 +25,7 @@ func TestConsole(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, interrupt := context.WithCancel(t.Context())
-	out := &conchtest.Screen{}
+	out := &child.Output{}
 	done := make(chan int)
 	go func() {
 		done <- run(ctx, []string{"peer", "--name", "a", "--peer", "a=" + addrs[0], "--log-level", "off"}, in, out, out)

@@ -4,7 +4,6 @@ package peer
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // A peer that runs as a service goes on after SIGHUP. It says which settings of its file are
@@ -32,23 +32,17 @@ func TestServiceOutlivesHangUp(t *testing.T) {
 		}
 	}
 	configure("")
-	var log conchtest.Screen
-	p := exec.Command(os.Args[0], "peer", "--config", file, "--name", "a", "--peer", "a="+addrs[0], "--dir", dir)
-	p.Env, p.Stderr, p.SysProcAttr = append(os.Environ(), "NOTIFY_SOCKET="+notify), &log, &syscall.SysProcAttr{Setsid: true}
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = p.Process.Kill() })
-	ended := make(chan error, 1)
-	go func() { ended <- p.Wait() }()
+	cmd := child.Self("peer", "--config", file, "--name", "a", "--peer", "a="+addrs[0], "--dir", dir)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	p := child.Start(t, cmd, "NOTIFY_SOCKET="+notify)
 	send := func(sig syscall.Signal, want string) {
 		t.Helper()
 		if err := p.Process.Signal(sig); err != nil {
 			t.Fatal(err)
 		}
-		conchtest.Wait(t, want, func() bool { return strings.Contains(log.String(), want) || len(ended) > 0 })
-		if !strings.Contains(log.String(), want) {
-			t.Fatalf("the peer has ended, and has not logged %q:\n%s", want, &log)
+		conchtest.Wait(t, want, func() bool { return strings.Contains(p.Err.String(), want) || p.Ended() })
+		if !strings.Contains(p.Err.String(), want) {
+			t.Fatalf("the peer has ended, and has not logged %q:\n%s", want, &p.Err)
 		}
 	}
 	next() // It is ready.
@@ -56,7 +50,7 @@ func TestServiceOutlivesHangUp(t *testing.T) {
 	configure("ttl = \"9s\"\n")
 	send(syscall.SIGHUP, file+" has changed: restart the peer")
 	send(syscall.SIGTERM, file+":2: dir has no effect: the command line has --dir "+dir)
-	if err := <-ended; err != nil || strings.Count(log.String(), "has no effect") != 1 {
-		t.Errorf("%v:\n%s", err, &log)
+	if code := p.Wait(); code != 0 || strings.Count(p.Err.String(), "has no effect") != 1 {
+		t.Errorf("exit %d:\n%s", code, &p.Err)
 	}
 }

@@ -3,14 +3,13 @@
 package peer
 
 import (
-	"bufio"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/testkit/child"
 )
 
 // Programs may outlive the run that was killed also when the next run, which takes care of
@@ -34,18 +33,10 @@ func crashOutlivesAStop(t *testing.T, args ...string) {
 	socket := filepath.Join(dir, "s")
 	for _, end := range []os.Signal{os.Interrupt, os.Kill, os.Interrupt, os.Interrupt} {
 		before := local.LeftBehind(socket)
-		peer := exec.Command(os.Args[0], "peer", "--name", "a", "--peer", "a="+addrs[0], "--socket", socket, "--ttl", "1h", "--log-level", "off")
-		peer.Args = append(peer.Args, args...)
-		out, err := peer.StdoutPipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := peer.Start(); err != nil {
-			t.Fatal(err)
-		}
-		if line, err := bufio.NewReader(out).ReadString('\n'); err != nil { // it serves
-			t.Errorf("the peer says %q: %v", line, err)
-		}
+		cmd := child.Self("peer", "--name", "a", "--peer", "a="+addrs[0], "--socket", socket, "--ttl", "1h", "--log-level", "off")
+		cmd.Args = append(cmd.Args, args...)
+		peer := child.Start(t, cmd)
+		peer.Line() // It serves.
 		peer.Process.Signal(end)
 		peer.Wait()
 		if got, want := local.LeftBehind(socket), before || end == os.Kill; got != want {

@@ -3,9 +3,7 @@
 package peer
 
 import (
-	"bufio"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/testkit/child"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -35,12 +34,8 @@ func TestHoldOutlivesAStop(t *testing.T) {
 	addrs, err := loopback.Free(1)
 	must(err)
 	ctx, socket := t.Context(), filepath.Join(dir, "s")
-	peer := exec.CommandContext(ctx, os.Args[0], "peer", "--name", "a", "--peer", "a="+addrs[0], "--socket", socket, "--ttl", "1h", "--log-level", "off")
-	out, err := peer.StdoutPipe()
-	must(err)
-	must(peer.Start())
-	_, err = bufio.NewReader(out).ReadString('\n')
-	must(err)
+	peer := child.Start(t, child.Self("peer", "--name", "a", "--peer", "a="+addrs[0], "--socket", socket, "--ttl", "1h", "--log-level", "off"))
+	peer.Line() // It serves.
 
 	wire, err := local.Dial("unix:"+socket, nil)
 	must(err)
@@ -59,7 +54,7 @@ func TestHoldOutlivesAStop(t *testing.T) {
 	}
 	_, err = calls.Ticket(ctx, &conchv1.TicketRequest{Session: session, Lock: "x", Token: held.GetLease().GetToken()})
 	must(err)
-	must(peer.Wait())
+	peer.Exits(0)
 	if !local.LeftBehind(socket) {
 		t.Error("the next run would not know that a hold goes on")
 	}
