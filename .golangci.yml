@@ -69,7 +69,7 @@ linters:
           list-mode: lax
           files:
             - "!$test"
-            - "${base-path}/internal/lab/{check,compare,report,sim}/**"
+            - "${base-path}/internal/lab/{check,compare,history,report,sim}/**"
             - "${base-path}/internal/trace/**"
           deny: [pkg: github.com/conchlock/conch/algo/]
         # The library runs without the code that plays and judges runs.

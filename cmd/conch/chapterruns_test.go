@@ -13,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -181,13 +182,13 @@ func TestChaptersSentences(t *testing.T) {
 // many messages there were.
 func chapterFacts(t *testing.T, name string) map[string]bool {
 	t.Helper()
-	readers, problems, err := trace.Dir(filepath.Join(chapterRuns, name), true)
+	readers, problems, err := history.Dir(filepath.Join(chapterRuns, name), true)
 	if err != nil || len(problems) > 0 {
 		t.Fatal(err, problems)
 	}
 	facts, messages := map[string]bool{}, 0
 	for _, r := range readers {
-		for l := (trace.Line{}); ; {
+		for l := (history.Line{}); ; {
 			if err := r.Next(&l); err == io.EOF {
 				break
 			} else if err != nil {

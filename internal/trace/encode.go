@@ -32,7 +32,7 @@ func AppendEvent(dst []byte, e *Event) []byte {
 		dst = append(dst, `,"lock":`...)
 		dst = appendString(dst, e.Lock)
 	}
-	if e.Token != 0 || e.Kind.hasToken() {
+	if e.Token != 0 || e.Kind.HasToken() {
 		dst = append(dst, `,"token":`...)
 		dst = strconv.AppendUint(dst, uint64(e.Token), 10)
 	}
@@ -89,7 +89,7 @@ func appendMessage(dst []byte, m *Message) []byte {
 	for _, f := range m.Fields {
 		dst = append(dst, ',')
 		dst = appendString(dst, f.Key)
-		if reservedField(f.Key) {
+		if ReservedField(f.Key) {
 			dst = append(dst[:len(dst)-1], '_', '"')
 		}
 		dst = append(dst, ':')
@@ -98,8 +98,8 @@ func appendMessage(dst []byte, m *Message) []byte {
 	return append(dst, '}')
 }
 
-// reservedField says that key is one of a message's own.
-func reservedField[K string | []byte](key K) bool {
+// ReservedField says that key is one of a message's own.
+func ReservedField[K string | []byte](key K) bool {
 	switch string(key) {
 	case "id", "kind", "from", "to", "clock", "upkeep":
 		return true
@@ -118,16 +118,16 @@ func (id MessageID) Append(dst []byte) []byte {
 
 func (id MessageID) String() string { return string(id.Append(nil)) }
 
-// hasToken says that an event of this kind is about a hold.
-func (k Kind) hasToken() bool {
-	return k.hasLease() || k == Exit || k == Lost || k == Ticket || k == LetGo
+// HasToken says that an event of this kind is about a hold.
+func (k Kind) HasToken() bool {
+	return k.HasLease() || k == Exit || k == Lost || k == Ticket || k == LetGo
 }
 
-// hasLease says that an event of this kind may say how long a hold lasts.
-func (k Kind) hasLease() bool { return k == Enter || k == Extend || k == Resume }
+// HasLease says that an event of this kind may say how long a hold lasts.
+func (k Kind) HasLease() bool { return k == Enter || k == Extend || k == Resume }
 
-// hasMessage says that an event of this kind is about a message.
-func (k Kind) hasMessage() bool { return k == Send || k == Receive || k == Drop }
+// HasMessage says that an event of this kind is about a message.
+func (k Kind) HasMessage() bool { return k == Send || k == Receive || k == Drop }
 
 const hexDigits = "0123456789abcdef"
 

@@ -1,5 +1,5 @@
-// Package trace keeps the record of what peers did: it writes events, reads
-// them back, and puts the events of several peers into causal order.
+// Package trace defines the events that a peer records, and writes them to files and logs.
+// Package history, in the laboratory, reads them back.
 package trace
 
 import (
@@ -40,6 +40,16 @@ const (
 var kinds = [...]Kind{
 	Send, Receive, Note, Request, Enter, Exit, Extend, Cancel, Lost, Drop,
 	LinkUp, LinkDown, Start, Stop, Suspect, Join, Leave, Crash, Ticket, LetGo, Resume,
+}
+
+// KindNamed returns the kind with that name, and whether there is one.
+func KindNamed(name []byte) (Kind, bool) {
+	for _, k := range kinds {
+		if string(k) == string(name) {
+			return k, true
+		}
+	}
+	return "", false
 }
 
 // GivenBack is the reason of an exit whose caller was never told of the entry,

@@ -119,7 +119,7 @@ func (l *Log) Record(e *Event) {
 			attrs = append(attrs, slog.String("algorithm", e.Algorithm))
 		}
 	}
-	if e.Kind.hasToken() {
+	if e.Kind.HasToken() {
 		attrs = append(attrs, slog.Uint64("token", uint64(e.Token)))
 	}
 	if e.Waited != 0 {

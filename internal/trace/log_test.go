@@ -1,4 +1,4 @@
-package trace
+package trace_test
 
 import (
 	"bytes"
@@ -10,23 +10,25 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/conchlock/conch/internal/trace"
 )
 
 func TestLog(t *testing.T) {
 	var b bytes.Buffer
-	l := NewLog(slog.New(slog.NewTextHandler(&b, nil)))
-	r := Tee(nil, l)
+	l := trace.NewLog(slog.New(slog.NewTextHandler(&b, nil)))
+	r := trace.Tee(nil, l)
 	upkeep := sendEvent(2)
 	upkeep.Message.Upkeep = true
-	request := Event{At: noon.Add(time.Second), Peer: "a", Incarnation: 1, Clock: 2, Kind: Request, Lock: "two\nlines"}
+	request := trace.Event{At: noon.Add(time.Second), Peer: "a", Incarnation: 1, Clock: 2, Kind: trace.Request, Lock: "two\nlines"}
 	enter := request
-	enter.Kind, enter.Token, enter.Reason = Enter, 2, "every peer has replied"
+	enter.Kind, enter.Token, enter.Reason = trace.Enter, 2, "every peer has replied"
 	note := request
-	note.Kind, note.Reason, note.Other = Note, "holds back its reply: its own request 4.c is older", "b"
+	note.Kind, note.Reason, note.Other = trace.Note, "holds back its reply: its own request 4.c is older", "b"
 	receive := sendEvent(3)
-	receive.Kind, receive.Peer, receive.Reason = Receive, "b", ""
+	receive.Kind, receive.Peer, receive.Reason = trace.Receive, "b", ""
 	leased, extend := enter, enter
-	leased.Lease, extend.Kind, extend.Lease = time.Second, Extend, time.Second // the latter at debug level
+	leased.Lease, extend.Kind, extend.Lease = time.Second, trace.Extend, time.Second // the latter at debug level
 	record(r, startEvent(1), request, sendEvent(1), upkeep, receive, note, enter, leased, extend)
 	r.Flush()
 	r.Flush()
@@ -63,9 +65,9 @@ func TestLogStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var b bytes.Buffer
 		h := stuck{slog.NewTextHandler(&b, nil), make(chan struct{})}
-		l := NewLog(slog.New(h))
+		l := trace.NewLog(slog.New(h))
 		l.Logger().With("peer", "a").Warn("something else") // does not wait either
-		const events = 3 * logMax                           // one in the handler, one waiting, one lost
+		const events = 3 * trace.LogMax                     // one in the handler, one waiting, one lost
 		e := startEvent(1)
 		for range events {
 			l.Record(&e)
@@ -75,7 +77,7 @@ func TestLogStuck(t *testing.T) {
 			t.Error("Close says nothing of records that are stuck")
 		}
 		close(h.free)
-		<-l.done
+		<-l.Done()
 		lost := 0
 		for _, match := range regexp.MustCompile(`lost=(\d+)`).FindAllStringSubmatch(b.String(), -1) {
 			n, err := strconv.Atoi(match[1])
@@ -99,22 +101,22 @@ func TestLogStuck(t *testing.T) {
 // quiet is a Recorder that may do without words.
 type quiet bool
 
-func (quiet) Record(*Event)    {}
-func (quiet) Flush()           {}
-func (q quiet) Wordless() bool { return bool(q) }
+func (quiet) Record(*trace.Event) {}
+func (quiet) Flush()              {}
+func (q quiet) Wordless() bool    { return bool(q) }
 
 // One recorder that wants words is enough for them.
 func TestWordless(t *testing.T) {
-	l := NewLog(slog.New(slog.DiscardHandler))
+	l := trace.NewLog(slog.New(slog.DiscardHandler))
 	defer l.Close()
 	for _, tt := range []struct {
-		recorder Recorder
+		recorder trace.Recorder
 		want     bool
 	}{
 		{nil, true}, {l, false}, {quiet(true), true}, {quiet(false), false},
-		{Tee(quiet(true), quiet(true)), true}, {Tee(quiet(true), l), false}, {Tee(quiet(true), nil), true},
+		{trace.Tee(quiet(true), quiet(true)), true}, {trace.Tee(quiet(true), l), false}, {trace.Tee(quiet(true), nil), true},
 	} {
-		if got := Wordless(tt.recorder); got != tt.want {
+		if got := trace.Wordless(tt.recorder); got != tt.want {
 			t.Errorf("%T %v: %v, want %v", tt.recorder, tt.recorder, got, tt.want)
 		}
 	}

@@ -12,11 +12,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // Suffix ends the name of a trace file, NAME.ndjson.
 const Suffix = ".ndjson"
+
+// MaxLine bounds a line of a trace, in bytes.
+const MaxLine = 1 << 20
 
 // segmentsKept is in how many files a capped trace is kept.
 const segmentsKept = 8
@@ -25,8 +27,6 @@ const segmentsKept = 8
 type Segment struct {
 	Path   string
 	Number int // 0: the file that is written now
-
-	skipped mark // what is not read
 }
 
 // Segments lists the files of the trace at path, NAME.ndjson, from the oldest
@@ -102,20 +102,20 @@ func (w *Writer) putAside() error {
 	return nil
 }
 
-// cutTorn cuts off a last line without a line end, and returns the size of
+// CutTorn cuts off a last line without a line end, and returns the size of
 // what remains and of what was cut.
-func cutTorn(file *os.File) (size int64, torn int, err error) {
+func CutTorn(file *os.File) (size int64, torn int, err error) {
 	size, err = file.Seek(0, io.SeekEnd)
 	if err != nil || size == 0 {
 		return size, 0, err
 	}
-	tail := make([]byte, min(size, lineMax+1))
+	tail := make([]byte, min(size, MaxLine+1))
 	if _, err := file.ReadAt(tail, size-int64(len(tail))); err != nil {
 		return 0, 0, err
 	}
 	end := bytes.LastIndexByte(tail, '\n') + 1
 	if end == 0 && int64(len(tail)) < size {
-		return 0, 0, fmt.Errorf("is not a trace: its last line has more than %d bytes; move it away", lineMax)
+		return 0, 0, fmt.Errorf("is not a trace: its last line has more than %d bytes; move it away", MaxLine)
 	}
 	torn = len(tail) - end
 	if torn == 0 {
@@ -123,38 +123,4 @@ func cutTorn(file *os.File) (size int64, torn int, err error) {
 	}
 	size -= int64(torn)
 	return size, torn, file.Truncate(size)
-}
-
-// AppendCrash records, on behalf of a peer that was killed, that it was. It is
-// for whoever killed it, once the process has ended: a torn last line is cut
-// off, and the event is given the incarnation and the clock of the last one.
-func AppendCrash(path string, at time.Time, reason string) error {
-	file, err := openAppend(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	size, _, err := cutTorn(file)
-	if err != nil {
-		return fmt.Errorf("trace %s: %w", path, err)
-	}
-	tail := make([]byte, min(size, lineMax+1))
-	if _, err := file.ReadAt(tail, size-int64(len(tail))); err != nil {
-		return err
-	}
-	line := bytes.TrimSuffix(tail, []byte("\n"))
-	line = line[bytes.LastIndexByte(line, '\n')+1:]
-	if len(line) == 0 {
-		return nil // killed before it recorded anything
-	}
-	var last Line
-	if err := new(decoder).decode(line, &last); err != nil {
-		return fmt.Errorf("trace %s: last line: %w", path, err)
-	}
-	if last.Kind == Crash {
-		return nil // the next incarnation was killed before it recorded anything
-	}
-	e := Event{At: at, Peer: last.Peer, Incarnation: last.Incarnation, Clock: last.Clock, Kind: Crash, Reason: reason}
-	_, err = file.Write(AppendEvent(nil, &e))
-	return err
 }

@@ -74,7 +74,7 @@ func Open(path string, options Options) (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	size, torn, err := cutTorn(file)
+	size, torn, err := CutTorn(file)
 	if err != nil {
 		file.Close()
 		return nil, fmt.Errorf("trace %s: %w", path, err)
@@ -92,6 +92,9 @@ func openAppend(path string) (*os.File, error) {
 	if err == nil {
 		return file, nil
 	}
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
+		err = pathErr.Err
+	}
 	mend := "choose another folder"
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -99,7 +102,7 @@ func openAppend(path string) (*os.File, error) {
 	case errors.Is(err, fs.ErrPermission):
 		mend = "make the folder and the file writable, or choose another folder"
 	}
-	return nil, fmt.Errorf("trace %s cannot be written: %w; %s", path, withoutPath(err), mend)
+	return nil, fmt.Errorf("trace %s cannot be written: %w; %s", path, err, mend)
 }
 
 // Record takes one event. It encodes it and returns; see Flush.

@@ -19,9 +19,9 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/cluster"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/story"
 	"github.com/conchlock/conch/internal/lab/report/wording"
-	"github.com/conchlock/conch/internal/trace"
 )
 
 // demoOptions are the flags of conch demo.
@@ -218,7 +218,7 @@ func runDemo(cmd *cobra.Command, o *demoOptions) error {
 // readStories reads the traces of a short run. What is wrong with them is for the verdict to
 // say.
 func readStories(dir, lock string) (*story.Stories, error) {
-	m, err := trace.MergeDir(dir, true)
+	m, err := history.MergeDir(dir, true)
 	if err != nil {
 		return nil, err
 	}
@@ -293,7 +293,7 @@ const (
 
 // summarize tells what became of the run, in a few lines.
 func (o *demoOptions) summarize(out io.Writer, verdict *check.Report) error {
-	m, err := trace.MergeDir(o.Dir, true)
+	m, err := history.MergeDir(o.Dir, true)
 	if err != nil {
 		return exit.With(exit.Unknown, err)
 	}

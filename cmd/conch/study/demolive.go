@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/lab/cluster"
-	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/internal/lab/history"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 func (o *demoOptions) playSlowly(ctx context.Context, out io.Writer, width int) error {
 	cfg := o.Config
 	cfg.Work = min(liveTime/time.Duration(cfg.Peers*cfg.Entries), liveWork)
-	v := &liveView{out: out, columns: width, tail: trace.NewTail(cfg.Dir, followKept)}
+	v := &liveView{out: out, columns: width, tail: history.NewTail(cfg.Dir, followKept)}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var watching sync.WaitGroup
@@ -41,7 +41,7 @@ func (o *demoOptions) playSlowly(ctx context.Context, out io.Writer, width int) 
 type liveView struct {
 	out     io.Writer
 	columns int // of the terminal
-	tail    *trace.Tail
+	tail    *history.Tail
 	lines   int // that are shown
 
 	mu   sync.Mutex
@@ -70,7 +70,7 @@ func (v *liveView) run(stop <-chan struct{}) {
 // draw draws the lanes anew.
 func (v *liveView) draw() {
 	var l *lanes
-	if _, err := v.tail.Read(func(m *trace.Merger) { l = newLanes(m) }); err != nil || l == nil || l.begin.IsZero() {
+	if _, err := v.tail.Read(func(m *history.Merger) { l = newLanes(m) }); err != nil || l == nil || l.begin.IsZero() {
 		return // the next look may find more
 	}
 	var text strings.Builder

@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/lab/report/spacetime"
-	"github.com/conchlock/conch/internal/trace"
 )
 
 // diagramOptions are the flags of conch diagram.
@@ -100,7 +100,7 @@ func diagram(cmd *cobra.Command, dir string, o *diagramOptions) error {
 	if options.Begin, err = runBegin(dir); err != nil {
 		return err
 	}
-	events, err := trace.MergeDir(dir, true)
+	events, err := history.MergeDir(dir, true)
 	if err != nil {
 		return err
 	}
@@ -143,13 +143,13 @@ func tellDiagram(w io.Writer, o *diagramOptions, t *spacetime.Timeline, picture 
 
 // runBegin returns when the first event of a run was recorded.
 func runBegin(dir string) (time.Time, error) {
-	readers, _, err := trace.Dir(dir, true)
+	readers, _, err := history.Dir(dir, true)
 	if err != nil {
 		return time.Time{}, err
 	}
 	var begin time.Time
 	for _, r := range readers {
-		var l trace.Line
+		var l history.Line
 		// What is wrong with a trace is said by who reads all of it.
 		if err := r.Next(&l); err == nil && (begin.IsZero() || l.At.Before(begin)) {
 			begin = l.At

@@ -7,8 +7,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/story"
-	"github.com/conchlock/conch/internal/trace"
 )
 
 const (
@@ -27,14 +27,14 @@ type follow struct {
 	kept   int64 // for tests; followKept
 
 	out, problems io.Writer
-	tail          *trace.Tail
+	tail          *history.Tail
 	follower      *story.Follower
 	suspected     map[string]bool // problems of the last reading; true: said
 }
 
 // run looks at the traces again and again.
 func (f *follow) run(ctx context.Context, dir string, from int) error {
-	f.tail, f.follower = trace.NewTail(dir, f.kept), story.NewFollower(from)
+	f.tail, f.follower = history.NewTail(dir, f.kept), story.NewFollower(from)
 	if !f.asJSON {
 		fmt.Fprintln(f.out, legend)
 	}
@@ -64,8 +64,8 @@ func (f *follow) run(ctx context.Context, dir string, from int) error {
 // be more to tell with the next reading.
 func (f *follow) read() (more bool, err error) {
 	var locks []*story.Stories
-	var problems []*trace.Problem
-	whole, err := f.tail.Read(func(m *trace.Merger) {
+	var problems []*history.Problem
+	whole, err := f.tail.Read(func(m *history.Merger) {
 		locks = story.CollectAll(m.Events(), f.lock)
 		problems = m.Problems()
 	})
@@ -84,7 +84,7 @@ func (f *follow) read() (more bool, err error) {
 
 // report says which lines cannot be trusted, once, if the next reading finds
 // them so as well: the first may have come while they were written.
-func (f *follow) report(problems []*trace.Problem) (again bool) {
+func (f *follow) report(problems []*history.Problem) (again bool) {
 	suspected := map[string]bool{}
 	for _, p := range problems {
 		if !p.Disorder {

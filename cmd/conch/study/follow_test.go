@@ -15,6 +15,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/story"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
@@ -245,18 +246,18 @@ func TestFollowSuspects(t *testing.T) {
 	t.Parallel()
 	var problems bytes.Buffer
 	f := &follow{problems: &problems}
-	one := &trace.Problem{Pos: trace.Pos{File: "a", Line: 1}, Reason: "one", Disorder: true}
-	gap := &trace.Problem{Pos: trace.Pos{File: "a", Line: 1}, Reason: "gap"}
+	one := &history.Problem{Pos: history.Pos{File: "a", Line: 1}, Reason: "one", Disorder: true}
+	gap := &history.Problem{Pos: history.Pos{File: "a", Line: 1}, Reason: "gap"}
 	for i, c := range []struct {
-		found []*trace.Problem
+		found []*history.Problem
 		again bool
 		said  int
 	}{
-		{[]*trace.Problem{one, gap}, true, 0},
+		{[]*history.Problem{one, gap}, true, 0},
 		{nil, false, 0},
-		{[]*trace.Problem{one}, true, 0},
-		{[]*trace.Problem{one}, false, 1},
-		{[]*trace.Problem{one, gap}, false, 1},
+		{[]*history.Problem{one}, true, 0},
+		{[]*history.Problem{one}, false, 1},
+		{[]*history.Problem{one, gap}, false, 1},
 	} {
 		if again := f.report(c.found); again != c.again || strings.Count(problems.String(), "\n") != c.said {
 			t.Errorf("reading %d: again %t\n%s", i, again, problems.String())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/lab/cluster"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -52,7 +53,7 @@ var stateSigns = [...]string{idle: " ", waits: "\u00b7", down: "\u00d7", inside:
 const legendOfLanes = "\u00b7 waits  \u2588 is inside  \u00d7 is down"
 
 // newLanes reads them from the events of a run.
-func newLanes(m *trace.Merger) *lanes {
+func newLanes(m *history.Merger) *lanes {
 	l := &lanes{}
 	for _, name := range m.Peers() {
 		l.peers = append(l.peers, &lane{name: string(name)})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/cluster"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -26,7 +27,7 @@ func TestLanesOfSharers(t *testing.T) {
 		events = append(events, e)
 	}
 	run := tracetest.Trace{"a": events}
-	l := newLanes(trace.Merge(trace.NewReader("a", bytes.NewReader(run.Text("a")), false)))
+	l := newLanes(history.Merge(history.NewReader("a", bytes.NewReader(run.Text("a")), false)))
 	var out strings.Builder
 	l.write(&out, 6, func(l *lane) string { return l.last })
 	if got, want := out.String(), "a    ·█████  waits\n"; got != want {

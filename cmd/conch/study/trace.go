@@ -7,7 +7,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/export"
-	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/internal/lab/history"
 )
 
 // Trace returns conch trace.
@@ -27,13 +27,13 @@ func Trace() *cobra.Command {
 		exportCommand("shiviz", "Write a log for ShiViz, with vector clocks",
 			"Write a log for ShiViz, with a vector clock for each event, computed from the traces.\n"+
 				"Open the file in ShiViz, or paste its contents. Its first line is the parser expression:\n  "+export.ShiVizParser,
-			func(w io.Writer, _ string, m *trace.Merger) error { return export.ShiViz(w, m) }),
+			func(w io.Writer, _ string, m *history.Merger) error { return export.ShiViz(w, m) }),
 		exportCommand("perfetto", "Write a timeline for ui.perfetto.dev or chrome://tracing",
 			"Write a timeline as JSON in the Trace Event Format, for ui.perfetto.dev or\n"+
 				"chrome://tracing. Each peer is a process with its steps and with arrows for messages.\n"+
 				"Each lock has a track that shows when the peer waited for it and held it. Times are in\n"+
 				"microseconds since the beginning of the run, by each peer's own clock.",
-			func(w io.Writer, dir string, m *trace.Merger) error {
+			func(w io.Writer, dir string, m *history.Merger) error {
 				begin, err := runBegin(dir)
 				if err != nil {
 					return err
@@ -45,7 +45,7 @@ func Trace() *cobra.Command {
 }
 
 // exportCommand returns a command that writes the traces in one format.
-func exportCommand(format, short, long string, write func(w io.Writer, dir string, m *trace.Merger) error) *cobra.Command {
+func exportCommand(format, short, long string, write func(w io.Writer, dir string, m *history.Merger) error) *cobra.Command {
 	var output string
 	var asJSON bool
 	cmd := &cobra.Command{
@@ -73,7 +73,7 @@ func exportCommand(format, short, long string, write func(w io.Writer, dir strin
 				defer out.discard()
 				w, commit = out, out.commit
 			}
-			events, err := trace.MergeDir(args[0], false)
+			events, err := history.MergeDir(args[0], false)
 			if err != nil {
 				return err
 			}

@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/discovery/serf"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -145,7 +146,7 @@ func (a *arena) kill(p *process) error {
 
 // crashed records the end of a process that had no time to do so.
 func (a *arena) crashed(p *process, why string) error {
-	return trace.AppendCrash(filepath.Join(a.traces, p.name+trace.Suffix), time.Now(), why)
+	return history.AppendCrash(filepath.Join(a.traces, p.name+trace.Suffix), time.Now(), why)
 }
 
 // pause stops the peer's process and waits until it stands still: a process with

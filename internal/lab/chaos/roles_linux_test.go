@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -49,12 +50,12 @@ type part struct {
 
 // roles reads from the traces what the victims of each round had.
 func (a *arena) roles() (map[part]role, error) {
-	readers, _, err := trace.Dir(a.traces, true)
+	readers, _, err := history.Dir(a.traces, true)
 	if err != nil {
 		return nil, err
 	}
 	events := make(map[string][]trace.Event) // by lock
-	merger := trace.Merge(readers...)
+	merger := history.Merge(readers...)
 	for e := range merger.Events() {
 		switch e.Kind {
 		case trace.Request, trace.Cancel, trace.Enter:

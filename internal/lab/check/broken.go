@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -33,7 +34,7 @@ const brokenMax = 100
 
 // breakOff notes a hold that has just ended, if that was no exit. e is the
 // event that says so, or nil for a hold that was not resumed.
-func (c *checker) breakOff(l *lock, h *hold, e *trace.Merged) {
+func (c *checker) breakOff(l *lock, h *hold, e *history.Merged) {
 	switch {
 	case h.ended != lost && h.ended != died, len(c.broken) == brokenMax:
 		return

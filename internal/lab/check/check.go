@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -33,12 +34,12 @@ const SectionFile = "critical-section.txt"
 // Dir judges the traces in a folder, and the shared file in it, if there is
 // one. The error says that there is nothing to judge.
 func Dir(dir string) (*Report, error) {
-	events, err := trace.MergeDir(dir, true)
+	events, err := history.MergeDir(dir, true)
 	if err != nil {
 		return nil, err
 	}
 	path := filepath.Join(dir, SectionFile)
-	section, err := trace.OpenFile(path)
+	section, err := history.OpenFile(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return run(events, nil), nil
 	}
@@ -50,9 +51,9 @@ func Dir(dir string) (*Report, error) {
 }
 
 // Run judges all events of a run.
-func Run(events *trace.Merger) *Report { return run(events, nil) }
+func Run(events *history.Merger) *Report { return run(events, nil) }
 
-func run(events *trace.Merger, section *section) *Report {
+func run(events *history.Merger, section *section) *Report {
 	c := &checker{
 		names:  events.Peers(),
 		locks:  make(map[string]*lock),
@@ -66,7 +67,7 @@ func run(events *trace.Merger, section *section) *Report {
 	}
 	for _, p := range events.Problems() {
 		c.disorder = c.disorder || p.Disorder
-		c.doubt(record, "", []trace.Pos{p.Pos}, "%s", p.Reason)
+		c.doubt(record, "", []history.Pos{p.Pos}, "%s", p.Reason)
 	}
 	c.finish(section)
 	return c.report()
@@ -113,7 +114,7 @@ type peer struct {
 }
 
 // event takes the next event.
-func (c *checker) event(e *trace.Merged) {
+func (c *checker) event(e *history.Merged) {
 	c.totals.Events++
 	p := &c.peers[e.Who]
 	p.events++
@@ -164,7 +165,7 @@ func (c *checker) lock(name string) *lock {
 
 // lose notes that events of a peer are missing before e: of whatever it was
 // doing, the end was not seen.
-func (c *checker) lose(e *trace.Merged) {
+func (c *checker) lose(e *history.Merged) {
 	p := &c.peers[e.Who]
 	p.unseen, p.everUnseen, p.running = true, true, true
 	for _, l := range c.sorted() {
@@ -175,7 +176,7 @@ func (c *checker) lose(e *trace.Merged) {
 
 // start begins an incarnation. If the one before has not stopped, it was
 // killed, at some time before this event.
-func (c *checker) start(e *trace.Merged) {
+func (c *checker) start(e *history.Merged) {
 	p := &c.peers[e.Who]
 	if p.running {
 		c.kill(e)
@@ -193,7 +194,7 @@ func (c *checker) start(e *trace.Merged) {
 }
 
 // kill ends whatever the peer was doing, at e.
-func (c *checker) kill(e *trace.Merged) {
+func (c *checker) kill(e *history.Merged) {
 	p := &c.peers[e.Who]
 	if !p.running {
 		return
@@ -210,18 +211,18 @@ func (c *checker) kill(e *trace.Merged) {
 }
 
 // stop ends an incarnation in good order: nothing may be left open.
-func (c *checker) stop(e *trace.Merged) {
+func (c *checker) stop(e *history.Merged) {
 	p := &c.peers[e.Who]
 	p.running, p.stopped = false, true
 	for _, l := range c.sorted() {
 		t := &l.turns[e.Who]
 		if t.asking {
-			c.violation(requests, l.name, []trace.Pos{t.request, e.Pos},
+			c.violation(requests, l.name, []history.Pos{t.request, e.Pos},
 				"%s stops cleanly, but its request %s was neither granted nor cancelled", e.Peer, t.stamp)
 			t.asking = false
 		}
 		for _, h := range slices.Clone(t.holds) {
-			c.violation(requests, l.name, []trace.Pos{h.enter, e.Pos},
+			c.violation(requests, l.name, []history.Pos{h.enter, e.Pos},
 				"%s stops cleanly, but does not leave the critical section", e.Peer)
 			c.end(l, t, h, died, e)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
@@ -30,12 +31,12 @@ func texts(t tracetest.Trace) files {
 
 func (f files) run() *Report { return Run(f.merge()) }
 
-func (f files) merge() *trace.Merger {
-	var readers []*trace.Reader
+func (f files) merge() *history.Merger {
+	var readers []*history.Reader
 	for name, text := range f {
-		readers = append(readers, trace.NewReader(name, bytes.NewReader(text), true))
+		readers = append(readers, history.NewReader(name, bytes.NewReader(text), true))
 	}
-	return trace.Merge(readers...)
+	return history.Merge(readers...)
 }
 
 // configs is many small runs, for the comparison with the oracle.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/internal/lab/history"
 )
 
 // clocks is what messages tell of the peers' wall clocks. A message is received
@@ -35,7 +35,7 @@ func newClocks(peers int) clocks {
 }
 
 // hear takes a receipt.
-func (k *clocks) hear(from int, e *trace.Merged) {
+func (k *clocks) hear(from int, e *history.Merged) {
 	bound := &k.ahead[from*k.peers+e.Who]
 	*bound = min(*bound, e.At.Sub(e.Sent.At))
 }

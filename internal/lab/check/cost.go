@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/internal/lab/history"
 )
 
 // Cost is what single entries of a lock cost. A message that is not upkeep counts
@@ -39,7 +39,7 @@ type sent struct {
 }
 
 // send notes a message that an entry is to pay for.
-func (t *turn) send(e *trace.Merged) {
+func (t *turn) send(e *history.Merged) {
 	if last := len(t.unpaid) - 1; last >= 0 && t.unpaid[last].clock == e.Clock {
 		t.unpaid[last].n++
 		return
@@ -48,7 +48,7 @@ func (t *turn) send(e *trace.Merged) {
 }
 
 // pay counts what happened before the entry e, and before none that came earlier.
-func (l *lock) pay(e *trace.Merged) {
+func (l *lock) pay(e *history.Merged) {
 	n := 0
 	for who := range l.turns {
 		t := &l.turns[who]
@@ -72,7 +72,7 @@ func (l *lock) cost() Cost {
 
 // handOff measures from the last exit to the entry e of t, if it is one to the
 // other.
-func (l *lock) handOff(t *turn, e *trace.Merged) {
+func (l *lock) handOff(t *turn, e *history.Merged) {
 	if !l.left.IsZero() && t.asking && t.at.Before(l.left) {
 		l.handoffs.add(e.At.Sub(l.left))
 	}

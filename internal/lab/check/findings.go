@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/internal/lab/history"
 )
 
 // Verdict is the answer to a question about a run.
@@ -61,20 +61,20 @@ type findings struct {
 const findingsMax = 20
 
 // violation notes that a rule is broken, and the lines that prove it.
-func (f *findings) violation(r rule, lock string, lines []trace.Pos, format string, args ...any) {
+func (f *findings) violation(r rule, lock string, lines []history.Pos, format string, args ...any) {
 	f.worst[r] = False
 	f.add(r, &f.kept[r].violations, Finding{Verdict: False, Lock: lock, Text: fmt.Sprintf(format, args...)}, lines)
 }
 
 // doubt notes that a rule cannot be shown to hold.
-func (f *findings) doubt(r rule, lock string, lines []trace.Pos, format string, args ...any) {
+func (f *findings) doubt(r rule, lock string, lines []history.Pos, format string, args ...any) {
 	if f.worst[r] != False {
 		f.worst[r] = Unknown
 	}
 	f.add(r, &f.kept[r].doubts, Finding{Verdict: Unknown, Lock: lock, Text: fmt.Sprintf(format, args...)}, lines)
 }
 
-func (f *findings) add(r rule, kept *[]Finding, x Finding, lines []trace.Pos) {
+func (f *findings) add(r rule, kept *[]Finding, x Finding, lines []history.Pos) {
 	if len(*kept) == findingsMax {
 		f.more[r]++
 		return

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -18,10 +19,10 @@ type hold struct {
 	token  algo.Token
 	lowest algo.Token // since the entry, resources refuse what is below
 	share  algo.Share
-	entry  trace.Pos // the enter event
-	enter  trace.Pos // the event with which it began: the same, or an extend
-	index  uint64    // of that event
-	blind  bool      // what happened before is not wholly recorded
+	entry  history.Pos // the enter event
+	enter  history.Pos // the event with which it began: the same, or an extend
+	index  uint64      // of that event
+	blind  bool        // what happened before is not wholly recorded
 	at     time.Time
 	since  time.Time // of the enter event
 
@@ -31,17 +32,17 @@ type hold struct {
 	journey *journey // It is nil unless the hold has a ticket.
 
 	ended    ending
-	end      trace.Pos
+	end      history.Pos
 	endWho   int // It differs from who if the hold has moved.
 	endIndex uint64
 	over     time.Time // when it was over at the latest, by the peer's clock; zero: it does not say
 
 	pairs []*pair // those not yet judged
 
-	past      trace.Past // what happened before it began; only if it shares the lock, or is not ordered after all of the frontier
-	left      trace.Past // what happened before it ended; only if it has a part of a limited number
-	behind    []*hold    // those that this one took off the frontier
-	forgotten bool       // there were such, but they are not kept any more
+	past      history.Past // what happened before it began; only if it shares the lock, or is not ordered after all of the frontier
+	left      history.Past // what happened before it ended; only if it has a part of a limited number
+	behind    []*hold      // those that this one took off the frontier
+	forgotten bool         // there were such, but they are not kept any more
 }
 
 // ending is how a hold came to its end.
@@ -62,14 +63,14 @@ type entry struct {
 	who   int
 	index uint64 // of the enter event
 	at    int64  // nanoseconds of the wall clock
-	pos   trace.Pos
+	pos   history.Pos
 	share algo.Share // at its end
 	clean bool       // ended with an exit, and its caller knew of it
 	gone  bool       // ended with its peer
 	lost  bool
 }
 
-func newHold(e *trace.Merged) *hold {
+func newHold(e *history.Merged) *hold {
 	h := &hold{who: e.Who, endWho: e.Who, peer: e.Peer, token: e.Token, lowest: cmp.Or(e.Lowest, e.Token), share: e.Share,
 		entry: e.Pos, enter: e.Pos, index: e.Index, blind: e.Past.Blind, at: e.At, since: e.At}
 	if e.Lease > 0 {
@@ -87,7 +88,7 @@ func newHold(e *trace.Merged) *hold {
 // say that this one was over before one of the frontier began; see behind. And
 // one that shares the lock may be inside beside one of the frontier, so it is
 // compared with those that this one has followed, too.
-func (c *checker) enter(l *lock, t *turn, h *hold, past trace.Past) {
+func (c *checker) enter(l *lock, t *turn, h *hold, past history.Past) {
 	t.holds = append(t.holds, h)
 	remembered := !h.share.Whole()
 	if remembered {
@@ -182,15 +183,15 @@ const (
 // token keeps h's token and compares it with those that came before. The
 // frontier does not suffice for that: a hold that the clocks have put behind
 // another may be the one that h knew of.
-func (c *checker) token(l *lock, h *hold, past trace.Past) {
+func (c *checker) token(l *lock, h *hold, past history.Past) {
 	at, found := l.search(h.token)
 	if found {
-		c.violation(tokens, l.name, []trace.Pos{l.entries[at].pos, h.enter},
+		c.violation(tokens, l.name, []history.Pos{l.entries[at].pos, h.enter},
 			"token %d was given twice, to %s and to %s", h.token, c.names[l.entries[at].who], h.peer)
 	}
 	for i := len(l.entries) - 1; i >= at && !found; i-- {
 		if x := &l.entries[i]; past.Has(x.who, x.index) {
-			c.violation(tokens, l.name, []trace.Pos{x.pos, h.enter},
+			c.violation(tokens, l.name, []history.Pos{x.pos, h.enter},
 				"%s enters with token %d after %s did with token %d: tokens must grow", h.peer, h.token, c.names[x.who], x.token)
 			break
 		}
@@ -199,7 +200,7 @@ func (c *checker) token(l *lock, h *hold, past trace.Past) {
 }
 
 // lease takes what an event says of how long the hold may last.
-func (h *hold) lease(e *trace.Merged) {
+func (h *hold) lease(e *history.Merged) {
 	h.leased = true
 	if deadline := e.At.Add(e.Lease); deadline.After(h.deadline) {
 		h.deadline = deadline
@@ -209,7 +210,7 @@ func (h *hold) lease(e *trace.Merged) {
 // finish sets when a hold that has just ended was over. A peer that was killed
 // was over when it was killed; but nobody knew that, so others had to wait for
 // the lease.
-func (h *hold) finish(e *trace.Merged) {
+func (h *hold) finish(e *history.Merged) {
 	switch {
 	case !h.leased:
 	case h.journey != nil: // Its leases are compared one by one.
@@ -224,7 +225,7 @@ func (h *hold) finish(e *trace.Merged) {
 }
 
 // end ends a hold of t at e, which is nil if no event ends it.
-func (c *checker) end(l *lock, t *turn, h *hold, how ending, e *trace.Merged) {
+func (c *checker) end(l *lock, t *turn, h *hold, how ending, e *history.Merged) {
 	t.holds = slices.DeleteFunc(t.holds, func(x *hold) bool { return x == h })
 	h.ended = how
 	if e != nil {

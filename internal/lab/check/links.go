@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -18,11 +19,11 @@ type links struct {
 }
 
 type gap struct {
-	sent, received trace.Pos
+	sent, received history.Pos
 }
 
 // count counts a message that an algorithm sends.
-func (c *checker) count(e *trace.Merged) {
+func (c *checker) count(e *history.Merged) {
 	switch {
 	case e.Lock == "":
 		c.totals.NoLock++
@@ -35,10 +36,10 @@ func (c *checker) count(e *trace.Merged) {
 	}
 }
 
-func (c *checker) receive(e *trace.Merged) {
+func (c *checker) receive(e *history.Merged) {
 	c.totals.Received++
 	if e.Again {
-		c.violation(fifo, e.Lock, []trace.Pos{e.Pos}, "%s receives message %s again, or after a later one of that link", e.Peer, e.Message.ID)
+		c.violation(fifo, e.Lock, []history.Pos{e.Pos}, "%s receives message %s again, or after a later one of that link", e.Peer, e.Message.ID)
 		return
 	}
 	from, found := slices.BinarySearch(c.names, e.Message.From)
@@ -60,7 +61,7 @@ func (c *checker) receive(e *trace.Merged) {
 
 // hears says that e is the first message that a new incarnation of the
 // receiver has from this sender; what went to the earlier one may be lost.
-func (c *checker) hears(from int, e *trace.Merged) bool {
+func (c *checker) hears(from int, e *history.Merged) bool {
 	p := &c.peers[e.Who]
 	if p.heard == nil {
 		p.heard = make([]algo.Incarnation, len(c.names))
@@ -70,7 +71,7 @@ func (c *checker) hears(from int, e *trace.Merged) bool {
 	return first && (p.starts > 1 || p.everUnseen)
 }
 
-func (c *checker) drop(e *trace.Merged) {
+func (c *checker) drop(e *history.Merged) {
 	id := e.Message.ID
 	if _, ok := c.links.gaps[id]; ok {
 		delete(c.links.gaps, id)
@@ -86,7 +87,7 @@ func (c *checker) finishLinks() {
 	})
 	for _, id := range ids {
 		g := c.links.gaps[id]
-		lines := []trace.Pos{g.sent, g.received}
+		lines := []history.Pos{g.sent, g.received}
 		from, _ := slices.BinarySearch(c.names, id.From)
 		p := &c.peers[from]
 		switch {

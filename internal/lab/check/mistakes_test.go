@@ -38,7 +38,7 @@ var mistakes = []struct{ what, in, old, new string }{
 	{"an extension is ignored", "checker.extend", "h.lease(e)", "_ = e"},
 	{"an extension may shorten a lease", "hold.lease", "deadline.After(h.deadline)", "true"},
 	{"an extension with another token counts", "checker.extend", "case e.Token != h.token:", "case false:"},
-	{"who has left may stay longer", "checker.extend", "case h == nil && !t.unseen:\n\t\tc.violation(requests, l.name, []trace.Pos{e.Pos}, \"%s may", "case false:\n\t\tc.violation(requests, l.name, []trace.Pos{e.Pos}, \"%s may"},
+	{"who has left may stay longer", "checker.extend", "case h == nil && !t.unseen:\n\t\tc.violation(requests, l.name, []history.Pos{e.Pos}, \"%s may", "case false:\n\t\tc.violation(requests, l.name, []history.Pos{e.Pos}, \"%s may"},
 	{"tokens are compared along the frontier alone", "checker.token", "for i := len(l.entries) - 1; i >= at && !found; i-- {", "for i := len(l.entries) - 1; i >= len(l.entries)-1 && i >= at && !found; i-- {"},
 	{"a crash ends nothing", "checker.event", "case trace.Crash:\n\t\tc.kill(e)", "case trace.Crash:"},
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -20,7 +21,7 @@ type journey struct {
 }
 
 // follow takes an event if it is about a hold with a ticket, and reports whether it is.
-func (c *checker) follow(l *lock, t *turn, e *trace.Merged) bool {
+func (c *checker) follow(l *lock, t *turn, e *history.Merged) bool {
 	j := l.journeys[e.Token]
 	switch e.Kind {
 	case trace.Request, trace.Cancel, trace.Enter:
@@ -51,11 +52,11 @@ func (c *checker) follow(l *lock, t *turn, e *trace.Merged) bool {
 }
 
 // depart begins the journey of a hold.
-func (c *checker) depart(l *lock, t *turn, e *trace.Merged) *journey {
+func (c *checker) depart(l *lock, t *turn, e *history.Merged) *journey {
 	h := t.hold(e.Token)
 	if h == nil || h.token != e.Token {
 		if !e.Past.Blind && !c.peers[e.Who].everUnseen {
-			c.violation(tokens, l.name, []trace.Pos{e.Pos}, "%s %s with token %d, but there is no such hold that can move", e.Peer, trace.Phrase(&e.Event), e.Token)
+			c.violation(tokens, l.name, []history.Pos{e.Pos}, "%s %s with token %d, but there is no such hold that can move", e.Peer, trace.Phrase(&e.Event), e.Token)
 		}
 		l.journeys[e.Token] = &journey{hold: &hold{ended: unseen}, left: true}
 		return l.journeys[e.Token]
@@ -67,7 +68,7 @@ func (c *checker) depart(l *lock, t *turn, e *trace.Merged) *journey {
 }
 
 // carry takes a lease for a hold with a ticket, and the share that it has from then on.
-func (c *checker) carry(l *lock, j *journey, e *trace.Merged) {
+func (c *checker) carry(l *lock, j *journey, e *history.Merged) {
 	if j.left {
 		return
 	}
@@ -86,7 +87,7 @@ func (c *checker) carry(l *lock, j *journey, e *trace.Merged) {
 
 // revive goes on with a hold whose leases seemed to have run out. From e on, it is compared
 // with the others again.
-func (c *checker) revive(l *lock, old *hold, e *trace.Merged) *journey {
+func (c *checker) revive(l *lock, old *hold, e *history.Merged) *journey {
 	c.totals.Lost--
 	c.broken = slices.DeleteFunc(c.broken, func(x Broken) bool { return x.Lock == l.name && x.Token == old.token })
 	h, t := newHold(e), new(turn)
@@ -109,7 +110,7 @@ func (c *checker) ranOut(j *journey, who int, at time.Time) bool {
 
 // expireJourneys ends the holds whose leases have run out before an entry, so that they need
 // not be compared with every later one.
-func (c *checker) expireJourneys(l *lock, e *trace.Merged) {
+func (c *checker) expireJourneys(l *lock, e *history.Merged) {
 	for _, j := range slices.Clone(l.moving) {
 		if c.ranOut(j, e.Who, e.At) {
 			c.strand(l, j, lost)

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
-	"github.com/conchlock/conch/internal/trace"
 )
 
 // oracleSection judges the file that the holders of one lock share, stay by
@@ -170,6 +170,6 @@ func sharedVerdict(run tracetest.Trace, lines []tracetest.Written) Verdict {
 	return r.Rules[i].Verdict
 }
 
-func checkWith(events *trace.Merger, text string) *Report {
+func checkWith(events *history.Merger, text string) *Report {
 	return run(events, readSection(SectionFile, strings.NewReader(text)))
 }

@@ -3,7 +3,7 @@ package check
 import (
 	"fmt"
 
-	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/internal/lab/history"
 )
 
 // pair is two holds of which the second did not begin after the first ended,
@@ -121,7 +121,7 @@ func (c *checker) behind(l *lock, a, b *hold) {
 
 // tooMany notes that b may have been inside before a, and that those before a are forgotten.
 func (c *checker) tooMany(l *lock, a, b *hold) {
-	c.doubt(exclusion, l.name, []trace.Pos{a.enter, b.enter}, "%s (token %d) may have been inside before %s (token %d), and whether before others as well cannot be told: there are too many",
+	c.doubt(exclusion, l.name, []history.Pos{a.enter, b.enter}, "%s (token %d) may have been inside before %s (token %d), and whether before others as well cannot be told: there are too many",
 		b.peer, b.token, a.peer, a.token)
 }
 
@@ -137,7 +137,7 @@ func (c *checker) overBefore(a, b *hold) bool {
 // order.
 func (c *checker) growth(l *lock, first, second *hold) {
 	if second.token < first.token {
-		c.doubt(tokens, l.name, []trace.Pos{first.enter, second.enter},
+		c.doubt(tokens, l.name, []history.Pos{first.enter, second.enter},
 			"by the clocks of the traces %s entered with token %d after %s had with token %d: tokens must grow",
 			second.peer, second.token, first.peer, first.token)
 	}
@@ -184,9 +184,9 @@ func (c *checker) unclearClocks(first, second *hold) string {
 }
 
 // lines are the places that tell of a pair.
-func (p *pair) lines() []trace.Pos {
+func (p *pair) lines() []history.Pos {
 	if p.a.end.File == "" {
-		return []trace.Pos{p.a.enter, p.b.enter}
+		return []history.Pos{p.a.enter, p.b.enter}
 	}
-	return []trace.Pos{p.a.enter, p.a.end, p.b.enter}
+	return []history.Pos{p.a.enter, p.a.end, p.b.enter}
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/wording"
-	"github.com/conchlock/conch/internal/trace"
 )
 
 // shares says that two holds take parts of a lock that has the same number of them for both.
@@ -46,7 +46,7 @@ func parts(of uint32) string {
 
 // downgrade lets others in beside h, which keeps a share of the lock from e on. It returns
 // the hold of that share.
-func (c *checker) downgrade(l *lock, t *turn, h *hold, e *trace.Merged) *hold {
+func (c *checker) downgrade(l *lock, t *turn, h *hold, e *history.Merged) *hold {
 	c.end(l, t, h, exited, e)
 	rest := newHold(e)
 	rest.lowest, rest.entry, rest.since, rest.deadline = h.lowest, h.entry, h.since, h.deadline
@@ -170,9 +170,9 @@ func (x *crowd) among(chosen, rest []*hold, related func(a, b *hold) bool) []*ho
 }
 
 // tell names holds, and the lines with which they began and ended.
-func tell(holds []*hold) (string, []trace.Pos) {
+func tell(holds []*hold) (string, []history.Pos) {
 	var names []string
-	var lines []trace.Pos
+	var lines []history.Pos
 	for _, h := range holds {
 		names = append(names, fmt.Sprintf("%s (token %d)", h.peer, h.token))
 		if lines = append(lines, h.enter); h.end.File != "" {

@@ -9,33 +9,33 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/plain"
-	"github.com/conchlock/conch/internal/trace"
 )
 
 // section is what stands in the file that the peers share: a stay of a peer in
 // the critical section as the resource saw it.
 type section struct {
 	stays  []stay
-	broken []*trace.Problem
-	unread []int     // lines that say nothing, of those in broken
-	rest   string    // the last line, if it has no line end
-	restAt trace.Pos // where it stands
+	broken []*history.Problem
+	unread []int       // lines that say nothing, of those in broken
+	rest   string      // the last line, if it has no line end
+	restAt history.Pos // where it stands
 }
 
 type stay struct {
 	peer  algo.PeerName
 	token algo.Token
-	enter trace.Pos
-	exit  trace.Pos // zero: it is missing
-	next  trace.Pos // where the next enter stands, if exit is missing
+	enter history.Pos
+	exit  history.Pos // zero: it is missing
+	next  history.Pos // where the next enter stands, if exit is missing
 }
 
 // readSection reads lines "enter NAME TOKEN" and "exit NAME TOKEN", as programs and
 // editors write them: white space does not matter, nor do blank lines.
 func readSection(path string, in io.Reader) *section {
 	s := new(section)
-	pos := trace.Pos{File: path}
+	pos := history.Pos{File: path}
 	lines := bufio.NewReader(plain.Reader(in))
 	for {
 		text, err := lines.ReadString('\n')
@@ -50,16 +50,16 @@ func readSection(path string, in io.Reader) *section {
 		}
 		if err != nil {
 			if err != io.EOF {
-				s.broken = append(s.broken, &trace.Problem{Pos: pos, Reason: err.Error()})
+				s.broken = append(s.broken, &history.Problem{Pos: pos, Reason: err.Error()})
 			}
 			return s
 		}
 	}
 }
 
-func (s *section) line(pos trace.Pos, text string) {
+func (s *section) line(pos history.Pos, text string) {
 	problem := func(format string, args ...any) {
-		s.broken = append(s.broken, &trace.Problem{Pos: pos, Reason: fmt.Sprintf(format, args...)})
+		s.broken = append(s.broken, &history.Problem{Pos: pos, Reason: fmt.Sprintf(format, args...)})
 	}
 	words := strings.Fields(text)
 	if len(words) == 0 {
@@ -116,7 +116,7 @@ func (c *checker) section(s *section) {
 		s.line(s.restAt, s.rest)
 	}
 	for _, p := range s.broken {
-		c.doubt(shared, "", []trace.Pos{p.Pos}, "%s", p.Reason)
+		c.doubt(shared, "", []history.Pos{p.Pos}, "%s", p.Reason)
 	}
 	for i := range s.stays {
 		x := &s.stays[i]
@@ -126,7 +126,7 @@ func (c *checker) section(s *section) {
 		}
 		if i > 0 && x.token <= s.stays[i-1].token {
 			before := &s.stays[i-1]
-			c.violation(shared, "", []trace.Pos{before.enter, x.enter}, "%s enters with token %d after %s did with token %d: tokens must grow",
+			c.violation(shared, "", []history.Pos{before.enter, x.enter}, "%s enters with token %d after %s did with token %d: tokens must grow",
 				x.peer, x.token, before.peer, before.token)
 		}
 		c.stay(x, lock, known, s.mayHaveLeft(x))
@@ -138,22 +138,22 @@ func (c *checker) section(s *section) {
 // Unread says that its exit may be there, and cannot be read.
 func (c *checker) stay(x *stay, lock string, known *entry, unread bool) {
 	if known == nil {
-		c.doubt(shared, "", []trace.Pos{x.enter}, "no trace knows that %s entered with token %d", x.peer, x.token)
+		c.doubt(shared, "", []history.Pos{x.enter}, "no trace knows that %s entered with token %d", x.peer, x.token)
 	}
 	switch {
 	case x.next.Line == 0 && (x.exit.Line > 0 || known != nil && !known.clean):
 		// It ended before the next one began, or was never to end.
 	case x.next.Line == 0:
-		c.doubt(shared, "", []trace.Pos{x.enter}, "the exit of %s (token %d) is missing, and its trace does not say that it was killed", x.peer, x.token)
+		c.doubt(shared, "", []history.Pos{x.enter}, "the exit of %s (token %d) is missing, and its trace does not say that it was killed", x.peer, x.token)
 	case x.exit.Line == 0 && known != nil && known.gone: // killed inside
 	case known != nil && known.lost:
 		// Whoever was stopped while its lease ran out may write late; that is
 		// what the resource checks tokens for.
 	case unread: // that has been said
 	case x.exit.Line == 0 && (known == nil || c.peers[known.who].everUnseen):
-		c.doubt(shared, "", []trace.Pos{x.enter, x.next}, "the exit of %s (token %d) is missing, and its trace does not say why", x.peer, x.token)
+		c.doubt(shared, "", []history.Pos{x.enter, x.next}, "the exit of %s (token %d) is missing, and its trace does not say why", x.peer, x.token)
 	default:
-		lines := []trace.Pos{x.enter, x.next}
+		lines := []history.Pos{x.enter, x.next}
 		if x.exit.Line > 0 {
 			lines = append(lines, x.exit)
 		}
@@ -197,7 +197,7 @@ func (c *checker) unwritten(s *section) {
 			continue
 		}
 		for _, x := range missing {
-			c.doubt(shared, l.name, []trace.Pos{x.pos}, "%s entered with token %d, and the shared file does not know it", c.names[x.who], x.token)
+			c.doubt(shared, l.name, []history.Pos{x.pos}, "%s entered with token %d, and the shared file does not know it", c.names[x.who], x.token)
 		}
 	}
 }

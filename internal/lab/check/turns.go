@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -48,7 +49,7 @@ type turn struct {
 	unseen bool
 	holds  []*hold // inside: one, or several that share the lock
 
-	request   trace.Pos
+	request   history.Pos
 	stamp     algo.Stamp
 	at        time.Time
 	overtaken int // entries with a younger stamp while asking
@@ -60,7 +61,7 @@ type turn struct {
 }
 
 // turn takes a request, a cancel, or the beginning or the end of a hold.
-func (c *checker) turn(e *trace.Merged) {
+func (c *checker) turn(e *history.Merged) {
 	l := c.lock(e.Lock)
 	t := &l.turns[e.Who]
 	if c.follow(l, t, e) {
@@ -71,19 +72,19 @@ func (c *checker) turn(e *trace.Merged) {
 		c.request(l, t, e)
 	case trace.Cancel:
 		if !t.asking && !t.unseen {
-			c.violation(requests, l.name, []trace.Pos{e.Pos}, "%s cancels a request that it has not made", e.Peer)
+			c.violation(requests, l.name, []history.Pos{e.Pos}, "%s cancels a request that it has not made", e.Peer)
 		}
 		c.totals.Cancelled++
 		t.asking = false
 	case trace.Enter:
 		if !t.asking && !t.unseen {
-			c.violation(requests, l.name, []trace.Pos{e.Pos}, "%s enters without a request", e.Peer)
+			c.violation(requests, l.name, []history.Pos{e.Pos}, "%s enters without a request", e.Peer)
 		}
 		c.expireJourneys(l, e)
 		h := newHold(e)
 		for _, other := range slices.Clone(t.holds) {
 			if !other.shares(h) {
-				c.violation(exclusion, l.name, []trace.Pos{other.enter, e.Pos}, "%s enters again before it has left", e.Peer)
+				c.violation(exclusion, l.name, []history.Pos{other.enter, e.Pos}, "%s enters again before it has left", e.Peer)
 				c.end(l, t, other, unseen, e)
 			}
 		}
@@ -108,13 +109,13 @@ func (c *checker) turn(e *trace.Merged) {
 	t.unseen = false
 }
 
-func (c *checker) request(l *lock, t *turn, e *trace.Merged) {
+func (c *checker) request(l *lock, t *turn, e *history.Merged) {
 	switch {
 	case t.asking:
-		c.violation(requests, l.name, []trace.Pos{t.request, e.Pos},
+		c.violation(requests, l.name, []history.Pos{t.request, e.Pos},
 			"%s asks again, but its request %s was neither granted nor cancelled", e.Peer, t.stamp)
 	case len(t.holds) > 0 && t.holds[0].share.Whole():
-		c.violation(requests, l.name, []trace.Pos{t.holds[0].enter, e.Pos}, "%s asks while it is inside", e.Peer)
+		c.violation(requests, l.name, []history.Pos{t.holds[0].enter, e.Pos}, "%s asks while it is inside", e.Peer)
 	}
 	t.asking, t.request, t.at, t.overtaken = true, e.Pos, e.At.Add(-e.Waited), 0
 	t.stamp = e.Stamp()
@@ -135,14 +136,14 @@ func (t *turn) hold(token algo.Token) *hold {
 
 // extend moves the end of a hold's lease, and takes note of what the hold keeps of the
 // lock from then on.
-func (c *checker) extend(l *lock, t *turn, e *trace.Merged) {
+func (c *checker) extend(l *lock, t *turn, e *history.Merged) {
 	h := t.hold(e.Token)
 	switch {
 	case h == nil && !t.unseen:
-		c.violation(requests, l.name, []trace.Pos{e.Pos}, "%s may stay longer with token %d, but is not inside", e.Peer, e.Token)
+		c.violation(requests, l.name, []history.Pos{e.Pos}, "%s may stay longer with token %d, but is not inside", e.Peer, e.Token)
 	case h == nil:
 	case e.Token != h.token:
-		c.violation(tokens, l.name, []trace.Pos{h.enter, e.Pos},
+		c.violation(tokens, l.name, []history.Pos{h.enter, e.Pos},
 			"%s enters with token %d, but its %s says %d", e.Peer, h.token, e.Kind, e.Token)
 	default:
 		h.lease(e)
@@ -153,16 +154,16 @@ func (c *checker) extend(l *lock, t *turn, e *trace.Merged) {
 }
 
 // leave ends a hold, with an exit or because it was lost.
-func (c *checker) leave(l *lock, t *turn, e *trace.Merged) {
+func (c *checker) leave(l *lock, t *turn, e *history.Merged) {
 	h := t.hold(e.Token)
 	if h == nil {
 		if !t.unseen {
-			c.violation(requests, l.name, []trace.Pos{e.Pos}, "%s has an %s with token %d, but is not inside", e.Peer, e.Kind, e.Token)
+			c.violation(requests, l.name, []history.Pos{e.Pos}, "%s has an %s with token %d, but is not inside", e.Peer, e.Kind, e.Token)
 		}
 		return
 	}
 	if e.Token != h.token {
-		c.violation(tokens, l.name, []trace.Pos{h.enter, e.Pos},
+		c.violation(tokens, l.name, []history.Pos{h.enter, e.Pos},
 			"%s enters with token %d, but its %s says %d", e.Peer, h.token, e.Kind, e.Token)
 	}
 	if e.Kind == trace.Exit {
@@ -177,7 +178,7 @@ func (c *checker) leave(l *lock, t *turn, e *trace.Merged) {
 
 // abandon ends what a peer was doing with a lock because it died, or because
 // the record has a hole.
-func (c *checker) abandon(l *lock, who int, why ending, e *trace.Merged) {
+func (c *checker) abandon(l *lock, who int, why ending, e *history.Merged) {
 	t := &l.turns[who]
 	if t.asking && why == died {
 		c.totals.RequestsDied++
@@ -194,7 +195,7 @@ func (c *checker) abandon(l *lock, who int, why ending, e *trace.Merged) {
 // wait measures the request that e grants, and whom it overtakes: a request is
 // overtaken once for every entry that a request with a younger stamp makes
 // while it is open.
-func (l *lock) wait(t *turn, e *trace.Merged) {
+func (l *lock) wait(t *turn, e *history.Merged) {
 	t.waited += l.waits.add(e.At.Sub(t.at))
 	for who := range l.turns {
 		other := &l.turns[who]

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/lab/check"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -117,7 +118,7 @@ func (p *Peer) Kill(why string) error {
 	if why == "" {
 		return nil
 	}
-	return trace.AppendCrash(filepath.Join(p.c.cfg.Dir, p.Name+trace.Suffix), at, why)
+	return history.AppendCrash(filepath.Join(p.c.cfg.Dir, p.Name+trace.Suffix), at, why)
 }
 
 // Listens says that the peer has come so far since it was last started.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/check"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/sim"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/trace"
@@ -134,7 +135,7 @@ func simulate(p *Plan, a Algorithm, n int, load Load) (Row, error) {
 	if err != nil {
 		return Row{}, fmt.Errorf("%s, %d peers, %s load: %w", a.Name, n, load, err)
 	}
-	row, err := Measure(check.Run(trace.Merge(record.Sources()...)), a, n, load, time.Duration(T))
+	row, err := Measure(check.Run(history.Merge(record.Sources()...)), a, n, load, time.Duration(T))
 	if row.Entries > 0 {
 		row.Bytes = float64(record.Bytes) / float64(row.Entries)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/lab/check"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -118,7 +119,7 @@ func TestAgreesWithCheck(t *testing.T) {
 		dir := t.TempDir()
 		for _, s := range record.Sources() {
 			var text []byte
-			for l := (trace.Line{}); s.Next(&l) != io.EOF; {
+			for l := (history.Line{}); s.Next(&l) != io.EOF; {
 				text = trace.AppendEvent(text, &l.Event)
 			}
 			if err := os.WriteFile(filepath.Join(dir, string(s.Peer())+trace.Suffix), text, 0o600); err != nil {

@@ -11,16 +11,17 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
 )
 
-func merge(run tracetest.Trace) *trace.Merger {
-	var readers []*trace.Reader
+func merge(run tracetest.Trace) *history.Merger {
+	var readers []*history.Reader
 	for name := range run {
-		readers = append(readers, trace.NewReader(name, bytes.NewReader(run.Text(name)), false))
+		readers = append(readers, history.NewReader(name, bytes.NewReader(run.Text(name)), false))
 	}
-	return trace.Merge(readers...)
+	return history.Merge(readers...)
 }
 
 // hostile is a run whose words are made to be mistaken for something else.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -21,7 +22,7 @@ import (
 // its peer: where these disagree, an arrow may point back.
 //
 // Nothing is kept but each peer's last step and what is open.
-func Perfetto(w io.Writer, m *trace.Merger, begin time.Time) error {
+func Perfetto(w io.Writer, m *history.Merger, begin time.Time) error {
 	p := &perfetto{out: bufio.NewWriter(w), begin: begin, column: map[algo.PeerName]int{}}
 	p.out.WriteString("{\"displayTimeUnit\":\"ms\",\"traceEvents\":[")
 	for i, name := range m.Peers() {
@@ -127,7 +128,7 @@ func (p *perfetto) write(e event) {
 }
 
 // add takes an event.
-func (p *perfetto) add(e *trace.Merged) {
+func (p *perfetto) add(e *history.Merged) {
 	a := p.peers[e.Who]
 	p.stepOn(a, e)
 	a.last = e.At
@@ -154,7 +155,7 @@ func (p *perfetto) add(e *trace.Merged) {
 }
 
 // about is what one reads of an event.
-func about(e *trace.Merged) map[string]any {
+func about(e *history.Merged) map[string]any {
 	args := map[string]any{"clock": uint64(e.Clock)}
 	if e.Lock != "" {
 		args["lock"] = e.Lock
@@ -169,7 +170,7 @@ func about(e *trace.Merged) map[string]any {
 }
 
 // stepOn adds an event to the step of its peer, or ends that and begins one.
-func (p *perfetto) stepOn(a *actor, e *trace.Merged) {
+func (p *perfetto) stepOn(a *actor, e *history.Merged) {
 	const together = time.Millisecond // events of a step are no further apart
 	st := a.step
 	if st == nil || st.clock != uint64(e.Clock) || st.inc != uint64(e.Incarnation) || e.At.Before(st.to) || e.At.Sub(st.to) > together {
@@ -210,7 +211,7 @@ func (p *perfetto) endStep(a *actor, next time.Time) {
 
 // flow draws the arrow of a message that has arrived. One that has not is told
 // of by the step that sent it, and by the drop, if there is one.
-func (p *perfetto) flow(e *trace.Merged) {
+func (p *perfetto) flow(e *history.Merged) {
 	from := p.column[e.Message.From]
 	p.arrows++
 	name, id := e.Message.Kind, p.arrows
@@ -219,7 +220,7 @@ func (p *perfetto) flow(e *trace.Merged) {
 }
 
 // lock follows a peer's waiting and holding.
-func (p *perfetto) lock(a *actor, e *trace.Merged) {
+func (p *perfetto) lock(a *actor, e *history.Merged) {
 	h := p.track(a, e)
 	switch e.Kind {
 	case trace.Request:
@@ -251,7 +252,7 @@ func (p *perfetto) lock(a *actor, e *trace.Merged) {
 
 // track returns the track that an event belongs to: the one of the hold with its token, or of the
 // request, or one on which nobody shares the lock.
-func (p *perfetto) track(a *actor, e *trace.Merged) *holding {
+func (p *perfetto) track(a *actor, e *history.Merged) *holding {
 	tracks := a.locks[e.Lock]
 	asks := e.Kind == trace.Request || e.Kind == trace.Cancel || e.Kind == trace.Enter
 	at := slices.IndexFunc(tracks, func(h *holding) bool { return asks && h.waits || !asks && h.holds && h.token == e.Token })

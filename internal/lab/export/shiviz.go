@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -23,7 +24,7 @@ const ShiVizParser = `(?<event>.*)\n(?<host>\S*) (?<clock>{.*})`
 // The clocks are computed from the order of events in each trace and from which
 // receipt belongs to which send. A receipt whose send is missing knows nothing of
 // it. Problems with the traces are for the caller to look up in m.
-func ShiViz(w io.Writer, m *trace.Merger) error {
+func ShiViz(w io.Writer, m *history.Merger) error {
 	out := bufio.NewWriter(w)
 	fmt.Fprintf(out, "%s\n\n", ShiVizParser)
 	peers := m.Peers()

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/internal/lab/check"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/primer"
 	"github.com/conchlock/conch/internal/lab/report/wording"
@@ -30,7 +31,7 @@ func (r *run) appendix(d *draft, most int) error {
 	if r.number == 1 {
 		r.legend(d)
 	}
-	readers, _, err := trace.Dir(r.dir, false)
+	readers, _, err := history.Dir(r.dir, false)
 	if err != nil {
 		return err
 	}
@@ -54,7 +55,7 @@ func (r *run) legend(d *draft) {
 }
 
 // logOf has the log of one peer. Notes in it have no number.
-func (r *run) logOf(d *draft, reader *trace.Reader, most int) error {
+func (r *run) logOf(d *draft, reader *history.Reader, most int) error {
 	defer reader.Close()
 	d.heading(2, "", "Peer ", mono(string(reader.Peer())))
 	var log document.Log
@@ -67,9 +68,9 @@ func (r *run) logOf(d *draft, reader *trace.Reader, most int) error {
 		}
 	}
 	for {
-		var l trace.Line
+		var l history.Line
 		err := reader.Next(&l)
-		var problem *trace.Problem
+		var problem *history.Problem
 		switch {
 		case errors.As(err, &problem):
 			skipped()
@@ -109,7 +110,7 @@ func standsOut(e *trace.Event) bool {
 // near says that a line is referred to, or close to one that is.
 func (r *run) near(name string, line int) bool {
 	for i := line - citedAround; i <= line+citedAround; i++ {
-		if r.cited[trace.Pos{File: name, Line: i}] {
+		if r.cited[history.Pos{File: name, Line: i}] {
 			return true
 		}
 	}
@@ -152,7 +153,7 @@ func logText(e *trace.Event, locks bool) string {
 
 // section is the file that all peers write to when they are inside, if the run has one.
 func (r *run) section(d *draft, most int) error {
-	f, err := trace.OpenFile(filepath.Join(r.dir, check.SectionFile))
+	f, err := history.OpenFile(filepath.Join(r.dir, check.SectionFile))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}

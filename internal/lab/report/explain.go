@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/story"
-	"github.com/conchlock/conch/internal/trace"
 )
 
 // Explain tells the k-th entry of a lock, in the order of tokens, and what led to it. An
@@ -15,7 +15,7 @@ import (
 // kept in memory than what led to the entry, and a few words for each other one. The
 // problem, if there is one, is the first thing that is missing or wrong in the traces.
 func Explain(dir, lock string, k int) (s *story.Story, path *story.Path, problem, err error) {
-	m, err := trace.MergeDir(dir, true)
+	m, err := history.MergeDir(dir, true)
 	if err != nil {
 		return nil, nil, nil, err
 	}

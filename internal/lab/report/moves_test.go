@@ -7,19 +7,20 @@ import (
 	"testing"
 	"time"
 
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/spacetime"
 	"github.com/conchlock/conch/internal/lab/report/story"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
 )
 
-func movedRun() *trace.Merger {
+func movedRun() *history.Merger {
 	run := tracetest.Moved(time.Date(2026, 11, 23, 10, 0, 0, 0, time.UTC))
-	var readers []*trace.Reader
+	var readers []*history.Reader
 	for name := range run {
-		readers = append(readers, trace.NewReader(name, bytes.NewReader(run.Text(name)), false))
+		readers = append(readers, history.NewReader(name, bytes.NewReader(run.Text(name)), false))
 	}
-	return trace.Merge(readers...)
+	return history.Merge(readers...)
 }
 
 func TestMovedHoldIsOneEntry(t *testing.T) {

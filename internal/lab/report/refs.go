@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -56,7 +57,7 @@ func file(path string) string {
 
 // line is a reference to a line of a log, which is therefore in the appendix. A
 // line that holds no event is only named.
-func (r *run) line(pos trace.Pos, page bool) document.Span {
+func (r *run) line(pos history.Pos, page bool) document.Span {
 	name := file(pos.File)
 	switch {
 	case pos.Line == 0:
@@ -64,7 +65,7 @@ func (r *run) line(pos trace.Pos, page bool) document.Span {
 	case !r.files[name].has(pos.Line):
 		return mono(name + ":" + strconv.Itoa(pos.Line))
 	}
-	r.cited[trace.Pos{File: name, Line: pos.Line}] = true
+	r.cited[history.Pos{File: name, Line: pos.Line}] = true
 	return document.Span{
 		Text: name + ":" + strconv.Itoa(pos.Line), Mono: true, Link: "#" + document.LineID(r.logID(name), pos.Line), Page: page,
 	}
@@ -78,7 +79,7 @@ func (r *run) at(place string, page bool) document.Span {
 	if colon < 0 || err != nil || line < 1 || !strings.Contains(filepath.Base(place[:colon]), trace.Suffix) {
 		return mono(filepath.Base(place))
 	}
-	return r.line(trace.Pos{File: place[:colon], Line: line}, page)
+	return r.line(history.Pos{File: place[:colon], Line: line}, page)
 }
 
 // places is a list of references.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/internal/lab/check"
-	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/internal/lab/history"
 )
 
 // run is one of the runs that a report is about.
@@ -18,10 +18,10 @@ type run struct {
 	number  int    // among the runs of the report, from 1
 	name    string // of its folder
 	verdict *check.Report
-	lock    *scannedLock       // the one that is shown; nil if nobody wanted any
-	shown   *entry             // the entry that is told in full; nil if there is none
-	cited   map[trace.Pos]bool // the lines that are referred to; files are named as by file
-	err     error              // the first that tell has met: it spoils the report
+	lock    *scannedLock         // the one that is shown; nil if nobody wanted any
+	shown   *entry               // the entry that is told in full; nil if there is none
+	cited   map[history.Pos]bool // the lines that are referred to; files are named as by file
+	err     error                // the first that tell has met: it spoils the report
 }
 
 // readRun judges a run and reads it through. Lock names the lock to show; empty:
@@ -31,7 +31,7 @@ func readRun(dir string, number int, lock string) (*run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &run{dir: dir, number: number, name: filepath.Base(abs), cited: map[trace.Pos]bool{}}
+	r := &run{dir: dir, number: number, name: filepath.Base(abs), cited: map[history.Pos]bool{}}
 	if r.verdict, err = check.Dir(dir); err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (r *run) others() string {
 }
 
 // merger reads the run once more. Its problems are in the verdict.
-func (r *run) merger() (*trace.Merger, error) { return trace.MergeDir(r.dir, true) }
+func (r *run) merger() (*history.Merger, error) { return history.MergeDir(r.dir, true) }
 
 // figures are what the verdict says of the lock that is shown; nil if it has
 // too many locks to list this one, or if there is none.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -87,9 +88,9 @@ type entry struct {
 	endedAt  time.Time  // or when the record ends
 	how      trace.Kind // of the end
 	oldest   int        // the oldest request of another peer that was open when it entered
-	askedPos trace.Pos
-	pos      trace.Pos
-	endPos   trace.Pos
+	askedPos history.Pos
+	pos      history.Pos
+	endPos   history.Pos
 }
 
 // waited is from request to entry, by the peer's own clock.
@@ -102,7 +103,7 @@ type kind struct {
 	upkeep       int
 	from, to     algo.PeerName // of the first
 	reason       string
-	sent, handed trace.Pos // where the first is sent, and received
+	sent, handed history.Pos // where the first is sent, and received
 	id           trace.MessageID
 }
 
@@ -110,12 +111,12 @@ type kind struct {
 type wish struct {
 	seq   int
 	at    time.Time
-	pos   trace.Pos
+	pos   history.Pos
 	stamp string
 }
 
 // scanRun reads a run.
-func scanRun(m *trace.Merger) *scan {
+func scanRun(m *history.Merger) *scan {
 	s := &scan{peers: m.Peers(), locks: map[string]*scannedLock{}, files: map[string]*extent{}, lives: map[int]*life{}}
 	for e := range m.Events() {
 		s.event(e)
@@ -141,7 +142,7 @@ func (l *scannedLock) sort() {
 	}
 }
 
-func (s *scan) event(e *trace.Merged) {
+func (s *scan) event(e *history.Merged) {
 	s.seq++
 	if s.begin.IsZero() || e.At.Before(s.begin) {
 		s.begin = e.At
@@ -169,7 +170,7 @@ func (s *scan) event(e *trace.Merged) {
 }
 
 // hold takes note of requests, and of holds and their ends.
-func (s *scan) hold(e *trace.Merged) {
+func (s *scan) hold(e *history.Merged) {
 	switch e.Kind {
 	case trace.Start, trace.Crash:
 		for _, l := range s.locks {
@@ -188,7 +189,7 @@ func (s *scan) hold(e *trace.Merged) {
 }
 
 // live takes note of the times in which a peer was down.
-func (s *scan) live(e *trace.Merged) {
+func (s *scan) live(e *history.Merged) {
 	p := s.lives[e.Who]
 	if p == nil {
 		p = &life{stopped: true}
@@ -221,7 +222,7 @@ func (l *scannedLock) giveUp(who int, peer algo.PeerName, at time.Time) {
 
 // enter begins a hold with an event. If the peer's last one has no end in the
 // record, that was before this.
-func (l *scannedLock) enter(seq int, e *trace.Merged) {
+func (l *scannedLock) enter(seq int, e *history.Merged) {
 	if e.Share.Whole() {
 		l.end(seq, e)
 	}
@@ -241,7 +242,7 @@ func (l *scannedLock) enter(seq int, e *trace.Merged) {
 }
 
 // follow takes an event with which one hold gets a ticket, moves or ends.
-func (l *scannedLock) follow(seq int, e *trace.Merged) {
+func (l *scannedLock) follow(seq int, e *history.Merged) {
 	named := func(x *entry) bool { return x.token == e.Token }
 	here := slices.IndexFunc(l.inside[e.Who], named)
 	switch x := l.tickets[e.Token]; {
@@ -263,7 +264,7 @@ func (l *scannedLock) follow(seq int, e *trace.Merged) {
 }
 
 // end ends holds of a peer with an event, if it has any: the one with the token, or all.
-func (l *scannedLock) end(seq int, e *trace.Merged) {
+func (l *scannedLock) end(seq int, e *history.Merged) {
 	one := e.Kind == trace.Exit || e.Kind == trace.Lost
 	l.inside[e.Who] = slices.DeleteFunc(l.inside[e.Who], func(x *entry) bool {
 		if one && x.token != e.Token && len(l.inside[e.Who]) > 1 {
@@ -290,7 +291,7 @@ const contactsMax = 10
 const kindsMax = 50
 
 // message counts a message, and remembers the first of its kind.
-func (l *scannedLock) message(e *trace.Merged) {
+func (l *scannedLock) message(e *history.Merged) {
 	m := e.Message
 	i := slices.IndexFunc(l.kinds, func(k *kind) bool { return k.name == m.Kind })
 	if e.Kind == trace.Receive {

@@ -5,9 +5,9 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/spacetime"
 	"github.com/conchlock/conch/internal/lab/report/story"
-	"github.com/conchlock/conch/internal/trace"
 )
 
 // window is a part of a run, by numbers of events: a run may be too long to be
@@ -48,8 +48,8 @@ func around(l *scannedLock, entries ...*entry) window {
 // events gives the events in the window that can matter to a lock, and before them the last
 // ones of each peer: a peer that has heard little from others has a Lamport clock that is
 // behind theirs, so what led to an entry can come before the request.
-func (w window) events(m *trace.Merger, lock string) iter.Seq[*trace.Merged] {
-	return func(yield func(*trace.Merged) bool) {
+func (w window) events(m *history.Merger, lock string) iter.Seq[*history.Merged] {
+	return func(yield func(*history.Merged) bool) {
 		seq, before := 0, make(map[int]*tail)
 		for e := range m.Events() {
 			seq++
@@ -78,25 +78,25 @@ type tail struct {
 }
 
 // add copies an event, into the room of the oldest once the tail is full.
-func (t *tail) add(seq int, e *trace.Merged) {
+func (t *tail) add(seq int, e *history.Merged) {
 	if t.events[t.next] == nil {
 		t.events[t.next] = new(numbered)
 	}
 	n := t.events[t.next]
-	n.line = trace.Line{Event: e.Clone(), Pos: e.Pos, Gap: e.Gap}
-	n.Merged = trace.Merged{Line: &n.line, Who: e.Who, Index: e.Index, Past: e.Past.Clone(), Again: e.Again}
+	n.line = history.Line{Event: e.Clone(), Pos: e.Pos, Gap: e.Gap}
+	n.Merged = history.Merged{Line: &n.line, Who: e.Who, Index: e.Index, Past: e.Past.Clone(), Again: e.Again}
 	n.seq = seq
 	t.next = (t.next + 1) % len(t.events)
 }
 
 // numbered is an event that is kept, and its number.
 type numbered struct {
-	trace.Merged
-	line trace.Line
+	history.Merged
+	line history.Line
 	seq  int
 }
 
-func giveAll(before map[int]*tail, yield func(*trace.Merged) bool) bool {
+func giveAll(before map[int]*tail, yield func(*history.Merged) bool) bool {
 	var list []*numbered
 	for _, t := range before {
 		for _, n := range t.events {

@@ -12,6 +12,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
 	judge "github.com/conchlock/conch/internal/lab/check"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/sim"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -33,12 +34,12 @@ func contests(t *testing.T, name string) map[string]sim.Contest {
 }
 
 // written encodes a trace and returns what reads it, as from a file.
-func written(t *testing.T, s trace.Source) *trace.Reader {
+func written(t *testing.T, s history.Source) *history.Reader {
 	var text []byte
 	for {
-		var l trace.Line
+		var l history.Line
 		if err := s.Next(&l); errors.Is(err, io.EOF) {
-			return trace.NewReader(s.Peer(), bytes.NewReader(text), false)
+			return history.NewReader(s.Peer(), bytes.NewReader(text), false)
 		} else if err != nil {
 			t.Fatal(err)
 		}
@@ -59,12 +60,12 @@ func TestContestRecords(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r := judge.Run(trace.Merge(record.Sources()...))
-			var readers []*trace.Reader
+			r := judge.Run(history.Merge(record.Sources()...))
+			var readers []*history.Reader
 			for _, s := range again.Sources() {
 				readers = append(readers, written(t, s))
 			}
-			if read := judge.Run(trace.Merge(readers...)); !reflect.DeepEqual(r, read) {
+			if read := judge.Run(history.Merge(readers...)); !reflect.DeepEqual(r, read) {
 				t.Errorf("%s, %s load: as it is\n%+v\nread again\n%+v", name, load, r, read)
 			}
 			if r.Verdict != judge.True || len(r.Locks) != 1 {

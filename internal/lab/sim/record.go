@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -25,7 +26,7 @@ type Record struct {
 	Bytes int
 }
 
-// recorded is one peer's trace. It is a trace.Source.
+// recorded is one peer's trace. It is a history.Source.
 type recorded struct {
 	name   algo.PeerName
 	events []trace.Event
@@ -51,25 +52,25 @@ func newRecord(n *Network) *Record {
 }
 
 // Sources returns the traces, one for each peer. They can be read once.
-func (r *Record) Sources() []trace.Source {
-	var sources []trace.Source
+func (r *Record) Sources() []history.Source {
+	var sources []history.Source
 	for _, p := range r.peers {
 		sources = append(sources, p)
 	}
 	return sources
 }
 
-// Peer implements trace.Source.
+// Peer implements history.Source.
 func (p *recorded) Peer() algo.PeerName { return p.name }
 
-// Next implements trace.Source.
-func (p *recorded) Next(l *trace.Line) error {
+// Next implements history.Source.
+func (p *recorded) Next(l *history.Line) error {
 	if p.read == len(p.events) {
 		return io.EOF
 	}
 	l.Event, l.Gap = p.events[p.read], ""
 	p.read++
-	l.Pos = trace.Pos{File: string(p.name) + trace.Suffix, Line: p.read}
+	l.Pos = history.Pos{File: string(p.name) + trace.Suffix, Line: p.read}
 	return nil
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay"
 	"github.com/conchlock/conch/internal/lab/check"
-	"github.com/conchlock/conch/internal/trace"
+	"github.com/conchlock/conch/internal/lab/history"
 )
 
 // The verdict on runs in which callers share a lock is the one of the simulator, which sees all:
@@ -21,7 +21,7 @@ func TestRecordShares(t *testing.T) {
 		if seed%3 > 0 {
 			run.Faults = Crashes | Pauses | Delays
 		}
-		r := check.Run(trace.Merge(run.record(t).Sources()...))
+		r := check.Run(history.Merge(run.record(t).Sources()...))
 		if r.Verdict == check.False || run.Faults == NoFaults && r.Verdict != check.True {
 			t.Fatalf("seed %d: %s, %+v", seed, r.Verdict, r.Findings)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/story"
 	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
@@ -69,7 +70,7 @@ func (c *collector) who(name algo.PeerName) int {
 }
 
 // add takes an event.
-func (c *collector) add(e *trace.Merged) {
+func (c *collector) add(e *history.Merged) {
 	if e.Lock != "" {
 		c.locks[e.Lock] = true
 		c.t.lock = cmp.Or(c.t.lock, e.Lock)
@@ -125,7 +126,7 @@ func (c *collector) bounds(at time.Time) bool {
 }
 
 // step returns the step that an event belongs to: a new one, if it stands apart.
-func (c *collector) step(p *peer, e *trace.Merged, apart bool) *step {
+func (c *collector) step(p *peer, e *history.Merged, apart bool) *step {
 	st := p.step
 	if st == nil || apart || st.clock != e.Clock || st.inc != e.Incarnation || e.At.Sub(st.last) > stepMax {
 		c.seq++
@@ -137,7 +138,7 @@ func (c *collector) step(p *peer, e *trace.Merged, apart bool) *step {
 }
 
 // show takes down what an event shows, if anything.
-func (c *collector) show(p *peer, st *step, e *trace.Merged, told bool) bool {
+func (c *collector) show(p *peer, st *step, e *history.Merged, told bool) bool {
 	at := edge{st, st.at}
 	switch e.Kind {
 	case trace.Request:
@@ -183,7 +184,7 @@ func (c *collector) show(p *peer, st *step, e *trace.Merged, told bool) bool {
 
 // start takes the beginning of an incarnation. If nothing says how the one
 // before ended, that was after its last step.
-func (c *collector) start(p *peer, st *step, e *trace.Merged) bool {
+func (c *collector) start(p *peer, st *step, e *history.Merged) bool {
 	at := edge{st, st.at}
 	if !p.begun {
 		p.away = &bar{kind: unborn, who: e.Who}
@@ -257,7 +258,7 @@ func (c *collector) keep(b *bar) {
 	}
 }
 
-func (c *collector) send(st *step, e *trace.Merged, told bool) bool {
+func (c *collector) send(st *step, e *history.Merged, told bool) bool {
 	if e.Message.Upkeep && !c.Upkeep && !told {
 		return false
 	}
@@ -277,7 +278,7 @@ func (c *collector) send(st *step, e *trace.Merged, told bool) bool {
 	return true
 }
 
-func (c *collector) receive(st *step, e *trace.Merged, told bool) bool {
+func (c *collector) receive(st *step, e *history.Merged, told bool) bool {
 	f, ok := c.flying[e.Message.ID]
 	delete(c.flying, e.Message.ID)
 	for _, s := range e.Skipped {
@@ -301,7 +302,7 @@ func (c *collector) receive(st *step, e *trace.Merged, told bool) bool {
 // drop notes that a message was discarded. Where it was sent says so; when the
 // link found out does not matter. If its receiver had taken it before, as an
 // event that comes later may show, it has arrived.
-func (c *collector) drop(e *trace.Merged) bool {
+func (c *collector) drop(e *history.Merged) bool {
 	if f, ok := c.flying[e.Message.ID]; ok {
 		f.arrow.fate = dropped
 	}
@@ -350,7 +351,7 @@ func (t *Timeline) keepWhole() {
 func shown(st *step) bool { return st != nil && st.drawn }
 
 // tip adds an event to what is shown when one points at the step.
-func (s *step) tip(e *trace.Merged) {
+func (s *step) tip(e *history.Merged) {
 	const most = 12
 	if len(s.tips) > most {
 		return

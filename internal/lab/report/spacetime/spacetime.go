@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/story"
 	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
@@ -170,7 +171,7 @@ type edge struct {
 }
 
 // Collect reads what is to be drawn. It keeps no more than that.
-func Collect(m *trace.Merger, o Options) (*Timeline, error) {
+func Collect(m *history.Merger, o Options) (*Timeline, error) {
 	if o.Path != nil {
 		o.Lock = o.Path.Lock
 	}

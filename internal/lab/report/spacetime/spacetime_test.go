@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/lab/report/story"
 	"github.com/conchlock/conch/internal/testkit/longtest"
@@ -25,15 +26,15 @@ var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
 
 var begin = time.Date(2026, 11, 23, 10, 0, 0, 0, time.UTC)
 
-func merge(run tracetest.Trace) *trace.Merger {
-	var readers []*trace.Reader
+func merge(run tracetest.Trace) *history.Merger {
+	var readers []*history.Reader
 	for name := range run {
-		readers = append(readers, trace.NewReader(name, bytes.NewReader(run.Text(name)), false))
+		readers = append(readers, history.NewReader(name, bytes.NewReader(run.Text(name)), false))
 	}
-	return trace.Merge(readers...)
+	return history.Merge(readers...)
 }
 
-func collect(t *testing.T, m *trace.Merger, o Options) *Timeline {
+func collect(t *testing.T, m *history.Merger, o Options) *Timeline {
 	t.Helper()
 	timeline, err := Collect(m, o)
 	if err != nil {
@@ -144,7 +145,7 @@ func TestPicture(t *testing.T) {
 }
 
 // recorded reads a trace of real peers from testdata.
-func recorded(t *testing.T, path string) *trace.Merger {
+func recorded(t *testing.T, path string) *history.Merger {
 	t.Helper()
 	file, err := os.Open(path)
 	if err != nil {
@@ -161,31 +162,31 @@ func recorded(t *testing.T, path string) *trace.Merger {
 		}
 		fmt.Fprintln(texts[algo.PeerName(name)], lines.Text())
 	}
-	var readers []*trace.Reader
+	var readers []*history.Reader
 	for name, text := range texts {
-		readers = append(readers, trace.NewReader(name, text, false))
+		readers = append(readers, history.NewReader(name, text, false))
 	}
-	return trace.Merge(readers...)
+	return history.Merge(readers...)
 }
 
 // runs are traces to draw, each to be read anew as often as one likes.
-func runs(t *testing.T) map[string]func() *trace.Merger {
-	all := map[string]func() *trace.Merger{"small": func() *trace.Merger { return merge(small().run) }}
+func runs(t *testing.T) map[string]func() *history.Merger {
+	all := map[string]func() *history.Merger{"small": func() *history.Merger { return merge(small().run) }}
 	paths, err := filepath.Glob(filepath.Join("testdata", "*.ndjson"))
 	if err != nil || len(paths) < 8 {
 		t.Fatalf("%d recorded traces, %v", len(paths), err)
 	}
 	for _, path := range paths {
-		all[filepath.Base(path)] = func() *trace.Merger { return recorded(t, path) }
+		all[filepath.Base(path)] = func() *history.Merger { return recorded(t, path) }
 	}
 	for seed := range uint64(12) {
 		run := tracetest.Play(tracetest.Config{
 			Seed: seed, Peers: 2 + int(seed%8), Entries: 2, Cancel: seed%2 == 0, Kill: seed%3 == 0, Restart: seed%6 == 0,
 		})
-		all[fmt.Sprintf("seed %d", seed)] = func() *trace.Merger { return merge(run) }
+		all[fmt.Sprintf("seed %d", seed)] = func() *history.Merger { return merge(run) }
 	}
 	crowd := tracetest.Play(tracetest.Config{Seed: 1, Peers: 14, Entries: 1})
-	all["crowd"] = func() *trace.Merger { return merge(crowd) }
+	all["crowd"] = func() *history.Merger { return merge(crowd) }
 	return all
 }
 

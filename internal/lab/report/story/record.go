@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -37,16 +38,16 @@ type record struct {
 // peer is the end of one peer's events.
 type peer struct {
 	last *node
-	past trace.Past // shared by its events until the next receipt
+	past history.Past // shared by its events until the next receipt
 }
 
 // node is an event.
 type node struct {
 	trace.Event
-	pos   trace.Pos
+	pos   history.Pos
 	who   int
 	index uint64
-	past  trace.Past // what happened before it at other peers
+	past  history.Past // what happened before it at other peers
 	step  *step
 	prev  *node // the event of the same peer before it
 }
@@ -80,7 +81,7 @@ func (s *Stories) before(n *node, kind trace.Kind) *node {
 
 // Collect takes the events of a run in causal order. If lock is empty, it is
 // the one lock that there is.
-func Collect(events iter.Seq[*trace.Merged], lock string) (*Stories, error) {
+func Collect(events iter.Seq[*history.Merged], lock string) (*Stories, error) {
 	all := CollectAll(events, lock)
 	var names []string
 	for _, s := range all {
@@ -110,7 +111,7 @@ func Choose(known []string, lock string) (string, error) {
 
 // CollectAll takes the events of a run in causal order. It returns the stories
 // of one lock or, if that is empty, those of every lock, by name.
-func CollectAll(events iter.Seq[*trace.Merged], lock string) []*Stories {
+func CollectAll(events iter.Seq[*history.Merged], lock string) []*Stories {
 	r := &record{sends: map[trace.MessageID]*node{}, receipts: map[trace.MessageID]*node{}, peers: map[algo.PeerName]*peer{}}
 	all := map[string]*Stories{}
 	for e := range events {
@@ -166,7 +167,7 @@ func quotedList(all []string) string {
 }
 
 // add takes one event.
-func (r *record) add(e *trace.Merged) *node {
+func (r *record) add(e *history.Merged) *node {
 	p := r.peers[e.Peer]
 	if p == nil {
 		p = &peer{past: e.Past.Clone()}

@@ -10,18 +10,19 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
 
-func merge(run tracetest.Trace) *trace.Merger {
-	var readers []*trace.Reader
+func merge(run tracetest.Trace) *history.Merger {
+	var readers []*history.Reader
 	for name := range run {
-		readers = append(readers, trace.NewReader(name, bytes.NewReader(run.Text(name)), false))
+		readers = append(readers, history.NewReader(name, bytes.NewReader(run.Text(name)), false))
 	}
-	return trace.Merge(readers...)
+	return history.Merge(readers...)
 }
 
 // collected returns the stories of one lock.

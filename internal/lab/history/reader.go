@@ -1,4 +1,4 @@
-package trace
+package history
 
 import (
 	"bufio"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/plain"
+	"github.com/conchlock/conch/internal/trace"
 )
 
 // Pos is a place in a trace.
@@ -45,11 +46,11 @@ func (p *Problem) Error() string { return p.Pos.String() + ": " + p.Reason }
 
 // Line is an event and its place in a trace.
 type Line struct {
-	Event
+	trace.Event
 	Pos Pos
 	Gap string // not empty: what was recorded before this event is missing, and why
 
-	message Message // where Event.Message points, so that a Line can be used again
+	message trace.Message // where Event.Message points, so that a Line can be used again
 }
 
 // Source gives one peer's events in the order of its file.
@@ -66,7 +67,7 @@ type Source interface {
 // else a new start follows.
 type Reader struct {
 	peer     algo.PeerName
-	segments []Segment
+	segments []segment
 
 	file    io.ReadCloser
 	in      *bufio.Reader
@@ -76,6 +77,12 @@ type Reader struct {
 	order   order
 	gap     string // for the next line
 	number  int    // of the segment that is being read
+}
+
+// segment is a file of a trace that is yet to be read.
+type segment struct {
+	trace.Segment
+	skipped mark // Reading begins here.
 }
 
 // Dir finds the traces in a folder: one Reader for each peer, by name, and the
@@ -96,16 +103,20 @@ func Dir(dir string, brief bool) ([]*Reader, []*Problem, error) {
 	var readers []*Reader
 	var problems []*Problem
 	for _, name := range slices.Compact(names) {
-		path := filepath.Join(dir, name+Suffix)
+		path := filepath.Join(dir, name+trace.Suffix)
 		if err := algo.PeerName(name).Check(); err != nil {
 			problems = append(problems, &Problem{Pos: Pos{File: path}, Reason: "a foreign file: " + err.Error(), Disorder: true})
 			continue
 		}
-		segments, err := Segments(path)
+		segments, err := trace.Segments(path)
 		if err != nil {
 			return nil, nil, err
 		}
-		readers = append(readers, &Reader{peer: algo.PeerName(name), segments: segments, decoder: decoder{brief: brief}})
+		r := &Reader{peer: algo.PeerName(name), decoder: decoder{brief: brief}}
+		for _, s := range segments {
+			r.segments = append(r.segments, segment{Segment: s})
+		}
+		readers = append(readers, r)
 	}
 	if len(names) == 0 {
 		return nil, nil, fmt.Errorf("%s: %w%s", dir, errNoTrace, instead(dir, entries))
@@ -113,7 +124,7 @@ func Dir(dir string, brief bool) ([]*Reader, []*Problem, error) {
 	return readers, problems, nil
 }
 
-var errNoTrace = errors.New("there is no trace here (NAME" + Suffix + ")")
+var errNoTrace = errors.New("there is no trace here (NAME" + trace.Suffix + ")")
 
 // instead says what else is in a folder that could be a trace, and what to do with it.
 func instead(dir string, entries []fs.DirEntry) string {
@@ -121,12 +132,12 @@ func instead(dir string, entries []fs.DirEntry) string {
 		name := entry.Name()
 		switch base, packed := strings.CutSuffix(name, filepath.Ext(name)); {
 		case entry.IsDir():
-			if inside, _ := filepath.Glob(filepath.Join(dir, name, "*"+Suffix)); len(inside) > 0 {
+			if inside, _ := filepath.Glob(filepath.Join(dir, name, "*"+trace.Suffix)); len(inside) > 0 {
 				return ": name the folder " + filepath.Join(dir, name)
 			}
-		case packed && strings.HasSuffix(base, Suffix), strings.HasSuffix(name, ".jsonl"):
+		case packed && strings.HasSuffix(base, trace.Suffix), strings.HasSuffix(name, ".jsonl"):
 			if slices.Contains([]string{".txt", ".json", ".jsonl"}, filepath.Ext(name)) {
-				return fmt.Sprintf(": rename %s to %s", name, strings.TrimSuffix(strings.TrimSuffix(base, ".jsonl"), Suffix)+Suffix)
+				return fmt.Sprintf(": rename %s to %s", name, strings.TrimSuffix(strings.TrimSuffix(base, ".jsonl"), trace.Suffix)+trace.Suffix)
 			}
 			return ": unpack " + name + " first"
 		case slices.Contains([]string{".zip", ".tar", ".gz", ".tgz", ".xz", ".zst"}, filepath.Ext(name)):
@@ -138,11 +149,11 @@ func instead(dir string, entries []fs.DirEntry) string {
 
 // traceOf says to whose trace a file belongs, if it belongs to one.
 func traceOf(entry fs.DirEntry) (name string, ok bool) {
-	i := strings.LastIndex(entry.Name(), Suffix)
+	i := strings.LastIndex(entry.Name(), trace.Suffix)
 	if i < 0 || entry.IsDir() {
 		return "", false
 	}
-	rest := entry.Name()[i+len(Suffix):]
+	rest := entry.Name()[i+len(trace.Suffix):]
 	return entry.Name()[:i], rest == "" || numbered(rest)
 }
 
@@ -157,7 +168,7 @@ func withoutPath(err error) error {
 // NewReader returns a Reader of one peer's trace from in.
 func NewReader(peer algo.PeerName, in io.Reader, brief bool) *Reader {
 	r := &Reader{peer: peer, decoder: decoder{brief: brief}}
-	r.begin(io.NopCloser(in), string(peer)+Suffix)
+	r.begin(io.NopCloser(in), string(peer)+trace.Suffix)
 	return r
 }
 
@@ -205,7 +216,7 @@ func (r *Reader) Next(l *Line) error {
 			torn.Disorder = whole
 			continue
 		}
-		if torn != nil && (err != nil || l.Kind != Start) {
+		if torn != nil && (err != nil || l.Kind != trace.Start) {
 			return torn
 		}
 		if err != nil {
@@ -257,8 +268,8 @@ func (r *Reader) longLine(text []byte) ([]byte, error) {
 	for {
 		text, err := r.in.ReadSlice('\n')
 		r.long = append(r.long, text...)
-		if len(r.long) > lineMax {
-			return nil, fmt.Errorf("the line has more than %d bytes", lineMax)
+		if len(r.long) > trace.MaxLine {
+			return nil, fmt.Errorf("the line has more than %d bytes", trace.MaxLine)
 		}
 		if err != bufio.ErrBufferFull {
 			return r.long, err

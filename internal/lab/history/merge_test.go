@@ -1,4 +1,4 @@
-package trace_test
+package history_test
 
 import (
 	"bytes"
@@ -8,16 +8,17 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
 )
 
-func merger(texts map[algo.PeerName]string) *trace.Merger {
-	var readers []*trace.Reader
+func merger(texts map[algo.PeerName]string) *history.Merger {
+	var readers []*history.Reader
 	for name, text := range texts {
-		readers = append(readers, trace.NewReader(name, strings.NewReader(text), false))
+		readers = append(readers, history.NewReader(name, strings.NewReader(text), false))
 	}
-	return trace.Merge(readers...)
+	return history.Merge(readers...)
 }
 
 func textsOf(c tracetest.Config) map[algo.PeerName]string {

@@ -1,4 +1,4 @@
-package trace
+package history
 
 import (
 	"bytes"
@@ -10,10 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/trace"
 )
-
-// lineMax bounds a line of a trace.
-const lineMax = 1 << 20
 
 // numberMax is the largest number that JSON keeps everywhere (2^53 - 1).
 const numberMax = uint64(algo.MaxTime)
@@ -40,8 +38,8 @@ const wordsMax = 1 << 14
 // decode reads one line, without its line end, into r.
 func (d *decoder) decode(line []byte, r *Line) error {
 	d.line, d.at = line, 0
-	r.Event = Event{}
-	r.message = Message{Fields: r.message.Fields[:0]}
+	r.Event = trace.Event{}
+	r.message = trace.Message{Fields: r.message.Fields[:0]}
 	var seen uint
 	err := d.object(func(key []byte) error { return d.eventField(key, r, &seen) })
 	if err != nil {
@@ -55,7 +53,7 @@ func (d *decoder) decode(line []byte, r *Line) error {
 			return fmt.Errorf("%s is missing", name)
 		}
 	}
-	return r.valid(seen&sawToken != 0)
+	return valid(&r.Event, seen&sawToken != 0)
 }
 
 const sawToken = 1 << 6
@@ -129,7 +127,7 @@ func (d *decoder) message(r *Line) error {
 	return nil
 }
 
-func (d *decoder) messageField(key []byte, m *Message, seen *uint) error {
+func (d *decoder) messageField(key []byte, m *trace.Message, seen *uint) error {
 	var bit uint
 	var err error
 	switch string(key) {
@@ -152,12 +150,12 @@ func (d *decoder) messageField(key []byte, m *Message, seen *uint) error {
 }
 
 // messageExtra reads what the algorithm says.
-func (d *decoder) messageExtra(key []byte, m *Message) error {
+func (d *decoder) messageExtra(key []byte, m *trace.Message) error {
 	value, err := d.string()
 	if err != nil || d.brief {
 		return err
 	}
-	if n := len(key) - 1; n > 0 && key[n] == '_' && reservedField(key[:n]) {
+	if n := len(key) - 1; n > 0 && key[n] == '_' && trace.ReservedField(key[:n]) {
 		key = key[:n]
 	}
 	m.Fields = append(m.Fields, algo.Field{Key: d.keep(key), Value: string(value)})
@@ -368,17 +366,15 @@ func (d *decoder) kind(r *Line) error {
 	if err != nil {
 		return err
 	}
-	for _, k := range kinds {
-		if string(k) == string(b) {
-			r.Kind = k
-			return nil
-		}
+	var known bool
+	if r.Kind, known = trace.KindNamed(b); !known {
+		return fmt.Errorf("%q is unknown", shorten(b))
 	}
-	return fmt.Errorf("%q is unknown", shorten(b))
+	return nil
 }
 
 // id reads FROM-INCARNATION-NUMBER.
-func (d *decoder) id(m *Message) error {
+func (d *decoder) id(m *trace.Message) error {
 	b, err := d.string()
 	if err != nil {
 		return err
@@ -388,7 +384,7 @@ func (d *decoder) id(m *Message) error {
 	if !ok || !ok2 {
 		return fmt.Errorf("%q is not like a-1-42", shorten(b))
 	}
-	m.ID = MessageID{From: algo.PeerName(d.keep(name)), Incarnation: algo.Incarnation(incarnation), Number: number}
+	m.ID = trace.MessageID{From: algo.PeerName(d.keep(name)), Incarnation: algo.Incarnation(incarnation), Number: number}
 	return nil
 }
 

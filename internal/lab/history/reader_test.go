@@ -1,4 +1,4 @@
-package trace
+package history
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/conchlock/conch/internal/trace"
 )
 
 const (
@@ -61,7 +63,7 @@ func TestReaderRefuses(t *testing.T) {
 		{startLine + stopLine + edit(sendLine, `"clock":2`, `"clock":4`), `a.ndjson:3: send after the end of incarnation 1`},
 		{startLine + stopLine + startLine, `a.ndjson:3: incarnation 1 starts after incarnation 1`},
 		{startLine + edit(stopLine, `"incarnation":1`, `"incarnation":2`), `an event of incarnation 2, which has not started`},
-		{startLine + `{"ts":"` + strings.Repeat("9", lineMax) + `"}` + "\n", `a.ndjson:2: the line has more than 1048576 bytes`},
+		{startLine + `{"ts":"` + strings.Repeat("9", trace.MaxLine) + `"}` + "\n", `a.ndjson:2: the line has more than 1048576 bytes`},
 	} {
 		_, err := drain(NewReader("a", strings.NewReader(c.text), false))
 		if err == nil || !strings.Contains(err.Error(), c.want) {
@@ -142,11 +144,11 @@ func FuzzReader(f *testing.F) {
 		if !bytes.ContainsAny(line, "ABCDEFGHIJKLMNOPQRSTUVWXYZſK\\") && (plain.Peer != string(l.Peer) || plain.Event != string(l.Kind) || plain.Lock != l.Lock || plain.Reason != l.Reason || plain.Clock != uint64(l.Clock) || plain.Lease != uint64(l.Lease)) {
 			t.Fatalf("read as %+v, JSON says %+v", l.Event, plain)
 		}
-		written := AppendEvent(nil, &l.Event)
+		written := trace.AppendEvent(nil, &l.Event)
 		if err := new(decoder).decode(bytes.TrimSpace(written), &again); err != nil {
 			t.Fatalf("%s: %v", written, err)
 		}
-		if w := AppendEvent(nil, &again.Event); !bytes.Equal(w, written) {
+		if w := trace.AppendEvent(nil, &again.Event); !bytes.Equal(w, written) {
 			t.Fatalf("%s becomes %s", written, w)
 		}
 	})
@@ -160,15 +162,29 @@ func TestReaderOfNoFile(t *testing.T) {
 		os.DevNull: "it is no regular file",
 	} {
 		dir := t.TempDir()
-		if err := os.Symlink(target, filepath.Join(dir, "a"+Suffix)); err != nil {
+		if err := os.Symlink(target, filepath.Join(dir, "a"+trace.Suffix)); err != nil {
 			t.Skip(err)
 		}
 		readers, _, err := Dir(dir, false)
 		if err != nil || len(readers) != 1 {
 			t.Fatalf("%s: %d readers, %v", target, len(readers), err)
 		}
-		if _, err := drain(readers[0]); err == nil || !strings.Contains(err.Error(), "a"+Suffix+": "+want) {
+		if _, err := drain(readers[0]); err == nil || !strings.Contains(err.Error(), "a"+trace.Suffix+": "+want) {
 			t.Errorf("%s: %v, want %s", target, err, want)
+		}
+	}
+}
+
+func BenchmarkReader(b *testing.B) {
+	line := []byte(`{"ts":"2026-11-23T12:00:00.000000001Z","peer":"a","incarnation":1,"clock":2,"event":"send","lock":"demo",` +
+		`"reason":"it wants nothing","message":{"id":"a-1-1","kind":"reply","from":"a","to":"b","clock":2,"request":"4.c"}}`)
+	var d decoder
+	var l Line
+	b.ReportAllocs()
+	b.SetBytes(int64(len(line)))
+	for b.Loop() {
+		if err := d.decode(line, &l); err != nil {
+			b.Fatal(err)
 		}
 	}
 }

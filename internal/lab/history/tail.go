@@ -1,4 +1,4 @@
-package trace
+package history
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/trace"
 )
 
 // Tail reads the ends of the traces in a folder, again and again while they
@@ -132,7 +133,7 @@ func (t *Tail) pass(whole, r *Reader) {
 	defer whole.Close()
 	begin := r.segments[0]
 	for l := new(Line); whole.Next(l) == nil && (l.Pos.File != begin.Path || l.Pos.Line <= begin.skipped.lines); {
-		if l.Kind == Enter {
+		if l.Kind == trace.Enter {
 			t.passed[l.Lock]++
 		}
 	}
@@ -175,7 +176,7 @@ func (t *Tail) shorten(r *Reader, most int64) error {
 
 // skip moves the beginning on to the first line that begins at or behind an
 // offset.
-func (s *Segment) skip(to int64) error {
+func (s *segment) skip(to int64) error {
 	file, err := os.Open(s.Path)
 	if err != nil {
 		return err

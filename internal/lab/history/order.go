@@ -1,10 +1,11 @@
-package trace
+package history
 
 import (
 	"bytes"
 	"fmt"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/trace"
 )
 
 // order holds what one peer's events, taken one after the other, must obey:
@@ -42,11 +43,11 @@ func (o *order) next(l *Line, peer algo.PeerName, text []byte) error {
 		return fmt.Errorf("an event of peer %s in the trace of %s", l.Peer, peer)
 	case l.LostEvents():
 		l.Gap = l.Reason
-	case !o.begun && l.Kind != Start && l.Gap == "":
+	case !o.begun && l.Kind != trace.Start && l.Gap == "":
 		l.Gap = "its beginning is missing"
 	}
 	var err error
-	if l.Kind == Start {
+	if l.Kind == trace.Start {
 		err = o.start(l)
 	} else {
 		err = o.within(l, text)
@@ -54,9 +55,9 @@ func (o *order) next(l *Line, peer algo.PeerName, text []byte) error {
 	if err != nil {
 		return err
 	}
-	if l.Kind == Enter {
+	if l.Kind == trace.Enter {
 		o.entered = l.Lock
-	} else if l.Clock != o.clock || l.Kind == Request {
+	} else if l.Clock != o.clock || l.Kind == trace.Request {
 		o.entered = ""
 	}
 	o.begun, o.incarnation, o.clock = true, l.Incarnation, l.Clock
@@ -80,30 +81,30 @@ func (o *order) within(l *Line, text []byte) error {
 			return fmt.Errorf("incarnation %d at clock %d after incarnation %d at clock %d: the lines are not in the order they were written in",
 				l.Incarnation, l.Clock, o.incarnation, o.clock)
 		}
-		o.stopped = l.Kind == Stop
+		o.stopped = l.Kind == trace.Stop
 		return o.send(l)
 	}
 	switch {
-	case o.crashed, o.stopped && l.Kind != Crash:
+	case o.crashed, o.stopped && l.Kind != trace.Crash:
 		return fmt.Errorf("%s after the end of incarnation %d", l.Kind, o.incarnation)
 	case l.Incarnation != o.incarnation:
 		return fmt.Errorf("an event of incarnation %d, which has not started, within incarnation %d", l.Incarnation, o.incarnation)
 	case l.Clock < o.clock:
 		return fmt.Errorf("the clock goes back from %d to %d: the lines are not in the order they were written in", o.clock, l.Clock)
-	case l.Kind != Note && bytes.Equal(text, o.line),
-		l.Kind == Enter && l.Clock == o.clock && l.Lock == o.entered:
+	case l.Kind != trace.Note && bytes.Equal(text, o.line),
+		l.Kind == trace.Enter && l.Clock == o.clock && l.Lock == o.entered:
 		return fmt.Errorf("the line is there twice")
-	case l.Clock == o.clock && l.Kind == Request && l.Lock == o.entered && !l.Share.Whole():
-	case l.Clock == o.clock && (l.Kind == Request || l.Kind == Cancel || l.Kind == Exit || l.Kind == Receive):
+	case l.Clock == o.clock && l.Kind == trace.Request && l.Lock == o.entered && !l.Share.Whole():
+	case l.Clock == o.clock && (l.Kind == trace.Request || l.Kind == trace.Cancel || l.Kind == trace.Exit || l.Kind == trace.Receive):
 		return fmt.Errorf("%s at clock %d, as the event before it: a line is there twice or in the wrong place", l.Kind, l.Clock)
 	}
-	o.stopped = o.stopped || l.Kind == Stop
-	o.crashed = l.Kind == Crash
+	o.stopped = o.stopped || l.Kind == trace.Stop
+	o.crashed = l.Kind == trace.Crash
 	return o.send(l)
 }
 
 func (o *order) send(l *Line) error {
-	if l.Kind != Send {
+	if l.Kind != trace.Send {
 		return nil
 	}
 	n := l.Message.ID.Number

@@ -1,4 +1,4 @@
-package trace
+package history
 
 import (
 	"bytes"
@@ -8,17 +8,19 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/conchlock/conch/internal/trace"
 )
 
 // notes are lines of a peer's trace: a start, and notes with numbers.
 func notes(from, to int) []byte {
 	var b []byte
 	for i := from; i < to; i++ {
-		e := Event{At: time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC), Peer: "a", Incarnation: 1, Clock: 1, Kind: Note, Reason: fmt.Sprintf("note %04d", i)}
+		e := trace.Event{At: time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC), Peer: "a", Incarnation: 1, Clock: 1, Kind: trace.Note, Reason: fmt.Sprintf("note %04d", i)}
 		if i == 0 {
-			e.Kind, e.Reason = Start, ""
+			e.Kind, e.Reason = trace.Start, ""
 		}
-		b = AppendEvent(b, &e)
+		b = trace.AppendEvent(b, &e)
 	}
 	return b
 }

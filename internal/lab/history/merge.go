@@ -1,4 +1,4 @@
-package trace
+package history
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/trace"
 )
 
 // Merger puts the events of several peers into one order in which every event
@@ -62,7 +63,7 @@ func (p Past) Clone() Past { return Past{seen: slices.Clone(p.seen), Blind: p.Bl
 
 // Sent is a message on its way.
 type Sent struct {
-	ID    MessageID
+	ID    trace.MessageID
 	Pos   Pos
 	At    time.Time
 	Index uint64 // of the send in the sender's trace
@@ -92,7 +93,7 @@ type stream struct {
 // link is what is on its way from one peer to another.
 type link struct {
 	flight   []Sent
-	received MessageID // the last one
+	received trace.MessageID // the last one
 }
 
 // Merge returns a Merger over the traces of different peers.
@@ -190,7 +191,7 @@ func (m *Merger) pick() *stream {
 		if best != nil && best.head.Clock <= s.head.Clock {
 			continue
 		}
-		if s.head.Kind == Receive && m.waits(s) {
+		if s.head.Kind == trace.Receive && m.waits(s) {
 			stuck = s
 			continue
 		}
@@ -212,17 +213,17 @@ func (m *Merger) waits(s *stream) bool {
 // beganAfter says that the record of s lacks its beginning, and that a message
 // was sent in what is missing: the next event is later, and none before it was
 // a send.
-func (s *stream) beganAfter(id MessageID, sent algo.Time) bool {
+func (s *stream) beganAfter(id trace.MessageID, sent algo.Time) bool {
 	h := s.head
 	if s.incarnation > 0 || !s.holes && h.Gap == "" || h.Incarnation < id.Incarnation {
 		return false
 	}
-	return h.Incarnation > id.Incarnation || h.Clock > sent || h.Kind == Send && h.Clock == sent && h.Message.ID.Number > id.Number
+	return h.Incarnation > id.Incarnation || h.Clock > sent || h.Kind == trace.Send && h.Clock == sent && h.Message.ID.Number > id.Number
 }
 
 // before says that an incarnation which has sent number messages is yet to
 // send id.
-func before(incarnation algo.Incarnation, number uint64, id MessageID) bool {
+func before(incarnation algo.Incarnation, number uint64, id trace.MessageID) bool {
 	return incarnation < id.Incarnation || incarnation == id.Incarnation && number < id.Number
 }
 
@@ -237,14 +238,14 @@ func (m *Merger) emit(s *stream) *Merged {
 	}
 	m.out = Merged{Line: l, Who: s.who, Index: s.index}
 	switch {
-	case l.Kind == Send:
+	case l.Kind == trace.Send:
 		s.incarnation, s.number = l.Incarnation, l.Message.ID.Number
 		m.send(s, l)
-	case l.Kind == Receive:
+	case l.Kind == trace.Receive:
 		m.receive(s, l)
-	case l.Kind == Start:
+	case l.Kind == trace.Start:
 		s.incarnation, s.number = l.Incarnation, 0
-	case l.Kind == LinkUp:
+	case l.Kind == trace.LinkUp:
 		m.knows(l, l.Other)
 	}
 	m.out.Past = s.past
@@ -280,7 +281,7 @@ func (m *Merger) receive(s *stream, l *Line) {
 		m.out.Again = true
 		return
 	}
-	at, found := slices.BinarySearchFunc(k.flight, id, func(sent Sent, id MessageID) int {
+	at, found := slices.BinarySearchFunc(k.flight, id, func(sent Sent, id trace.MessageID) int {
 		return cmp.Or(cmp.Compare(sent.ID.Incarnation, id.Incarnation), cmp.Compare(sent.ID.Number, id.Number))
 	})
 	if !found {
@@ -321,7 +322,7 @@ func (s *stream) blind() { s.past.Blind, s.snapshot = true, nil }
 func (m *Merger) knows(l *Line, peer algo.PeerName) {
 	if m.byName[peer] == nil && !m.absent[peer] {
 		m.absent[peer] = true
-		m.problem(l.Pos, false, "the trace of peer %s (%s%s) is missing, and it took part", peer, peer, Suffix)
+		m.problem(l.Pos, false, "the trace of peer %s (%s%s) is missing, and it took part", peer, peer, trace.Suffix)
 	}
 }
 
