@@ -27,6 +27,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/virtual"
 	"github.com/conchlock/conch/view"
 )
@@ -34,6 +35,8 @@ import (
 // Cluster is a set of peers in memory. Its methods are safe for concurrent use. They fail
 // the test with Fatal if they are misused, for example with the name of an unknown peer.
 type Cluster struct {
+	sealedWorld
+
 	t         testing.TB
 	world     *virtual.World
 	configure []func(*conch.Config)
@@ -44,6 +47,9 @@ type Cluster struct {
 	clients   map[*client.Client]*connSet
 	stopping  sync.WaitGroup // counts the processes that have not ended
 }
+
+// sealedWorld lets tests of this module cause faults that Cluster does not offer.
+type sealedWorld = env.Sealed[*virtual.World]
 
 // maxPeers is the number of letters that name peers.
 const maxPeers = 26
@@ -64,6 +70,7 @@ func New(t testing.TB, n int, configure ...func(*conch.Config)) *Cluster {
 		t: t, world: virtual.NewWorld(), configure: configure, configs: make(map[string]conch.Config),
 		processes: make(map[string]*process), clients: make(map[*client.Client]*connSet),
 	}
+	env.Seal(c, c.world)
 	addrs := virtual.Peers(n)
 	t.Cleanup(c.close)
 	for _, name := range slices.Sorted(maps.Keys(addrs)) {

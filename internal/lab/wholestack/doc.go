@@ -1,0 +1,21 @@
+// Package wholestack tests real peers and clients together, under random faults and in virtual
+// time. It has only tests.
+//
+// The simulator drives relay alone, so it cannot see a mistake in the code around it. This test
+// uses the public API as programs and operators do, and judges everything that they can observe:
+//
+//	holds      no two conflict, Unlock tells the truth, and a forced end takes effect
+//	tokens     they grow
+//	notes      no read returns an overwritten note, with or without the lock
+//	jobs       a finished job does not run again, and an unfinished one is not skipped
+//	lists      a job list or a backup is either complete or says that it is not
+//	readiness  a peer that is ready grants locks, and survives as many failures as it claims
+//	progress   once all faults are repaired, every peer is ready and every program gets its lock
+//
+// The seed decides the cluster, the programs and the faults. It does not decide the order in which
+// goroutines run, so repeating a failure may take several runs of its seed:
+//
+//	CONCH_TESTS=deep go test ./internal/lab/wholestack -run 'TestWholeStack/seed=17$' -count 20
+//
+// A failed run prints everything that its programs and its operator did.
+package wholestack

@@ -1,0 +1,270 @@
+package wholestack
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/virtual"
+	"github.com/conchlock/conch/view"
+)
+
+// operator breaks the cluster and repairs it, in episodes. It stays within what Conch promises to
+// survive: an episode loses at most one disk, and none while the voters change.
+type operator struct {
+	*run
+	background sync.WaitGroup // forced ends and the change
+	down       map[string]bool
+	wiped      string        // the peer whose disk this episode has erased
+	change     *conch.Change // the change that this episode has begun
+	changed    error         // its result, once background is done
+	snapshot   *snapshot
+	probes     int
+}
+
+// snapshot is a copy of the disk of a running peer.
+type snapshot struct {
+	of      string
+	taken   moment
+	restore func()
+}
+
+func newOperator(r *run) *operator { return &operator{run: r, down: make(map[string]bool)} }
+
+// episode causes faults, judges what the peers say about them, and repairs them.
+func (o *operator) episode() {
+	o.wiped, o.change, o.snapshot = "", nil, nil
+	if !o.gentle && o.rng.IntN(4) == 0 {
+		o.takeSnapshot()
+	}
+	faults := 1 + o.rng.IntN(6)
+	if o.gentle {
+		faults = 1
+	}
+	for range faults {
+		o.fault()
+		o.wait(upTo(o.rng, 16*time.Second))
+	}
+	if o.rng.IntN(3) == 0 {
+		o.background.Wait()
+		o.probe(!o.gentle)
+	}
+	o.repair()
+	if o.snapshot != nil && !o.failed() {
+		o.rollBack()
+	}
+	if o.rng.IntN(4) == 0 && !o.failed() {
+		o.probe(!o.gentle || len(o.voters()) < 5)
+		o.repair()
+	}
+}
+
+func (o *operator) wait(d time.Duration) { <-time.After(d) }
+
+// fault causes one random fault, or ends one.
+func (o *operator) fault() {
+	peer, other := pick(o.rng, o.names), pick(o.rng, o.names)
+	canLoseDisk := o.wiped == "" && o.change == nil && o.snapshot == nil
+	switch what := o.rng.IntN(14); {
+	case what < 2 && canLoseDisk:
+		o.wipe(peer)
+	case what < 4 && canLoseDisk && o.managed:
+		o.beginChange(peer, o.drawChange(other))
+	case what == 4:
+		o.logf("* isolate %s", peer)
+		o.cluster.Cut(peer)
+	case what == 5 && peer != other:
+		o.logf("* cut %s from %s", peer, other)
+		o.world.SetCut(peer, other, true)
+	case what == 6 && !o.gentle:
+		o.cutClient(o.rng.IntN(len(o.clients)))
+	case what == 7:
+		o.endHold(peer)
+	case what == 8:
+		o.logf("* fill the disk of %s", peer)
+		o.world.SetFull(peer, true)
+	case o.down[peer]:
+		o.start(peer)
+	default:
+		o.stop(peer)
+	}
+}
+
+// stop ends a peer, cleanly or by a crash.
+func (o *operator) stop(peer string) {
+	if o.snapshot != nil && o.snapshot.of == peer {
+		o.snapshot = nil // The others refuse a copy from before a restart.
+	}
+	if o.down[peer] = true; o.rng.IntN(2) == 0 {
+		o.logf("* crash %s", peer)
+		o.cluster.Crash(peer)
+		return
+	}
+	o.logf("* stop %s", peer)
+	o.cluster.Stop(peer)
+}
+
+func (o *operator) start(peer string) {
+	o.logf("* start %s", peer)
+	o.cluster.Restart(peer)
+	delete(o.down, peer)
+}
+
+func (o *operator) wipe(peer string) {
+	o.count("wipe")
+	o.stop(peer)
+	o.logf("* erase the disk of %s", peer)
+	o.cluster.Wipe(peer)
+	o.wiped = peer
+	o.start(peer)
+}
+
+func (o *operator) takeSnapshot() {
+	peer := pick(o.rng, o.voters())
+	o.logf("* take a snapshot of %s", peer)
+	o.snapshot = &snapshot{of: peer, restore: o.world.Snapshot(peer), taken: o.records.now()}
+}
+
+// rollBack restores the snapshot while the other voters are intact.
+func (o *operator) rollBack() {
+	peer := o.snapshot.of
+	o.count("rollback")
+	o.logf("* restore the snapshot of %s", peer)
+	o.holds.rollBack()
+	o.records.rollBack(o.snapshot.taken)
+	o.cluster.Crash(peer)
+	o.cluster.Stop(peer)
+	o.snapshot.restore()
+	o.start(peer)
+	o.awaitReady()
+}
+
+func (o *operator) cutClient(i int) {
+	lasts := upTo(o.rng, 8*time.Second)
+	o.logf("* cut off client%d for %v", i, lasts)
+	o.cluster.CutClient(o.clients[i])
+	o.background.Go(func() {
+		o.wait(lasts)
+		o.cluster.HealClient(o.clients[i])
+	})
+}
+
+// endHold ends a hold by force. If that succeeds, the holder must notice within a lease.
+func (o *operator) endHold(peer string) {
+	h := o.holds.victim(pick(o.rng, busyLocks()))
+	if h == nil {
+		return
+	}
+	o.background.Go(func() {
+		err := within(5*time.Second, func(ctx context.Context) error {
+			_, err := o.cluster.Peer(peer).EndHold(ctx, h.Lock(), h.Token(), request())
+			return err
+		})
+		if o.logf("* end the hold of %s at %s: %v", h.who, peer, err); err != nil {
+			return
+		}
+		if o.count("forced end"); pause(h.Context(), longestTTL*5/4) {
+			o.failf("%s still holds %s, a lease after its hold was ended", h.who, h.Lock())
+		}
+	})
+}
+
+// voters returns the voters of the latest configuration that a running peer knows.
+func (o *operator) voters() (names []string) {
+	var version uint64
+	for _, peer := range o.cluster.Peers() {
+		v, err := peer.Voters(context.Background())
+		if err != nil || names != nil && v.Version <= version {
+			continue
+		}
+		names, version = nil, v.Version
+		for _, m := range v.Members {
+			if m.Voter {
+				names = append(names, m.Name)
+			}
+		}
+	}
+	return names
+}
+
+// drawChange draws a change of the TTL, or of a peer's vote. At least three voters remain.
+func (o *operator) drawChange(peer string) conch.Change {
+	switch voters := o.voters(); {
+	case len(voters) > 0 && !slices.Contains(voters, peer) && o.rng.IntN(2) == 0:
+		return conch.Change{Add: peer, Addr: virtual.Addr(peer), Remove: pick(o.rng, voters)}
+	case !slices.Contains(voters, peer):
+		return conch.Change{Add: peer, Addr: virtual.Addr(peer)}
+	case len(voters) > 3:
+		return conch.Change{Remove: peer}
+	}
+	return conch.Change{TTL: longestTTL >> o.rng.IntN(3)}
+}
+
+func (o *operator) beginChange(peer string, c conch.Change) {
+	o.change = &c
+	o.background.Go(func() {
+		o.changed = within(20*time.Second, func(ctx context.Context) error { return o.apply(ctx, peer, c) })
+	})
+}
+
+func (o *operator) apply(ctx context.Context, peer string, c conch.Change) error {
+	o.logf("* change at %s: %+v", peer, c)
+	_, err := o.cluster.Peer(peer).ChangeVoters(ctx, c, request(), nil)
+	if o.logf("* change at %s: %v; the voters are %v", peer, err, o.voters()); err == nil {
+		o.count("change")
+	}
+	return err
+}
+
+// insist makes a change in a cluster without faults, where it has to succeed.
+func (o *operator) insist(c conch.Change) {
+	err := eventually(func(ctx context.Context) error {
+		others := slices.DeleteFunc(o.voters(), func(name string) bool { return name == c.Add || name == c.Remove })
+		if len(others) == 0 {
+			return errors.New("no peer knows the voters")
+		}
+		return o.apply(ctx, pick(o.rng, others), c)
+	})
+	if err != nil {
+		o.failf("the change %+v fails although nothing is broken: %v", c, err)
+	}
+}
+
+// repair ends all faults, does what the manual asks for after them, and waits until all is well.
+func (o *operator) repair() {
+	o.logf("* repair")
+	o.cluster.Heal()
+	for _, peer := range o.names {
+		if o.world.SetFull(peer, false); o.down[peer] || o.cluster.Peer(peer).Err() != nil {
+			o.start(peer)
+		}
+	}
+	o.background.Wait()
+	if o.change != nil && o.changed != nil {
+		o.insist(*o.change)
+	}
+	if o.managed && slices.Contains(o.voters(), o.wiped) {
+		o.insist(conch.Change{Add: o.wiped, Remove: o.wiped, Addr: virtual.Addr(o.wiped)})
+	}
+	if o.change != nil && o.change.Remove != "" { // A voter that was down has also left the list of peers.
+		if !o.isMember(o.change.Remove) {
+			o.insist(conch.Change{Add: o.change.Remove, Addr: virtual.Addr(o.change.Remove)})
+		}
+	}
+	o.wiped, o.change = "", nil
+	o.awaitReady()
+}
+
+// isMember reports whether all voters list a peer.
+func (o *operator) isMember(name string) bool {
+	for _, voter := range o.voters() {
+		v, _ := o.cluster.Peer(voter).Voters(context.Background()) // Without an answer, the list is empty.
+		if !slices.ContainsFunc(v.Members, func(m view.Member) bool { return m.Name == name }) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,80 @@
+package wholestack
+
+import (
+	"context"
+	"fmt"
+	"slices"
+)
+
+// settling is how long peers may take to notice a fault or its end, and to vote again after a crash.
+const settling = 2 * longestTTL
+
+// awaitReady checks that every peer becomes ready in a cluster without faults. Then it leaves the
+// voters time to copy the notes that they lack.
+func (o *operator) awaitReady() {
+	err := eventually(func(context.Context) error {
+		for _, peer := range o.cluster.Peers() {
+			if err := peer.Ready(); err != nil {
+				return fmt.Errorf("%s is not ready: %w", peer.Name(), err)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		o.failf("a minute after the last repair, %v", err)
+	}
+	o.wait(longestTTL)
+}
+
+// probe checks that every peer that says it is ready grants a lock. If mayStop is set, it then stops
+// as many voters as one of these peers claims to survive, and asks that peer for another lock.
+func (o *operator) probe(mayStop bool) {
+	o.wait(settling)
+	var ready []string
+	for _, peer := range o.cluster.Peers() {
+		err := peer.Ready()
+		if o.logf("* readiness of %s: %v", peer.Name(), err); err == nil {
+			ready = append(ready, peer.Name())
+		}
+	}
+	for _, peer := range ready {
+		o.count("ready peer")
+		if err := o.lockOnce(peer); err != nil {
+			o.failf("%s is ready, but grants no lock: %v", peer, err)
+		}
+	}
+	if len(ready) == 0 || !mayStop {
+		return
+	}
+	peer := pick(o.rng, ready)
+	voters := o.voters()
+	claimed := max(0, o.cluster.Peer(peer).Health().Survives)
+	// An operator who restarts one voter at a time relies on this.
+	if !slices.ContainsFunc(voters, func(v string) bool { return !slices.Contains(ready, v) || v != peer && !o.world.Reaches(peer, v) }) {
+		claimed = max(claimed, (len(voters)-1)/2)
+	}
+	voters = slices.DeleteFunc(voters, func(v string) bool { return v == peer || v == o.wiped && o.managed || !o.world.Reaches(peer, v) })
+	o.rng.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
+	victims := voters[:min(claimed, len(voters))]
+	for _, victim := range victims {
+		o.stop(victim)
+	}
+	if len(victims) > 0 {
+		o.count("survival")
+		if err := o.lockOnce(peer); err != nil {
+			o.failf("%s was said to survive %d failures, but grants no lock without %v: %v", peer, claimed, victims, err)
+		}
+	}
+}
+
+// lockOnce takes and releases a lock that nobody has used before.
+func (o *operator) lockOnce(peer string) error {
+	o.probes++
+	return within(3*longestTTL, func(ctx context.Context) error {
+		h, err := o.cluster.Peer(peer).Mutex(fmt.Sprintf("probe/%d", o.probes)).Lock(ctx)
+		if err != nil {
+			return err
+		}
+		return h.Unlock()
+	})
+}
