@@ -38,7 +38,8 @@ func Lead() *cobra.Command {
 			"background keeps the lead, as a daemon needs.\n\n" +
 			"SIGHUP is passed to the command, so that it reloads; conch lead goes on. SIGTERM and\n" +
 			"SIGINT reach the command, too; when that has ended, conch lead ends as well, with the\n" +
-			"same exit code.",
+			"same exit code.\n\n" +
+			"If no peer answers at the start, conch lead waits " + peerStartTime.String() + " for one, and then exits with 69.",
 		Example: "  conch lead scheduler -- ./scheduler\n" +
 			"  conch leader scheduler",
 		Args: cobra.MinimumNArgs(1),
@@ -50,6 +51,9 @@ func Lead() *cobra.Command {
 	cmd.Annotations = map[string]string{exit.Everyday: "note shell label"}
 	return cmd
 }
+
+// peerStartTime is how long conch lead waits for its peer. At boot, both start at the same time.
+const peerStartTime = 8 * time.Second
 
 // Pauses between the end of a command and the next candidacy.
 const (

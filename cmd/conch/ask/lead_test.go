@@ -148,3 +148,38 @@ func TestLeader(t *testing.T) {
 		conchtest.Refuses(t, program(), line, exit.Misused, want)
 	}
 }
+
+// At boot, conch lead may start a moment before its peer.
+func TestLeadWaitsForPeer(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	dir, err := os.MkdirTemp("", "conch") // The path of a socket has to be short.
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	alone := startConch(t, "unix:"+filepath.Join(dir, "never"), "lead", "x", "--", "true")
+
+	socket := filepath.Join(dir, "soon")
+	early := exec.CommandContext(t.Context(), os.Args[0], "lead", "x", "--addr", "unix:"+socket, "--", "sh", "-c", "kill $PPID; exec sleep 1000")
+	pipe, err := early.StderrPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := early.Start(); err != nil {
+		t.Fatal(err)
+	}
+	said := bufio.NewReader(pipe)
+	if line, err := said.ReadString('\n'); !strings.Contains(line, "waiting up to 8s") {
+		t.Fatalf("without a peer it says %q, %v", line, err)
+	}
+	conchtest.Alone(t, "--socket", socket)
+	if line, err := said.ReadString('\n'); !strings.Contains(line, "this machine leads x") {
+		t.Errorf("with a peer it says %q, %v", line, err)
+	}
+	_ = early.Wait() // Its command has sent it SIGTERM.
+
+	if code := alone.end(); code != exit.NoPeer || strings.Count(alone.err.String(), "waiting up to") != 1 {
+		t.Errorf("if no peer comes: exit code %d\n%s", code, alone.err.String())
+	}
+}

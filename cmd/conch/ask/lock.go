@@ -217,7 +217,8 @@ func (o *lockOptions) open(cmd *cobra.Command, name string) (conch.Locks, error)
 	return c, nil
 }
 
-// dial begins a session. With --wait, it waits for a peer until ctx ends.
+// dial begins a session. With --wait, it waits for a peer until ctx ends. conch lead waits for
+// peerStartTime.
 func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Duration) (*client.Client, error) {
 	unused, err := o.local.dial() // It checks the flags.
 	if err != nil {
@@ -225,8 +226,12 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 	}
 	cfg := client.Config{Addr: unused.Addr(), TLS: o.local.tls(), TTL: ttl, Label: o.label}
 	cfg.Eager = o.peer.TTL == 0 || o.peer.Name != "" // It would override a short --ttl.
+	patience := o.wait
+	if o.service {
+		patience = peerStartTime
+	}
 	var failure error
-	for retry := newRetry(); ; {
+	for first, retry := true, newRetry(); ; first = false {
 		c, err := within(ctx, func(ctx context.Context) (*client.Client, error) { return client.Dial(ctx, cfg) })
 		if err == nil {
 			return c, nil
@@ -235,7 +240,13 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 			failure = errors.Unwrap(err)
 		}
 		absent := errors.Is(err, client.ErrNoPeer) || errors.Is(err, errStopped)
-		if !absent || o.peer.Name != "" || time.Since(o.began) >= o.wait || !retry.Wait(ctx) {
+		if !absent || o.peer.Name != "" || time.Since(o.began) >= patience {
+			break
+		}
+		if first && o.service {
+			o.say(fmt.Sprintf("no peer answers at %s yet; waiting up to %s for one", cfg.Addr, patience))
+		}
+		if !retry.Wait(ctx) {
 			break
 		}
 	}
