@@ -165,6 +165,7 @@ linters:
             - github.com/conchlock/conch/discovery$
             - github.com/conchlock/conch/internal/backoff
             - github.com/conchlock/conch/internal/plain
+            - github.com/conchlock/conch/internal/resolve
         # Ending a command in time needs no lock, and whatever lockname imports ends up in the
         # fence.
         needs-nothing-of-conch:

@@ -123,7 +123,3 @@ func resolveAll(ctx context.Context, ask func(context.Context, string) ([]netip.
 	}
 	return all, nil
 }
-
-func lookup(ctx context.Context, host string) ([]netip.Addr, error) {
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-}

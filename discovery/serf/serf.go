@@ -33,6 +33,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/resolve"
 )
 
 // Source finds peers by gossip. It is a discovery.Finder. The zero value listens on
@@ -93,7 +94,7 @@ type seams struct {
 // complete gives everybody else what it was not given.
 func (s *seams) complete() {
 	if s.lookup == nil {
-		s.lookup = lookup
+		s.lookup = resolve.IPs
 	}
 	if s.listen == nil {
 		s.listen, s.dial = listenNet, dialNet

@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/resolve"
 	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
@@ -94,7 +95,7 @@ func RealPeer() Peer {
 
 // RealClient returns the machine's clock and network.
 func RealClient() Client {
-	return Client{Clock: clock.Now, Dial: new(net.Dialer).DialContext, Lookup: net.DefaultResolver.LookupHost}
+	return Client{Clock: clock.Now, Dial: new(net.Dialer).DialContext, Lookup: resolve.Host}
 }
 
 // tcp is the Network of a real peer.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+
+	"github.com/conchlock/conch/internal/resolve"
 )
 
 // CheckTCP finds what is wrong with an address to serve programs at. Without certificates
@@ -29,7 +31,7 @@ func ListenTCP(addr string, door Door) (net.Listener, error) {
 	if err := CheckTCP(addr, door.Certs != nil); err != nil {
 		return nil, err
 	}
-	l, err := net.Listen("tcp", addr)
+	l, err := resolve.Listen(addr)
 	if err != nil {
 		return nil, err
 	}

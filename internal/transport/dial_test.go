@@ -52,8 +52,8 @@ func startTapped(t *testing.T, n *network, tap func([]byte, <-chan struct{})) (m
 		conn, err := new(net.Dialer).DialContext(ctx, network, n.Where("a", "b"))
 		open, cancel := context.WithCancel(context.Background())
 		return &tapped{conn, tap, open.Done(), cancel}, err
-	}, func(context.Context, string) ([]net.IPAddr, error) {
-		return []net.IPAddr{{IP: net.IPv4(127, 0, 0, 1)}}, nil
+	}, func(context.Context, string) ([]string, error) {
+		return []string{"127.0.0.1"}, nil
 	})
 	for name, tr := range transports {
 		if err := tr.Start(handlers[name]); err != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"github.com/conchlock/conch/internal/resolve"
 )
 
 // Zoned is for tests without an interface of their own.
@@ -11,11 +13,11 @@ var Zoned = zoned
 
 type (
 	Dial   = func(ctx context.Context, network, addr string) (net.Conn, error)
-	Lookup = func(ctx context.Context, host string) ([]net.IPAddr, error)
+	Lookup = resolve.Lookup
 )
 
 // SetNetwork says how others are reached; before Start.
-func (t *Transport) SetNetwork(d Dial, l Lookup) { t.dialer = dialer{d, l} }
+func (t *Transport) SetNetwork(d Dial, l Lookup) { t.dialer = dialer{d, resolve.NewCache(l)} }
 
 // RenewOne is what happens every few seconds.
 func (t *Transport) RenewOne(now time.Time) {

@@ -4,16 +4,19 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/conchlock/conch/internal/resolve"
 )
 
 // dialer connects to other peers.
 type dialer struct {
-	dial   dialFunc
-	lookup func(ctx context.Context, host string) ([]net.IPAddr, error)
+	dial  dialFunc
+	names *resolve.Cache
 }
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -25,59 +28,68 @@ const (
 	dialGap    = time.Second / (extraDials + 1)
 )
 
-// insist returns a function that starts further dials while the earlier ones hang. The first
-// result counts.
-func insist(dial dialFunc) dialFunc {
+// reach connects to an address. Its host may be a name with several IP addresses, of which some
+// accept connections but do not lead to the peer. So after an attempt in vain the next one, whose
+// turn is one higher, begins with another IP address.
+func (d dialer) reach(ctx context.Context, addr string, turn int) (net.Conn, error) {
+	host, port, err := net.SplitHostPort(addr)
+	if _, notIP := netip.ParseAddr(host); err != nil || host == "" || notIP == nil {
+		return insist(ctx, d.dial, []string{addr})
+	}
+	ips, err := d.names.Host(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	if turn > 0 {
+		slices.Sort(ips) // Name servers change the order.
+	}
+	addrs := make([]string, len(ips))
+	for i := range addrs {
+		addrs[i] = net.JoinHostPort(ips[(turn+i)%len(ips)], port)
+	}
+	return insist(ctx, d.dial, addrs)
+}
+
+// insist dials the addresses in turn, and starts further dials while the earlier ones hang. It
+// returns the first connection, or the first error once every address has failed.
+func insist(ctx context.Context, dial dialFunc, addrs []string) (net.Conn, error) {
 	type result struct {
+		addr string
 		conn net.Conn
 		err  error
 	}
-	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		results := make(chan result)
-		for i := range 1 + extraDials {
-			defer time.AfterFunc(time.Duration(i)*dialGap, func() {
-				conn, err := dial(ctx, network, addr)
-				select {
-				case results <- result{conn, err}:
-				case <-ctx.Done():
-					if err == nil {
-						_ = conn.Close()
-					}
-				}
-			}).Stop()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan result)
+	attempt := func(addr string) {
+		conn, err := dial(ctx, "tcp", addr)
+		select {
+		case results <- result{addr, conn, err}:
+		case <-ctx.Done():
+			if err == nil {
+				_ = conn.Close()
+			}
+		}
+	}
+	var first error
+	open := slices.Clone(addrs) // These have not failed.
+	for i := 0; len(open) > 0; i++ {
+		if i < len(addrs)+extraDials {
+			go attempt(addrs[i%len(addrs)])
 		}
 		select {
 		case r := <-results:
-			return r.conn, r.err
+			if r.err == nil {
+				return r.conn, nil
+			}
+			first = cmp.Or(first, r.err)
+			open = slices.DeleteFunc(open, func(addr string) bool { return addr == r.addr })
+		case <-time.After(dialGap):
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
-}
-
-// reach connects to an address. Its host may be a name that leads to several places, and
-// one where packets are dropped takes all the time that an attempt has. So after an
-// attempt in vain the next one, whose turn is one higher, begins with the next place.
-func (d dialer) reach(ctx context.Context, addr string, turn int) (net.Conn, error) {
-	host, port, err := net.SplitHostPort(addr)
-	if turn == 0 || err != nil {
-		return d.dial(ctx, "tcp", addr)
-	}
-	places, err := d.lookup(ctx, host)
-	if err != nil {
-		return nil, err
-	}
-	slices.SortFunc(places, func(a, b net.IPAddr) int { return cmp.Compare(a.String(), b.String()) }) // name servers change the order
-	for i := range places {
-		place := places[(turn+i)%len(places)]
-		var conn net.Conn
-		if conn, err = d.dial(ctx, "tcp", net.JoinHostPort(place.String(), port)); err == nil || ctx.Err() != nil {
-			return conn, err
-		}
-	}
-	return nil, err
+	return nil, first
 }
 
 // target is an address as gRPC takes it, in a URL: the zone of an IPv6 address begins

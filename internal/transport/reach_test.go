@@ -73,10 +73,9 @@ func looks(t *testing.T, a, b *transport.Transport) {
 	}
 }
 
-// A name may lead to a place where packets are dropped, and to the peer. No attempt has
-// the time to try both.
+// A name may lead to a place where packets are dropped, and to the peer.
 func TestSilentPlace(t *testing.T) {
-	places := []net.IPAddr{{IP: net.ParseIP("127.0.0.1")}, {IP: net.ParseIP("192.0.2.1")}, {IP: net.ParseIP("fd00::1")}}
+	places := []string{"127.0.0.1", "192.0.2.1", "fd00::1"}
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if host, _, _ := net.SplitHostPort(addr); host != "127.0.0.1" {
 			<-ctx.Done()
@@ -85,14 +84,14 @@ func TestSilentPlace(t *testing.T) {
 		return new(net.Dialer).DialContext(ctx, network, addr)
 	}
 	var mu sync.Mutex
-	lookup := func(_ context.Context, host string) ([]net.IPAddr, error) {
+	lookup := func(_ context.Context, host string) ([]string, error) {
 		if host != "b.example" {
 			return nil, fmt.Errorf("lookup of %s", host)
 		}
 		mu.Lock()
 		defer mu.Unlock()
 		places = append(places[1:], places[0]) // as name servers do
-		return append([]net.IPAddr(nil), places...), nil
+		return append([]string(nil), places...), nil
 	}
 	a, b, h := pair(t, "b.example", dial, lookup)
 	h.WaitUp("b")
@@ -107,12 +106,12 @@ func TestZone(t *testing.T) {
 		if err != nil || host != "fe80::1%eth0" {
 			t.Errorf("dialed is %q: %v", addr, err)
 		}
-		if calls.Add(1) == 1 { // the next one looks the address up
+		if calls.Add(1) == 1 {
 			return nil, errors.New("not yet")
 		}
 		return new(net.Dialer).DialContext(ctx, network, "127.0.0.1:"+port)
 	}
-	_, _, h := pair(t, "fe80::1%eth0", dial, net.DefaultResolver.LookupIPAddr)
+	_, _, h := pair(t, "fe80::1%eth0", dial, net.DefaultResolver.LookupHost)
 	h.WaitUp("b")
 }
 

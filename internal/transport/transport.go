@@ -22,6 +22,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/resolve"
 	"github.com/conchlock/conch/internal/transport/codec"
 	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/transport/wire"
@@ -70,13 +71,13 @@ var _ node.Transport = (*Transport)(nil)
 
 // New binds the listener and returns a transport that is not yet started.
 func New(cfg Config) (*Transport, error) {
-	t := &Transport{self: cfg.Self, peers: cfg.Peers, listen: cfg.Listen, certs: cfg.Certs, dialer: dialer{insist(new(net.Dialer).DialContext), net.DefaultResolver.LookupIPAddr}}
+	t := &Transport{self: cfg.Self, peers: cfg.Peers, listen: cfg.Listen, certs: cfg.Certs, dialer: dialer{new(net.Dialer).DialContext, resolve.NewCache(resolve.Host)}}
 	links, err := link.New(linkConfig(cfg), t)
 	if err != nil {
 		return nil, err
 	}
 	t.links, t.renewal = links, newRenewal(t, cfg.TTL, cfg.Logger)
-	tcp, err := net.Listen("tcp", cfg.Listen)
+	tcp, err := resolve.Listen(cfg.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen on %s: %w", cfg.Listen, cause(err))
 	}
@@ -144,6 +145,7 @@ func (t *Transport) Close() error {
 	defer stop.Stop()
 	t.renewal.close()
 	err := t.links.Close()
+	t.dialer.names.Close()
 	t.listener.hangUp()
 	t.server.Stop()
 	if t.serving == nil {

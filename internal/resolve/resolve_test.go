@@ -1,0 +1,86 @@
+package resolve
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// after returns a lookup that takes some time. It fails with err if there is one.
+func after(d time.Duration, ip string, err error) Lookup {
+	return func(ctx context.Context, _ string) ([]string, error) {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		if err != nil {
+			return nil, err
+		}
+		return []string{ip}, nil
+	}
+}
+
+func TestHedge(t *testing.T) {
+	unknown := &net.DNSError{IsNotFound: true}
+	silent := after(time.Hour, "", nil)
+	for _, tt := range []struct {
+		name   string
+		system Lookup
+		direct []Lookup
+		ips    []string
+		err    error
+		took   time.Duration
+	}{
+		{"the system is quick", after(time.Millisecond, "system", nil), []Lookup{after(0, "direct", nil)}, []string{"system"}, nil, time.Millisecond},
+		{"the first server is silent", silent, []Lookup{silent, after(0, "direct", nil)}, []string{"direct"}, nil, headStart},
+		{"only the system knows the name", after(time.Second, "system", nil), []Lookup{after(0, "", unknown)}, []string{"system"}, nil, time.Second},
+		{"the name is unknown", after(time.Second, "", unknown), []Lookup{silent}, nil, unknown, time.Second},
+		{"all are silent", silent, []Lookup{silent}, nil, context.DeadlineExceeded, time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			began := time.Now()
+			ips, err := hedge(ctx, "b", tt.system, tt.direct)
+			if took := time.Since(began); !slices.Equal(ips, tt.ips) || !errors.Is(err, tt.err) || took != tt.took {
+				t.Errorf("%s: got %v, %v after %s, want %v, %v after %s", tt.name, ips, err, took, tt.ips, tt.err, tt.took)
+			}
+		})
+	}
+}
+
+func TestCache(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lookup Lookup
+		cache := NewCache(func(ctx context.Context, host string) ([]string, error) { return lookup(ctx, host) })
+		defer cache.Close()
+		unknown := &net.DNSError{IsNotFound: true}
+		for _, step := range []struct {
+			name   string
+			lookup Lookup
+			ips    []string
+			err    error
+		}{
+			{"the lookup takes longer than the attempt", after(2*time.Second, "first", nil), nil, context.DeadlineExceeded},
+			{"the next attempt has its result", after(2*time.Second, "second", nil), []string{"first"}, nil},
+			{"the name servers fail", after(0, "", &net.DNSError{IsTemporary: true}), []string{"second"}, nil},
+			{"a quick answer comes first", after(time.Millisecond, "third", nil), []string{"third"}, nil},
+			{"the name is gone", after(0, "", unknown), nil, unknown},
+		} {
+			lookup = step.lookup
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			ips, err := cache.Host(ctx, "b")
+			cancel()
+			if !slices.Equal(ips, step.ips) || !errors.Is(err, step.err) {
+				t.Errorf("%s: got %v, %v, want %v, %v", step.name, ips, err, step.ips, step.err)
+			}
+			time.Sleep(time.Minute)
+			synctest.Wait()
+		}
+	})
+}
