@@ -5,55 +5,109 @@
 command -v go >/dev/null || PATH=$PATH:/usr/local/go/bin
 export HOME=${HOME:-~}
 [ -w "$HOME" ] || { HOME=${TMPDIR:-/tmp}/conch-ci-home; mkdir -p "$HOME"; }
-# Git refuses to stamp binaries in a checkout that belongs to another user.
-export GOFLAGS="${GOFLAGS:-} -buildvcs=false"
+# Git refuses to stamp binaries in a checkout that belongs to another user. With -trimpath, all
+# checkouts and the builds of a release share what Go has compiled.
+export GOFLAGS="${GOFLAGS:-} -buildvcs=false -trimpath"
+# By default, every process with the race detector sleeps for a second before it exits.
+export GORACE=atexit_sleep_ms=0
 unset CONCH_TESTS
 root=$PWD
 source .ci/tools.sh
-# With a shared cache, golangci-lint reports findings under the paths of other checkouts, where
-# neither its exclusions nor its test for new code match.
-export GOLANGCI_LINT_CACHE=$tools/findings$root
 
-# main "PART..." [PART...] runs the function part_NAME for each of the further arguments, or
-# for all parts if there are none. A failed part fails the run, but the others still run.
-# The part "test" is timed from inside, so that the output of go test can end the log.
+# main "PART..." "PART..." [PART...] runs the function part_NAME for each of the further arguments,
+# or for all parts if there are none. A failed part fails the run, but the others still run.
+#
+# The parts of the first list only compute. They run one after the other in the background, at the
+# lowest priority, so they use the time in which the others wait, and do not delay them. The parts of
+# the second list run one at a time, because they have real processes and deadlines.
+#
+# The output of the part "test" is printed last, so that the results of go test end the log.
 main() {
-	local all=$1 failed=() part began status
-	shift
-	for part; do
-		[[ " $all " = *" $part "* ]] || { echo "there is no part $part; choose from: $all" >&2; exit 64; }
+	local computing=" $1 " all="$1 $2" part background=() foreground=()
+	shift 2
+	for part in ${*:-$all}; do
+		[[ " $all " = *" $part "* ]] || { echo "there is no part $part; choose from:" $all >&2; exit 64; }
+		if [[ $computing = *" $part "* ]]; then background+=("$part"); else foreground+=("$part"); fi
 	done
 	exec 2>&1 </dev/null
-	trap 'exit 130' INT
-	for part in ${*:-$all}; do
-		printf '\n=== %s, after %d s\n' "$part" $SECONDS
-		began=$SECONDS
-		set +e # As the condition of if or ||, the part would ignore set -e.
-		(
-			set -e
-			tmp=$(mktemp -d)
-			trap 'rm -rf "$tmp"' EXIT
-			"part_$part"
-		)
-		status=$?
-		set -e
-		if [ $status != 0 ]; then
-			failed+=("$part")
-			echo "--- $part: FAILED, $((SECONDS - began)) s"
-		elif [ "$part" != test ]; then
-			echo "--- $part: passed, $((SECONDS - began)) s"
-		fi
-	done
-	if [ ${#failed[@]} -gt 0 ]; then
-		printf '\nFAILED after %d s: %s\n' $SECONDS "${failed[*]}"
+	logs=$(mktemp -d)
+	group=
+	trap 'stop_background; rm -rf "$logs"' EXIT
+	trap 'exit 130' INT TERM
+
+	if [ ${#foreground[@]} = 0 ]; then
+		run_parts "${background[@]}"
+	else
+		[ ${#background[@]} = 0 ] || start_background "${background[@]}"
+		(run_parts "${foreground[@]}") # In this shell, their CPU time would include the background.
+		[ -z "$group" ] || { wait "$group"; group=; cat "$logs/background"; }
+	fi
+
+	printf '
+=== times, %d s in all
+' $SECONDS
+	cat "$logs/times"
+	[ ! -e "$logs/test" ] || { printf '
+=== output of the tests
+'; cat "$logs/test"; }
+	if [ -e "$logs/failed" ]; then
+		printf '
+FAILED after %d s: %s
+' $SECONDS "$(xargs <"$logs/failed")"
 		exit 1
 	fi
 }
+
+# start_background PART... runs parts in the background, in a process group of their own.
+start_background() {
+	echo "running in the background: $*"
+	set -m
+	(
+		renice -n 19 -p "$(exec sh -c 'echo $PPID')" >/dev/null
+		run_parts "$@"
+	) >"$logs/background" 2>&1 &
+	group=$!
+	set +m
+}
+
+stop_background() { [ -z "$group" ] || kill -- "-$group" 2>/dev/null || true; }
+
+# run_parts PART... runs parts one after the other, and records their results in $logs.
+run_parts() {
+	local part status result TIMEFORMAT='%0R s; CPU: %0U s user, %0S s system'
+	for part; do
+		printf '
+=== %s, after %d s
+' "$part" $SECONDS
+		set +e # As the condition of if or ||, the part would ignore set -e.
+		{ time run_part "$part" 2>&1; } 2>"$logs/$part.time"
+		status=$?
+		set -e
+		result=passed
+		[ $status = 0 ] || { result=FAILED; echo "$part" >>"$logs/failed"; }
+		echo "--- $part: $result, $(cat "$logs/$part.time")" | tee -a "$logs/times"
+	done
+}
+
+# run_part PART gives a part a shell and a directory $tmp of its own.
+run_part() (
+	set -e
+	tmp=$(mktemp -d)
+	trap 'rm -rf "$tmp"' EXIT
+	"part_$1"
+)
 
 # files NAME lists the files of the project whose names match a pattern.
 files() {
 	find . '(' -name '.?*' -o -name node_modules -o -name testdata -o -path ./dist -o -path ./runs ')' -prune \
 		-o -type f -name "$1" -print | sort
+}
+
+# copy_project DIR replaces a directory by a copy of the project, without its history.
+copy_project() {
+	rm -rf "$1"
+	mkdir -p "$1"
+	tar -c -C "$root" --exclude=./.git --exclude=./runs --exclude=./dist --exclude=node_modules . | tar -x -C "$1"
 }
 
 # modules lists the directories of all Go modules.

@@ -4,11 +4,20 @@ tools=${XDG_CACHE_HOME:-$HOME/.cache}/conch-ci
 
 has() { command -v "$1" >/dev/null; }
 
+# alone COMMAND... runs an installation while no other part of this run does.
+alone() {
+	local status=0
+	until mkdir "$logs/installing" 2>/dev/null; do sleep 1; done
+	"$@" || status=$?
+	rmdir "$logs/installing"
+	return $status
+}
+
 # apt_get ARG... runs apt-get as root.
 apt_get() {
 	local apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=-1)
 	[ "$(id -u)" = 0 ] || apt=(sudo -n "${apt[@]}")
-	"${apt[@]}" "$@"
+	alone "${apt[@]}" "$@"
 }
 
 # apt_install PACKAGE... installs Debian packages.
@@ -31,22 +40,26 @@ need() {
 # Otherwise it compiles the Go package or, if none is given, uses pip.
 need_version() {
 	local dir=$tools/$1-$2
-	if [ ! -x "$dir/bin/$1" ]; then
-		echo "installing $1 $2 in $dir"
-		rm -rf "$dir"
-		if has micromamba; then
-			micromamba create -qy -p "$dir" -c conda-forge "$1=$2"
-		elif [ $# = 3 ]; then
-			GOBIN=$dir/bin go install "$3@v$2"
-		else
-			python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
-			python3 -m venv "$dir"
-			"$dir/bin/pip" install -q "$1==$2"
-		fi
-	fi
+	[ -x "$dir/bin/$1" ] || has micromamba || [ $# = 3 ] || python3 -c 'import ensurepip' 2>/dev/null ||
+		apt_install python3-venv
+	alone install_version "$dir" "$@"
 	mkdir -p "$tmp/bin"
 	ln -sf "$dir/bin/$1" "$tmp/bin"
 	PATH=$tmp/bin:$PATH
+}
+
+# install_version DIR COMMAND VERSION [GO-PACKAGE]
+install_version() {
+	[ ! -x "$1/bin/$2" ] || return 0
+	echo "installing $2 $3 in $1"
+	rm -rf "$1"
+	if has micromamba; then
+		micromamba create -qy -p "$1" -c conda-forge "$2=$3"
+	elif [ $# = 4 ]; then
+		GOBIN=$1/bin go install "$4@v$3"
+	else
+		python3 -m venv "$1" && "$1/bin/pip" install -q "$2==$3"
+	fi
 }
 
 # need_pytest sets $python to an interpreter that has pytest and can build wheels. With micromamba,
@@ -56,7 +69,7 @@ need_pytest() {
 	if has micromamba; then
 		python=$tools/python-3.9/bin/python
 		"$python" -c "$modules" 2>/dev/null ||
-			micromamba create -qy -p "$tools/python-3.9" -c conda-forge python=3.9 pip pytest setuptools wheel
+			alone micromamba create -qy -p "$tools/python-3.9" -c conda-forge python=3.9 pip pytest setuptools wheel
 		return
 	fi
 	for python in python3 /usr/bin/python3; do
