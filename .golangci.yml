@@ -77,6 +77,14 @@ linters:
           list-mode: lax
           files: ["!$test", "!${base-path}/{algo/algotest,bench,cmd,internal/lab,internal/testkit}/**"]
           deny: [pkg: github.com/conchlock/conch/internal/lab/]
+        # Test support never ends up in a program.
+        testkit-is-for-tests:
+          list-mode: lax
+          files: ["!$test", "!${base-path}/{cmd/conch/conchtest,internal/testkit}/**"]
+          deny:
+            - pkg: github.com/conchlock/conch/algo/algotest
+            - pkg: github.com/conchlock/conch/cmd/conch/conchtest
+            - pkg: github.com/conchlock/conch/internal/testkit/
         # The node declares the transport that it needs, so links in memory serve it too.
         node-knows-no-grpc:
           list-mode: lax
