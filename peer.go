@@ -96,6 +96,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		return &ConfigError{"Listen", err}
 	}
 	p.links, p.listen, agreement.Links = links, links.Addr(), links
+	cfg.warnPlainText(p.listen, logger)
 	p.incarnation, p.since = kept.Incarnation(), time.Now()
 	p.node, err = node.Start(node.Config{
 		Setup:     p.setup(cfg, kept, agreement.Record),

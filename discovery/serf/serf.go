@@ -138,6 +138,9 @@ func (s Source) Find(ctx context.Context, self discovery.Self, told func(discove
 		return nil, fmt.Errorf("gossip on %s: %w; is another peer there? Give each its own address (Source.Bind, --serf-addr)", at.bind, err)
 	}
 	at = at.on(w.port())
+	if s.Keyring == "" && !at.bind.Addr().IsLoopback() {
+		said.once("plain text", fmt.Sprintf("the gossip on %s is plain text, so anyone who can reach it can read and forge it: give all peers a keyring (Source.Keyring, --keyring)", at.bind))
+	}
 	g := newGate(self, at.advertise, said)
 	conf := s.Network.config(w, at, keys.ring, logger)
 	conf.NodeName, conf.Tags, conf.Merge = self.Name, tags, g

@@ -104,6 +104,8 @@ func (f *fake) Peers() (list []node.PeerStatus) {
 	return list
 }
 
+func (f *fake) Knows(peer algo.PeerName) bool { return f.all[peer] != nil }
+
 func (f *fake) PeersChanged() <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()

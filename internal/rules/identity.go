@@ -44,6 +44,15 @@ func Program(name string) Identity { return Identity{kindProgram + ":" + name} }
 // Peer returns the identity of whoever has proven by a certificate to be a peer.
 func Peer(name string) Identity { return Identity{kindPeer + ":" + name} }
 
+// PeerName returns the name in a peer's certificate. It reports false for any other identity.
+func (i Identity) PeerName() (algo.PeerName, bool) {
+	if len(i) == 0 {
+		return "", false
+	}
+	name, ok := strings.CutPrefix(i[0], kindPeer+":")
+	return algo.PeerName(name), ok
+}
+
 // Same says that two programs are of the same user, or have the same name.
 func (i Identity) Same(other Identity) bool {
 	if len(i) == 0 || len(other) == 0 {

@@ -96,6 +96,11 @@ func (s *Set) Named(who Identity) bool {
 	return s == nil || slices.ContainsFunc(s.rules, func(r rule) bool { return r.names(who) })
 }
 
+// Mentions reports whether a rule has the name of an identity. Rules for anyone do not count.
+func (s *Set) Mentions(who Identity) bool {
+	return s != nil && len(who) > 0 && slices.ContainsFunc(s.rules, func(r rule) bool { return slices.Contains(r.who, who[0]) })
+}
+
 // names says that a rule is about somebody.
 func (r *rule) names(who Identity) bool {
 	return slices.ContainsFunc(r.who, func(name string) bool { return name == anyone || slices.Contains(who, name) })

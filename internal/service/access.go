@@ -60,6 +60,20 @@ func (a *access) checkNamed(ctx context.Context) error {
 	return connect.NewError(connect.CodePermissionDenied, fmt.Sprintf("the rules of this peer do not let %s do anything", called(name)))
 }
 
+// begin checks the right of a call that may last. Its context ends with the call, with the server,
+// and soon after the right is withdrawn.
+func (a *access) begin(call, server context.Context, check func(context.Context) error) (context.Context, context.CancelFunc, error) {
+	if err := check(call); err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := untilClosed(call, server)
+	if a.rules == nil {
+		return ctx, cancel, nil
+	}
+	ctx, stop := rules.While(ctx, func() error { return check(call) })
+	return ctx, func() { stop(); cancel() }, nil
+}
+
 // refused keeps a refusal, and returns it as an error.
 func (a *access) refused(who rules.Identity, do rules.Action, lock string) error {
 	name := who.String()

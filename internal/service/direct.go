@@ -101,6 +101,10 @@ func (d *direct) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // node that hangs, because its disk does, renews no lease, so there is no good news to
 // be held up.
 func (d *direct) call(c *mux.Call, procedure string, request []byte) {
+	if err := d.locks.access.checkMember(c.Context(), d.locks.peer); err != nil {
+		fail(c, err)
+		return
+	}
 	switch procedure {
 	case conchv1connect.LocksKeepAliveProcedure:
 		if r := new(conchv1.KeepAliveRequest); proto.Unmarshal(request, r) == nil && r.GetWait() != nil {

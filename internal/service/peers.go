@@ -39,7 +39,10 @@ func (p *peers) Get(ctx context.Context, r *conchv1.GetPeersRequest) (*conchv1.G
 
 // Watch implements conchv1connect.PeersHandler.
 func (p *peers) Watch(ctx context.Context, _ *conchv1.WatchPeersRequest, stream conchv1connect.PeersWatchServerStream) error {
-	ctx, cancel := untilClosed(ctx, p.ctx)
+	ctx, cancel, err := p.access.begin(ctx, p.ctx, func(ctx context.Context) error { return p.access.checkNamed(ctx) })
+	if err != nil {
+		return err
+	}
 	defer cancel()
 	return refuse(p.peer.WatchPeers(ctx, func(s conch.Status) error {
 		if err := p.access.checkNamed(ctx); err != nil {

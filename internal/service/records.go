@@ -74,10 +74,10 @@ func (e *editor) edit(ctx context.Context, edit records.Edit, author *conchv1.Au
 	if wrong != nil {
 		return records.Result{}, invalid("%v", wrong)
 	}
-	if err := e.access.check(ctx, right, edit.Lock); err != nil {
+	ctx, cancel, err := e.access.begin(ctx, e.ctx, func(ctx context.Context) error { return e.access.check(ctx, right, edit.Lock) })
+	if err != nil {
 		return records.Result{}, err
 	}
-	ctx, cancel := untilClosed(ctx, e.ctx)
 	defer cancel()
 	if wait != nil {
 		if wait.AsDuration() < 0 {
@@ -100,10 +100,10 @@ func (e *editor) Backup(ctx context.Context, r *conchv1.BackupRequest) (*conchv1
 	if err := cmp.Or(by.Check(), algo.CheckText("after", r.GetAfter())); err != nil {
 		return nil, invalid("%v", err)
 	}
-	if err := e.access.checkAll(ctx, rules.See); err != nil {
+	ctx, cancel, err := e.access.begin(ctx, e.ctx, func(ctx context.Context) error { return e.access.checkAll(ctx, rules.See) })
+	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := untilClosed(ctx, e.ctx)
 	defer cancel()
 	part, next, err := e.cluster.Save(ctx, r.GetAfter(), by)
 	return &conchv1.BackupResponse{Memos: records.EncodeSaved(part.Memos), Token: uint64(part.Token), Next: next}, refuse(err)
@@ -116,10 +116,10 @@ func (e *editor) Restore(ctx context.Context, r *conchv1.RestoreRequest) (*conch
 	if err := cmp.Or(by.Check(), part.Check()); err != nil {
 		return nil, invalid("%v", err)
 	}
-	if err := e.access.checkAll(ctx, rules.Take); err != nil {
+	ctx, cancel, err := e.access.begin(ctx, e.ctx, func(ctx context.Context) error { return e.access.checkAll(ctx, rules.Take) })
+	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := untilClosed(ctx, e.ctx)
 	defer cancel()
 	done, err := e.cluster.Restore(ctx, part, by)
 	return &conchv1.RestoreResponse{Changed: uint32(done.Changed), Unchanged: uint32(done.Unchanged), Kept: done.Kept, Busy: done.Busy}, refuse(err)

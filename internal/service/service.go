@@ -108,7 +108,7 @@ func newServer(peer *conch.Peer, adjust func(*session.Config)) *Server {
 	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(true)
 	s.http = &http.Server{
-		Handler:           guard(routes),
+		Handler:           guard(s.access.onlyMembers(peer, routes)),
 		Protocols:         protocols,
 		ReadHeaderTimeout: headerTime,
 		IdleTimeout:       idleTime,

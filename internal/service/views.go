@@ -57,10 +57,10 @@ func (v *views) Watch(ctx context.Context, r *conchv1.WatchViewRequest, stream c
 			return refuse(err)
 		}
 	}
-	if err := v.access.checkLook(ctx, lock); err != nil { // even if there is nothing to tell yet
+	ctx, cancel, err := v.access.begin(ctx, v.ctx, func(ctx context.Context) error { return v.access.checkLook(ctx, lock) })
+	if err != nil {
 		return err
 	}
-	ctx, cancel := untilClosed(ctx, v.ctx)
 	defer cancel()
 	return refuse(v.peer.Watch(ctx, lock, func(seen view.View) error {
 		if err := v.access.checkLook(ctx, lock); err != nil {

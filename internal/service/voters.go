@@ -38,10 +38,10 @@ func (o *operator) Change(ctx context.Context, r *conchv1.ChangeVotersRequest, s
 	if err := cmp.Or(change.Check(), by.Check()); err != nil {
 		return invalid("%v", err)
 	}
-	if err := o.access.checkAll(ctx, rules.Voters); err != nil {
+	ctx, cancel, err := o.access.begin(ctx, o.ctx, func(ctx context.Context) error { return o.access.checkAll(ctx, rules.Voters) })
+	if err != nil {
 		return err
 	}
-	ctx, cancel := untilClosed(ctx, o.ctx)
 	defer cancel()
 	v, err := o.cluster.Change(ctx, change, by, func(s view.Step) {
 		_ = stream.Send(&conchv1.ChangeVotersResponse{Step: viewcodec.EncodeStep(s)}) // If the caller is gone, ctx ends.

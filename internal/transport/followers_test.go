@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/transport/wire"
 )
@@ -14,6 +15,8 @@ import (
 type idlePeer struct{ board.Local }
 
 func (idlePeer) Look(string) board.Report       { return board.Report{} }
+func (idlePeer) Knows(algo.PeerName) bool       { return true }
+func (idlePeer) PeersChanged() <-chan struct{}  { return nil }
 func (idlePeer) Changed(string) <-chan struct{} { return nil }
 
 // reportCounter is a stream that counts what is sent on it.

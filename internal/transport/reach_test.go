@@ -55,6 +55,8 @@ type local struct{ board.Local }
 
 func (local) Look(string) board.Report       { return board.Report{Locks: []node.LockState{{Name: "x"}}} }
 func (local) Changed(string) <-chan struct{} { return nil }
+func (local) Knows(algo.PeerName) bool       { return true }
+func (local) PeersChanged() <-chan struct{}  { return nil }
 
 // looks checks that a sees b's locks.
 func looks(t *testing.T, a, b *transport.Transport) {

@@ -28,7 +28,7 @@ type recordsServer struct {
 	views *Views
 }
 
-// asked checks that a request is meant for this peer, and returns the store that answers it.
+// asked checks a request as Views.asked does, and returns the store that answers it.
 func (s recordsServer) asked(ctx context.Context, p *wire.Party) (records.Store, error) {
 	if _, err := s.views.asked(ctx, p, ""); err != nil {
 		return nil, err

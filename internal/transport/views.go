@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -69,7 +70,8 @@ type viewsServer struct {
 	*Views
 }
 
-// asked checks that a request is meant for this peer, and returns who answers it.
+// asked checks that a request is meant for this peer and comes from a peer of the cluster, and
+// returns who answers it.
 func (v *Views) asked(ctx context.Context, p *wire.Party, lock string) (board.Local, error) {
 	if err := proven(caller(ctx), algo.PeerName(p.GetFrom())); err != nil {
 		return nil, status.Error(codes.PermissionDenied, err.Error())
@@ -83,6 +85,9 @@ func (v *Views) asked(ctx context.Context, p *wire.Party, lock string) (board.Lo
 	l := v.local.Load()
 	if l == nil {
 		return nil, status.Error(codes.Unavailable, "it has just started")
+	}
+	if err := board.Admit(*l, algo.PeerName(p.GetFrom())); err != nil {
+		return nil, status.Error(codes.PermissionDenied, err.Error())
 	}
 	return *l, nil
 }
@@ -105,8 +110,11 @@ func (s viewsServer) Watch(r *wire.WatchRequest, stream wire.Views_WatchServer) 
 		ctx, cancel = context.WithTimeout(ctx, visitTime)
 		defer cancel()
 	}
-	err = board.Follow(ctx, local, r.GetLock(), func(r board.Report) error { return stream.Send(encodeReport(&r)) })
-	if full != nil {
+	err = board.FollowFor(ctx, local, algo.PeerName(r.GetParty().GetFrom()), r.GetLock(), func(r board.Report) error { return stream.Send(encodeReport(&r)) })
+	switch {
+	case errors.Is(err, board.ErrStranger):
+		return status.Error(codes.PermissionDenied, err.Error())
+	case full != nil:
 		return full
 	}
 	return status.FromContextError(err).Err()

@@ -30,6 +30,7 @@ type states struct {
 func (s *states) Look(string) board.Report       { return s.report }
 func (s *states) Changed(string) <-chan struct{} { return nil }
 func (s *states) Peers() []node.PeerStatus       { return nil }
+func (s *states) Knows(algo.PeerName) bool       { return true }
 func (s *states) PeersChanged() <-chan struct{}  { return nil }
 func (s *states) Steer(_ string, w node.Demand) (*node.HoldState, error) {
 	s.wishes = append(s.wishes, w)

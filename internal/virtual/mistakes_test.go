@@ -23,6 +23,9 @@ func TestMistakes(t *testing.T) {
 		{"a removal that finds nothing writes nothing", "RemovalOutranksAFailedWrite", "../records/Edit.within", "	err = h.Remember(", "if m, err := h.Recall(ctx); err == nil && len(m.Note())+len(e.Note) == 0 { return r, nil }\nerr = h.Remember("},
 		{"a wiped voter counts as healthy", "WipedVoterIsNotReady", "../voters/Survey.Health", "case own.State == view.MemberWiped:", "case false:"},
 		{"a refused peer advises a recovery", "RefusedPeerDoesNotAdviseRecovery", "../voters/Survey.remedy", "s.refused() || ", ""},
+		{"a removed peer is answered", "RemovedMemberIsShutOut", "../transport/Views.asked", "GetFrom())); err != nil {\n\t\treturn nil, status.Error(codes.PermissionDenied, err.Error())\n\t}\n\treturn *l", "GetFrom())); false {\n\t\treturn nil, err\n\t}\n\treturn *l"},
+		{"a removed peer's watch stays open", "RemovedMemberIsShutOut", "../board/FollowFor", "cancel(err)", "_ = err"},
+		{"a removed peer keeps its connection as a client", "RemovedMemberIsShutOut", "../service/direct.call", "d.locks.peer); err != nil {", "d.locks.peer); false {"},
 		{"a stream keeps its heartbeat", "HeartbeatsFollowTheTTL", "../transport/link/incoming.hello", "in.beat.Store(int64(beatOf(h.TTL)))", "in.beat.Store(int64(beatOf(t.cfg.TTL)))"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "2m")

@@ -88,7 +88,7 @@ func (e *endpoint) Watch(ctx context.Context, peer algo.PeerName, lock string, t
 	if other == nil {
 		return errRefused
 	}
-	return board.Follow(ctx, other, lock, func(r board.Report) error {
+	return board.FollowFor(ctx, other, e.self, lock, func(r board.Report) error {
 		if ctx.Err() == nil {
 			tell(r)
 		}
@@ -102,6 +102,9 @@ func (e *endpoint) Steer(_ context.Context, peer algo.PeerName, lock string, d n
 	e.world.mu.Unlock()
 	if other == nil {
 		return nil, errRefused
+	}
+	if err := board.Admit(other, e.self); err != nil {
+		return nil, err
 	}
 	return other.Steer(lock, d)
 }

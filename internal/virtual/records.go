@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/records"
 )
@@ -21,14 +22,15 @@ type remoteStore struct {
 	route
 }
 
-// reach returns the store, or nil if the route is cut or the peer does not run.
+// reach returns the store, or nil if the route is cut, or the peer does not run or refuses the caller.
 func (s remoteStore) reach() records.Store {
 	s.world.mu.Lock()
-	defer s.world.mu.Unlock()
-	if s.world.across(s.route) == nil {
+	other, store := s.world.across(s.route), s.world.stores[s.to]
+	s.world.mu.Unlock()
+	if other == nil || board.Admit(other, s.from) != nil {
 		return nil
 	}
-	return s.world.stores[s.to]
+	return store
 }
 
 func (s remoteStore) List(ctx context.Context, q algo.Query) (algo.Page, error) {

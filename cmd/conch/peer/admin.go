@@ -70,7 +70,9 @@ type admin struct {
 	page     bool         // it serves the page, which shows all locks with their labels
 	secure   bool         // it has certificates
 	names    []string     // of this machine
+	exposed  bool         // other machines can reach it without TLS
 	rules    *ruleKeeper
+	peer     *conch.Peer // nil before serve
 	serving  sync.WaitGroup
 }
 
@@ -102,9 +104,11 @@ func (o *adminOptions) listen(cfg *conch.Config, door local.Door) (*admin, error
 	if name, err := os.Hostname(); err == nil {
 		a.names = append(a.names, name)
 	}
+	tcp, ok := l.Addr().(*net.TCPAddr)
+	loopback := ok && tcp.IP.IsLoopback()
+	a.exposed = !loopback && (!a.secure || cfg.TLS.Optional)
 	if a.secure {
-		tcp, ok := l.Addr().(*net.TCPAddr)
-		door.Anyone, door.Plain = true, cfg.TLS.Optional || ok && tcp.IP.IsLoopback()
+		door.Anyone, door.Plain = true, cfg.TLS.Optional || loopback
 		a.listener = local.Secure(l, door)
 	}
 	a.registry.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -116,7 +120,10 @@ func (a *admin) serve(peer *conch.Peer, rules *ruleKeeper, logger *slog.Logger, 
 	if a == nil {
 		return
 	}
-	a.rules = rules
+	a.rules, a.peer = rules, peer
+	if a.exposed {
+		logger.Warn("--admin serves plain text beyond the loopback interface, so others on the network can read the names and labels of locks; use --tls-cert without --tls-optional, or a loopback address", "peer", peer.Name())
+	}
 	mux, paths := adminHandler(peer, a.registry), "/metrics, /healthz, /readyz, /debug/pprof/"
 	if a.page {
 		mux.Handle(pagePath, pageHandler(peer))

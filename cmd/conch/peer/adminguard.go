@@ -20,22 +20,41 @@ func (a *admin) guard(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
+		right := rules.See
+		if strings.HasPrefix(r.URL.Path, "/debug/") {
+			right = rules.End // A profile slows the peer down, which may cost it what it holds.
+		}
+		check := func() error { return a.check(r, right) }
 		err := a.checkHost(r)
-		switch {
-		case err != nil:
-		case strings.HasPrefix(r.URL.Path, "/debug/"):
-			// A profile slows the peer down, which may cost it what it holds.
-			err = a.check(r, rules.End)
-		default:
-			err = a.check(r, rules.See)
+		if err == nil {
+			err = check()
 		}
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusForbidden)
 			return
 		}
-		next.ServeHTTP(w, r)
+		ctx, stop := rules.While(r.Context(), check)
+		defer stop()
+		next.ServeHTTP(checkedWriter{w, check}, r.WithContext(ctx))
 	})
 }
+
+// checkedWriter writes only while the client still has its right. The stream of the page and
+// profiles can last for hours.
+type checkedWriter struct {
+	http.ResponseWriter
+	check func() error
+}
+
+func (w checkedWriter) Write(p []byte) (int, error) {
+	if err := w.check(); err != nil {
+		return 0, err
+	}
+	return w.ResponseWriter.Write(p)
+}
+
+// Unwrap lets http.ResponseController flush and set deadlines.
+func (w checkedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // checkHost turns web pages away whose name was made to lead to this machine. Only at its
 // loopback address nobody but a browser would come by a name that the machine does not have.
@@ -49,13 +68,16 @@ func (a *admin) checkHost(r *http.Request) error {
 // check returns an error if a client may not do that with all locks.
 func (a *admin) check(r *http.Request, do rules.Action) error {
 	who := service.IdentityOf(r.Context())
+	if err := service.CheckMember(a.peer, who, a.rules.inForce()); err != nil {
+		return err
+	}
 	if a.rules == nil {
 		if r.TLS != nil && len(who) == 0 {
 			return fmt.Errorf("%s needs a certificate that the peer trusts", r.URL.Path)
 		}
 		return nil
 	}
-	if a.rules.file.Rules().AllowedAll(who, do) {
+	if a.rules.inForce().AllowedAll(who, do) {
 		return nil
 	}
 	a.rules.refusals.Add(audit.Refusal{Who: who.String(), What: do.String(), Lock: "*"})

@@ -35,12 +35,22 @@ func (o *Options) openRules(logger *slog.Logger) (*ruleKeeper, error) {
 	return &ruleKeeper{file, audit.New(o.Name, o.Dir, logger).Refusals()}, nil
 }
 
-// readRules reads the rules as this peer applies them. The warnings say which are of no use.
+// readRules reads the rules as this peer applies them. The warnings say which are of no use, and
+// whether they can be bypassed.
 func (o *Options) readRules() (file *rules.File, warnings []string, err error) {
-	return rules.Open(o.rules, rules.OnMachine, rules.Proofs{
+	file, warnings, err = rules.Open(o.rules, rules.OnMachine, rules.Proofs{
 		Socket:       o.socket != noSocket,
 		Certificates: o.TLS.Cert != "" && (o.serve != "" || o.admin.addr != ""),
 	})
+	const bypass = "the rules can be bypassed: anyone who can reach the port for peers, including every user of this machine, can read notes and end holds there"
+	switch {
+	case file == nil:
+	case o.TLS.Cert == "":
+		warnings = append(warnings, bypass+"; give all peers certificates (--tls-cert, see conch tls)")
+	case o.TLS.Optional:
+		warnings = append(warnings, bypass+"; remove --tls-optional when all peers have certificates")
+	}
+	return file, warnings, err
 }
 
 // wrongRules is the error for a file of rules that cannot be used. One that is not there, or
@@ -58,6 +68,14 @@ func (k *ruleKeeper) Close() {
 		k.file.Close()
 		k.refusals.Close()
 	}
+}
+
+// inForce returns the present rules, or nil if there are none.
+func (k *ruleKeeper) inForce() *rules.Set {
+	if k == nil {
+		return nil
+	}
+	return k.file.Rules()
 }
 
 // govern has a server obey the rules.

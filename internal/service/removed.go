@@ -1,0 +1,57 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/rules"
+)
+
+// CheckMember returns an error if a client has the certificate of a peer that the cluster's agreed
+// list of members leaves out. Otherwise a removed peer could come back as a client.
+//
+// The cluster does not remember former members, so this also applies to peers that never were one.
+// A rule that has the peer's name makes an exception. The rules may be nil.
+func CheckMember(peer *conch.Peer, who rules.Identity, inForce *rules.Set) error {
+	if name, ok := who.PeerName(); ok && env.Open(peer).Node.Excludes(name) && !inForce.Mentions(who) {
+		return fmt.Errorf("the certificate is for peer %s, which is not a member of the cluster: give a client a certificate of its own, with conch tls issue NAME --program", name)
+	}
+	return nil
+}
+
+// checkMember is CheckMember for the client that makes a call.
+func (a *access) checkMember(ctx context.Context, peer *conch.Peer) error {
+	var inForce *rules.Set
+	if a.rules != nil {
+		inForce = a.rules()
+	}
+	if err := CheckMember(peer, IdentityOf(ctx), inForce); err != nil {
+		return connect.NewError(connect.CodePermissionDenied, err.Error())
+	}
+	return nil
+}
+
+// onlyMembers refuses the calls of removed peers, and ends those that are under way.
+func (a *access) onlyMembers(peer *conch.Peer, next http.Handler) http.Handler {
+	writer := connecthttp.NewErrorWriter()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, isPeer := IdentityOf(r.Context()).PeerName(); !isPeer {
+			next.ServeHTTP(w, r)
+			return
+		}
+		check := func() error { return a.checkMember(r.Context(), peer) }
+		if err := check(); err != nil {
+			_ = writer.Write(w, r, err) // The client may be gone.
+			return
+		}
+		ctx, stop := rules.While(r.Context(), check)
+		defer stop()
+		next.ServeHTTP(w, r.WithContext(ctx))
+	})
+}

@@ -1,0 +1,103 @@
+package virtual_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/status"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/service"
+	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/testkit/certstest"
+	"github.com/conchlock/conch/internal/transport/wire"
+)
+
+// must returns a value that a test cannot do without.
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// The certificate of a removed peer is still valid, so this test needs real connections.
+func TestRemovedMemberIsShutOut(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	ca, addrs := certstest.New(t, t.TempDir()), must(loopback.Free(2))
+	own, removed := ca.Peer(t, "a"), ca.Peer(t, "b")
+	cfg := conch.Config{
+		Name: "a", Peers: conch.Peers{"a": addrs[0], "b": addrs[1]}, Voters: []string{"a"},
+		TTL: time.Second, Dir: t.TempDir(), TLS: conch.TLS{Cert: own}, Managed: true,
+	}
+	if err := state.Found(cfg.Dir, "a", time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	a := must(conch.Join(ctx, cfg))
+	defer a.Close()
+	server := service.New(a)
+	defer server.Close()
+	listener := must(local.ListenTCP("127.0.0.1:0", local.Door{Certs: must(certs.Open(certs.Settings{Cert: own}, nil))}))
+	server.Serve(listener)
+	asClient := must(client.Dial(ctx, client.Config{Addr: listener.Addr().String(), TLS: conch.TLS{Cert: removed}}))
+	defer asClient.Close()
+	if err := must(asClient.Mutex("y").Lock(ctx)).Unlock(); err != nil {
+		t.Fatal(err)
+	}
+
+	source := must(certs.Open(certs.Settings{Cert: removed}, nil))
+	conn := must(grpc.NewClient("passthrough:///"+addrs[0], grpc.WithTransportCredentials(credentials.NewTLS(source.Client("a", "h2")))))
+	defer conn.Close()
+	party, views, records := &wire.Party{Cluster: "conch", To: "a", From: "b"}, wire.NewViewsClient(conn), wire.NewRecordsClient(conn)
+	watch := must(views.Watch(ctx, &wire.WatchRequest{Party: party, Lock: "idle"}))
+	must(watch.Recv())
+
+	must(a.ChangeVoters(ctx, conch.Change{Remove: "b"}, conch.Request{By: "test"}, nil))
+	refused := func(call string, err error) {
+		t.Helper()
+		if status.Code(err) != codes.PermissionDenied {
+			t.Errorf("%s: %v, want a refusal", call, err)
+		}
+	}
+	var err error
+	for err == nil { // A report may have been under way.
+		_, err = watch.Recv()
+	}
+	refused("the open watch", err)
+	if _, err := asClient.Mutex("y").Lock(ctx); err == nil || !strings.Contains(err.Error(), "not a member") {
+		t.Errorf("the open session: %v, want a refusal", err)
+	}
+	hold := must(a.Mutex("x").Lock(ctx))
+	token := uint64(hold.Token())
+	_, err = records.List(ctx, &wire.ListRequest{Party: party})
+	refused("List", err)
+	_, err = records.Edit(ctx, &wire.EditRequest{Party: party, Lock: "x", Token: token})
+	refused("Edit", err)
+	_, err = records.Raise(ctx, &wire.RaiseRequest{Party: party, Token: token})
+	refused("Raise", err)
+	_, err = views.Steer(ctx, &wire.SteerRequest{Party: party, Lock: "x", Token: token, By: "b", End: true})
+	refused("Steer", err)
+}
+
+// A restart does not let a removed peer back in, although the files still list it.
+func TestRemovedMemberStaysOutAfterARestart(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.stop("c")
+		c.become("a", "ab")
+		c.start("a")
+		if n := c.node("a"); n.Knows("c") || !n.Excludes("c") || !n.Knows("b") || n.Excludes("b") {
+			c.t.Error("a does not tell the member b from the removed c")
+		}
+	})
+}
