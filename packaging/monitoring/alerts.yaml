@@ -1,16 +1,23 @@
 # Alerts for Conch. Name this file under rule_files in the configuration of Prometheus.
 #
 # Scrape the --admin address of every voter, with one scrape job for each cluster: the label
-# "job" tells clusters apart. After a change, run: promtool test rules alerts_test.yaml
+# "job" tells clusters apart. After a change, run: promtool test rules alerts*_test.yaml
 groups:
   - name: conch
     rules:
-      # Dead peers export nothing, and service discovery may drop their targets. The first part
-      # names a cluster that was there during the last day. The second one takes over after that.
+      # Dead peers export nothing. This series remembers that a scrape job is a cluster, for as
+      # long as the job has targets.
+      - record: job:conch:known
+        expr: |
+          group by (job) (conch_ready)
+          or (group by (job) (last_over_time(job:conch:known[1d])) and on (job) up)
+
+      # If service discovery drops the targets, the first part lasts for one more day. The second
+      # part fires if there is no cluster at all.
       - alert: ConchClusterDown
         expr: |
-          (group by (job) (last_over_time(conch_ready[1d])) unless group by (job) (conch_ready))
-          or absent_over_time(conch_ready[1d])
+          (group by (job) (last_over_time(job:conch:known[1d])) unless group by (job) (conch_ready))
+          or (absent_over_time(conch_ready[1d]) and absent_over_time(job:conch:known[1d]))
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -30,8 +37,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The peer at {{ $labels.instance }} cannot acquire locks, although others can.
-          description: conch status on its machine names the voters that it does not reach.
+          summary: The peer at {{ $labels.instance }} is not ready, although others are.
+          description: conch status on its machine says why.
 
       # Peers without a vote may come and go.
       - alert: ConchVoterAbsent
@@ -41,6 +48,36 @@ groups:
         annotations:
           summary: No peer reaches voter {{ $labels.peer }}.
           description: The next failure may cost the majority. conch peers says why it is down.
+
+      - alert: ConchVoterWiped
+        expr: max by (job, peer) (conch_voter_state{state="wiped"}) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Voter {{ $labels.peer }} has lost its state directory, and does not vote.
+          description: Do not restart another voter. conch status says how to restore the vote.
+
+      # A cluster of one or two voters never survives a failure.
+      - alert: ConchNoFailureTolerance
+        expr: |
+          max by (job) (conch_failure_tolerance) == 0
+          and max by (job) (count by (job, instance) (conch_voter_state{state="up"})) >= 3
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The next failure of a voter stops all locks.
+          description: Do not restart a voter. conch status names those that cannot vote.
+
+      # The alerts about a peer's disk and holds cannot fire without its own metrics.
+      - alert: ConchPeerNotScraped
+        expr: |
+          up == 0 and on (job) conch_ready
+          unless on (job) max by (job, peer) (conch_peer_up) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus gets no metrics from {{ $labels.instance }}, although no peer is down.
+          description: Check the admin address of that peer, and the certificate of Prometheus.
 
       # Every voter reports the jobs of the whole cluster. The lock "other" counts those beyond
       # --admin-locks.
@@ -103,8 +140,18 @@ groups:
           summary: The certificate of peer {{ $labels.peer }} ends in less than 14 days, or has ended.
           description: After that the peer cannot connect again. Replace it, as with conch tls issue --renew.
 
+      # The counter of a lock appears with its first use, so its first sample may already count a
+      # loss, which increase ignores. The other two parts find a counter that is younger than 10
+      # minutes: it was missing from a scrape, or its process has just started.
       - alert: ConchHoldLost
-        expr: sum by (job, lock) (increase(conch_lock_losses_total[10m])) > 0
+        expr: |
+          sum by (job, lock) (
+            increase(conch_lock_losses_total[10m]) > 0
+            or conch_lock_losses_total > 0
+              and count_over_time(conch_lock_losses_total[10m]) < ignoring (lock) group_left count_over_time(conch_ready[10m])
+            or conch_lock_losses_total > 0
+              and ignoring (lock) time() - process_start_time_seconds < 600
+          )
         labels: {severity: warning}
         annotations:
           summary: A hold of lock {{ $labels.lock }} was lost.

@@ -105,6 +105,49 @@ tests:
           - {labels: '{alertname="ConchPeerNotReady", job="conch", instance="c"}', value: 1}
           - {labels: '{alertname="ConchVoterAbsent", job="conch", peer="c"}', value: 1}
 
+  - name: b comes back with an empty disk, and a cluster of two voters is as healthy as it can be
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x10}
+      - {series: 'conch_ready{job="conch", instance="b"}', values: 1 0x10}
+      - {series: 'conch_failure_tolerance{job="conch", instance="a"}', values: 1 0x10}
+      - {series: 'conch_voter_state{job="conch", instance="a", peer="a", state="up"}', values: 1x10}
+      - {series: 'conch_voter_state{job="conch", instance="a", peer="b", state="up"}', values: 1 0x10}
+      - {series: 'conch_voter_state{job="conch", instance="a", peer="b", state="wiped"}', values: 0 1x10}
+      - {series: 'conch_voter_state{job="conch", instance="a", peer="c", state="up"}', values: 1x10}
+      - {series: 'conch_ready{job="pair", instance="x"}', values: 1x10}
+      - {series: 'conch_failure_tolerance{job="pair", instance="x"}', values: 0x10}
+      - {series: 'conch_voter_state{job="pair", instance="x", peer="x", state="up"}', values: 1x10}
+      - {series: 'conch_voter_state{job="pair", instance="x", peer="y", state="up"}', values: 1x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="ConchVoterWiped", job="conch", peer="b"}', value: 1}
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="ConchVoterWiped", job="conch", peer="b"}', value: 1}
+          - {labels: '{alertname="ConchPeerNotReady", job="conch", instance="b"}', value: 1}
+          - {labels: '{alertname="ConchNoFailureTolerance", job="conch"}', value: 1}
+
+  - name: b runs but cannot be scraped, and later it stops
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
+      - {series: 'conch_peer_up{job="conch", instance="a", peer="b", voter="true"}', values: 1x20 0x10}
+      - {series: 'up{job="conch", instance="b"}', values: 0x30}
+      - {series: 'up{job="postgres", instance="p"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="ConchPeerNotScraped", job="conch", instance="b"}', value: 1}
+      - expr: *firing
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="ConchVoterAbsent", job="conch", peer="b"}', value: 1}
+
   - name: one job is overdue, one keeps failing, and one fails and is repeated
     interval: 1m
     input_series:
@@ -179,4 +222,36 @@ tests:
           - {labels: '{alertname="ConchHoldLost", job="conch", lock="ledger"}', value: 1}
       - expr: *firing
         eval_time: 20m
+        exp_samples: []
+
+  - name: a hold is lost before the first scrape after its lock was first used
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
+      - {series: 'conch_lock_losses_total{job="conch", instance="a", lock="ledger"}', values: _x5 1x25}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="ConchHoldLost", job="conch", lock="ledger"}', value: 1}
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+
+  - name: an old loss is no news, but one right after a restart is, although the count is the same
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: _x20 1x30}
+      - {series: 'process_start_time_seconds{job="conch", instance="a"}', values: _x20 0x9 1790x20}
+      - {series: 'conch_lock_losses_total{job="conch", instance="a", lock="ledger"}', values: _x20 1x30}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="ConchHoldLost"})
+        eval_time: 21m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="ConchHoldLost", job="conch", lock="ledger"}', value: 1}
+      - expr: *firing
+        eval_time: 45m
         exp_samples: []

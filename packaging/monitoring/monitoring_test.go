@@ -40,7 +40,7 @@ func TestAlerts(t *testing.T) {
 			t.Errorf("%s fires in no test", alert[1])
 		}
 	}
-	promtool(t, "test", "rules", "alerts_test.yaml")
+	promtool(t, "test", "rules", "alerts_test.yaml", "alerts_days_test.yaml")
 }
 
 // The queries of the dashboard are valid, as promtool tells of them as recording rules.
