@@ -40,15 +40,16 @@ func (m *Mutex) Lead(ctx context.Context, f func(ctx context.Context, hold *Hold
 func AsLeader() Option { return func(o *settings) { o.Leads = true } }
 
 // Leader returns who holds the lock with the given name, at any peer, as Look does. The
-// error wraps ErrNotHeld if nobody does, as far as is known, and ErrSilent if the peer
-// that may hold it does not answer.
+// error wraps ErrNotHeld if nobody does, and ErrSilent if that is not known because
+// peers do not answer.
 func (p *Peer) Leader(ctx context.Context, name string) (view.Holder, error) {
 	return p.holders().Leader(ctx, name)
 }
 
 // WatchLeader calls tell with the leader, and again whenever another one leads, its note
 // changes, or its peer falls silent. The Peer of the holder is empty while nobody is known
-// to lead. WatchLeader returns as Watch does.
+// to lead; Silent is then set if somebody may lead at a peer that does not answer. WatchLeader
+// returns as Watch does.
 func (p *Peer) WatchLeader(ctx context.Context, name string, tell func(view.Holder) error) error {
 	return p.holders().WatchLeader(ctx, name, tell)
 }

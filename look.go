@@ -16,10 +16,10 @@ import (
 // Errors of AskHolder, EndHold and EndAnyHold, to compare with errors.Is. After any of
 // them, no holder was told anything.
 var (
-	// ErrNotHeld means that nobody holds the lock, as far as is known.
+	// ErrNotHeld means that enough voters have answered, and no holder is known.
 	ErrNotHeld = fault.ErrNotHeld
-	// ErrSilent means that the holder's peer does not answer. There is no need to act:
-	// the lease ends by itself unless the peer comes back before that.
+	// ErrSilent means that the holder's peer does not answer, or that too few voters answer to
+	// tell whether there is a holder. The lease of a holder that is cut off ends by itself.
 	ErrSilent = fault.ErrSilent
 	// ErrOtherToken means that the lock is held, but with a different token.
 	ErrOtherToken = fault.ErrOtherToken

@@ -117,9 +117,9 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	p.watching.Go(func() { p.watch(outdated) })
 	p.audit = audit.New(cfg.Name, cfg.Dir, logger)
 	seen := local{p.node, p.audit}
-	p.board = board.New(p.name, seen, links.Views(seen))
-	p.openRecords()
 	p.openVoters(cfg)
+	p.board = board.New(p.name, seen, links.Views(seen), p.voters.Unseen)
+	p.openRecords()
 	if finder := cfg.finder(); finder != nil {
 		if err := p.find(ctx, cfg, finder, logger); err != nil {
 			p.board.Close()

@@ -20,6 +20,10 @@ type View struct {
 	Locks  []Lock    `json:"locks"`  // locks that are held or waited for, sorted by name
 	More   int       `json:"more"`   // number of further locks that are not listed, at least
 	Silent []Silent  `json:"silent"` // peers that do not answer, sorted by name
+	// Incomplete says why locks may be held that this view does not show. If it is set, a lock
+	// without a holder may be held or free. It is empty if enough voters answer, which can be so
+	// although some peers are silent.
+	Incomplete string `json:"incomplete,omitempty"`
 	// Warnings says what is wrong with the stores of the voters that answer, sorted by peer.
 	// It is only set in a view of all locks.
 	Warnings []Warning `json:"warnings,omitempty"`
@@ -28,7 +32,7 @@ type View struct {
 // Lock is what is known about one lock.
 type Lock struct {
 	Name   string  `json:"name"`
-	Holder *Holder `json:"holder,omitempty"` // nil if nobody holds the lock, as far as is known
+	Holder *Holder `json:"holder,omitempty"` // nil if no holder is known; see Lent and View.Incomplete
 	// Sharers lists the holders if they share the lock, in the order in which they got it.
 	// Holder is then the first of them.
 	Sharers []Holder `json:"sharers,omitempty"`
@@ -70,7 +74,7 @@ type Holder struct {
 	Deadline time.Time `json:"deadline,omitzero"`
 	Share    string    `json:"share,omitempty"`  // how much of the lock, see Waiter
 	Ended    string    `json:"ended,omitempty"`  // the reason, if the holder was told that its hold has ended
-	Silent   bool      `json:"silent,omitempty"` // its peer no longer answers; this is its last known state
+	Silent   bool      `json:"silent,omitempty"` // its peer no longer answers; this is its last known state, if any
 	Note     string    `json:"note,omitempty"`   // the Note of the lock, if this hold has left it
 	Leads    bool      `json:"leads,omitempty"`  // It is a leader: see AsLeader in package conch.
 }

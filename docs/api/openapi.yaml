@@ -383,7 +383,7 @@ paths:
     post:
       operationId: Views.Ask
       tags: [conch.v1.Views]
-      description: "Ask asks whoever holds a lock to give way. FAILED_PRECONDITION: nobody holds it, or\nwith another token; UNAVAILABLE: the holder's peer does not answer. Nobody was asked\nthen."
+      description: "Ask asks whoever holds a lock to give way. FAILED_PRECONDITION: nobody holds it, or\nwith another token; UNAVAILABLE: the holder's peer does not answer, or too few voters\ndo to tell. Nobody was asked then."
       requestBody:
         required: true
         content:
@@ -1579,7 +1579,7 @@ components:
         name:
           type: string
         holder:
-          description: "absent: nobody, as far as is known"
+          description: "absent if none is known: see lent, and incomplete of the view"
           $ref: "#/components/schemas/Holder"
         waiters:
           description: "in the order in which they get in, as far as is known"

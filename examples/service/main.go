@@ -84,6 +84,8 @@ func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	who := "nobody"
 	if l := seen.Lock("collector"); l.Holder != nil {
 		who = l.Holder.Peer
+	} else if l.Lent != nil || seen.Incomplete != "" {
+		who = "perhaps a peer that does not answer"
 	}
 	fmt.Fprintf(w, "%s collects; %s has done it %d times\n", who, s.peer.Name(), s.collected.Load())
 }

@@ -60,6 +60,7 @@ type Board struct {
 	self    algo.PeerName
 	local   Local
 	carrier Carrier
+	unseen  func([]view.Silent) string
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 	work    sync.WaitGroup
@@ -73,9 +74,9 @@ type Board struct {
 // end soon, and operators need them most when many callers wait and watch.
 const maxWatched = 256
 
-// New returns the board of a peer.
-func New(self algo.PeerName, local Local, carrier Carrier) *Board {
-	b := &Board{self: self, local: local, carrier: carrier, watches: make(map[string]*watch), watched: make(map[string]int)}
+// New returns the board of a peer. Unseen returns View.Incomplete for the peers that are silent.
+func New(self algo.PeerName, local Local, carrier Carrier, unseen func([]view.Silent) string) *Board {
+	b := &Board{self: self, local: local, carrier: carrier, unseen: unseen, watches: make(map[string]*watch), watched: make(map[string]int)}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	return b
 }

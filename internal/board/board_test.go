@@ -178,7 +178,7 @@ func waits(lock string, stamp algo.Time, labels ...string) node.LockState {
 // look starts a board for a, and has it look once.
 func look(t *testing.T, all map[algo.PeerName]*fake, lock string) view.View {
 	t.Helper()
-	b := New("a", all["a"], carrier{all["a"]})
+	b := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
 	defer b.Close()
 	v, err := b.Look(t.Context(), lock)
 	if err != nil {
@@ -230,7 +230,7 @@ func TestSilentHolder(t *testing.T) {
 		all := fakes("a", "b", "c")
 		all["b"].say(held("x", 5, 3*time.Second))
 		all["c"].say(node.LockState{Name: "x", LentTo: "b", LentFor: 4 * time.Second}, waits("y", 1, "c1"))
-		board := New("a", all["a"], carrier{all["a"]})
+		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
 		defer board.Close()
 		views := make(chan view.View, 100)
 		go board.Watch(t.Context(), "x", func(v view.View) error {
@@ -272,7 +272,7 @@ func TestDeadConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := fakes("a", "b")
 		all["b"].say(held("x", 5, time.Hour))
-		board := New("a", all["a"], carrier{all["a"]})
+		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
 		defer board.Close()
 		var last view.View
 		go board.Watch(t.Context(), "x", func(v view.View) error {
@@ -328,7 +328,7 @@ func TestTimePasses(t *testing.T) {
 		all := fakes("a", "b", "c")
 		all["b"].say(held("x", 5, 3*time.Second))
 		all["c"].say(node.LockState{Name: "x", LentTo: "b", LentFor: 4 * time.Second})
-		board := New("a", all["a"], carrier{all["a"]})
+		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
 		defer board.Close()
 		var views []string
 		go board.Watch(t.Context(), "x", func(v view.View) error {
@@ -387,7 +387,7 @@ func TestFirstView(t *testing.T) {
 func TestPushed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := fakes("a", "b")
-		board := New("a", all["a"], carrier{all["a"]})
+		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
 		ctx, cancel := context.WithCancel(t.Context())
 		counts := make([]int, 3)
 		var looks sync.WaitGroup
@@ -431,3 +431,6 @@ func TestPushed(t *testing.T) {
 		}
 	})
 }
+
+// enoughAnswer takes the peers that answer for a majority.
+func enoughAnswer([]view.Silent) string { return "" }

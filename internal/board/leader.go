@@ -6,13 +6,14 @@ import "github.com/conchlock/conch/view"
 func Leader(v *view.View, lock string) (view.Holder, error) { return holder(v, lock, 0) }
 
 // TellLeader returns a function for Watch that tells who holds a lock, at first and then
-// when that changes. The zero Holder is nobody.
+// when that changes. The zero Holder is nobody, and one with only Silent set is unknown.
 func TellLeader(lock string, tell func(view.Holder) error) func(view.View) error {
 	var last view.Holder
 	first := true
 	return func(v view.View) error {
-		var now view.Holder
-		if l := v.Lock(lock); l.Holder != nil {
+		l := v.Lock(lock)
+		now := view.Holder{Silent: l.Lent != nil || v.Incomplete != ""}
+		if l.Holder != nil {
 			now = *l.Holder
 		}
 		if !first && now.Peer == last.Peer && now.Token == last.Token && now.Silent == last.Silent && now.Note == last.Note {

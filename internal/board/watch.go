@@ -281,6 +281,9 @@ func (w *watch) view() view.View {
 	w.mu.Unlock()
 	v.Locks, v.More = merge(reports, now)
 	v.Warnings = warnings(reports)
+	if len(v.Silent) > 0 {
+		v.Incomplete = w.board.unseen(v.Silent)
+	}
 	return v
 }
 

@@ -141,7 +141,7 @@ func (c *Cluster) atHolder(ctx context.Context, e Edit) (Result, error) {
 		switch i := slices.IndexFunc(holders, func(h view.Holder) bool { return algo.Token(h.Token) == e.Token }); {
 		case i >= 0 && !holders[i].Silent:
 			return c.store(algo.PeerName(holders[i].Peer)).Edit(ctx, e)
-		case i >= 0 || l.Lent != nil:
+		case i >= 0 || l.Lent != nil || v.Incomplete != "":
 			return Result{}, fault.ErrSilent
 		case look == looks:
 			return Result{}, fault.Errorf(fault.ErrNotHeld, "nobody holds it with token %d", e.Token)

@@ -98,12 +98,16 @@ func (a *access) checkLook(ctx context.Context, lock string) error {
 	return a.check(ctx, rules.See, lock)
 }
 
-// show leaves out of a view the locks that the program may not see.
-func (a *access) show(ctx context.Context, v *view.View) {
+// show leaves out of a view the locks that the program may not see. A view of all locks then says
+// so, whether any of those is in use or not.
+func (a *access) show(ctx context.Context, lock string, v *view.View) {
 	if a.rules == nil {
 		return
 	}
 	set, who, seen := a.rules(), a.who(ctx), v.Locks
+	if lock == "" && v.Incomplete == "" && !set.AllowedAll(who, rules.See) {
+		v.Incomplete = "the rules of this peer hide some locks from you"
+	}
 	v.Locks = nil // others may have the same view
 	for _, l := range seen {
 		if set.Allowed(who, rules.See, l.Name) {

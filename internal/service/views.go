@@ -41,7 +41,7 @@ func (v *views) Get(ctx context.Context, r *conchv1.GetViewRequest) (*conchv1.Ge
 	if err != nil {
 		return nil, refuse(err)
 	}
-	v.access.show(ctx, &seen)
+	v.access.show(ctx, lock, &seen)
 	return &conchv1.GetViewResponse{View: fit(viewcodec.Encode(&seen), maxView)}, nil
 }
 
@@ -66,7 +66,7 @@ func (v *views) Watch(ctx context.Context, r *conchv1.WatchViewRequest, stream c
 		if err := v.access.checkLook(ctx, lock); err != nil {
 			return err
 		}
-		v.access.show(ctx, &seen)
+		v.access.show(ctx, lock, &seen)
 		answer := &conchv1.WatchViewResponse{View: fit(viewcodec.Encode(&seen), maxView)}
 		if s != nil {
 			if id := s.ViewID(r.GetRequestId()); id != 0 { // the request may come later than this call

@@ -60,6 +60,9 @@ func (c *Cluster) Survey() *Survey {
 	return s
 }
 
+// Unseen is Survey.Unseen for the present state.
+func (c *Cluster) Unseen(silent []view.Silent) string { return c.Survey().Unseen(silent) }
+
 // View returns the configuration and the state of its members.
 func (c *Cluster) View() (view.Voters, error) {
 	s := c.Survey()

@@ -80,3 +80,19 @@ def test_a_watch_outlives_its_peer(new_cluster, connect):
         watcher.close()
         with pytest.raises(conch.Closed):
             next(leaders)
+
+
+def test_a_peer_that_is_cut_off_does_not_say_that_nobody_leads(new_cluster, connect):
+    cluster = new_cluster("abc", "--ttl", "2s")
+    watcher, candidate = connect(cluster.addr["a"]), connect(cluster.addr["b"])
+    with contextlib.closing(watcher.watch_leader("x")) as leaders:
+        with contextlib.suppress(conch.ConchError), candidate.lock("x") as hold:
+            assert next(filter(None, leaders)).token == hold.token
+            cluster.signal("c", signal.SIGKILL)
+            cluster.signal("b", signal.SIGKILL)
+        assert next(leaders).silent
+    until(lambda: not cluster.why("x").get("holder"))
+    with pytest.raises(
+        conch.Silent, match="cannot tell whether the lock is held: no answer from b"
+    ):
+        watcher.leader("x")

@@ -159,7 +159,8 @@ func Leader() *cobra.Command {
 		Short:             "Show who leads",
 		Long: "Print which peer holds the lock NAME, since when, and with which label and note. With\n" +
 			"--watch, print it again whenever another one leads, until interrupted. The exit code is 1\n" +
-			"if nobody is known to lead, and 69 if no peer answers. To lead, use conch lead.",
+			"if nobody leads, 2 if that is not known because peers do not answer, and 69 if the peer on\n" +
+			"this machine does not answer. To lead, use conch lead.",
 		Example: "  conch leader scheduler --watch",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 || cmd.ArgsLenAtDash() == 1 {
@@ -181,9 +182,12 @@ func (o *viewOptions) runLeader(cmd *cobra.Command, c *client.Client) error {
 		}, func(h view.Holder) error { return o.leader(out, h) })
 	}
 	h, err := within(cmd.Context(), func(ctx context.Context) (view.Holder, error) { return c.Leader(ctx, o.lock) })
-	if errors.Is(err, conch.ErrNotHeld) || errors.Is(err, conch.ErrSilent) {
+	switch {
+	case errors.Is(err, conch.ErrNotHeld):
 		return exit.With(exit.False, unprefixed(err))
-	} else if err != nil {
+	case errors.Is(err, conch.ErrSilent):
+		return exit.With(exit.Unknown, unprefixed(err))
+	case err != nil:
 		return noAnswer(c, err)
 	}
 	return o.leader(out, h)
@@ -194,6 +198,9 @@ func (o *viewOptions) leader(out io.Writer, h view.Holder) error {
 	switch {
 	case o.json:
 		return json.NewEncoder(out).Encode(h)
+	case h.Peer == "" && h.Silent:
+		_, err := fmt.Fprintf(out, "%s: cannot tell who leads, because peers do not answer\n", o.lock)
+		return err
 	case h.Peer == "":
 		_, err := fmt.Fprintf(out, "%s: nobody is known to lead\n", o.lock)
 		return err
@@ -201,6 +208,9 @@ func (o *viewOptions) leader(out io.Writer, h view.Holder) error {
 	note := ""
 	if h.Note != "" {
 		note = ": " + show.Text(h.Note)
+	}
+	if h.Silent {
+		note += "; that peer no longer answers"
 	}
 	_, err := fmt.Fprintf(out, "%s: peer %s has led since %s, with token %d%s%s\n", o.lock, h.Peer, h.Since.Format(time.RFC3339), h.Token, labelled(h.Label), note)
 	return err

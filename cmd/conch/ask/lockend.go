@@ -81,6 +81,11 @@ func (o *lockOptions) inTheWay(ctx context.Context, name string) string {
 	if heldAround(&l).keepsOut(o.share.of(l.Name)) {
 		return "; " + errItself.Error()
 	}
+	if l.Holder == nil && len(v.Silent) == 0 { // Nobody is in the way, so the voters may be unable to vote.
+		if h, err := c.Health(ctx); err == nil && !h.Ready && !h.Majority {
+			return "; " + h.Reason
+		}
+	}
 	return "; " + whoHolds(&v, name)
 }
 

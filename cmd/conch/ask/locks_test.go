@@ -94,6 +94,28 @@ waiting, in this order as far as is known:
 	}
 }
 
+// No command says that a lock is free if the view may lack its holder.
+func TestIncompleteView(t *testing.T) {
+	t.Parallel()
+	v := seen()
+	v.Incomplete = "no answer from b, d"
+	var out bytes.Buffer
+	show.Why(&out, v, "other")
+	show.Locks(&out, v)
+	show.Locks(&out, &view.View{Incomplete: v.Incomplete})
+	if err := new(viewOptions).leader(&out, view.Holder{Silent: true}); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"cannot tell whether other is held: no answer from b, d\n", "free  ?", "other locks may be held, too: no answer from b, d\n",
+		"cannot tell which locks are held: no answer from b, d\n", "cannot tell who leads",
+	} {
+		if got := out.String(); !strings.Contains(got, want) || strings.Contains(got, "nobody") || strings.Contains(got, "no lock") {
+			t.Errorf("got\n%s\nwant %q", got, want)
+		}
+	}
+}
+
 func TestWaitingFor(t *testing.T) {
 	t.Parallel()
 	v := seen()
@@ -128,7 +150,7 @@ func TestWhoHolds(t *testing.T) {
 		}
 	}
 	v.Silent = nil
-	if got, want := whoHolds(v, "other"), "held by nobody"; got != want {
+	if got, want := whoHolds(v, "other"), "no holder is known"; got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

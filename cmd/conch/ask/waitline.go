@@ -95,8 +95,8 @@ func waitingFor(lock string, place int, l *view.Lock, now time.Time) string {
 	return b.String()
 }
 
-// heldBy says in a few words who has a lock. That nobody has it can be known only if no
-// peer is silent.
+// heldBy says in a few words who has a lock. It never says that nobody does, since its
+// caller has had to wait for something.
 func heldBy(l *view.Lock, now time.Time, silent ...string) string {
 	switch h := l.Holder; {
 	case len(l.Sharers) > 1:
@@ -112,7 +112,7 @@ func heldBy(l *view.Lock, now time.Time, silent ...string) string {
 	case len(l.Waiters) > 0 && len(l.Waiters[0].WaitsFor) > 0:
 		return "who holds it is not known yet: no answer from " + strings.Join(l.Waiters[0].WaitsFor, ", ")
 	}
-	return "held by nobody"
+	return "no holder is known"
 }
 
 // whoHolds says who has a lock and what for, and who does not answer, for whoever did not

@@ -13,24 +13,31 @@ import (
 
 // Locks writes a table of all locks.
 func Locks(out io.Writer, v *view.View) {
-	if len(v.Locks) == 0 {
+	switch {
+	case len(v.Locks) == 0 && v.Incomplete != "":
+		fmt.Fprintf(out, "cannot tell which locks are held: %s\n", v.Incomplete)
+		return
+	case len(v.Locks) == 0 && v.More == 0:
 		fmt.Fprintln(out, "no lock is held or wanted"+asFar(v))
-	} else {
+	default:
 		w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(w, "LOCK\tHELD AT\tFOR\tLEASE\tTOKEN\tWAITING\tBY")
 		for _, l := range v.Locks {
-			lockRows(w, &l, v.At)
+			lockRows(w, &l, v)
 		}
 		w.Flush()
 	}
 	if v.More > 0 {
 		fmt.Fprintf(out, "and at least %d more locks\n", v.More)
 	}
+	if v.Incomplete != "" {
+		fmt.Fprintf(out, "other locks may be held, too: %s\n", v.Incomplete)
+	}
 }
 
 // lockRows writes a row for each holder of a lock, or one if it has none.
-func lockRows(w io.Writer, l *view.Lock, at time.Time) {
-	name, waiting := l.Name, fmt.Sprint(len(l.Waiters)+l.More)
+func lockRows(w io.Writer, l *view.Lock, v *view.View) {
+	at, name, waiting := v.At, l.Name, fmt.Sprint(len(l.Waiters)+l.More)
 	switch holders := Holders(l); {
 	case len(holders) > 0:
 		for _, h := range holders {
@@ -43,6 +50,8 @@ func lockRows(w io.Writer, l *view.Lock, at time.Time) {
 		}
 	case l.Lent != nil:
 		fmt.Fprintf(w, "%s\t%s?\t-\t%s\t-\t%s\t\n", name, l.Lent.Peer, Age(l.Lent.Until.Sub(at)), waiting)
+	case v.Incomplete != "":
+		fmt.Fprintf(w, "%s\t?\t-\t-\t-\t%s\t\n", name, waiting)
 	default:
 		fmt.Fprintf(w, "%s\t-\t-\t-\t-\t%s\t\n", name, waiting)
 	}
@@ -110,6 +119,8 @@ func Why(out io.Writer, v *view.View, name string) {
 		}
 	case l.Lent != nil:
 		fmt.Fprintf(out, "%s may be held at peer %s, which does not answer: others get the lock in %s at the latest, unless it still reaches them\n", name, l.Lent.Peer, Precise(l.Lent.Until.Sub(v.At)))
+	case v.Incomplete != "":
+		fmt.Fprintf(out, "cannot tell whether %s is held: %s\n", name, v.Incomplete)
 	default:
 		fmt.Fprintf(out, "%s is held by nobody%s\n", name, asFar(v))
 	}

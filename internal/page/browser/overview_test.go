@@ -3,6 +3,7 @@ package browser
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -18,8 +19,8 @@ import (
 // operated is a cluster of three voters, of which c can be ended. The page is that of a.
 type operated struct {
 	*tab
-	dir string
-	c   *exec.Cmd
+	dir  string
+	b, c *exec.Cmd
 }
 
 func operate(t *testing.T) *operated {
@@ -40,10 +41,9 @@ func operate(t *testing.T) *operated {
 		return append([]string{"peer", "--name", name, "--socket", filepath.Join(o.dir, name), "--admin", "127.0.0.1:0", "--log-level", "off"}, peers...)
 	}
 	address := serve(t, peer("a")...)
-	serve(t, peer("b")...)
 	o.tab = open(t, address+"/ui/", chromedp.EmulateViewport(1280, 900), like("light"))
-	o.c = o.background(peer("c")...)
-	o.says("#health", "Locks can be acquired at a: 3 of 3 voters are up.")
+	o.b, o.c = o.background(peer("b")...), o.background(peer("c")...)
+	o.says("#health", "Locks can be acquired at a: 3 of 3 voters can vote, and the cluster survives 1 failure.")
 	return o
 }
 
@@ -135,11 +135,27 @@ func TestOverview(t *testing.T) {
 	if err := o.c.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	o.says("#health", "2 of 3 voters are up.\nVoter c is down")
+	o.says("#health", "2 of 3 voters can vote, and the cluster survives no failure.\nVoter c is down")
 	o.narrow("overview-390-dark.png")
 	o.do(chromedp.SendKeys(chromedp.CSS("#filter"), "Failing cron"))
 	o.lists("jobs", "invoices")
 	o.says("#locks", "None matches the filter.")
+}
+
+// A peer that hears nothing from the others cannot know who holds a lock, and says so.
+func TestCutOff(t *testing.T) {
+	t.Parallel()
+	o := operate(t)
+	o.hold("b", "lock", "billing", "the biller")
+	o.says("#verdict", "b holds billing.")
+	if err := errors.Join(o.b.Process.Kill(), o.c.Process.Kill()); err != nil {
+		t.Fatal(err)
+	}
+	o.says("#health", "Peer a is not ready: 1 of 3 voters can vote")
+	o.says("#verdict", "Cannot tell whether billing is held: no answer from b, c.")
+	o.says("#locks", "Locks may be held that are not shown")
+	o.wait(`!/Nobody|No lock is|no longer holds/.test(document.body.innerText)`)
+	o.picture("cut-off.png")
 }
 
 // Of 500 locks a few are shown, until somebody wants all or uses the filter.

@@ -31,12 +31,15 @@ type News struct {
 	Gone   string     `json:"gone,omitempty"` // why it does not answer
 }
 
-// Peer is a peer and how it sees its links.
+// Peer is a peer, its health, and how it sees its links.
 type Peer struct {
 	Name      string `json:"name"`
 	Voter     bool   `json:"voter"`
 	Algorithm string `json:"algorithm"`
 	Links     []Link `json:"links"`
+
+	Health  view.Health `json:"health"`
+	Summary string      `json:"summary"` // of Health
 }
 
 // Link is how a peer sees its link to another one.
@@ -161,7 +164,7 @@ func write(w http.ResponseWriter, to *http.ResponseController, n News) bool {
 }
 
 func peerOf(s conch.Status) *Peer {
-	p := &Peer{Name: s.Name, Voter: s.Voter, Algorithm: s.Algorithm, Links: []Link{}}
+	p := &Peer{Name: s.Name, Voter: s.Voter, Algorithm: s.Algorithm, Links: []Link{}, Health: s.Health, Summary: s.Health.Summary()}
 	for _, o := range s.Peers {
 		p.Links = append(p.Links, Link{Name: o.Name, Voter: o.Voter, Up: o.Up, Reason: cmp.Or(o.Suspected, o.Reason)})
 	}

@@ -57,7 +57,7 @@ func TestHandler(t *testing.T) {
 		Handler(&flaky{seen: func() { synctest.Wait(); leave() }}).ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "/api/live", nil))
 		for _, want := range []string{
 			`data: {"source":0,"gone":"connection refused"}`,
-			`"peer":{"name":"a","voter":false,"algorithm":"","links":[{"name":"b","voter":false,"up":false,"reason":"no contact yet"}]}`,
+			`"peer":{"name":"a","voter":false,"algorithm":"","links":[{"name":"b","voter":false,"up":false,"reason":"no contact yet"}],"health":{`,
 			`"incomplete":"too old for that"`,
 			`"locks":[{"name":"\u003cb\u003e"`,
 		} {

@@ -35,6 +35,7 @@ export interface View {
   locks: Lock[] | null;
   more: number;
   silent: { peer: string; reason: string }[] | null;
+  incomplete?: string;
   warnings?: { peer: string; text: string }[];
 }
 
@@ -61,11 +62,19 @@ export interface Jobs {
   incomplete?: string;
 }
 
+export interface Health {
+  ready: boolean;
+  reason?: string;
+  majority: boolean;
+  voters: { name: string; state: string; votes: boolean; reason?: string }[] | null; // null: an earlier release
+}
+
 export interface Status {
   name: string;
-  voter: boolean;
   algorithm: string;
-  links: { name: string; voter: boolean; up: boolean; reason?: string }[];
+  health: Health;
+  summary: string;
+  links: { name: string; up: boolean }[];
 }
 
 export interface News {

@@ -50,6 +50,19 @@ export class Live implements Source {
     return this.view?.locks ?? [];
   }
 
+  // unknown says why locks may be held that the view does not list. It is empty if there are none.
+  get unknown(): string {
+    return this.view ? this.view.incomplete ?? "" : "no peer has answered yet";
+  }
+
+  // doubt is like unknown, for the lock that is looked at.
+  private doubt(lock?: Lock): string {
+    if (lock?.lent) {
+      return `${lock.lent.peer} may hold it, and does not answer`;
+    }
+    return this.unknown || (!lock && this.view?.more ? "too many locks are in use to list them all" : "");
+  }
+
   address(): string {
     return `live/${encodeURIComponent(this.lock)}`;
   }
@@ -104,7 +117,7 @@ export class Live implements Source {
     const lock = this.locks.find((l) => l.name === this.lock);
     const frame = this.frame(lock);
     const last = this.frames[this.frames.length - 1];
-    const news = last ? changes(last, frame, this.lock, this.held, holders(lock)) : [];
+    const news = last ? changes(last, frame, this.lock, this.held, holders(lock), this.doubt(lock) !== "") : [];
     this.held = holders(lock);
     if (last && news.length === 0) {
       this.frames[this.frames.length - 1] = { ...frame, what: last.what, then: last.then, actor: last.actor };
@@ -134,7 +147,7 @@ export class Live implements Source {
     const can = this.steers ? peers.map((p, i) => abilities(this.conditions[p.name], String.fromCharCode(97 + i))).join(" ") : "";
     return {
       step: "", what: "The page watches this cluster.", actor: -1, peers, links, messages: [], entries: 0, counted: 0, upkeep: 0, can,
-      verdict: { ok: this.gone === "", text: this.gone || holding(this.lock, lock) },
+      verdict: { ok: this.gone === "", text: this.gone || holding(this.lock, lock, this.doubt(lock), this.silent.size > 0) },
     };
   }
 
@@ -156,7 +169,7 @@ export class Live implements Source {
       const whom = waiter.waits_for?.length ? ` It waits for ${list(waiter.waits_for)}.` : "";
       return { name, condition, phase: "waiting", why: `${place(at + 1)} in the queue${waiter.label ? `: ${waiter.label}` : ""}.${whom}` };
     }
-    return { name, condition, phase: "idle", why: reason === undefined ? "It does not want the lock." : `It does not answer: ${reason}.` };
+    return { name, condition, phase: "idle", why: reason !== undefined ? `It does not answer: ${reason}.` : lock || !this.view?.more ? "It does not want the lock." : "The lock is not listed." };
   }
 
   // act pauses, kills or starts a peer, where the page may do that.
@@ -180,18 +193,23 @@ function abilities(condition: Peer["condition"] = "running", letter: string): st
   return ops.map((op) => op + letter).join(" ");
 }
 
-// holding says who holds a lock.
-function holding(name: string, lock?: Lock): string {
+// holding says who holds a lock. Unknown is why it may have a holder that is not listed, and
+// silent means that some peers do not answer.
+function holding(name: string, lock: Lock | undefined, unknown: string, silent: boolean): string {
   const peers = peersOf(holders(lock));
-  if (peers.length === 0) {
-    return name === "" ? "No lock is in use." : `Nobody holds ${name}.`;
+  if (peers.length > 0) {
+    return `${list(peers)} ${peers.length === 1 ? "holds" : "hold"} ${name}.`;
   }
-  return `${list(peers)} ${peers.length === 1 ? "holds" : "hold"} ${name}.`;
+  if (unknown) {
+    return `Cannot tell whether ${name || "a lock"} is held: ${unknown}.`;
+  }
+  return `${name === "" ? "No lock is in use" : `Nobody holds ${name}`}${silent ? ", as far as is known" : ""}.`;
 }
 
 // changes says in whole sentences what has happened between two frames, whose lock had the
-// holders was and are. A hold keeps its token when it moves.
-function changes(a: Frame, b: Frame, lock: string, was: Holder[], are: Holder[]): { peer: number; text: string }[] {
+// holders was and are. A hold keeps its token when it moves. If there is doubt, a holder that is
+// no longer listed may still be there.
+function changes(a: Frame, b: Frame, lock: string, was: Holder[], are: Holder[], doubt: boolean): { peer: number; text: string }[] {
   const news: { peer: number; text: string }[] = [];
   const [then, now] = [was, are].map((all) => new Map(all.map((h) => [h.token, h.peer])));
   b.peers.forEach((p, peer) => {
@@ -209,7 +227,9 @@ function changes(a: Frame, b: Frame, lock: string, was: Holder[], are: Holder[])
       tell(then.has(token) ? `has taken over ${lock}, with the same token ${token}.` : `has got ${lock}, with token ${token}.`);
     }
     const ended = was.filter((h) => h.peer === p.name && !now.has(h.token));
-    if (ended.length > 0 && got.length === 0) {
+    if (ended.length > 0 && doubt && p.condition === "dead") {
+      tell(`may or may not hold ${lock} by now.`);
+    } else if (ended.length > 0 && got.length === 0) {
       tell(p.phase === "inside" ? `no longer holds ${lock} with ${list(ended.map((h) => `token ${h.token}`))}.` : `no longer holds ${lock}.`);
     }
     if (p.phase === "waiting" && before.phase === "idle") {

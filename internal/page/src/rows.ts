@@ -8,24 +8,24 @@ export type Age = (time: string) => number;
 
 type Cell = (Node | string)[];
 
-// lockRow shows a lock with all its holders.
-export function lockRow(lock: Lock, age: Age): Row {
-  return { name: lock.name, words: callers(lock), cells: (): Cell[] => [holdersCell(lock, age), waitersCell(lock, "waiter", age)] };
+// lockRow shows a lock with all its holders. Unknown means that it may have holders that it does not list.
+export function lockRow(lock: Lock, age: Age, unknown: boolean): Row {
+  return { name: lock.name, words: callers(lock), cells: (): Cell[] => [holdersCell(lock, age, unknown), waitersCell(lock, "waiter", age)] };
 }
 
 // leaderRow shows who leads, and who would take over.
-export function leaderRow(lock: Lock, age: Age): Row {
-  return { name: lock.name, words: callers(lock), cells: (): Cell[] => [holdersCell(lock, age), waitersCell(lock, "candidate")] };
+export function leaderRow(lock: Lock, age: Age, unknown: boolean): Row {
+  return { name: lock.name, words: callers(lock), cells: (): Cell[] => [holdersCell(lock, age, unknown), waitersCell(lock, "candidate")] };
 }
 
 function callers(lock: Lock): string {
   return [...holders(lock), ...lock.waiters].map((c: Holder | Waiter): string => `${c.peer} ${c.label ?? ""}`).join(" ");
 }
 
-function holdersCell(lock: Lock, age: Age): Cell {
+function holdersCell(lock: Lock, age: Age, unknown: boolean): Cell {
   const all = holders(lock);
   if (all.length === 0) {
-    return [lock.lent ? badge("warn", `perhaps ${lock.lent.peer}, which does not answer`) : badge("warn", "nobody")];
+    return [lock.lent ? badge("warn", `perhaps ${lock.lent.peer}, which does not answer`) : badge("warn", unknown ? "unknown" : "nobody")];
   }
   return [h("ul", { class: "holders" }, ...all.map((holder: Holder): Node => holderLine(holder, age)))];
 }

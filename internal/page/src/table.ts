@@ -41,7 +41,7 @@ export class Table {
       return filter.every((word: string): boolean => text.includes(word));
     });
     this.draw(this.all ? matching : matching.slice(0, few), chosen);
-    this.total.textContent = filter.length > 0 ? `${matching.length} of ${rows.length}` : String(rows.length);
+    this.total.textContent = missing && rows.length === 0 ? "" : filter.length > 0 ? `${matching.length} of ${rows.length}` : String(rows.length);
     this.note.textContent = missing || (rows.length === 0 ? this.none : matching.length === 0 ? "None matches the filter." : "");
     patch(this.more, h("button", { type: "button", class: "more", hidden: matching.length <= few }, this.all ? "Show fewer" : `Show all ${matching.length}`));
     get(`#${this.id} table`).hidden = matching.length === 0;

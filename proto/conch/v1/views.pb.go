@@ -377,7 +377,7 @@ func (x *Warning) GetText() string {
 type Lock struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Holder  *Holder                `protobuf:"bytes,2,opt,name=holder,proto3" json:"holder,omitempty"`   // absent: nobody, as far as is known
+	Holder  *Holder                `protobuf:"bytes,2,opt,name=holder,proto3" json:"holder,omitempty"`   // absent if none is known: see lent, and incomplete of the view
 	Waiters []*Waiter              `protobuf:"bytes,3,rep,name=waiters,proto3" json:"waiters,omitempty"` // in the order in which they get in, as far as is known
 	More    uint32                 `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`      // waiters that are not listed
 	// The peer to which others have lent their votes, if there is no holder among those

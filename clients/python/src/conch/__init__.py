@@ -34,6 +34,7 @@ from ._errors import (
     NoPeer,
     NotAcquired,
     OtherCluster,
+    Silent,
     Taken,
 )
 from ._leaders import Leader
@@ -58,6 +59,7 @@ __all__ = [
     "NoPeer",
     "NotAcquired",
     "OtherCluster",
+    "Silent",
     "Taken",
     "default_addr",
     "now_ns",

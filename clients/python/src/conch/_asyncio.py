@@ -86,11 +86,14 @@ class AsyncConch(BaseConch):
                     raise
 
     async def leader(self, name: str) -> Leader | None:
-        """Return who holds a lock, or None if nobody does, as far as is known."""
+        """Return who holds a lock, or None if nobody does. Raise Silent if that is not known."""
         return await _loop.run_async(functools.partial(_leaders.leader, self._client, name))
 
     async def watch_leader(self, name: str) -> AsyncGenerator[Leader | None, None]:
-        """Yield what `leader` returns, and again whenever it changes. A slow reader skips some."""
+        """Yield what `leader` returns, and again whenever it changes. A slow reader skips some.
+
+        While peers do not answer, it yields the last leader with `silent` set, and never None.
+        """
         feed = _leaders.Feed(self._client, name)
         try:
             while True:

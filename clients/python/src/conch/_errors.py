@@ -49,6 +49,13 @@ class CannotTell(NotAcquired):
     """With wait=0: the other peers did not answer in time, so the lock may be free."""
 
 
+class Silent(ConchError):
+    """Peers do not answer, so it is not known whether the lock is held."""
+
+    code = "unavailable"
+    name = "SILENT"
+
+
 class Lost(ConchError):
     """The hold has ended, or is about to. Stop the work that relies on it.
 

@@ -6,11 +6,11 @@ import asyncio
 import base64
 import os
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ._client import OPEN_TIME, Client
 from ._clock import backoff
-from ._errors import ConchError, is_temporary
+from ._errors import ConchError, Silent, is_temporary
 from ._link import Message
 from ._loop import post, start
 from ._session import Session
@@ -37,13 +37,20 @@ class Leader:
 
 
 def _leader_in(answer: Message) -> Leader | None:
-    for lock in answer.get("view", {}).get("locks", []):
+    """Return the holder in a view of one lock. Raise Silent if there may be one that it lacks."""
+    view = answer.get("view", {})
+    unknown = view.get("incomplete")
+    for lock in view.get("locks", []):
         if holder := lock.get("holder"):
             memo = lock.get("memo", {})
             own = memo.get("noteToken") == holder["token"]
             note = base64.b64decode(memo.get("note", "")) if own else b""
             label, silent = holder.get("label", ""), holder.get("silent", False)
             return Leader(holder["peer"], int(holder["token"]), label, note, silent)
+        if lent := lock.get("lent"):
+            unknown = f"no answer from {lent['peer']}"
+    if unknown:
+        raise Silent(f"cannot tell whether the lock is held: {unknown}")
     return None
 
 
@@ -60,7 +67,7 @@ async def leader(client: Client, lock: str) -> Leader | None:
     try:
         return await _get(client, session, lock)
     except ConchError as error:
-        if not is_temporary(error):
+        if isinstance(error, Silent) or not is_temporary(error):
             raise
         try:
             session = await client.session(other_than=session)
@@ -80,7 +87,12 @@ async def watch(client: Client, lock: str, tell: Callable[[Leader | None], None]
     pauses = backoff(1.0)
 
     def receive(answer: Message) -> None:
-        leader = _leader_in(answer)
+        try:
+            leader = _leader_in(answer)
+        except Silent:
+            if not told or not told[0]:
+                return
+            leader = replace(told[0], silent=True)
         if told != [leader]:
             told[:] = [leader]
             tell(leader)

@@ -44,6 +44,15 @@ export class Live {
     get locks() {
         return this.view?.locks ?? [];
     }
+    get unknown() {
+        return this.view ? this.view.incomplete ?? "" : "no peer has answered yet";
+    }
+    doubt(lock) {
+        if (lock?.lent) {
+            return `${lock.lent.peer} may hold it, and does not answer`;
+        }
+        return this.unknown || (!lock && this.view?.more ? "too many locks are in use to list them all" : "");
+    }
     address() {
         return `live/${encodeURIComponent(this.lock)}`;
     }
@@ -90,7 +99,7 @@ export class Live {
         const lock = this.locks.find((l) => l.name === this.lock);
         const frame = this.frame(lock);
         const last = this.frames[this.frames.length - 1];
-        const news = last ? changes(last, frame, this.lock, this.held, holders(lock)) : [];
+        const news = last ? changes(last, frame, this.lock, this.held, holders(lock), this.doubt(lock) !== "") : [];
         this.held = holders(lock);
         if (last && news.length === 0) {
             this.frames[this.frames.length - 1] = { ...frame, what: last.what, then: last.then, actor: last.actor };
@@ -119,7 +128,7 @@ export class Live {
         const can = this.steers ? peers.map((p, i) => abilities(this.conditions[p.name], String.fromCharCode(97 + i))).join(" ") : "";
         return {
             step: "", what: "The page watches this cluster.", actor: -1, peers, links, messages: [], entries: 0, counted: 0, upkeep: 0, can,
-            verdict: { ok: this.gone === "", text: this.gone || holding(this.lock, lock) },
+            verdict: { ok: this.gone === "", text: this.gone || holding(this.lock, lock, this.doubt(lock), this.silent.size > 0) },
         };
     }
     peer(name, lock) {
@@ -140,7 +149,7 @@ export class Live {
             const whom = waiter.waits_for?.length ? ` It waits for ${list(waiter.waits_for)}.` : "";
             return { name, condition, phase: "waiting", why: `${place(at + 1)} in the queue${waiter.label ? `: ${waiter.label}` : ""}.${whom}` };
         }
-        return { name, condition, phase: "idle", why: reason === undefined ? "It does not want the lock." : `It does not answer: ${reason}.` };
+        return { name, condition, phase: "idle", why: reason !== undefined ? `It does not answer: ${reason}.` : lock || !this.view?.more ? "It does not want the lock." : "The lock is not listed." };
     }
     get act() {
         return this.steers ? (_, step) => this.steer("POST", step) : undefined;
@@ -158,14 +167,17 @@ function abilities(condition = "running", letter) {
     const ops = { running: ["p", "k"], paused: ["q", "k"], dead: ["s"] }[condition];
     return ops.map((op) => op + letter).join(" ");
 }
-function holding(name, lock) {
+function holding(name, lock, unknown, silent) {
     const peers = peersOf(holders(lock));
-    if (peers.length === 0) {
-        return name === "" ? "No lock is in use." : `Nobody holds ${name}.`;
+    if (peers.length > 0) {
+        return `${list(peers)} ${peers.length === 1 ? "holds" : "hold"} ${name}.`;
     }
-    return `${list(peers)} ${peers.length === 1 ? "holds" : "hold"} ${name}.`;
+    if (unknown) {
+        return `Cannot tell whether ${name || "a lock"} is held: ${unknown}.`;
+    }
+    return `${name === "" ? "No lock is in use" : `Nobody holds ${name}`}${silent ? ", as far as is known" : ""}.`;
 }
-function changes(a, b, lock, was, are) {
+function changes(a, b, lock, was, are, doubt) {
     const news = [];
     const [then, now] = [was, are].map((all) => new Map(all.map((h) => [h.token, h.peer])));
     b.peers.forEach((p, peer) => {
@@ -183,7 +195,10 @@ function changes(a, b, lock, was, are) {
             tell(then.has(token) ? `has taken over ${lock}, with the same token ${token}.` : `has got ${lock}, with token ${token}.`);
         }
         const ended = was.filter((h) => h.peer === p.name && !now.has(h.token));
-        if (ended.length > 0 && got.length === 0) {
+        if (ended.length > 0 && doubt && p.condition === "dead") {
+            tell(`may or may not hold ${lock} by now.`);
+        }
+        else if (ended.length > 0 && got.length === 0) {
             tell(p.phase === "inside" ? `no longer holds ${lock} with ${list(ended.map((h) => `token ${h.token}`))}.` : `no longer holds ${lock}.`);
         }
         if (p.phase === "waiting" && before.phase === "idle") {

@@ -38,23 +38,25 @@ export class Overview {
         const words = this.filter.value.toLowerCase().split(/\s+/).filter(Boolean);
         const age = (time) => live.age(time);
         const unlisted = live.view?.more ? `At least ${count(live.view.more, "more lock is", "more locks are")} in use, and not listed.` : "";
+        const unknown = live.unknown && `Locks may be held that are not shown: ${live.unknown}.`;
         const incomplete = live.jobs?.incomplete ? `Jobs or runs may be missing: ${live.jobs.incomplete}.` : "";
         const jobs = [...(live.jobs?.jobs ?? [])].sort((a, b) => urgency(a) - urgency(b));
         const others = live.locks.filter((l) => !isLead(l));
         this.jobs.show(jobs.map((j) => jobRow(j, age)), words, live.lock, live.jobs ? incomplete : "Loading");
-        this.leaders.show(live.locks.filter(isLead).map((l) => leaderRow(l, age)), words, live.lock, "");
-        this.locks.show(others.map((l) => lockRow(l, age)), words, live.lock, unlisted);
+        this.leaders.show(live.locks.filter(isLead).map((l) => leaderRow(l, age, live.unknown !== "")), words, live.lock, live.view ? unknown || unlisted : "Loading");
+        this.locks.show(others.map((l) => lockRow(l, age, live.unknown !== "")), words, live.lock, live.view ? unknown || unlisted : "Loading");
     }
 }
 function health(live) {
     if (live.gone || !live.status) {
         return { tone: live.gone ? "bad" : "warn", text: live.gone || "Loading", troubles: live.gone && live.view ? ["What follows is the last known state."] : [] };
     }
-    const { ready, text } = majority(live.status);
-    const troubles = [];
-    for (const link of live.status.links) {
-        if (link.voter && !link.up) {
-            troubles.push(`Voter ${link.name} is down: ${link.reason ?? "no contact"}.`);
+    const { name, summary, health: { ready, reason, majority, voters } } = live.status;
+    const text = ready ? `Locks can be acquired at ${name}: ${summary}.` : `Peer ${name} is not ready: ${summary}.`;
+    const troubles = ready ? [] : [`${reason}.`];
+    for (const voter of majority ? voters ?? [] : []) {
+        if (!voter.votes && voter.name !== name) {
+            troubles.push(`Voter ${voter.name} ${voter.state === "down" ? "is down" : "has no vote"}: ${voter.reason}.`);
         }
     }
     for (const warning of live.view?.warnings ?? []) {
@@ -67,16 +69,4 @@ function health(live) {
         }
     }
     return { tone: !ready ? "bad" : troubles.length > 0 ? "warn" : "good", text, troubles };
-}
-function majority(s) {
-    let [up, all] = s.voter ? [1, 1] : [0, 0];
-    for (const link of s.links) {
-        up += Number(link.voter && link.up);
-        all += Number(link.voter);
-    }
-    const needed = s.algorithm === "relay" ? Math.floor(all / 2) + 1 : all;
-    const reached = `${up} of ${count(all, "voter")} ${up === 1 ? "is" : "are"} up`;
-    return up >= needed
-        ? { ready: true, text: `Locks can be acquired at ${s.name}: ${reached}.` }
-        : { ready: false, text: `No lock can be acquired at ${s.name}: ${reached}, and ${needed} ${needed === 1 ? "is" : "are"} needed.` };
 }

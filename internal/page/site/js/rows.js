@@ -1,19 +1,19 @@
 import { holders, peersOf } from "./cluster.js";
 import { h } from "./dom.js";
 import { count, duration, list } from "./words.js";
-export function lockRow(lock, age) {
-    return { name: lock.name, words: callers(lock), cells: () => [holdersCell(lock, age), waitersCell(lock, "waiter", age)] };
+export function lockRow(lock, age, unknown) {
+    return { name: lock.name, words: callers(lock), cells: () => [holdersCell(lock, age, unknown), waitersCell(lock, "waiter", age)] };
 }
-export function leaderRow(lock, age) {
-    return { name: lock.name, words: callers(lock), cells: () => [holdersCell(lock, age), waitersCell(lock, "candidate")] };
+export function leaderRow(lock, age, unknown) {
+    return { name: lock.name, words: callers(lock), cells: () => [holdersCell(lock, age, unknown), waitersCell(lock, "candidate")] };
 }
 function callers(lock) {
     return [...holders(lock), ...lock.waiters].map((c) => `${c.peer} ${c.label ?? ""}`).join(" ");
 }
-function holdersCell(lock, age) {
+function holdersCell(lock, age, unknown) {
     const all = holders(lock);
     if (all.length === 0) {
-        return [lock.lent ? badge("warn", `perhaps ${lock.lent.peer}, which does not answer`) : badge("warn", "nobody")];
+        return [lock.lent ? badge("warn", `perhaps ${lock.lent.peer}, which does not answer`) : badge("warn", unknown ? "unknown" : "nobody")];
     }
     return [h("ul", { class: "holders" }, ...all.map((holder) => holderLine(holder, age)))];
 }

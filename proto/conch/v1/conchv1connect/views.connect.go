@@ -76,8 +76,8 @@ type ViewsClient interface {
 	// Watch tells it, and again whenever something has changed, at most 20 times a second.
 	Watch(context.Context, *v1.WatchViewRequest) (ViewsWatchClientStream, error)
 	// Ask asks whoever holds a lock to give way. FAILED_PRECONDITION: nobody holds it, or
-	// with another token; UNAVAILABLE: the holder's peer does not answer. Nobody was asked
-	// then.
+	// with another token; UNAVAILABLE: the holder's peer does not answer, or too few voters
+	// do to tell. Nobody was asked then.
 	Ask(context.Context, *v1.AskRequest) (*v1.AskResponse, error)
 	// End ends a hold: its program is told, and the lock is free when it has left, or
 	// when its lease has ended. Errors as for Ask.
@@ -118,8 +118,8 @@ type ViewsHandler interface {
 	// Watch tells it, and again whenever something has changed, at most 20 times a second.
 	Watch(context.Context, *v1.WatchViewRequest, ViewsWatchServerStream) error
 	// Ask asks whoever holds a lock to give way. FAILED_PRECONDITION: nobody holds it, or
-	// with another token; UNAVAILABLE: the holder's peer does not answer. Nobody was asked
-	// then.
+	// with another token; UNAVAILABLE: the holder's peer does not answer, or too few voters
+	// do to tell. Nobody was asked then.
 	Ask(context.Context, *v1.AskRequest) (*v1.AskResponse, error)
 	// End ends a hold: its program is told, and the lock is free when it has left, or
 	// when its lease has ended. Errors as for Ask.
