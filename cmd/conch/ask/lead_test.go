@@ -3,7 +3,9 @@
 package ask
 
 import (
+	"bufio"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -179,7 +181,7 @@ func TestLeadWaitsForPeer(t *testing.T) {
 	}
 	_ = early.Wait() // Its command has sent it SIGTERM.
 
-	if code := alone.end(); code != exit.NoPeer || strings.Count(alone.err.String(), "waiting up to") != 1 {
-		t.Errorf("if no peer comes: exit code %d\n%s", code, alone.err.String())
+	if code := alone.Wait(); code != exit.NoPeer || strings.Count(alone.Err.String(), "waiting up to") != 1 {
+		t.Errorf("if no peer comes: exit code %d\n%s", code, alone.Err.String())
 	}
 }
