@@ -18,6 +18,16 @@ type journey struct {
 	leases   map[int]time.Time // Each is by the clock of its peer.
 	carriers map[int]bool      // These peers have not let it go.
 	left     bool              // Its program is out. Peers that do not know may still renew it.
+
+	resumed    map[int]bool     // These peers have resumed it.
+	movedFirst bool             // It was downgraded by a peer that had resumed it.
+	grown      map[int]newShare // These peers carry it with too large a share. See checkShare.
+}
+
+// newShare is an event that gives a hold a larger share than it had.
+type newShare struct {
+	pos   history.Pos
+	share algo.Share
 }
 
 // follow takes an event if it is about a hold with a ticket, and reports whether it is.
@@ -43,6 +53,9 @@ func (c *checker) follow(l *lock, t *turn, e *history.Merged) bool {
 	case trace.LetGo:
 		delete(j.carriers, e.Who)
 	case trace.Exit, trace.Lost:
+		if g, ok := j.grown[e.Who]; ok && e.Kind == trace.Exit && !j.left {
+			c.hasGrown(l, j.hold, e.Peer, g)
+		}
 		if j.left = true; j.hold.ended == notYet {
 			l.arrive(j)
 			c.leave(l, &turn{holds: []*hold{j.hold}}, e)
@@ -62,7 +75,10 @@ func (c *checker) depart(l *lock, t *turn, e *history.Merged) *journey {
 		return l.journeys[e.Token]
 	}
 	t.holds = slices.DeleteFunc(t.holds, func(x *hold) bool { return x == h })
-	h.journey = &journey{hold: h, leases: map[int]time.Time{h.who: h.deadline}, carriers: map[int]bool{h.who: true}}
+	h.journey = &journey{
+		hold: h, leases: map[int]time.Time{h.who: h.deadline}, carriers: map[int]bool{h.who: true},
+		resumed: map[int]bool{}, grown: map[int]newShare{},
+	}
 	l.journeys[h.token], l.moving = h.journey, append(l.moving, h.journey)
 	return h.journey
 }
@@ -72,17 +88,58 @@ func (c *checker) carry(l *lock, j *journey, e *history.Merged) {
 	if j.left {
 		return
 	}
+	c.checkShare(l, j, e)
 	if j.hold.ended != notYet {
 		j = c.revive(l, j.hold, e)
 	}
+	if e.Kind == trace.Resume {
+		j.resumed[e.Who] = true
+	}
 	if j.hold.share.Whole() && !e.Share.Whole() {
 		j.hold = c.downgrade(l, new(turn), j.hold, e)
-		j.hold.journey = j
+		j.hold.journey, j.movedFirst = j, j.resumed[e.Who]
 	}
 	j.carriers[e.Who] = true
 	if j.hold.lease(e); e.At.Add(e.Lease).After(j.leases[e.Who]) {
 		j.leases[e.Who] = e.At.Add(e.Lease)
 	}
+}
+
+// checkShare reports a violation if e gives the hold a larger share than it had.
+//
+// There is one exception. A program may try several peers in turn, and downgrade its hold at the
+// last. One of the earlier attempts, for the whole lock, can still be accepted after that. The
+// trace does not number the attempts, so this is a violation only if the program then unlocks at
+// that peer, which shows that it has used the attempt.
+func (c *checker) checkShare(l *lock, j *journey, e *history.Merged) {
+	if e.Kind == trace.Resume {
+		delete(j.grown, e.Who)
+	}
+	switch h := j.hold; {
+	case !h.outgrownBy(e):
+	case !j.movedFirst:
+		c.hasGrown(l, h, e.Peer, newShare{e.Pos, e.Share})
+	case e.Past.Has(h.who, h.index):
+		j.grown[e.Who] = newShare{e.Pos, e.Share}
+	}
+}
+
+// outgrownBy reports whether a resume or an extend takes more than the hold's share, or a share of
+// another limit.
+func (h *hold) outgrownBy(e *history.Merged) bool {
+	if h.share.Whole() || e.Kind == trace.Extend && e.Share == (algo.Share{}) {
+		return false
+	}
+	return e.Share.Of != h.share.Of || e.Share.Take > h.share.Take
+}
+
+func (c *checker) hasGrown(l *lock, h *hold, peer algo.PeerName, g newShare) {
+	now := "the whole lock"
+	if !g.share.Whole() {
+		now = "share " + g.share.String()
+	}
+	c.violation(exclusion, l.name, []history.Pos{h.enter, g.pos},
+		"%s goes on with token %d and %s, but that hold had share %s: a share cannot grow", peer, h.token, now, h.share)
 }
 
 // revive goes on with a hold whose leases seemed to have run out. From e on, it is compared

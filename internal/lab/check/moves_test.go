@@ -1,6 +1,8 @@
 package check
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/algo"
@@ -90,6 +92,51 @@ func TestMoves(t *testing.T) {
 	}
 }
 
+// A hold that moves cannot get more of its lock than it had.
+func TestMovedShareDoesNotGrow(t *testing.T) {
+	whole, third := algo.Share{}, algo.Share{Take: 1, Of: 3}
+	as := func(peer algo.PeerName, kind trace.Kind, share algo.Share) trace.Event {
+		return trace.Event{Peer: peer, Kind: kind, Token: 7, Share: share, Lease: lease}
+	}
+	end := func(peer algo.PeerName, kind trace.Kind) trace.Event {
+		return trace.Event{Peer: peer, Kind: kind, Token: 7}
+	}
+	const resume, downgrade = trace.Resume, trace.Extend
+	for name, c := range map[string]struct {
+		entered algo.Share
+		then    []trace.Event
+		want    Verdict
+	}{
+		"the same share":                      {third, []trace.Event{as("b", resume, third), end("b", trace.Exit)}, True},
+		"a downgrade by moving":               {whole, []trace.Event{as("b", resume, third), end("b", trace.Exit)}, True},
+		"the whole lock":                      {third, []trace.Event{as("b", resume, whole), end("b", trace.LetGo)}, False},
+		"more parts":                          {third, []trace.Event{as("b", resume, algo.Share{Take: 2, Of: 3}), end("b", trace.Exit)}, False},
+		"another limit":                       {third, []trace.Event{as("b", resume, algo.Share{Take: 1, Of: 2}), end("b", trace.Exit)}, False},
+		"more parts later":                    {third, []trace.Event{as("b", resume, third), as("b", downgrade, algo.Share{Take: 2, Of: 3}), end("b", trace.Exit)}, False},
+		"after a downgrade":                   {whole, []trace.Event{as("a", downgrade, third), as("b", resume, whole), end("b", trace.LetGo)}, False},
+		"after two moves":                     {whole, []trace.Event{as("b", resume, third), as("c", resume, whole), end("c", trace.Exit)}, False},
+		"an earlier attempt is accepted late": {whole, []trace.Event{as("b", resume, third), as("c", resume, whole), end("c", trace.LetGo), end("b", trace.Exit)}, True},
+		"and replaced by a later one":         {whole, []trace.Event{as("b", resume, third), as("c", resume, whole), end("c", trace.LetGo), as("c", resume, third), end("c", trace.Exit)}, True},
+	} {
+		s := newScene(true, nil)
+		s.event("a", trace.Event{Kind: trace.Request, Share: c.entered})
+		s.event("a", as("a", trace.Enter, c.entered))
+		s.event("a", end("a", trace.Ticket))
+		last := algo.PeerName("a")
+		for _, e := range c.then {
+			if e.Peer != last {
+				s.message(last, e.Peer, lease/100)
+			}
+			s.event(e.Peer, e)
+			last = e.Peer
+		}
+		r := texts(s.run).run()
+		if r.Verdict != c.want || c.want == False && !strings.Contains(fmt.Sprint(r.Findings), "cannot grow") {
+			t.Errorf("%s: the verdict is %s, want %s: %v", name, r.Verdict, c.want, r.Findings)
+		}
+	}
+}
+
 func TestMistakesOfMoves(t *testing.T) {
 	for _, m := range []struct{ what, in, old, new string }{
 		{"letting go ends a hold", "checker.follow", "case trace.LetGo:\n\t\tdelete(j.carriers, e.Who)\n\tcase trace.Exit,", "case trace.LetGo, trace.Exit,"},
@@ -99,8 +146,12 @@ func TestMistakesOfMoves(t *testing.T) {
 		{"a late renewal revives a hold that has left", "checker.follow", "if j.left = true; j.hold", "if j.hold"},
 		{"a hold that is not resumed is compared with nobody", "checker.strand", "j.hold.endIndex = math.MaxUint64\n\tc.end(l, new(turn), j.hold, how, nil)", "j.hold.endIndex, j.hold.pairs = math.MaxUint64, nil\n\tc.end(l, new(turn), j.hold, how, nil)"},
 		{"any token can be resumed", "checker.depart", "!e.Past.Blind &&", "false &&"},
+		{"a share may grow with a move", "checker.carry", "c.checkShare(l, j, e)", ""},
+		{"a moved hold may take more parts", "hold.outgrownBy", " || e.Share.Take > h.share.Take", ""},
+		{"a share may grow after two moves", "checker.follow", "e.Kind == trace.Exit && !j.left", "false"},
+		{"an attempt that is accepted late is a violation", "checker.checkShare", "case !j.movedFirst:", "case true:"},
 		{"a hold ends at the peer where it entered", "checker.end", "e.Pos, e.Who, e.Index", "e.Pos, h.who, e.Index"},
 	} {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "TestMoves", "1m")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "TestMove", "1m")
 	}
 }
