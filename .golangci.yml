@@ -69,9 +69,18 @@ linters:
           list-mode: lax
           files:
             - "!$test"
-            - "${base-path}/internal/lab/{check,compare,history,report,sim}/**"
+            - "${base-path}/internal/lab/{check,compare,report,sim}/**"
             - "${base-path}/internal/trace/**"
           deny: [pkg: github.com/conchlock/conch/algo/]
+        # All other tools of the laboratory read traces through history, so it needs none of them.
+        history-only-reads:
+          list-mode: strict
+          files: ["!$test", "${base-path}/internal/lab/history/**"]
+          allow:
+            - $gostd
+            - github.com/conchlock/conch/algo$
+            - github.com/conchlock/conch/internal/plain
+            - github.com/conchlock/conch/internal/trace
         # The library runs without the code that plays and judges runs.
         lab-is-no-part-of-a-peer:
           list-mode: lax

@@ -28,7 +28,7 @@ type lane struct {
 	messages int // that it has sent
 	last     string
 	asks     bool
-	holds    []trace.Event // the tokens and shares of those inside: several if they share the lock
+	holds    []*history.Stay // several if they share the lock
 }
 
 // span is what a peer does from a moment on.
@@ -58,7 +58,7 @@ func newLanes(m *history.Merger) *lanes {
 	for _, name := range m.Peers() {
 		l.peers = append(l.peers, &lane{name: string(name)})
 	}
-	for e := range m.Events() {
+	for e, c := range history.Holds(m.Events()) {
 		if e.At.After(l.end) {
 			l.end = e.At
 		}
@@ -66,12 +66,16 @@ func newLanes(m *history.Merger) *lanes {
 		if e.Kind == trace.Send {
 			p.messages++
 		}
+		p.holds = slices.DeleteFunc(p.holds, func(s *history.Stay) bool { return slices.Contains(c.Left, s) })
+		if c.Began != nil && e.Lock == cluster.Lock {
+			p.holds = append(p.holds, c.Began)
+		}
 		next, text := idle, ""
 		switch {
 		case e.Kind == trace.Crash:
-			next, text, p.asks, p.holds = down, "killed", false, nil
+			next, text, p.asks = down, "killed", false
 		case e.Kind == trace.Start:
-			p.asks, p.holds = false, nil
+			p.asks = false
 		case e.Lock != cluster.Lock:
 			continue
 		case e.Kind == trace.Request:
@@ -80,15 +84,11 @@ func newLanes(m *history.Merger) *lanes {
 				l.begin = e.At
 			}
 		case e.Kind == trace.Enter:
-			p.asks, p.holds = false, append(p.holds, trace.Event{Token: e.Token, Share: e.Share})
+			p.asks = false
 			p.entries++
-		case e.Kind == trace.Resume:
-			p.holds = append(p.holds, trace.Event{Token: e.Token, Share: e.Share})
-		case e.Kind == trace.Exit || e.Kind == trace.Lost || e.Kind == trace.LetGo:
-			p.holds = slices.DeleteFunc(p.holds, func(x trace.Event) bool { return x.Token == e.Token })
 		case e.Kind == trace.Cancel:
 			p.asks = false
-		default:
+		case c.Began == nil && len(c.Left) == 0:
 			continue
 		}
 		if p.asks {

@@ -2,6 +2,7 @@ package export
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -32,8 +33,8 @@ func Perfetto(w io.Writer, m *history.Merger, begin time.Time) error {
 		p.write(event{Name: "process_sort_index", Phase: "M", PID: i + 1, Args: map[string]any{"sort_index": i}})
 		p.write(event{Name: "thread_name", Phase: "M", PID: i + 1, TID: stepTrack, Args: map[string]any{"name": "steps"}})
 	}
-	for e := range m.Events() {
-		p.add(e)
+	for e, c := range history.Holds(m.Events()) {
+		p.add(e, c)
 		if p.err != nil {
 			return p.err
 		}
@@ -102,10 +103,9 @@ type step struct {
 // holding is a track of a lock at one peer. Holds that share the lock have one each.
 type holding struct {
 	tid            int
-	waits, holds   bool
+	waits          bool
+	stay           *history.Stay // It is nil while nobody holds the lock on this track.
 	since, entered time.Time
-	token          algo.Token
-	share          algo.Share
 }
 
 func (p *perfetto) micros(at time.Time) float64 { return float64(at.Sub(p.begin)) / 1e3 }
@@ -128,17 +128,13 @@ func (p *perfetto) write(e event) {
 }
 
 // add takes an event.
-func (p *perfetto) add(e *history.Merged) {
+func (p *perfetto) add(e *history.Merged, c history.Change) {
 	a := p.peers[e.Who]
 	p.stepOn(a, e)
 	a.last = e.At
 	switch e.Kind {
-	case trace.Request, trace.Enter, trace.Exit, trace.Lost, trace.Cancel, trace.LetGo, trace.Resume:
-		p.lock(a, e)
-	case trace.Extend:
-		if e.Share != (algo.Share{}) {
-			p.lock(a, e)
-		}
+	case trace.Request, trace.Cancel, trace.Enter, trace.Extend, trace.Exit, trace.Lost, trace.LetGo, trace.Resume:
+		p.lock(a, e, c)
 	case trace.Receive:
 		if e.Sent != nil {
 			p.flow(e)
@@ -220,53 +216,75 @@ func (p *perfetto) flow(e *history.Merged) {
 }
 
 // lock follows a peer's waiting and holding.
-func (p *perfetto) lock(a *actor, e *history.Merged) {
-	h := p.track(a, e)
-	switch e.Kind {
-	case trace.Request:
-		p.endWait(a, h, e.At, "by another request")
-		h.waits, h.since = true, e.At
-	case trace.Cancel:
-		p.endWait(a, h, e.At, "it gave up")
-	case trace.Enter:
-		p.endWait(a, h, e.At, "it entered")
-		p.endHold(a, h, e.At, "by another entry")
-		h.holds, h.entered, h.token, h.share = true, e.At, e.Token, e.Share
-	case trace.Extend:
-		p.endHold(a, h, e.At, "it let others in")
-		h.holds, h.entered, h.token, h.share = true, e.At, e.Token, e.Share
-	case trace.Exit:
-		p.endHold(a, h, e.At, "it left")
-	case trace.Resume:
-		h.holds, h.entered, h.token, h.share = true, e.At, e.Token, e.Share
-	case trace.Lost:
-		if h.token == e.Token { // Otherwise it was let go before.
-			p.endHold(a, h, e.At, "it was lost")
-		}
-	case trace.LetGo:
-		if h.token == e.Token {
-			p.endHold(a, h, e.At, "it was let go")
+func (p *perfetto) lock(a *actor, e *history.Merged, c history.Change) {
+	var h *holding // The event is drawn on this track.
+	if how := endOfWait(e.Kind); how != "" {
+		h = p.trackOfRequest(a, e.Lock)
+		p.endWait(a, h, e.At, how)
+		if e.Kind == trace.Request {
+			h.waits, h.since = true, e.At
 		}
 	}
+	for _, track := range a.locks[e.Lock] {
+		if slices.Contains(c.Left, track.stay) {
+			p.endHold(a, track, e.At, endOfStay(e.Kind))
+			h = cmp.Or(h, track)
+		}
+	}
+	if c.Began == nil {
+		return
+	}
+	if h == nil || h.stay != nil {
+		h = p.track(a, e.Lock, func(h *holding) bool { return h.stay == nil && !h.waits })
+	}
+	h.stay, h.entered = c.Began, e.At
 }
 
-// track returns the track that an event belongs to: the one of the hold with its token, or of the
-// request, or one on which nobody shares the lock.
-func (p *perfetto) track(a *actor, e *history.Merged) *holding {
-	tracks := a.locks[e.Lock]
-	asks := e.Kind == trace.Request || e.Kind == trace.Cancel || e.Kind == trace.Enter
-	at := slices.IndexFunc(tracks, func(h *holding) bool { return asks && h.waits || !asks && h.holds && h.token == e.Token })
-	if e.Kind == trace.Resume {
-		at = slices.IndexFunc(tracks, func(h *holding) bool { return !h.holds && !h.waits })
-	} else if at < 0 {
-		at = slices.IndexFunc(tracks, func(h *holding) bool { return !asks || !h.holds || h.share.Whole() })
+// endOfWait says how an event of this kind ends a wait, or returns "" if it does not.
+func endOfWait(k trace.Kind) string {
+	switch k {
+	case trace.Request:
+		return "by another request"
+	case trace.Cancel:
+		return "it gave up"
+	case trace.Enter:
+		return "it entered"
 	}
-	if at >= 0 {
+	return ""
+}
+
+// endOfStay says how an event of this kind has ended a stay.
+func endOfStay(k trace.Kind) string {
+	switch k {
+	case trace.Enter:
+		return "by another entry"
+	case trace.Extend:
+		return "it let others in"
+	case trace.Exit:
+		return "it left"
+	case trace.Lost:
+		return "it was lost"
+	}
+	return "it was let go"
+}
+
+// trackOfRequest returns the track on which the peer waits, or else one on which nobody shares the lock.
+func (p *perfetto) trackOfRequest(a *actor, lock string) *holding {
+	if at := slices.IndexFunc(a.locks[lock], func(h *holding) bool { return h.waits }); at >= 0 {
+		return a.locks[lock][at]
+	}
+	return p.track(a, lock, func(h *holding) bool { return h.stay == nil || h.stay.Share.Whole() })
+}
+
+// track returns the first track of a lock that fits, or a new one.
+func (p *perfetto) track(a *actor, lock string, fits func(*holding) bool) *holding {
+	tracks := a.locks[lock]
+	if at := slices.IndexFunc(tracks, fits); at >= 0 {
 		return tracks[at]
 	}
 	h := &holding{tid: stepTrack + 1 + len(a.all)}
-	a.locks[e.Lock], a.all = append(tracks, h), append(a.all, h)
-	name := fmt.Sprintf("lock %q", e.Lock)
+	a.locks[lock], a.all = append(tracks, h), append(a.all, h)
+	name := fmt.Sprintf("lock %q", lock)
 	if len(tracks) > 0 {
 		name += fmt.Sprintf(", holder %d", len(tracks)+1)
 	}
@@ -282,12 +300,12 @@ func (p *perfetto) endWait(a *actor, h *holding, at time.Time, how string) {
 }
 
 func (p *perfetto) endHold(a *actor, h *holding, at time.Time, how string) {
-	if h.holds {
-		h.holds = false
-		name, args := fmt.Sprintf("holds, token %d", h.token), map[string]any{"ended": how, "token": uint64(h.token)}
-		if !h.share.Whole() {
-			name = fmt.Sprintf("shares, token %d", h.token)
-			args["share"] = trace.Portion(h.share)
+	if s := h.stay; s != nil {
+		h.stay = nil
+		name, args := fmt.Sprintf("holds, token %d", s.Token), map[string]any{"ended": how, "token": uint64(s.Token)}
+		if !s.Share.Whole() {
+			name = fmt.Sprintf("shares, token %d", s.Token)
+			args["share"] = trace.Portion(s.Share)
 		}
 		p.slice(a, h, name, h.entered, at, args)
 	}

@@ -70,6 +70,8 @@ func (r *run) entryRow(e *entry) []document.Text {
 		row[5], row[8] = say(wording.Milliseconds(e.endedAt.Sub(e.at))), say("let go, ", r.line(e.endPos, false))
 	case e.how == trace.Enter:
 		row[8] = say("before ", r.line(e.endPos, false))
+	case e.how == trace.Stop:
+		row[8] = say("stopped inside, ", r.line(e.endPos, false))
 	case e.how == trace.Start:
 		row[8] = say("killed; back at ", r.line(e.endPos, false))
 	default:

@@ -19,8 +19,8 @@ func Explain(dir, lock string, k int) (s *story.Story, path *story.Path, problem
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	all := &scan{locks: map[string]*scannedLock{}}
-	for e := range m.Events() {
+	all := &scan{locks: map[string]*scannedLock{}, entries: map[*history.Hold]*entry{}}
+	for e, c := range history.Holds(m.Events()) {
 		all.seq++
 		switch {
 		case e.Lock != "" && lock != "" && e.Lock != lock:
@@ -28,7 +28,8 @@ func Explain(dir, lock string, k int) (s *story.Story, path *story.Path, problem
 		case e.Lock != "":
 			all.lock(e.Lock)
 		}
-		all.hold(e)
+		all.request(e)
+		all.hold(e, c)
 	}
 	if problems := m.Problems(); len(problems) > 0 {
 		problem = problems[0]

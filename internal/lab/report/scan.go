@@ -18,13 +18,14 @@ type scan struct {
 	peers    []algo.PeerName
 	begin    time.Time // the first event, by the clocks
 	locks    map[string]*scannedLock
-	contacts []string           // the first few of the lines in which a peer was connected to another
-	joins    []string           // the first few of the lines in which a peer found another by gossip
-	files    map[string]*extent // what there is to refer to
-	seq      int                // how many events there were
-	end      time.Time          // the last event, by the clocks
-	downs    []span             // the times in which peers were down; without an end if they were not started again
-	lives    map[int]*life      // of each peer
+	contacts []string                 // the first few of the lines in which a peer was connected to another
+	joins    []string                 // the first few of the lines in which a peer found another by gossip
+	files    map[string]*extent       // what there is to refer to
+	seq      int                      // how many events there were
+	end      time.Time                // the last event, by the clocks
+	downs    []span                   // the times in which peers were down; without an end if they were not started again
+	lives    map[int]*life            // of each peer
+	entries  map[*history.Hold]*entry // of the holds that are not over
 }
 
 // life is what is known of a peer so far.
@@ -59,16 +60,13 @@ const tornMax = 10_000
 
 // scannedLock is what happened to one lock.
 type scannedLock struct {
-	tickets map[algo.Token]*entry // These entries may move. They are inside at their latest carrier.
-
 	name    string
 	entries []*entry // by token
 	kinds   []*kind  // in the order of their first messages
 
 	unmet []span // the requests that did not lead to an entry
 
-	requests map[int]wish     // of each peer, the request that is open
-	inside   map[int][]*entry // of each peer, the holds that last: several if they share the lock
+	requests map[int]wish // of each peer, the request that is open
 }
 
 // entry is one entry. Places in the run (asked, entered, ended, oldest) are numbers of
@@ -117,15 +115,19 @@ type wish struct {
 
 // scanRun reads a run.
 func scanRun(m *history.Merger) *scan {
-	s := &scan{peers: m.Peers(), locks: map[string]*scannedLock{}, files: map[string]*extent{}, lives: map[int]*life{}}
-	for e := range m.Events() {
+	s := &scan{peers: m.Peers(), locks: map[string]*scannedLock{}, files: map[string]*extent{}, lives: map[int]*life{}, entries: map[*history.Hold]*entry{}}
+	for e, c := range history.Holds(m.Events()) {
 		s.event(e)
+		s.request(e)
+		s.hold(e, c)
 		s.live(e)
 	}
 	for _, l := range s.locks {
 		for who, name := range s.peers {
 			l.giveUp(who, name, s.end)
-			for _, e := range l.inside[who] {
+		}
+		for _, e := range l.entries {
+			if e.ended == 0 {
 				e.endedAt = s.end
 			}
 		}
@@ -152,7 +154,6 @@ func (s *scan) event(e *history.Merged) {
 		s.files[name] = &extent{torn: map[int]bool{}}
 	}
 	s.files[name].see(e.Pos.Line)
-	s.hold(e)
 	switch e.Kind {
 	case trace.LinkUp:
 		if len(s.contacts) < contactsMax {
@@ -169,22 +170,40 @@ func (s *scan) event(e *history.Merged) {
 	}
 }
 
-// hold takes note of requests, and of holds and their ends.
-func (s *scan) hold(e *history.Merged) {
+// request takes note of requests, and of those that end without an entry.
+func (s *scan) request(e *history.Merged) {
 	switch e.Kind {
 	case trace.Start, trace.Crash:
 		for _, l := range s.locks {
 			l.giveUp(e.Who, e.Peer, e.At)
-			l.end(s.seq, e)
 		}
 	case trace.Request:
 		s.lock(e.Lock).requests[e.Who] = wish{s.seq, e.At.Add(-e.Waited), e.Pos, e.Stamp().String()}
 	case trace.Cancel:
 		s.lock(e.Lock).giveUp(e.Who, e.Peer, e.At)
+	}
+}
+
+// hold takes note of entries, and of the ends of their holds.
+func (s *scan) hold(e *history.Merged, c history.Change) {
+	if e.Kind.HasToken() {
+		s.lock(e.Lock) // A trace may have no more of a lock than the end of a hold.
+	}
+	for _, h := range c.Ended {
+		if x := s.entries[h]; x != nil {
+			x.ended, x.endedAt, x.how, x.endPos = s.seq, e.At, e.Kind, e.Pos
+		}
+		if h.Over {
+			delete(s.entries, h)
+		}
+	}
+	switch e.Kind {
 	case trace.Enter:
-		s.lock(e.Lock).enter(s.seq, e)
-	case trace.Exit, trace.Lost, trace.Ticket, trace.LetGo, trace.Resume:
-		s.lock(e.Lock).follow(s.seq, e)
+		s.entries[c.Began.Hold] = s.lock(e.Lock).enter(s.seq, e)
+	case trace.Resume:
+		if x := s.entries[c.Began.Hold]; x != nil {
+			x.ended, x.endedAt, x.how = 0, time.Time{}, ""
+		}
 	}
 }
 
@@ -220,12 +239,8 @@ func (l *scannedLock) giveUp(who int, peer algo.PeerName, at time.Time) {
 	}
 }
 
-// enter begins a hold with an event. If the peer's last one has no end in the
-// record, that was before this.
-func (l *scannedLock) enter(seq int, e *history.Merged) {
-	if e.Share.Whole() {
-		l.end(seq, e)
-	}
+// enter adds the entry of an event, and ends its peer's request.
+func (l *scannedLock) enter(seq int, e *history.Merged) *entry {
 	from := l.requests[e.Who]
 	delete(l.requests, e.Who)
 	x := &entry{peer: e.Peer, token: e.Token, lowest: cmp.Or(e.Lowest, e.Token), share: e.Share, stamp: from.stamp, asked: from.seq, askedAt: from.at, askedPos: from.pos, entered: seq, at: e.At, pos: e.Pos}
@@ -238,47 +253,13 @@ func (l *scannedLock) enter(seq int, e *history.Merged) {
 		}
 	}
 	l.entries = append(l.entries, x)
-	l.inside[e.Who] = append(l.inside[e.Who], x)
-}
-
-// follow takes an event with which one hold gets a ticket, moves or ends.
-func (l *scannedLock) follow(seq int, e *history.Merged) {
-	named := func(x *entry) bool { return x.token == e.Token }
-	here := slices.IndexFunc(l.inside[e.Who], named)
-	switch x := l.tickets[e.Token]; {
-	case e.Kind == trace.Ticket && here >= 0:
-		l.tickets[e.Token] = l.inside[e.Who][here]
-	case x == nil && (e.Kind == trace.Exit || e.Kind == trace.Lost):
-		l.end(seq, e)
-	case x == nil, x.how == trace.Exit, x.how == trace.Lost, e.Kind == trace.LetGo && here < 0:
-	default:
-		for who, inside := range l.inside {
-			l.inside[who] = slices.DeleteFunc(inside, named)
-		}
-		x.ended, x.endedAt, x.how, x.endPos = seq, e.At, e.Kind, e.Pos
-		if e.Kind == trace.Resume {
-			x.ended, x.endedAt, x.how = 0, time.Time{}, ""
-			l.inside[e.Who] = append(l.inside[e.Who], x)
-		}
-	}
-}
-
-// end ends holds of a peer with an event, if it has any: the one with the token, or all.
-func (l *scannedLock) end(seq int, e *history.Merged) {
-	one := e.Kind == trace.Exit || e.Kind == trace.Lost
-	l.inside[e.Who] = slices.DeleteFunc(l.inside[e.Who], func(x *entry) bool {
-		if one && x.token != e.Token && len(l.inside[e.Who]) > 1 {
-			return false
-		}
-		x.ended, x.endedAt, x.how, x.endPos = seq, e.At, e.Kind, e.Pos
-		return true
-	})
+	return x
 }
 
 func (s *scan) lock(name string) *scannedLock {
 	l := s.locks[name]
 	if l == nil {
-		l = &scannedLock{name: name, requests: map[int]wish{}, inside: map[int][]*entry{}, tickets: map[algo.Token]*entry{}}
+		l = &scannedLock{name: name, requests: map[int]wish{}}
 		s.locks[name] = l
 	}
 	return l

@@ -32,8 +32,14 @@ type peer struct {
 	step    *step
 	begun   bool
 	waiting *bar
-	holding []*bar // one, or several that share the lock
+	holding []stay // one, or several that share the lock
 	away    *bar   // down or unborn
+}
+
+// stay is the bar of a stay that lasts.
+type stay struct {
+	of *history.Stay
+	*bar
 }
 
 // flight is a message that has not arrived yet.
@@ -70,7 +76,7 @@ func (c *collector) who(name algo.PeerName) int {
 }
 
 // add takes an event.
-func (c *collector) add(e *history.Merged) {
+func (c *collector) add(e *history.Merged, change history.Change) {
 	if e.Lock != "" {
 		c.locks[e.Lock] = true
 		c.t.lock = cmp.Or(c.t.lock, e.Lock)
@@ -94,7 +100,7 @@ func (c *collector) add(e *history.Merged) {
 		c.until = p.at
 	}
 	st := c.step(p, e, ofPeer)
-	shown, inside := c.show(p, st, e, told), c.within(st.at, told)
+	shown, inside := c.show(p, st, e, change, told), c.within(st.at, told)
 	st.told = st.told || told && shown
 	if shown && inside && !st.drawn {
 		st.drawn = true
@@ -138,36 +144,23 @@ func (c *collector) step(p *peer, e *history.Merged, apart bool) *step {
 }
 
 // show takes down what an event shows, if anything.
-func (c *collector) show(p *peer, st *step, e *history.Merged, told bool) bool {
+func (c *collector) show(p *peer, st *step, e *history.Merged, change history.Change, told bool) bool {
 	at := edge{st, st.at}
 	switch e.Kind {
 	case trace.Request:
 		c.open(&p.waiting, waiting, at)
-	case trace.Cancel:
+	case trace.Cancel, trace.Enter:
 		c.close(&p.waiting, at, false)
-	case trace.Enter:
-		c.close(&p.waiting, at, false)
-		c.enter(p, at, e.Token, e.Share)
 	case trace.Extend:
 		if e.Share == (algo.Share{}) {
 			return false
 		}
-		c.leave(p, at, e.Token, false)
-		c.enter(p, at, e.Token, e.Share)
-	case trace.Resume:
-		c.enter(p, at, e.Token, e.Share)
-	case trace.Exit:
-		c.leave(p, at, e.Token, false)
-	case trace.Lost, trace.LetGo: // A hold that may have moved can have ended here before.
-		if slices.ContainsFunc(p.holding, func(b *bar) bool { return b.token == e.Token }) {
-			c.leave(p, at, e.Token, e.Kind == trace.Lost)
-		}
+	case trace.Resume, trace.Exit, trace.Lost, trace.LetGo:
 	case trace.Stop, trace.Crash:
 		c.close(&p.waiting, at, false)
-		c.leaveAll(p, at, e.Kind == trace.Crash)
 		c.open(&p.away, down, at)
 	case trace.Start:
-		return c.start(p, st, e)
+		return c.start(p, st, e, change)
 	case trace.Send:
 		return c.send(st, e, told)
 	case trace.Receive:
@@ -177,6 +170,7 @@ func (c *collector) show(p *peer, st *step, e *history.Merged, told bool) bool {
 	default:
 		return false
 	}
+	c.follow(p, at, change, e.Kind == trace.Lost || e.Kind == trace.Crash)
 	p.begun = true
 	st.marks = append(st.marks, mark{kind: e.Kind, token: e.Token, share: e.Share})
 	return true
@@ -184,13 +178,13 @@ func (c *collector) show(p *peer, st *step, e *history.Merged, told bool) bool {
 
 // start takes the beginning of an incarnation. If nothing says how the one
 // before ended, that was after its last step.
-func (c *collector) start(p *peer, st *step, e *history.Merged) bool {
+func (c *collector) start(p *peer, st *step, e *history.Merged, change history.Change) bool {
 	at := edge{st, st.at}
 	if !p.begun {
 		p.away = &bar{kind: unborn, who: e.Who}
 	} else if p.away == nil {
 		c.close(&p.waiting, at, false)
-		c.leaveAll(p, at, true)
+		c.follow(p, at, change, true)
 		c.open(&p.away, down, at)
 	}
 	st.marks = append(st.marks, mark{kind: trace.Start, again: p.begun})
@@ -199,32 +193,21 @@ func (c *collector) start(p *peer, st *step, e *history.Merged) bool {
 	return true
 }
 
-// enter begins a hold. One of the whole lock ends what has no end at this peer; one that shares it
-// gets a slot beside the others.
-func (c *collector) enter(p *peer, at edge, token algo.Token, share algo.Share) {
-	if share.Whole() {
-		c.leaveAll(p, at, false)
-	}
-	b := &bar{kind: holding, who: at.step.who, from: at, token: token, share: share}
-	for slices.ContainsFunc(p.holding, func(other *bar) bool { return other.slot == b.slot }) {
-		b.slot++
-	}
-	p.holding = append(p.holding, b)
-}
-
-// leave ends the hold with a token or, if there is none, the first.
-func (c *collector) leave(p *peer, at edge, token algo.Token, broken bool) {
-	if len(p.holding) == 0 {
-		return
-	}
-	i := max(0, slices.IndexFunc(p.holding, func(b *bar) bool { return b.token == token }))
-	c.close(&p.holding[i], at, broken)
-	p.holding = slices.Delete(p.holding, i, i+1)
-}
-
-func (c *collector) leaveAll(p *peer, at edge, broken bool) {
-	for len(p.holding) > 0 {
-		c.leave(p, at, 0, broken)
+// follow ends and begins the bars of stays. A new one gets a slot beside those that last.
+func (c *collector) follow(p *peer, at edge, change history.Change, broken bool) {
+	p.holding = slices.DeleteFunc(p.holding, func(s stay) bool {
+		left := slices.Contains(change.Left, s.of)
+		if left {
+			c.close(&s.bar, at, broken)
+		}
+		return left
+	})
+	if s := change.Began; s != nil {
+		b := &bar{kind: holding, who: at.step.who, from: at, token: s.Token, share: s.Share}
+		for slices.ContainsFunc(p.holding, func(other stay) bool { return other.slot == b.slot }) {
+			b.slot++
+		}
+		p.holding = append(p.holding, stay{s, b})
 	}
 }
 
@@ -313,7 +296,10 @@ func (c *collector) drop(e *history.Merged) bool {
 // the end.
 func (c *collector) finish() *Timeline {
 	for _, p := range c.peers {
-		for _, b := range append(p.holding, p.waiting, p.away) {
+		for _, s := range p.holding {
+			c.keep(s.bar)
+		}
+		for _, b := range []*bar{p.waiting, p.away} {
 			if b != nil {
 				c.keep(b)
 			}

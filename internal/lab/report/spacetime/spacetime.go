@@ -179,8 +179,8 @@ func Collect(m *history.Merger, o Options) (*Timeline, error) {
 		o.Most = MostDefault
 	}
 	c := newCollector(m.Peers(), o)
-	for e := range m.Events() {
-		c.add(e)
+	for e, change := range history.Holds(m.Events()) {
+		c.add(e, change)
 	}
 	if err := c.whichLock(); err != nil {
 		return nil, err

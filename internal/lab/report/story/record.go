@@ -21,10 +21,8 @@ type Stories struct {
 	lock    string
 	entries []*node         // by token
 	ends    map[*node]*node // of an entry: the exit, the loss, or what tells of the death of its peer
-	inside  map[int][]*node // by peer: the entries that have not ended yet
 	kept    map[*node]*node // of an entry: the extend that let others in beside it
-
-	tickets map[algo.Token]*node // These entries may move. They are inside at their latest carrier.
+	begins  map[*node]*node // of an exit, a loss or a downgrade: the entry
 }
 
 // record is a run: all locks share it.
@@ -114,39 +112,30 @@ func Choose(known []string, lock string) (string, error) {
 func CollectAll(events iter.Seq[*history.Merged], lock string) []*Stories {
 	r := &record{sends: map[trace.MessageID]*node{}, receipts: map[trace.MessageID]*node{}, peers: map[algo.PeerName]*peer{}}
 	all := map[string]*Stories{}
-	for e := range events {
+	entries := map[*history.Hold]*node{}
+	for e, c := range history.Holds(events) {
 		if lock != "" && e.Lock != "" && e.Lock != lock {
 			continue
 		}
 		s := all[e.Lock]
 		if s == nil && e.Lock != "" {
-			s = &Stories{record: r, lock: e.Lock, ends: map[*node]*node{}, inside: map[int][]*node{}, kept: map[*node]*node{}, tickets: map[algo.Token]*node{}}
+			s = &Stories{record: r, lock: e.Lock, ends: map[*node]*node{}, kept: map[*node]*node{}, begins: map[*node]*node{}}
 			all[e.Lock] = s
 		}
 		n := r.add(e)
-		switch e.Kind {
-		case trace.Crash, trace.Start:
-			for _, s := range all {
-				s.end(n)
+		for _, stay := range c.Left {
+			all[stay.Lock].begins[n] = entries[stay.Hold]
+		}
+		for _, h := range c.Ended {
+			// A later entry shows that the end is missing, and not when it was.
+			if enter := entries[h]; enter != nil && e.Kind != trace.Enter {
+				all[h.Lock].ends[enter], all[h.Lock].begins[n] = n, enter
 			}
-		case trace.Exit, trace.Lost, trace.LetGo:
-			s.leave(n)
-		case trace.Ticket:
-			if i := s.about(n); i >= 0 {
-				s.tickets[n.Token] = s.inside[n.who][i]
-			}
-		case trace.Resume:
-			s.resume(n)
-		case trace.Enter:
-			s.entries = append(s.entries, n)
-			if n.Share.Whole() {
-				delete(s.inside, n.who) // the end of an earlier one is missing, if there is one
-			}
-			s.inside[n.who] = append(s.inside[n.who], n)
-		case trace.Extend:
-			if i := s.about(n); i >= 0 && n.Share != (algo.Share{}) {
-				s.kept[s.inside[n.who][i]] = n
-			}
+		}
+		if e.Kind == trace.Enter {
+			s.entries, entries[c.Began.Hold] = append(s.entries, n), n
+		} else if c.Began != nil && entries[c.Began.Hold] != nil {
+			s.goOn(entries[c.Began.Hold], n, c.Began.Over)
 		}
 	}
 	stories := slices.SortedFunc(maps.Values(all), func(a, b *Stories) int { return cmp.Compare(a.lock, b.lock) })
@@ -195,78 +184,20 @@ func (r *record) add(e *history.Merged) *node {
 	return n
 }
 
-// about returns which of its peer's holds n is about, or -1: the one with its token, else the first.
-func (s *Stories) about(n *node) int {
-	inside := s.inside[n.who]
-	return min(len(inside)-1, max(0, slices.IndexFunc(inside, func(enter *node) bool { return enter.Token == n.Token })))
-}
-
-// end notes that a hold has ended with n, or all of n's peer.
-func (s *Stories) end(n *node) {
-	inside := s.inside[n.who]
-	if i := s.about(n); i >= 0 && (n.Kind == trace.Exit || n.Kind == trace.Lost) {
-		s.ends[inside[i]] = n
-		s.inside[n.who] = slices.Delete(inside, i, i+1)
-		return
-	}
-	for _, enter := range inside {
-		s.ends[enter] = n
-	}
-	delete(s.inside, n.who)
-}
-
-// leave notes the end of one hold. One that has moved does not end when an earlier carrier
-// lets it go.
-func (s *Stories) leave(n *node) {
-	switch enter := s.tickets[n.Token]; {
-	case enter == nil && n.Kind != trace.LetGo:
-		s.end(n)
-	case enter == nil || s.hasLeft(enter):
-	case n.Kind != trace.LetGo || slices.Contains(s.inside[n.who], enter):
-		s.remove(enter)
-		s.ends[enter] = n
-	}
-}
-
-// resume moves a hold to the peer of n.
-func (s *Stories) resume(n *node) {
-	enter := s.tickets[n.Token]
-	if enter == nil || s.hasLeft(enter) {
-		return
-	}
-	s.remove(enter)
-	delete(s.ends, enter)
-	s.inside[n.who] = append(s.inside[n.who], enter)
-	if enter.Share.Whole() && !n.Share.Whole() && s.kept[enter] == nil {
-		downgrade := *n
-		downgrade.Kind = trace.Extend
-		s.kept[enter] = &downgrade
-	}
-}
-
-// hasLeft reports whether the program of a hold is known to be out.
-func (s *Stories) hasLeft(enter *node) bool {
-	end := s.ends[enter]
-	return end != nil && (end.Kind == trace.Exit || end.Kind == trace.Lost)
-}
-
-func (s *Stories) remove(enter *node) {
-	for who, inside := range s.inside {
-		s.inside[who] = slices.DeleteFunc(inside, func(x *node) bool { return x == enter })
-	}
-}
-
-// began returns the entry of the hold that ended or let others in with n.
-func (s *Stories) began(n *node) *node {
-	if enter := s.tickets[n.Token]; enter != nil {
-		return enter
-	}
-	for enter := s.before(n, trace.Enter); enter != nil; enter = s.before(enter, trace.Enter) {
-		if s.ends[enter] == n || s.kept[enter] == n {
-			return enter
+// goOn notes that a hold is downgraded or resumed with n. If it is over, only a peer that does not
+// know that yet can do so.
+func (s *Stories) goOn(enter, n *node, over bool) {
+	switch {
+	case n.Kind == trace.Extend:
+		s.kept[enter] = n
+	case !over:
+		delete(s.ends, enter)
+		if enter.Share.Whole() && !n.Share.Whole() && s.kept[enter] == nil {
+			downgrade := *n
+			downgrade.Kind = trace.Extend
+			s.kept[enter] = &downgrade
 		}
 	}
-	return nil
 }
 
 // Entries returns how many entries there are.

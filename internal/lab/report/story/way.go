@@ -130,7 +130,7 @@ func (w *way) back(st *step, to *node) (*step, *node) {
 		}
 		return w.since(Part{Kind: Message, Peer: m.From, Other: m.To, Message: m.Kind, ID: m.ID.String()}, sent, cause)
 	case trace.Exit, trace.Lost, trace.Extend:
-		return w.hold(cause, w.began(cause))
+		return w.hold(cause, w.begins[cause])
 	case trace.Cancel:
 		if asked := w.before(cause, trace.Request); asked != nil {
 			return w.since(Part{Kind: Wish, Peer: cause.Peer, Why: "until it gave up"}, asked, cause)
