@@ -23,6 +23,9 @@ func Promised(ttl algo.Duration, drift int64) algo.Duration {
 // of this length.
 func (n *Node) TTL() algo.Duration { return algo.Duration(n.agreement.ttl.Load()) }
 
+// Drift returns the bound on the difference of two clocks' rates, in parts per million.
+func (n *Node) Drift() int64 { return n.cfg.Setup.Drift }
+
 // Voters returns the voters in force, sorted, and their version. The list must not be changed.
 func (n *Node) Voters() (voters []algo.PeerName, version uint64) {
 	n.mu.Lock()

@@ -83,6 +83,7 @@ func newServer(peer *conch.Peer, adjust func(*session.Config)) *Server {
 	s, status := &Server{warn: func(string) {}}, peer.Status()
 	cfg := session.Config{
 		Peer: status.Name, Queue: env.Open(peer).Queue, Clock: env.Open(peer).Env.Clock, TTL: env.Open(peer).Node.TTL,
+		Drift:        env.Open(peer).Node.Drift(),
 		MayTake:      func(who rules.Identity, lock string) bool { return s.access.allows(who, rules.Take, lock) },
 		Refuse:       func(who rules.Identity, lock string) error { return s.access.refused(who, rules.Take, lock) },
 		AwaitNetwork: awaitPoller, MaxSessions: maxSessions, MaxWaiting: maxWaiting,

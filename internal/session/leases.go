@@ -131,7 +131,17 @@ func (s *Session) lease(r *request, now algo.Instant) (l Lease, ok bool) {
 	}
 	r.leaseEnd = max(r.leaseEnd, until)
 	s.arm(s.lapses(r), now)
-	return Lease{Holding: r.holding(), Asked: s.asked, Length: time.Duration(until.Sub(from)), Lowest: r.hold.Lowest()}, true
+	return Lease{Holding: r.holding(), Asked: s.asked, Length: t.shorten(until.Sub(from)), Lowest: r.hold.Lowest()}, true
+}
+
+// clientDrift is the drift for which every client allows by itself, in parts per million.
+const clientDrift = 1000
+
+// shorten returns the length of a lease for a client whose clock is as slow as may be. Like a peer,
+// it subtracts twice the drift. Clients do not know the bound, so the peer subtracts the rest.
+func (t *Table) shorten(length algo.Duration) time.Duration {
+	excess := 2 * float64(max(0, t.cfg.Drift-clientDrift)) / 1e6
+	return time.Duration(length) - time.Duration(excess*float64(max(0, length)))
 }
 
 func (r *request) holding() Holding {

@@ -24,6 +24,9 @@ type Config struct {
 	// Clock reads the clock of leases, and TTL the peers' TTL. Neither may block.
 	Clock func() algo.Instant
 	TTL   func() algo.Duration
+	// Drift is by how much the rate of a client's clock may differ from that of Clock, in parts
+	// per million.
+	Drift int64
 	// MayTake reports whether the owner of a session may take a lock. It is asked when a request
 	// arrives, and again when it is granted. Refuse returns the error for a request that fails
 	// for this reason.
