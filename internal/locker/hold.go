@@ -68,4 +68,7 @@ type Move struct {
 	Lowest  algo.Token // See Hold.
 	Since   time.Time  // See PeerHold.
 	Renewed func()     // See PeerHold.Ticket.
+	// Accepted returns a channel that is closed when the program is known to have accepted a lease
+	// from this peer. It is nil if the program is in this process.
+	Accepted func() <-chan struct{}
 }

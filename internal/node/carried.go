@@ -17,11 +17,12 @@ import (
 
 // carried is what a hold has from its Issue or Resume on. Node.mu guards it.
 type carried struct {
-	ticket  algo.Ticket
-	issued  chan struct{} // It is closed when the ticket is set.
-	renewed func()
-	letGo   bool          // This peer has let it go, and has not heard of its end.
-	over    chan struct{} // It is closed when no peer can resume the hold.
+	ticket   algo.Ticket
+	issued   chan struct{} // It is closed when the ticket is set.
+	renewed  func()
+	accepted func() <-chan struct{} // See locker.Move. It is nil unless the hold was resumed.
+	letGo    bool                   // This peer has let it go, and has not heard of its end.
+	over     chan struct{}          // It is closed when no peer can resume the hold.
 }
 
 // finish notes that the program has unlocked, or that a majority refuses the ticket.

@@ -49,14 +49,35 @@ func (n *Node) Confirms(peers []algo.PeerName) bool {
 }
 
 // HoldOf returns the hold of a lock that has a token, if it is at this peer.
-func (n *Node) HoldOf(name string, token algo.Token) (*Hold, error) {
+//
+// The voters may resume a hold after its program has lost it, and after another holder has come and
+// gone. Only the program can tell (rule 48 of relay), so HoldOf waits until it has accepted the move.
+func (n *Node) HoldOf(ctx context.Context, name string, token algo.Token) (*Hold, error) {
+	h, accepted := n.findHold(name, token)
+	if h != nil && accepted != nil {
+		select {
+		case <-accepted():
+		case <-h.Context().Done():
+			h = nil
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+	if h == nil {
+		return nil, fault.Errorf(fault.ErrNotHeld, "nobody holds it with token %d", token)
+	}
+	return h, nil
+}
+
+// findHold is the part of HoldOf that needs n.mu.
+func (n *Node) findHold(name string, token algo.Token) (h *Hold, accepted func() <-chan struct{}) {
 	n.mu.Lock()
 	defer n.unlock()
 	n.endExpired()
-	if h := n.insider(name, token); h != nil {
-		return h, nil
+	if h = n.insider(name, token); h != nil && h.carried != nil {
+		accepted = h.carried.accepted
 	}
-	return nil, fault.Errorf(fault.ErrNotHeld, "nobody holds it with token %d", token)
+	return h, accepted
 }
 
 // maxLead is how far the tokens of a cluster can be ahead of its wall clocks, with a margin for

@@ -86,7 +86,7 @@ func (l Local) List(_ context.Context, q algo.Query) (algo.Page, error) { return
 
 // Edit implements Store.
 func (l Local) Edit(ctx context.Context, e Edit) (Result, error) {
-	h, err := l.Node.HoldOf(e.Lock, e.Token)
+	h, err := l.Node.HoldOf(ctx, e.Lock, e.Token)
 	if err != nil {
 		return Result{}, err
 	}

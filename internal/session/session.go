@@ -27,6 +27,7 @@ type Session struct {
 
 	// The mutex table.mu guards the rest.
 	requests map[string]*request // The key is the request's ID.
+	reported []*request          // These resumed holds wait for the next keep-alive. See accept.
 	past     history
 	heard    algo.Instant  // The latest call arrived then.
 	paced    algo.Duration // The client times its calls by this TTL of the peers. See patience.
