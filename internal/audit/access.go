@@ -12,11 +12,19 @@ type Access struct {
 	Reason   string   `json:"reason,omitempty"`
 }
 
-// Access records, for good, that an access was asked for. It never records a note.
-func (l *Log) Access(what string, a Access) error {
-	l.logger.Info(what+" was asked for", "lock", a.Lock, "locks", len(a.Locks), "key", a.Key, "token", a.Token, "by", a.By, "identity", a.Identity, "reason", a.Reason)
-	return l.write(struct {
+// Access records that an access was asked for. It never records a note.
+//
+// If the file cannot be written, the entry is only in the logger, as an error. Notes are stored by a
+// majority, so one full disk must not stop a job from saving its progress, or prevent a backup.
+func (l *Log) Access(what string, a Access) {
+	attrs := []any{"lock", a.Lock, "locks", len(a.Locks), "key", a.Key, "token", a.Token, "by", a.By, "identity", a.Identity, "reason", a.Reason}
+	err := l.write(struct {
 		entry
 		Access
 	}{l.entry(what + " asked for"), a})
+	if err != nil {
+		l.logger.Error(what+" was asked for, but is missing from the audit log", append(attrs, "error", err)...)
+		return
+	}
+	l.logger.Info(what+" was asked for", attrs...)
 }

@@ -60,9 +60,7 @@ func (e *Edit) Check() (err error) {
 // takes the lock, and reading asks the voters.
 func (c *Cluster) Edit(ctx context.Context, e Edit, by Author) (r Result, err error) {
 	if e.Kind != ReadNote {
-		if err := c.record(e.String(), by, audit.Access{Lock: e.Lock, Token: uint64(e.Token), Key: e.Key}); err != nil {
-			return Result{}, err
-		}
+		c.record(e.String(), by, audit.Access{Lock: e.Lock, Token: uint64(e.Token), Key: e.Key})
 	}
 	switch {
 	case e.Token != 0:

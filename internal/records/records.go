@@ -73,9 +73,9 @@ func (a Author) Check() error {
 }
 
 // record writes to the audit log what an author is about to do.
-func (c *Cluster) record(what string, a Author, e audit.Access) error {
+func (c *Cluster) record(what string, a Author, e audit.Access) {
 	e.By, e.Reason, e.Identity = a.By, a.Reason, a.Identity
-	return c.Audit.Access(what, e)
+	c.Audit.Access(what, e)
 }
 
 // Local is the Store of a peer in this process.

@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/conchlock/conch"
@@ -162,4 +166,27 @@ func TestRemovedNoteTakesNoRoom(t *testing.T) {
 			c.t.Errorf("locks without notes take %d bytes", more)
 		}
 	})
+}
+
+// A peer that cannot write its audit log still serves, and reports the entries as errors.
+func TestOneFullDiskStopsNoNoteAndNoBackup(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "audit.log"), 0o700); err != nil { // Not even root can append to it.
+		t.Fatal(err)
+	}
+	var log strings.Builder
+	run(t, func(c *cluster) {
+		c.idle.Store(true)
+		c.setNote("c", "import", "4811")
+		if locks, err := c.peers["c"].Backup(c.soon(), io.Discard, operator); locks == 0 || err != nil {
+			t.Errorf("the backup has %d locks, %v", locks, err)
+		}
+	}, func(cfg *conch.Config) {
+		if cfg.Managed = false; cfg.Name == "c" {
+			cfg.Dir, cfg.Logger = dir, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
+		}
+	})
+	if said := log.String(); strings.Count(said, "missing from the audit log") != 2 || !strings.Contains(said, operator.By) {
+		t.Errorf("the log is %q", said)
+	}
 }
