@@ -86,7 +86,7 @@ func TestMovedHoldWritesByToken(t *testing.T) {
 		}
 		defer hold.Unlock()
 		cluster.Stop("a")
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
 		if err := cluster.Peer("c").SetNote(ctx, "import", hold.Token(), []byte("4711"), conch.Request{By: "test"}); err != nil {
