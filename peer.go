@@ -74,6 +74,9 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
+	if err := p.checkDamage(kept, logger); err != nil {
+		return err
+	}
 	if err := p.holdBack(ctx, cfg, kept, logger); err != nil {
 		return err
 	}
@@ -213,6 +216,7 @@ func (p *Peer) setup(cfg Config, kept env.State, record membership.Record) algo.
 		Promises:    promises,
 		Memos:       memos,
 		Blank:       blank,
+		Damaged:     damage(kept) != "",
 		CatchUp:     true,
 		Doubts:      p.doubt != nil,
 

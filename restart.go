@@ -3,6 +3,7 @@ package conch
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -34,6 +35,31 @@ func (p *Peer) openState(cfg Config) (env.State, error) {
 		return s.Close()
 	})
 	return s, nil
+}
+
+// damage names the locks whose notes or job records were damaged on disk, or returns "".
+func damage(kept env.State) string {
+	if dir, ok := kept.(*state.State); ok {
+		return dir.Damage()
+	}
+	return ""
+}
+
+// checkDamage reports damaged notes and job records. A voter fetches them from the others. The only
+// voter cannot, and would deny that they have existed, so it starts only if the operator agrees.
+func (p *Peer) checkDamage(kept env.State, logger *slog.Logger) error {
+	locks := damage(kept)
+	switch voters := p.identity.Voters(); {
+	case locks == "" || !p.leases || !slices.Contains(voters, p.name):
+	case len(voters) > 1:
+		logger.Warn("notes or job records were damaged on this voter's disk, so it fetches them from the other voters: check the disk", "locks", locks)
+	default:
+		if err := kept.(*state.State).DiscardDamage(); err != nil {
+			return &ConfigError{"Dir", err}
+		}
+		logger.Warn("damaged notes or job records were discarded", "locks", locks)
+	}
+	return nil
 }
 
 // holdBack waits until the new incarnation may take part.

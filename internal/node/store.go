@@ -64,6 +64,8 @@ func (n *Node) storeStatus() (s view.Store, worst trouble) {
 		worst, s.Warning = diskFailing, fmt.Sprintf("it cannot store notes and job records: %.130s", withoutPath(n.memos.failure))
 	case n.cfg.Doubt != nil:
 		worst, s.Warning = storeBlank, "notes and jobs do not work, because former voters may have records that it lacks: start those again, or stop it and remove its state.db to accept the loss"
+	case stock.Damaged:
+		worst, s.Warning = storeBlank, "some notes or job records were damaged on its disk, and it has yet to fetch them: keep all other voters running, and check the disk"
 	case missing != "":
 		worst, s.Warning = storeBlank, fmt.Sprintf("its store is empty, so notes and jobs wait for voter %s: start it, with a new directory if its own is lost", missing)
 	case s.DiskLow:

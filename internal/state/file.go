@@ -30,18 +30,21 @@ func openFile(dir string) (*file, error) {
 		return nil, fmt.Errorf("directory for the peer's state: %w", err)
 	}
 	f := &file{path: filepath.Join(dir, File)}
-	if _, err := os.Stat(f.path); errors.Is(err, fs.ErrNotExist) {
+	info, err := os.Stat(f.path)
+	exists := err == nil && info.Mode().IsRegular()
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
 		if err := makeFile(f.path); err != nil {
 			return nil, fmt.Errorf("make %s: %w", f.path, err)
 		}
-	}
-	err := f.try(func() error {
-		if err := f.checkSize(); err != nil {
-			return err
+	case exists && info.Size() == 0: // bbolt would take it for a new one.
+		return nil, f.damaged("it is empty")
+	case exists:
+		if err := f.try(f.checkStructure); err != nil {
+			return nil, err
 		}
-		return f.open(false)
-	})
-	if err != nil {
+	}
+	if err := f.try(func() error { return f.open(false) }); err != nil {
 		return nil, err
 	}
 	return f, nil
@@ -85,32 +88,50 @@ func (f *file) open(readOnly bool) (err error) {
 	case errors.As(err, &errno): // what the system refuses is no damage
 		return fmt.Errorf("%s: %w", f.path, err)
 	case err != nil:
-		return fmt.Errorf("%s is not the state of a peer, or is damaged: %w; if the directory belongs to this peer, %s", f.path, err, remove)
+		return fmt.Errorf("%s is not the state of a peer, or is damaged: %w; if the directory belongs to this peer, %s", f.path, err, mend)
 	}
 	return nil
 }
 
-// checkSize refuses a file that was cut off.
-func (f *file) checkSize() error {
-	if info, err := os.Stat(f.path); err != nil || info.Size() == 0 || !info.Mode().IsRegular() {
-		return nil // to open it makes it, or says what is wrong
-	}
-	if err := f.open(true); err != nil { // this reads no page that may be missing
+// checkStructure refuses a file that bbolt cannot use safely.
+func (f *file) checkStructure() error {
+	if err := f.open(true); err != nil { // This reads only the headers, and keeps writers out.
 		return err
 	}
-	err := f.db.View(func(tx *bbolt.Tx) error {
-		info, err := os.Stat(f.path)
-		if err == nil && info.Size() < tx.Size() {
-			err = f.damaged(fmt.Sprintf("it ends after %d of %d bytes", info.Size(), tx.Size()))
-		}
+	defer f.db.Close()
+	in, err := os.Open(f.path)
+	if err != nil {
 		return err
-	})
-	return errors.Join(err, f.db.Close())
+	}
+	defer in.Close()
+	info, err := in.Stat()
+	if err != nil {
+		return err
+	}
+	if err := checkPages(in, uint64(info.Size()), uint64(f.db.Info().PageSize)); err != nil {
+		return f.damaged(err)
+	}
+	return nil
 }
 
-// update changes the database, or leaves it as it is.
+// update changes the database, or leaves it as it is. It verifies the checksums of the main bucket
+// first, because new ones would hide any damage.
 func (f *file) update(change func(tx *bbolt.Tx) error) error {
-	return f.try(func() error { return f.db.Update(change) })
+	err := f.try(func() error {
+		return f.db.Update(func(tx *bbolt.Tx) error {
+			if err := verify(tx); err != nil {
+				return inFile(f, err)
+			}
+			if err := change(tx); err != nil {
+				return err
+			}
+			return seal(tx)
+		})
+	})
+	if errors.Is(err, bolterrors.ErrIncompatibleValue) || errors.Is(err, bolterrors.ErrBucketNotFound) {
+		return f.damaged("one of its buckets is broken")
+	}
+	return err
 }
 
 // try does something with the database. It turns the panic with which bbolt meets a page that
@@ -135,10 +156,12 @@ func (f *file) damaged(how any) error {
 	if _, fault := how.(interface{ Addr() uintptr }); fault {
 		how = "part of it is missing or cannot be read"
 	}
-	return fmt.Errorf("%s is damaged: %v; %s", f.path, how, remove)
+	return fmt.Errorf("%s is damaged: %v; %s", f.path, how, mend)
 }
 
-const remove = "remove it: the peer then starts from the wall clock"
+// mend says what to do about a damaged file.
+const mend = "remove it and start the peer, which then fetches the notes and job records from the other voters; " +
+	"for a managed voter, also run conch voters replace"
 
 func (f *file) close() error {
 	if f.damage != nil {

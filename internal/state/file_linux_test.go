@@ -2,6 +2,7 @@ package state_test
 
 import (
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -13,6 +14,9 @@ import (
 // A first start for which there is no room says so, and leaves nothing behind that a later
 // one would stumble over.
 func TestNoRoomAtFirstStart(t *testing.T) {
+	if ranInChild(t) {
+		return
+	}
 	for _, room := range []uint64{0, 4096, 8192, 12288, 16384, 20480} {
 		dir := t.TempDir()
 		if err := withRoom(t, room, func() error {
@@ -36,6 +40,22 @@ func TestNoRoomAtFirstStart(t *testing.T) {
 	}
 }
 
+// ranInChild runs the test in a process of its own, unless this is that process. A limit on the size
+// of files applies to the whole process, and would also hit the log that go test keeps for its cache.
+func ranInChild(t *testing.T) bool {
+	t.Helper()
+	const child = "CONCH_TEST_LIMITS_FILES"
+	if os.Getenv(child) != "" {
+		return false
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), child+"=1")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+	return true
+}
+
 // withRoom does something while no file can be larger than that.
 func withRoom(t *testing.T, size uint64, do func() error) error {
 	t.Helper()
@@ -56,6 +76,9 @@ func withRoom(t *testing.T, size uint64, do func() error) error {
 
 // A record for which there is no room leaves the one before.
 func TestNoRoomForRecord(t *testing.T) {
+	if ranInChild(t) {
+		return
+	}
 	dir := managedDir(t)
 	s := open(t, dir, "a")
 	next := undecided()

@@ -1,9 +1,9 @@
 package state
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
-	"fmt"
 
 	"go.etcd.io/bbolt"
 
@@ -13,12 +13,14 @@ import (
 // What locks remember has a bucket of its own, which the first memo creates. Its keys are
 // the locks. A value is the number of the memo, 8 bytes, and its text.
 var (
-	memos    = []byte("memos")
-	keyBlank = []byte("blank") // in the other bucket, as long as the peer may have had more memos
+	memos = []byte("memos")
+	// keyBlank is in the main bucket as long as the peer may have had more memos. Its value is the
+	// byte 1, which is followed by a text for people if the reason is damage.
+	keyBlank = []byte("blank")
 )
 
 // Memos returns what is stored, sorted by lock. Blank is set if there may have been more:
-// the directory is new, or there is none.
+// the directory is new, there is none, or some memos were damaged.
 func (s *State) Memos() (list []algo.LockMemo, blank bool) { return s.memos, s.blank }
 
 // Store implements node.Memory.
@@ -27,20 +29,21 @@ func (s *State) Store(list []algo.LockMemo) error {
 		return nil
 	}
 	return s.file.update(func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists(memos)
+		t, err := openMemos(tx)
 		if err != nil {
 			return err
 		}
 		for _, m := range list {
 			switch {
 			case m.Lock == "" && m.Erase:
-				b, err = wipe(tx)
+				t, err = emptyMemos(tx)
+				err = errors.Join(err, markBlank(tx, ""))
 			case m.Lock == "":
 				err = tx.Bucket(bucket).Delete(keyBlank)
 			case m.Erase:
-				err = erase(b, m)
+				err = t.erase(m)
 			default:
-				err = storeNewer(b, m)
+				err = t.storeNewer(m)
 			}
 			if err != nil {
 				return err
@@ -50,46 +53,69 @@ func (s *State) Store(list []algo.LockMemo) error {
 	})
 }
 
-func storeNewer(b *bbolt.Bucket, m algo.LockMemo) error {
-	if old := b.Get([]byte(m.Lock)); len(old) >= 8 && binary.BigEndian.Uint64(old) >= uint64(m.Number) {
+// markBlank records that the peer may have had more memos. Damage names those that were damaged, if any.
+func markBlank(tx *bbolt.Tx, damage string) error {
+	return tx.Bucket(bucket).Put(keyBlank, append([]byte{1}, damage...))
+}
+
+// readBlank returns what markBlank has recorded.
+func readBlank(tx *bbolt.Tx) (blank bool, damage string) {
+	value := tx.Bucket(bucket).Get(keyBlank)
+	return value != nil, string(bytes.TrimPrefix(value, []byte{1}))
+}
+
+// memoTable changes the memos together with their checksums.
+type memoTable struct{ values, sums *bbolt.Bucket }
+
+func openMemos(tx *bbolt.Tx) (memoTable, error) {
+	values, err1 := tx.CreateBucketIfNotExists(memos)
+	sums, err2 := tx.CreateBucketIfNotExists(memoChecksums)
+	return memoTable{values, sums}, errors.Join(err1, err2)
+}
+
+// emptyMemos deletes all memos.
+func emptyMemos(tx *bbolt.Tx) (memoTable, error) {
+	values, err1 := emptyBucket(tx, memos)
+	sums, err2 := emptyBucket(tx, memoChecksums)
+	return memoTable{values, sums}, errors.Join(err1, err2)
+}
+
+func (t memoTable) storeNewer(m algo.LockMemo) error {
+	key := []byte(m.Lock)
+	if old := t.values.Get(key); len(old) >= numberSize && binary.BigEndian.Uint64(old) >= uint64(m.Number) {
 		return nil
 	}
-	return b.Put([]byte(m.Lock), append(binary.BigEndian.AppendUint64(nil, uint64(m.Number)), m.Text...))
+	value := encodeMemo(m.Memo)
+	return errors.Join(t.values.Put(key, value), t.sums.Put(key, memoChecksum(key, value)))
 }
 
 // erase deletes an empty memo, unless a newer one has replaced it.
-func erase(b *bbolt.Bucket, m algo.LockMemo) error {
-	if old := b.Get([]byte(m.Lock)); len(old) != 8 || binary.BigEndian.Uint64(old) != uint64(m.Number) {
+func (t memoTable) erase(m algo.LockMemo) error {
+	key := []byte(m.Lock)
+	if !bytes.Equal(t.values.Get(key), encodeMemo(algo.Memo{Number: m.Number})) {
 		return nil
 	}
-	return b.Delete([]byte(m.Lock))
+	return errors.Join(t.values.Delete(key), t.sums.Delete(key))
 }
 
-// wipe deletes all memos and makes the peer blank. It returns their new bucket.
-func wipe(tx *bbolt.Tx) (*bbolt.Bucket, error) {
-	if err := errors.Join(tx.DeleteBucket(memos), tx.Bucket(bucket).Put(keyBlank, []byte{1})); err != nil {
-		return nil, err
-	}
-	return tx.CreateBucket(memos)
+// numberSize is the length of the number with which a memo and its checksum begin.
+const numberSize = 8
+
+func encodeMemo(m algo.Memo) []byte {
+	return append(binary.BigEndian.AppendUint64(nil, uint64(m.Number)), m.Text...)
 }
 
-// readMemos reads what is stored.
-func (s *State) readMemos(tx *bbolt.Tx) error {
-	s.blank = tx.Bucket(bucket).Get(keyBlank) != nil
-	b := tx.Bucket(memos)
-	if b == nil {
-		return nil // of an earlier version, or nobody has written a memo
+// decodeMemo reports false if no release could have stored this value.
+func decodeMemo(key, value []byte) (m algo.LockMemo, ok bool) {
+	if algo.CheckLock(string(key)) != nil || len(value) < numberSize || len(value) > numberSize+algo.MaxMemo {
+		return m, false
 	}
-	return b.ForEach(func(key, value []byte) error {
-		m := algo.LockMemo{Lock: string(key)}
-		if err := algo.CheckLock(m.Lock); err != nil {
-			return fmt.Errorf("what a lock remembers is damaged (%w); %s", err, mend)
-		}
-		if len(value) < 8 || len(value) > 8+algo.MaxMemo || binary.BigEndian.Uint64(value) > uint64(algo.MaxTime) {
-			return fmt.Errorf("what lock %q remembers is damaged; %s", m.Lock, mend)
-		}
-		m.Number, m.Text = algo.Token(binary.BigEndian.Uint64(value)), string(value[8:])
-		s.memos = append(s.memos, m)
-		return nil
-	})
+	m = algo.LockMemo{Lock: string(key), Memo: algo.Memo{Number: algo.Token(binary.BigEndian.Uint64(value)), Text: string(value[numberSize:])}}
+	return m, m.Number <= algo.Token(algo.MaxTime)
+}
+
+// memoChecksum has the number of the memo in front, so that the checksum of an earlier memo can be
+// told from a wrong one.
+func memoChecksum(key, value []byte) []byte {
+	return append(bytes.Clone(value[:numberSize]), checksum(key, value)...)
 }

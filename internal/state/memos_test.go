@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/state"
 )
@@ -85,28 +83,4 @@ func TestMemosOfFirstRelease(t *testing.T) {
 	wantMemos(t, dir, false)
 	store(t, dir, memo("x", 1, "one"))
 	wantMemos(t, dir, false, memo("x", 1, "one"))
-}
-
-func TestDamagedMemos(t *testing.T) {
-	for _, m := range []struct{ lock, value string }{
-		{"x", "short"},
-		{"x", strings.Repeat("\xff", 9)},
-		{"x", strings.Repeat("\x00", 9+algo.MaxMemo)},
-		{"\n", strings.Repeat("\x00", 9)},
-	} {
-		dir := t.TempDir()
-		store(t, dir, memo("x", 1, "one"))
-		db, err := bbolt.Open(filepath.Join(dir, state.File), 0o600, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		err = db.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte("memos")).Put([]byte(m.lock), []byte(m.value)) })
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := db.Close(); err != nil {
-			t.Fatal(err)
-		}
-		wantRefused(t, dir, "remembers is damaged")
-	}
 }

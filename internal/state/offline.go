@@ -54,7 +54,7 @@ func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *Lo
 			if risk = loss(past, voters); risk != nil && len(s.memos) > 0 && slices.Contains(voters, self) {
 				return risk
 			}
-			if err := b.Put(keyBlank, []byte{1}); err != nil {
+			if err := markBlank(tx, s.damage); err != nil {
 				return err
 			}
 		}

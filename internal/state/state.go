@@ -38,6 +38,7 @@ type State struct {
 	promises    []algo.Promise
 	memos       []algo.LockMemo
 	blank       bool
+	damage      string
 	relisted    bool
 	managed     bool
 	record      membership.Record
@@ -141,7 +142,7 @@ func (s *State) begin(tx *bbolt.Tx, name algo.PeerName, at Moment) error {
 		if err := initialize(tx, name, uint64(at.Wall.UnixMicro())); err != nil {
 			return err
 		}
-		if err := tx.Bucket(bucket).Put(keyBlank, []byte{1}); err != nil {
+		if err := markBlank(tx, ""); err != nil {
 			return err
 		}
 	}
@@ -158,7 +159,12 @@ func (s *State) begin(tx *bbolt.Tx, name algo.PeerName, at Moment) error {
 	}
 	s.bound = algo.Duration(bound)
 	s.incarnation, s.start, s.floor = algo.Incarnation(incarnation+1), algo.Time(ceiling), algo.Token(floor)
-	if err := errors.Join(s.take(b, at), s.readMemos(tx), s.readMembership(b)); err != nil {
+	var err error
+	if s.memos, err = mendMemos(tx); err != nil {
+		return err
+	}
+	s.blank, s.damage = readBlank(tx)
+	if err := errors.Join(s.take(b, at), s.readMembership(b)); err != nil {
 		return err
 	}
 	return errors.Join(
@@ -260,5 +266,3 @@ func get(b *bbolt.Bucket, key []byte) (uint64, error) {
 	}
 	return binary.BigEndian.Uint64(v), nil
 }
-
-const mend = "if the directory was copied or edited, " + remove

@@ -219,13 +219,18 @@ func TestDamagedPromises(t *testing.T) {
 	wantRefused(t, dir, "floor is missing or damaged")
 }
 
+// edit changes the main bucket and drops its checksums, so the directory is like one of an earlier release.
 func edit(t *testing.T, dir string, change func(b *bbolt.Bucket) error) {
 	t.Helper()
 	db, err := bbolt.Open(filepath.Join(dir, state.File), 0o600, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := db.Update(func(tx *bbolt.Tx) error { return change(tx.Bucket([]byte("conch"))) }); err != nil {
+	err = db.Update(func(tx *bbolt.Tx) error {
+		_ = tx.DeleteBucket([]byte("checksums")) // The fixtures of earlier releases have none.
+		return change(tx.Bucket([]byte("conch")))
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := db.Close(); err != nil {

@@ -66,6 +66,7 @@ type Contents struct {
 	Bound   algo.Duration
 	Memos   []algo.LockMemo // sorted by lock
 	Blank   bool            // There may have been more memos.
+	Damage  string          // It names the locks whose memos are left out because they are damaged, or is empty.
 }
 
 // Inspect reads a directory without changing it. It fails if a peer is using it.
@@ -76,7 +77,9 @@ func Inspect(dir string) (c Contents, err error) {
 	}
 	err = f.try(func() error {
 		return f.db.View(func(tx *bbolt.Tx) (err error) {
-			c, err = contents(tx)
+			if err = verify(tx); err == nil {
+				c, err = contents(tx)
+			}
 			return inFile(f, err)
 		})
 	})
@@ -92,8 +95,13 @@ func contents(tx *bbolt.Tx) (Contents, error) {
 	name, _ := ownerOf(b)
 	floor, err1 := get(b, keyFloor)
 	bound, err2 := get(b, keyBound)
-	err := errors.Join(err1, err2, s.readMembership(b), s.readMemos(tx))
-	return Contents{name, s.managed, s.record, max(algo.Token(floor), s.record.Configuration.Floor), algo.Duration(bound), s.memos, s.blank}, err
+	err := errors.Join(err1, err2, s.readMembership(b))
+	intact, damaged := readMemos(tx)
+	blank, damage := readBlank(tx)
+	return Contents{
+		Name: name, Managed: s.managed, Record: s.record, Floor: max(algo.Token(floor), s.record.Configuration.Floor), Bound: algo.Duration(bound),
+		Memos: intact, Blank: blank || len(damaged) > 0, Damage: cmp.Or(describe(damaged), damage),
+	}, err
 }
 
 // Recovery is what is left of a cluster that has lost its majority for good.
@@ -121,10 +129,10 @@ func Recover(dir string, r Recovery) error {
 		if err != nil {
 			return err
 		}
-		stored, err := tx.CreateBucketIfNotExists(memos)
+		stored, err := openMemos(tx)
 		for _, m := range r.Memos {
 			if err == nil {
-				err = storeNewer(stored, m)
+				err = stored.storeNewer(m)
 			}
 		}
 		b := tx.Bucket(bucket)
@@ -165,7 +173,14 @@ func change(dir string, do func(*bbolt.Tx) error) error {
 	if err != nil {
 		return err
 	}
-	err = f.update(func(tx *bbolt.Tx) error { return inFile(f, do(tx)) })
+	err = f.update(func(tx *bbolt.Tx) error {
+		if tx.Bucket(bucket) != nil {
+			if _, err := mendMemos(tx); err != nil {
+				return inFile(f, err)
+			}
+		}
+		return inFile(f, do(tx))
+	})
 	return errors.Join(err, f.close())
 }
 

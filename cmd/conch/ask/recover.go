@@ -103,7 +103,8 @@ type recovery struct {
 	Done      bool          `json:"done"`
 
 	merged    state.Recovery
-	undecided uint64 // a version that a directory has accepted and none knows to be in force, or 0
+	damaged   []string // for each directory with damaged records, a sentence that names them
+	undecided uint64   // a version that a directory has accepted and none knows to be in force, or 0
 }
 
 func (o *recoverOptions) run(cmd *cobra.Command, dirs []string) error {
@@ -174,6 +175,9 @@ func planRecovery(left []state.Contents, floor algo.Token) *recovery {
 	newest, bound := make(map[string]algo.Memo), algo.Duration(0)
 	r := &recovery{Peer: string(self.Name), Survivors: []string{}, Lost: []string{}}
 	for _, c := range left {
+		if c.Damage != "" {
+			r.damaged = append(r.damaged, fmt.Sprintf("The records of %s are damaged at %s, and are left out.", c.Damage, c.Name))
+		}
 		known := c.Record.Configuration
 		if known.Version > latest.Version || latest.TTL == 0 {
 			latest = known
@@ -232,5 +236,8 @@ func (r *recovery) risks() string {
 		"- It can also have two if these directories have missed a rise of the TTL. If they may have, wait for the longest TTL that was ever set before you start the peer.\n"+
 		"- Notes and job records that only the lost voters had are gone, so a job may run again.\n"+
 		"- Tokens go on above %d. If a resource has seen a higher one, because a clock was wrong, give that as --floor.\n", r.Floor)
+	for _, sentence := range r.damaged {
+		fmt.Fprintf(&text, "- %s\n", sentence)
+	}
 	return text.String()
 }

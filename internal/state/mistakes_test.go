@@ -1,0 +1,24 @@
+package state_test
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+// TestMistakes breaks the rules for damaged files, and demands that a test notices.
+func TestMistakes(t *testing.T) {
+	for _, m := range []struct{ what, tests, in, old, new string }{
+		{"any memo is intact", "DamagedMemoIsDropped", "readMemos", "ok = bytes.Equal(sum, memoChecksum(key, value))", ""},
+		{"an earlier release excuses all damage", "DamageWhileAnEarlierReleaseRan", "readMemos", " || bytes.HasPrefix(sum, value[:numberSize])", ""},
+		{"a stale checksum is damage", "EarlierReleaseHasWrittenAgain", "sealed", "== latestID(tx)", "> 0"},
+		{"a voter with a damaged memo is not blank", "DamagedMemoIsDropped", "keepOnly", "markBlank(tx, damage), ", ""},
+		{"a voter with a damaged memo does not abstain", "DamagedMemoIsDropped", "keepOnly", "b.Delete(keyStop), ", ""},
+		{"any floor is intact", "OtherDamageIsRefused", "verify", "sums == nil ||", "true ||"},
+		{"a damaged header undoes a transaction", "DamagedHeaderIsRefused", "checkPages", "sum.Sum64() != uint64At(meta, metaSize)", "false"},
+		{"an empty file is a new one", "EmptyFileIsRefused", "openFile", `return nil, f.damaged("it is empty")`, "_, _ = f, os.Remove(f.path)"},
+	} {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")
+	}
+}
