@@ -27,6 +27,10 @@ func (p *Peer) noteVoters(cfg Config, kept env.State, logger *slog.Logger) error
 			"Or start the former voters, run conch backup, and restore that into a cluster with empty directories. "+
 			"A former voter that is lost for good can start with an empty directory", err)
 	}
+	if former, ok := errors.AsType[*state.FormerVoterError](err); ok {
+		return wrong("Voters", "%w. If those voters have all run together, remove %s from its directory and start it. "+
+			"Otherwise let them do so first", former, state.File)
+	}
 	if err != nil {
 		return &ConfigError{"Dir", fmt.Errorf("note the voters: %w", err)}
 	}

@@ -15,6 +15,8 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a voter in doubt lets new voters deny a note", "DoNotDenyThem", "../../algo/relay/Process.receiveFetch", "!p.votes || p.doubts", "!p.votes"},
 	{"a restart ends the doubt", "DoNotDenyThem", "../state/State.NoteVoters", "risk == nil || !slices.Contains(voters, self)", "true"},
 	{"the holders of a note may all be removed", "WouldLoseNotes", "../state/loss", "len(gone) > len(before)/2", "len(gone) > len(before)"},
+	{"a former voter keeps its notes", "FormerVoterBringsNothingBack", "../state/State.dropOutdated", "len(s.memos) == 0 ||", "true ||"},
+	{"a former voter drops the only copies", "FormerVotersKeepTheOnlyCopies", "../state/State.NoteVoters", " && len(s.memos) == 0", ""},
 	{"a step counts before the notes are copied", "WouldLoseNotes", "../state/State.NoteVoters", "!s.blank || !slices.Contains(voters, self)", "true"},
 	{"nobody looks whether it is done", "Every|OnceMore", "../memo/Memo.Check", "if sameKey(done.GetKey(), key) {", "if false {"},
 	{"it runs if that is not known", "OnceMore", "../../Hold.undone", `return fmt.Errorf("%w: whether %q is done is not known: %w", ErrNoRecord, h.run.Key, err)`, "return nil"},

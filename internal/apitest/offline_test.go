@@ -34,7 +34,10 @@ func newStopped(t *testing.T) *stopped {
 func (s *stopped) join(name rune, voters string) (*conch.Peer, error) {
 	cfg := conch.Config{Name: string(name), Peers: conch.Peers{}, TTL: s.ttl, Dir: filepath.Join(s.dir, string(name))}
 	for _, v := range voters {
-		cfg.Peers[string(v)] = virtual.Peers(5)[string(v)]
+		other := strings.ToLower(string(v)) // A capital stands for a peer without a vote.
+		if cfg.Peers[other] = virtual.Addr(other); other == string(v) {
+			cfg.Voters = append(cfg.Voters, other)
+		}
 	}
 	return s.world.Join(s.t.Context(), cfg)
 }
@@ -203,6 +206,52 @@ func TestLossOfNotesIsAcceptedAtOneVoter(t *testing.T) {
 		s.forget('a')
 		s.up("a", "ade")
 		if note, err := s.note('d', "x", "first"); note != "" || err != nil {
+			t.Errorf("the note is %q, %v", note, err)
+		}
+	})
+}
+
+// removedWithoutC leaves a stopped cluster in which a note was removed while c had no vote.
+func removedWithoutC(t *testing.T) *stopped {
+	s := newStopped(t)
+	s.up("abc", "abc")
+	if _, err := s.note('c', "x", "old"); err != nil {
+		t.Fatal(err)
+	}
+	<-time.After(s.ttl)
+	s.down("abc")
+	s.up("abc", "abC")
+	if err := s.peers['a'].SetNote(t.Context(), "x", 0, nil, operator); err != nil {
+		t.Fatal(err)
+	}
+	<-time.After(5 * s.ttl)
+	s.down("abc")
+	return s
+}
+
+func TestFormerVoterBringsNothingBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := removedWithoutC(t)
+		_, err := s.join('c', "Abc")
+		if wrong, ok := errors.AsType[*conch.ConfigError](err); !ok || wrong.Field != "Voters" || !strings.Contains(err.Error(), "remove state.db") {
+			t.Fatalf("in place of a: %v", err)
+		}
+		s.up("abc", "abc")
+		<-time.After(5 * s.ttl)
+		if note, err := s.note('c', "x", ""); note != "" || err != nil {
+			t.Errorf("the removed note is %q, %v", note, err)
+		}
+	})
+}
+
+// The way back from a list that would lose notes stays open, even if their holders have run with it.
+func TestFormerVotersKeepTheOnlyCopies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := missedByAB(t)
+		s.up("cde", "abCDE")
+		s.down("cde")
+		s.up("abcde", "abcde")
+		if note, err := s.note('a', "x", ""); note != "done" {
 			t.Errorf("the note is %q, %v", note, err)
 		}
 	})

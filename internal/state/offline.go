@@ -2,6 +2,7 @@ package state
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -27,13 +28,23 @@ func (e *LossError) Error() string {
 		algo.JoinNames(e.Before), algo.JoinNames(e.Now), algo.JoinNames(gone))
 }
 
+// FormerVoterError says that a peer is to vote again, and cannot tell what to do with its memos. They
+// may have been removed while it had no vote, or be the only copies that are left.
+type FormerVoterError struct {
+	Before []algo.PeerName // the voters while it had no vote
+}
+
+func (e *FormerVoterError) Error() string {
+	return fmt.Sprintf("this peer still has notes and job records from before the voters became %s", algo.JoinNames(e.Before))
+}
+
 // NoteVoters records the voters of this incarnation, which are sorted. If the last one had others,
 // a memo may no longer be on a majority. The peer is then blank, until it has asked all voters.
 //
 // That finds every memo only if each former majority still has a voter. Otherwise NoteVoters fails
 // with a *LossError and changes nothing. If the peer has no memo, the cluster may have none,
 // and the loss is only returned as a risk. A voter then does not record the list, so each start
-// with it returns the risk again.
+// with it returns the risk again. Nor does a former voter that has memos, which may be needed yet.
 func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *LossError, err error) {
 	if s.file == nil {
 		return nil, nil
@@ -54,13 +65,13 @@ func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *Lo
 			if risk = loss(past, voters); risk != nil && len(s.memos) > 0 && slices.Contains(voters, self) {
 				return risk
 			}
-			if err := markBlank(tx, s.damage); err != nil {
+			if err := errors.Join(s.dropOutdated(tx, self, past[len(past)-1], voters), markBlank(tx, s.damage)); err != nil {
 				return err
 			}
 		}
 		past = slices.DeleteFunc(past, func(list []algo.PeerName) bool { return slices.Equal(list, voters) })
 		s.relisted = slices.ContainsFunc(past, func(list []algo.PeerName) bool { return slices.Contains(list, self) })
-		if risk == nil || !slices.Contains(voters, self) {
+		if risk == nil || !slices.Contains(voters, self) && len(s.memos) == 0 {
 			past = append(past, voters)
 		}
 		text, err := json.Marshal(past)
@@ -74,6 +85,21 @@ func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *Lo
 	}
 	s.blank = s.blank || changed
 	return risk, nil
+}
+
+// dropOutdated deletes the memos of a former voter that gets its vote back. It has missed the removals
+// in between, so its memos would bring those back. The voters of that time have all that is needed. If
+// some of them are gone, that holds only if all had met, and dropOutdated fails with a *FormerVoterError.
+func (s *State) dropOutdated(tx *bbolt.Tx, self algo.PeerName, before, now []algo.PeerName) error {
+	if len(s.memos) == 0 || slices.Contains(before, self) || !slices.Contains(now, self) {
+		return nil
+	}
+	if slices.ContainsFunc(before, func(v algo.PeerName) bool { return !slices.Contains(now, v) }) {
+		return &FormerVoterError{Before: before}
+	}
+	s.memos = nil
+	_, err := emptyMemos(tx)
+	return err
 }
 
 // Relisted reports, after NoteVoters, whether the peer was a voter under another list, and has not
