@@ -9,14 +9,6 @@ import (
 	"github.com/conchlock/conch/internal/lockname"
 )
 
-// Schema is the SQL statement that creates the table for InTx and Check. It is meant
-// for programs that keep all their statements in one place; other programs call
-// CreateTable.
-const Schema = `CREATE TABLE IF NOT EXISTS conch_fence (
-	lock TEXT NOT NULL PRIMARY KEY,
-	token BIGINT NOT NULL
-)`
-
 // raiseSQL raises the highest token of a lock to the hold's lowest, $2. It touches no row if
 // the highest token, or that of another spelling of the lock's name, is larger than the
 // hold's own, $9. Unless the latter refuses the hold, PostgreSQL locks the row in either
@@ -32,20 +24,6 @@ WHERE conch_fence.token <= $9`
 const raiseTypedSQL = `UPDATE conch_fence SET token = $1 WHERE lock = $2 AND token < $1`
 
 const highestSQL = `SELECT MAX(token) FROM conch_fence WHERE lock IN ($1, $2, $3, $4, $5, $6, $7)`
-
-// CreateTable creates the table conch_fence if it does not exist.
-func CreateTable(ctx context.Context, db *sql.DB) error {
-	_, err := db.ExecContext(ctx, Schema)
-	if err == nil {
-		return nil
-	}
-	// In PostgreSQL one of two that make it at the same time may fail.
-	var rows int64
-	if db.QueryRowContext(ctx, "SELECT COUNT(*) FROM conch_fence WHERE lock = ''").Scan(&rows) == nil {
-		return nil
-	}
-	return fmt.Errorf("fence: table conch_fence cannot be created: %w", err)
-}
 
 // Check returns a *StaleError if a larger token was seen for the lock. Otherwise it
 // stores the token. It does all this in tx, with one statement. Everything that tx

@@ -8,7 +8,7 @@ import (
 )
 
 // mistakes are the rules of fence/sql.go, each broken on purpose. SQLite shows all
-// but the last, which only PostgreSQL can.
+// but the last three, which only PostgreSQL can.
 var mistakes = []struct{ what, run, in, old, new string }{
 	{"an equal token is refused", "/SQLite", "../raiseSQL", "conch_fence.token <= $9", "conch_fence.token < $9"},
 	{"an older token is taken", "/SQLite", "../raiseSQL", "\nWHERE conch_fence.token <= $9", ""},
@@ -23,6 +23,8 @@ var mistakes = []struct{ what, run, in, old, new string }{
 	{"the check comes after the write", "/SQLite", "../InTx", "\tif err := Check(ctx, tx, lock, token); err != nil {\n\t\treturn err\n\t}\n\tif err := write(tx); err != nil {", "\tif err := write(tx); err != nil {\n\t\treturn err\n\t}\n\ttx.Commit()\n\tif err := Check(ctx, tx, lock, token); err != nil {"},
 	{"a refused transaction is committed", "/SQLite", "../InTx", "\tif err := Check(ctx, tx, lock, token); err != nil {", "\tif err := Check(ctx, tx, lock, token); err != nil {\n\t\twrite(tx)\n\t\ttx.Commit()"},
 	{"a failed write is committed", "/SQLite", "../InTx", "\tif err := write(tx); err != nil {", "\tif err := write(tx); err != nil {\n\t\ttx.Commit()"},
+	{"a fence hides the one later on the search path", "/PostgreSQL", "../createTable", "if found, err := findTable(ctx, conn); found || err != nil {\n\t\treturn err\n\t}\n\t_, failed", "_, failed"},
+	{"two roles may have a fence each", "/PostgreSQL", "../findTable", "return found, checkSingleFence(ctx, conn)", "return found, nil"},
 	{"the check is not in the transaction", "/PostgreSQL", "../InTx", "\tif err := Check(ctx, tx, lock, token); err != nil {", "\tapart, err := db.BeginTx(ctx, options)\n\tif err != nil {\n\t\treturn err\n\t}\n\terr = Check(ctx, apart, lock, token)\n\tapart.Commit()\n\tif err != nil {"},
 }
 
@@ -31,6 +33,6 @@ var mistakes = []struct{ what, run, in, old, new string }{
 //	cd fence/sqltest && CONCH_TESTS=deep go test -run TestMistakes -v
 func TestMistakes(t *testing.T) {
 	for _, m := range mistakes {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "(Check|Shared|Names|Rollback|Crowd|OneAtATime)"+m.run, "5m")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "(Check|Shared|Names|Rollback|Crowd|OneAtATime|OneFence)"+m.run, "5m")
 	}
 }
