@@ -141,6 +141,7 @@ linters:
             - github.com/conchlock/conch/internal/command
             - github.com/conchlock/conch/internal/lab/
             - github.com/conchlock/conch/internal/local
+            - github.com/conchlock/conch/internal/outfile
             - github.com/conchlock/conch/internal/page
             - github.com/conchlock/conch/internal/period
             - github.com/conchlock/conch/internal/plain

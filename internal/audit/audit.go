@@ -25,15 +25,15 @@ type Log struct {
 // writing guards the files of all logs, so that two logs never rotate one file at the same time.
 var writing sync.Mutex
 
-// fileName is the file in a peer's directory. It ends in nothing that a trace ends in.
-const fileName = "audit.log"
+// File is the file in a peer's directory. It ends in nothing that a trace ends in.
+const File = "audit.log"
 
 // New returns the log of a peer, in its directory if it has one. All that is kept goes to
 // the logger, too.
 func New(peer, dir string, logger *slog.Logger) *Log {
 	l := &Log{peer: peer, logger: logger, limit: maxFile}
 	if dir != "" {
-		l.path = filepath.Join(dir, fileName)
+		l.path = filepath.Join(dir, File)
 	}
 	return l
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/outfile"
 	"github.com/conchlock/conch/view"
 )
 
@@ -76,7 +76,7 @@ func (o *backupOptions) runBackup(ctx context.Context, cmd *cobra.Command, c *cl
 	if o.file == "-" {
 		err = save(cmd.OutOrStdout())
 	} else {
-		regular, err = replaceFile(o.file, save)
+		regular, err = writeBackup(o.file, save)
 	}
 	if err != nil {
 		return err
@@ -88,35 +88,17 @@ func (o *backupOptions) runBackup(ctx context.Context, cmd *cobra.Command, c *cl
 	return exit.Result(cmd, map[string]any{"file": o.file, "locks": locks}, "%s: saved the records of %s\n", o.file, countLocks(locks))
 }
 
-// replaceFile replaces a file, whole or not at all, by one that only this user can read. If the path
-// leads to a pipe or a device, it writes to that.
-func replaceFile(path string, write func(io.Writer) error) (regular bool, err error) {
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		f, err := os.OpenFile(path, os.O_WRONLY, 0)
-		if err != nil {
-			return false, err
-		}
-		return false, cmp.Or(write(f), f.Close())
-	}
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), ".conch-backup-*")
+// writeBackup writes an output, of which see outfile.File. Only this user can read a regular file.
+func writeBackup(path string, write func(io.Writer) error) (regular bool, err error) {
+	f, err := outfile.Create(path, 0o600)
 	if err != nil {
-		return true, fmt.Errorf("%s cannot be written: %w", path, cmp.Or(errors.Unwrap(err), err))
+		return false, fmt.Errorf("%s cannot be written: %w", path, cmp.Or(errors.Unwrap(err), err))
 	}
-	if err = cmp.Or(write(f), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
+	defer f.Discard()
+	if err := write(f); err != nil {
+		return false, err
 	}
-	if err != nil {
-		_ = os.Remove(f.Name()) // The first error says more.
-		return true, err
-	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		defer dir.Close()
-		_ = dir.Sync() // Not all systems can sync a directory.
-	}
-	return true, nil
+	return f.Target() != "", f.Commit()
 }
 
 // Restore returns conch restore.

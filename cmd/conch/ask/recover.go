@@ -38,7 +38,8 @@ func initCommand() *cobra.Command {
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, dir := args[0], args[1]
-			if err := state.Found(dir, algo.PeerName(name), time.Now()); err != nil && !errors.Is(err, state.ErrFounded) {
+			err := changeStateDir(cmd, dir, func() error { return state.Found(dir, algo.PeerName(name), time.Now()) })
+			if err != nil && !errors.Is(err, state.ErrFounded) {
 				return err
 			}
 			return exit.Result(cmd, map[string]string{"peer": name, "dir": dir}, "%s is ready for voter %s of a new cluster: start it with managed = true.\n"+
@@ -130,18 +131,23 @@ func (o *recoverOptions) run(cmd *cobra.Command, dirs []string) error {
 			return errors.New("nothing was changed")
 		}
 	}
+	if err := changeStateDir(cmd, dirs[0], func() error { return o.apply(r, dirs[0]) }); err != nil {
+		return err
+	}
+	r.Done = true
+	return exit.Result(cmd, r, "%s is the only voter. Start it. Then empty the directories of the other peers, start them, and use conch voters add.\n", r.Peer)
+}
+
+// apply records a recovery in the audit log of a directory, and carries it out.
+func (o *recoverOptions) apply(r *recovery, dir string) error {
 	next := r.merged.Configuration
-	if err := audit.New(r.Peer, dirs[0], slog.New(slog.DiscardHandler)).Change("recovery asked for", audit.Change{
+	if err := audit.New(r.Peer, dir, slog.New(slog.DiscardHandler)).Change("recovery asked for", audit.Change{
 		Version: next.Version, Step: r.Peer + " becomes the only voter of a new cluster", Voters: []string{r.Peer},
 		TTL: time.Duration(next.TTL).String(), By: o.request.By, Reason: o.request.Reason,
 	}); err != nil {
 		return err
 	}
-	if err := state.Recover(dirs[0], r.merged); err != nil {
-		return err
-	}
-	r.Done = true
-	return exit.Result(cmd, r, "%s is the only voter. Start it. Then empty the directories of the other peers, start them, and use conch voters add.\n", r.Peer)
+	return state.Recover(dir, r.merged)
 }
 
 // inspectAll reads managed directories of different peers of one cluster.

@@ -5,8 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/outfile"
 )
 
 // write writes a certificate, and beside it its key. A new key can be read only by its owner.
@@ -96,6 +101,15 @@ func rewrite(f *os.File, text []byte) error {
 		err = f.Truncate(int64(len(text)))
 	}
 	return errors.Join(err, f.Sync())
+}
+
+// warnUnreadable warns if the owner of a secret's directory cannot read it, as after sudo. Who may
+// read a secret is for the operator to decide, so its owner is not changed.
+func warnUnreadable(cmd *cobra.Command, secret string) {
+	dir := outfile.OwnerOf(filepath.Dir(secret))
+	if info, err := os.Stat(secret); err == nil && info.Mode()&0o044 == 0 && dir.LockedOut() && outfile.OwnerOf(secret).UID != dir.UID {
+		exit.Warn(cmd, "the owner of the directory cannot read %s: if that user is to use it, run chown %d %[1]s", secret, dir.UID)
+	}
 }
 
 // exists adds what to do to an error about a file that is there already.

@@ -116,6 +116,7 @@ func (o *issueOptions) issue(cmd *cobra.Command, authority *certs.Authority, id 
 		return exists(err, "--renew replaces it")
 	}
 	w := written{File: path, Key: certs.KeyFile(path), Kind: string(id.Kind), Name: id.Name, Until: stored(until)}
+	warnUnreadable(cmd, w.Key)
 	return exit.Result(cmd, w, "%s, %s: %s, until %s\n", path, w.Key, id, date(until))
 }
 

@@ -65,6 +65,7 @@ func initKeyring(cmd *cobra.Command, path string) error {
 	if err := create(path, []byte(text), 0o600); err != nil {
 		return exists(err, "conch keyring rotate replaces its key")
 	}
+	warnUnreadable(cmd, path)
 	return exit.Result(cmd, map[string]any{"file": path}, "%s has a new key; copy the file to every peer, and keep it secret\n", path)
 }
 

@@ -2,7 +2,6 @@ package study
 
 import (
 	"bufio"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/outfile"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -23,8 +23,7 @@ import (
 type output struct {
 	*bufio.Writer
 	path string
-	file *os.File
-	temp bool // file is to be renamed
+	file *outfile.File
 }
 
 // createOutput opens what the flag names.
@@ -33,26 +32,39 @@ func createOutput(flag, path string) (*output, error) {
 	switch {
 	case path == "":
 		return nil, exit.Usage("%s: name a file", flag)
-	case strings.Contains(filepath.Base(path), trace.Suffix):
-		// It may be one of those that are about to be read, and there is no other copy.
+	case isTrace(path):
 		return nil, exit.Usage("%s %s is the name of a trace; choose another name", flag, path)
 	case err == nil && info.IsDir():
 		return nil, exit.Usage("%s %s is a directory; name a file", flag, path)
-	case err == nil:
-		file, err := os.OpenFile(path, os.O_WRONLY, 0)
-		if err != nil {
-			return nil, unwritable(flag, path, err)
-		}
-		if !info.Mode().IsRegular() { // a pipe, a terminal
-			return &output{bufio.NewWriter(file), path, file, false}, nil
-		}
-		file.Close()
 	}
-	file, err := os.CreateTemp(filepath.Dir(path), ".conch-*")
+	file, err := outfile.Create(path, 0o644)
 	if err != nil {
 		return nil, unwritable(flag, path, err)
 	}
-	return &output{bufio.NewWriter(file), path, file, true}, nil
+	if err := checkReplaceable(file.Target()); err != nil {
+		file.Discard()
+		return nil, unwritable(flag, path, err)
+	}
+	return &output{bufio.NewWriter(file), path, file}, nil
+}
+
+// isTrace reports whether a file has the name of a trace. It may be one of those that are about to
+// be read, and there is no other copy.
+func isTrace(path string) bool { return strings.Contains(filepath.Base(path), trace.Suffix) }
+
+// checkReplaceable refuses a file that is a trace or is read-only. The path may be empty.
+func checkReplaceable(path string) error {
+	if isTrace(path) {
+		return fmt.Errorf("it is a link to the trace %s", path)
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	}
+	return file.Close()
 }
 
 func unwritable(flag, path string, err error) error {
@@ -63,32 +75,18 @@ func unwritable(flag, path string, err error) error {
 }
 
 // discard ends the work without a file, unless commit has.
-func (o *output) discard() {
-	if o.file == nil {
-		return
-	}
-	o.file.Close()
-	if o.temp {
-		os.Remove(o.file.Name())
-	}
-	o.file = nil
-}
+func (o *output) discard() { o.file.Discard() }
 
 // commit puts what was written at the path.
 func (o *output) commit() error {
 	defer o.discard()
 	err := o.Flush()
-	if err == nil && o.temp {
-		err = o.file.Chmod(0o644)
-	}
-	err = cmp.Or(err, o.file.Close())
-	if err == nil && o.temp {
-		err = os.Rename(o.file.Name(), o.path)
+	if err == nil {
+		err = o.file.Commit()
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", o.path, err)
 	}
-	o.file = nil
 	return nil
 }
 

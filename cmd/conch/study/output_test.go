@@ -46,3 +46,21 @@ func TestOutput(t *testing.T) {
 		}
 	}
 }
+
+func TestOutputThroughALink(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for target, allowed := range map[string]bool{"picture": true, "a.ndjson": false} {
+		link := filepath.Join(t.TempDir(), "link")
+		if err := os.Symlink(filepath.Join(dir, target), link); err != nil {
+			t.Skip(err)
+		}
+		o, err := createOutput("-o", link)
+		if err == nil {
+			err = o.commit()
+		}
+		if _, missing := os.Stat(filepath.Join(dir, target)); (err == nil) != allowed || (missing == nil) != allowed {
+			t.Errorf("a link to %s: %v; the target: %v", target, err, missing)
+		}
+	}
+}

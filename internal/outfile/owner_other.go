@@ -1,0 +1,9 @@
+//go:build !unix
+
+package outfile
+
+// OwnerOf returns the zero Owner: on this system, new files inherit their directory's permissions.
+func OwnerOf(string) Owner { return Owner{} }
+
+// Give does nothing on this system.
+func (Owner) Give(string) error { return nil }
