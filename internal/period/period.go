@@ -1,9 +1,14 @@
-// Package period divides time into the periods of jobs, and names each with a key.
+// Package period divides time into the periods of jobs, and names each with a key. With a cron
+// expression, a period lasts from one scheduled time to the next.
 //
-// Keys are stored, so their two forms never change:
+// Keys are stored, so their forms never change:
 //
-//	2026-12-18T03:00:00Z/24h            the start in UTC, and the length
-//	2026-12-18T03:00/day/Europe/Berlin  the start on the zone's clocks, the unit, and the zone
+//	2026-12-18T03:00:00Z/24h                        the start in UTC, and the length
+//	2026-12-18T03:00/day/Europe/Berlin              the start on the zone's clocks, the unit, and the zone
+//	2026-12-18T06:30:00+01:00/6h+30m/Europe/Berlin  the start, the length, any shift from midnight, and the zone
+//	2026-12-18T03:00+01:00/cron                     a time that a cron expression names
+//
+// Earlier releases treat the last two forms like any key that is not a period.
 package period
 
 import (
@@ -13,7 +18,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	_ "time/tzdata" // All machines must know a zone, even those without a database of them.
 )
 
 // Units of the calendar.
@@ -27,17 +31,40 @@ const (
 	day = 24 * time.Hour
 	// Clocks differ by more than the shortest period, if nobody sets them.
 	shortest = time.Second
-	longest  = 366 * day
-
-	wallLayout = "2006-01-02T15:04"
+	// Longest is the maximum length of a period, and of a grace period.
+	Longest = 366 * day
 )
 
-// Schedule is a sequence of periods without gaps.
+// Schedule is a sequence of periods without gaps. It has one of every, unit and cron.
 type Schedule struct {
-	every time.Duration // It is 0 for a calendar.
+	every time.Duration
 	unit  string
-	zone  *time.Location
+	cron  *expression
+	text  string         // of cron
+	zone  *time.Location // It is nil for lengths that follow UTC.
 	at    time.Duration
+}
+
+// kind says how a schedule divides time. Each kind has its own form of keys.
+type kind int
+
+const (
+	fixed     kind = iota // equal lengths
+	calendar              // days, weeks or months of a zone
+	zoned                 // lengths by the clocks of a zone
+	scheduled             // a cron expression
+)
+
+func (s Schedule) kind() kind {
+	switch {
+	case s.cron != nil:
+		return scheduled
+	case s.unit != "":
+		return calendar
+	case s.zone != nil:
+		return zoned
+	}
+	return fixed
 }
 
 // Fixed returns periods of the same length. One of them begins at midnight UTC, on a Monday,
@@ -46,12 +73,22 @@ func Fixed(every, at time.Duration) (Schedule, error) {
 	switch {
 	case every < shortest:
 		return Schedule{}, fmt.Errorf("a period of %s is too short, the minimum is %s", brief(every), shortest)
-	case every > longest:
-		return Schedule{}, fmt.Errorf("a period of %s is too long, the maximum is %s", brief(every), brief(longest))
+	case every > Longest:
+		return Schedule{}, fmt.Errorf("a period of %s is too long, the maximum is %s", brief(every), brief(Longest))
 	case at < 0:
 		return Schedule{}, fmt.Errorf("a period cannot begin at %s: give the time since midnight", at)
 	}
 	return Schedule{every: every, at: at % every}, nil
+}
+
+// Zoned is like Fixed, but measures the length by the clocks of a zone, so that daylight saving does
+// not move the periods. Without a zone it is the same as Fixed.
+func Zoned(every time.Duration, zone string, at time.Duration) (Schedule, error) {
+	s, err := Fixed(every, at)
+	if err == nil && zone != "" {
+		s.zone, err = loadZone(zone)
+	}
+	return s, err
 }
 
 // Calendar returns the days, weeks or months of a zone, or of UTC if that is empty. They begin
@@ -63,23 +100,30 @@ func Calendar(unit, zone string, at time.Duration) (Schedule, error) {
 	if at < 0 || at >= day || at%time.Minute != 0 {
 		return Schedule{}, fmt.Errorf("a %s cannot begin at %s: give a time of day, in whole minutes", unit, at)
 	}
-	loaded, err := loadZone(cmp.Or(strings.TrimSpace(zone), "UTC"))
+	loaded, err := loadZone(zone)
 	return Schedule{unit: unit, zone: loaded, at: at}, err
 }
 
 func isUnit(text string) bool { return text == Day || text == Week || text == Month }
 
-// loadZone accepts only names that mean the same on every machine.
-func loadZone(name string) (*time.Location, error) {
-	if strings.EqualFold(name, "local") || name == "localtime" {
-		return nil, fmt.Errorf("the zone %q may differ between machines: name one, such as Europe/Berlin", name)
+// Cron returns the periods that begin whenever Debian's cron starts a job with this expression, on a
+// machine in a zone, or in UTC if that is empty.
+//
+// Cron starts a job at a fixed time once when the clocks repeat that time, and right after the
+// change when they skip it. A job whose minute or hour begins with "*" simply follows the clocks.
+func Cron(text, zone string) (Schedule, error) {
+	e, err := parseExpression(text)
+	if err != nil {
+		return Schedule{}, err
 	}
-	zone, err := time.LoadLocation(name)
-	// The names in the database begin with a capital. Files that only some systems have do not.
-	if err != nil || name[0] < 'A' || name[0] > 'Z' || strings.Contains(name, "//") || strings.Contains(name, ".") {
-		return nil, fmt.Errorf("the zone %.60q is not known: write it as in the IANA database, such as Europe/Berlin", name)
+	s := Schedule{cron: &e, text: strings.Join(strings.Fields(text), " ")}
+	if s.zone, err = loadZone(zone); err != nil {
+		return Schedule{}, err
 	}
-	return zone, nil
+	if _, fires := s.nextStart(reference()); !fires {
+		return Schedule{}, fmt.Errorf("the schedule never fires: the clocks of %s skip all the times that it names; choose another hour", s.zone)
+	}
+	return s, nil
 }
 
 // New returns a schedule as people write it: every is a unit, or a duration that may be in days.
@@ -91,10 +135,7 @@ func New(every, zone string, at time.Duration) (Schedule, error) {
 	if err != nil {
 		return Schedule{}, err
 	}
-	if zone != "" {
-		return Schedule{}, fmt.Errorf("periods of %s follow UTC: with a zone, use day, week or month", every)
-	}
-	return Fixed(length, at)
+	return Zoned(length, zone, at)
 }
 
 func parseLength(text string) (time.Duration, error) {
@@ -110,9 +151,18 @@ func parseLength(text string) (time.Duration, error) {
 	return length, nil
 }
 
+// IsCron reports whether s follows a cron expression.
+func (s Schedule) IsCron() bool { return s.cron != nil }
+
+// Length returns the length of the periods, or 0 for a calendar and a cron expression.
+func (s Schedule) Length() time.Duration { return s.every }
+
+// Source returns the arguments with which Cron returns s.
+func (s Schedule) Source() (expression, zone string) { return s.text, s.zone.String() }
+
 // String describes the schedule for people. Different schedules have different descriptions.
 func (s Schedule) String() string {
-	text := cmp.Or(s.unit, brief(s.every))
+	text := cmp.Or(s.text, s.unit, brief(s.every))
 	switch {
 	case s.at == 0:
 	case s.at < day && s.at%time.Minute == 0:
@@ -137,39 +187,35 @@ func brief(d time.Duration) string {
 	return text
 }
 
-// Collides reports whether a job that t's clocks start once in each period had its previous start
-// in the period of t, too. That happens when they are put forward, if the schedule follows UTC.
-func (s Schedule) Collides(t time.Time) bool {
-	var before time.Time
-	switch {
-	case s.unit == Month:
-		if before = t.AddDate(0, -1, 0); before.Day() != t.Day() {
-			return false
-		}
-	case s.unit == Week:
-		before = t.AddDate(0, 0, -7)
-	case s.unit == Day:
-		before = t.AddDate(0, 0, -1)
-	case s.every%day == 0:
-		before = t.AddDate(0, 0, -int(s.every/day))
-	default:
-		return false
-	}
-	return s.At(before).wall.Equal(s.At(t).wall)
+// SameCron reports whether two cron schedules are the same in the year from t, however their
+// expressions are spelled and their zones are named.
+func (s Schedule) SameCron(other Schedule, t time.Time) bool {
+	return *s.cron == *other.cron && sameClocks(s.zone, other.zone, t)
+}
+
+// FiresLocally reports whether a cron schedule names the minute of t on t's own clocks, but not on
+// those of its zone. A job that is started then is probably started by a cron in the wrong zone.
+func (s Schedule) FiresLocally(t time.Time) bool {
+	local := s
+	local.zone = t.Location()
+	return t.Sub(local.latestStart(t)) < time.Minute && t.Sub(s.latestStart(t)) >= time.Minute
 }
 
 // Period is one period of a schedule.
 type Period struct {
 	Schedule Schedule
-	wall     time.Time // It is what the clocks show at the start, as a time in UTC.
+	// start is in UTC. In a calendar, it is what the clocks show at the start.
+	start time.Time
 }
 
 // At returns the period that t lies in. A calendar goes by what the clocks show, as cron does. So
 // a time of day is in the period of its date, however the clocks were changed on that day.
 func (s Schedule) At(t time.Time) Period {
-	if s.zone != nil {
-		_, offset := t.In(s.zone).Zone()
-		t = t.Add(time.Duration(offset) * time.Second)
+	switch s.kind() {
+	case zoned, scheduled:
+		return Period{s, s.latestStart(t)}
+	case calendar:
+		t = wallTime(t, s.zone)
 	}
 	t = t.UTC().Add(-s.at)
 	switch s.unit {
@@ -185,62 +231,63 @@ func (s Schedule) At(t time.Time) Period {
 	return Period{s, t.Add(s.at)}
 }
 
-// Key returns the name of the period.
-func (p Period) Key() string {
-	s := p.Schedule
-	if s.zone == nil {
-		return p.wall.Format(time.RFC3339Nano) + "/" + brief(s.every)
+// Find returns the period of s that is the same as p, if there is one.
+func (s Schedule) Find(p Period) (_ Period, ok bool) {
+	own := Period{s, p.start}
+	switch {
+	case s.kind() != calendar:
+		own = s.At(p.start)
+	case s.at != p.Schedule.at:
+		return Period{}, false
 	}
-	return p.wall.Format(wallLayout) + "/" + s.unit + "/" + s.zone.String()
+	return own, own.Same(p)
 }
 
-// Parse returns the period that has a key, if there is one.
-func Parse(key string) (p Period, ok bool) {
-	start, rest, ok := strings.Cut(key, "/")
-	if !ok {
-		return Period{}, false
+// Same reports whether a job that is done for p is also done for q. The two must have the same
+// length or unit, and cover the same time, but their zones may have different names. Scheduled
+// times are the same whichever expressions name them.
+func (p Period) Same(q Period) bool {
+	a, b := p.Schedule, q.Schedule
+	switch {
+	case a.every != b.every || a.unit != b.unit || !p.start.Equal(q.start):
+		return false
+	case a.IsCron() || a.at == b.at && a.zone.String() == b.zone.String():
+		return true
 	}
-	if unit, zone, calendar := strings.Cut(rest, "/"); calendar {
-		wall, err := time.Parse(wallLayout, start)
-		if err != nil || unit == Week && wall.Weekday() != time.Monday || unit == Month && wall.Day() != 1 {
-			return Period{}, false
-		}
-		s, err := Calendar(unit, zone, wall.Sub(wall.Truncate(day)))
-		p = Period{s, wall}
-		return p, err == nil && p.Key() == key
-	}
-	wall, err := time.Parse(time.RFC3339Nano, start)
-	every, wrong := time.ParseDuration(rest)
-	if err != nil || wrong != nil {
-		return Period{}, false
-	}
-	s, err := Fixed(every, wall.Sub(wall.Truncate(every)))
-	p = Period{s, wall.UTC()}
-	return p, err == nil && p.Key() == key
+	return p.Start().Equal(q.Start()) && p.End().Equal(q.End())
 }
 
 // Next returns the period after p.
-func (p Period) Next() Period {
-	switch p.Schedule.unit {
-	case Day:
-		p.wall = p.wall.AddDate(0, 0, 1)
-	case Week:
-		p.wall = p.wall.AddDate(0, 0, 7)
-	case Month:
-		p.wall = p.wall.AddDate(0, 1, 0)
+func (p Period) Next() Period { return p.step(forward) }
+
+// Previous returns the period before p.
+func (p Period) Previous() Period { return p.step(backward) }
+
+func (p Period) step(dir direction) Period {
+	switch s := p.Schedule; {
+	case s.unit == Day:
+		p.start = p.start.AddDate(0, 0, int(dir))
+	case s.unit == Week:
+		p.start = p.start.AddDate(0, 0, 7*int(dir))
+	case s.unit == Month:
+		p.start = p.start.AddDate(0, int(dir), 0)
+	case s.kind() == fixed:
+		p.start = p.start.Add(time.Duration(dir) * s.every)
+	case dir == forward:
+		p.start, _ = s.nextStart(p.start) // Cron has checked that the expression fires.
 	default:
-		p.wall = p.wall.Add(p.Schedule.every)
+		p.start = s.latestStart(p.start.Add(-1))
 	}
 	return p
 }
 
-// Start returns when the period begins. If the clocks skip or repeat that time of day, the result
-// may be off by as much as they were changed.
+// Start returns when the period begins, in UTC. If the clocks skip or repeat the time of day at which
+// a calendar's period begins, the result may be off by as much as they were changed.
 func (p Period) Start() time.Time {
-	if p.Schedule.zone == nil {
-		return p.wall
+	if p.Schedule.kind() != calendar {
+		return p.start
 	}
-	w := p.wall
+	w := p.start
 	return time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), 0, 0, p.Schedule.zone).UTC()
 }
 

@@ -30,6 +30,8 @@ func TestKeys(t *testing.T) {
 		{"week", "America/New_York", 0, "2026-03-23T00:00/week/America/New_York", "2026-03-30T04:00:00Z", "week in America/New_York"},
 		{"month", "Asia/Kathmandu", 0, "2026-03-01T00:00/month/Asia/Kathmandu", "2026-03-31T18:15:00Z", "month in Asia/Kathmandu"},
 		{"7d", "", 27 * time.Hour, "2026-03-24T03:00:00Z/168h", "2026-03-31T03:00:00Z", "168h at 27h"},
+		{"6h", "Europe/Berlin", 0, "2026-03-29T00:00:00+01:00/6h/Europe/Berlin", "2026-03-29T04:00:00Z", "6h in Europe/Berlin"},
+		{"2h", "Europe/Berlin", 30 * time.Minute, "2026-03-29T00:30:00+01:00/2h+30m/Europe/Berlin", "2026-03-29T01:00:00Z", "2h at 00:30 in Europe/Berlin"},
 		{"1500ms", "", 0, "2026-03-29T00:30:00Z/1.5s", "2026-03-29T00:30:01Z", "1.5s"},
 	} {
 		key := schedule(t, c.every, c.zone, c.at).At(now).Key()
@@ -43,7 +45,7 @@ func TestKeys(t *testing.T) {
 func TestBadSchedules(t *testing.T) {
 	for _, c := range [][3]string{
 		{"daily", "", "write day, week, month"},
-		{"24h", "Europe/Berlin", "follow UTC"},
+		{"24h", "Berlin", "not known"},
 		{"day", "Local", "may differ"},
 		{"day", "Berlin", "not known"},
 		{"day", "posix/Europe/Berlin", "not known"},
@@ -85,7 +87,8 @@ func TestCollides(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, key := range []string{"2026-12", "a/b", "2026-12-18T03:00:00Z/24h", "2026-12-18T03:00:00Z/0s", "2026-12-18T03:00/day/", "2026-12-01T03:00/month/UTC", "2026-12-18T03:00/week/UTC"} {
+	for _, key := range []string{"2026-12", "a/b", "2026-12-18T03:00:00Z/24h", "2026-12-18T03:00:00Z/0s", "2026-12-18T03:00/day/", "2026-12-01T03:00/month/UTC", "2026-12-18T03:00/week/UTC",
+		"2026-12-18T03:00+01:00/cron", "2026-12-18T06:30:00+01:00/6h+30m/Europe/Berlin"} {
 		f.Add(key)
 	}
 	f.Fuzz(func(t *testing.T, key string) {
