@@ -125,5 +125,8 @@ func decodeAnswer(f *link.Frame, a *wire.Answer) error {
 	default:
 		return &link.ProtocolError{Text: "an answer of a kind that this version does not know"}
 	}
+	if ms := a.GetWallMs(); ms != 0 {
+		f.Wall = time.UnixMilli(ms)
+	}
 	return nil
 }

@@ -71,7 +71,11 @@ type served struct {
 }
 
 // Send implements link.Stream.
-func (s *served) Send(f *link.Frame) error { return plain(s.stream.Send(encodeAnswer(f))) }
+func (s *served) Send(f *link.Frame) error {
+	answer := encodeAnswer(f)
+	answer.WallMs = time.Now().UnixMilli()
+	return plain(s.stream.Send(answer))
+}
 
 // Recv implements link.Stream.
 func (s *served) Recv(f *link.Frame) error {

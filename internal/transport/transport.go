@@ -222,6 +222,11 @@ func (t *Transport) OwnCertificateEnds() time.Time {
 // last set up; 0 if there was none.
 func (t *Transport) RoundTrip(peer algo.PeerName) time.Duration { return t.links.RoundTrip(peer) }
 
+// ClockAhead is link.Transport.ClockAhead.
+func (t *Transport) ClockAhead(peer algo.PeerName) (time.Duration, bool) {
+	return t.links.ClockAhead(peer)
+}
+
 // Located says where a peer is dialed; empty if nobody has said, or there is no such
 // peer.
 func (t *Transport) Located(peer algo.PeerName) string { return t.links.Located(peer) }

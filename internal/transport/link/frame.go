@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/node"
@@ -61,6 +62,8 @@ type Frame struct {
 	Renewing bool
 	// Idle, in a Hello or beat of a dialer: it does not need the link itself.
 	Idle bool
+	// Wall, in an answer that was received, is the other side's wall clock. It may be zero.
+	Wall time.Time
 }
 
 // Hello says who somebody is, and what must be equal for a link. It is also

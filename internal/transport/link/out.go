@@ -32,6 +32,8 @@ type outgoing struct {
 	ready  chan struct{} // closed when link is set
 	done   chan struct{} // closed when both goroutines have ended
 
+	clock atomic.Pointer[reading] // the latest one of the other side
+
 	// Guarded by peer.mu.
 	welcomed bool             // it has found the peer
 	link     *Link            // that it carries, once the other side is ready
@@ -284,6 +286,7 @@ func (o *outgoing) receive(stream Stream) error {
 			return fmt.Errorf("the connection to %s is lost: %w", p.name, err)
 		}
 		o.quiet.hear()
+		o.hearClock(f.Wall)
 		var err error
 		switch f.Kind {
 		case WelcomeFrame:

@@ -35,6 +35,8 @@ type peer struct {
 	done    chan struct{} // closed when run has ended
 	resting atomic.Bool   // it is taken for dead
 
+	clockFar atomic.Bool // its wall clock is far from this peer's, and that was logged
+
 	optional atomic.Bool  // the link may sleep; see demand.go
 	needed   atomic.Int64 // until when this side needs it, counted from Transport.began
 

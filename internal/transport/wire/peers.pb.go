@@ -329,6 +329,7 @@ type Answer struct {
 	//	*Answer_Ready
 	//	*Answer_Ack
 	Answer        isAnswer_Answer `protobuf_oneof:"answer"`
+	WallMs        int64           `protobuf:"varint,5,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"` // the callee's wall clock, in milliseconds since 1970; 0 from earlier versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -404,6 +405,13 @@ func (x *Answer) GetAck() *Ack {
 		}
 	}
 	return nil
+}
+
+func (x *Answer) GetWallMs() int64 {
+	if x != nil {
+		return x.WallMs
+	}
+	return 0
 }
 
 type isAnswer_Answer interface {
@@ -6005,12 +6013,13 @@ const file_peers_proto_rawDesc = "" +
 	"\x05hello\x18\x01 \x01(\v2\x15.conch.peers.v1.HelloH\x00R\x05hello\x12-\n" +
 	"\x05batch\x18\x02 \x01(\v2\x15.conch.peers.v1.BatchH\x00R\x05batch\x12*\n" +
 	"\x04beat\x18\x03 \x01(\v2\x14.conch.peers.v1.BeatH\x00R\x04beatB\a\n" +
-	"\x05frame\"\xd2\x01\n" +
+	"\x05frame\"\xeb\x01\n" +
 	"\x06Answer\x121\n" +
 	"\awelcome\x18\x01 \x01(\v2\x15.conch.peers.v1.HelloH\x00R\awelcome\x123\n" +
 	"\arefused\x18\x02 \x01(\v2\x17.conch.peers.v1.RefusedH\x00R\arefused\x12-\n" +
 	"\x05ready\x18\x03 \x01(\v2\x15.conch.peers.v1.ReadyH\x00R\x05ready\x12'\n" +
-	"\x03ack\x18\x04 \x01(\v2\x13.conch.peers.v1.AckH\x00R\x03ackB\b\n" +
+	"\x03ack\x18\x04 \x01(\v2\x13.conch.peers.v1.AckH\x00R\x03ack\x12\x17\n" +
+	"\awall_ms\x18\x05 \x01(\x03R\x06wallMsB\b\n" +
 	"\x06answer\"\xd1\x04\n" +
 	"\x05Hello\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x1f\n" +
