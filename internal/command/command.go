@@ -86,6 +86,9 @@ type Spec struct {
 	// KillAfter is how long the command may take to end after SIGTERM, until
 	// SIGKILL. The end of the lease may leave it less. Zero: no SIGTERM.
 	KillAfter time.Duration
+	// MaxTime is how long the command may run. Then it is ended with everything that it has
+	// started, as KillAfter says. Zero: no limit.
+	MaxTime time.Duration
 	// Listening is called when signals reach the command, or will when it has started.
 	// If ctx has ended by then, it is not started. Nil: nobody wants to know.
 	Listening func()
@@ -129,6 +132,8 @@ type Result struct {
 	// Told says that the command was told to stop, whatever it has made of that: we got SIGTERM,
 	// SIGHUP, SIGINT or SIGQUIT, the context has ended, or one of Spec.Signals was sent.
 	Told bool
+	// TimedOut says that the command, or what it left behind, was ended because of Spec.MaxTime.
+	TimedOut bool
 	// Left are the processes that could not be ended before the hold did.
 	Left []Process
 	// Err says why the command was not started.

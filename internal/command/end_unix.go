@@ -43,10 +43,29 @@ func (r *runner) enforce(now time.Time) time.Time {
 		return wake
 	}
 	r.termed = false
-	if r.exited {
+	if r.exited && !r.result.TimedOut {
 		wake = earlier(wake, r.attend(now))
 	}
 	return wake
+}
+
+// limitTime ends the command and everything that it has started once Spec.MaxTime is over. It
+// returns when to look again.
+func (r *runner) limitTime(now time.Time) time.Time {
+	if r.timeUp.IsZero() || now.Before(r.timeUp) {
+		return r.timeUp
+	}
+	if !r.result.TimedOut {
+		r.result.TimedOut, r.timeUp = true, now
+		r.sendAll(unix.SIGTERM)
+		if r.lasts() {
+			r.sendAll(unix.SIGCONT) // A stopped process cannot handle SIGTERM.
+		}
+	}
+	if at := r.timeUp.Add(r.spec.KillAfter); now.Before(at) {
+		return at
+	}
+	return r.kill(now)
 }
 
 // attend ends those that the command has left behind, if the user wants that, and

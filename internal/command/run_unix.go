@@ -63,6 +63,7 @@ type runner struct {
 	told      bool                    // our user wants an end: SIGTERM, SIGHUP or the end of the context
 	toldTerm  time.Time               // when those left behind were sent SIGTERM for that
 	warnAt    time.Time               // when to say who is waited for; zero: not, or done
+	timeUp    time.Time               // when Spec.MaxTime is over; zero: never
 	killedAt  time.Time               // when the first SIGKILL was sent
 	killed    map[int]bool            // who was sent one
 	passed    map[syscall.Signal]bool // signals that were sent to us
@@ -112,13 +113,16 @@ func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	if err := r.start(c, environment(os.Environ(), env)); err != nil {
 		return Result{Code: err.Code, Err: err}
 	}
+	if c.spec.MaxTime > 0 {
+		r.timeUp = time.Now().Add(c.spec.MaxTime)
+	}
 	r.part() // at once: what is typed before comes twice
 	// What we say must not stop us, while the command goes on, just because the
 	// terminal is the command's (stty tostop). Not before the start: it is inherited.
 	c.ignore(unix.SIGTTOU, unix.SIGTTIN)
 	r.loop(ctx)
 	r.tty.take()
-	if r.result.Signal != 0 && !r.beside || r.result.Lost {
+	if r.result.Signal != 0 && !r.beside || r.result.Lost || r.result.TimedOut {
 		r.tty.restore()
 	}
 	r.result.Told = r.result.Told || r.wasTold()
@@ -243,7 +247,7 @@ func (r *runner) loop(ctx context.Context) {
 			r.halt()
 		}
 		now := time.Now()
-		wake := earlier(r.enforce(now), r.inform(now))
+		wake := earlier(earlier(r.enforce(now), r.limitTime(now)), r.inform(now))
 		if r.exited {
 			wake = earlier(wake, r.tree.again(now))
 		}
@@ -276,7 +280,7 @@ func (r *runner) loop(ctx context.Context) {
 // leaves says that the command has ended, and that what it has left behind is to go on.
 // Whatever was told to end, or is stopped with us, is not left like that.
 func (r *runner) leaves() bool {
-	return r.spec.CommandOnly && r.exited && !r.told && !r.result.Lost && !r.forfeited && !r.suspended
+	return r.spec.CommandOnly && r.exited && !r.told && !r.result.Lost && !r.result.TimedOut && !r.forfeited && !r.suspended
 }
 
 // reap learns what has become of our children: the command, and whoever has lost
