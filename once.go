@@ -33,8 +33,56 @@ var ErrNoRecord = errors.New("the job is not run")
 // The key is 1 to 128 bytes of printable UTF-8. Keys that look alike are the same, as with the
 // names of locks. A lock remembers its last 100 keys in full, and 500 more as fingerprints. This
 // needs an algorithm with leases; see Config.Algorithm.
+//
+// Schedule, Every, EveryIn and Each are Once with a key for the present time. All that is said about
+// Once applies to them, too.
 func Once(key string) Option {
-	return func(o *settings) { o.key, o.wrong = memo.Key(key) }
+	return func(o *settings) {
+		o.schedule = nil
+		o.key, o.wrong = memo.Key(key)
+	}
+}
+
+// following returns the option for a schedule, or for the reason why there is none.
+func following(s period.Schedule, err error) Option {
+	return func(o *settings) { o.schedule, o.wrong = &s, err }
+}
+
+// Schedule is Once for each time that a cron expression names. Conch starts nothing: call Lock,
+// TryLock or Do from a scheduler. The run belongs to the last scheduled time up to that call.
+//
+//	err := peer.Mutex("report").Do(ctx, report, conch.Schedule("0 3 * * 1-5", "Europe/Berlin"))
+//
+// The expression has the five time fields of Debian's crontab, or is an abbreviation such as
+// "@daily". The zone is a name of the IANA database, or empty for UTC. As in cron, a fixed time that
+// the clocks skip is moved to the end of the gap, and one that they repeat counts once. If the minute
+// or the hour begins with "*", the schedule simply follows the clocks.
+//
+// The lock records the schedule, so Peer.Jobs can tell when the job is overdue; see WithGrace.
+func Schedule(expression, zone string) Option { return following(period.Cron(expression, zone)) }
+
+// NextStart returns the first time after t that a cron expression names; see Schedule.
+func NextStart(t time.Time, expression, zone string) (time.Time, error) {
+	s, err := period.Cron(expression, zone)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return s.At(t).End(), nil
+}
+
+// DefaultGrace applies to a job with Schedule and without WithGrace.
+const DefaultGrace = memo.DefaultGrace
+
+// WithGrace sets how long after its scheduled time a job with Schedule becomes overdue, if it has
+// not succeeded and is not running. A late job runs all the same.
+func WithGrace(grace time.Duration) Option {
+	return func(o *settings) { o.grace = &grace }
+}
+
+// WithStart makes Schedule, Every, EveryIn and Each choose the run for t, not for the time of the call.
+// Use it to retry a run, or if the job was started long before it asks for the lock.
+func WithStart(t time.Time) Option {
+	return func(o *settings) { o.started = t }
 }
 
 // CheckKey returns an error that says what is wrong with a key for Once, or nil.
@@ -50,9 +98,13 @@ func CheckKey(key string) error {
 //
 //	err := peer.Mutex("cleanup").Do(ctx, clean, conch.Every(time.Hour, 0))
 //
-// For jobs that are started by local time, use Each.
-func Every(every, at time.Duration) Option {
-	return func(o *settings) { o.key, o.wrong = Period(time.Now(), every, at) }
+// For jobs that are started by local time, use Schedule, Each or EveryIn.
+func Every(every, at time.Duration) Option { return following(period.Fixed(every, at)) }
+
+// EveryIn is like Every, but follows the clocks of a time zone. With 6*time.Hour, the periods begin
+// at 00:00, 06:00, 12:00 and 18:00 there, in summer and in winter.
+func EveryIn(every time.Duration, zone string, at time.Duration) Option {
+	return following(period.Zoned(every, zone, at))
 }
 
 // Period returns the key, for Once, of the period that t lies in. Periods follow each
@@ -83,7 +135,7 @@ const (
 //
 //	err := peer.Mutex("nightly-report").Do(ctx, report, conch.Each(conch.Day, "Europe/Berlin", 0))
 func Each(unit Unit, zone string, at time.Duration) Option {
-	return func(o *settings) { o.key, o.wrong = CalendarPeriod(time.Now(), unit, zone, at) }
+	return following(period.Calendar(string(unit), zone, at))
 }
 
 // CalendarPeriod returns the key, for Once, of the day, week or month that t lies in. The zone is
@@ -97,14 +149,14 @@ func CalendarPeriod(t time.Time, unit Unit, zone string, at time.Duration) (stri
 	return s.At(t).Key(), nil
 }
 
-// WithProgram says what runs under Once, Every or Each, in the same words on every machine. If
+// WithProgram says which program a job (see Once) runs, in the same words on every machine. If
 // another program has done the run, there is a warning. The default is the file name of the
 // executable. The name is cut to 48 bytes.
 func WithProgram(name string) Option {
 	return func(o *settings) { o.program = name }
 }
 
-// WithWarnings has f called with each reason why a job under Once, Every or Each may run twice, or
+// WithWarnings has f called with each reason why a job (see Once) may run twice, or
 // not at all. For example, another program has done the run, the schedule has changed, or an earlier
 // run has left no result. By default, warnings go to slog.Default. Lock returns after f has.
 func WithWarnings(f func(warning string)) Option {

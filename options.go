@@ -3,9 +3,12 @@ package conch
 import (
 	"cmp"
 	"errors"
+	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/memo"
+	"github.com/conchlock/conch/internal/period"
 	"github.com/conchlock/conch/view"
 )
 
@@ -15,8 +18,12 @@ type Option func(*settings)
 // settings is what the options of a call amount to.
 type settings struct {
 	locker.Request
-	key   string // It names the run for Once and Every, and is empty without them.
-	wrong error  // It says what is wrong with the key.
+	key   string // It names the run of a job, and is empty for other calls.
+	wrong error  // It says what is wrong with the key or the schedule.
+
+	schedule *period.Schedule // It gives the key, for the time started. It is nil with Once.
+	started  time.Time
+	grace    *time.Duration
 
 	program    string
 	warn       func(string)
@@ -46,7 +53,7 @@ func WithTrace(traceparent string) Option {
 // Lock returns only when the last one has returned, so f must not wait for the lock. If
 // the option is given twice, both functions are called.
 //
-// With Once, Every or Each, f is also called while the caller has the lock and waits to hear whether
+// For a job (see Once), f is also called while the caller has the lock and waits to hear whether
 // the run is done. The holder then has no Peer.
 func WithProgress(f func(place int, l view.Lock)) Option {
 	return func(o *settings) {
@@ -77,6 +84,12 @@ func (m *Mutex) settings(options []Option) settings {
 	for _, set := range options {
 		set(&s)
 	}
+	if s.schedule != nil && s.wrong == nil {
+		if s.started.IsZero() {
+			s.started = time.Now()
+		}
+		s.key = s.schedule.At(s.started).Key()
+	}
 	return s
 }
 
@@ -87,6 +100,10 @@ func (s *settings) check() error {
 		return s.wrong
 	case s.key != "" && !s.Share.Whole():
 		return errors.New("Once and Every need the whole lock, because several that share it could run at a time: use a Mutex")
+	case s.grace != nil && (s.schedule == nil || !s.schedule.IsCron()):
+		return errors.New("WithGrace applies only to a job with Schedule")
+	case s.grace != nil && memo.CheckGrace(*s.grace) != nil:
+		return memo.CheckGrace(*s.grace)
 	}
 	return cmp.Or(algo.CheckText("label", s.Label), algo.CheckText("trace", s.Trace))
 }

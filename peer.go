@@ -113,6 +113,8 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		Doubt:     p.doubt,
 		Recorder:  recorder,
 		Logger:    logger,
+
+		ClockAhead: links.ClockAhead,
 	})
 	if err != nil {
 		return errors.Join(err, links.Close())

@@ -27,14 +27,20 @@ const (
 
 // run is the work for which a lock was acquired with Once, Every or Each.
 type run struct {
-	memo.Run
+	memo.Start
+	began      time.Time // by this machine's clock, while At is by the cluster's
 	warn       func(string)
 	unfinished bool
 	completed  atomic.Bool
 }
 
 func newRun(lock string, o *settings) *run {
-	r := &run{Run: memo.Run{Key: o.key, By: o.Label, Program: o.program}, warn: o.warn}
+	r := &run{warn: o.warn}
+	r.Run = memo.Run{Key: o.key, By: o.Label, Program: o.program}
+	r.Schedule, r.Started, r.Grace = o.schedule, o.started, DefaultGrace
+	if o.grace != nil {
+		r.Grace = *o.grace
+	}
 	r.By = cmp.Or(r.By, processName())
 	if r.Program == "" && len(os.Args) > 0 {
 		r.Program = strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
@@ -100,15 +106,21 @@ func (h *Hold) undone(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: whether %q is done is not known: %w", ErrNoRecord, h.run.Key, err)
 	}
-	v := m.Check(h.run.Run)
+	h.run.At = time.Now()
+	v := m.CheckStart(h.run.Start)
 	h.run.unfinished = v.Unfinished
 	for _, text := range v.Warnings { // Their reasons may be gone once the run has begun.
 		h.run.warn(text)
 	}
-	if v.Done != "" {
-		return fmt.Errorf("%w: %s", ErrDone, v.Done)
+	if v.Done == "" {
+		return nil
 	}
-	return nil
+	if v.Rescheduled { // Otherwise the old schedule would make the job overdue.
+		if err := h.begin(ctx); err != nil {
+			h.run.warn(fmt.Sprintf("the new schedule is not recorded yet: %v", err))
+		}
+	}
+	return fmt.Errorf("%w: %s", ErrDone, v.Done)
 }
 
 // begin records that the hold's run begins, if it has one. That reserves the room for its result.
@@ -117,9 +129,12 @@ func (h *Hold) begin(ctx context.Context) error {
 	if r == nil {
 		return nil
 	}
-	r.At = time.Now()
+	r.began = time.Now()
+	start := r.Start
+	start.At = r.began
 	err := h.record(ctx, func(m *memo.Memo) error {
-		_, err := m.Begin(r.Run, h.inner.Token()) // Nobody has changed the verdict since undone.
+		r.At = m.ClusterTime(r.began)
+		_, err := m.BeginStart(start, h.inner.Token()) // Nobody has changed the verdict since undone.
 		return err
 	})
 	if err != nil {
@@ -163,7 +178,7 @@ func (h *Hold) Complete(ctx context.Context) error {
 		return lockError(h.Lock(), errNoRun)
 	}
 	done := r.Run
-	done.Took = time.Since(r.At)
+	done.Took = time.Since(r.began)
 	if err := h.record(ctx, func(m *memo.Memo) error { return m.Add(done) }); err != nil {
 		return lockError(h.Lock(), fmt.Errorf("the run succeeded, but %q is not recorded as done and may run again: %w", r.Key, err))
 	}
@@ -182,7 +197,7 @@ func (h *Hold) Fail(ctx context.Context, reason error) error {
 		return lockError(h.Lock(), errNoRun)
 	}
 	var exited interface{ ExitCode() int }
-	code, text, took := 0, "", time.Since(r.At)
+	code, text, took := 0, "", time.Since(r.began)
 	if reason != nil {
 		text = reason.Error()
 	}

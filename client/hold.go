@@ -35,6 +35,8 @@ type hold struct {
 	obstacle atomic.Pointer[error] // It is the cause if the lease runs out before the next grant.
 	volatile atomic.Bool           // It is memo.Memo.Volatile, as the peer last reported it.
 
+	clockAhead atomic.Int64 // It is memo.Memo.ClockAhead, as of the last Recall.
+
 	downgrading sync.Mutex
 
 	// The client's mutex protects the rest.

@@ -17,8 +17,11 @@ import (
 // "job" for itself.
 var (
 	jobsKnown    = prometheus.NewDesc("conch_jobs_known", "1 if the state of all jobs is known, else 0. If too few voters answer, the other metrics of jobs are absent.", nil, nil)
-	jobOverdue   = prometheus.NewDesc("conch_job_overdue", "1 if a period of the job has ended without a success, else 0. For the lock \"other\", the number of such jobs.", []string{"lock"}, nil)
+	jobOverdue   = prometheus.NewDesc("conch_job_overdue", "1 if the job is overdue, else 0. For the lock \"other\", the number of such jobs.", []string{"lock"}, nil)
 	jobFailing   = prometheus.NewDesc("conch_job_failing", "1 if the last run of the job has failed, else 0. For the lock \"other\", the number of such jobs.", []string{"lock"}, nil)
+	jobMissed    = prometheus.NewDesc("conch_job_missed_runs", "How many scheduled times or periods of the job have passed without a success, since the oldest of its last 100 runs.", []string{"lock"}, nil)
+	jobMissedAt  = prometheus.NewDesc("conch_job_last_missed_timestamp_seconds", "The latest scheduled time or start of a period that the job has missed, in seconds since 1970, or 0.", []string{"lock"}, nil)
+	jobNext      = prometheus.NewDesc("conch_job_next_run_timestamp_seconds", "The next scheduled time of the job, or when its next period begins, in seconds since 1970.", []string{"lock"}, nil)
 	jobSucceeded = prometheus.NewDesc("conch_job_last_success_timestamp_seconds", "When the last successful run of the job began, in seconds since 1970.", []string{"lock"}, nil)
 	jobTook      = prometheus.NewDesc("conch_job_last_success_duration_seconds", "How long the last successful run of the job took.", []string{"lock"}, nil)
 )
@@ -56,28 +59,37 @@ func (j *jobs) collect(peer *conch.Peer, limit int) []prometheus.Metric {
 	return j.metrics
 }
 
-// jobMetrics gives labels to the jobs that are overdue, then to those that fail, and then to
-// the others. It reorders the list.
+// jobMetrics gives labels to the jobs that are overdue, then to those that fail, then to those
+// that have missed a run most recently, and then to the others. It reorders the list.
 func jobMetrics(list []view.Job, limit int) (metrics []prometheus.Metric) {
 	slices.SortStableFunc(list, func(a, b view.Job) int {
-		return cmp.Or(cmp.Compare(number(b.Overdue), number(a.Overdue)), cmp.Compare(number(b.Failing), number(a.Failing)))
+		return cmp.Or(cmp.Compare(number(b.Overdue), number(a.Overdue)), cmp.Compare(number(b.Failing), number(a.Failing)), b.LastMissed.Compare(a.LastMissed))
 	})
-	var overdue, failing float64 // of the jobs without a label
+	var overdue, failing, missed, missedAt float64 // of the jobs without a label
 	for i := range list {
 		j := &list[i]
 		if limit <= 0 || j.Name == Other {
 			overdue += number(j.Overdue)
 			failing += number(j.Failing)
+			missed += float64(j.Missed)
+			missedAt = max(missedAt, lastMissed(j))
 			continue
 		}
 		limit--
 		metrics = append(metrics, newGauge(jobOverdue, number(j.Overdue), j.Name), newGauge(jobFailing, number(j.Failing), j.Name))
+		if !j.Next.IsZero() {
+			metrics = append(metrics, newGauge(jobNext, float64(j.Next.Unix()), j.Name),
+				newGauge(jobMissed, float64(j.Missed), j.Name), newGauge(jobMissedAt, lastMissed(j), j.Name))
+		}
 		if r := j.Success; r != nil {
 			metrics = append(metrics, newGauge(jobSucceeded, float64(r.At.Unix()), j.Name), newGauge(jobTook, r.Took.Seconds(), j.Name))
 		}
 	}
-	return append(metrics, newGauge(jobOverdue, overdue, Other), newGauge(jobFailing, failing, Other))
+	return append(metrics, newGauge(jobOverdue, overdue, Other), newGauge(jobFailing, failing, Other),
+		newGauge(jobMissed, missed, Other), newGauge(jobMissedAt, missedAt, Other))
 }
+
+func lastMissed(j *view.Job) float64 { return float64(max(0, j.LastMissed.Unix())) }
 
 func newGauge(d *prometheus.Desc, value float64, labels ...string) prometheus.Metric {
 	return prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)

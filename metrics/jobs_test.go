@@ -75,6 +75,14 @@ func TestJobMetrics(t *testing.T) {
 		wantSeries(t, m, `conch_job_last_success_duration_seconds{lock="report"} 8`, `conch_job_overdue{lock="other"} 0`, `conch_job_overdue{lock="report"} 0`, "conch_jobs_known 1")
 		<-time.After(20 * time.Second)
 		wantSeries(t, m, `conch_job_overdue{lock="other"} 0`, `conch_job_overdue{lock="report"} 1`)
+		missed := time.Now().Truncate(time.Minute).Add(-time.Minute)
+		runJob(t, c.Peer("b"), "report", time.Minute, nil)
+		<-time.After(10 * time.Second)
+		wantSeries(t, m,
+			`conch_job_last_missed_timestamp_seconds{lock="other"} 0`, fmt.Sprint(`conch_job_last_missed_timestamp_seconds{lock="report"} `, float64(missed.Unix())),
+			`conch_job_missed_runs{lock="other"} 0`, `conch_job_missed_runs{lock="report"} 1`,
+			fmt.Sprint(`conch_job_next_run_timestamp_seconds{lock="report"} `, float64(missed.Add(2*time.Minute).Unix())),
+			`conch_job_overdue{lock="other"} 0`, `conch_job_overdue{lock="report"} 0`)
 		c.Cut("a")
 		<-time.After(20 * time.Second)
 		wantSeries(t, m, "conch_jobs_known 0")

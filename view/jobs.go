@@ -5,7 +5,7 @@ import "time"
 // Jobs lists the jobs of a cluster.
 type Jobs struct {
 	Peer   string    `json:"peer"`   // the peer that asked the others
-	At     time.Time `json:"at"`     // by the wall clock of Peer
+	At     time.Time `json:"at"`     // by the voters' wall clocks
 	Jobs   []Job     `json:"jobs"`   // sorted by name
 	Silent []Silent  `json:"silent"` // voters that have not answered, sorted by name
 	// Incomplete says why jobs or their latest runs may be missing. It is empty if none are,

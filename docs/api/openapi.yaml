@@ -621,6 +621,28 @@ components:
           description: "It takes the room that the result of the begun run will need."
           type: string
           contentEncoding: base64
+        schedule:
+          description: "of the latest start, if that had a cron expression"
+          $ref: "#/components/schemas/Schedule"
+    Schedule:
+      type: object
+      description: "Schedule is the cron schedule of a job. The keys of its runs name only their scheduled times."
+      properties:
+        expression:
+          description: "at most 256 bytes"
+          type: string
+        zone:
+          type: string
+        grace:
+          description: "how long after a scheduled time the job becomes overdue"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        since:
+          description: "the first scheduled time that the job had with this expression and zone"
+          type: string
+          format: date-time
     Run:
       type: object
       description: "Run is a job that has succeeded under the lock."
@@ -710,7 +732,7 @@ components:
           description: "of the lock"
           type: string
         schedule:
-          description: "such as \"24h\" or \"day at 03:00 in Europe/Berlin\"; empty if its keys are no periods"
+          description: "such as \"24h\", \"day at 03:00 in Europe/Berlin\" or \"0 3 * * 1-5 in UTC\"; empty if its keys are no periods"
           type: string
         success:
           description: "the latest one"
@@ -724,7 +746,7 @@ components:
           description: "no run has succeeded since the failure"
           type: boolean
         due:
-          description: "when the first period without a success ends"
+          description: "when the job becomes overdue if no further run succeeds"
           type: string
           format: date-time
         overdue:
@@ -738,6 +760,30 @@ components:
           description: "how many more there were, at least"
           type: string
           format: uint64
+        cron:
+          description: "the schedule is a cron expression"
+          type: boolean
+        grace:
+          description: "of a cron schedule"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        next:
+          description: "the next scheduled time, or when the next period begins"
+          type: string
+          format: date-time
+        missed:
+          description: "how many of these had no success, since the oldest listed run: at most 1000"
+          type: integer
+          format: uint32
+        lastMissed:
+          description: "the latest of them"
+          type: string
+          format: date-time
+        warning:
+          description: "why due and overdue may be wrong, for people"
+          type: string
     GetPeersRequest:
       type: object
       properties:
@@ -1270,6 +1316,10 @@ components:
         volatile:
           description: "The peer is a voter without a state directory, and keeps the memo only in memory."
           type: boolean
+        now:
+          description: "the median of the voters' clocks; absent if the caller's machine has the only one"
+          type: string
+          format: date-time
     SetNoteRequest:
       type: object
       properties:
@@ -1309,7 +1359,7 @@ components:
           type: string
           format: uint64
         run:
-          description: "as in CompleteRequest, without took; with every, it has no key"
+          description: "as in CompleteRequest, without took; with every or schedule, it has no key"
           $ref: "#/components/schemas/Run"
         wait:
           description: "as in RecallRequest"
@@ -1318,7 +1368,7 @@ components:
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
         every:
-          description: "With every, the key is that of the period in which run.at lies. Set run.at to the time at\nwhich the program was started, before it waited for the lock.\n\"day\", \"week\", \"month\", or a duration such as \"90m\" or \"7d\""
+          description: "With every, the key is that of the period in which run.at lies. With schedule, it is that of\nthe last scheduled time up to run.at. Set run.at to the time at which the program was started,\nbefore it waited for the lock.\n\"day\", \"week\", \"month\", or a duration such as \"90m\" or \"7d\""
           type: string
         offset:
           description: "how long after midnight the periods begin"
@@ -1327,8 +1377,17 @@ components:
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
         zone:
-          description: "of day, week and month, such as \"Europe/Berlin\"; UTC if absent"
+          description: "of every or schedule, such as \"Europe/Berlin\"; UTC if absent"
           type: string
+        schedule:
+          description: "a cron expression, such as \"0 3 * * 1-5\" or \"@daily\""
+          type: string
+        grace:
+          description: "how long after a scheduled time the job becomes overdue; 1 hour if absent"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
     BeginResponse:
       type: object
       properties:

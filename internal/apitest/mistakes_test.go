@@ -18,7 +18,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a former voter keeps its notes", "FormerVoterBringsNothingBack", "../state/State.dropOutdated", "len(s.memos) == 0 ||", "true ||"},
 	{"a former voter drops the only copies", "FormerVotersKeepTheOnlyCopies", "../state/State.NoteVoters", " && len(s.memos) == 0", ""},
 	{"a step counts before the notes are copied", "WouldLoseNotes", "../state/State.NoteVoters", "!s.blank || !slices.Contains(voters, self)", "true"},
-	{"nobody looks whether it is done", "Every|OnceMore", "../memo/Memo.Check", "if sameKey(done.GetKey(), key) {", "if false {"},
+	{"nobody looks whether it is done", "Every|OnceMore", "../memo/Memo.success", "if same(done.GetKey()) {", `if same("") {`},
 	{"it runs if that is not known", "OnceMore", "../../Hold.undone", `return fmt.Errorf("%w: whether %q is done is not known: %w", ErrNoRecord, h.run.Key, err)`, "return nil"},
 	{"it runs although its record cannot be kept", "RecordCannotBeKept", "../../Hold.begin", `return fmt.Errorf("%w: the record of %q cannot be kept: %w", ErrNoRecord, r.Key, err)`, "return nil"},
 	{"a run that was told to stop counts as done", "ToldToStop", "../../Hold.finish", "err == nil && ctx.Err() != nil", "false"},

@@ -63,6 +63,7 @@ type Network interface {
 	Route(peer algo.PeerName) link.Route
 	Rest(peer algo.PeerName, rests bool)
 	RoundTrip(peer algo.PeerName) time.Duration
+	ClockAhead(peer algo.PeerName) (_ time.Duration, known bool)
 	CertificateEnds(peer algo.PeerName) time.Time
 	OwnCertificateEnds() time.Time
 }

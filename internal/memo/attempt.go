@@ -26,16 +26,16 @@ type Verdict struct {
 	Warnings []string
 	// Unfinished says that the previous run has left no result.
 	Unfinished bool
+	// Rescheduled says that the lock has not recorded the cron schedule of the start yet.
+	Rescheduled bool
 }
 
 // Check returns the verdict on a run, of which it needs the key and the program.
 func (m *Memo) Check(r Run) Verdict {
 	m.catchUp()
 	key := lockname.Normal(r.Key)
-	for _, done := range slices.Backward(m.kept.GetRuns()) {
-		if sameKey(done.GetKey(), key) {
-			return listed(decodeRun(done), shown(r.Program, MaxProgram))
-		}
+	if done, ok := m.success(key); ok {
+		return listed(done, shown(r.Program, MaxProgram))
 	}
 	if find(m.kept.GetForgotten().GetFingerprints(), key) >= 0 {
 		return Verdict{Done: fmt.Sprintf("%s, more than %d runs ago", key, MaxRuns)}
@@ -47,6 +47,31 @@ func (m *Memo) Check(r Run) Verdict {
 		}
 	}
 	return m.open(r)
+}
+
+// success returns the listed run that has done the work of a key.
+func (m *Memo) success(key string) (Run, bool) {
+	same := sameWork(key)
+	for _, done := range slices.Backward(m.kept.GetRuns()) {
+		if same(done.GetKey()) {
+			return decodeRun(done), true
+		}
+	}
+	return Run{}, false
+}
+
+// sameWork returns a test for the keys that stand for the same work as the given one. A period has
+// several keys if its zone has several names.
+func sameWork(key string) func(other string) bool {
+	var keys period.Parser
+	p, isPeriod := keys.Parse(lockname.Normal(key))
+	return func(other string) bool {
+		if same := sameKey(key, other); same || !isPeriod {
+			return same
+		}
+		q, ok := keys.Parse(other)
+		return ok && p.Same(q)
+	}
 }
 
 // listed returns the verdict for a program whose key is that of a successful run.
@@ -84,19 +109,20 @@ func (m *Memo) open(r Run) Verdict {
 // rescheduled returns a warning if a period overlaps one that is done, of another schedule. Other
 // programs may have schedules of their own, so they count only the first time.
 func (m *Memo) rescheduled(r Run) (warning string) {
-	p, ok := period.Parse(r.Key)
+	var keys period.Parser
+	p, ok := keys.Parse(r.Key)
 	if !ok {
 		return ""
 	}
-	schedule, known := p.Schedule.String(), false
+	schedule, known := describe(p.Schedule), false
 	for _, done := range slices.Backward(m.kept.GetRuns()) {
-		q, ok := period.Parse(done.GetKey())
+		q, ok := keys.Parse(done.GetKey())
 		switch {
 		case !ok:
-		case q.Schedule.String() == schedule:
+		case describe(q.Schedule) == schedule:
 			known = true
 		case q.End().After(p.Start()) && p.End().After(q.Start()):
-			warning = fmt.Sprintf("the job runs although %s is done, because the schedule has changed from every %s to every %s", done.GetKey(), q.Schedule, schedule)
+			warning = fmt.Sprintf("the job runs although %s is done, because the schedule has changed from %s to %s", done.GetKey(), describe(q.Schedule), schedule)
 			if sameProgram(done.GetProgram(), shown(r.Program, MaxProgram)) {
 				return warning
 			}
@@ -106,6 +132,14 @@ func (m *Memo) rescheduled(r Run) (warning string) {
 		return ""
 	}
 	return warning
+}
+
+// describe names the schedule of a key.
+func describe(s period.Schedule) string {
+	if s.IsCron() {
+		return "a cron expression"
+	}
+	return "every " + s.String()
 }
 
 // Begin checks a run. If it is to be done, Begin records that the hold with this token has begun it.

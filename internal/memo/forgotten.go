@@ -88,9 +88,10 @@ func (m *Memo) makeRoom(now time.Time) {
 // are over. So the horizon passes no period that is listed or still lasts, even if a lock has
 // periods of several lengths. The result has an end if the run is such a period.
 func (m *Memo) nextToDrop(now time.Time) (index int, end time.Time) {
+	var keys period.Parser
 	runs := m.kept.GetRuns()
 	for i, r := range runs[:len(runs)-1] {
-		p, ok := period.Parse(r.GetKey())
+		p, ok := keys.Parse(r.GetKey())
 		if !ok && end.IsZero() {
 			return i, time.Time{}
 		}
@@ -184,7 +185,8 @@ func (m *Memo) mayBeLost(key string) bool {
 func (m *Memo) Forget(key string) bool {
 	found := m.Check(Run{Key: key}).Done != ""
 	failing := m.failing(m.kept.GetFailed())
-	m.kept.Runs = slices.DeleteFunc(m.kept.GetRuns(), func(r *conchv1.Run) bool { return sameKey(r.GetKey(), key) })
+	same := sameWork(key)
+	m.kept.Runs = slices.DeleteFunc(m.kept.GetRuns(), func(r *conchv1.Run) bool { return same(r.GetKey()) })
 	if failing {
 		m.kept.Failed.After = m.newest().GetAt()
 	}
@@ -201,6 +203,9 @@ func (m *Memo) Forget(key string) bool {
 	if a := m.kept.GetFailed(); a != nil && sameKey(a.GetRun().GetKey(), key) {
 		m.kept.Failed, found = nil, true
 	}
+	if !m.IsJob() {
+		m.kept.Schedule = nil
+	}
 	return found
 }
 
@@ -209,6 +214,6 @@ func (m *Memo) Forget(key string) bool {
 func (m *Memo) ForgetAll() bool {
 	k := &m.kept
 	found := m.IsJob()
-	k.Runs, k.Begun, k.Failed, k.Forgotten, k.Padding = nil, nil, nil, nil, nil
+	k.Runs, k.Begun, k.Failed, k.Forgotten, k.Padding, k.Schedule = nil, nil, nil, nil, nil, nil
 	return found
 }

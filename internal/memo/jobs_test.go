@@ -194,6 +194,10 @@ func TestRoom(t *testing.T) {
 			t.Fatalf("run %d has reserved %d bytes, and needs %d", i, reserved, l.size())
 		}
 	}
+	longest, err := period.Cron(strings.Repeat("1,", period.MaxExpression/2-5)+"10 * * * *", "America/Argentina/ComodRivadavia")
+	l.must(err)
+	_, err = l.BeginStart(memo.Start{Run: memo.Run{Key: key(898), At: l.now}, Schedule: &longest, Started: l.now, Grace: period.Longest - 1}, l.token)
+	l.must(err)
 	for i := range 20 {
 		l.Forget(l.key("1m", began.Add(time.Duration(i-1000)*time.Minute)))
 	}

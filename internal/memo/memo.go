@@ -6,6 +6,7 @@ package memo
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -33,6 +34,8 @@ type Memo struct {
 	kept conchv1.Memo
 	// Volatile is set if the memo comes from a voter without a state directory. It is not stored.
 	Volatile bool
+	// ClockAhead is by how much the clock of this machine is ahead of the cluster's. It is not stored.
+	ClockAhead time.Duration
 }
 
 // Run is a job that has succeeded.

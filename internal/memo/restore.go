@@ -28,6 +28,7 @@ func (m *Memo) Restore(from *Memo) (changed, kept bool) {
 		m.restoreRuns(&saved)
 	} else {
 		k.Runs, k.Begun, k.Failed, k.Forgotten = s.GetRuns(), s.GetBegun(), s.GetFailed(), s.GetForgotten()
+		k.Schedule = s.GetSchedule()
 	}
 	if len(k.ProtoReflect().GetUnknown()) == 0 { // These are fields of a later version.
 		k.ProtoReflect().SetUnknown(s.ProtoReflect().GetUnknown())

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"testing"
+	"time"
 
 	"github.com/conchlock/conch/internal/memo"
 )
@@ -17,6 +18,11 @@ const (
 		"7265706f727410093a0608b0fd87d9062a550a340a18323032362d31322d31375430303a30303a30305a2f32346812047765" +
 		"62311a0608b0a08dd906220208082a067265706f72741008180322076e6f206c75636b2801320608b0a08dd9063a0608b0fd" +
 		"87d90632260802120608b0abe8d8061a0655cd62f7f45d2207ffffffffffffff2a09696e766f69636520313a0400000000"
+	// storedSchedule has a run of 6 hours in a zone, two of a cron schedule, and that schedule.
+	storedSchedule = "123e0a2c323032362d31322d33315431383a30303a30302d30363a30302f36682f416d65726963612f4368696361676f1204" +
+		"776562311a060880d9dbd9062200122d0a1b323032372d30312d30385430333a30302b30313a30302f63726f6e1204776562" +
+		"311a0608a08681da062200122d0a1b323032372d30312d31325430333a30302b30313a30302f63726f6e1204776562311a06" +
+		"08a09296da06220042290a0b302033202a202a20312d35120d4575726f70652f4265726c696e1a0308901c220608a08681da06"
 )
 
 func TestStoredMemos(t *testing.T) {
@@ -46,5 +52,28 @@ func TestStoredMemos(t *testing.T) {
 		if m.Check(memo.Run{Key: key}).Done == "" {
 			t.Errorf("%s runs again", key)
 		}
+	}
+}
+
+func TestStoredSchedule(t *testing.T) {
+	l := newLock(t)
+	stored, err := hex.DecodeString(storedSchedule)
+	l.must(err)
+	l.Memo, err = memo.Decode(stored)
+	l.must(err)
+	l.expect(friday().Add(5*day), "overdue false, due Wed 03:00, next Wed 02:00, missed 1 until Mon 02:00")
+	if l.run(l.cron("0 3 * * 1-5", "Europe/Berlin"), friday().Add(3*time.Hour)).Done == "" {
+		t.Error("a scheduled time runs again")
+	}
+	if encoded, err := l.Encode(); err != nil || !bytes.Equal(encoded, stored) {
+		t.Errorf("it is written back as %x, %v", encoded, err)
+	}
+	restored := newLock(t)
+	restored.Restore(l.Memo)
+	if j := restored.job(friday()); j.Schedule != "0 3 * * 1-5 in Europe/Berlin" {
+		t.Errorf("after a restore: %+v", j)
+	}
+	if l.run(l.every("6h", "America/Chicago"), friday().Add(-7*day)).Done == "" {
+		t.Error("a period in a zone runs again")
 	}
 }

@@ -1,8 +1,6 @@
 package memo
 
 import (
-	"bytes"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -11,10 +9,10 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// Summary is a memo with only the runs that Job looks at.
+// Summary has only those parts of a memo that Job looks at.
 type Summary struct {
-	memo *Memo
-	runs int // how many the whole memo lists
+	memo      *Memo // with only the newest run
+	successes []success
 }
 
 // IsJob is Memo.IsJob.
@@ -25,45 +23,30 @@ func (s Summary) BegunBy() algo.Token { return algo.Token(s.memo.kept.GetBegun()
 
 // Job is Memo.Job.
 func (s Summary) Job(name string, holder algo.Token, now time.Time) view.Job {
-	j := s.memo.Job(name, holder, now)
-	j.Runs = s.runs
-	return j
+	return s.memo.job(name, holder, now, s.successes)
 }
 
-// These are the numbers of Memo.runs and Run.key.
+// These are the numbers of Memo.runs, Run.key, Run.at and Timestamp.seconds.
 const (
-	runsField protowire.Number = 2
-	keyField  protowire.Number = 1
+	runsField    protowire.Number = 2
+	keyField     protowire.Number = 1
+	atField      protowire.Number = 3
+	secondsField protowire.Number = 1
 )
 
-// Summarize decodes a memo several times faster than Decode does, because it skips most runs. It keeps
-// the newest, and of each kind of period the latest. The result does not refer to encoded.
+// Summarize decodes a memo several times faster than Decode does, because it reads only the key and
+// the time of all runs but the newest. The result does not refer to encoded.
 func Summarize(encoded []byte) (s Summary, err error) {
-	type run struct{ kind, key, field []byte }
-	var latest []run
 	var rest, newest []byte
 	for len(encoded) > 0 {
-		number, value, size := nextField(encoded)
+		number, run, size := nextField(encoded)
 		field := encoded[:size]
 		if encoded = encoded[size:]; number != runsField {
 			rest = append(rest, field...)
 			continue
 		}
-		s.runs, newest = s.runs+1, field
-		key := keyOf(value)
-		_, kind, isPeriod := bytes.Cut(key, []byte("/"))
-		switch i := slices.IndexFunc(latest, func(r run) bool { return bytes.Equal(r.kind, kind) }); {
-		case !isPeriod:
-		case i < 0:
-			latest = append(latest, run{kind, key, field})
-		case bytes.Compare(key, latest[i].key) > 0:
-			latest[i] = run{kind, key, field}
-		}
-	}
-	for _, r := range latest {
-		if !bytes.Equal(r.field, newest) {
-			rest = append(rest, r.field...)
-		}
+		newest = field
+		s.successes = append(s.successes, success{string(fieldOf(run, keyField)), timeOf(fieldOf(run, atField))})
 	}
 	s.memo, err = Decode(append(rest, newest...))
 	return s, err
@@ -87,14 +70,23 @@ func nextField(message []byte) (number protowire.Number, value []byte, size int)
 	return 0, nil, len(message)
 }
 
-// keyOf returns the key of an encoded run.
-func keyOf(run []byte) []byte {
-	for len(run) > 0 {
-		number, value, size := nextField(run)
-		if number == keyField {
+// fieldOf returns the bytes of a field of an encoded message, or nil.
+func fieldOf(message []byte, want protowire.Number) []byte {
+	for len(message) > 0 {
+		number, value, size := nextField(message)
+		if number == want {
 			return value
 		}
-		run = run[size:]
+		message = message[size:]
 	}
 	return nil
+}
+
+// timeOf returns an encoded Timestamp in whole seconds, which come first in it.
+func timeOf(timestamp []byte) time.Time {
+	var seconds uint64
+	if number, kind, tag := protowire.ConsumeTag(timestamp); number == secondsField && kind == protowire.VarintType {
+		seconds, _ = protowire.ConsumeVarint(timestamp[tag:])
+	}
+	return time.Unix(int64(seconds), 0)
 }

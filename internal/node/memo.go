@@ -54,7 +54,7 @@ func (h *Hold) Recall(ctx context.Context) (*memo.Memo, error) {
 	}
 	m, err := memo.Decode([]byte(r.memo.Text))
 	if err == nil {
-		m.Volatile = h.node.volatile()
+		m.Volatile, m.ClockAhead = h.node.volatile(), h.node.ClockAhead()
 	}
 	return m, err
 }

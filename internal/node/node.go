@@ -45,6 +45,9 @@ type Config struct {
 	Doubt    error
 	Recorder trace.Recorder // nil records nothing
 	Logger   *slog.Logger   // for what is no event; nil discards
+
+	// ClockAhead returns by how much this machine's wall clock is ahead of a peer's. It may be nil.
+	ClockAhead func(algo.PeerName) (_ time.Duration, known bool)
 }
 
 // Memory keeps what must survive this incarnation. Its methods write to disk;

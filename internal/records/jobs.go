@@ -53,7 +53,7 @@ func (c *Cluster) VisibleJobs(ctx context.Context, prefix, after string, visible
 	if prefix, err = Prefix(prefix); err != nil {
 		return view.Jobs{}, "", err
 	}
-	l := listing{Cluster: c, list: view.Jobs{Peer: string(c.Self), At: time.Now(), Jobs: []view.Job{}}, open: make(map[string]openRun)}
+	l := listing{Cluster: c, list: view.Jobs{Peer: string(c.Self), At: time.Now().Add(-c.Node.ClockAhead()), Jobs: []view.Job{}}, open: make(map[string]openRun)}
 	s := c.scan(algo.Query{Prefix: prefix, After: after})
 	for !s.done && next == "" {
 		memos, err := s.next(ctx)

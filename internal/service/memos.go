@@ -4,10 +4,14 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"net"
+	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/mux"
@@ -67,12 +71,23 @@ func (l *locks) Recall(ctx context.Context, r *conchv1.RecallRequest) (*conchv1.
 		if err == nil {
 			answer.Memo, answer.Volatile = m.Message(), m.Volatile
 		}
+		if err == nil && l.knowsOtherClock(ctx) {
+			answer.Now = timestamppb.New(time.Now().Add(-m.ClockAhead))
+		}
 		if err == nil && r.GetDigest() {
 			answer.Digest = m.Digest()
 		}
 		return err
 	})
 	return answer, err
+}
+
+// knowsOtherClock reports whether the cluster has a clock besides the caller's. It has none if the
+// caller is on the machine of the only voter.
+func (l *locks) knowsOtherClock(ctx context.Context) bool {
+	_, sameMachine := connOf(ctx).Conn.(*net.UnixConn)
+	voters, _ := env.Open(l.peer).Node.Voters()
+	return !sameMachine || len(voters) > 1 || len(voters) == 1 && string(voters[0]) != l.peer.Name()
 }
 
 // SetNote implements conchv1connect.LocksHandler.

@@ -33,33 +33,60 @@ func readRun(r *conchv1.Run) (memo.Run, error) {
 	return run, nil
 }
 
-// runToBegin returns the run that a request names by its key or its schedule. It begins now.
-func runToBegin(r *conchv1.BeginRequest) (memo.Run, error) {
-	said := proto.CloneOf(cmp.Or(r.GetRun(), new(conchv1.Run)))
+// readSchedule returns the schedule of a request, or nil if it has none.
+func readSchedule(r *conchv1.BeginRequest) (*period.Schedule, error) {
+	every, cron := r.GetEvery() != "", r.GetSchedule() != ""
 	switch {
-	case r.GetEvery() != "" && said.GetKey() != "":
-		return memo.Run{}, invalid("every and run.key contradict each other: use only one")
-	case r.GetEvery() != "":
+	case every && cron, (every || cron) && r.GetRun().GetKey() != "":
+		return nil, invalid("every, schedule and run.key contradict each other: use only one")
+	case !every && r.GetOffset() != nil:
+		return nil, invalid("offset describes the periods of every, and every is missing")
+	case !cron && r.GetGrace() != nil:
+		return nil, invalid("grace says when a job with a schedule is overdue, and schedule is missing")
+	case every:
 		s, err := period.New(r.GetEvery(), r.GetZone(), r.GetOffset().AsDuration())
 		if err != nil {
-			return memo.Run{}, invalid("every: %v", err)
+			return nil, invalid("every: %v", err)
 		}
-		started := time.Now()
-		if said.GetAt() != nil {
-			started = said.GetAt().AsTime()
+		return &s, nil
+	case cron:
+		s, err := period.Cron(r.GetSchedule(), r.GetZone())
+		if err != nil {
+			return nil, invalid("schedule: %v", err)
 		}
-		said.Key = s.At(started).Key()
-	case r.GetZone() != "" || r.GetOffset() != nil:
-		return memo.Run{}, invalid("zone and offset describe the periods of every, and every is missing")
+		return &s, nil
+	case r.GetZone() != "":
+		return nil, invalid("zone belongs to a schedule, but schedule or every is missing")
 	}
-	run, err := readRun(said)
-	run.At, run.Took = time.Now(), 0
-	return run, err
+	return nil, nil
+}
+
+// readStart returns the start of the run that a request names by its key or its schedule.
+func readStart(r *conchv1.BeginRequest) (s memo.Start, err error) {
+	if s.Schedule, err = readSchedule(r); err != nil {
+		return memo.Start{}, err
+	}
+	if s.Grace = memo.DefaultGrace; r.GetGrace() != nil {
+		s.Grace = r.GetGrace().AsDuration()
+	}
+	if err := memo.CheckGrace(s.Grace); err != nil {
+		return memo.Start{}, invalid("grace: %v", err)
+	}
+	said := proto.CloneOf(cmp.Or(r.GetRun(), new(conchv1.Run)))
+	if s.Started = time.Now(); said.GetAt() != nil {
+		s.Started = said.GetAt().AsTime().Local() // The client's cron most likely has the peer's zone.
+	}
+	if s.Schedule != nil {
+		said.Key = s.Schedule.At(s.Started).Key()
+	}
+	s.Run, err = readRun(said)
+	s.At, s.Took = time.Now(), 0
+	return s, err
 }
 
 // Begin implements conchv1connect.LocksHandler.
 func (l *locks) Begin(ctx context.Context, r *conchv1.BeginRequest) (*conchv1.BeginResponse, error) {
-	run, err := runToBegin(r)
+	run, err := readStart(r)
 	if err != nil {
 		return nil, err
 	}
@@ -70,11 +97,11 @@ func (l *locks) Begin(ctx context.Context, r *conchv1.BeginRequest) (*conchv1.Be
 		if err != nil {
 			return err
 		}
-		if v = m.Check(run); v.Done != "" {
+		if v = m.CheckStart(run); v.Done != "" && !v.Rescheduled {
 			return nil
 		}
 		return h.Remember(ctx, func(m *memo.Memo) (err error) {
-			v, err = m.Begin(run, h.Token())
+			v, err = m.BeginStart(run, h.Token())
 			return err
 		})
 	})
@@ -85,7 +112,7 @@ func (l *locks) Begin(ctx context.Context, r *conchv1.BeginRequest) (*conchv1.Be
 func (l *locks) Fail(ctx context.Context, r *conchv1.FailRequest) (*conchv1.FailResponse, error) {
 	err := l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
 		return h.Remember(ctx, func(m *memo.Memo) error {
-			return m.Fail(h.Token(), time.Now(), int(r.GetExitCode()), r.GetError())
+			return m.Fail(h.Token(), m.ClusterTime(time.Now()), int(r.GetExitCode()), r.GetError())
 		})
 	})
 	if errors.Is(err, memo.ErrNotBegun) {
@@ -102,7 +129,7 @@ func (l *locks) Complete(ctx context.Context, r *conchv1.CompleteRequest) (*conc
 	}
 	err = l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
 		run.By = cmp.Or(run.By, h.Label())
-		return h.Remember(ctx, func(m *memo.Memo) error { return m.Complete(run, h.Token(), time.Now()) })
+		return h.Remember(ctx, func(m *memo.Memo) error { return m.Complete(run, h.Token(), m.ClusterTime(time.Now())) })
 	})
 	return &conchv1.CompleteResponse{}, err
 }

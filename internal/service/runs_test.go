@@ -16,6 +16,8 @@ func TestJobCalls(t *testing.T) {
 		session := r.open(report)
 		r.as(report, "Locks/Acquire", fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x", "label": "web1"}`, session))
 		const daily = `"every": "day", "zone": "Asia/Tokyo", "offset": "10800s", "run": {"at": "1999-06-01T19:00:00Z", "program": %q}`
+		const weekdays = `"schedule": "0 3 * * 1-5", "zone": "Asia/Tokyo", "run": {"at": "1999-06-06T19:00:00Z"}, "grace": %q`
+		const monday = `"key":"1999-06-07T03:00+09:00/cron"`
 		const key = `"key":"1999-06-02T03:00/day/Asia/Tokyo"`
 		for _, c := range []struct{ call, fields, want string }{
 			{"Fail", `"error": "early"`, "has begun no run"},
@@ -33,6 +35,15 @@ func TestJobCalls(t *testing.T) {
 			{"Complete", `"run": {` + key + `}`, "{}"},
 			{"Begin", fmt.Sprintf(daily, "report"), `"done":"1999-06-02T03:00/day/Asia/Tokyo, by web1`},
 			{"Begin", fmt.Sprintf(daily, "vacuum"), `another program, \"report\"`},
+			{"Begin", `"schedule": "0 25 * * *"`, `the hour \"25\" is invalid`},
+			{"Begin", `"schedule": "@daily", "every": "day"`, "use only one"},
+			{"Begin", `"every": "day", "grace": "60s"`, "schedule is missing"},
+			{"Begin", fmt.Sprintf(weekdays, "-1s"), "out of range"},
+			{"Begin", fmt.Sprintf(weekdays, "60s"), "{" + monday + "}"},
+			{"Complete", `"run": {` + monday + `}`, "{}"},
+			{"Begin", fmt.Sprintf(weekdays, "90s"), `"done":"1999-06-07T03:00+09:00/cron`},
+			{"Recall", `"wait": "1s"`, `"schedule":{"expression":"0 3 * * 1-5","zone":"Asia/Tokyo","grace":"90s"`},
+			{"Begin", `"schedule": "@daily", "run": {"at": "2001-01-01T00:00:00Z"}`, "ahead of the cluster's"},
 		} {
 			w := r.as(report, "Locks/"+c.call, fmt.Sprintf(`{"session": %q, "lock": "x", "token": "1", %s}`, session, c.fields))
 			if !strings.Contains(strings.ReplaceAll(w.Body.String(), " ", ""), strings.ReplaceAll(c.want, " ", "")) {

@@ -12,6 +12,10 @@ func EncodeJob(j *view.Job) *conchv1.Job {
 	to := &conchv1.Job{
 		Name: j.Name, Schedule: j.Schedule, Success: encodeRun(j.Success), Running: encodeRun(j.Running),
 		Failing: j.Failing, Due: EncodeTime(j.Due), Overdue: j.Overdue, Runs: uint32(j.Runs), Forgotten: j.Forgotten,
+		Cron: j.Cron, Next: EncodeTime(j.Next), Missed: uint32(j.Missed), LastMissed: EncodeTime(j.LastMissed), Warning: j.Warning,
+	}
+	if j.Cron {
+		to.Grace = durationpb.New(j.Grace)
 	}
 	if f := j.Failure; f != nil {
 		to.Failure = &conchv1.Attempt{Run: encodeRun(&f.Run), ExitCode: int32(f.ExitCode), Error: f.Error, Failures: uint32(f.Count), Since: EncodeTime(f.Since)}
@@ -24,6 +28,8 @@ func DecodeJob(j *conchv1.Job) view.Job {
 	to := view.Job{
 		Name: j.GetName(), Schedule: j.GetSchedule(), Success: decodeRun(j.GetSuccess()), Running: decodeRun(j.GetRunning()),
 		Failing: j.GetFailing(), Due: DecodeTime(j.GetDue()), Overdue: j.GetOverdue(), Runs: int(j.GetRuns()), Forgotten: j.GetForgotten(),
+		Cron: j.GetCron(), Grace: j.GetGrace().AsDuration(), Next: DecodeTime(j.GetNext()),
+		Missed: int(j.GetMissed()), LastMissed: DecodeTime(j.GetLastMissed()), Warning: j.GetWarning(),
 	}
 	if f := j.GetFailure(); f.GetRun() != nil {
 		to.Failure = &view.Failure{Run: *decodeRun(f.GetRun()), ExitCode: int(f.GetExitCode()), Error: f.GetError(), Count: int(f.GetFailures()), Since: DecodeTime(f.GetSince())}

@@ -45,6 +45,20 @@ func (e *endpoint) Route(peer algo.PeerName) link.Route {
 	return link.Route{Addr: Addr(string(peer)), Refused: e.Transport.Route(peer).Refused}
 }
 
+func (e *endpoint) ClockAhead(peer algo.PeerName) (time.Duration, bool) {
+	e.world.mu.Lock()
+	defer e.world.mu.Unlock()
+	return e.world.ahead[e.self] - e.world.ahead[peer], true
+}
+
+// SkewClock makes the peers measure that the wall clock of one of them is ahead of the others'.
+// Package time goes on as before, so only that peer and its programs behave as with such a clock.
+func (w *World) SkewClock(peer string, ahead time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.ahead[algo.PeerName(peer)] = ahead
+}
+
 func (e *endpoint) Close() error {
 	defer e.world.remove(e.self)
 	return e.Transport.Close()

@@ -30,6 +30,7 @@ type World struct {
 	stores  map[algo.PeerName]records.Store // likewise
 	cuts    map[route]bool
 	watches map[*watch]bool
+	ahead   map[algo.PeerName]time.Duration // See SkewClock.
 }
 
 // route leads from one peer to another.
@@ -45,6 +46,7 @@ func NewWorld() *World {
 		boards:  make(map[algo.PeerName]board.Local),
 		cuts:    make(map[route]bool),
 		watches: make(map[*watch]bool),
+		ahead:   make(map[algo.PeerName]time.Duration),
 	}
 }
 

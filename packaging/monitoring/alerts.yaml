@@ -86,8 +86,21 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Job {{ $labels.lock }} has missed a period.
+          summary: Job {{ $labels.lock }} is overdue.
           description: conch jobs shows its last success and failure. If the job is no longer wanted, use conch jobs forget.
+
+      # A job that starts again soon is never overdue for long, and one that hangs is not overdue at
+      # all. This alert lasts for an hour after the missed run was noticed.
+      - alert: ConchJobMissed
+        expr: >-
+          max by (job, lock) (conch_job_last_missed_timestamp_seconds)
+          > max by (job, lock) (min_over_time(conch_job_last_missed_timestamp_seconds[1h]))
+          unless max by (job, lock) (conch_job_overdue) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Job {{ $labels.lock }} has missed a run.
+          description: conch jobs shows when, and whether an earlier run still holds the lock. --max-time limits how long a run may take.
 
       # Another machine often repeats a failed run at once, and succeeds.
       - alert: ConchJobFailing

@@ -167,6 +167,21 @@ tests:
           - {labels: '{alertname="ConchJobOverdue", job="conch", lock="report"}', value: 1}
           - {labels: '{alertname="ConchJobFailing", job="conch", lock="backup"}', value: 1}
 
+  - name: one job misses a run and goes on, and one has missed a run long ago
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x90}
+      - {series: 'conch_job_last_missed_timestamp_seconds{job="conch", instance="a", lock="sync"}', values: 0x4 240x85}
+      - {series: 'conch_job_last_missed_timestamp_seconds{job="conch", instance="a", lock="report"}', values: 1x90}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="ConchJobMissed", job="conch", lock="sync"}', value: 1}
+      - expr: *firing
+        eval_time: 70m
+        exp_samples: []
+
   - name: the store fills up
     interval: 1m
     input_series:

@@ -144,3 +144,39 @@ def test_bad_arguments(one, name, arguments, error, text):
     with pytest.raises(error, match=text):
         one.lock(name, **arguments)
     one.lock(name, wait=10).release()
+
+
+def test_schedule_is_shared_with_the_command(cluster, one, name):
+    hour = (datetime.datetime.now(datetime.timezone.utc).hour - 2) % 24
+    job = {"schedule": f"0 {hour} * * *", "zone": "Etc/UTC", "grace": 90}
+    with one.lock(name, **job) as hold:
+        assert hold.key.endswith(f"T{hour:02}:00Z/cron")
+        assert hold.ask("Recall", 30)["memo"]["schedule"]["grace"] == "90s"
+    with pytest.raises(conch.Done):
+        one.lock(name, **job)
+    assert command_is_done(cluster, name, "--schedule", job["schedule"])
+    with pytest.raises(conch.ConchError, match='the hour "24" is invalid'):
+        one.lock(name, schedule="0 24 * * *")
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        {"schedule": ""},
+        {"schedule": "@daily", "every": "day"},
+        {"schedule": "@daily", "at": "03:00"},
+        {"schedule": "@daily", "grace": "1h"},
+        {"schedule": "@daily", "grace": float("nan")},
+        {"every": "day", "grace": 60},
+    ],
+)
+def test_bad_schedules(one, name, arguments):
+    with pytest.raises(ValueError):
+        one.lock(name, **arguments)
+
+
+def test_schedule_at_an_older_peer(proxy, connect, name):
+    unknown = {"code": "invalid_argument", "message": 'unknown field "schedule"'}
+    proxy.rules["Begin"] = lambda call: (400, unknown)
+    with pytest.raises(conch.ConchError, match="too old for schedule"):
+        connect(proxy.addr).lock(name, schedule="@daily")

@@ -74,6 +74,7 @@ func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, err
 	j := &lockJob{options: o, asks: make(chan syscall.Signal)}
 	spec := command.Spec{Args: words, Shell: o.shell, CommandOnly: o.commandOnly, KillAfter: o.killAfter, Signals: j.asks, Warn: o.say, Keeper: []string{keeperCommand}, Timer: clock.Timer}
 	spec.Service, spec.Reloads = o.service, func() bool { return exit.Reloads(cmd.Context()) }
+	spec.MaxTime = o.maxTime
 	spec.Listening = func() { exit.LendSignals(cmd.Context(), true) }
 	var err error
 	j.program, err = spec.Resolve()

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,25 +15,36 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/period"
 	"github.com/conchlock/conch/view"
 )
 
 // listTime is how long a peer may take to list the jobs. It may have to wait for voters that hang.
 const listTime = time.Minute
 
+// jobsOptions are the flags of conch jobs.
+type jobsOptions struct {
+	viewOptions
+	check bool
+}
+
 // Jobs returns conch jobs.
 func Jobs() *cobra.Command {
-	var o viewOptions
+	var o jobsOptions
 	cmd := &cobra.Command{
 		Use:   "jobs [PREFIX]",
 		Short: "List the jobs of the whole cluster, and how their last runs went",
-		Long: "Print each lock under which a job has run with --every or --once: its last success and\n" +
-			"failure, and whether it runs now or is overdue. A job is overdue when one of its periods\n" +
-			"has ended without a success since the last one. With PREFIX, print only the locks whose\n" +
-			"names begin with it. The command takes no locks.\n\n" +
-			"The exit code is 2 if the list may be incomplete, because too few voters answer. It is\n" +
-			"69 if no peer answers.",
-		Example: "  conch jobs\n  conch jobs billing/ --json",
+		Long: "Print each lock under which a job has run with --schedule, --every or --once: its last\n" +
+			"success and failure, its next run, how many runs it has missed, and whether it runs now\n" +
+			"or is overdue. With PREFIX, print only the locks whose names begin with it. The command\n" +
+			"takes no locks.\n\n" +
+			"A job with --schedule is overdue when --grace has passed since a scheduled time, and it\n" +
+			"has neither succeeded nor is running. A job with --every is overdue when a period has\n" +
+			"ended without a success since the last one.\n\n" +
+			"With --check, the exit code is 1 if a job's last run has failed, a job is overdue, or\n" +
+			"no job begins with PREFIX. The exit code is 2 if the list may be incomplete, because too\n" +
+			"few voters answer. It is 69 if no peer answers.",
+		Example: "  conch jobs\n  conch jobs billing/ --json\n  conch jobs --check",
 		Args: cobra.MatchAll(cobra.MaximumNArgs(1), func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				o.lock = args[0]
@@ -43,15 +55,19 @@ func Jobs() *cobra.Command {
 	}
 	o.local.add(cmd)
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
+	cmd.Flags().BoolVar(&o.check, "check", false, "exit with 1 if a job has failed or is overdue, for monitoring")
 	cmd.AddCommand(forgetCommand())
 	return cmd
 }
 
-func (o *viewOptions) runJobs(cmd *cobra.Command, c *client.Client) error {
+func (o *jobsOptions) runJobs(cmd *cobra.Command, c *client.Client) error {
 	ctx, cancel := context.WithTimeoutCause(cmd.Context(), listTime, lateError(listTime))
 	defer cancel()
 	list, err := c.Jobs(ctx, o.lock)
 	if err != nil {
+		if o.check { // Code 1 would say that a job is in trouble.
+			return recordsFailed(cmd, c, err, exit.Unknown)
+		}
 		return recordsFailed(cmd, c, err, exit.False)
 	}
 	out := bufio.NewWriter(cmd.OutOrStdout())
@@ -68,10 +84,53 @@ func (o *viewOptions) runJobs(cmd *cobra.Command, c *client.Client) error {
 	if !o.json && list.Incomplete == "" {
 		show.Silent(out, &view.View{At: list.At, Silent: list.Silent})
 	}
-	if err = cmp.Or(err, out.Flush()); err == nil && list.Incomplete != "" {
-		return exit.With(exit.Unknown, fmt.Errorf("the list may be incomplete: %s", list.Incomplete))
+	if err = cmp.Or(err, out.Flush()); err != nil {
+		return err
 	}
-	return err
+	return o.verdict(&list)
+}
+
+// verdict returns the error with which the command ends after it has printed a list.
+func (o *jobsOptions) verdict(list *view.Jobs) error {
+	var troubles, unknown []string
+	for i := range list.Jobs {
+		switch j := &list.Jobs[i]; {
+		case j.Overdue:
+			troubles = append(troubles, j.Name+" is overdue")
+		case j.Failing:
+			troubles = append(troubles, j.Name+" has failed")
+		case lacksSchedule(j):
+			unknown = append(unknown, j.Name)
+		}
+	}
+	switch {
+	case o.check && len(troubles) > 0 && !list.Stale:
+		return exit.With(exit.False, fmt.Errorf("job %s", firstFew(troubles)))
+	case list.Incomplete != "":
+		return exit.With(exit.Unknown, fmt.Errorf("the list may be incomplete: %s", list.Incomplete))
+	case o.check && len(unknown) > 0:
+		return exit.With(exit.Unknown, fmt.Errorf("peer %s cannot read the schedule of %s: upgrade it, or ask another peer", list.Peer, firstFew(unknown)))
+	case o.check && len(list.Jobs) == 0 && o.lock != "":
+		return exit.With(exit.False, fmt.Errorf("no job whose name begins with %q has ever run", o.lock))
+	}
+	return nil
+}
+
+// lacksSchedule reports whether a job has run on a schedule that the peer does not understand.
+func lacksSchedule(j *view.Job) bool {
+	if j.Success == nil || j.Schedule != "" {
+		return false
+	}
+	_, scheduled := period.Parse(j.Success.Key)
+	return scheduled
+}
+
+func firstFew(list []string) string {
+	const most = 5
+	if len(list) > most {
+		return fmt.Sprintf("%s, and %d more", strings.Join(list[:most], ", "), len(list)-most)
+	}
+	return strings.Join(list, ", ")
 }
 
 // forgetCommand returns conch jobs forget.

@@ -45,6 +45,7 @@ type lockOptions struct {
 	commandOnly     bool
 	service         bool // The command is that of conch lead.
 	killAfter       time.Duration
+	maxTime         time.Duration
 	codeNotAcquired int
 	codeLost        int
 	label           string
@@ -75,14 +76,16 @@ func Lock() *cobra.Command {
 			"everything it has started are ended before anybody else can get the lock. A command\n" +
 			"that was stopped (Ctrl-Z) for longer than the lease lasts is ended, not continued. If\n" +
 			traceEnv + " is set, this span is shown to anyone who asks who holds the lock.\n\n" +
-			"With --every or --once, the command finds its key in " + keyEnv + ". The run is done if the\n" +
-			"command exits with 0 and was not told to stop.\n\n" +
+			"With --schedule, --every or --once, the command runs on only one of the machines that\n" +
+			"start it, and finds its key in " + keyEnv + ". The run is done if the command exits with 0\n" +
+			"and was not told to stop. Conch starts nothing by itself: use cron or a timer.\n\n" +
 			"The exit code is that of the command, or 128+n if signal n ended it. It is 64 for bad\n" +
-			"usage, 69 if there is no peer to talk to, 73 if the lock was not acquired, and 74 if it\n" +
-			"was lost. It is 126 or 127, as in a shell, if the command cannot be started; this is\n" +
-			"checked before the wait. A signal to conch lock, or Ctrl-C, ends it as it would end the\n" +
-			"command.",
+			"usage, 69 if there is no peer to talk to, 73 if the lock was not acquired, 74 if it was\n" +
+			"lost, and 124 after --max-time. It is 126 or 127, as in a shell, if the command cannot\n" +
+			"be started; this is checked before the wait. A signal to conch lock, or Ctrl-C, ends it\n" +
+			"as it would end the command.",
 		Example: "  conch lock nightly-report -- ./report.sh\n" +
+			"  conch lock nightly-report --schedule '0 3 * * 1-5' --zone Europe/Berlin -- ./report.sh\n" +
 			"  conch lock nightly-report --every day --zone Europe/Berlin -- ./report.sh\n" +
 			"  conch lock migration --try -- ./migrate up\n" +
 			"  conch lock deploy --wait 10m --shell -- 'git pull && make deploy'",
@@ -93,12 +96,14 @@ func Lock() *cobra.Command {
 	f := cmd.Flags()
 	f.VarP((*patience)(&o.wait), "wait", "w", "wait this long for a peer and the lock, such as 10m, or 600 for seconds (default: wait forever for the lock; 0 is the same as --try)")
 	f.BoolVarP(&o.try, "try", "n", false, "run the command only if the lock is free now")
+	f.Var((*patience)(&o.maxTime), "max-time", "end the command and its children when it has run this long, such as 2h, and exit with 124; a job counts as failed (default: no limit)")
 	f.IntVar(&o.codeNotAcquired, "code-not-acquired", exit.NotAcquired, "exit code if the lock was not acquired")
 	f.IntVar(&o.codeLost, "code-lost", exit.Lost, "exit code if the lock was lost")
 	o.once.add(cmd)
 	o.share.add(cmd)
 	f.Lookup("wait").DefValue = "0" // The help omits a default of 0.
-	cmd.Annotations = map[string]string{exit.Everyday: "wait try every zone once shell label command-only code-not-acquired"}
+	f.Lookup("max-time").DefValue = "0"
+	cmd.Annotations = map[string]string{exit.Everyday: "wait try schedule every zone once max-time shell label command-only code-not-acquired"}
 	return cmd
 }
 
@@ -120,7 +125,9 @@ func (o *lockOptions) check(cmd *cobra.Command, args []string) (name string, wor
 	case o.peer.Name == "" && o.peer.TTL != 0 && (o.peer.TTL < time.Second || o.peer.TTL > time.Hour):
 		return "", nil, exit.Usage("--ttl %s: use 1s to 1h with the peer on this machine", o.peer.TTL)
 	case o.once.key != "" && o.share.partly():
-		return "", nil, exit.Usage("--every and --once need the lock alone, because several commands that share it could run at a time: omit --shared and --slots")
+		return "", nil, exit.Usage("--schedule, --every and --once need the lock alone, because several commands that share it could run at a time: omit --shared and --slots")
+	case o.maxTime < 0:
+		return "", nil, exit.Usage("--max-time %s: it cannot be negative; omit it for no limit", o.maxTime)
 	case o.killAfter < 0:
 		return "", nil, exit.Usage("--kill-after %s: it cannot be negative", o.killAfter)
 	}
@@ -162,6 +169,9 @@ func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 	if err != nil {
 		return err
 	}
+	if o.once.wrongZone != "" {
+		o.say(fmt.Sprintf("lock %q: %s", name, o.once.wrongZone))
+	}
 	from, err := o.open(cmd, name)
 	if err != nil {
 		return err
@@ -170,7 +180,7 @@ func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 	if errors.Is(err, conch.ErrDone) {
 		from.Close()
 		o.record(show.Event{Kind: "done", Lock: name, Key: o.once.key, Message: unprefixed(err).Error()})
-		return o.once.done(o.terminal(), err, o.say)
+		return o.once.done(o.terminal(), err)
 	} else if err != nil {
 		return errors.Join(o.notAcquired(cmd.Context(), name, err), from.Close())
 	}

@@ -101,6 +101,8 @@ func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
 		return exit.With(o.codeLost, fmt.Errorf("lock %q was lost while the command ran%s%s", lost.Lock(), why(lost), left))
 	case r.Err != nil:
 		return exit.With(r.Code, r.Err)
+	case r.TimedOut:
+		return exit.With(exit.TimedOut, fmt.Errorf("lock %q: the command ran for longer than --max-time %s, and was ended", hold.Lock(), o.maxTime))
 	case unlocked != nil:
 		return exit.With(o.codeLost, fmt.Errorf("unlock %q: %w", hold.Lock(), unlocked))
 	case r.Ours:

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -25,59 +26,110 @@ const keyEnv = "CONCH_KEY"
 
 // onceFlags say that a command is to succeed once, and for what.
 type onceFlags struct {
+	schedule string
+	grace    time.Duration
 	every    string
 	zone     string
 	at       timeOfDay
 	once     string
 	program  string
 	codeDone int
-	key      string // of the run; empty: the command runs however often
-	collides bool   // The previous start by this machine's clocks was in the same period.
+
+	key       string         // of the run; empty: the command runs however often
+	run       []conch.Option // They select the run with that key.
+	wrongZone string         // It warns that cron seems to follow another zone than the schedule.
 }
 
 func (o *onceFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
+	f.StringVar(&o.schedule, "schedule", "", "run the command only if it has not succeeded yet for the last time that this cron `expression` names, on any machine; such as '0 3 * * 1-5' or @daily")
+	o.grace = conch.DefaultGrace
+	f.Var((*patience)(&o.grace), "grace", "with --schedule: how long after its scheduled time the job is reported as overdue, unless it has succeeded or is running")
 	f.StringVar(&o.every, "every", "", "run the command only if it has not succeeded yet in this `period`, on any machine: day, week, month, or a time such as 90m or 7d")
-	f.StringVar(&o.zone, "zone", "", "with --every day, week or month: the time `zone` of the calendar, such as Europe/Berlin (default: UTC)")
+	f.StringVar(&o.zone, "zone", "", "with --schedule or --every: the time `zone` that cron follows, such as Europe/Berlin (default: UTC)")
 	f.Var(&o.at, "at", "with --every: when the periods begin, in UTC or in --zone; weeks begin on Mondays")
 	f.StringVar(&o.once, "once", "", "run the command only if it has not succeeded yet with this KEY, on any machine; the last 600 keys are remembered")
-	f.StringVar(&o.program, "program", "", "with --every or --once: a `name` for what runs, the same on all machines; there is a warning if another program has done the run (default: the command's name and a checksum of its arguments)")
-	f.IntVar(&o.codeDone, "code-done", exit.OK, "exit code if --every or --once finds that it has succeeded already")
+	f.StringVar(&o.program, "program", "", "with --schedule, --every or --once: a `name` for what runs, the same on all machines; there is a warning if another program has done the run (default: the command's name and a checksum of its arguments)")
+	f.IntVar(&o.codeDone, "code-done", exit.OK, "exit code if --schedule, --every or --once finds that it has succeeded already")
 }
 
 // check finds what is wrong with the flags, and fixes the period: whoever waits until the
 // next one has begun does not run in that.
-func (o *onceFlags) check(cmd *cobra.Command) (err error) {
+func (o *onceFlags) check(cmd *cobra.Command) error {
 	f := cmd.Flags()
-	every, once := f.Changed("every"), f.Changed("once")
+	if err := o.checkCombination(f); err != nil {
+		return err
+	}
+	switch now := time.Now(); {
+	case f.Changed("schedule"):
+		return o.useSchedule(now, cmd.ArgsLenAtDash() > 1)
+	case f.Changed("every"):
+		return o.useEvery(now)
+	case f.Changed("once"):
+		if err := conch.CheckKey(o.once); err != nil {
+			return exit.Usage("--once: %w", err)
+		}
+		o.key, o.run = o.once, []conch.Option{conch.Once(o.once)}
+	default:
+		exit.Ignored(cmd, "without --schedule, --every or --once", "code-done", "program")
+	}
+	return nil
+}
+
+func (o *onceFlags) checkCombination(f *pflag.FlagSet) error {
+	schedule, every, once := f.Changed("schedule"), f.Changed("every"), f.Changed("once")
 	switch {
 	case once && isFlag(f, o.once):
 		return exit.Usage("--once needs a key before %s, as in: --once 2026-12 -- CMD ARGS", o.once)
+	case schedule && isFlag(f, o.schedule):
+		return exit.Usage("--schedule needs a cron expression before %s, as in: --schedule '0 3 * * 1-5' -- CMD ARGS", o.schedule)
 	case f.Changed("program") && (isFlag(f, o.program) || strings.TrimSpace(o.program) == ""):
 		return exit.Usage("--program needs a name, as in: --program backup -- CMD ARGS")
 	case f.Changed("zone") && strings.TrimSpace(o.zone) == "":
 		return exit.Usage("--zone is empty: name one, such as Europe/Berlin")
-	case once && every:
-		return exit.Usage("--once and --every contradict each other: use only one")
+	case once && every, schedule && (once || every):
+		return exit.Usage("--schedule, --every and --once contradict each other: use only one")
 	case f.Changed("at") && !every:
 		return exit.Usage("--at says when the periods of --every begin, and --every is missing")
-	case f.Changed("zone") && !every:
-		return exit.Usage("--zone says which calendar --every follows, and --every is missing")
-	case every:
-		s, err := period.New(o.every, o.zone, time.Duration(o.at))
-		if err != nil {
-			return exit.Usage("--every %.40q: %w", o.every, err)
-		}
-		now := time.Now()
-		o.key, o.collides = s.At(now).Key(), s.Collides(now)
-	case once:
-		if err = conch.CheckKey(o.once); err != nil {
-			return exit.Usage("--once: %w", err)
-		}
-		o.key = o.once
-	default:
-		exit.Ignored(cmd, "without --every or --once", "code-done", "program")
+	case f.Changed("zone") && !every && !schedule:
+		return exit.Usage("--zone says which clocks a job follows, but --schedule or --every is missing")
+	case f.Changed("grace") && !schedule:
+		return exit.Usage("--grace says when a job with --schedule is overdue, and --schedule is missing")
+	case o.grace < 0 || o.grace > period.Longest:
+		return exit.Usage("--grace %s is out of range: use 0 to 366 days, such as 30m", o.grace)
 	}
+	return nil
+}
+
+// useSchedule selects the run of --schedule. Stray says that there are too many arguments before --.
+func (o *onceFlags) useSchedule(now time.Time, stray bool) error {
+	s, err := period.Cron(o.schedule, o.zone)
+	if err != nil && stray {
+		return exit.Usage("--schedule %.40q: put the whole expression in quotes, as in: --schedule '0 3 * * 1-5'", o.schedule)
+	} else if err != nil {
+		return exit.Usage("--schedule %.40q: %w", o.schedule, err)
+	}
+	o.key = s.At(now).Key()
+	o.run = []conch.Option{conch.Schedule(o.schedule, o.zone), conch.WithGrace(o.grace), conch.WithStart(now)}
+	if s.FiresLocally(now) {
+		o.wrongZone = fmt.Sprintf("this start fits the schedule by this machine's time zone, but not by %s, so it counts for %s: set --zone to the zone that cron follows", cmp.Or(o.zone, "UTC"), o.key)
+	}
+	return nil
+}
+
+func (o *onceFlags) useEvery(now time.Time) error {
+	at := time.Duration(o.at)
+	s, err := period.New(o.every, o.zone, at)
+	if err != nil && (strings.HasPrefix(o.every, "@") || strings.Contains(o.every, "*")) {
+		return exit.Usage("--every %.40q: give a cron expression to --schedule", o.every)
+	} else if err != nil {
+		return exit.Usage("--every %.40q: %w", o.every, err)
+	}
+	every := conch.EveryIn(s.Length(), o.zone, at)
+	if s.Length() == 0 {
+		every = conch.Each(conch.Unit(o.every), o.zone, at)
+	}
+	o.key, o.run = s.At(now).Key(), []conch.Option{every, conch.WithStart(now)}
 	return nil
 }
 
@@ -108,7 +160,7 @@ func programOf(words []string, shell bool) string {
 // options returns those of the lock that has the run.
 func (o *onceFlags) options(lock string, say func(string)) []conch.Option {
 	warn := func(text string) { say(fmt.Sprintf("lock %q: %s", lock, text)) }
-	return []conch.Option{conch.Once(o.key), conch.WithProgram(o.program), conch.WithWarnings(warn)}
+	return append([]conch.Option{conch.WithProgram(o.program), conch.WithWarnings(warn)}, o.run...)
 }
 
 // slowTime is how long voters may take to say whether something is done before the user hears
@@ -133,10 +185,8 @@ func (o *onceFlags) slow(say func(string)) (_ conch.Option, end func()) {
 }
 
 // done ends a command that was not run since there is nothing left to do.
-func (o *onceFlags) done(out io.Writer, err error, say func(string)) error {
-	if o.collides {
-		say(fmt.Sprintf("%v; after a change of this machine's clocks, its previous start was in the same period: use --every day, week or month with its --zone", unprefixed(err)))
-	} else if show.IsTerminal(out) {
+func (o *onceFlags) done(out io.Writer, err error) error {
+	if show.IsTerminal(out) {
 		fmt.Fprintln(out, unprefixed(err).Error())
 	}
 	return exit.With(o.codeDone, nil)
@@ -162,6 +212,8 @@ func (o *onceFlags) record(hold *held, r command.Result, say func(string)) (fail
 	var err error
 	ctx := hold.Hold.Context() // The wait is short, so a signal need not end it.
 	switch {
+	case r.TimedOut:
+		err = hold.Fail(ctx, failure{howEnded(r), exit.TimedOut})
 	case r.Code != 0 || r.Err != nil:
 		err = hold.Fail(ctx, failure{howEnded(r), r.Code})
 	case r.Told:

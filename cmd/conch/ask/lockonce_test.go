@@ -3,14 +3,17 @@
 package ask
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -116,9 +119,75 @@ func TestLockOnceBadInput(t *testing.T) {
 		"x --every daily -- true":                            "write day, week, month, or a time",
 		"x --every day --zone Berlin -- true":                `the zone "Berlin" is not known`,
 		"x --every day --zone= -- true":                      "--zone is empty",
-		"x --every 24h --zone Europe/Berlin -- true":         "with a zone, use day, week or month",
+		"x --every 24h --zone Berlin -- true":                `the zone "Berlin" is not known`,
+		"x --every @daily -- true":                           "give a cron expression to --schedule",
+		"x --schedule -- true":                               "--schedule needs a cron expression before --",
+		"x --schedule= -- true":                              "the schedule is empty",
+		"x --schedule 0 3 1 1 1 -- true":                     "put the whole expression in quotes",
+		"x --schedule @reboot -- true":                       "@reboot names no time",
+		"x --schedule @daily --every day -- true":            "use only one",
+		"x --schedule @daily --zone Berlin -- true":          `the zone "Berlin" is not known`,
+		"x --schedule @daily --grace -1s -- true":            "--grace -1s is out of range",
+		"x --every day --grace 1h -- true":                   "--schedule is missing",
+		"x --max-time -1s -- true":                           "cannot be negative",
 		"x --zone Europe/Berlin -- true":                     "--every is missing",
 	} {
 		conchtest.Refuses(t, program(), "lock "+line, exit.Misused, want)
+	}
+}
+
+// A job with a schedule runs once, and conch jobs --check tells whether all is well.
+func TestLockSchedule(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	// The last scheduled time was two to three hours ago, and the next one is far away.
+	schedule := fmt.Sprintf("0 %d * * *", time.Now().UTC().Add(-2*time.Hour).Hour())
+	check := func(prefix string, want int, text string) {
+		t.Helper()
+		if code, stdout, stderr := runConch(t, "jobs", prefix, "--check", "--addr", addr); code != want || !strings.Contains(stdout+stderr, text) {
+			t.Errorf("conch jobs --check: exit %d, want %d with %q\n%s%s", code, want, text, stdout, stderr)
+		}
+	}
+	lock := func(grace, zone, command string) *child.Process {
+		return startLock(t, addr, "x", "--schedule", schedule, "--zone", zone, "--grace", grace, "--program", "job", "--shell", "--", command)
+	}
+	check("", exit.OK, "no job is known")
+	check("x", exit.False, "has ever run")
+	lock("5h", "UTC", "exit 3").Wait()
+	check("", exit.False, "job x has failed")
+	lock("1h", "UTC", "exit 3").Wait()
+	check("", exit.False, "job x is overdue")
+	for _, c := range [][2]string{{"UTC", ":00Z/cron\n"}, {"Etc/UTC", ""}} {
+		r := lock("1h", c[0], "printenv CONCH_KEY")
+		if r.Wait() != 0 || !strings.HasSuffix(r.Out.String(), c[1]) || (r.Out.Len() == 0) != (c[1] == "") || r.Err.Len() > 0 {
+			t.Errorf("in %s: %q, %q", c[0], r.Out.String(), r.Err.String())
+		}
+	}
+	check("x", exit.OK, schedule+" in UTC  ok     in 2")
+}
+
+// --max-time ends a command and its children however they resist, and the job counts as failed.
+func TestLockMaxTime(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	for name, script := range map[string]string{
+		"sleeps":         "sleep 1000",
+		"exits with 0":   `trap "exit 0" TERM; sleep 1000 & wait`,
+		"ignores":        `trap "" TERM; sleep 1000`,
+		"leaves a child": `trap "" TERM; sleep 1000 & exit 0`,
+	} {
+		// The children inherit stdout, so the wait for the command ends only when they have.
+		r := startLock(t, addr, name, "--once", "k", "--max-time", "0.5", "--kill-after", "100ms", "--", "sh", "-c", script)
+		if code := r.Wait(); code != exit.TimedOut || !strings.Contains(r.Err.String(), "longer than --max-time 500ms") {
+			t.Errorf("%s: exit %d, %s", name, code, r.Err.String())
+		}
+		if _, stdout, _ := runConch(t, "jobs", name, "--addr", addr); !strings.Contains(stdout, "exit 124") {
+			t.Errorf("%s: %s", name, stdout)
+		}
+		if r = startLock(t, addr, name, "--once", "k", "--try", "--max-time", "1h", "--", "echo", "ran"); r.Wait() != 0 || r.Out.String() != "ran\n" {
+			t.Errorf("after %s: %q, %q", name, r.Out.String(), r.Err.String())
+		}
 	}
 }

@@ -28,6 +28,8 @@ const (
 	Lost        = 74
 	Denied      = 77 // EX_NOPERM: the rules of the peer do not allow it
 
+	TimedOut = 124 // as in timeout(1): the command has run for longer than --max-time
+
 	interrupted = 130 // by what is no signal
 )
 

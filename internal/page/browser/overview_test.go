@@ -121,6 +121,8 @@ func TestOverview(t *testing.T) {
 	o.lists("locks", "migration", "pool")
 	o.says("#leaders", "1 candidate")
 	o.says("#jobs", "exit code 3")
+	o.says("#jobs", " missed, the last ")
+	o.says("#jobs", "every day in UTC; next in ")
 	o.says("#health", "1 job is overdue.\n1 job is failing.")
 	o.wait(`!document.querySelector("#markup") && document.querySelector("#locks").offsetTop < document.querySelector(".scene").offsetTop`)
 	o.picture("overview.png")

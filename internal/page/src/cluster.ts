@@ -55,6 +55,11 @@ export interface Job {
   failing: boolean;
   due?: string;
   overdue: boolean;
+  cron?: boolean;
+  next?: string;
+  missed?: number;
+  last_missed?: string;
+  warning?: string;
 }
 
 export interface Jobs {

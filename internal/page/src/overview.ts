@@ -17,7 +17,7 @@ interface Banner {
 export class Overview {
   private readonly filter = get<HTMLInputElement>("#filter");
   private readonly redraw = (): void => this.update();
-  private readonly jobs = new Table("jobs", "No job has run with --every or --once.", this.redraw);
+  private readonly jobs = new Table("jobs", "No job has run with --schedule, --every or --once.", this.redraw);
   private readonly leaders = new Table("leaders", "Nobody leads, or wants to.", this.redraw);
   private readonly locks = new Table("locks", "No lock is held or waited for.", this.redraw);
 

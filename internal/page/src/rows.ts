@@ -54,22 +54,25 @@ function waitersCell(lock: Lock, noun: string, age?: Age): Cell {
 
 // jobRow shows how a job has fared.
 export function jobRow(job: Job, age: Age): Row {
-  const states = [job.overdue && "overdue", job.failing && "failing", job.running && "running"].filter((s: unknown): s is string => typeof s === "string");
+  const states = [job.overdue && "overdue", job.failing && "failing", job.running && "running", job.missed && "missed"].filter((s: unknown): s is string => typeof s === "string");
   const words = [...states, job.schedule, job.success?.by, job.failure?.by, job.running?.by].join(" ");
   return { name: job.name, words, cells: (): Cell[] => [stateCell(job, states, age), successCell(job, age), failureCell(job, age)] };
 }
 
 // urgency is smaller for the jobs that an operator should see first.
 export function urgency(job: Job): number {
-  return job.overdue ? 0 : job.failing ? 1 : job.running ? 2 : 3;
+  return job.overdue ? 0 : job.failing ? 1 : job.missed ? 2 : job.running ? 3 : 4;
 }
 
 function stateCell(job: Job, states: string[], age: Age): Cell {
-  const tones: Record<string, string> = { overdue: "bad", failing: "warn" };
+  const tones: Record<string, string> = { overdue: "bad", failing: "warn", missed: "warn" };
   const facts = [
     job.running && `for ${duration(age(job.running.at))}, by ${job.running.by}`,
-    job.schedule && `every ${job.schedule}`,
+    job.schedule && (job.cron ? job.schedule : `every ${job.schedule}`),
     job.overdue && job.due && `${duration(age(job.due))} late`,
+    job.missed && job.last_missed && `${count(job.missed, "run")} missed, the last ${duration(age(job.last_missed))} ago`,
+    job.next && `next in ${duration(-age(job.next))}`,
+    job.warning,
   ].filter(Boolean);
   const badges = (states.length > 0 ? states : ["ok"]).map((s: string): Node => badge(tones[s] ?? "good", s));
   return [...badges, h("small", {}, facts.join("; "))];

@@ -12,6 +12,7 @@ import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -1351,6 +1352,7 @@ type RecallResponse struct {
 	Memo          *Memo                  `protobuf:"bytes,1,opt,name=memo,proto3" json:"memo,omitempty"`
 	Digest        []byte                 `protobuf:"bytes,10,opt,name=digest,proto3" json:"digest,omitempty"`      // It stands for this content of the memo, in a RememberRequest.
 	Volatile      bool                   `protobuf:"varint,11,opt,name=volatile,proto3" json:"volatile,omitempty"` // The peer is a voter without a state directory, and keeps the memo only in memory.
+	Now           *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=now,proto3" json:"now,omitempty"`            // the median of the voters' clocks; absent if the caller's machine has the only one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1404,6 +1406,13 @@ func (x *RecallResponse) GetVolatile() bool {
 		return x.Volatile
 	}
 	return false
+}
+
+func (x *RecallResponse) GetNow() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Now
+	}
+	return nil
 }
 
 type SetNoteRequest struct {
@@ -1534,13 +1543,16 @@ type BeginRequest struct {
 	Session string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
 	Lock    string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
 	Token   uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"` // of the hold
-	Run     *Run                   `protobuf:"bytes,4,opt,name=run,proto3" json:"run,omitempty"`      // as in CompleteRequest, without took; with every, it has no key
+	Run     *Run                   `protobuf:"bytes,4,opt,name=run,proto3" json:"run,omitempty"`      // as in CompleteRequest, without took; with every or schedule, it has no key
 	Wait    *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`    // as in RecallRequest
-	// With every, the key is that of the period in which run.at lies. Set run.at to the time at
-	// which the program was started, before it waited for the lock.
-	Every         string               `protobuf:"bytes,6,opt,name=every,proto3" json:"every,omitempty"`   // "day", "week", "month", or a duration such as "90m" or "7d"
-	Offset        *durationpb.Duration `protobuf:"bytes,7,opt,name=offset,proto3" json:"offset,omitempty"` // how long after midnight the periods begin
-	Zone          string               `protobuf:"bytes,8,opt,name=zone,proto3" json:"zone,omitempty"`     // of day, week and month, such as "Europe/Berlin"; UTC if absent
+	// With every, the key is that of the period in which run.at lies. With schedule, it is that of
+	// the last scheduled time up to run.at. Set run.at to the time at which the program was started,
+	// before it waited for the lock.
+	Every         string               `protobuf:"bytes,6,opt,name=every,proto3" json:"every,omitempty"`       // "day", "week", "month", or a duration such as "90m" or "7d"
+	Offset        *durationpb.Duration `protobuf:"bytes,7,opt,name=offset,proto3" json:"offset,omitempty"`     // how long after midnight the periods begin
+	Zone          string               `protobuf:"bytes,8,opt,name=zone,proto3" json:"zone,omitempty"`         // of every or schedule, such as "Europe/Berlin"; UTC if absent
+	Schedule      string               `protobuf:"bytes,9,opt,name=schedule,proto3" json:"schedule,omitempty"` // a cron expression, such as "0 3 * * 1-5" or "@daily"
+	Grace         *durationpb.Duration `protobuf:"bytes,10,opt,name=grace,proto3" json:"grace,omitempty"`      // how long after a scheduled time the job becomes overdue; 1 hour if absent
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1629,6 +1641,20 @@ func (x *BeginRequest) GetZone() string {
 		return x.Zone
 	}
 	return ""
+}
+
+func (x *BeginRequest) GetSchedule() string {
+	if x != nil {
+		return x.Schedule
+	}
+	return ""
+}
+
+func (x *BeginRequest) GetGrace() *durationpb.Duration {
+	if x != nil {
+		return x.Grace
+	}
+	return nil
 }
 
 type BeginResponse struct {
@@ -2463,7 +2489,7 @@ var File_conch_v1_locks_proto protoreflect.FileDescriptor
 
 const file_conch_v1_locks_proto_rawDesc = "" +
 	"\n" +
-	"\x14conch/v1/locks.proto\x12\bconch.v1\x1a\x13conch/v1/memo.proto\x1a\x14conch/v1/peers.proto\x1a\x1egoogle/protobuf/duration.proto\"+\n" +
+	"\x14conch/v1/locks.proto\x12\bconch.v1\x1a\x13conch/v1/memo.proto\x1a\x14conch/v1/peers.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"+\n" +
 	"\x05Share\x12\x12\n" +
 	"\x04take\x18\x01 \x01(\rR\x04take\x12\x0e\n" +
 	"\x02of\x18\x02 \x01(\rR\x02of\"\xb2\x01\n" +
@@ -2563,12 +2589,13 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12-\n" +
 	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x16\n" +
 	"\x06digest\x18\n" +
-	" \x01(\bR\x06digest\"h\n" +
+	" \x01(\bR\x06digest\"\x96\x01\n" +
 	"\x0eRecallResponse\x12\"\n" +
 	"\x04memo\x18\x01 \x01(\v2\x0e.conch.v1.MemoR\x04memo\x12\x16\n" +
 	"\x06digest\x18\n" +
 	" \x01(\fR\x06digest\x12\x1a\n" +
-	"\bvolatile\x18\v \x01(\bR\bvolatile\"\xb3\x01\n" +
+	"\bvolatile\x18\v \x01(\bR\bvolatile\x12,\n" +
+	"\x03now\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\x03now\"\xb3\x01\n" +
 	"\x0eSetNoteRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
@@ -2576,7 +2603,7 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x04note\x18\x04 \x01(\fR\x04note\x12-\n" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n" +
 	"\bsequence\x18\x06 \x01(\x04R\bsequence\"\x11\n" +
-	"\x0fSetNoteResponse\"\xff\x01\n" +
+	"\x0fSetNoteResponse\"\xcc\x02\n" +
 	"\fBeginRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
@@ -2585,7 +2612,10 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x14\n" +
 	"\x05every\x18\x06 \x01(\tR\x05every\x121\n" +
 	"\x06offset\x18\a \x01(\v2\x19.google.protobuf.DurationR\x06offset\x12\x12\n" +
-	"\x04zone\x18\b \x01(\tR\x04zone\"Q\n" +
+	"\x04zone\x18\b \x01(\tR\x04zone\x12\x1a\n" +
+	"\bschedule\x18\t \x01(\tR\bschedule\x12/\n" +
+	"\x05grace\x18\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\x05grace\"Q\n" +
 	"\rBeginResponse\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\tR\x04done\x12\x1a\n" +
@@ -2676,46 +2706,47 @@ func file_conch_v1_locks_proto_rawDescGZIP() []byte {
 
 var file_conch_v1_locks_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_conch_v1_locks_proto_goTypes = []any{
-	(*Share)(nil),                // 0: conch.v1.Share
-	(*OpenRequest)(nil),          // 1: conch.v1.OpenRequest
-	(*OpenResponse)(nil),         // 2: conch.v1.OpenResponse
-	(*KeepAliveRequest)(nil),     // 3: conch.v1.KeepAliveRequest
-	(*KeepAliveResponse)(nil),    // 4: conch.v1.KeepAliveResponse
-	(*Renewal)(nil),              // 5: conch.v1.Renewal
-	(*Ended)(nil),                // 6: conch.v1.Ended
-	(*Lease)(nil),                // 7: conch.v1.Lease
-	(*WatchSessionRequest)(nil),  // 8: conch.v1.WatchSessionRequest
-	(*WatchSessionResponse)(nil), // 9: conch.v1.WatchSessionResponse
-	(*CloseRequest)(nil),         // 10: conch.v1.CloseRequest
-	(*CloseResponse)(nil),        // 11: conch.v1.CloseResponse
-	(*AcquireRequest)(nil),       // 12: conch.v1.AcquireRequest
-	(*AcquireResponse)(nil),      // 13: conch.v1.AcquireResponse
-	(*CancelRequest)(nil),        // 14: conch.v1.CancelRequest
-	(*CancelResponse)(nil),       // 15: conch.v1.CancelResponse
-	(*ReleaseRequest)(nil),       // 16: conch.v1.ReleaseRequest
-	(*ReleaseResponse)(nil),      // 17: conch.v1.ReleaseResponse
-	(*RecallRequest)(nil),        // 18: conch.v1.RecallRequest
-	(*RecallResponse)(nil),       // 19: conch.v1.RecallResponse
-	(*SetNoteRequest)(nil),       // 20: conch.v1.SetNoteRequest
-	(*SetNoteResponse)(nil),      // 21: conch.v1.SetNoteResponse
-	(*BeginRequest)(nil),         // 22: conch.v1.BeginRequest
-	(*BeginResponse)(nil),        // 23: conch.v1.BeginResponse
-	(*FailRequest)(nil),          // 24: conch.v1.FailRequest
-	(*FailResponse)(nil),         // 25: conch.v1.FailResponse
-	(*CompleteRequest)(nil),      // 26: conch.v1.CompleteRequest
-	(*CompleteResponse)(nil),     // 27: conch.v1.CompleteResponse
-	(*RememberRequest)(nil),      // 28: conch.v1.RememberRequest
-	(*RememberResponse)(nil),     // 29: conch.v1.RememberResponse
-	(*DowngradeRequest)(nil),     // 30: conch.v1.DowngradeRequest
-	(*DowngradeResponse)(nil),    // 31: conch.v1.DowngradeResponse
-	(*TicketRequest)(nil),        // 32: conch.v1.TicketRequest
-	(*TicketResponse)(nil),       // 33: conch.v1.TicketResponse
-	(*ResumeRequest)(nil),        // 34: conch.v1.ResumeRequest
-	(*ResumeResponse)(nil),       // 35: conch.v1.ResumeResponse
-	(*durationpb.Duration)(nil),  // 36: google.protobuf.Duration
-	(*Roll)(nil),                 // 37: conch.v1.Roll
-	(*Memo)(nil),                 // 38: conch.v1.Memo
-	(*Run)(nil),                  // 39: conch.v1.Run
+	(*Share)(nil),                 // 0: conch.v1.Share
+	(*OpenRequest)(nil),           // 1: conch.v1.OpenRequest
+	(*OpenResponse)(nil),          // 2: conch.v1.OpenResponse
+	(*KeepAliveRequest)(nil),      // 3: conch.v1.KeepAliveRequest
+	(*KeepAliveResponse)(nil),     // 4: conch.v1.KeepAliveResponse
+	(*Renewal)(nil),               // 5: conch.v1.Renewal
+	(*Ended)(nil),                 // 6: conch.v1.Ended
+	(*Lease)(nil),                 // 7: conch.v1.Lease
+	(*WatchSessionRequest)(nil),   // 8: conch.v1.WatchSessionRequest
+	(*WatchSessionResponse)(nil),  // 9: conch.v1.WatchSessionResponse
+	(*CloseRequest)(nil),          // 10: conch.v1.CloseRequest
+	(*CloseResponse)(nil),         // 11: conch.v1.CloseResponse
+	(*AcquireRequest)(nil),        // 12: conch.v1.AcquireRequest
+	(*AcquireResponse)(nil),       // 13: conch.v1.AcquireResponse
+	(*CancelRequest)(nil),         // 14: conch.v1.CancelRequest
+	(*CancelResponse)(nil),        // 15: conch.v1.CancelResponse
+	(*ReleaseRequest)(nil),        // 16: conch.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),       // 17: conch.v1.ReleaseResponse
+	(*RecallRequest)(nil),         // 18: conch.v1.RecallRequest
+	(*RecallResponse)(nil),        // 19: conch.v1.RecallResponse
+	(*SetNoteRequest)(nil),        // 20: conch.v1.SetNoteRequest
+	(*SetNoteResponse)(nil),       // 21: conch.v1.SetNoteResponse
+	(*BeginRequest)(nil),          // 22: conch.v1.BeginRequest
+	(*BeginResponse)(nil),         // 23: conch.v1.BeginResponse
+	(*FailRequest)(nil),           // 24: conch.v1.FailRequest
+	(*FailResponse)(nil),          // 25: conch.v1.FailResponse
+	(*CompleteRequest)(nil),       // 26: conch.v1.CompleteRequest
+	(*CompleteResponse)(nil),      // 27: conch.v1.CompleteResponse
+	(*RememberRequest)(nil),       // 28: conch.v1.RememberRequest
+	(*RememberResponse)(nil),      // 29: conch.v1.RememberResponse
+	(*DowngradeRequest)(nil),      // 30: conch.v1.DowngradeRequest
+	(*DowngradeResponse)(nil),     // 31: conch.v1.DowngradeResponse
+	(*TicketRequest)(nil),         // 32: conch.v1.TicketRequest
+	(*TicketResponse)(nil),        // 33: conch.v1.TicketResponse
+	(*ResumeRequest)(nil),         // 34: conch.v1.ResumeRequest
+	(*ResumeResponse)(nil),        // 35: conch.v1.ResumeResponse
+	(*durationpb.Duration)(nil),   // 36: google.protobuf.Duration
+	(*Roll)(nil),                  // 37: conch.v1.Roll
+	(*Memo)(nil),                  // 38: conch.v1.Memo
+	(*timestamppb.Timestamp)(nil), // 39: google.protobuf.Timestamp
+	(*Run)(nil),                   // 40: conch.v1.Run
 }
 var file_conch_v1_locks_proto_depIdxs = []int32{
 	36, // 0: conch.v1.OpenRequest.ttl:type_name -> google.protobuf.Duration
@@ -2735,56 +2766,58 @@ var file_conch_v1_locks_proto_depIdxs = []int32{
 	7,  // 14: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
 	36, // 15: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
 	38, // 16: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
-	36, // 17: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
-	39, // 18: conch.v1.BeginRequest.run:type_name -> conch.v1.Run
-	36, // 19: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
-	36, // 20: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
-	36, // 21: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
-	39, // 22: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
-	36, // 23: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
-	38, // 24: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
-	36, // 25: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 26: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
-	7,  // 27: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
-	0,  // 28: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
-	7,  // 29: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
-	1,  // 30: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
-	3,  // 31: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
-	8,  // 32: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
-	10, // 33: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
-	12, // 34: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
-	14, // 35: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
-	16, // 36: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
-	18, // 37: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
-	20, // 38: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
-	22, // 39: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
-	24, // 40: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
-	26, // 41: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
-	28, // 42: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
-	30, // 43: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
-	32, // 44: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
-	34, // 45: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
-	2,  // 46: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
-	4,  // 47: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
-	9,  // 48: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
-	11, // 49: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
-	13, // 50: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
-	15, // 51: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
-	17, // 52: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
-	19, // 53: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
-	21, // 54: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
-	23, // 55: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
-	25, // 56: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
-	27, // 57: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
-	29, // 58: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
-	31, // 59: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
-	33, // 60: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
-	35, // 61: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
-	46, // [46:62] is the sub-list for method output_type
-	30, // [30:46] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	39, // 17: conch.v1.RecallResponse.now:type_name -> google.protobuf.Timestamp
+	36, // 18: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
+	40, // 19: conch.v1.BeginRequest.run:type_name -> conch.v1.Run
+	36, // 20: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
+	36, // 21: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
+	36, // 22: conch.v1.BeginRequest.grace:type_name -> google.protobuf.Duration
+	36, // 23: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
+	40, // 24: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
+	36, // 25: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
+	38, // 26: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
+	36, // 27: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
+	0,  // 28: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
+	7,  // 29: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
+	0,  // 30: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
+	7,  // 31: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
+	1,  // 32: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
+	3,  // 33: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
+	8,  // 34: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
+	10, // 35: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
+	12, // 36: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
+	14, // 37: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
+	16, // 38: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
+	18, // 39: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
+	20, // 40: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
+	22, // 41: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
+	24, // 42: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
+	26, // 43: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
+	28, // 44: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
+	30, // 45: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
+	32, // 46: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
+	34, // 47: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
+	2,  // 48: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
+	4,  // 49: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
+	9,  // 50: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
+	11, // 51: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
+	13, // 52: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
+	15, // 53: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
+	17, // 54: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
+	19, // 55: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
+	21, // 56: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
+	23, // 57: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
+	25, // 58: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
+	27, // 59: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
+	29, // 60: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
+	31, // 61: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
+	33, // 62: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
+	35, // 63: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
+	48, // [48:64] is the sub-list for method output_type
+	32, // [32:48] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_locks_proto_init() }

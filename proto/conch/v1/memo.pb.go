@@ -35,6 +35,7 @@ type Memo struct {
 	Failed        *Attempt               `protobuf:"bytes,5,opt,name=failed,proto3" json:"failed,omitempty"`                         // the latest run that has failed
 	Forgotten     *Forgotten             `protobuf:"bytes,6,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                   // what is left of the runs that have made room for others
 	Padding       []byte                 `protobuf:"bytes,7,opt,name=padding,proto3" json:"padding,omitempty"`                       // It takes the room that the result of the begun run will need.
+	Schedule      *Schedule              `protobuf:"bytes,8,opt,name=schedule,proto3" json:"schedule,omitempty"`                     // of the latest start, if that had a cron expression
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -118,6 +119,82 @@ func (x *Memo) GetPadding() []byte {
 	return nil
 }
 
+func (x *Memo) GetSchedule() *Schedule {
+	if x != nil {
+		return x.Schedule
+	}
+	return nil
+}
+
+// Schedule is the cron schedule of a job. The keys of its runs name only their scheduled times.
+type Schedule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Expression    string                 `protobuf:"bytes,1,opt,name=expression,proto3" json:"expression,omitempty"` // at most 256 bytes
+	Zone          string                 `protobuf:"bytes,2,opt,name=zone,proto3" json:"zone,omitempty"`
+	Grace         *durationpb.Duration   `protobuf:"bytes,3,opt,name=grace,proto3" json:"grace,omitempty"` // how long after a scheduled time the job becomes overdue
+	Since         *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=since,proto3" json:"since,omitempty"` // the first scheduled time that the job had with this expression and zone
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Schedule) Reset() {
+	*x = Schedule{}
+	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Schedule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Schedule) ProtoMessage() {}
+
+func (x *Schedule) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
+func (*Schedule) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Schedule) GetExpression() string {
+	if x != nil {
+		return x.Expression
+	}
+	return ""
+}
+
+func (x *Schedule) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
+}
+
+func (x *Schedule) GetGrace() *durationpb.Duration {
+	if x != nil {
+		return x.Grace
+	}
+	return nil
+}
+
+func (x *Schedule) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
 // Run is a job that has succeeded under the lock.
 type Run struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -132,7 +209,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	mi := &file_conch_v1_memo_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -144,7 +221,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	mi := &file_conch_v1_memo_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -157,7 +234,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{1}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Run) GetKey() string {
@@ -211,7 +288,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_conch_v1_memo_proto_msgTypes[2]
+	mi := &file_conch_v1_memo_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -223,7 +300,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[2]
+	mi := &file_conch_v1_memo_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -236,7 +313,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{2}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Attempt) GetRun() *Run {
@@ -312,7 +389,7 @@ type Forgotten struct {
 
 func (x *Forgotten) Reset() {
 	*x = Forgotten{}
-	mi := &file_conch_v1_memo_proto_msgTypes[3]
+	mi := &file_conch_v1_memo_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -324,7 +401,7 @@ func (x *Forgotten) String() string {
 func (*Forgotten) ProtoMessage() {}
 
 func (x *Forgotten) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[3]
+	mi := &file_conch_v1_memo_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -337,7 +414,7 @@ func (x *Forgotten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forgotten.ProtoReflect.Descriptor instead.
 func (*Forgotten) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{3}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Forgotten) GetCount() uint64 {
@@ -393,22 +470,28 @@ func (x *Forgotten) GetReopened() []byte {
 type Job struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`         // of the lock
-	Schedule      string                 `protobuf:"bytes,2,opt,name=schedule,proto3" json:"schedule,omitempty"` // such as "24h" or "day at 03:00 in Europe/Berlin"; empty if its keys are no periods
+	Schedule      string                 `protobuf:"bytes,2,opt,name=schedule,proto3" json:"schedule,omitempty"` // such as "24h", "day at 03:00 in Europe/Berlin" or "0 3 * * 1-5 in UTC"; empty if its keys are no periods
 	Success       *Run                   `protobuf:"bytes,3,opt,name=success,proto3" json:"success,omitempty"`   // the latest one
 	Failure       *Attempt               `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"`   // the latest one
 	Running       *Run                   `protobuf:"bytes,5,opt,name=running,proto3" json:"running,omitempty"`
-	Failing       bool                   `protobuf:"varint,6,opt,name=failing,proto3" json:"failing,omitempty"`      // no run has succeeded since the failure
-	Due           *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=due,proto3" json:"due,omitempty"`               // when the first period without a success ends
-	Overdue       bool                   `protobuf:"varint,8,opt,name=overdue,proto3" json:"overdue,omitempty"`      // that time has passed
-	Runs          uint32                 `protobuf:"varint,9,opt,name=runs,proto3" json:"runs,omitempty"`            // how many successful runs the lock lists
-	Forgotten     uint64                 `protobuf:"varint,10,opt,name=forgotten,proto3" json:"forgotten,omitempty"` // how many more there were, at least
+	Failing       bool                   `protobuf:"varint,6,opt,name=failing,proto3" json:"failing,omitempty"`                         // no run has succeeded since the failure
+	Due           *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=due,proto3" json:"due,omitempty"`                                  // when the job becomes overdue if no further run succeeds
+	Overdue       bool                   `protobuf:"varint,8,opt,name=overdue,proto3" json:"overdue,omitempty"`                         // that time has passed
+	Runs          uint32                 `protobuf:"varint,9,opt,name=runs,proto3" json:"runs,omitempty"`                               // how many successful runs the lock lists
+	Forgotten     uint64                 `protobuf:"varint,10,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                    // how many more there were, at least
+	Cron          bool                   `protobuf:"varint,11,opt,name=cron,proto3" json:"cron,omitempty"`                              // the schedule is a cron expression
+	Grace         *durationpb.Duration   `protobuf:"bytes,12,opt,name=grace,proto3" json:"grace,omitempty"`                             // of a cron schedule
+	Next          *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=next,proto3" json:"next,omitempty"`                               // the next scheduled time, or when the next period begins
+	Missed        uint32                 `protobuf:"varint,14,opt,name=missed,proto3" json:"missed,omitempty"`                          // how many of these had no success, since the oldest listed run: at most 1000
+	LastMissed    *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=last_missed,json=lastMissed,proto3" json:"last_missed,omitempty"` // the latest of them
+	Warning       string                 `protobuf:"bytes,16,opt,name=warning,proto3" json:"warning,omitempty"`                         // why due and overdue may be wrong, for people
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_conch_v1_memo_proto_msgTypes[4]
+	mi := &file_conch_v1_memo_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -420,7 +503,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[4]
+	mi := &file_conch_v1_memo_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -433,7 +516,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{4}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Job) GetName() string {
@@ -506,11 +589,53 @@ func (x *Job) GetForgotten() uint64 {
 	return 0
 }
 
+func (x *Job) GetCron() bool {
+	if x != nil {
+		return x.Cron
+	}
+	return false
+}
+
+func (x *Job) GetGrace() *durationpb.Duration {
+	if x != nil {
+		return x.Grace
+	}
+	return nil
+}
+
+func (x *Job) GetNext() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
+func (x *Job) GetMissed() uint32 {
+	if x != nil {
+		return x.Missed
+	}
+	return 0
+}
+
+func (x *Job) GetLastMissed() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastMissed
+	}
+	return nil
+}
+
+func (x *Job) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
 var File_conch_v1_memo_proto protoreflect.FileDescriptor
 
 const file_conch_v1_memo_proto_rawDesc = "" +
 	"\n" +
-	"\x13conch/v1/memo.proto\x12\bconch.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfd\x01\n" +
+	"\x13conch/v1/memo.proto\x12\bconch.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xad\x02\n" +
 	"\x04Memo\x12\x12\n" +
 	"\x04note\x18\x01 \x01(\fR\x04note\x12!\n" +
 	"\x04runs\x18\x02 \x03(\v2\r.conch.v1.RunR\x04runs\x12\x1d\n" +
@@ -519,7 +644,15 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x05begun\x18\x04 \x01(\v2\x11.conch.v1.AttemptR\x05begun\x12)\n" +
 	"\x06failed\x18\x05 \x01(\v2\x11.conch.v1.AttemptR\x06failed\x121\n" +
 	"\tforgotten\x18\x06 \x01(\v2\x13.conch.v1.ForgottenR\tforgotten\x12\x18\n" +
-	"\apadding\x18\a \x01(\fR\apadding\"\x9c\x01\n" +
+	"\apadding\x18\a \x01(\fR\apadding\x12.\n" +
+	"\bschedule\x18\b \x01(\v2\x12.conch.v1.ScheduleR\bschedule\"\xa1\x01\n" +
+	"\bSchedule\x12\x1e\n" +
+	"\n" +
+	"expression\x18\x01 \x01(\tR\n" +
+	"expression\x12\x12\n" +
+	"\x04zone\x18\x02 \x01(\tR\x04zone\x12/\n" +
+	"\x05grace\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05grace\x120\n" +
+	"\x05since\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\x9c\x01\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12*\n" +
@@ -541,7 +674,7 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x06cutoff\x18\x04 \x01(\fR\x06cutoff\x12\x19\n" +
 	"\blast_key\x18\x05 \x01(\tR\alastKey\x12\x16\n" +
 	"\x06newest\x18\x06 \x01(\fR\x06newest\x12\x1a\n" +
-	"\breopened\x18\a \x01(\fR\breopened\"\xc8\x02\n" +
+	"\breopened\x18\a \x01(\fR\breopened\"\xac\x04\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bschedule\x18\x02 \x01(\tR\bschedule\x12'\n" +
@@ -553,7 +686,14 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\aoverdue\x18\b \x01(\bR\aoverdue\x12\x12\n" +
 	"\x04runs\x18\t \x01(\rR\x04runs\x12\x1c\n" +
 	"\tforgotten\x18\n" +
-	" \x01(\x04R\tforgottenB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
+	" \x01(\x04R\tforgotten\x12\x12\n" +
+	"\x04cron\x18\v \x01(\bR\x04cron\x12/\n" +
+	"\x05grace\x18\f \x01(\v2\x19.google.protobuf.DurationR\x05grace\x12.\n" +
+	"\x04next\x18\r \x01(\v2\x1a.google.protobuf.TimestampR\x04next\x12\x16\n" +
+	"\x06missed\x18\x0e \x01(\rR\x06missed\x12;\n" +
+	"\vlast_missed\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"lastMissed\x12\x18\n" +
+	"\awarning\x18\x10 \x01(\tR\awarningB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
 
 var (
 	file_conch_v1_memo_proto_rawDescOnce sync.Once
@@ -567,36 +707,43 @@ func file_conch_v1_memo_proto_rawDescGZIP() []byte {
 	return file_conch_v1_memo_proto_rawDescData
 }
 
-var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_conch_v1_memo_proto_goTypes = []any{
 	(*Memo)(nil),                  // 0: conch.v1.Memo
-	(*Run)(nil),                   // 1: conch.v1.Run
-	(*Attempt)(nil),               // 2: conch.v1.Attempt
-	(*Forgotten)(nil),             // 3: conch.v1.Forgotten
-	(*Job)(nil),                   // 4: conch.v1.Job
-	(*timestamppb.Timestamp)(nil), // 5: google.protobuf.Timestamp
+	(*Schedule)(nil),              // 1: conch.v1.Schedule
+	(*Run)(nil),                   // 2: conch.v1.Run
+	(*Attempt)(nil),               // 3: conch.v1.Attempt
+	(*Forgotten)(nil),             // 4: conch.v1.Forgotten
+	(*Job)(nil),                   // 5: conch.v1.Job
 	(*durationpb.Duration)(nil),   // 6: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 7: google.protobuf.Timestamp
 }
 var file_conch_v1_memo_proto_depIdxs = []int32{
-	1,  // 0: conch.v1.Memo.runs:type_name -> conch.v1.Run
-	2,  // 1: conch.v1.Memo.begun:type_name -> conch.v1.Attempt
-	2,  // 2: conch.v1.Memo.failed:type_name -> conch.v1.Attempt
-	3,  // 3: conch.v1.Memo.forgotten:type_name -> conch.v1.Forgotten
-	5,  // 4: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
-	6,  // 5: conch.v1.Run.took:type_name -> google.protobuf.Duration
-	1,  // 6: conch.v1.Attempt.run:type_name -> conch.v1.Run
-	5,  // 7: conch.v1.Attempt.since:type_name -> google.protobuf.Timestamp
-	5,  // 8: conch.v1.Attempt.after:type_name -> google.protobuf.Timestamp
-	5,  // 9: conch.v1.Forgotten.horizon:type_name -> google.protobuf.Timestamp
-	1,  // 10: conch.v1.Job.success:type_name -> conch.v1.Run
-	2,  // 11: conch.v1.Job.failure:type_name -> conch.v1.Attempt
-	1,  // 12: conch.v1.Job.running:type_name -> conch.v1.Run
-	5,  // 13: conch.v1.Job.due:type_name -> google.protobuf.Timestamp
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	2,  // 0: conch.v1.Memo.runs:type_name -> conch.v1.Run
+	3,  // 1: conch.v1.Memo.begun:type_name -> conch.v1.Attempt
+	3,  // 2: conch.v1.Memo.failed:type_name -> conch.v1.Attempt
+	4,  // 3: conch.v1.Memo.forgotten:type_name -> conch.v1.Forgotten
+	1,  // 4: conch.v1.Memo.schedule:type_name -> conch.v1.Schedule
+	6,  // 5: conch.v1.Schedule.grace:type_name -> google.protobuf.Duration
+	7,  // 6: conch.v1.Schedule.since:type_name -> google.protobuf.Timestamp
+	7,  // 7: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
+	6,  // 8: conch.v1.Run.took:type_name -> google.protobuf.Duration
+	2,  // 9: conch.v1.Attempt.run:type_name -> conch.v1.Run
+	7,  // 10: conch.v1.Attempt.since:type_name -> google.protobuf.Timestamp
+	7,  // 11: conch.v1.Attempt.after:type_name -> google.protobuf.Timestamp
+	7,  // 12: conch.v1.Forgotten.horizon:type_name -> google.protobuf.Timestamp
+	2,  // 13: conch.v1.Job.success:type_name -> conch.v1.Run
+	3,  // 14: conch.v1.Job.failure:type_name -> conch.v1.Attempt
+	2,  // 15: conch.v1.Job.running:type_name -> conch.v1.Run
+	7,  // 16: conch.v1.Job.due:type_name -> google.protobuf.Timestamp
+	6,  // 17: conch.v1.Job.grace:type_name -> google.protobuf.Duration
+	7,  // 18: conch.v1.Job.next:type_name -> google.protobuf.Timestamp
+	7,  // 19: conch.v1.Job.last_missed:type_name -> google.protobuf.Timestamp
+	20, // [20:20] is the sub-list for method output_type
+	20, // [20:20] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_memo_proto_init() }
@@ -610,7 +757,7 @@ func file_conch_v1_memo_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_memo_proto_rawDesc), len(file_conch_v1_memo_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

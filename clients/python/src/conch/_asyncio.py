@@ -56,12 +56,14 @@ class AsyncConch(BaseConch):
         every: str | timedelta | None = None,
         at: str | timedelta | None = None,
         zone: str | None = None,
+        schedule: str | None = None,
+        grace: float | timedelta | None = None,
     ) -> LockRequest:
         """Wait for a lock, as `Conch.lock` does. Use the result with `async with` or `await`.
 
         A task that is cancelled while it waits leaves no request and no hold behind.
         """
-        run = _jobs.run_of(once, every, at, zone, label)
+        run = _jobs.run_of(once, every, at, zone, label, schedule=schedule, grace=grace)
         return LockRequest(self._lock(request_for(name, label, shared, slots, take), wait, run))
 
     async def _lock(self, want: Message, wait: float | None, run: _jobs.Run | None) -> AsyncHold:
@@ -177,7 +179,7 @@ class AsyncHold(BaseHold):
         await _loop.run_async(functools.partial(self._own().memo.set_note, note, wait))
 
     async def complete(self, key: str | None = None, wait: float = WAIT) -> None:
-        """Record that the run with the key has succeeded: by default, that of once or every."""
+        """Record that the run with the key has succeeded: by default, the hold's own key."""
         await _loop.run_async(self._completing(key, wait))
 
     async def downgrade(self, *, slots: int = 0, take: int = 1) -> None:

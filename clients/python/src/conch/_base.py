@@ -72,7 +72,7 @@ class BaseConch:
         if wait is not None and math.isnan(wait):
             raise ValueError("wait is not a number")
         if run and want["share"]:
-            raise ValueError("once and every need the whole lock, not a share")
+            raise ValueError("once, every and schedule need the whole lock, not a share")
         client, end = self._client, math.inf if wait is None else now() + wait
 
         async def take() -> Tenure:
@@ -135,7 +135,7 @@ class BaseHold:
 
     @property
     def key(self) -> str | None:
-        """The key of the run, if the lock was acquired with once or every."""
+        """The key of the run, if the lock was acquired with once, every or schedule."""
         return self._tenure.run.key if self._tenure.run else None
 
     def _is_lost(self) -> bool:
@@ -156,7 +156,7 @@ class BaseHold:
         if run and key in (None, run.key):
             return lambda: run.complete(tenure, wait)
         if key is None:
-            raise ValueError("give a key, or acquire the lock with once or every")
+            raise ValueError("give a key, or acquire the lock with once, every or schedule")
         return lambda: complete(tenure, key, wait)
 
     def _downgrading(self, slots: int, take: int) -> Callable[[], Awaitable[None]]:

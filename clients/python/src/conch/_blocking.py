@@ -70,6 +70,8 @@ class Conch(BaseConch):
         every: str | timedelta | None = None,
         at: str | timedelta | None = None,
         zone: str | None = None,
+        schedule: str | None = None,
+        grace: float | timedelta | None = None,
     ) -> Hold:
         """Wait for a lock, and return the hold. It lasts until it is released or lost.
 
@@ -87,14 +89,18 @@ class Conch(BaseConch):
             every: Like once, with the present period as the key: "day", "week", "month", or a
                 length such as "90m", "7d" or a timedelta.
             at: The time of day at which the periods begin, such as "03:00".
-            zone: The zone of "day", "week" and "month", such as "Europe/Berlin", or else UTC.
+            zone: The time zone of every or schedule, such as "Europe/Berlin", or else UTC.
+            schedule: Like once, for the last time that this cron expression names, such as
+                "0 3 * * 1-5" or "@daily". Conch starts nothing: call lock from a scheduler.
+            grace: How long after its scheduled time the job is reported as overdue, unless it
+                has succeeded or is running: seconds or a timedelta. The default is an hour.
 
         Raises:
             NotAcquired: The time is over. After any exception, the lock is not held.
             NoPeer: The time is over, and no peer answers.
             Done: The run has succeeded before.
         """
-        run = _jobs.run_of(once, every, at, zone, label)
+        run = _jobs.run_of(once, every, at, zone, label, schedule=schedule, grace=grace)
         return self._lock(request_for(name, label, shared, slots, take), wait, run)
 
     def _lock(self, want: Message, wait: float | None, run: _jobs.Run | None) -> Hold:
@@ -204,7 +210,7 @@ class Hold(BaseHold):
         return _loop.run(functools.partial(_jobs.is_done, self._own(), key, wait))
 
     def complete(self, key: str | None = None, wait: float = WAIT) -> None:
-        """Record that the run with the key has succeeded: by default, that of once or every."""
+        """Record that the run with the key has succeeded: by default, the hold's own key."""
         _loop.run(self._completing(key, wait))
 
     def downgrade(self, *, slots: int = 0, take: int = 1) -> None:

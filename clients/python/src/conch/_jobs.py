@@ -21,6 +21,7 @@ _FAIL_WAIT = 2.0  # A program that has failed should not be held up for long.
 # Others cannot get the lock while a run waits to begin, but a voter may have to reboot. A lock that
 # is granted at the last moment still gets its answer.
 _MIN_BEGIN_WAIT, _MAX_BEGIN_WAIT = 5.0, 60.0
+_MAX_GRACE = 366 * 24 * 3600
 _TIME_OF_DAY = re.compile(r"([01]?[0-9]|2[0-3]):([0-5][0-9])")
 
 
@@ -30,13 +31,21 @@ def run_of(
     at: str | datetime.timedelta | None,
     zone: str | None,
     label: str,
+    *,
+    schedule: str | None = None,
+    grace: float | datetime.timedelta | None = None,
 ) -> Run | None:
     """Return the run that the arguments of lock describe, or None if they describe none."""
-    if every is None and (at is not None or zone is not None):
-        raise ValueError("at and zone describe the periods of every, and every is missing")
-    if once is not None and every is not None:
-        raise ValueError("once and every contradict each other: use only one")
-    if once is None and every is None:
+    if every is None and at is not None:
+        raise ValueError("at describes the periods of every, and every is missing")
+    if every is None and schedule is None and zone is not None:
+        raise ValueError("zone belongs to a schedule, but schedule or every is missing")
+    if schedule is None and grace is not None:
+        raise ValueError("grace says when a job with a schedule is overdue: schedule is missing")
+    given = sum(argument is not None for argument in (once, every, schedule))
+    if given > 1:
+        raise ValueError("once, every and schedule contradict each other: use only one")
+    if given == 0:
         return None
     if isinstance(every, datetime.timedelta):
         every = format_duration(every.total_seconds())
@@ -47,7 +56,21 @@ def run_of(
         # A caller that waits into the next period must not repeat what was done in its own.
         "at": datetime.datetime.now(datetime.timezone.utc).isoformat(),
     }
-    return Run({"run": run, "every": every, "offset": _offset(at), "zone": zone})
+    request: Message = {"run": run, "every": every, "offset": _offset(at), "zone": zone}
+    if schedule is not None:  # An older peer refuses fields that it does not know.
+        request |= _cron_fields(schedule, grace)
+    return Run(request)
+
+
+def _cron_fields(schedule: str, grace: float | datetime.timedelta | None) -> Message:
+    if not isinstance(schedule, str) or not schedule.strip():
+        raise ValueError(f'schedule={schedule!r}: write a cron expression, such as "0 3 * * 1-5"')
+    if grace is None:
+        return {"schedule": schedule}
+    seconds = grace.total_seconds() if isinstance(grace, datetime.timedelta) else grace
+    if not isinstance(seconds, (int, float)) or not 0 <= seconds <= _MAX_GRACE:
+        raise ValueError(f"grace={grace!r}: give seconds or a timedelta, from 0 to 366 days")
+    return {"schedule": schedule, "grace": f"{seconds:.6f}s"}
 
 
 def _offset(at: str | datetime.timedelta | None) -> str | None:
@@ -67,7 +90,7 @@ def _cut(text: str, size: int) -> str:
 
 
 class Run:
-    """The work for which a lock is acquired with once or every."""
+    """The work for which a lock is acquired with once, every or schedule."""
 
     def __init__(self, request: Message):
         self.key = ""
@@ -96,6 +119,8 @@ class Run:
             answer = await hold.memo.change("Begin", wait, lambda: self._request)
         except ConchError as error:
             key = self._request["run"]["key"]
+            if "schedule" in self._request and "unknown field" in str(error):
+                error.args = (f"the peer is too old for schedule, so upgrade it: {error}",)
             if error.code != "unimplemented" or not key:
                 raise
             # An older peer only lists the latest successful runs.

@@ -8,7 +8,7 @@ export class Overview {
     store;
     filter = get("#filter");
     redraw = () => this.update();
-    jobs = new Table("jobs", "No job has run with --every or --once.", this.redraw);
+    jobs = new Table("jobs", "No job has run with --schedule, --every or --once.", this.redraw);
     leaders = new Table("leaders", "Nobody leads, or wants to.", this.redraw);
     locks = new Table("locks", "No lock is held or waited for.", this.redraw);
     constructor(store) {

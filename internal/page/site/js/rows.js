@@ -36,19 +36,22 @@ function waitersCell(lock, noun, age) {
     return [count(lock.waiters.length + lock.more, noun), h("small", {}, at + longest)];
 }
 export function jobRow(job, age) {
-    const states = [job.overdue && "overdue", job.failing && "failing", job.running && "running"].filter((s) => typeof s === "string");
+    const states = [job.overdue && "overdue", job.failing && "failing", job.running && "running", job.missed && "missed"].filter((s) => typeof s === "string");
     const words = [...states, job.schedule, job.success?.by, job.failure?.by, job.running?.by].join(" ");
     return { name: job.name, words, cells: () => [stateCell(job, states, age), successCell(job, age), failureCell(job, age)] };
 }
 export function urgency(job) {
-    return job.overdue ? 0 : job.failing ? 1 : job.running ? 2 : 3;
+    return job.overdue ? 0 : job.failing ? 1 : job.missed ? 2 : job.running ? 3 : 4;
 }
 function stateCell(job, states, age) {
-    const tones = { overdue: "bad", failing: "warn" };
+    const tones = { overdue: "bad", failing: "warn", missed: "warn" };
     const facts = [
         job.running && `for ${duration(age(job.running.at))}, by ${job.running.by}`,
-        job.schedule && `every ${job.schedule}`,
+        job.schedule && (job.cron ? job.schedule : `every ${job.schedule}`),
         job.overdue && job.due && `${duration(age(job.due))} late`,
+        job.missed && job.last_missed && `${count(job.missed, "run")} missed, the last ${duration(age(job.last_missed))} ago`,
+        job.next && `next in ${duration(-age(job.next))}`,
+        job.warning,
     ].filter(Boolean);
     const badges = (states.length > 0 ? states : ["ok"]).map((s) => badge(tones[s] ?? "good", s));
     return [...badges, h("small", {}, facts.join("; "))];
