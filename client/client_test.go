@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/mutextest"
 )
 
@@ -137,6 +138,7 @@ func TestSuiteAtOnePeer(t *testing.T) {
 
 // With a peer that knows no short way they do so over HTTP/2.
 func TestOlderPeer(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	mutextest.VirtualSuite(t, func(t *testing.T, n int) (list []mutextest.Source) {
 		m := newMachine(t)

@@ -20,15 +20,23 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestConformance runs the suite over every algorithm. For minutes or hours of it:
+// TestConformance runs the suite over every algorithm. For hours of it:
 //
-//	CONCH_TESTS=all go test ./algo/algotest -run Conformance
 //	CONCH_TESTS=deep go test ./algo/algotest -run Conformance -parallel 1 -timeout 0 -v
 func TestConformance(t *testing.T) {
-	effort := longtest.Pick(algotest.Quick, algotest.Usual, algotest.Deep)
-	if testing.Short() {
-		effort = min(effort, algotest.Brief)
-	}
+	conform(t, longtest.Pick(algotest.Quick, algotest.Brief, algotest.Deep))
+}
+
+// TestThorough does the same for about five minutes, in which the small clusters are explored
+// to the end. Run it after a change of an algorithm:
+//
+//	CONCH_TESTS=deep go test ./algo/algotest -run Thorough/relay -v
+func TestThorough(t *testing.T) {
+	longtest.SkipUnlessDeep(t)
+	conform(t, algotest.Usual)
+}
+
+func conform(t *testing.T, effort algotest.Effort) {
 	for _, name := range append(roster.Names(), roster.Variants()...) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

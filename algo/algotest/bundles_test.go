@@ -28,10 +28,7 @@ func TestBundles(t *testing.T) {
 				}
 				return relay.CheckTogether(peers, messages)
 			}
-			seeds := longtest.Pick[uint64](5, 15, 20_000)
-			if testing.Short() && longtest.Wanted() {
-				seeds = 100 // That is enough for the deliberate mistakes.
-			}
+			seeds := longtest.Pick[uint64](5, 100, 20_000) // The deliberate mistakes need 100.
 			for seed := range seeds {
 				rng := rand.New(rand.NewPCG(seed, 6))
 				r := draw(sim.Timed{

@@ -70,7 +70,7 @@ func (m mistake) edits() (list []overlay.Edit) {
 // checks returns the tests that each word of m.by stands for.
 func (m mistake) checks() map[string]overlay.Tests {
 	in := func(pkg, run string) overlay.Tests {
-		return overlay.Tests{Run: run, Within: "10m", Packages: []string{pkg}, Short: true}
+		return overlay.Tests{Run: run, Within: "10m", Packages: []string{pkg}}
 	}
 	// Two algorithms are enough for the code that all of them share.
 	about := cmp.Or(m.algorithm(), "ricart-agrawala|token-ring")

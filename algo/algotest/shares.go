@@ -16,7 +16,7 @@ func (s Suite) shares(t *testing.T) {
 		}
 	})
 	t.Run("timed", func(t *testing.T) {
-		for seed := range [...]uint64{Quick: 5, Brief: 60, Usual: 300, Deep: 30_000}[s.Effort] {
+		for seed := range [...]uint64{Quick: 2, Brief: 60, Usual: 300, Deep: 30_000}[s.Effort] {
 			if _, f := s.timedShares(seed).Run(); f != nil {
 				t.Fatalf("shares, timed seed %d: %v\n\n%s", seed, f, f.Scenario())
 			}
@@ -78,7 +78,7 @@ func (s Suite) shareExplorers() (list []sim.Explorer) {
 			if x.peers == 4 {
 				e.Voters = e.Peers[:3]
 			}
-			e.MaxStates = [...]int{Quick: 200, Brief: 8_000, Usual: 60_000, Deep: 3_000_000}[s.Effort]
+			e.MaxStates = [...]int{Quick: 50, Brief: 8_000, Usual: 60_000, Deep: 3_000_000}[s.Effort]
 			list = append(list, e)
 		}
 	}

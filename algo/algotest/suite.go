@@ -27,9 +27,9 @@ type Suite struct {
 type Effort int
 
 const (
-	Quick Effort = iota // a second
-	Brief               // a second or two; finds all mistakes that were ever seeded
-	Usual               // ten seconds or so
+	Quick Effort = iota // seconds, for all algorithms together
+	Brief               // a minute or two; catches every deliberate mistake
+	Usual               // several minutes
 	Deep                // hours
 )
 
@@ -84,7 +84,7 @@ func upTo(states int, list []sim.Explorer) []sim.Explorer {
 
 // random plays runs with faults, and then runs without, of every size.
 func (s Suite) random(t *testing.T) {
-	for seed := range [...]uint64{Quick: 100, Brief: 1000, Usual: 3000, Deep: 300_000}[s.Effort] {
+	for seed := range [...]uint64{Quick: 50, Brief: 1000, Usual: 3000, Deep: 300_000}[s.Effort] {
 		s.play(t, "random", sim.Random{Seed: seed})
 	}
 	for seed := range [...]uint64{Quick: 10, Brief: 100, Usual: 500, Deep: 50_000}[s.Effort] {
@@ -149,7 +149,7 @@ func (s Suite) memoExplorers() []sim.Explorer {
 		{Config: config(3, 13), Requests: 1, Askers: 2, Met: true, Writes: 1, Reads: 1, Restarts: 1, Prefix: over, Passes: 1},
 		{Config: config(3, 13), Requests: 1, Askers: 2, Met: true, Reads: 1, Wipes: 1, Prefix: written, Passes: 2},
 	}
-	list = upTo([...]int{Quick: 2_000, Brief: 30_000, Usual: 300_000, Deep: 20_000_000}[s.Effort], list)
+	list = upTo([...]int{Quick: 1_000, Brief: 30_000, Usual: 300_000, Deep: 20_000_000}[s.Effort], list)
 	if s.Effort < Usual {
 		return list
 	}
@@ -217,7 +217,7 @@ func (s Suite) explorers() []sim.Explorer {
 	}
 	switch s.Effort {
 	case Quick:
-		return upTo(8_000, brief)
+		return upTo(2_000, brief)
 	case Brief:
 		return upTo(100_000, brief)
 	case Deep:
@@ -247,7 +247,7 @@ func (s Suite) openExplorers() []sim.Explorer {
 		{Config: config(3, 1, 3), Requests: 1, Met: true, Leaves: 1, Passes: 4},
 		{Config: config(2, 1, 13), Requests: 1, Met: true, Leaves: 1, Replaces: 1, Passes: 1},
 	}
-	return upTo([...]int{Quick: 1_500, Brief: 30_000, Usual: 100_000, Deep: 20_000_000}[s.Effort], list)
+	return upTo([...]int{Quick: 700, Brief: 30_000, Usual: 100_000, Deep: 20_000_000}[s.Effort], list)
 }
 
 func (s Suite) timedConfig(peers int, tick algo.Duration) sim.Config {
@@ -304,7 +304,7 @@ func (s Suite) timed() []sim.Explorer {
 	}
 	switch s.Effort {
 	case Quick:
-		return upTo(8_000, brief)
+		return upTo(2_000, brief)
 	case Brief:
 		return upTo(60_000, brief)
 	case Deep:

@@ -24,6 +24,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // Commands that share flags are listed together, with the arguments that they need.
@@ -205,6 +206,7 @@ func TestEveryFlagIsAccountedFor(t *testing.T) {
 }
 
 func TestNoFlagIsIgnoredInSilence(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	dir, vars := flagFixture(t)
 	warning := regexp.MustCompile(`(?m)^conch: warning: --(\S+)`)

@@ -98,6 +98,7 @@ func tail(s string) string {
 
 // What is broken is found, and told in few steps.
 func TestTimedFinds(t *testing.T) {
+	longtest.Skip(t)
 	for _, c := range []struct {
 		flaw  flaw
 		what  string

@@ -31,7 +31,6 @@ type Tests struct {
 	Run      string   // the value of -run
 	Within   string   // the value of -timeout; it only ends tests that hang, so be generous
 	Packages []string // their directories; the current one if empty
-	Short    bool     // the value of -short
 }
 
 // MustCatch is [Catch] for one selection of tests.
@@ -119,7 +118,7 @@ func (s Tests) packages() []string {
 func (s Tests) flags() []string {
 	return []string{
 		"-test.v", "-test.failfast", "-test.run=" + s.Run, "-test.skip=^TestMistakes$",
-		"-test.timeout=" + s.Within, fmt.Sprintf("-test.short=%t", s.Short),
+		"-test.timeout=" + s.Within,
 	}
 }
 
