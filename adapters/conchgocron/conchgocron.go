@@ -1,11 +1,15 @@
 // Package conchgocron runs the jobs of several gocron schedulers on one machine at a time,
 // with locks of Conch.
 //
-// With Task, each run of a job is done by one of the schedulers. Another one takes over if the
+// With Scheduled, each run of a job is done by one of the schedulers. Another one takes over if the
 // run fails, panics, is skipped by a hook, is told to stop, or loses its lock:
 //
-//	task := conchgocron.Task(peer.Mutex("report"), report, conch.Each(conch.Day, "Europe/Berlin", 0))
-//	scheduler.NewJob(gocron.CronJob("CRON_TZ=Europe/Berlin 0 3 * * *", false), task)
+//	scheduler.NewJob(conchgocron.Scheduled(peer.Mutex("report"), "0 3 * * 1-5", "Europe/Berlin", report))
+//
+// Task does the same for gocron's other kinds of jobs:
+//
+//	task := conchgocron.Task(peer.Mutex("cleanup"), clean, conch.Every(time.Hour, 0))
+//	scheduler.NewJob(gocron.DurationJob(time.Hour), task)
 //
 // A Locker needs no change to the tasks, but it can neither stop them nor see their results. It
 // records a run as done even if the job has returned an error or was skipped; see NewLocker:
