@@ -128,11 +128,11 @@ func (t *timetable) fill(j *view.Job, latest *Run) {
 	j.Schedule, j.Cron, j.Grace = t.String(), t.IsCron(), t.grace
 	j.Next = printableTime(t.At(t.now).End())
 	open := t.firstOpen(j, latest)
-	if t.from.IsZero() {
-		t.from = later(open.Start(), t.At(latest.At).Start())
-		if t.latest == nil {
-			t.from = open.Start()
-		}
+	switch {
+	case t.latest == nil:
+		t.from = open.Start()
+	case t.from.IsZero(): // The job has come back to this schedule with its latest run.
+		t.from = t.At(latest.At).Start()
 	}
 	if j.Running != nil {
 		if p, ok := t.find(j.Running.Key); ok {
