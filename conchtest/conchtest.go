@@ -204,8 +204,8 @@ func (c *Cluster) unsettled() error {
 			}
 		}
 		for _, v := range s.Health.Voters {
-			if v.State == view.MemberDown && slices.ContainsFunc(s.Peers, func(p conch.PeerStatus) bool { return p.Name == v.Name && p.Up }) {
-				return fmt.Errorf("%s does not know yet whether %s has its vote", s.Name, v.Name)
+			if !v.Votes && v.State != view.MemberWiped && slices.ContainsFunc(s.Peers, func(p conch.PeerStatus) bool { return p.Name == v.Name && p.Up }) {
+				return fmt.Errorf("%s does not count the vote of %s yet: %s", s.Name, v.Name, v.Reason)
 			}
 		}
 		if s.Abstains > 0 {

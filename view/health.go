@@ -5,8 +5,8 @@ import "fmt"
 // Health says whether a peer is ready, and how many more failures its cluster survives, as that
 // peer sees it. It is about locks: trouble with notes and job records is in Store.
 //
-// Only the peer itself knows that it abstains after a crash. The others count its vote as soon as
-// it is connected, which is up to one TTL early.
+// A peer knows that another voter abstains after a crash if it has seen that voter restart. One that
+// has only just started itself may count such a vote up to one TTL early.
 type Health struct {
 	// Ready means that locks can be acquired at this peer and, if it is a voter, that it votes.
 	Ready  bool   `json:"ready"`

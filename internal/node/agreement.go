@@ -236,7 +236,6 @@ type Membership struct {
 	Configuration algo.Configuration // in force here
 	Managed       bool
 	Open          bool          // Peers that are no members come and go.
-	Abstains      time.Duration // as in Status
 	Peers         []MemberState // all that are known, members or not, and this one; sorted by name
 }
 
@@ -246,6 +245,9 @@ type MemberState struct {
 	Up       bool
 	Reason   string // why it is down
 	Unlinked bool   // as in PeerStatus
+	// Abstains is for how much longer it grants no votes. Another peer says so only if this one has
+	// seen it restart.
+	Abstains time.Duration
 	// Follows means that it can adopt versions, as of its last contact. A peer of an earlier version
 	// of Conch cannot, nor can a voter that is not managed. From version 1 on they have no links.
 	Follows bool
@@ -263,18 +265,19 @@ func (n *Node) Membership() Membership {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	all := Membership{Configuration: n.agreement.config, Managed: n.cfg.Agreement.Managed, Open: n.cfg.Setup.Open}
-	all.Abstains = n.abstention(n.cfg.Clock())
+	now := n.cfg.Clock()
 	names := append(slices.Collect(maps.Keys(n.peers)), n.self)
 	slices.Sort(names)
 	for _, name := range names {
 		r, known := n.agreement.machine.Report(name)
 		s := MemberState{
-			Name: name, Up: true, Follows: n.cfg.Agreement.Follows, Known: known,
+			Name: name, Up: true, Follows: n.cfg.Agreement.Follows, Known: known, Abstains: n.abstention(now),
 			Version: r.Configuration.Version, ID: r.ID, Managed: r.Managed, Settled: r.Settled, Undecided: r.Undecided,
 		}
 		p := n.peers[name]
 		if p != nil {
 			s.Up, s.Reason, s.Follows = p.up, p.reason, p.follows
+			s.Abstains = time.Duration(max(0, p.abstains.Sub(now)))
 			s.Unlinked = n.peerStatus(name, p).Unlinked()
 		}
 		if p != nil && p.follows && !n.cfg.Agreement.Follows && n.votes(name) {

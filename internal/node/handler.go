@@ -33,6 +33,9 @@ func (n *Node) Contact(c Contact) {
 		return
 	}
 	n.record(trace.Event{Kind: trace.Note, Other: c.Peer, Reason: fmt.Sprintf("has contact with incarnation %d of %s", c.Incarnation, c.Peer)})
+	if p.abstains = n.now.Add(algo.Duration(c.Abstains)); c.Abstains > 0 {
+		n.nextVote = min(n.nextVote, p.abstains)
+	}
 	n.meet(c)
 	n.out = n.process.Step(in, n.out[:0])
 	n.carryOut(in)

@@ -63,7 +63,7 @@ const tickMin = algo.Duration(time.Millisecond)
 // that is set too early is set again when it fires: so entering again and again,
 // which moves deadlines on, sets none.
 func (n *Node) arm() {
-	next := min(n.process.Wake(), n.agreementWake(), n.awaitVote())
+	next := min(n.process.Wake(), n.agreementWake(), n.awaitVotes())
 	if next >= n.armed || n.ended {
 		return
 	}

@@ -106,7 +106,8 @@ type Node struct {
 	withdrawn []*Hold          // These were resumed in this step, for callers that have left.
 
 	agreement agreement
-	abstained bool // Its abstention after the start, if there was one, is over.
+	abstained bool         // Its abstention after the start, if there was one, is over.
+	nextVote  algo.Instant // when the abstention of another peer ends next
 
 	memos    memos
 	recorded bool                     // something, in this turn
@@ -125,19 +126,20 @@ type peer struct {
 	incarnation algo.Incarnation
 	link        Link // nil before the first contact
 	up          bool
-	told        bool      // what the process was told about up
-	since       time.Time // when up last changed
-	reason      string    // why it is down
-	reasons     []string  // that were recorded since up last changed
-	suspected   string    // why somebody holds it for dead or gone; empty if nobody does
-	forgets     bool      // its version keeps no memos
-	noTickets   bool      // its version has no tickets
-	follows     bool      // it can adopt versions of the configuration
-	voteless    bool      // it has said that it casts no vote
-	found       bool      // Join has told of it
-	left        bool      // it has closed its links in good order, and has not been up since
-	legacy      bool      // it speaks a version of the link protocol below 5
-	gone        bool      // the process has been told that it left, and the transport is about to hear
+	told        bool         // what the process was told about up
+	since       time.Time    // when up last changed
+	reason      string       // why it is down
+	reasons     []string     // that were recorded since up last changed
+	suspected   string       // why somebody holds it for dead or gone; empty if nobody does
+	forgets     bool         // its version keeps no memos
+	noTickets   bool         // its version has no tickets
+	follows     bool         // it can adopt versions of the configuration
+	abstains    algo.Instant // until when it grants no votes, as far as is known
+	voteless    bool         // it has said that it casts no vote
+	found       bool         // Join has told of it
+	left        bool         // it has closed its links in good order, and has not been up since
+	legacy      bool         // it speaks a version of the link protocol below 5
+	gone        bool         // the process has been told that it left, and the transport is about to hear
 }
 
 // Start starts a node and its transport.

@@ -33,37 +33,6 @@ type abstainer interface {
 	Voteless(peer algo.PeerName) bool
 }
 
-// abstention returns for how much longer this peer grants nothing. n.mu is held.
-func (n *Node) abstention(now algo.Instant) time.Duration {
-	if a, ok := n.process.(abstainer); ok {
-		return time.Duration(max(0, a.Abstains().Sub(now)))
-	}
-	return 0
-}
-
-// awaitVote returns when this peer's abstention ends, and wakes those who watch the peers once it
-// has. n.mu is held.
-func (n *Node) awaitVote() algo.Instant {
-	if n.abstained {
-		return algo.Never
-	}
-	if left := n.abstention(n.now); left > 0 {
-		return n.now.Add(algo.Duration(left))
-	}
-	n.abstained = true
-	n.move()
-	return algo.Never
-}
-
-// noteVote takes over what the process has heard about the vote of a peer. n.mu is held.
-func (n *Node) noteVote(name algo.PeerName) {
-	a, ok := n.process.(abstainer)
-	if p := n.peers[name]; ok && p.voteless != a.Voteless(name) {
-		p.voteless = !p.voteless
-		n.move()
-	}
-}
-
 // PeerStatus is what a node knows of another peer.
 type PeerStatus struct {
 	Name        algo.PeerName

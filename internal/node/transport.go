@@ -1,6 +1,10 @@
 package node
 
-import "github.com/conchlock/conch/algo"
+import (
+	"time"
+
+	"github.com/conchlock/conch/algo"
+)
 
 // Packet is a message on its way between two peers, with what the runtime
 // adds to it.
@@ -75,7 +79,13 @@ type Contact struct {
 	NoDrops     bool             // its version erases no memos
 	Legacy      bool             // it speaks a version of the link protocol below 5
 	Follows     bool             // it can adopt versions of the configuration
+	Abstains    time.Duration    // for how much longer it grants no votes; 0 if that is not known
 	Link        Link
+}
+
+// Abstainer is a Handler that tells other peers for how much longer it grants no votes.
+type Abstainer interface {
+	Abstains() time.Duration
 }
 
 // Handler is what a transport tells the node. None of its methods blocks for

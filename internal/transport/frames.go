@@ -33,6 +33,7 @@ func encodeHello(h *link.Hello) *wire.Hello {
 
 		Configuration: encodeConfiguration(h.Configuration),
 		Follows:       h.Follows,
+		AbstainsNs:    int64(h.Abstains),
 	}
 	for _, m := range h.Members {
 		hello.Members = append(hello.Members, &wire.Member{Name: string(m.Name), Votes: uint32(m.Votes)})
@@ -63,6 +64,8 @@ func decodeHello(h *wire.Hello) *link.Hello {
 		Process:     h.GetProcess(), KnownProcess: h.GetKnownProcess(),
 		Clock: algo.Time(h.GetClock()),
 		Floor: h.GetFloor(),
+
+		Abstains: time.Duration(h.GetAbstainsNs()),
 	}
 	for _, m := range h.GetMembers() {
 		hello.Members = append(hello.Members, link.Member{Name: algo.PeerName(m.GetName()), Votes: int(m.GetVotes())})

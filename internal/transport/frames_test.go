@@ -22,7 +22,7 @@ func hellos() []*link.Hello {
 				TTL: 31, Before: 37, Floor: 41, Cluster: 43, Recovered: true,
 			},
 		},
-		From: "a", To: "b", Incarnation: 9, Clock: 11, Known: 13, Process: 1<<64 - 1, KnownProcess: 17, KnewEarlier: true, Floor: 19,
+		From: "a", To: "b", Incarnation: 9, Clock: 11, Known: 13, Process: 1<<64 - 1, KnownProcess: 17, KnewEarlier: true, Floor: 19, Abstains: 23,
 	}}
 }
 

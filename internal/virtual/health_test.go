@@ -63,26 +63,31 @@ func TestHealthWhileOptingIn(t *testing.T) {
 	}, func(cfg *conch.Config) { cfg.Managed = false })
 }
 
-// The page and systemd's status follow WatchPeers, so it has to report the end of an abstention.
-func TestWatchersHearThatAbstentionEnds(t *testing.T) {
-	run(t, func(c *cluster) {
-		c.idle.Store(true)
-		c.crash("a")
-		c.start("a")
-		until := time.Now().Add(c.peers["a"].Status().Abstains)
-		ctx, cancel := context.WithDeadline(c.t.Context(), until.Add(ttl/100))
-		defer cancel()
-		errReady := errors.New("ready")
-		err := c.peers["a"].WatchPeers(ctx, func(s conch.Status) error {
-			if s.Health.Ready {
-				return errReady
+// A voter that abstains after a crash counts neither at itself nor at the others. The page and
+// systemd's status follow WatchPeers, so it has to report the end of that.
+func TestAbstentionCountsEverywhere(t *testing.T) {
+	for _, watcher := range []string{"a", "b"} {
+		run(t, func(c *cluster) {
+			c.idle.Store(true)
+			c.crash("a")
+			c.start("a")
+			until := time.Now().Add(c.peers["a"].Status().Abstains)
+			pass(ttl / 2)
+			c.healthy("bc", 0)
+			ctx, cancel := context.WithDeadline(c.t.Context(), until.Add(ttl/100))
+			defer cancel()
+			errHealthy := errors.New("healthy")
+			err := c.peers[watcher].WatchPeers(ctx, func(s conch.Status) error {
+				if s.Health.Ready && s.Health.Survives == 1 {
+					return errHealthy
+				}
+				return nil
+			})
+			if err != errHealthy || time.Now().Before(until) {
+				c.t.Errorf("%s gets %v, %s after the end of the abstention", watcher, err, time.Since(until))
 			}
-			return nil
-		})
-		if err != errReady || time.Now().Before(until) {
-			c.t.Errorf("got %v, %s after the end of the abstention", err, time.Since(until))
-		}
-	}, func(cfg *conch.Config) { cfg.Managed = false })
+		}, func(cfg *conch.Config) { cfg.Managed = false })
+	}
 }
 
 func TestClusterThatCannotVoteSaysWhy(t *testing.T) {

@@ -39,7 +39,7 @@ type Cluster struct {
 func (c *Cluster) Survey() *Survey {
 	m := c.Node.Membership()
 	s := &Survey{
-		Configuration: m.Configuration, Self: c.Self, Classic: c.Classic, Open: m.Open, Abstains: m.Abstains, Stopped: c.Node.Err(),
+		Configuration: m.Configuration, Self: c.Self, Classic: c.Classic, Open: m.Open, Stopped: c.Node.Err(),
 		Peers: make(map[algo.PeerName]Peer, len(m.Peers)),
 	}
 	voters := s.Voters()
@@ -49,6 +49,7 @@ func (c *Cluster) Survey() *Survey {
 			peer.Reason = "it has only just connected"
 		} else if p.Up {
 			peer = Peer{Up: true, Follows: p.Follows, Managed: p.Managed, ID: p.ID, Version: p.Version, Settled: p.Settled, Undecided: p.Undecided}
+			peer.Abstains = p.Abstains
 		}
 		s.Peers[p.Name] = peer
 	}

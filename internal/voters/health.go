@@ -19,7 +19,7 @@ func (s *Survey) Health() view.Health {
 	for _, m := range s.deciders(s.Configuration) {
 		v := view.Voter{Name: string(m.Name), State: s.state(m), Reason: s.trouble(m)}
 		v.Votes = v.State == view.MemberUp
-		if v.Votes && m.Name == s.Self && s.Abstains > 0 {
+		if v.Votes && s.Peers[m.Name].Abstains > 0 {
 			v.Votes = false
 			h.Survives--
 		}
@@ -41,7 +41,9 @@ func (s *Survey) Health() view.Health {
 	case own.State == view.MemberWiped:
 		h.Reason = fmt.Sprintf("%s has no vote: %s", s.Self, own.Reason)
 	case own.State == view.MemberUp && !own.Votes:
-		h.Reason = fmt.Sprintf("%s %s", s.Self, s.abstention())
+		h.Reason = fmt.Sprintf("%s %s", s.Self, own.Reason)
+	case !h.Majority:
+		h.Reason = "the majority needs a voter that has just restarted: " + absentees(h.Voters)
 	}
 	h.Ready = h.Reason == ""
 	return h
@@ -101,8 +103,8 @@ func (s *Survey) missing(c algo.Configuration) []algo.Member {
 	return slices.DeleteFunc(s.deciders(c), func(m algo.Member) bool { return s.state(m) == view.MemberUp })
 }
 
-// survives returns how many more voters of a configuration may fail, once this peer has stopped
-// abstaining.
+// survives returns how many more voters of a configuration may fail, once none of them
+// abstains any more.
 func (s *Survey) survives(c algo.Configuration) int {
 	return len(s.deciders(c)) - len(s.missing(c)) - s.needed(c)
 }
@@ -110,8 +112,9 @@ func (s *Survey) survives(c algo.Configuration) int {
 // trouble says why a member cannot do its part, and what to do about it. It returns "" if it can.
 func (s *Survey) trouble(m algo.Member) string {
 	switch state := s.state(m); {
-	case state == view.MemberUp && m.Name == s.Self && s.Abstains > 0:
-		return s.abstention()
+	case state == view.MemberUp && s.Peers[m.Name].Abstains > 0:
+		return fmt.Sprintf("grants no votes for another %s: it may have forgotten the votes that it granted before its restart",
+			max(time.Millisecond, s.Peers[m.Name].Abstains.Round(time.Millisecond)))
 	case state != view.MemberWiped:
 		return s.Peers[m.Name].Reason
 	case s.mayBeNew():
@@ -124,9 +127,15 @@ func (s *Survey) trouble(m algo.Member) string {
 	return fmt.Sprintf("it does not have the directory with which it became a voter: run conch voters replace %[1]s %[1]s", m.Name)
 }
 
-func (s *Survey) abstention() string {
-	return fmt.Sprintf("grants no votes for another %s: it may have forgotten the votes that it granted before its restart",
-		max(time.Millisecond, s.Abstains.Round(time.Millisecond)))
+// absentees lists the voters that do not vote, each with its reason.
+func absentees(voters []view.Voter) string {
+	var list []string
+	for _, v := range voters {
+		if !v.Votes {
+			list = append(list, fmt.Sprintf("%s (%s)", v.Name, v.Reason))
+		}
+	}
+	return strings.Join(list, ", ")
 }
 
 // mayBeNew reports whether this peer may be waiting to be added to a cluster. Its list of voters

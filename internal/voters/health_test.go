@@ -11,7 +11,8 @@ import (
 )
 
 // These change a survey in ways that surveyOf has no marks for.
-func abstaining(s *Survey) { s.Abstains = time.Second }
+func abstaining(s *Survey) { s.Peers["a"] = Peer{Up: true, Abstains: time.Second} }
+func bAbstains(s *Survey)  { s.Peers["b"] = Peer{Up: true, Abstains: time.Second} }
 func classic(s *Survey)    { s.Classic = "lamport" }
 func changed(s *Survey)    { s.Version = 1 }
 func stopped(s *Survey)    { s.Stopped = errors.New("it is closed") }
@@ -40,6 +41,8 @@ func TestHealth(t *testing.T) {
 		{"a* b c", changed, false, 0, "not ready: a has no vote: it does not have the directory"},
 		{"a b c", abstaining, false, 0, "not ready: a grants no votes for another 1s"},
 		{"a b c-", abstaining, false, -1, "not ready: a grants no votes for another 1s"},
+		{"a b c", bAbstains, true, 0, "ready: 2 of 3"},
+		{"a b c-", bAbstains, true, -1, "not ready: the majority needs a voter that has just restarted: b (grants no votes for another 1s"},
 		{"a b- c-", asItIs, true, -1, "not ready: 1 of 3 voters are up, and 2 are needed; missing: b (), c ()"},
 		{"a b- c*", asItIs, true, -1, "not ready: 1 of 3 voters can vote, and 2 are needed"},
 		{"a* b* c*", asItIs, false, -2, "not ready: 0 of 3 voters can vote, and 2 are needed; missing: a (its directory is new), " +
@@ -102,6 +105,7 @@ func TestUnseen(t *testing.T) {
 		{"a b c", "b c", asItIs, "no answer from b, c"},
 		{"a b* c", "c", asItIs, "no answer from c"},
 		{"a b c", "c", abstaining, "no answer from c"},
+		{"a b c", "c", bAbstains, "no answer from c"},
 		{"a b c", "c", classic, "no answer from c"},
 		{"a b c d e f g", "b c d e f g", asItIs, "no answer from b, c, d, e, and 2 more peers"},
 	} {

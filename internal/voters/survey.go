@@ -29,8 +29,6 @@ type Survey struct {
 	Classic string
 	// Open says that gossip finds the peers, so that only voters are members.
 	Open bool
-	// Abstains is for how much longer this peer grants no votes after its start.
-	Abstains time.Duration
 	// Stopped is why this peer has stopped, or nil.
 	Stopped error
 	// Peers has all peers that are known, including this one.
@@ -50,6 +48,8 @@ type Peer struct {
 	Managed  bool
 	ID       algo.MemberID
 	Version  uint64
+	// Abstains is for how much longer it grants no votes after its start.
+	Abstains time.Duration
 	// Settled means that it has outwaited the leases of the version before, and has the notes.
 	Settled bool
 	// Undecided means that it has accepted a next version, and does not know the outcome.

@@ -60,7 +60,7 @@ func TestCommandsTellOfLostVotes(t *testing.T) {
 	e.tells("a", exit.OK, "3 of 3 voters can vote, and the cluster survives 1 failure", "status")
 	e.wipe("b")
 	e.tells("b", exit.False, "NOT READY: b has no vote: .*conch voters replace b b", "status")
-	e.tells("a", exit.OK, `(?s)survives no failure\nWARNING: voter b has no vote.*\nb +wiped`, "status")
+	e.tells("a", exit.OK, `(?s)survives no failure\nWARNING: voter b does not vote.*\nb +wiped`, "status")
 	e.tells("a", exit.OK, `"majority": true,\s+"survives": 0,`, "status", "--json")
 	e.wipe("ac")
 	e.tells("a", exit.NotAcquired, "0 of 3 voters can vote.*conch voters init", "lock", "x", "--wait", "1s", "--", "true")

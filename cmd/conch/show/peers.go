@@ -31,7 +31,7 @@ func Status(out io.Writer, s *conch.Status, v *view.View) error {
 	return nil
 }
 
-// health writes whether a peer is ready, and warns of the voters that look well but have no vote.
+// health writes whether a peer is ready, and warns of the voters that are connected but do not vote.
 func health(out io.Writer, self string, h view.Health) {
 	if !h.Ready {
 		fmt.Fprintf(out, "NOT READY: %s\n", h.Reason)
@@ -41,8 +41,8 @@ func health(out io.Writer, self string, h view.Health) {
 	}
 	fmt.Fprintf(out, "locks can be acquired: %s\n", h.Summary())
 	for _, v := range h.Voters {
-		if v.State == view.MemberWiped && v.Name != self {
-			fmt.Fprintf(out, "WARNING: voter %s has no vote: %s\n", v.Name, v.Reason)
+		if !v.Votes && v.State != view.MemberDown && v.Name != self {
+			fmt.Fprintf(out, "WARNING: voter %s does not vote: %s\n", v.Name, v.Reason)
 		}
 	}
 }

@@ -156,7 +156,7 @@ func TestCutOff(t *testing.T) {
 	o.says("#health", "Peer a is not ready: 1 of 3 voters can vote")
 	o.says("#verdict", "Cannot tell whether billing is held: no answer from b, c.")
 	o.says("#locks", "Locks may be held that are not shown")
-	o.wait(`!/Nobody|No lock is|no longer holds/.test(document.body.innerText)`)
+	o.wait(`!/Nobody|No lock is|no longer holds|dead/.test(document.body.innerText)`)
 	o.picture("cut-off.png")
 }
 

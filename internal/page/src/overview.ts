@@ -68,7 +68,7 @@ function health(live: Live): Banner {
   const troubles: string[] = ready ? [] : [`${reason}.`];
   for (const voter of majority ? voters ?? [] : []) { // Without a majority, the reason names them.
     if (!voter.votes && voter.name !== name) {
-      troubles.push(`Voter ${voter.name} ${voter.state === "down" ? "is down" : "has no vote"}: ${voter.reason}.`);
+      troubles.push(`Voter ${voter.name} ${voter.state === "down" ? "is down" : "does not vote"}: ${voter.reason}.`);
     }
   }
   for (const warning of live.view?.warnings ?? []) {

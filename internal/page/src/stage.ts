@@ -141,7 +141,7 @@ export class Stage {
     g.setAttribute("class", `peer ${standing(p)}${frame.actor === i ? " actor" : ""}`);
     g.setAttribute("transform", `translate(${x} ${y})`);
     g.setAttribute("data-peer", p.name);
-    g.setAttribute("aria-label", `Peer ${p.name}, ${stateOf(p)}. ${p.why}`);
+    g.setAttribute("aria-label", `Peer ${p.name}, ${stateOf(p, this.store.source?.kind === "live")}. ${p.why}`);
     const parts: Element[] = [s("circle", { class: "halo", r: r + 9 }), s("circle", { class: "body", r })];
     if (p.lease !== undefined && p.lease > 0) {
       const around = ring * (r + 5);
@@ -258,7 +258,10 @@ function move(g: SVGGElement, to: Point, time: number): void {
   g.style.transform = `translate(${to.x.toFixed(1)}px, ${to.y.toFixed(1)}px)`;
 }
 
-function stateOf(p: Peer): string {
+function stateOf(p: Peer, live: boolean): string {
+  if (live && p.condition === "dead") {
+    return "no answer";
+  }
   const at = { idle: "not interested", waiting: "waiting", inside: "inside" }[p.phase];
   return p.condition === "running" ? at : `${p.condition}, ${at}`;
 }
@@ -267,7 +270,7 @@ function stateOf(p: Peer): string {
 // fencing token is called a number.
 function caption(p: Peer, live: boolean): string {
   if (p.condition === "dead") {
-    return "dead";
+    return live ? "no answer" : "dead"; // A real peer may only be cut off.
   }
   if (p.phase === "inside") {
     return p.token ? `${live ? "token" : "number"} ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside"; // A real token is too wide.

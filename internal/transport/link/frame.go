@@ -89,6 +89,9 @@ type Hello struct {
 	// KnewEarlier, in a welcome: this peer has had contact with an incarnation
 	// of the other before the one that says hello.
 	KnewEarlier bool
+	// Abstains, in a welcome, is for how much longer this peer grants no votes, at most. It is
+	// only shown to operators.
+	Abstains time.Duration
 
 	// Floor: sessions with the other begin above it. Both begin above the larger
 	// of the two, so that they agree on the first one and need no second.

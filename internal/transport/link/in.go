@@ -245,6 +245,9 @@ func (p *peer) greet(in *incoming) error {
 	welcome := p.t.hello(p.name, p.floor)
 	welcome.Known, welcome.KnownProcess = p.known, p.process
 	welcome.KnewEarlier = p.met != 0 && p.met < in.incarnation
+	if a, ok := p.t.handler.(node.Abstainer); ok {
+		welcome.Abstains = a.Abstains()
+	}
 	in.push(Frame{Kind: WelcomeFrame, Hello: welcome}) // an older one learns from it that it is
 	if in.incarnation < p.known || in.incarnation == p.known && in.process != p.process {
 		return in.refuse(olderRefusal(p.name, in.incarnation, p.known))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/backoff"
 )
 
@@ -349,6 +350,10 @@ func (p *peer) welcome(o *outgoing, h *Hello) error {
 		p.known, p.process, p.session = h.Incarnation, h.Process, max(p.floor, h.Floor)+1
 	}
 	p.knewMe, p.clock, p.version, p.follows = h.KnewEarlier, h.Clock, h.Version, h.Follows
+	p.abstains = time.Now()
+	if p.met != 0 && p.met < h.Incarnation { // In a new cluster, peers stop abstaining as soon as all have met.
+		p.abstains = p.abstains.Add(min(h.Abstains, 2*time.Duration(membership.MaxTTL)))
+	}
 	p.t.noteVersion(p.name, h.Version)
 	p.stray = 0
 	p.reached = o.addr

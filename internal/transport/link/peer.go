@@ -64,6 +64,7 @@ type peer struct {
 	trip     time.Duration    // the last one that was measured, by a Welcome; 0: none
 	out      *outgoing        // being dialed, or dialed
 	turn     int              // how many of them have not found the peer
+	abstains time.Time        // until when it grants no votes, as far as is known
 	refused  bool             // the latest attempt has ended with a Refusal
 	reached  string           // the address where it was last found
 	in       *incoming        // said Ready to
@@ -170,7 +171,7 @@ func (p *peer) newLinkLocked(session uint64) {
 	p.t.handler.Contact(node.Contact{
 		Peer: p.name, Incarnation: p.known, Clock: p.clock, KnewMe: p.knewMe, Link: l,
 		Forgets: p.version < versionMemos, NoTickets: p.version < versionTickets, NoDrops: p.version < versionDrops,
-		Legacy: p.version <= versionLegacy, Follows: p.follows,
+		Legacy: p.version <= versionLegacy, Follows: p.follows, Abstains: max(0, time.Until(p.abstains)),
 	})
 }
 

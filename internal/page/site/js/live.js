@@ -126,9 +126,10 @@ export class Live {
         const peers = sorted.map((name) => this.peer(name, lock));
         const links = this.statuses.flatMap((s) => s.links.filter((l) => !l.up).map((l) => ({ from: sorted.indexOf(s.name), to: sorted.indexOf(l.name), noticed: true })));
         const can = this.steers ? peers.map((p, i) => abilities(this.conditions[p.name], String.fromCharCode(97 + i))).join(" ") : "";
+        const doubt = this.doubt(lock);
         return {
             step: "", what: "The page watches this cluster.", actor: -1, peers, links, messages: [], entries: 0, counted: 0, upkeep: 0, can,
-            verdict: { ok: this.gone === "", text: this.gone || holding(this.lock, lock, this.doubt(lock), this.silent.size > 0) },
+            verdict: { ok: this.gone === "", text: this.gone || holding(this.lock, lock, doubt, this.silent.size > 0), unsure: doubt !== "" && !lock?.holder },
         };
     }
     peer(name, lock) {

@@ -56,7 +56,7 @@ function health(live) {
     const troubles = ready ? [] : [`${reason}.`];
     for (const voter of majority ? voters ?? [] : []) {
         if (!voter.votes && voter.name !== name) {
-            troubles.push(`Voter ${voter.name} ${voter.state === "down" ? "is down" : "has no vote"}: ${voter.reason}.`);
+            troubles.push(`Voter ${voter.name} ${voter.state === "down" ? "is down" : "does not vote"}: ${voter.reason}.`);
         }
     }
     for (const warning of live.view?.warnings ?? []) {

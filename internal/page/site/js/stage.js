@@ -113,7 +113,7 @@ export class Stage {
         g.setAttribute("class", `peer ${standing(p)}${frame.actor === i ? " actor" : ""}`);
         g.setAttribute("transform", `translate(${x} ${y})`);
         g.setAttribute("data-peer", p.name);
-        g.setAttribute("aria-label", `Peer ${p.name}, ${stateOf(p)}. ${p.why}`);
+        g.setAttribute("aria-label", `Peer ${p.name}, ${stateOf(p, this.store.source?.kind === "live")}. ${p.why}`);
         const parts = [s("circle", { class: "halo", r: r + 9 }), s("circle", { class: "body", r })];
         if (p.lease !== undefined && p.lease > 0) {
             const around = ring * (r + 5);
@@ -219,13 +219,16 @@ function move(g, to, time) {
     g.style.transitionDuration = `${time}ms`;
     g.style.transform = `translate(${to.x.toFixed(1)}px, ${to.y.toFixed(1)}px)`;
 }
-function stateOf(p) {
+function stateOf(p, live) {
+    if (live && p.condition === "dead") {
+        return "no answer";
+    }
     const at = { idle: "not interested", waiting: "waiting", inside: "inside" }[p.phase];
     return p.condition === "running" ? at : `${p.condition}, ${at}`;
 }
 function caption(p, live) {
     if (p.condition === "dead") {
-        return "dead";
+        return live ? "no answer" : "dead";
     }
     if (p.phase === "inside") {
         return p.token ? `${live ? "token" : "number"} ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside";
