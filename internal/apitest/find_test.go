@@ -214,7 +214,8 @@ func TestFalseAddress(t *testing.T) {
 	await(t, peers[1], "c is not at a's address", func(others map[string]conch.PeerStatus) bool {
 		return strings.Contains(others["c"].Reason, "is a, ") && strings.Contains(others["x"].Reason, "is a, ")
 	})
-	if s := peers[0].Status().Peers[0]; s.Name != "b" || !s.Up || s.Addr != "127.0.0.1:1" {
+	await(t, peers[0], "a has heard the news", func(others map[string]conch.PeerStatus) bool { return others["x"].Name != "" })
+	if s := peers[0].Status().Peers[0]; s.Name != "b" || !s.Up || s.Addr != peers[1].Addr() {
 		t.Errorf("a says of b: %+v", s)
 	}
 	hold, err := peers[0].Mutex("x").Lock(t.Context())

@@ -63,7 +63,10 @@ const tickMin = algo.Duration(time.Millisecond)
 // that is set too early is set again when it fires: so entering again and again,
 // which moves deadlines on, sets none.
 func (n *Node) arm() {
-	next := min(n.process.Wake(), n.agreementWake(), n.awaitVotes())
+	next := min(n.process.Wake(), n.agreementWake())
+	if n.moved != nil { // Somebody watches the peers.
+		next = min(next, n.awaitVotes())
+	}
 	if next >= n.armed || n.ended {
 		return
 	}

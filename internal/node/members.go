@@ -98,9 +98,12 @@ func (n *Node) leaves(name algo.PeerName, why string) bool {
 // peers is no longer what it would say now.
 func (n *Node) PeersChanged() <-chan struct{} {
 	n.mu.Lock()
-	defer n.mu.Unlock()
+	defer n.unlock()
 	if n.moved == nil {
+		n.readClock()
+		n.awaitVotes() // What has ended by now is no news.
 		n.moved = make(chan struct{})
+		n.arm()
 	}
 	return n.moved
 }

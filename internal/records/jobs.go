@@ -172,7 +172,8 @@ func (l *listing) dropRunning(ctx context.Context) error {
 // running reports whether, according to a view, the open run of a lock may still go on.
 func (l *listing) running(v *view.View, lock string) bool {
 	r := l.open[lock]
-	return mayGoOn(v.Lock(lock), r.token, l.list.Jobs[r.index].Running)
+	seen := v.Lock(lock)
+	return seen.Holder == nil && v.Incomplete != "" || mayGoOn(seen, r.token, l.list.Jobs[r.index].Running)
 }
 
 const (

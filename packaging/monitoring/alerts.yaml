@@ -111,6 +111,15 @@ groups:
           summary: The last run of job {{ $labels.lock }} has failed.
           description: conch jobs shows where it ran, and its exit code.
 
+      # The alerts about jobs rest on these metrics. ConchNoMajority covers the usual cause.
+      - alert: ConchJobsUnknown
+        expr: max by (job) (conch_jobs_known) == 0 and max by (job) (conch_ready) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: No voter knows the state of all jobs, so a job may be overdue without an alert.
+          description: conch jobs says why its list is incomplete.
+
       - alert: ConchStoreNearlyFull
         expr: max by (job) (conch_store_used_bytes / conch_store_limit_bytes) >= 0.8
         for: 5m

@@ -182,6 +182,17 @@ tests:
         eval_time: 70m
         exp_samples: []
 
+  - name: locks work, but no voter can list the jobs
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x15}
+      - {series: 'conch_jobs_known{job="conch", instance="a"}', values: 0x15}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="ConchJobsUnknown", job="conch"}', value: 1}
+
   - name: the store fills up
     interval: 1m
     input_series:
