@@ -71,6 +71,7 @@ func (o *owner) enter(share algo.Share, why algo.Reason) {
 	o.number++
 	o.seen, o.entered, o.rest, o.inside = o.number, true, 0, share.Whole()
 	o.voter.latest = entry{o.term, o.number, o.inside}
+	o.reminded = false
 	o.planSeat()
 	lowest := o.number
 	if !o.inside {

@@ -67,6 +67,19 @@ func (o *owner) read() {
 	o.memo.read(o.support)
 }
 
+// remind sends an empty memo to all voters once more before the term ends, and keeps the token for
+// their answers (rule 50). One of them may have missed it, or an earlier holder has left without
+// DROP. It reports whether it has done so.
+func (o *owner) remind() bool {
+	if o.reminded || o.stopped || !o.mayDrop() {
+		return false
+	}
+	o.reminded, o.rest = true, o.now.Add(o.retry())
+	o.memo.set(version{o.memo.value, unconfirmed})
+	o.askVoters()
+	return true
+}
+
 // hearKept counts a voter that has the empty memo, and sends DROP once all have it (rule 50). A word
 // counts only for the support that came with it: after that, the voter may have lost its disk.
 func (o *owner) hearKept(from int, m *Recall) {

@@ -31,6 +31,7 @@ type tenure struct {
 	support  []support    // of the term, by peer
 	inside   bool         // with the whole lock
 	entered  bool         // since it got the token
+	reminded bool         // It has sent its empty memo once more since the last entry.
 	rest     algo.Instant // while nobody waits: when to give the token up; 0: not yet known
 	asked    algo.Instant // when it last asked for a renewal
 	patience algo.Instant // until when it keeps the token for sharers that lack the memo; 0: none has
@@ -251,7 +252,9 @@ func (o *owner) lingers() bool {
 	if o.now < max(o.rest, o.room.reliesUntil()) && !o.stopped {
 		return false
 	}
-	o.destroy(whyRests)
+	if !o.remind() {
+		o.destroy(whyRests)
+	}
 	return true
 }
 

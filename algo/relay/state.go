@@ -204,7 +204,7 @@ func (c *candidate) append(e *encoder) {
 }
 
 func (o *owner) append(e *encoder) {
-	e.flags(o.owns, o.inside, o.entered)
+	e.flags(o.owns, o.inside, o.entered, o.reminded)
 	e.numbers(int64(o.seen), int64(o.keep))
 	if !o.owns {
 		return

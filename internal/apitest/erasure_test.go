@@ -29,6 +29,7 @@ func TestRemovalFreesAllRoom(t *testing.T) {
 		setNote(t, d, "x", "old")
 		c.Stop("c")
 		setNote(t, d, "x", "")
+		time.Sleep(time.Minute) // The term ends, so that nobody hears when c has fetched the empty memo.
 		c.Restart("c")
 		if used := roomUsed(c); used == 0 {
 			t.Error("the empty memo is gone although a voter has missed it")

@@ -190,3 +190,23 @@ func TestOneFullDiskStopsNoNoteAndNoBackup(t *testing.T) {
 		t.Errorf("the log is %q", said)
 	}
 }
+
+// A removal that a voter has missed is erased after the next hold, even if that ignores the note.
+func TestLaterHoldFreesTheRoomOfARemoval(t *testing.T) {
+	runIdle(t, func(c *cluster) {
+		used := c.peers["b"].Status().Store.Used
+		c.cut("c", "ab", true)
+		c.setNote("a", "long", "")
+		pass(3 * ttl)
+		c.cut("c", "ab", false)
+		pass(3 * ttl)
+		kept := c.peers["b"].Status().Store.Used - used
+		if err := c.hold("a").Unlock(); err != nil {
+			c.t.Fatal(err)
+		}
+		pass(3 * ttl)
+		if left := c.peers["b"].Status().Store.Used - used; kept == 0 || left != 0 {
+			c.t.Errorf("the removal takes %d bytes before the hold, and %d after it", kept, left)
+		}
+	})
+}
