@@ -163,7 +163,8 @@ func (s *Session) begin(ctx context.Context, r *request) {
 	if r.Move != nil {
 		go func() {
 			move := *r.Move
-			move.Renewed, move.Accepted = s.refresh, func() <-chan struct{} { return s.acceptance(r) }
+			move.Renewed = s.refresh
+			move.Accepted = func() <-chan struct{} { return s.acceptance(r) }
 			hold, err := queue.Resume(ctx, r.Lock, move, r.Options)
 			s.settle(ctx, r, hold, err)
 		}()
