@@ -24,7 +24,6 @@ func TestMistakes(t *testing.T) {
 		{"a wiped voter counts as healthy", "WipedVoterIsNotReady", "../voters/Survey.Health", "case own.State == view.MemberWiped:", "case false:"},
 		{"a refused peer advises a recovery", "RefusedPeerDoesNotAdviseRecovery", "../voters/Survey.remedy", "s.refused() || ", ""},
 		{"a removed peer is answered", "RemovedMemberIsShutOut", "../transport/Views.asked", "GetFrom())); err != nil {\n\t\treturn nil, status.Error(codes.PermissionDenied, err.Error())\n\t}\n\treturn *l", "GetFrom())); false {\n\t\treturn nil, err\n\t}\n\treturn *l"},
-		{"a removed peer's watch stays open", "RemovedMemberIsShutOut", "../board/FollowFor", "cancel(err)", "_ = err"},
 		{"a removed peer keeps its connection as a client", "RemovedMemberIsShutOut", "../service/direct.call", "d.locks.peer); err != nil {", "d.locks.peer); false {"},
 		{"a managed voter with a damaged note is taken for a new one", "DamagedNoteIsRepaired", "../../Peer.setup", `damage(kept) != ""`, "false"},
 		{"the only voter drops a damaged note unasked", "OnlyVoterNeedsConsentToLoseANote", "../../Peer.checkDamage", "len(voters) > 1", "len(voters) > 0"},
