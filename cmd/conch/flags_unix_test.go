@@ -46,7 +46,7 @@ var alwaysUsed = map[string]string{
 	viewCommands: "addr watch json",
 	"status":     "addr json",
 	editCommands: "addr by reason wait json",
-	"jobs":       "addr json",
+	"jobs":       "addr json check",
 	"note get":   "addr wait json",
 	"backup":     "addr by reason",
 	"restore":    "addr by reason json",
@@ -119,6 +119,9 @@ var flagCases = []flagCase{
 	{commands: "lock x", args: "--once key --every 1h", refused: "once every"},
 	{commands: "lock x", args: "--at 03:00", refused: "at"},
 	{commands: "lock x", args: "--zone Europe/Berlin", refused: "zone"},
+	{commands: "lock x", args: "--schedule @daily --once key", refused: "schedule once"},
+	{commands: "lock x", args: "--grace 5m", refused: "grace"},
+	{commands: "lock x", args: "--max-time -1s", refused: "max-time"},
 	{commands: "lock x", args: "--program report", warned: "program"},
 	{commands: "lock x", args: "--take 2", refused: "take"},
 

@@ -45,7 +45,7 @@ func (m *Memo) job(name string, holder algo.Token, now time.Time, successes []su
 	if latest == nil {
 		return j
 	}
-	t, err := m.newTimetable(latest.Key, now)
+	t, err := m.newTimetable(latest.Key, successes, now)
 	if err != nil {
 		j.Warning = "this peer cannot read the job's schedule: " + shown(err.Error(), maxError)
 	}

@@ -203,3 +203,14 @@ func TestBacklogOfScheduledTimes(t *testing.T) {
 		}
 	}
 }
+
+// An earlier release forgets the runs of a job, but keeps its schedule as an unknown field.
+func TestScheduleEndsWithItsRuns(t *testing.T) {
+	l := newLock(t)
+	l.run(l.cron("@daily", ""), friday())
+	l.Message().Runs = nil
+	l.do("invoice 1")
+	if j := l.job(friday().Add(9 * day)); j.Schedule != "" || j.Overdue {
+		t.Errorf("%+v", j)
+	}
+}

@@ -2,6 +2,7 @@ package memo
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/conchlock/conch/internal/period"
@@ -30,12 +31,20 @@ type timetable struct {
 }
 
 // newTimetable returns an empty timetable for the schedule of a job whose latest run has the given
-// key, or nil if the job has no schedule.
-func (m *Memo) newTimetable(key string, now time.Time) (*timetable, error) {
+// key, or nil if the job has no schedule. A cron schedule stays in force after a run with another key,
+// such as one that was started by hand, as long as any of its runs is listed.
+func (m *Memo) newTimetable(key string, successes []success, now time.Time) (*timetable, error) {
 	t := &timetable{now: now, done: make(map[time.Time]bool)}
 	if p, ok := t.keys.Parse(key); ok && !p.Schedule.IsCron() {
 		t.Schedule = p.Schedule
 		return t, nil
+	}
+	scheduled := func(r success) bool {
+		p, ok := t.keys.Parse(r.key)
+		return ok && p.Schedule.IsCron()
+	}
+	if m.kept.GetSchedule() == nil || !scheduled(success{key: key}) && !slices.ContainsFunc(successes, scheduled) {
+		return nil, nil
 	}
 	s, ok, err := m.cron()
 	if !ok {

@@ -239,7 +239,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 		other = p
 	}
 	url, _ := adminPeer(t, peers, "--tls-cert", authority.Peer(t, "a"), "--enter-every", "1ms", "--entries", "3", "--lock", `a "b" \c`)
-	if err := other.Mutex("job").Do(t.Context(), func(context.Context, conch.Token) error { return nil }, conch.Once("key")); err != nil {
+	if err := other.Mutex("job").Do(t.Context(), func(context.Context, conch.Token) error { return nil }, conch.Schedule("@yearly", "")); err != nil {
 		t.Fatal(err)
 	}
 	var body string
