@@ -162,7 +162,7 @@ func (c *console) show(ctx context.Context, verb, name string) {
 	s := c.peer.Status()
 	switch verb {
 	case "status":
-		show.Status(&text, &s, &v)
+		_ = show.Status(&text, &s, &v) // A strings.Builder does not fail.
 	case "peers":
 		show.Peers(&text, &s, v.At)
 	case "why":
