@@ -32,26 +32,43 @@ type Caller struct{ pidfd *os.File }
 // is named; else nil. It speaks, so it runs, and its number cannot be another's by now. Not
 // so that of who has connected for it: a proxy may end while the program goes on.
 func CallerOf(conn net.Conn, name string) *Caller {
-	c, ok := conn.(*net.UnixConn)
-	if !ok || name == "" {
+	if name == "" {
 		return nil
+	}
+	pid := processAt(conn)
+	if pid <= 0 || processName(pid) != name {
+		return nil
+	}
+	return watch(pid)
+}
+
+// processAt returns the ID of the process that has connected to a unix socket. It is 0 for other
+// connections, and if that process is in a PID namespace that this one cannot see.
+func processAt(conn net.Conn) (pid int) {
+	c, ok := conn.(*net.UnixConn)
+	if !ok {
+		return 0
 	}
 	raw, err := c.SyscallConn()
 	if err != nil {
-		return nil
+		return 0
 	}
-	var cred *unix.Ucred
-	failed := raw.Control(func(fd uintptr) { cred, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) })
-	if failed != nil || err != nil || cred.Pid <= 0 || processName(int(cred.Pid)) != name {
-		return nil
-	}
-	return watch(int(cred.Pid))
+	_ = raw.Control(func(fd uintptr) {
+		if cred, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil {
+			pid = int(cred.Pid)
+		}
+	})
+	return pid
 }
 
-// watch returns nil with Linux before 5.3.
+// watch returns nil with Linux before 5.3, and when file descriptors run short.
 func watch(pid int) *Caller {
 	fd, err := unix.PidfdOpen(pid, 0)
 	if err != nil {
+		return nil
+	}
+	if fd >= divide(maxDescriptors()).shared {
+		_ = unix.Close(fd)
 		return nil
 	}
 	unix.SetNonblock(fd, true) // so that no thread waits for it

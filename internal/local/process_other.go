@@ -20,3 +20,6 @@ func (*Caller) Wait() bool { return false }
 
 // Close ends Wait.
 func (*Caller) Close() {}
+
+// processAt returns 0, because this system does not tell which process has connected.
+func processAt(net.Conn) int { return 0 }

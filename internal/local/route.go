@@ -157,6 +157,10 @@ func ask(conn net.Conn, in *bufio.Reader, host string) error {
 		return nil
 	case answer.StatusCode == http.StatusUpgradeRequired && strings.HasPrefix(to, "TLS/"):
 		return errNeedsTLS
+	case answer.StatusCode == http.StatusTooManyRequests:
+		if text, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)); strings.Contains(string(text), tooManyConns) {
+			return unsent{errors.New(tooManyConns)}
+		}
 	case answer.StatusCode == http.StatusForbidden:
 		if text, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)); strings.Contains(string(text), wrongHost) {
 			return errHost

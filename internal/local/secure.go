@@ -50,13 +50,16 @@ type secured struct {
 	door   Door
 	config *tls.Config
 	room   chan struct{}   // It has an element for each connection in begun.
-	turns  chan struct{}   // It has one for each handshake whose turn it is.
 	open   context.Context // It ends with Close.
 	shut   context.CancelFunc
 	ready  chan net.Conn
 	ended  chan struct{} // closed when no more is accepted
 	err    error         // why
 	work   sync.WaitGroup
+
+	turn        chan struct{} // It is a mutex for inBatch that serves in the order of arrival.
+	inBatch     int           // So many handshakes have begun since awaitOthers.
+	awaitOthers func()        // It is AwaitPoller.
 
 	mu    sync.Mutex
 	begun map[net.Conn]struct{} // nil after Close
@@ -66,7 +69,7 @@ type secured struct {
 // Secure has a listener accept only whom the door lets in.
 func Secure(l net.Listener, door Door) net.Listener {
 	s := &secured{Listener: l, door: door, config: door.config(), ready: make(chan net.Conn), ended: make(chan struct{}), begun: make(map[net.Conn]struct{})}
-	s.room, s.turns = make(chan struct{}, maxHandshakes), make(chan struct{}, turns)
+	s.room, s.turn, s.awaitOthers = make(chan struct{}, maxHandshakes), make(chan struct{}, 1), AwaitPoller
 	s.open, s.shut = context.WithCancel(context.Background())
 	s.work.Go(s.accept)
 	return s

@@ -40,7 +40,8 @@ func ListenTCP(addr string, door Door) (net.Listener, error) {
 	switch {
 	case door.Certs != nil:
 		door.Plain = door.Plain || loopback
-		return Secure(l, door), nil
+		// A client that speaks TLS could not read the reason for a refusal.
+		return Secure(limit(l, "", func(text string) { door.Logger.Warn(text) }), door), nil
 	case !loopback:
 		return nil, errors.Join(fmt.Errorf("address %q leads to %s, which can be reached from other machines", addr, l.Addr()), l.Close())
 	}

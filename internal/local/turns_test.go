@@ -60,17 +60,20 @@ func newDoor(t *testing.T) (Door, []byte) {
 	return Door{Certs: source, Logger: slog.New(slog.DiscardHandler)}, hello[:n]
 }
 
-// These programs never finish their handshakes, so each uses up its turn.
+// A batch of handshakes begins only when the other connections have been served. These clients never
+// finish theirs, which holds up nobody.
 func TestHandshakesTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		door, hello := newDoor(t)
 		p := pipes{backlog: make(chan net.Conn)}
-		defer Secure(p, door).Close()
-		for range turns {
+		s := Secure(p, door).(*secured)
+		defer s.Close()
+		s.awaitOthers = func() { <-time.After(time.Second) }
+		for range handshakeBatch {
 			_, _ = p.dial(t).Write(hello[:len(hello)-1]) // An incomplete message takes no turn.
 		}
 		var answered atomic.Int64
-		for range 4 * turns {
+		for range 4 * handshakeBatch {
 			conn := p.dial(t)
 			go func() {
 				_, _ = conn.Write(hello)
@@ -81,10 +84,10 @@ func TestHandshakesTakeTurns(t *testing.T) {
 		}
 		for round := range int64(3) { // Close has to end the wait of the rest.
 			if round > 0 {
-				<-time.After(turnTime)
+				<-time.After(time.Second)
 			}
 			synctest.Wait()
-			if got, want := answered.Load(), (round+1)*turns; got != want {
+			if got, want := answered.Load(), (round+1)*handshakeBatch; got != want {
 				t.Errorf("round %d: %d programs have an answer, want %d", round, got, want)
 			}
 		}

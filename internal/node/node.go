@@ -119,6 +119,8 @@ type Node struct {
 	settling bool                     // settle is at work
 	moved    chan struct{}            // closed when something about the peers changes; nil if nobody waits for it
 	watchers map[string]chan struct{} // likewise, about a lock, or, under "", about any
+
+	resumeSlots chan struct{} // It has an element for each ticket that is in resuming, or about to be.
 }
 
 // peer is what the runtime knows of another peer.
@@ -164,7 +166,7 @@ func Start(cfg Config) (*Node, error) {
 		armed:   algo.Never,
 	}
 	n.timer.Stop()
-	n.resuming = make(map[move]*waiter)
+	n.resuming, n.resumeSlots = make(map[move]*waiter), make(chan struct{}, maxResuming)
 	n.guard = lease.NewGuard(cfg.Clock, n.over)
 	setup := cfg.Setup
 	setup.Now = n.now

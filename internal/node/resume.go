@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
@@ -10,8 +11,8 @@ import (
 	"github.com/conchlock/conch/internal/trace"
 )
 
-// maxResuming bounds the tickets that wait for the voters' verdict. Each waits for half a
-// TTL at most.
+// maxResuming bounds the tickets that wait for the voters' verdict. Others queue, so that a
+// flood of them neither delays renewals nor overflows a link.
 const maxResuming = 2048
 
 // move names one attempt to resume a hold.
@@ -21,14 +22,13 @@ type move struct {
 }
 
 var (
-	errManyTickets = fault.Errorf(fault.ErrTooMany, "%d tickets are being checked at this peer, and that is the limit: try again", maxResuming)
-	errUnanswered  = fault.Errorf(fault.ErrAskAgain, "no majority of the voters has accepted the ticket in time: try again with a higher move")
-	errUnknown     = fmt.Errorf("%w: the voters do not know its ticket, which has expired or was never issued", fault.ErrLost)
-	errUsed        = fault.Errorf(fault.ErrSuperseded, "the ticket was already used for this move or a later one, or the hold has a different share now")
+	errUnanswered = fault.Errorf(fault.ErrAskAgain, "no majority of the voters has accepted the ticket in time: try again with a higher move")
+	errUnknown    = fmt.Errorf("%w: the voters do not know its ticket, which has expired or was never issued", fault.ErrLost)
+	errUsed       = fault.Errorf(fault.ErrSuperseded, "the ticket was already used for this move or a later one, or the hold has a different share now")
 )
 
 // Resume takes over a hold by its ticket, which must be well-formed but may be made up. If ctx
-// ends first, the hold is let go.
+// ends first, the hold is let go. It returns within half a TTL.
 func (n *Node) Resume(ctx context.Context, name string, m locker.Move, r locker.Request) (*Hold, error) {
 	w := &waiter{granted: make(chan struct{}), hold: Hold{
 		node: n, name: name, token: m.Number, lowest: m.Lowest, since: m.Since,
@@ -38,7 +38,18 @@ func (n *Node) Resume(ctx context.Context, name string, m locker.Move, r locker.
 	h := &w.hold
 	h.carried.issued = w.granted
 	n.guard.Init(&h.Lease, h, r.News)
+	select {
+	case n.resumeSlots <- struct{}{}:
+	default: // The process limits the wait for a verdict, but does not know of the time in this queue.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, time.Duration(n.TTL())/2, errUnanswered)
+		defer cancel()
+		if err := n.awaitSlot(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if err := n.show(move{name, m.Ticket}, w); err != nil {
+		<-n.resumeSlots
 		return nil, err
 	}
 	select {
@@ -56,6 +67,18 @@ func (n *Node) Resume(ctx context.Context, name string, m locker.Move, r locker.
 	return h, nil
 }
 
+// awaitSlot waits, in the order of arrival, until another ticket may be shown to the voters.
+func (n *Node) awaitSlot(ctx context.Context) error {
+	select {
+	case n.resumeSlots <- struct{}{}:
+		return nil
+	case <-n.done:
+		return n.Err()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
 // show gives the process a ticket, for whose verdict w waits.
 func (n *Node) show(m move, w *waiter) error {
 	n.mu.Lock()
@@ -68,8 +91,6 @@ func (n *Node) show(m move, w *waiter) error {
 		return n.movable()
 	case n.resuming[m] != nil:
 		return errUsed
-	case len(n.resuming) >= maxResuming:
-		return errManyTickets
 	case n.locks[m.lock] == nil && n.full(len(n.locks)+len(n.resuming)):
 		return n.errFull()
 	}
@@ -96,6 +117,7 @@ func (n *Node) decided(o *algo.Output) *waiter {
 	m := move{o.Lock, *o.Ticket}
 	w := n.resuming[m]
 	delete(n.resuming, m)
+	<-n.resumeSlots
 	return w
 }
 

@@ -153,27 +153,29 @@ func TestWaitZero(t *testing.T) {
 func TestLimits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		server, wire := serveInMemory(t, join(t), func(cfg *session.Config) { cfg.MaxSessions, cfg.MaxWaiting = 2, session.MaxRequests })
+		server, wire := serveInMemory(t, join(t), func(cfg *session.Config) { cfg.MaxSessions, cfg.MaxWaiting = 2, 8 })
 		calls := conchv1connect.NewLocksClient(wire)
 		full, other := open(t, server), open(t, server)
 		defer full.Close()
 		defer other.Close()
 		ask := func(s *session.Session, id string) {
-			s.Acquire(session.Request{ID: id, Lock: "x"}, 0, func(session.Lease, error) {})
+			s.Acquire(session.Request{ID: id, Lock: id}, 0, func(session.Lease, error) {})
+			synctest.Wait()
 		}
 		wantRefused := func(s *session.Session, words string) {
-			synctest.Wait()
 			_, err := calls.Acquire(t.Context(), &conchv1.AcquireRequest{Session: s.ID(), RequestId: "more", Lock: "x"})
 			if connect.CodeOf(err) != connect.CodeResourceExhausted || !strings.Contains(err.Error(), words) {
 				t.Errorf("got %v, want a refusal with %q", err, words)
 			}
 		}
-		for i := range session.MaxRequests { // The first one is granted, and the others wait.
+		for i := range session.MaxRequests {
 			ask(full, fmt.Sprint(i))
 		}
 		wantRefused(full, "holds or wants 1024 locks")
-		ask(other, "last")
-		wantRefused(other, "wait 1024 times")
+		for i := range 8 {
+			ask(other, fmt.Sprint(i))
+		}
+		wantRefused(other, "wait 8 times")
 		if _, err := calls.Open(t.Context(), &conchv1.OpenRequest{}); connect.CodeOf(err) != connect.CodeResourceExhausted {
 			t.Errorf("one session more: %v", err)
 		}

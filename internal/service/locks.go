@@ -36,6 +36,7 @@ type locks struct {
 	cluster  string
 	sessions *session.Table
 	access   *access
+	majority majority
 }
 
 // refuse turns an error into an answer with a code and a detail. Released clients read the
@@ -99,14 +100,16 @@ func (l *locks) Open(ctx context.Context, r *conchv1.OpenRequest) (*conchv1.Open
 	// Older versions of package client are punctual without saying so. Nothing else names its
 	// process over an upgraded connection.
 	punctual := r.GetPunctual() || conn.upgrade != 0 && r.GetProcess() != ""
-	s, err := l.sessions.Open(session.Options{Owner: l.access.who(ctx), Label: label, TTL: ttl, Punctual: punctual, Moves: r.GetMoves()})
+	s, err := l.sessions.Open(session.Options{
+		Owner: l.access.who(ctx), Origin: local.Origin(conn.Conn), Label: label, TTL: ttl, Punctual: punctual, Moves: r.GetMoves(),
+	})
 	if err != nil {
 		return nil, refuse(err)
 	}
 	if process := local.CallerOf(conn.Conn, r.GetProcess()); process != nil {
 		s.Bind(process, r.GetAlone())
 	}
-	answer := &conchv1.OpenResponse{Session: s.ID(), Ttl: durationpb.New(ttl), Grace: encodeGrace(s.Grace())}
+	answer := &conchv1.OpenResponse{Session: s.ID(), Ttl: durationpb.New(ttl), Grace: encodeGrace(s.Grace()), NoMajority: l.majority.missing(l.peer)}
 	if r.GetMoves() {
 		answer.Roll = shortRoll(l.peer)
 	}
@@ -121,6 +124,7 @@ func (l *locks) KeepAlive(ctx context.Context, r *conchv1.KeepAliveRequest) (*co
 	}
 	answer := encodeReport(s.KeepAlive(ctx, r.GetWait().AsDuration(), r.GetListing()))
 	answer.ClusterId, answer.Grace = env.Open(l.peer).Node.ClusterID(), encodeGrace(s.Grace())
+	answer.NoMajority = l.majority.missing(l.peer)
 	return answer, nil
 }
 

@@ -11,7 +11,7 @@ import (
 var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a session is anybody's", "OthersSession", "../session/Table.lookup", "!s.client.Owner.Same(caller)", "!s.client.Owner.Same(caller) && s.ended"},
 	{"a session has no owner", "OthersSession", "locks.Open", "Owner: l.access.who(ctx), ", ""},
-	{"any lock can be taken", "RuleWords", "../session/Session.admit", "	case !allowed:\n		return nil, nil, errDenied\n", ""},
+	{"any lock can be taken", "RuleWords", "../session/Session.admit", "if !allowed {", "if false {"},
 	{"who waits gets in whatever the rules have become", "RulesChange", "../session/Session.settle", "!t.cfg.MayTake(s.client.Owner, r.Lock)", "false"},
 	{"a holder that asks again is refused", "RulesChange", "../session/Session.admit", "	if r := s.requests[want.ID]; r != nil {", "	if r := s.requests[want.ID]; r != nil && allowed {"},
 	{"any holder can be asked", "RuleWords", "views.Ask", "steer(ctx, rules.Ask,", "steer(ctx, rules.See,"},

@@ -294,12 +294,12 @@ func TestMistakesOfMoves(t *testing.T) {
 		{"a peer without a directory does, too", "SurvivesAllPeers", "../session/Session.lease", "max(t.outlived, end)", "0"},
 		{"the end of a session is an unlock", "HoldMoves", "../session/Session.end", "s.abandon(r, errEnded, timedOut)", "s.release(r, errEnded, timedOut)"},
 		{"the death of any process is an unlock", "HoldMoves", "../session/Session.die", "if alone {", "if true {"},
-		{"a silent program keeps its hold", "IsNotResumed", "../session/Session.lapses", "s.patience() / 2", "s.patience() * 2"},
+		{"a silent program keeps its hold", "IsNotResumed", "../session/Session.lapses", "s.patience()/2 +", "s.patience()*2 +"},
 		{"a stop waits for holds with tickets", "TicketWhileStopping", "../session/Table.Drain", "if !r.letGo {", "if true {"},
 		{"renewals are not pushed", "NotesMove", "../session/Session.begin", "move.Renewed = s.refresh", "move.Renewed = func() {}"},
 		{"a call from before the move is admitted", "NotesMove", "../session/Session.admit", "min(want.Sequence, math.MaxUint64-1) + 1", "min(0, math.MaxUint64)"},
 		{"a late Resume keeps the lock", "ResumeAfterRelease", "../session/Session.settle", "case s.resumesReleased(r):", "case false:"},
-		{"anybody may show a ticket", "ResumeNeedsRight", "../session/Session.admit", "case !allowed:", "case !allowed && want.Move == nil:"},
+		{"anybody may show a ticket", "ResumeNeedsRight", "../session/Session.admit", "if !allowed {", "if !allowed && want.Move == nil {"},
 		{"a damaged ticket goes to the voters", "BadTickets", "parseTicket", " || !t.wellFormed()", ""},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")

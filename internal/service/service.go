@@ -23,6 +23,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/mux"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/internal/session"
@@ -86,7 +87,7 @@ func newServer(peer *conch.Peer, adjust func(*session.Config)) *Server {
 		Drift:        env.Open(peer).Node.Drift(),
 		MayTake:      func(who rules.Identity, lock string) bool { return s.access.allows(who, rules.Take, lock) },
 		Refuse:       func(who rules.Identity, lock string) error { return s.access.refused(who, rules.Take, lock) },
-		AwaitNetwork: awaitPoller, MaxSessions: maxSessions, MaxWaiting: maxWaiting,
+		AwaitNetwork: local.AwaitPoller, MaxSessions: maxSessions, MaxWaiting: maxWaiting,
 	}
 	adjust(&cfg)
 	s.sessions = session.New(cfg)
@@ -129,8 +130,8 @@ func strictJSON() *connectproto.JSONCodec {
 	return codec
 }
 
-// Warn has f told, before the first Serve, what people should know meanwhile: so far, for
-// whom Close waits.
+// Warn has f told, before the first Serve, what people should know meanwhile: for whom Close
+// waits, and that connections are refused.
 func (s *Server) Warn(f func(text string)) { s.warn = f }
 
 // Log has what net/http reports, such as a handler that has panicked, logged as warnings
@@ -142,7 +143,7 @@ func (s *Server) Log(l *slog.Logger) {
 // Serve answers at a listener, until Close. It returns at once.
 func (s *Server) Serve(l net.Listener) {
 	s.serves.Go(func() {
-		if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		if err := s.http.Serve(local.Limit(l, s.warn)); !errors.Is(err, http.ErrServerClosed) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.failed = cmp.Or(s.failed, fmt.Errorf("no more programs are served at %s: %w", l.Addr(), err))

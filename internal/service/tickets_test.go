@@ -82,20 +82,28 @@ func TestResumeNeedsRight(t *testing.T) {
 	})
 }
 
-func TestPendingTicketsAreBounded(t *testing.T) {
+// More tickets come than the peer shows to the voters at once. None is refused for that, and each
+// has its answer within half a TTL.
+func TestTicketsQueue(t *testing.T) {
 	withFleet(t, func(t *testing.T, f *fleet) {
 		p := f.enter(nil).withTicket()
 		f.cut("b", true)
 		var pending sync.WaitGroup
-		for i := range 2048 {
-			q, lock := p.at("b"), fmt.Sprint(i)
+		madeUp := func(lock string) {
+			q, began := p.at("b"), time.Now()
 			pending.Go(func() {
 				err := q.resume(t.Context(), f.edited(func(t *ticket) { t.Lock = lock }), func(r *conchv1.ResumeRequest) { r.Lock = lock })
-				f.refused(err, connect.CodeUnavailable, "no majority")
+				if f.refused(err, connect.CodeUnavailable, "no majority"); time.Since(began) > fleetTTL/2 {
+					t.Errorf("the answer for %s took %s", lock, time.Since(began))
+				}
 			})
 		}
-		synctest.Wait()
-		f.refused(p.at("b").resume(t.Context()), connect.CodeResourceExhausted, "2048 tickets")
+		for i := range 2048 {
+			madeUp(fmt.Sprint(i))
+		}
+		time.Sleep(fleetTTL / 4)
+		madeUp("queued")
+		p.must(p.calls.KeepAlive(t.Context(), &conchv1.KeepAliveRequest{Session: p.session}))
 		pending.Wait()
 		f.cut("b", false)
 		p.moveTo("b").release()

@@ -20,6 +20,7 @@
 //     clock with each call. Its silence and its late calls can therefore be recognized.
 //   - The gate is the queue in which new requests wait while the peer is busy, so that they do not
 //     delay the renewal of existing holds.
+//   - The peer is full while keep-alives take half of its time. It refuses new requests then.
 //
 // # Invariants
 //
@@ -33,7 +34,7 @@
 //  5. A late or repeated call neither takes a lock for a client that no longer wants it, nor
 //     undoes a later change. This relies on the clock readings and sequence numbers in calls.
 //  6. Every call is answered exactly once.
-//  7. The gate delays or refuses only new requests. It never holds up a keep-alive, a release, a
+//  7. Load delays or refuses only new requests. It never holds up a keep-alive, a release, a
 //     repeated call, or a hold that is resumed.
 //
 // # Concurrency

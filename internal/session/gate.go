@@ -37,10 +37,10 @@ type gate struct {
 // arrival is a request that waits at the gate.
 type arrival struct {
 	at    algo.Instant
-	begin func()
+	leave func(full bool) // It begins the request, or refuses it if the peer is full.
 }
 
-// overloaded reports whether a new request is to be refused. As many requests as can wait at the
+// overloaded reports whether the line takes no new request. As many requests as can wait at the
 // peer may join a line that is late. So only a load that goes on is refused, however slow the
 // machine is. The caller holds t.mu.
 func (t *Table) overloaded() bool {
@@ -63,7 +63,8 @@ func (t *Table) overloaded() bool {
 }
 
 // pass reports whether the caller may begin a new request at once. Otherwise the gate begins it in
-// its turn, or answers it as soon as ctx ends or a try has taken too long. The caller holds table.mu.
+// its turn, or answers it as soon as ctx ends, a try has taken too long, or the peer is full.
+// The caller holds table.mu.
 func (s *Session) pass(ctx context.Context, r *request) bool {
 	t, g := s.table, &s.table.gate
 	if !g.working && g.passed < batch {
@@ -75,9 +76,13 @@ func (s *Session) pass(ctx context.Context, r *request) bool {
 		waiting, cancel = context.WithTimeoutCause(ctx, locker.TryFor, errNoTurn)
 	}
 	stop := context.AfterFunc(waiting, func() { s.settle(ctx, r, nil, context.Cause(waiting)) })
-	g.line = append(g.line, arrival{t.cfg.Clock(), func() {
+	g.line = append(g.line, arrival{t.cfg.Clock(), func(full bool) {
 		defer cancel()
-		if stop() {
+		switch {
+		case !stop():
+		case full:
+			s.settle(ctx, r, nil, errOverloaded)
+		default:
 			s.begin(ctx, r)
 		}
 	}})
@@ -98,10 +103,10 @@ func (t *Table) serveLine() {
 		t.probe()
 		t.mu.Lock()
 		for g.passed = 0; g.passed < batch && len(g.line) > 0; g.passed++ {
-			next := g.line[0]
+			next, full := g.line[0], t.full()
 			g.line[0], g.line = arrival{}, g.line[1:]
 			t.mu.Unlock()
-			next.begin()
+			next.leave(full)
 			t.mu.Lock()
 		}
 	}

@@ -58,6 +58,7 @@ type Report struct {
 // for news of them. The argument listing is the latest Report.Listing that the client has, or 0.
 func (s *Session) KeepAlive(ctx context.Context, wait time.Duration, listing uint64) Report {
 	s.accept()
+	s.table.countKeepAlive(1)
 	if wait > 0 {
 		s.awaitNews(ctx, wait)
 		if listing != 0 {
@@ -66,6 +67,7 @@ func (s *Session) KeepAlive(ctx context.Context, wait time.Duration, listing uin
 	}
 	report := Report{PeersTTL: s.pace()}
 	report.Leases, report.Ended = s.leases()
+	s.table.countKeepAlive(1 + len(report.Leases)/leasesPerUnit)
 	report.Stopping = s.table.isStopped()
 	s.abridge(&report, listing)
 	return report
@@ -149,22 +151,4 @@ func (t *Table) shorten(length algo.Duration) time.Duration {
 func (r *request) holding() Holding {
 	by, reason := r.hold.AskedBy()
 	return Holding{Lock: r.Spelling, Token: r.hold.Token(), AskedBy: by, AskedReason: reason}
-}
-
-// One round of renewals wakes the keep-alives of all sessions, and the last of them is answered late.
-// A client that takes this for a failure opens a connection, which costs the peer far more than
-// an answer, and makes all others later still. So clients are told how long a round may take.
-const (
-	crowd        = 256 // With fewer sessions, a round fits into the time that clients allow anyway.
-	gracePerHead = 300 * time.Microsecond
-)
-
-// Grace returns how much later than usual the client should expect answers. It leaves more than
-// half of a lease for a move.
-func (s *Session) Grace() time.Duration {
-	n := s.table.Len()
-	if n < crowd {
-		return 0
-	}
-	return min(time.Duration(n)*gracePerHead, min(s.client.TTL, time.Duration(s.table.cfg.TTL()))/5)
 }

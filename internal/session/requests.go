@@ -109,15 +109,11 @@ func (s *Session) admit(want Request, allowed bool) (*request, context.Context, 
 	if err := s.past.check(want.ID, want.Asked, s.client.Punctual); err != nil {
 		return nil, nil, err
 	}
-	switch {
-	case !allowed:
+	if !allowed {
 		return nil, nil, errDenied
-	case len(s.requests) >= s.room(want):
-		return nil, nil, errManyRequests
-	case t.waiting-len(t.gate.line) >= t.cfg.MaxWaiting:
-		return nil, nil, fault.Errorf(fault.ErrTooMany, "programs wait %d times for locks at this peer, and that is the limit", t.cfg.MaxWaiting)
-	case want.Move == nil && t.overloaded():
-		return nil, nil, errOverloaded
+	}
+	if err := s.checkRoom(want); err != nil {
+		return nil, nil, err
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
 	r := &request{Request: want, cancel: cancel, done: make(chan struct{}), calls: 1}
@@ -128,6 +124,7 @@ func (s *Session) admit(want Request, allowed bool) (*request, context.Context, 
 	}
 	s.requests[r.ID] = r
 	s.calls++
+	s.usage.waiting++
 	t.waiting++
 	t.work.Add(1) // See settle.
 	if want.Move == nil && !s.pass(ctx, r) {
@@ -144,6 +141,27 @@ func (r *request) checkSame(want Request) error {
 		return ConflictError(fmt.Sprintf("request_id %q belongs to a request for lock %q: %s", r.ID, r.Lock, advice))
 	case r.Options.Share != want.Options.Share && want.Move == nil:
 		return ConflictError(fmt.Sprintf("request_id %q belongs to a request for another share of lock %q: %s", r.ID, r.Lock, advice))
+	}
+	return nil
+}
+
+// checkRoom returns an error if a request would exceed a limit, or is new and the peer is overloaded.
+// The caller holds table.mu.
+func (s *Session) checkRoom(want Request) error {
+	t, limit := s.table, s.table.cfg.MaxWaiting
+	if want.Move != nil {
+		limit *= 2 // Requests that wait for a lock must not keep a hold from moving here.
+	}
+	// The requests at the gate may soon be granted, so a refusal because of them is only temporary.
+	switch waiting := t.waiting - len(t.gate.line); {
+	case len(s.requests) >= s.room(want):
+		return errManyRequests
+	case waiting >= limit:
+		return fault.Errorf(fault.ErrTooMany, "programs wait %d times for locks at this peer, and that is the limit", limit)
+	case overQuota(s.usage.waiting, waiting, limit):
+		return fault.Errorf(fault.ErrTooMany, "this client has %d requests that wait at the peer, and the rest is kept for others", s.usage.waiting)
+	case want.Move == nil && (t.full() || t.overloaded() || overQuota(s.usage.waiting, t.waiting, limit)):
+		return errOverloaded
 	}
 	return nil
 }
@@ -190,6 +208,7 @@ func (s *Session) settle(ctx context.Context, r *request, hold locker.PeerHold, 
 		err = t.cfg.Refuse(s.client.Owner, r.Lock)
 	}
 	t.mu.Lock()
+	s.usage.waiting--
 	t.waiting--
 	switch now := t.cfg.Clock(); {
 	case err != nil:

@@ -28,6 +28,7 @@ type Session struct {
 	// The mutex table.mu guards the rest.
 	requests map[string]*request // The key is the request's ID.
 	reported []*request          // These resumed holds wait for the next keep-alive. See accept.
+	usage    *usage              // All sessions of the client share it.
 	past     history
 	heard    algo.Instant  // The latest call arrived then.
 	paced    algo.Duration // The client times its calls by this TTL of the peers. See patience.
@@ -69,6 +70,11 @@ func (s *Session) end(timedOut bool) {
 	t := s.table
 	t.mu.Lock()
 	delete(t.byID, s.id)
+	if !s.ended {
+		if s.usage.sessions--; s.usage.sessions == 0 {
+			delete(t.clients, s.client.Origin)
+		}
+	}
 	if timedOut && !s.ended {
 		t.silent = append(t.silent, silence{s.id, s.client.TTL})
 		t.silent = t.silent[max(0, len(t.silent)-maxSilent):]

@@ -19,8 +19,10 @@ var errSkipped = fault.Errorf(fault.ErrAskAgain, "the program was silent when it
 func (s *Session) lapses(r *request) algo.Instant {
 	switch {
 	case r.Ticket != "" && (r.letGo || r.calls > 0):
-	case r.Ticket != "": // The next holder waits for a whole lease after that.
-		return max(r.left, s.heard).Add(s.patience() / 2)
+	case r.Ticket != "":
+		// The next holder waits for a whole lease after that. At a busy peer, the client's call may
+		// have arrived without having been read.
+		return max(r.left, s.heard).Add(s.patience()/2 + min(s.table.load.lateness(), s.patience()/2))
 	case r.leaseEnd != 0 && s.client.Punctual:
 		return r.leaseEnd
 	case r.leaseEnd == 0 && r.calls == 0: // The client does not know of the hold, and is not asking.
@@ -92,6 +94,7 @@ func (s *Session) expire() {
 		return
 	}
 	s.armed = algo.Never
+	s.table.load.advance(now, s.table.cfg.TTL())
 	if s.calls > 0 && !s.dead {
 		s.arm(now.Add(algo.Duration(s.client.TTL)), now) // It lives that long after its last call ends.
 	} else {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"maps"
@@ -33,7 +34,7 @@ type Config struct {
 	MayTake func(owner rules.Identity, lock string) bool
 	Refuse  func(owner rules.Identity, lock string) error
 	// AwaitNetwork returns when the readers of all connections that have data have been woken.
-	// The gate calls it between two batches of new requests.
+	// The gate calls it between two batches of new requests, and it measures the load.
 	AwaitNetwork func()
 	// MaxSessions limits the sessions, and MaxWaiting the requests of all sessions that wait.
 	MaxSessions, MaxWaiting int
@@ -50,6 +51,8 @@ type Table struct {
 
 	mu       sync.Mutex
 	gate     gate
+	load     load
+	clients  map[string]*usage // The key is Options.Origin.
 	byID     map[string]*Session
 	silent   []silence    // These are the latest sessions that have timed out.
 	waiting  int          // So many requests wait, at the gate or for their lock.
@@ -60,7 +63,7 @@ type Table struct {
 
 // New returns a table without sessions.
 func New(cfg Config) *Table {
-	t := &Table{cfg: cfg, run: rand.Text()[:8], byID: make(map[string]*Session), released: make(chan struct{}, 1)}
+	t := &Table{cfg: cfg, run: rand.Text()[:8], byID: make(map[string]*Session), clients: make(map[string]*usage), released: make(chan struct{}, 1)}
 	t.stopping, t.stop = context.WithCancel(context.Background())
 	return t
 }
@@ -69,6 +72,8 @@ func New(cfg Config) *Table {
 type Options struct {
 	// Owner is the only caller that can find the session.
 	Owner rules.Identity
+	// Origin names the client for the limits. The sessions of one client have the same.
+	Origin string
 	// Label describes the requests that have no label of their own.
 	Label string
 	// TTL is how long the session lasts without a call.
@@ -88,13 +93,17 @@ func (t *Table) Open(o Options) (*Session, error) {
 	s.onNews = s.notify
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	s.usage = cmp.Or(t.clients[o.Origin], new(usage))
 	switch {
 	case t.stopped:
 		return nil, fault.ErrClosed
 	case len(t.byID) >= t.cfg.MaxSessions:
 		return nil, fault.Errorf(fault.ErrTooMany, "%d programs have sessions with this peer, and that is the limit", t.cfg.MaxSessions)
+	case overQuota(s.usage.sessions, len(t.byID), t.cfg.MaxSessions):
+		return nil, fault.Errorf(fault.ErrTooMany, "this client has %d sessions with the peer, and the rest is kept for others: close those that it no longer needs", s.usage.sessions)
 	}
-	t.byID[s.id] = s
+	t.byID[s.id], t.clients[o.Origin] = s, s.usage
+	s.usage.sessions++
 	s.timer = time.AfterFunc(clock.Timer(o.TTL), s.expire)
 	s.heard, s.paced = t.cfg.Clock(), t.cfg.TTL()
 	s.live(s.heard)

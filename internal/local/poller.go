@@ -1,10 +1,10 @@
-package service
+package local
 
 import "os"
 
-// awaitPoller waits until the network poller has woken the readers of all connections that have
+// AwaitPoller waits until the network poller has woken the readers of all connections that have
 // something to read now. It returns at once where pipes cannot be polled.
-func awaitPoller() {
+func AwaitPoller() {
 	r, w, err := os.Pipe()
 	if err != nil {
 		return

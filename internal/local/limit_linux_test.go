@@ -1,0 +1,81 @@
+package local
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"connectrpc.com/connect/v2"
+
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
+)
+
+// scarce returns a listener that takes every descriptor for one of the last, and the connections
+// that it accepts.
+func scarce(t *testing.T, d descriptors, warn func(string)) (addr string, accepted <-chan net.Conn) {
+	t.Helper()
+	tcp, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = tcp.Close() })
+	l, conns := Limit(tcp, warn).(*limited), make(chan net.Conn, 1)
+	l.descriptors = d
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			conns <- conn
+		}
+	}()
+	return tcp.Addr().String(), conns
+}
+
+func TestOneClientLeavesDescriptors(t *testing.T) {
+	warnings := make(chan string, 2)
+	addr, accepted := scarce(t, descriptors{reserved: 1 << 20, each: 1}, func(text string) { warnings <- text })
+	dialFrom := func(host byte) net.Conn {
+		conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, host)}}).Dial("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+		return conn
+	}
+	dialFrom(1)
+	first := <-accepted
+	for range 2 {
+		answer, err := http.ReadResponse(bufio.NewReader(dialFrom(1)), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if body, _ := io.ReadAll(answer.Body); answer.StatusCode != http.StatusTooManyRequests || !strings.Contains(string(body), "resource_exhausted") {
+			t.Errorf("one more connection gets %s: %s", answer.Status, body)
+		}
+	}
+	if len(warnings) != 1 || !strings.Contains(<-warnings, "from 127.0.0.1 are refused") {
+		t.Error("there is not exactly one warning that names the client")
+	}
+	_ = first.Close()
+	for _, host := range []byte{2, 1} {
+		near, far := dialFrom(host), <-accepted
+		if _ = far.Close(); near.LocalAddr().String() != far.RemoteAddr().String() {
+			t.Errorf("%s is accepted, want %s", far.RemoteAddr(), near.LocalAddr())
+		}
+	}
+}
+
+func TestReservedDescriptorsAreRefused(t *testing.T) {
+	addr, _ := scarce(t, descriptors{each: 1}, func(string) {})
+	wire, err := Dial(addr, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer wire.Close()
+	_, err = conchv1connect.NewLocksClient(connect.NewClient(wire)).Open(t.Context(), new(conchv1.OpenRequest))
+	if err = wire.Explain(err); !Unsent(err) || !strings.Contains(err.Error(), "too many open files") {
+		t.Errorf("got %v", err)
+	}
+}
