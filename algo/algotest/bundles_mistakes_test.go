@@ -32,14 +32,14 @@ var bundleMistakes = []mistake{
 	},
 	{
 		what: "b5 a member is renewed without its ticket",
-		in:   "relay/Routine.question",
+		in:   "relay/internal/msg/Routine.Question",
 		old:  "t = &r.Ticket",
 		new:  "",
 		by:   "unit",
 	},
 	{
 		what: "b6 the owner of a member does not hear of a waiter",
-		in:   "relay/Routine.answeredBy",
+		in:   "relay/internal/msg/Routine.AnsweredBy",
 		old:  "m.Eldest.IsZero() && ",
 		new:  "",
 		by:   "unit",

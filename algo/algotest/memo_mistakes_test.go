@@ -6,7 +6,7 @@ var memoMistakes = []mistake{
 		what: "m57 a voter says that it has a memo which is not on disk yet",
 		in:   "relay/voter.store",
 		old:  "return nil // stored answers",
-		new:  "return &Recall{Kind: Kept, Memo: algo.Memo{Number: m.Number}}",
+		new:  "return &msg.Recall{Kind: msg.Kept, Memo: algo.Memo{Number: m.Number}}",
 		by:   "memos",
 	},
 	{
@@ -20,14 +20,14 @@ var memoMistakes = []mistake{
 		what: "m59 a voter answers for a memo while it votes for another term",
 		in:   "relay/voter.receiveRenew",
 		old:  "v.claim = c\n",
-		new:  "v.claim = c\nif m.Memo != nil {\nv.store(m.Memo)\nv.upkeep(from, Renewed{Term: m.Term, Ceiling: 1, Lease: Lease{Asked: m.Now}, Now: v.now, Memo: &Recall{Kind: Kept, Memo: m.Memo.Memo}}, whyRenewed)\n}\n",
+		new:  "v.claim = c\nif m.Memo != nil {\nv.store(m.Memo)\nv.upkeep(from, msg.Renewed{Term: m.Term, Ceiling: 1, Lease: msg.Lease{Asked: m.Now}, Now: v.now, Memo: &msg.Recall{Kind: msg.Kept, Memo: m.Memo.Memo}}, whyRenewed)\n}\n",
 		by:   "scenario", stories: "relay-memos",
 	},
 	{
 		what: "m60 a memo is forgotten with its lock",
 		in:   "relay/Process.forget",
-		old:  "	delete(p.locks, l.name)\n",
-		new:  "	delete(p.locks, l.name)\n	p.memos.list = nil\n",
+		old:  "\tdelete(p.locks, l.name)\n",
+		new:  "\tdelete(p.locks, l.name)\n\tp.memos.list = nil\n",
 		by:   "memos",
 	},
 	{
@@ -57,8 +57,8 @@ var memoMistakes = []mistake{
 	{
 		what: "m64 an unconfirmed memo is handed on as a confirmed one",
 		in:   "relay/register.bequeath",
-		old:  "Newest, Memo: r.value}\n\tcase r.value",
-		new:  "Confirmed, Memo: r.value}\n\tcase r.value",
+		old:  "msg.Newest, Memo: r.value}\n\tcase r.value",
+		new:  "msg.Confirmed, Memo: r.value}\n\tcase r.value",
 		by:   "memos",
 	},
 	{
@@ -74,7 +74,7 @@ var memoMistakes = []mistake{
 		old:  " && o.number < o.ceiling",
 		new:  "",
 		also: []edit{
-			{"relay/block", "block = 1 << 16", "block = 1"},
+			{"relay/internal/msg/Block", "Block = 1 << 16", "Block = 1"},
 		},
 		by: "memos",
 	},
@@ -131,10 +131,10 @@ var memoMistakes = []mistake{
 	{
 		what: "m74 a number without its memo is taken for an empty one",
 		in:   "relay/register.hear",
-		old:  " || r.state == unknown && m.Kind == Kept",
+		old:  " || r.state == unknown && m.Kind == msg.Kept",
 		new:  "",
 		also: []edit{
-			{"relay/register.learn", "r.said[v].Kind == Newest }", "r.said[v].Kind == Newest || r.said[v].Kind == Kept }"},
+			{"relay/register.learn", "r.said[v].Kind == msg.Newest }", "r.said[v].Kind == msg.Newest || r.said[v].Kind == msg.Kept }"},
 		},
 		by: "memos",
 	},

@@ -75,7 +75,7 @@ func (m mistake) checks() map[string]overlay.Tests {
 	// Two algorithms are enough for the code that all of them share.
 	about := cmp.Or(m.algorithm(), "ricart-agrawala|token-ring")
 	suite := "^TestConformance$/^(" + about + ")$/"
-	own := "../" + filepath.Dir(m.in)
+	own := "../" + m.directory()
 	return map[string]overlay.Tests{
 		"random":   in(".", suite+"^random$"),
 		"open":     in(".", suite+"^open$"),
@@ -103,9 +103,16 @@ func (m mistake) checks() map[string]overlay.Tests {
 // without what says more than is needed inside algo ("token-ring" is ring).
 func (m mistake) algorithm() string {
 	for _, name := range roster.Names() {
-		if strings.HasSuffix(strings.ReplaceAll(name, "-", ""), filepath.Dir(m.in)) {
+		if strings.HasSuffix(strings.ReplaceAll(name, "-", ""), m.directory()) {
 			return name
 		}
 	}
 	return ""
+}
+
+// directory returns the directory in algo that has the edited function, perhaps in an internal
+// package.
+func (m mistake) directory() string {
+	dir, _, _ := strings.Cut(filepath.ToSlash(filepath.Dir(m.in)), "/internal/")
+	return dir
 }

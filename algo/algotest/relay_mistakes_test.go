@@ -42,7 +42,7 @@ var relayMistakes = []mistake{
 		what: "m6 the owner's deadline is handed on as it is",
 		in:   "relay/owner.pass",
 		old:  "Lease: r.lease(o.deadline)",
-		new:  "Lease: Lease{Asked: o.deadline.Add(-o.ttl), Length: o.ttl}",
+		new:  "Lease: msg.Lease{Asked: o.deadline.Add(-o.ttl), Length: o.ttl}",
 		by:   "scenario",
 	},
 	{
@@ -91,7 +91,7 @@ var relayMistakes = []mistake{
 		old:  " && o.number+1 <= o.ceiling",
 		new:  "",
 		also: []edit{
-			{"relay/block", "block = 1 << 16", "block = 1"},
+			{"relay/internal/msg/Block", "Block = 1 << 16", "Block = 1"},
 		},
 		by: "random",
 	},
@@ -154,15 +154,15 @@ var relayMistakes = []mistake{
 	{
 		what: "m20 clock rates are ignored",
 		in:   "relay/Process.slack",
-		old:  "	return d/1_000_000*",
-		new:  "	d = 0\n	return d/1_000_000*",
+		old:  "\treturn d/1_000_000*",
+		new:  "\td = 0\n\treturn d/1_000_000*",
 		by:   "scenario",
 	},
 	{
 		what: "m21 stamps without incarnation",
 		in:   "relay/New",
-		old:  "incarnation: s.Incarnation,\n		ttl",
-		new:  "incarnation: 1,\n		ttl",
+		old:  "incarnation: s.Incarnation,\n\t\tttl",
+		new:  "incarnation: 1,\n\t\tttl",
 		also: []edit{
 			{"relay/Process.link", "who.incarnation, who.stranger = in.Incarnation, ", "who.incarnation, who.stranger = 1, "},
 			{"relay/New", "peer{incarnation: s.Incarnation, up", "peer{incarnation: 1, up"},
@@ -262,7 +262,7 @@ var relayMistakes = []mistake{
 		in:   "relay/Process.begin",
 		old:  "if i != p.me && !slices.Equal(o.newborn, to) {",
 		new:  "if i != p.me && o.newborn == nil {",
-		also: []edit{{"relay/Process.link", "			who.newborn = nil\n", ""}},
+		also: []edit{{"relay/Process.link", "\t\t\twho.newborn = nil\n", ""}},
 		by:   "scenario",
 	},
 	{
@@ -282,8 +282,8 @@ var relayMistakes = []mistake{
 	{
 		what: "m37 who stops while it abstains is taken to know all that binds it",
 		in:   "relay/Process.Promises",
-		old:  "	if p.now < p.abstains {\n		return nil, false",
-		new:  "	if false {\n		return nil, false",
+		old:  "\tif p.now < p.abstains {\n\t\treturn nil, false",
+		new:  "\tif false {\n\t\treturn nil, false",
 		by:   "explorer scenario",
 	},
 	{
@@ -352,15 +352,15 @@ var relayMistakes = []mistake{
 	{
 		what: "m47 voters are newborn where others come and go",
 		in:   "relay/Process.newborn",
-		old:  "	if !p.mayBeNewborn() {\n		return nil",
-		new:  "	if false {\n		return nil",
+		old:  "\tif !p.mayBeNewborn() {\n\t\treturn nil",
+		new:  "\tif false {\n\t\treturn nil",
 		by:   "scenario",
 	},
 	{
 		what: "m48 a voter that is alone does not abstain where others come and go",
 		in:   "relay/New",
-		old:  "	p.begin() // at once, if alone\n",
-		new:  "	if len(p.peers) == 1 {\n		p.abstains = p.now\n	}\n",
+		old:  "\tp.begin() // at once, if alone\n",
+		new:  "\tif len(p.peers) == 1 {\n\t\tp.abstains = p.now\n\t}\n",
 		by:   "open",
 	},
 	{
@@ -387,8 +387,8 @@ var relayMistakes = []mistake{
 	{
 		what: "m52 who stops soon after a crash is taken for one that has not crashed, if it has no vote",
 		in:   "relay/Process.Promises",
-		old:  "	if p.now < p.abstains {\n		return nil, false",
-		new:  "	if p.votes && p.now < p.abstains {\n		return nil, false",
+		old:  "\tif p.now < p.abstains {\n\t\treturn nil, false",
+		new:  "\tif p.votes && p.now < p.abstains {\n\t\treturn nil, false",
 		by:   "scenario",
 	},
 	{

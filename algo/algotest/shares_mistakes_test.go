@@ -5,8 +5,8 @@ var shareMistakes = []mistake{
 	{
 		what: "m77 RELEASE does not name the sharers that rely on the term",
 		in:   "relay/owner.destroy",
-		old:  "func(s Sharer) bool { return s.Left == 0 })",
-		new:  "func(Sharer) bool { return true })",
+		old:  "func(s msg.Sharer) bool { return s.Left == 0 })",
+		new:  "func(msg.Sharer) bool { return true })",
 		by:   "shares", stories: "relay-shares",
 	},
 	{
@@ -83,7 +83,7 @@ var shareMistakes = []mistake{
 		what: "m88 TOKEN leaves out sharers whose first lease has ended",
 		in:   "relay/owner.pass",
 		old:  "Inside: o.room.report(o.now)",
-		new:  "Inside: slices.DeleteFunc(o.room.report(o.now), func(s Sharer) bool { return s.Left == 0 })",
+		new:  "Inside: slices.DeleteFunc(o.room.report(o.now), func(s msg.Sharer) bool { return s.Left == 0 })",
 		by:   "shares", stories: "relay-shares",
 	},
 	{
@@ -109,7 +109,7 @@ var shareMistakes = []mistake{
 	},
 	{
 		what: "m92 a sharer that leaves tells nobody",
-		in:   "relay/stays.leave", old: "	for _, to := range callers {\n", new: "	for _, to := range callers[:0] {\n",
+		in:   "relay/stays.leave", old: "\tfor _, to := range callers {\n", new: "\tfor _, to := range callers[:0] {\n",
 		by: "scenario", stories: "relay-shares",
 	},
 	{

@@ -33,7 +33,7 @@ var tryMistakes = []mistake{
 	{
 		what: "y5 FAREWELL counts for an earlier incarnation",
 		in:   "relay/Process.hasDeparted",
-		old:  "d.Life == Life{peer, incarnation}",
+		old:  "d.Life == msg.Life{Peer: peer, Incarnation: incarnation}",
 		new:  "d.Peer == peer",
 		by:   "script",
 	},

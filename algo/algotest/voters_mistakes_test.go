@@ -14,7 +14,7 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V2c a voter that has lost its directory counts as one that has adopted",
-		in:   "relay/Process.greet", old: "Adopted{p.current(), p.votes}", new: "Adopted{p.current(), true}",
+		in:   "relay/Process.greet", old: "msg.Adopted{Version: p.current(), Votes: p.votes}", new: "msg.Adopted{p.current(), true}",
 		by: "changes",
 	},
 	{

@@ -4,28 +4,11 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // This file lets voters, members and the TTL change while locks are held. Its rules, V1 and so on,
 // are in docs/algorithms/voters.md.
-
-// Adopted says that its sender is in this version from here on. It is about no single lock. A link
-// on which there was none is in version 0.
-type Adopted struct {
-	Version uint64
-	Votes   bool // The version names the sender as a voter, and with the ID of its directory.
-}
-
-// Kind implements algo.Message.
-func (Adopted) Kind() string { return "adopted" }
-
-// AppendFields implements algo.Message.
-func (m Adopted) AppendFields(dst []algo.Field) []algo.Field {
-	return number(dst, "version", m.Version)
-}
-
-// Legacy implements algo.Extended.
-func (Adopted) Legacy() algo.Message { return nil }
 
 // adoption is where a peer stands among the versions of the configuration.
 type adoption struct {
@@ -188,7 +171,7 @@ func (p *Process) greet(i int) {
 	case i == p.me || o.incarnation == 0:
 	case p.config == nil:
 		if !p.votes && p.voters.contains(p.me) && !o.legacy { // The others must not count on its vote.
-			p.tell(i, Adopted{}, whyAdopted)
+			p.tell(i, msg.Adopted{}, whyAdopted)
 		}
 	case o.legacy:
 		*o = peer{}
@@ -197,12 +180,12 @@ func (p *Process) greet(i int) {
 		}
 	default:
 		o.source, o.bundleLink = source{suspect: o.suspect}, bundleLink{}
-		p.tell(i, Adopted{p.current(), p.votes}, whyAdopted)
+		p.tell(i, msg.Adopted{Version: p.current(), Votes: p.votes}, whyAdopted)
 	}
 }
 
 // receiveAdopted takes note of a peer's version.
-func (p *Process) receiveAdopted(from int, m Adopted) {
+func (p *Process) receiveAdopted(from int, m msg.Adopted) {
 	if p.peers[from].version, p.peers[from].voteless = m.Version, !m.Votes; p.agrees(from) {
 		p.countAdopters()
 		p.meet(from)
@@ -221,9 +204,9 @@ func (p *Process) countAdopters() {
 // rest on no majority, and are not repeated.
 func crosses(m algo.Message) bool {
 	switch m := m.(type) {
-	case Adopted, Cancel, Inquire, Yield, Release, Token, Wait, Left, Stays, Probe, Farewell:
+	case msg.Adopted, msg.Cancel, msg.Inquire, msg.Yield, msg.Release, msg.Token, msg.Wait, msg.Left, msg.Stays, msg.Probe, msg.Farewell:
 		return true
-	case Check:
+	case msg.Check:
 		return m.Revoke && !m.Forced
 	}
 	return false
@@ -277,7 +260,7 @@ func (p *Process) meet(i int) {
 // voter must know them before it votes, since its vote shuts out all others (rule V6).
 func (h *stays) introduce(voter int) {
 	for _, s := range slices.Clone(h.list) { // This peer's own answers change the list.
-		h.upkeep(voter, Stay{Term: s.term, Number: s.number, Share: s.share, Now: h.now}, whyStay)
+		h.upkeep(voter, msg.Stay{Term: s.term, Number: s.number, Share: s.share, Now: h.now}, whyStay)
 	}
 }
 
@@ -292,5 +275,3 @@ func (s *stubs) prolong() {
 // those that it does not know while its vote is not renewed, or the owner takes them for gone, and
 // they may need it for a majority (rule V6).
 func (o *owner) unseals() bool { return o.changing() && !o.room.empty() }
-
-var whyAdopted = algo.Reason{Text: "says which voters it goes by"}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // A bundle renews many long holds with one message to each voter (rules 58 to 60). That is
@@ -62,7 +63,7 @@ type bundleCopy struct {
 }
 
 // period returns the time between two rounds that a member needs (rule 59).
-func (p *Process) period(m *Member) algo.Duration {
+func (p *Process) period(m *msg.Member) algo.Duration {
 	if m.Ticket != (algo.Ticket{}) || p.changing() {
 		return p.retry() // Its program expects that (rule 44), or a new voter may not know it yet (rule V6).
 	}
@@ -70,7 +71,7 @@ func (p *Process) period(m *Member) algo.Duration {
 }
 
 // joinBundle adds a member to the first bundle that has room. It returns nil if there is none.
-func (p *Process) joinBundle(lock string, r Routine) *Member {
+func (p *Process) joinBundle(lock string, r msg.Routine) *msg.Member {
 	i := slices.IndexFunc(p.bundles, func(b bundle) bool { return len(b.members) < p.bundling.Members })
 	if i < 0 && len(p.bundles) == maxBundles {
 		return nil
@@ -79,7 +80,7 @@ func (p *Process) joinBundle(lock string, r Routine) *Member {
 		i, p.bundles = len(p.bundles), append(p.bundles, bundle{due: algo.Never})
 	}
 	p.serial++
-	b, m := &p.bundles[i], &Member{Serial: p.serial, Lock: lock, Routine: r}
+	b, m := &p.bundles[i], &msg.Member{Serial: p.serial, Lock: lock, Routine: r}
 	b.members, b.version, b.due = append(b.members, slot{Member: m}), p.serial, min(b.due, p.now.Add(p.period(m)))
 	return m
 }
@@ -128,7 +129,7 @@ func (p *Process) renewBundle(i int) {
 		}
 	}
 	// These steps come last, since they may end holds and add members.
-	own := RenewedAll{Lease: Lease{Asked: p.now, Length: p.ttl}, Now: p.now}
+	own := msg.RenewedAll{Lease: msg.Lease{Asked: p.now, Length: p.ttl}, Now: p.now}
 	for k := range len(p.bundles[i].members) {
 		p.askOwnVoter(&p.bundles[i].members[k], &own)
 	}
@@ -141,7 +142,7 @@ func (p *Process) renewBundle(i int) {
 
 // prune prepares a round. It removes and returns the members that no longer stand for what
 // their holds would ask.
-func (p *Process) prune(b *bundle) (gone []*Member) {
+func (p *Process) prune(b *bundle) (gone []*msg.Member) {
 	b.due = algo.Never
 	b.members = slices.DeleteFunc(b.members, func(s slot) bool {
 		if !p.stands(&s) {
@@ -170,22 +171,22 @@ func (p *Process) stands(s *slot) bool {
 
 // askOwnVoter asks this peer's voter for a member, if it has one. The answer is the one that it
 // gives if the lock is parked.
-func (p *Process) askOwnVoter(s *slot, answer *RenewedAll) {
+func (p *Process) askOwnVoter(s *slot, answer *msg.RenewedAll) {
 	switch l := s.parked(); {
 	case l != nil && p.votes:
 		l.voter.repeat(p.me, s.Member)
 		p.hear(p.me, s, answer)
 	case l == nil && p.stands(s): // A peer without a vote ignores the question.
-		if l = p.deliver(p.me, s, s.question(p.now)); l.confirmSeat(s.Member) {
+		if l = p.deliver(p.me, s, s.Question(p.now)); l.confirmSeat(s.Member) {
 			l.park(s.Member)
 		}
 	}
 }
 
 // askAll sends a voter the changes since the last round, or all members if it has missed that.
-func (p *Process) askAll(voter int, number, last uint64, gone []*Member) {
+func (p *Process) askAll(voter int, number, last uint64, gone []*msg.Member) {
 	b, link := &p.bundles[number], &p.peers[voter].bundleLink
-	m := RenewAll{Bundle: number, Version: b.version, Now: p.now}
+	m := msg.RenewAll{Bundle: number, Version: b.version, Now: p.now}
 	told, hasCopy := link.told[number]
 	if told == last {
 		m.Base = last
@@ -217,15 +218,15 @@ func (b *bundle) upTo(version uint64) int {
 
 // receiveRenewAll takes each member's message as if it had come singly. It leaves out the
 // answers that RENEWED-ALL stands for (rule 60).
-func (p *Process) receiveRenewAll(from int, m RenewAll) {
+func (p *Process) receiveRenewAll(from int, m msg.RenewAll) {
 	members, known := p.peers[from].update(&m)
 	if !known {
-		p.sendUpkeep(from, RenewedAll{Bundle: m.Bundle}, whyNoBundle)
+		p.sendUpkeep(from, msg.RenewedAll{Bundle: m.Bundle}, whyNoBundle)
 	}
 	if len(members) == 0 {
 		return
 	}
-	all := RenewedAll{Bundle: m.Bundle, Version: m.Version, Lease: Lease{Asked: m.Now, Length: p.ttl}, Now: p.now}
+	all := msg.RenewedAll{Bundle: m.Bundle, Version: m.Version, Lease: msg.Lease{Asked: m.Now, Length: p.ttl}, Now: p.now}
 	for i := range members {
 		if s := &members[i]; !p.grant(from, s, all.Lease) {
 			all.Except = append(all.Except, s.Serial)
@@ -235,14 +236,14 @@ func (p *Process) receiveRenewAll(from int, m RenewAll) {
 }
 
 // grant handles the message of one member, and reports whether the lease is all of its answer.
-func (p *Process) grant(from int, s *slot, lease Lease) bool {
+func (p *Process) grant(from int, s *slot, lease msg.Lease) bool {
 	if l := s.parked(); l != nil {
 		l.voter.repeat(from, s.Member)
 		return true
 	}
 	before := len(p.out)
-	l := p.deliver(from, s, s.question(lease.Asked))
-	k := slices.IndexFunc(p.out[before:], func(o algo.Output) bool { return o.To == p.names[from] && s.answeredBy(o.Message, lease) })
+	l := p.deliver(from, s, s.Question(lease.Asked))
+	k := slices.IndexFunc(p.out[before:], func(o algo.Output) bool { return o.To == p.names[from] && s.AnsweredBy(o.Message, lease) })
 	if k < 0 {
 		return false
 	}
@@ -253,7 +254,7 @@ func (p *Process) grant(from int, s *slot, lease Lease) bool {
 
 // update applies the changes to the copy of a bundle, and returns its members. It reports
 // false if it has no copy to which they apply.
-func (l *bundleLink) update(m *RenewAll) (members []slot, known bool) {
+func (l *bundleLink) update(m *msg.RenewAll) (members []slot, known bool) {
 	old := l.copies[m.Bundle]
 	delete(l.copies, m.Bundle)
 	if m.Base == 0 {
@@ -278,7 +279,7 @@ func (l *bundleLink) update(m *RenewAll) (members []slot, known bool) {
 }
 
 // receiveRenewedAll takes the answer to each member as if it had come singly (rule 60).
-func (p *Process) receiveRenewedAll(from int, m RenewedAll) {
+func (p *Process) receiveRenewedAll(from int, m msg.RenewedAll) {
 	if m.Version == 0 {
 		delete(p.peers[from].told, m.Bundle)
 	}
@@ -289,7 +290,7 @@ func (p *Process) receiveRenewedAll(from int, m RenewedAll) {
 
 // granted returns the members that a RENEWED-ALL answers. One that has joined after that version
 // was not asked for. One that has left since misses its answer.
-func (p *Process) granted(m *RenewedAll) iter.Seq[*slot] {
+func (p *Process) granted(m *msg.RenewedAll) iter.Seq[*slot] {
 	var asked []slot
 	if m.Bundle < uint64(len(p.bundles)) {
 		b := &p.bundles[m.Bundle]
@@ -343,7 +344,7 @@ func (p *Process) appendBundles(e *encoder) {
 	for _, b := range p.bundles {
 		e.numbers(int64(b.version), int64(b.asked), int64(b.due), int64(len(b.members)))
 		for _, m := range b.members {
-			m.append(e)
+			e.member(m.Member)
 		}
 	}
 	for i := range p.peers {
@@ -359,20 +360,9 @@ func (p *Process) appendBundles(e *encoder) {
 			c := l.copies[number]
 			e.numbers(int64(number), int64(c.version), int64(len(c.members)))
 			for k := range c.members {
-				c.members[k].append(e)
+				e.member(c.members[k].Member)
 			}
 		}
 	}
 	e.numbers(-1)
-}
-
-// append encodes a member, which may be nil.
-func (m *Member) append(e *encoder) {
-	if e.flags(m != nil); m == nil {
-		return
-	}
-	e.text(m.Lock)
-	e.stamp(m.Term)
-	e.ticket(m.Ticket)
-	e.numbers(int64(m.Serial), int64(m.Number), int64(m.Share.Take), int64(m.Share.Of))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // candidate is this peer's part in asking (rules 8 to 10).
@@ -18,7 +19,7 @@ type candidate struct {
 	told    bool         // own has been sent
 	fresh   bool         // own is a guest's, and so new that it may get another stamp (rule 56)
 	first   bool         // own brought the token here, and goes first
-	won     Term         // the last term it won
+	won     msg.Term     // the last term it won
 	passed  algo.Instant // when this peer has passed the token on; 0: it has not, or has it again
 	heir    int          // to whom it has passed it
 }
@@ -28,7 +29,7 @@ type ballot struct {
 	offer    algo.Token
 	ceiling  algo.Token
 	deadline algo.Instant // 0: the voter has not voted for it, or has its vote back
-	memo     *Recall
+	memo     *msg.Recall
 }
 
 // joined is a caller of this peer that waits with the open request.
@@ -50,7 +51,9 @@ func (c *candidate) stamp() algo.Stamp {
 }
 
 // request returns the REQUEST for the open request.
-func (c *candidate) request() Request { return Request{Stamp: c.own, Now: c.now, Share: c.wants} }
+func (c *candidate) request() msg.Request {
+	return msg.Request{Stamp: c.own, Now: c.now, Share: c.wants}
+}
 
 // tells reports whether peer i is told of this peer's requests (rule 55). The peer to which it has
 // passed the token would otherwise hear of them a hop later.
@@ -123,7 +126,7 @@ func (c *candidate) repeat() {
 }
 
 // receiveVote counts a vote for the open request (rule 9).
-func (c *candidate) receiveVote(from int, m Vote) {
+func (c *candidate) receiveVote(from int, m msg.Vote) {
 	if !c.accept(from, m.Term) {
 		return
 	}
@@ -135,31 +138,31 @@ func (c *candidate) receiveVote(from int, m Vote) {
 }
 
 // receiveInquire gives a vote back (rule 9): first it stops counting.
-func (c *candidate) receiveInquire(from int, m Inquire) {
+func (c *candidate) receiveInquire(from int, m msg.Inquire) {
 	if !c.accept(from, m.Term) {
 		return
 	}
 	if c.ballots != nil {
 		c.ballots[from] = ballot{}
 	}
-	c.send(from, Yield(m), whyYield)
+	c.send(from, msg.Yield(m), whyYield)
 }
 
 // accept reports whether a voter's message is about the open request. For a request that
 // has ended, it answers CANCEL (rule 9).
-func (c *candidate) accept(from int, t Term) bool {
+func (c *candidate) accept(from int, t msg.Term) bool {
 	if !c.mayAnswer(t) || !c.voters.contains(from) {
 		return false
 	}
 	if t != c.own {
-		c.send(from, Cancel{Stamp: t}, whyEnded)
+		c.send(from, msg.Cancel{Stamp: t}, whyEnded)
 	}
 	return t == c.own
 }
 
 // mayAnswer says that a request is this incarnation's, and above the last that
 // won: any other may be a term that lives on in other hands (rule 9).
-func (c *candidate) mayAnswer(t Term) bool {
+func (c *candidate) mayAnswer(t msg.Term) bool {
 	return t.Peer == c.self && t.Incarnation == c.incarnation && t.Compare(c.won) > 0
 }
 
@@ -186,7 +189,7 @@ func (c *candidate) entered() {
 	c.close()
 	for i, b := range ballots { // A winner has none.
 		if b.deadline != 0 {
-			c.send(i, Cancel{Stamp: own}, whyServed)
+			c.send(i, msg.Cancel{Stamp: own}, whyServed)
 		}
 	}
 }
@@ -204,7 +207,7 @@ func (c *candidate) cancel() {
 	}
 	for i := range c.names {
 		if c.tells(i) {
-			c.send(i, Cancel{Stamp: own}, whyCancel)
+			c.send(i, msg.Cancel{Stamp: own}, whyCancel)
 		}
 	}
 }

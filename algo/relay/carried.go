@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // carried is a hold with a ticket, at the peer that renews it.
@@ -20,7 +21,7 @@ type carried struct {
 	sure     []bool         // by peer: it has confirmed the forced end twice
 	granted  []algo.Instant // by peer: until when that voter lets it stay as a sharer
 	memo     register
-	seat     *Member // in a bundle, or nil
+	seat     *msg.Member // in a bundle, or nil
 
 	hasTerm bool       // it relies on its term: it has the whole lock, or was downgraded just now
 	number  algo.Token // no carrier has used a higher one
@@ -45,7 +46,7 @@ func (h *carried) act() bool {
 	switch {
 	case h.phase == checking && h.vouched():
 		h.accept()
-	case h.memo.draft != nil && h.number < usable(h.ceiling): // rule 22
+	case h.memo.draft != nil && h.number < msg.Usable(h.ceiling): // rule 22
 		h.number++
 		h.memo.propose(h.number)
 	case h.memo.reads && !h.hasTerm: // rule 39
@@ -61,13 +62,6 @@ func (h *carried) act() bool {
 	}
 	return true
 }
-
-// stride is how much of each block a carrier may use. A move skips that many numbers. If it
-// skipped a block, quick moves would outrun the wall clock (section 6).
-const stride = 1 << 8
-
-// usable returns the highest number that a carrier may use under a ceiling (rule 44).
-func usable(ceiling algo.Token) algo.Token { return max(ceiling+stride, block) - block }
 
 // needsMemo reports whether a Read or Write waits, or a downgrade does.
 func (h *carried) needsMemo() bool {
@@ -90,13 +84,13 @@ func (h *carried) ask() {
 			continue
 		}
 		if !h.hasChecked(v) {
-			h.upkeep(v, Check{Ticket: t}, whyChecks)
+			h.upkeep(v, msg.Check{Ticket: t}, whyChecks)
 		}
 		if valid && !t.Share.Whole() {
-			h.upkeep(v, Stay{Term: t.Term, Number: t.Number, Share: t.Share, Now: h.now, Ticket: &t}, whyCarries)
+			h.upkeep(v, msg.Stay{Term: t.Term, Number: t.Number, Share: t.Share, Now: h.now, Ticket: &t}, whyCarries)
 		}
 		if valid && (t.Share.Whole() || h.needsMemo()) {
-			h.upkeep(v, Renew{Term: t.Term, Number: h.number, Now: h.now, Memo: h.memo.question(h.needsMemo()), Ticket: &t}, whyCarries)
+			h.upkeep(v, msg.Renew{Term: t.Term, Number: h.number, Now: h.now, Memo: h.memo.question(h.needsMemo()), Ticket: &t}, whyCarries)
 		}
 	}
 }
@@ -109,7 +103,7 @@ func (h *carried) hasChecked(voter int) bool {
 
 // receiveChecked counts a verdict. A hold that still has a lease is known in every majority,
 // and so are the numbers that its earlier carriers could use (rule 43).
-func (h *carried) receiveChecked(from int, m Checked) {
+func (h *carried) receiveChecked(from int, m msg.Checked) {
 	if m.Verdict == algo.Superseded && m.Ticket.Share != h.ticket.Share {
 		return // It refuses a RENEW from before the downgrade.
 	}
@@ -161,7 +155,7 @@ func (h *carried) accept() {
 }
 
 // receiveRenewed adds a voter's support for the term.
-func (h *carried) receiveRenewed(from int, m Renewed) {
+func (h *carried) receiveRenewed(from int, m msg.Renewed) {
 	if !h.hasTerm || m.Term != h.ticket.Term || h.phase == checking || !h.hasChecked(from) {
 		return
 	}
@@ -175,14 +169,14 @@ func (h *carried) receiveRenewed(from int, m Renewed) {
 	h.ceiling = max(h.ceiling, agreed(h.voters, func(v int) algo.Token { return h.support[v].ceiling }))
 	// The program learns of a ticket or a move only when the next carrier would find the
 	// numbers of its next writes.
-	if h.ticket.Share.Whole() && (h.phase == held || usable(h.ceiling) >= h.number+stride/2) {
+	if h.ticket.Share.Whole() && (h.phase == held || msg.Usable(h.ceiling) >= h.number+msg.Stride/2) {
 		h.extend(agreed(h.voters, func(v int) algo.Instant { return h.support[v].deadline }))
 	}
 	h.memo.hear(from, m.Memo, h.support)
 }
 
 // receiveStayed adds a voter's lease for a sharer.
-func (h *carried) receiveStayed(from int, m Stayed) {
+func (h *carried) receiveStayed(from int, m msg.Stayed) {
 	switch {
 	case m.Number != h.ticket.Number || h.ticket.Share.Whole() || h.phase == checking || !h.hasChecked(from):
 	case m.Lease.Length == 0:
@@ -236,13 +230,13 @@ func (h *carried) downgraded() bool {
 // endTerm frees the voters. No other hold can rely on this term (rule 41).
 func (h *carried) endTerm() {
 	h.hasTerm = false
-	m := Release{Term: h.ticket.Term, Number: h.number, Served: h.queue.served, Ticket: new(h.ticket)}
+	m := msg.Release{Term: h.ticket.Term, Number: h.number, Served: h.queue.served, Ticket: new(h.ticket)}
 	h.release(m, algo.Output{Why: whyLastHolder})
 }
 
 // revoke tells the voters that the ticket is void.
 func (h *carried) revoke() {
-	m := Check{Ticket: h.ticket, Revoke: true, Forced: h.revoked, Again: h.voters.majority(h.knowsEnd)}
+	m := msg.Check{Ticket: h.ticket, Revoke: true, Forced: h.revoked, Again: h.voters.majority(h.knowsEnd)}
 	for _, v := range h.voters {
 		if !h.peers[v].noTickets {
 			h.upkeep(v, m, whyRevokes)
@@ -253,7 +247,7 @@ func (h *carried) revoke() {
 // confirmEnd counts the voters that know of a forced end, and reports the end once (rule 45).
 // A voter forgets it in a crash, and only abstains for a TTL. That outlasts the leases of the
 // others only if a majority has known at the same moment, so the first one has to answer again.
-func (h *carried) confirmEnd(from int, m Checked) {
+func (h *carried) confirmEnd(from int, m msg.Checked) {
 	switch {
 	case m.Verdict != algo.Revoked:
 	case !h.voters.majority(h.knowsEnd):
@@ -278,7 +272,7 @@ func (h *carried) unlock() {
 		h.revoke()
 		for i := range h.peers {
 			if h.peers[i].up && !h.peers[i].forgets && (i == h.me || h.hears(i)) {
-				h.send(i, Left{Number: h.ticket.Number}, whyLeft)
+				h.send(i, msg.Left{Number: h.ticket.Number}, whyLeft)
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // carrier is this peer's part in holds that have tickets (rules 41 to 47). It renews them
@@ -136,13 +137,13 @@ func (c *carrier) linked(i int) {
 func (c *carrier) receive(from int, m algo.Message) {
 	c.each(func(h *carried) {
 		switch m := m.(type) {
-		case Checked:
+		case msg.Checked:
 			h.receiveChecked(from, m)
-		case Renewed:
+		case msg.Renewed:
 			h.receiveRenewed(from, m)
-		case Stayed:
+		case msg.Stayed:
 			h.receiveStayed(from, m)
-		case Wait:
+		case msg.Wait:
 			if m.Number == h.ticket.Number && h.phase > checking && !h.ticket.Share.Whole() {
 				c.answerWait(from, m, h.ticket.Share)
 			}
@@ -162,16 +163,3 @@ func (c *carrier) setAlarm(a *alarm) {
 
 // Outlived implements algo.Carrier.
 func (p *Process) Outlived() bool { return p.now < p.outlived }
-
-var (
-	whyChecks     = algo.Reason{Text: "a program has brought a ticket, and it asks whether that is valid"}
-	whyChecked    = algo.Reason{Text: "says what it knows of the ticket"}
-	whyRefuses    = algo.Reason{Text: "refuses the ticket: the hold has moved on or has ended"}
-	whyRevokes    = algo.Reason{Text: "the hold has ended, so its ticket is void"}
-	whyCarries    = algo.Reason{Text: "asks for a longer lease for a hold that has a ticket"}
-	whyResumed    = algo.Reason{Text: "a majority has accepted the ticket"}
-	whyMoved      = algo.Reason{Text: "its program has resumed the hold elsewhere"}
-	whyVoid       = algo.Reason{Text: "a voter says that the hold has ended"}
-	whyPassesOn   = algo.Reason{Text: "passes on the end of the last term, which this voter may have missed"}
-	whyLastHolder = algo.Reason{Text: "ends the term: its last holder no longer needs it"}
-)

@@ -1,6 +1,9 @@
 package relay
 
-import "github.com/conchlock/conch/algo"
+import (
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
+)
 
 // This file carries the memos from the voters of one version to those of the next (rules V10 and V12
 // of docs/algorithms/voters.md).
@@ -48,7 +51,7 @@ func (p *Process) copied() {
 	for i := range p.peers {
 		if o := &p.peers[i]; i != p.me && o.incarnation != 0 {
 			o.suspect = true
-			p.tell(i, Probe{Round: p.round}, whyProbe)
+			p.tell(i, msg.Probe{Round: p.round}, whyProbe)
 		}
 	}
 }
@@ -79,5 +82,3 @@ func (p *Process) wiped(in algo.Input) {
 		p.wipes, p.ends = false, false
 	}
 }
-
-var whyCopies = algo.Reason{Text: "is in a new version, and asks what locks remember"}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // mayEnter says that there is enough time left, and a number (rule 11).
@@ -124,7 +125,7 @@ func (o *owner) makeRoom() bool {
 // receiveStays ends the open request if it takes the lock for one of another number of
 // parts than those that are inside (rule 36). A late answer of a sharer that is gone ends
 // nothing.
-func (o *owner) receiveStays(m Stays) {
+func (o *owner) receiveStays(m msg.Stays) {
 	if c := o.candidate; c.waits() && !c.wants.Agrees(m.Share) && o.room.find(m.Number) != nil {
 		c.cancel()
 		o.emit(algo.Output{Kind: algo.Differs, Share: m.Share, Why: whyDiffers})

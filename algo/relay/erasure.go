@@ -3,39 +3,14 @@ package relay
 import (
 	"math"
 	"slices"
-	"strconv"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // An empty memo stands in for a removed one, so that no older memo comes back (rule 24). This file
 // lets it go for good (rules 50 to 52). TestErasureModel explores these rules, and shows what happens
 // without each of them.
-
-// Drop tells a voter that all voters have the empty memo with this number on disk.
-type Drop struct{ Number algo.Token }
-
-// Probe is sent back as an echo, behind all that was on the link. It is about no single lock.
-type Probe struct {
-	Round uint64
-	Echo  bool
-}
-
-// Kind implements algo.Message.
-func (Drop) Kind() string { return "drop" }
-
-// Kind implements algo.Message.
-func (Probe) Kind() string { return "probe" }
-
-// AppendFields implements algo.Message.
-func (m Drop) AppendFields(dst []algo.Field) []algo.Field {
-	return append(dst, algo.Field{Key: "number", Value: strconv.FormatUint(uint64(m.Number), 10)})
-}
-
-// AppendFields implements algo.Message.
-func (m Probe) AppendFields(dst []algo.Field) []algo.Field {
-	return append(dst, algo.Field{Key: "round", Value: strconv.FormatUint(m.Round, 10)}, algo.Field{Key: "echo", Value: strconv.FormatBool(m.Echo)})
-}
 
 // erasures is a voter's part in letting empty memos go.
 type erasures struct {
@@ -82,9 +57,9 @@ func (o *owner) remind() bool {
 
 // hearKept counts a voter that has the empty memo, and sends DROP once all have it (rule 50). A word
 // counts only for the support that came with it: after that, the voter may have lost its disk.
-func (o *owner) hearKept(from int, m *Recall) {
+func (o *owner) hearKept(from int, m *msg.Recall) {
 	number := o.memo.value.Number
-	if s := &o.support[from]; m != nil && m.Kind == Kept && m.Number == number && isEmpty(o.memo.value) {
+	if s := &o.support[from]; m != nil && m.Kind == msg.Kept && m.Number == number && isEmpty(o.memo.value) {
 		s.kept, s.vouched = number, s.deadline
 	} else if m != nil {
 		s.kept = 0
@@ -95,13 +70,13 @@ func (o *owner) hearKept(from int, m *Recall) {
 	}
 	o.memo.set(version{})
 	for _, v := range o.voters {
-		o.upkeep(v, Drop{number}, whyDrop)
+		o.upkeep(v, msg.Drop{Number: number}, whyDrop)
 	}
 }
 
 // receiveDrop begins the wait for earlier carriers, which may believe in their holds for another TTL
 // (rule 51).
-func (v *voter) receiveDrop(m Drop) {
+func (v *voter) receiveDrop(m msg.Drop) {
 	if v.votes && v.memos.get(v.name) == (algo.Memo{Number: m.Number}) && m.Number > 0 {
 		due := v.now.Add(v.longest() + v.slack(v.longest()))
 		due = due.Add(v.ttl - algo.Duration(due)%v.ttl) // Erasures come in batches, so PROBEs get through between them.
@@ -132,7 +107,7 @@ func (p *Process) forgetMemo(lock string, number algo.Token) {
 
 // trusts reports whether the memo of a RENEW is surely none that an erased one had replaced. If not, it
 // probes the link, and the sender repeats the memo (rule 52).
-func (v *voter) trusts(from int, m Renew) bool {
+func (v *voter) trusts(from int, m msg.Renew) bool {
 	doubt := v.erased
 	if m.Ticket != nil { // A voter that has lost its disk has not waited for earlier carriers.
 		doubt = max(doubt, v.unknown)
@@ -141,29 +116,23 @@ func (v *voter) trusts(from int, m Renew) bool {
 		doubt = math.MaxUint64
 	}
 	switch o := &v.peers[from]; {
-	case m.Memo == nil || m.Memo.Kind == Unknown:
+	case m.Memo == nil || m.Memo.Kind == msg.Unknown:
 	case v.isNew(): // rule V12
 		return false
 	case m.Memo.Number >= doubt || v.memos.get(v.name).Number > 0:
 	case from != v.me && o.probed != v.round && !o.noDrops:
-		v.tell(from, Probe{Round: v.round}, whyProbe)
+		v.tell(from, msg.Probe{Round: v.round}, whyProbe)
 		return false
 	}
 	return true
 }
 
 // receiveProbe answers a PROBE, or takes note of the answer.
-func (p *Process) receiveProbe(from int, m Probe) {
+func (p *Process) receiveProbe(from int, m msg.Probe) {
 	if m.Echo {
 		p.peers[from].probed = m.Round
 		p.peers[from].suspect = p.peers[from].suspect && m.Round != p.round
 	} else {
-		p.tell(from, Probe{Round: m.Round, Echo: true}, whyEcho)
+		p.tell(from, msg.Probe{Round: m.Round, Echo: true}, whyEcho)
 	}
 }
-
-var (
-	whyDrop  = algo.Reason{Text: "all voters know that the memo is removed, so they can forget it"}
-	whyProbe = algo.Reason{Text: "a memo may be older than one that it has erased, so it checks that the link is not behind"}
-	whyEcho  = algo.Reason{Text: "answers behind all that it has sent before"}
-)

@@ -4,34 +4,11 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // This file lets a peer go without keeping others out (rule 54). It may have the token that
 // sharers rely on, and lists may name its own sharers, which have left without a word.
-
-// Farewell says that its sender stops. It stands for a LEFT for each of its sharers above Doubt,
-// whatever the lock.
-type Farewell struct{ Doubt algo.Token }
-
-// Kind implements algo.Message.
-func (Farewell) Kind() string { return "farewell" }
-
-// AppendFields implements algo.Message.
-func (m Farewell) AppendFields(dst []algo.Field) []algo.Field {
-	return number(dst, "doubt", uint64(m.Doubt))
-}
-
-// Legacy implements algo.Extended.
-func (Farewell) Legacy() algo.Message { return nil }
-
-// Legacy implements algo.Extended. A legacy voter would end its vote and forget the sharers.
-func (m Release) Legacy() algo.Message {
-	if len(m.Inside) > 0 {
-		return nil
-	}
-	m.Unreached = nil
-	return m
-}
 
 // farewells is what a process keeps for that.
 type farewells struct {
@@ -41,7 +18,7 @@ type farewells struct {
 
 // departed is a FAREWELL as it arrived.
 type departed struct {
-	Life
+	msg.Life
 	doubt algo.Token
 	until algo.Instant // It is kept at least until then, when its sharers have no time left.
 }
@@ -51,7 +28,7 @@ func (p *Process) sayFarewell() {
 	if !p.shared {
 		return
 	}
-	m := Farewell{Doubt: p.doubted}
+	m := msg.Farewell{Doubt: p.doubted}
 	for _, l := range p.locks {
 		m.Doubt = max(m.Doubt, l.stays.doubt)
 	}
@@ -64,9 +41,9 @@ func (p *Process) sayFarewell() {
 
 // receiveFarewell strikes a peer's sharers from all lists, and keeps them off those that are
 // still on their way.
-func (p *Process) receiveFarewell(from int, m Farewell) {
+func (p *Process) receiveFarewell(from int, m msg.Farewell) {
 	kept := slices.DeleteFunc(slices.Clone(p.departed), func(d departed) bool { return d.until <= p.now })
-	p.departed = append(kept, departed{Life{p.names[from], p.peers[from].incarnation}, m.Doubt, p.now.Add(2 * p.longest())})
+	p.departed = append(kept, departed{msg.Life{Peer: p.names[from], Incarnation: p.peers[from].incarnation}, m.Doubt, p.now.Add(2 * p.longest())})
 	var changed []string
 	for name, l := range p.locks {
 		for _, list := range [...]*sharerList{&l.owner.room.sharerList, &l.voter.ledger.sharerList, &l.candidate.sharers} {
@@ -85,7 +62,9 @@ func (p *Process) receiveFarewell(from int, m Farewell) {
 
 // hasDeparted reports whether a FAREWELL has said that a sharer is out.
 func (p *Process) hasDeparted(peer algo.PeerName, incarnation algo.Incarnation, number algo.Token) bool {
-	return slices.ContainsFunc(p.departed, func(d departed) bool { return d.Life == Life{peer, incarnation} && number > d.doubt })
+	return slices.ContainsFunc(p.departed, func(d departed) bool {
+		return d.Life == msg.Life{Peer: peer, Incarnation: incarnation} && number > d.doubt
+	})
 }
 
 func (f *farewells) append(e *encoder) {
@@ -99,10 +78,10 @@ func (f *farewells) append(e *encoder) {
 
 // release sends RELEASE to the voters that understand it, and asks them to pass it on to those
 // that are out of reach. Otherwise these would keep their votes for a lock that is free.
-func (s *scope) release(m Release, o algo.Output) {
+func (s *scope) release(m msg.Release, o algo.Output) {
 	for _, v := range s.voters {
-		if !s.peers[v].up && moveOf(m.Ticket) == 0 { // Only its carrier can release a hold that has moved.
-			m.Unreached = append(m.Unreached, Life{s.names[v], s.peers[v].incarnation})
+		if !s.peers[v].up && msg.MoveOf(m.Ticket) == 0 { // Only its carrier can release a hold that has moved.
+			m.Unreached = append(m.Unreached, msg.Life{Peer: s.names[v], Incarnation: s.peers[v].incarnation})
 		}
 	}
 	o.Message = m
@@ -114,7 +93,7 @@ func (s *scope) release(m Release, o algo.Output) {
 }
 
 // passRelease passes a RELEASE on to the voters that its sender does not reach.
-func (v *voter) passRelease(m Release, unreached []Life) {
+func (v *voter) passRelease(m msg.Release, unreached []msg.Life) {
 	for _, l := range unreached {
 		if to := v.index(l.Peer); to >= 0 && to != v.me && v.reaches(to) && (len(m.Inside) == 0 || !v.peers[to].legacy) {
 			v.upkeep(to, m, whyPassesOn)
@@ -128,5 +107,3 @@ func (o *owner) mayShutOut() bool {
 	renewed := func(v int) bool { return o.support[v].got != 0 }
 	return !o.room.empty() && o.term == o.candidate.won && !o.voters.all(o.reaches) && !o.voters.majority(renewed)
 }
-
-var whyFarewell = algo.Reason{Text: "stops, and says that its sharers are out"}

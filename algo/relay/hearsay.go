@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // hearsay is what a guest knows from the voters about those that wait behind it (rule 56). It may
@@ -25,7 +26,7 @@ type rumor struct {
 }
 
 // add notes a request that a voter has passed on.
-func (h *hearsay) add(from int, m Next) {
+func (h *hearsay) add(from int, m msg.Next) {
 	r := m.Request
 	if !h.voters.contains(from) || r.Stamp.Peer == h.self {
 		return
@@ -156,13 +157,13 @@ func (o *owner) passAlong(e rumor) bool {
 // report tells the voters that the token has come to this guest.
 func (o *owner) report() {
 	if !o.votes {
-		o.tellVoters(algo.Output{Message: Took{Term: o.term, Number: o.number, Served: o.queue.served}, Upkeep: true, Late: true, Why: whyTook})
+		o.tellVoters(algo.Output{Message: msg.Took{Term: o.term, Number: o.number, Served: o.queue.served}, Upkeep: true, Late: true, Why: whyTook})
 	}
 }
 
 // receiveBehind gives a new request a stamp above those that the voter knows, since its message has
 // moved the Lamport clock. That happens once for a request, which otherwise keeps its place.
-func (c *candidate) receiveBehind(from int, m Behind) {
+func (c *candidate) receiveBehind(from int, m msg.Behind) {
 	switch {
 	case m.Stamp != c.own || !c.waits() || !c.voters.contains(from):
 	case c.fresh && c.ballots == nil && !c.first:

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // Seen is a process at one moment of its own clock.
@@ -57,7 +58,7 @@ func (s *snapshot) check() (err error) {
 		}
 	}
 	for i := range s.messages {
-		if all, ok := s.messages[i].Message.(RenewedAll); ok {
+		if all, ok := s.messages[i].Message.(msg.RenewedAll); ok {
 			err = cmp.Or(err, s.checkGrants(s.messages[i], all))
 		}
 		if f := &s.messages[i]; err == nil && f.Lock == s.name {
@@ -179,15 +180,15 @@ func (s *snapshot) checkGrant(f *algo.InFlight) error {
 		return nil
 	}
 	switch m := f.Message.(type) {
-	case Vote:
+	case msg.Vote:
 		if v, p := s.site(f.From), s.site(f.To); p.asks(m.Term) && !v.bound(m.Term, p.worth(m.Lease)) {
 			return fmt.Errorf("I1: a VOTE for %v is on its way, and does not bind %s", m.Term, v.self)
 		}
-	case Renewed:
+	case msg.Renewed:
 		if v, p := s.site(f.From), s.site(f.To); s.token(m.Term) != nil && !v.bound(m.Term, p.worth(m.Lease)) {
 			return fmt.Errorf("I1: a RENEWED for %v is on its way to %s, and does not bind %s", m.Term, p.self, v.self)
 		}
-	case Stayed:
+	case msg.Stayed:
 		if v, p := s.site(f.From), s.site(f.To); p.stay(m.Number) != nil && !v.lists(m.Number, p.worth(m.Lease)) {
 			return fmt.Errorf("I6: a STAYED for %d is on its way, and %s does not name that sharer", m.Number, v.self)
 		}
@@ -196,10 +197,10 @@ func (s *snapshot) checkGrant(f *algo.InFlight) error {
 }
 
 // checkGrants is checkGrant for the answers that a RENEWED-ALL stands for (rule 60).
-func (s *snapshot) checkGrants(f algo.InFlight, all RenewedAll) (err error) {
+func (s *snapshot) checkGrants(f algo.InFlight, all msg.RenewedAll) (err error) {
 	for m := range s.site(f.To).granted(&all) {
 		if m.Lock == s.name {
-			f.Message = m.answer(&all)
+			f.Message = m.Answer(&all)
 			err = cmp.Or(err, s.checkGrant(&f))
 		}
 	}
@@ -209,19 +210,19 @@ func (s *snapshot) checkGrants(f algo.InFlight, all RenewedAll) (err error) {
 // checkEnd checks that a message in flight ends nothing that a peer relies on.
 func (s *snapshot) checkEnd(f *algo.InFlight) error {
 	switch m := f.Message.(type) {
-	case Yield:
+	case msg.Yield:
 		if p, v := s.site(f.From), s.site(f.To); counts(p, v, m) {
 			return fmt.Errorf("I1: %s counts the vote of %s for %v, and its YIELD is on its way", p.self, v.self, m.Term)
 		}
-	case Cancel:
+	case msg.Cancel:
 		if s.token(m.Stamp) != nil || s.site(f.From).asks(m.Stamp) {
 			return fmt.Errorf("I1: a CANCEL is on its way for %v, which has won or can win", m.Stamp)
 		}
-	case Release:
+	case msg.Release:
 		if t := s.token(m.Term); t != nil {
 			return fmt.Errorf("I2: a RELEASE is on its way, and there is still %v", t)
 		}
-	case Left:
+	case msg.Left:
 		if p := s.site(f.From); p.stay(m.Number) != nil {
 			return fmt.Errorf("I6: a LEFT is on its way, and %s is still inside with %d", p.self, m.Number)
 		}
@@ -230,7 +231,7 @@ func (s *snapshot) checkEnd(f *algo.InFlight) error {
 }
 
 // counts reports whether candidate p counts the vote of v that a YIELD gives back.
-func counts(p, v site, m Yield) bool {
+func counts(p, v site, m msg.Yield) bool {
 	if !p.asks(m.Term) || !p.countsOn(v) || p.lock.candidate.ballots == nil || v.lock == nil || v.lock.voter.vote.ballot != m.Ballot {
 		return false
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // ledger is a voter's record of the sharers that it lets stay, and of those that it has
@@ -33,23 +34,23 @@ func (g *ledger) keepsOut(i int) bool { return g.peers[i].forgets && len(g.share
 
 // grant gives a sharer another TTL, unless the voter has told a candidate or an owner that
 // this sharer is not inside (rules 31 and 32).
-func (g *ledger) grant(from int, m Stay, v *vote) {
+func (g *ledger) grant(from int, m msg.Stay, v *vote) {
 	if g.find(m.Number) == nil && (v.seals(m.Term) || g.denies(v.ballot, m.Number) || len(g.sharerList) >= maxKnown) {
 		return
 	}
 	g.record(from, m)
-	g.upkeep(from, Stayed{Number: m.Number, Lease: Lease{Asked: m.Now, Length: g.ttl}}, whyStayed)
+	g.upkeep(from, msg.Stayed{Number: m.Number, Lease: msg.Lease{Asked: m.Now, Length: g.ttl}}, whyStayed)
 }
 
 // record counts a sharer as inside for another TTL. After a downgrade, its program may still rely on
 // a lease from before the TTL has fallen (rule V9).
-func (g *ledger) record(from int, m Stay) {
+func (g *ledger) record(from int, m msg.Stay) {
 	g.put(algo.Sharer{Number: m.Number, Peer: g.names[from], Incarnation: g.peers[from].incarnation, Share: m.Share, Until: g.now.Add(g.longest())})
 }
 
 // seals reports whether the vote closes the ledger to sharers of a term. The VOTE has named
 // the sharers, so until its candidate is known to have won, only those of its term are added.
-func (v *vote) seals(term Term) bool {
+func (v *vote) seals(term msg.Term) bool {
 	return !v.term.IsZero() && !v.renewed && v.term != term
 }
 
@@ -60,7 +61,7 @@ func (g *ledger) denies(ballot uint64, number algo.Token) bool {
 
 // answer says which of the sharers that an owner takes for gone are still inside, and
 // denies the others from now on (rule 32). What an earlier owner asks late changes nothing.
-func (g *ledger) answer(ballot uint64, number algo.Token, gone []algo.Token) (said []Sharer) {
+func (g *ledger) answer(ballot uint64, number algo.Token, gone []algo.Token) (said []msg.Sharer) {
 	if g.denied.ballot == ballot && number < g.denied.number {
 		return nil
 	}
@@ -72,7 +73,7 @@ func (g *ledger) answer(ballot uint64, number algo.Token, gone []algo.Token) (sa
 		if s := g.find(n); s != nil {
 			said = append(said, s.report(g.now))
 		} else {
-			said = append(said, Sharer{Number: n})
+			said = append(said, msg.Sharer{Number: n})
 		}
 	}
 	return said

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // lock is one lock as this peer knows it. It gives each input to the parts that it
@@ -19,7 +20,7 @@ type lock struct {
 
 	wake   algo.Instant // when this lock needs to look at the clock
 	place  int          // in wakes, or -1
-	parked *Member      // for which it is parked, or nil
+	parked *msg.Member  // for which it is parked, or nil
 }
 
 // connect points the parts of a new or copied lock at their process and at each other.
@@ -141,46 +142,46 @@ func (l *lock) receive(from int, m algo.Message) {
 	l.carrier.receive(from, m)
 	l.receiveStar(from, m)
 	switch m := m.(type) {
-	case Request:
+	case msg.Request:
 		known := l.queue.of(from).stamp == m.Stamp
 		if l.voter.receiveRequest(from, m); !known {
 			l.voter.greet(from)
 		}
-	case Cancel:
+	case msg.Cancel:
 		l.voter.receiveCancel(from, m)
-	case Vote:
+	case msg.Vote:
 		l.candidate.receiveVote(from, m)
-	case Inquire:
+	case msg.Inquire:
 		l.candidate.receiveInquire(from, m)
-	case Yield:
+	case msg.Yield:
 		l.voter.receiveYield(from, m)
-	case Renew:
+	case msg.Renew:
 		l.voter.receiveRenew(from, m)
-	case Renewed:
+	case msg.Renewed:
 		l.owner.receiveRenewed(from, m)
-	case Release:
+	case msg.Release:
 		l.voter.receiveRelease(from, m)
-	case Token:
+	case msg.Token:
 		l.owner.receiveToken(from, m)
-	case Stay:
+	case msg.Stay:
 		l.voter.receiveStay(from, m)
-	case Stayed:
+	case msg.Stayed:
 		l.stays.receiveStayed(from, m)
-	case Wait:
+	case msg.Wait:
 		l.stays.receiveWait(from, m)
-	case Left:
+	case msg.Left:
 		l.owner.room.remove(m.Number)
 		l.voter.ledger.remove(m.Number)
-	case Check:
+	case msg.Check:
 		l.voter.receiveCheck(from, m)
-	case Drop:
+	case msg.Drop:
 		l.voter.receiveDrop(m)
-	case Stays:
+	case msg.Stays:
 		l.tries.receiveStays(m)
 		l.owner.receiveStays(m)
-	case Try:
+	case msg.Try:
 		l.tries.receiveTry(from, m)
-	case Taken:
+	case msg.Taken:
 		l.tries.receiveTaken(m)
 	}
 }

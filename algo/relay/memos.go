@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 const (
@@ -62,7 +63,7 @@ func (m *memos) fits(lock, text string) bool {
 }
 
 // page returns the first memos that a query selects, as many as fit into a message.
-func (m *memos) page(q algo.Query) Memos {
+func (m *memos) page(q algo.Query) msg.Memos {
 	i, found := m.find(max(q.After, q.Prefix))
 	if found && q.After >= q.Prefix {
 		i++
@@ -75,7 +76,7 @@ func (m *memos) page(q algo.Query) Memos {
 		size += memoSize + len(m.list[end].Lock) + len(m.list[end].Text)
 		end++
 	}
-	return Memos{List: slices.Clone(m.list[i:end]), More: selects(end)}
+	return msg.Memos{List: slices.Clone(m.list[i:end]), More: selects(end)}
 }
 
 // List implements algo.Rememberer.
@@ -104,17 +105,6 @@ func (p *Process) Covers(pages map[algo.PeerName]algo.Page) bool {
 // Confirms implements algo.Rememberer (rule 21).
 func (p *Process) Confirms(peers []algo.PeerName) bool {
 	return p.voters.majority(func(v int) bool { return slices.Contains(peers, p.names[v]) })
-}
-
-// Fetch asks a voter for the memos of all locks after one of that name. Its sender has
-// just started, or has adopted a version.
-type Fetch struct{ After string }
-
-// Memos answers a Fetch. It is about no single lock.
-type Memos struct {
-	List  []algo.LockMemo
-	More  bool // there are more after the last one
-	Blank bool // the sender does not know all its memos either
 }
 
 // source is what a blank voter has got from another voter.
@@ -200,13 +190,13 @@ func (p *Process) askForMemos(why algo.Reason) {
 	for _, v := range p.voters {
 		if o := &p.peers[v]; v != p.me && o.incarnation != 0 && p.agrees(v) && !o.forgets && !o.asked {
 			o.asked = true
-			p.tell(v, Fetch{}, why)
+			p.tell(v, msg.Fetch{}, why)
 		}
 	}
 }
 
 // receiveFetch answers with the memos that this voter has on disk.
-func (p *Process) receiveFetch(from int, m Fetch) {
+func (p *Process) receiveFetch(from int, m msg.Fetch) {
 	if !p.votes || p.doubts {
 		return
 	}
@@ -217,7 +207,7 @@ func (p *Process) receiveFetch(from int, m Fetch) {
 }
 
 // receiveMemos stores what another voter has.
-func (p *Process) receiveMemos(from int, m Memos) {
+func (p *Process) receiveMemos(from int, m msg.Memos) {
 	o := &p.peers[from]
 	if wanted := p.behind || p.copies() || p.recovers(); !wanted || p.stopped || !p.voters.contains(from) {
 		return
@@ -229,7 +219,7 @@ func (p *Process) receiveMemos(from int, m Memos) {
 	}
 	switch {
 	case m.More && len(m.List) > 0:
-		p.tell(from, Fetch{After: m.List[len(m.List)-1].Lock}, whyFetches)
+		p.tell(from, msg.Fetch{After: m.List[len(m.List)-1].Lock}, whyFetches)
 	case m.Blank:
 		o.said = blank
 	default:
@@ -271,9 +261,3 @@ func (p *Process) stored(in algo.Input) {
 func (p *Process) tell(to int, m algo.Message, why algo.Reason) {
 	p.out = append(p.out, algo.Output{Kind: algo.Send, To: p.names[to], Message: m, Upkeep: true, Why: why})
 }
-
-var (
-	whyFetches   = algo.Reason{Text: "has an empty disk, and asks what locks remember"}
-	whyCatchesUp = algo.Reason{Text: "has started again, and asks what locks remember"}
-	whyFetched   = algo.Reason{Text: "tells what locks remember"}
-)

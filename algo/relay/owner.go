@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // owner is this peer's part with the token (rules 11 to 16). This file has the token's way
@@ -24,7 +25,7 @@ type owner struct {
 // tenure is the state of a token while it is at this peer. It is zero otherwise.
 type tenure struct {
 	owns     bool
-	term     Term
+	term     msg.Term
 	number   algo.Token // last used
 	ceiling  algo.Token // numbers up to this one are confirmed
 	deadline algo.Instant
@@ -35,13 +36,13 @@ type tenure struct {
 	rest     algo.Instant // while nobody waits: when to give the token up; 0: not yet known
 	asked    algo.Instant // when it last asked for a renewal
 	patience algo.Instant // until when it keeps the token for sharers that lack the memo; 0: none has
-	seat     *Member      // in a bundle, or nil
+	seat     *msg.Member  // in a bundle, or nil
 	joins    algo.Instant // when the latest hold has lasted long enough for a bundle, or 0
 }
 
 // take makes this peer the owner of a term. Its own holds that have ended are struck from
 // the list of sharers (rule 28).
-func (o *owner) take(term Term, number, ceiling algo.Token, deadline algo.Instant, inside sharerList) {
+func (o *owner) take(term msg.Term, number, ceiling algo.Token, deadline algo.Instant, inside sharerList) {
 	o.tenure = tenure{
 		owns: true, term: term, number: number, ceiling: ceiling, deadline: deadline,
 		support: make([]support, o.seats()), asked: o.now.Add(-o.ttl),
@@ -77,7 +78,7 @@ func (o *owner) win() bool {
 }
 
 // receiveToken accepts a token that is new and still worth something (rule 16).
-func (o *owner) receiveToken(from int, m Token) {
+func (o *owner) receiveToken(from int, m msg.Token) {
 	o.queue.serve(m.Served...)
 	if m.Number <= o.seen || o.owns {
 		o.emit(algo.Output{Kind: algo.Note, Why: whyOldToken})
@@ -131,7 +132,7 @@ func (o *owner) act() bool {
 	case o.seek() || (o.unseals() || o.mayShutOut()) && o.renew():
 		return true
 	case o.inside:
-		return o.deadline.Sub(o.now) < o.ttl/2 && o.prolong() || o.ceiling-o.number < block/2 && o.renew() // rule 12
+		return o.deadline.Sub(o.now) < o.ttl/2 && o.prolong() || o.ceiling-o.number < msg.Block/2 && o.renew() // rule 12
 	case o.awaitsMemo() && (o.next() != o.me || o.starves()):
 		return false
 	case o.successor() != nil: // rule 56
@@ -217,7 +218,7 @@ func (o *owner) lastNumber() algo.Token {
 // pass sends the token to a peer whose clock is known from r.
 func (o *owner) pass(to int, r receipt, why algo.Reason) {
 	o.number = o.lastNumber()
-	m := Token{
+	m := msg.Token{
 		Term: o.term, Number: o.number, Ceiling: o.ceiling, Lease: r.lease(o.deadline),
 		Served: o.queue.served, Next: o.newest(to), Memo: o.memo.bequeath(), Inside: o.room.report(o.now),
 	}
@@ -231,10 +232,10 @@ func (o *owner) pass(to int, r receipt, why algo.Reason) {
 
 // newest returns the request that is first in the queue after the receiver's, if it is so new
 // that the receiver may not have heard it (rule 13).
-func (o *owner) newest(to int) Request {
+func (o *owner) newest(to int) msg.Request {
 	i := o.queue.lowestBut(to)
 	if i < 0 || o.now.Sub(o.queue.of(i).got) >= o.ttl/64 {
-		return Request{}
+		return msg.Request{}
 	}
 	return o.queue.of(i).message()
 }
@@ -261,8 +262,8 @@ func (o *owner) lingers() bool {
 // destroy ends the term (rule 5): its voters are free, and know the last number and the sharers
 // that may rely on the term (rule 54).
 func (o *owner) destroy(why algo.Reason) {
-	m := Release{Term: o.term, Number: o.number, Served: o.queue.served}
-	m.Inside = slices.DeleteFunc(o.room.report(o.now), func(s Sharer) bool { return s.Left == 0 })
+	m := msg.Release{Term: o.term, Number: o.number, Served: o.queue.served}
+	m.Inside = slices.DeleteFunc(o.room.report(o.now), func(s msg.Sharer) bool { return s.Left == 0 })
 	o.drop()
 	o.release(m, algo.Output{Upkeep: true, Why: why})
 }

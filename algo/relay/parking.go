@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // At most locks of a bundle, nothing happens but the renewal. Such a lock is parked after a round:
@@ -14,7 +15,7 @@ import (
 
 // slot is a member of a bundle or of a copy.
 type slot struct {
-	*Member
+	*msg.Member
 	cached *lock // It is valid only while that lock is parked for the member.
 }
 
@@ -35,34 +36,34 @@ func (p *Process) deliver(from int, s *slot, m algo.Message) *lock {
 
 // hear gives a member's lock the answer that a RENEWED-ALL stands for. A parked lock has no use
 // for one that comes after those of a majority.
-func (p *Process) hear(from int, s *slot, all *RenewedAll) {
+func (p *Process) hear(from int, s *slot, all *msg.RenewedAll) {
 	l := s.parked()
 	if l == nil {
-		p.deliver(from, s, s.answer(all))
+		p.deliver(from, s, s.Answer(all))
 		return
 	}
 	switch end := l.leaseEnd(s.Member); {
 	case end <= p.now: // rule 15
 		l.step(algo.Input{})
 	case end < p.deadlineOf(all.Lease):
-		l.receive(from, s.answer(all))
+		l.receive(from, s.Answer(all))
 	}
 }
 
 // repeat grants the member for which the lock is parked what it has granted it before, from now on.
-func (v *voter) repeat(from int, m *Member) {
+func (v *voter) repeat(from int, m *msg.Member) {
 	if m.Ticket != (algo.Ticket{}) {
 		v.stubs.record(from, m.Ticket)
 	}
 	if m.Share.Whole() {
 		v.vote.expiry = max(v.vote.expiry, v.now.Add(v.ttl))
 	} else {
-		v.ledger.record(from, Stay{Number: m.Number, Share: m.Share})
+		v.ledger.record(from, msg.Stay{Number: m.Number, Share: m.Share})
 	}
 }
 
 // park parks the lock for a member if nobody waits, and this peer's voter has just granted it.
-func (l *lock) park(m *Member) {
+func (l *lock) park(m *msg.Member) {
 	granted := !l.votes || l.grants() && l.voter.promised(m) >= l.now.Add(l.ttl)
 	if granted && l.lasts(m) && l.queue.empty() && l.voter.claim.term.IsZero() && !l.candidate.waits() {
 		l.parked, l.sweeps = m, min(l.sweeps, l.now.Add(l.ttl))
@@ -71,11 +72,11 @@ func (l *lock) park(m *Member) {
 }
 
 // lasts reports whether a member's lease lasts beyond the next round. Otherwise a hold needs its alarms.
-func (l *lock) lasts(m *Member) bool { return l.leaseEnd(m) > l.now.Add(l.ttl/3) }
+func (l *lock) lasts(m *msg.Member) bool { return l.leaseEnd(m) > l.now.Add(l.ttl/3) }
 
 // leaseEnd returns when a member's lease ends at this peer, which is its holder or a voter. It
 // returns 0 if the peer has the token or a hold for another reason.
-func (l *lock) leaseEnd(m *Member) algo.Instant {
+func (l *lock) leaseEnd(m *msg.Member) algo.Instant {
 	o := &l.owner
 	if o.inside && o.seat == m && len(l.carrier.list) == 0 {
 		return o.deadline
@@ -97,7 +98,7 @@ func (l *lock) leaseEnd(m *Member) algo.Instant {
 }
 
 // promised returns until when the voter supports a member, or 0.
-func (v *voter) promised(m *Member) algo.Instant {
+func (v *voter) promised(m *msg.Member) algo.Instant {
 	if m.Share.Whole() && v.vote.term == m.Term {
 		return v.vote.expiry
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // peer is what this peer knows of another.
@@ -21,7 +22,7 @@ type peer struct {
 	noDrops     bool         // its version erases no memos
 	legacy      bool         // it speaks a version of the link protocol below 5
 	probed      uint64       // the latest round in which it has answered a PROBE (rule 52)
-	newborn     []Life       // to whom it has said to be newborn (rule 7); nil: to nobody
+	newborn     []msg.Life   // to whom it has said to be newborn (rule 7); nil: to nobody
 	source
 	bundleLink
 }
@@ -147,7 +148,7 @@ func (p *Process) tellNewborn(i int, again bool) {
 	}
 	for j := range p.peers {
 		if j != p.me && (j == i || !again) {
-			p.out = append(p.out, algo.Output{Kind: algo.Send, To: p.names[j], Message: Newborn{To: to}, Upkeep: true, Why: whyNewborn})
+			p.out = append(p.out, algo.Output{Kind: algo.Send, To: p.names[j], Message: msg.Newborn{To: to}, Upkeep: true, Why: whyNewborn})
 		}
 	}
 }
@@ -155,18 +156,18 @@ func (p *Process) tellNewborn(i int, again bool) {
 // newborn lists the present incarnations of all peers, if none of them has known
 // an earlier incarnation of this one, and the last one did not crash; else nil. In an
 // open cluster nobody can say so of all peers.
-func (p *Process) newborn() []Life {
+func (p *Process) newborn() []msg.Life {
 	if !p.mayBeNewborn() {
 		return nil // somebody who is not known here may have relied on it
 	}
-	to := make([]Life, len(p.peers))
+	to := make([]msg.Life, len(p.peers))
 	for i, o := range p.peers {
 		if !o.stranger {
 			return nil
 		}
-		to[i] = Life{Peer: p.names[i], Incarnation: o.incarnation}
+		to[i] = msg.Life{Peer: p.names[i], Incarnation: o.incarnation}
 	}
-	slices.SortFunc(to, func(a, b Life) int { return cmp.Compare(a.Peer, b.Peer) })
+	slices.SortFunc(to, func(a, b msg.Life) int { return cmp.Compare(a.Peer, b.Peer) })
 	return to
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // queue is what a peer knows about the requests for one lock (rule 17). Its size depends on
@@ -12,7 +13,7 @@ import (
 type queue struct {
 	*Process
 	waiting []request // each peer's latest, sorted by stamp; this peer's own among them
-	served  Served
+	served  msg.Served
 }
 
 // request is a REQUEST as it arrived.
@@ -25,7 +26,9 @@ type request struct {
 }
 
 // message returns the request as it came.
-func (w request) message() Request { return Request{Stamp: w.stamp, Now: w.asked, Share: w.share} }
+func (w request) message() msg.Request {
+	return msg.Request{Stamp: w.stamp, Now: w.asked, Share: w.share}
+}
 
 // find returns the place of a peer's request in waiting, or -1.
 func (q *queue) find(i int) int {
@@ -47,7 +50,7 @@ func (q *queue) of(i int) request {
 
 // add queues a request, or refreshes it. It reports false if the request is not the
 // sender's own, or has ended.
-func (q *queue) add(from int, m Request) bool {
+func (q *queue) add(from int, m msg.Request) bool {
 	if m.Stamp.Peer != q.names[from] || m.Stamp.Incarnation != q.peers[from].incarnation || q.isServed(m.Stamp) {
 		return false
 	}

@@ -31,9 +31,48 @@ var (
 	whyStops        = algo.Reason{Text: "ends the term, since it is about to stop"}
 	whyOldToken     = algo.Reason{Text: "ignores a token that it had before"}
 	whyLapsedToken  = algo.Reason{Text: "ends the term: the lease has ended while the token was on its way"}
+	whyAdopted      = algo.Reason{Text: "says which voters it goes by"}
+	whyChecks       = algo.Reason{Text: "a program has brought a ticket, and it asks whether that is valid"}
+	whyChecked      = algo.Reason{Text: "says what it knows of the ticket"}
+	whyRefuses      = algo.Reason{Text: "refuses the ticket: the hold has moved on or has ended"}
+	whyRevokes      = algo.Reason{Text: "the hold has ended, so its ticket is void"}
+	whyCarries      = algo.Reason{Text: "asks for a longer lease for a hold that has a ticket"}
+	whyResumed      = algo.Reason{Text: "a majority has accepted the ticket"}
+	whyMoved        = algo.Reason{Text: "its program has resumed the hold elsewhere"}
+	whyVoid         = algo.Reason{Text: "a voter says that the hold has ended"}
+	whyPassesOn     = algo.Reason{Text: "passes on the end of the last term, which this voter may have missed"}
+	whyLastHolder   = algo.Reason{Text: "ends the term: its last holder no longer needs it"}
+	whyCopies       = algo.Reason{Text: "is in a new version, and asks what locks remember"}
+	whyDrop         = algo.Reason{Text: "all voters know that the memo is removed, so they can forget it"}
+	whyProbe        = algo.Reason{Text: "a memo may be older than one that it has erased, so it checks that the link is not behind"}
+	whyEcho         = algo.Reason{Text: "answers behind all that it has sent before"}
+	whyFarewell     = algo.Reason{Text: "stops, and says that its sharers are out"}
+	whyFetches      = algo.Reason{Text: "has an empty disk, and asks what locks remember"}
+	whyCatchesUp    = algo.Reason{Text: "has started again, and asks what locks remember"}
+	whyFetched      = algo.Reason{Text: "tells what locks remember"}
+	whyRenewAll     = algo.Reason{Text: "asks for longer leases for a bundle of holds"}
+	whyRenewedAll   = algo.Reason{Text: "supports the holds of the bundle for longer"}
+	whyNoBundle     = algo.Reason{Text: "does not know the members of the bundle"}
+	whyStay         = algo.Reason{Text: "shares the lock, and asks for more time"}
+	whyStayed       = algo.Reason{Text: "lets it stay for longer"}
+	whyWait         = algo.Reason{Text: "has the token, but there is no room: it wants to know when that holder leaves"}
+	whyLeft         = algo.Reason{Text: "is inside no more"}
+	whyStays        = algo.Reason{Text: "is inside, and shares the lock in another number of parts"}
+	whyPresent      = algo.Reason{Text: "is still inside"}
+	whyDiffers      = algo.Reason{Text: "gives up: others share the lock in another number of parts"}
+	whyBehind       = algo.Reason{Text: "says that others have asked before, although their stamps are higher"}
+	whyQueues       = algo.Reason{Text: "keeps its place in line"}
+	whyTook         = algo.Reason{Text: "says where the token is, so that requests find it"}
+	whyForward      = algo.Reason{Text: "passes it on between peers that may have no link"}
+	whyTries        = algo.Reason{Text: "a caller does not want to wait, and asks whether the lock is taken"}
+	whyPassesTry    = algo.Reason{Text: "passes a try on to a peer that may have the token"}
+	whyTaken        = algo.Reason{Text: "knows of a hold that keeps this request waiting"}
+	whyPassesTaken  = algo.Reason{Text: "passes the answer on to the peer that tries"}
 )
 
+// In these reasons, % stands for the stamp of a request.
 const (
 	whyPass  = "hands the token on: % has waited longest"
 	whyTurns = "hands the token to a voter that hears %, which has waited longest"
+	whyNext  = "passes % on to the peer that is before it in line"
 )

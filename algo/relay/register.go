@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // register is what an owner or a carrier knows about the memo of its lock (rules 21 to 23). Apart from
@@ -12,7 +13,7 @@ type register struct {
 	*scope
 	version
 	holder algo.Token   // the carried hold that it answers; 0 for the owner's
-	said   []Recall     // what the voters have said, by peer; nil while the memo is confirmed
+	said   []msg.Recall // what the voters have said, by peer; nil while the memo is confirmed
 	due    algo.Instant // when the voters may be asked again; 0: at once
 	reads  bool         // a Read waits
 	writes bool         // a Write waits
@@ -38,7 +39,7 @@ const (
 func (r *register) set(v version) {
 	r.version, r.said = v, nil
 	if v.state != confirmed {
-		r.said = make([]Recall, r.seats())
+		r.said = make([]msg.Recall, r.seats())
 	}
 }
 
@@ -61,7 +62,7 @@ func (r *register) mayAsk() bool {
 func (r *register) needs(voter int) bool {
 	switch r.state {
 	case unknown:
-		return r.said[voter].Kind != Newest
+		return r.said[voter].Kind != msg.Newest
 	case unconfirmed:
 		return r.said[voter].Kind == 0 || r.said[voter].Number < r.value.Number
 	}
@@ -72,7 +73,7 @@ func (r *register) needs(voter int) bool {
 // soon knows its memos if all voters are there (rule 25).
 func (r *register) canSettle() bool {
 	answers := func(v int) bool { return r.peers[v].up && !r.peers[v].forgets }
-	knows := func(v int) bool { return answers(v) && r.said[v].Kind != Unknown }
+	knows := func(v int) bool { return answers(v) && r.said[v].Kind != msg.Unknown }
 	return r.voters.majority(answers) && (r.state != unknown || r.voters.all(answers) || r.informed(knows))
 }
 
@@ -87,7 +88,7 @@ func (r *register) recover(ballots []ballot, support []support) {
 		switch {
 		case !live(b):
 		case b.memo == nil:
-			r.said[i] = Recall{Kind: Newest}
+			r.said[i] = msg.Recall{Kind: msg.Newest}
 		default:
 			r.said[i] = *b.memo
 		}
@@ -96,12 +97,12 @@ func (r *register) recover(ballots []ballot, support []support) {
 }
 
 // inherit takes over what a TOKEN says (rule 23).
-func (r *register) inherit(m *Recall) {
+func (r *register) inherit(m *msg.Recall) {
 	switch {
 	case m == nil:
-	case m.Kind == Unknown:
+	case m.Kind == msg.Unknown:
 		r.set(version{state: unknown})
-	case m.Kind == Confirmed:
+	case m.Kind == msg.Confirmed:
 		r.set(version{m.Memo, confirmed})
 	default:
 		r.set(version{m.Memo, unconfirmed})
@@ -109,29 +110,29 @@ func (r *register) inherit(m *Recall) {
 }
 
 // bequeath returns what a TOKEN says about the memo.
-func (r *register) bequeath() *Recall {
+func (r *register) bequeath() *msg.Recall {
 	switch {
 	case r.state == unknown:
-		return &Recall{Kind: Unknown}
+		return &msg.Recall{Kind: msg.Unknown}
 	case r.state == unconfirmed:
-		return &Recall{Kind: Newest, Memo: r.value}
+		return &msg.Recall{Kind: msg.Newest, Memo: r.value}
 	case r.value.Number > 0:
-		return &Recall{Kind: Confirmed, Memo: r.value}
+		return &msg.Recall{Kind: msg.Confirmed, Memo: r.value}
 	}
 	return nil
 }
 
 // question returns what a RENEW says about the memo: all of it until a majority has it.
 // An unknown memo is asked for only if it is needed.
-func (r *register) question(needed bool) *Recall {
+func (r *register) question(needed bool) *msg.Recall {
 	switch {
 	case r.state == confirmed:
 	case r.state == unconfirmed && r.last == nil:
-		return &Recall{Kind: Found, Memo: r.value}
+		return &msg.Recall{Kind: msg.Found, Memo: r.value}
 	case r.state == unconfirmed:
-		return &Recall{Kind: Newest, Memo: r.value}
+		return &msg.Recall{Kind: msg.Newest, Memo: r.value}
 	case needed:
-		return &Recall{Kind: Unknown}
+		return &msg.Recall{Kind: msg.Unknown}
 	}
 	return nil
 }
@@ -158,8 +159,8 @@ func (r *register) propose(number algo.Token) {
 func (r *register) abandon() { r.reads, r.writes, r.draft = false, false, nil }
 
 // hear adds what a voter says about the memo.
-func (r *register) hear(from int, m *Recall, support []support) {
-	if m == nil || r.state == confirmed || r.state == unknown && m.Kind == Kept {
+func (r *register) hear(from int, m *msg.Recall, support []support) {
+	if m == nil || r.state == confirmed || r.state == unknown && m.Kind == msg.Kept {
 		return
 	}
 	r.said[from], support[from].vouched = *m, support[from].deadline
@@ -190,7 +191,7 @@ func (r *register) settle(support []support) {
 // learn finds the newest memo once so many voters that know theirs have answered that one
 // of them has every memo that was ever confirmed (rule 23).
 func (r *register) learn() {
-	knows := func(v int) bool { return r.said[v].Kind == Newest }
+	knows := func(v int) bool { return r.said[v].Kind == msg.Newest }
 	if !r.informed(knows) {
 		return
 	}
@@ -207,7 +208,7 @@ func (r *register) learn() {
 func (r *register) confirm(support []support) {
 	has := func(v int) bool {
 		s := &r.said[v]
-		return (s.Kind == Newest || s.Kind == Kept) && s.Number >= r.value.Number && support[v].vouched > r.now
+		return (s.Kind == msg.Newest || s.Kind == msg.Kept) && s.Number >= r.value.Number && support[v].vouched > r.now
 	}
 	switch {
 	case r.value.Number == 0 || r.voters.majority(has):
@@ -227,7 +228,7 @@ func (r *register) confirm(support []support) {
 // refused reports whether the memo cannot be confirmed because a voter refuses it, and those
 // that could take its place refuse it, too, or are out of reach (rule 27).
 func (r *register) refused() bool {
-	full := func(v int) bool { return r.said[v].Kind == Full }
+	full := func(v int) bool { return r.said[v].Kind == msg.Full }
 	lacks := func(v int) bool { return full(v) || !r.reaches(v) && r.needs(v) }
 	return r.state == unconfirmed && r.voters.count(full) > 0 && r.voters.inEveryMajority(lacks)
 }

@@ -27,18 +27,12 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
-
-// block is how many numbers a voter lends at a time (rule 1). An owner that has
-// used so many since its last renewal has to renew first. A term that ends by
-// the clock skips a block, and that takes a TTL, 100 ms at least: so numbers do not
-// outrun a wall clock in microseconds, from which a voter without a directory
-// starts (section 6).
-const block = 1 << 16
 
 // floorStep is by how much the floor on disk is raised beyond need: a raise
 // costs a sync, a restart costs what was left of it (section 6).
-const floorStep = 15 * block
+const floorStep = 15 * msg.Block
 
 // Process is one peer's part in all its locks. It implements algo.Process.
 //
@@ -135,7 +129,7 @@ func New(s algo.Setup) algo.Process {
 	if !s.Kept {
 		p.abstains = s.Now.Add(max(s.Bound, p.ttl+p.slack(p.ttl))) // rule 7
 		if s.Blank {
-			p.unknown = s.Floor + 1 + block // section 6
+			p.unknown = s.Floor + 1 + msg.Block // section 6
 		}
 	}
 	if s.Crashed {
@@ -197,22 +191,22 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 // receive handles a message of a known peer.
 func (p *Process) receive(from int, in algo.Input) {
 	switch m := in.Message.(type) {
-	case Newborn:
+	case msg.Newborn:
 		p.peers[from].newborn = m.To
 		p.begin()
-	case Adopted:
+	case msg.Adopted:
 		p.receiveAdopted(from, m)
-	case Farewell:
+	case msg.Farewell:
 		p.receiveFarewell(from, m)
-	case Fetch:
+	case msg.Fetch:
 		p.receiveFetch(from, m)
-	case Memos:
+	case msg.Memos:
 		p.receiveMemos(from, m)
-	case Probe:
+	case msg.Probe:
 		p.receiveProbe(from, m)
-	case RenewAll:
+	case msg.RenewAll:
 		p.receiveRenewAll(from, m)
-	case RenewedAll:
+	case msg.RenewedAll:
 		p.receiveRenewedAll(from, m)
 	default:
 		p.lock(in.Lock).step(in)

@@ -1,6 +1,9 @@
 package relay
 
-import "github.com/conchlock/conch/algo"
+import (
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
+)
 
 // support is what a voter has promised to the owner of a term.
 type support struct {
@@ -54,8 +57,8 @@ func (o *owner) renewAgain(i int) {
 // renewal returns what an owner asks the voters. Where it may ask about sharers, no earlier
 // owner of the term has given the same number: so a voter knows which question is the later
 // one (rule 32).
-func (o *owner) renewal() Renew {
-	m := Renew{Term: o.term, Number: o.number, Now: o.now, Memo: o.memo.question(o.needsMemo()), Gone: o.room.overdue()}
+func (o *owner) renewal() msg.Renew {
+	m := msg.Renew{Term: o.term, Number: o.number, Now: o.now, Memo: o.memo.question(o.needsMemo()), Gone: o.room.overdue()}
 	if !o.room.empty() {
 		m.Number = o.lastNumber()
 	}
@@ -65,7 +68,7 @@ func (o *owner) renewal() Renew {
 // receiveRenewed adds a voter's support. The deadline is the one that a
 // majority stands for, or the inherited one if later; the ceiling likewise
 // (rule 12).
-func (o *owner) receiveRenewed(from int, m Renewed) {
+func (o *owner) receiveRenewed(from int, m msg.Renewed) {
 	if !o.owns || m.Term != o.term || !o.voters.contains(from) {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // room is the owner's list of the sharers that may be inside (rules 28, 29 and 32). It
@@ -53,13 +54,13 @@ func (r *room) call(number algo.Token, wants algo.Share) bool {
 	if s == nil || s.called {
 		return false
 	}
-	m := Wait{Number: s.Number, Incarnation: s.Incarnation, Share: wants, Roll: r.roll}
+	m := msg.Wait{Number: s.Number, Incarnation: s.Incarnation, Share: wants, Roll: r.roll}
 	if to := r.index(s.Peer); r.mayCall(to, s.Incarnation) {
 		s.called = true
 		r.send(to, m, whyWait)
 		return true
 	}
-	s.called = !r.votes && r.tellVoters(algo.Output{Message: Call{Peer: s.Peer, Wait: m}, Why: whyWait})
+	s.called = !r.votes && r.tellVoters(algo.Output{Message: msg.Call{Peer: s.Peer, Wait: m}, Why: whyWait})
 	return s.called
 }
 
@@ -118,7 +119,7 @@ func (r *room) overdue() (list []algo.Token) {
 }
 
 // hear takes note of what a voter says about overdue sharers.
-func (r *room) hear(from int, m *Renewed) {
+func (r *room) hear(from int, m *msg.Renewed) {
 	for _, said := range m.Inside {
 		switch s := r.find(said.Number); {
 		case s == nil:

@@ -1,6 +1,9 @@
 package relay
 
-import "github.com/conchlock/conch/algo"
+import (
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
+)
 
 // This file has a hold's side of its bundle (rule 58). A hold has a seat, which is the member
 // that stands for it, or nil. While that member is just what the hold would ask, the hold does
@@ -8,7 +11,7 @@ import "github.com/conchlock/conch/algo"
 // voter that abstains keeps no STAY for later.
 
 // bundled reports whether a seat stands for a routine.
-func (s *scope) bundled(seat *Member, r Routine) bool {
+func (s *scope) bundled(seat *msg.Member, r msg.Routine) bool {
 	return seat != nil && seat.Routine == r && s.mayBundle()
 }
 
@@ -19,19 +22,19 @@ func (s *scope) mayBundle() bool {
 }
 
 // enlist returns the seat of a hold that has just asked for time by itself, or needs none yet.
-func (s *scope) enlist(seat *Member, r Routine) *Member {
+func (s *scope) enlist(seat *msg.Member, r msg.Routine) *msg.Member {
 	switch {
 	case s.bundled(seat, r):
 		return seat
-	case r == Routine{} || len(s.locks) < s.bundling.Locks || !s.mayBundle():
+	case r == msg.Routine{} || len(s.locks) < s.bundling.Locks || !s.mayBundle():
 		return nil
 	}
 	return s.joinBundle(s.name, r)
 }
 
 // confirmSeat reports whether a member still stands for a hold. If not, that hold loses its seat.
-func (l *lock) confirmSeat(m *Member) bool {
-	confirm := func(seat **Member, r Routine) bool {
+func (l *lock) confirmSeat(m *msg.Member) bool {
+	confirm := func(seat **msg.Member, r msg.Routine) bool {
 		if !l.bundled(m, r) {
 			*seat = nil
 		}
@@ -54,15 +57,15 @@ func (l *lock) confirmSeat(m *Member) bool {
 }
 
 // routine returns what an owner asks while its peer is inside.
-func (o *owner) routine() Routine {
+func (o *owner) routine() msg.Routine {
 	if !o.owns || !o.inside && len(o.stays.list) == 0 || o.needsMemo() {
-		return Routine{}
+		return msg.Routine{}
 	}
 	m := o.renewal()
 	if m.Memo != nil || len(m.Gone) > 0 {
-		return Routine{}
+		return msg.Routine{}
 	}
-	return Routine{Term: m.Term, Number: m.Number}
+	return msg.Routine{Term: m.Term, Number: m.Number}
 }
 
 func (o *owner) inBundle() bool { return o.seat != nil && o.bundled(o.seat, o.routine()) }
@@ -95,11 +98,11 @@ func (o *owner) prolong() bool {
 }
 
 // routine returns what a sharer asks while the token is elsewhere.
-func (h *stays) routine(s *stay) Routine {
+func (h *stays) routine(s *stay) msg.Routine {
 	if h.loopback.owner.owns {
-		return Routine{}
+		return msg.Routine{}
 	}
-	return Routine{Term: s.term, Number: s.number, Share: s.share}
+	return msg.Routine{Term: s.term, Number: s.number, Share: s.share}
 }
 
 // takeSeat enlists a sharer that has just asked, unless this peer's own voter has ended it.
@@ -110,16 +113,16 @@ func (h *stays) takeSeat(number algo.Token) {
 }
 
 // routine returns what a carrier asks once the hold has settled down.
-func (h *carried) routine() Routine {
+func (h *carried) routine() msg.Routine {
 	t := h.ticket
 	switch {
 	case h.phase != held || h.revoked || !h.voters.all(func(v int) bool { return h.hasChecked(v) || !h.reaches(v) }):
 	case t.Share.Whole() && !h.needsMemo() && h.memo.question(false) == nil:
-		return Routine{Term: t.Term, Number: h.number, Ticket: t}
+		return msg.Routine{Term: t.Term, Number: h.number, Ticket: t}
 	case !t.Share.Whole() && !h.hasTerm:
-		return Routine{Term: t.Term, Number: t.Number, Share: t.Share, Ticket: t}
+		return msg.Routine{Term: t.Term, Number: t.Number, Share: t.Share, Ticket: t}
 	}
-	return Routine{}
+	return msg.Routine{}
 }
 
 func (h *carried) inBundle() bool { return h.seat != nil && h.bundled(h.seat, h.routine()) }

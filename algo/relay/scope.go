@@ -1,6 +1,9 @@
 package relay
 
-import "github.com/conchlock/conch/algo"
+import (
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
+)
 
 // scope is what all parts of one lock have in common: the process, the queue, and the
 // means to send.
@@ -48,13 +51,13 @@ type receipt struct {
 }
 
 // lease turns an instant of this peer's clock into a lease for the sender.
-func (r receipt) lease(until algo.Instant) Lease {
-	return Lease{Asked: r.asked, Length: until.Sub(r.got)}
+func (r receipt) lease(until algo.Instant) msg.Lease {
+	return msg.Lease{Asked: r.asked, Length: until.Sub(r.got)}
 }
 
 // deadlineOf turns a lease into an instant of this peer's clock (section 2). It returns 0
 // for a lease that no honest peer grants.
-func (p *Process) deadlineOf(m Lease) algo.Instant {
+func (p *Process) deadlineOf(m msg.Lease) algo.Instant {
 	if m.Asked > p.now || m.Length < 0 || m.Length > 4*p.longest() {
 		return 0
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // All sharers of a lock are named in one message. So there are at most maxInside of them,
@@ -24,8 +25,8 @@ type sharer struct {
 }
 
 // report returns the sharer as a message names it.
-func (s *sharer) report(now algo.Instant) Sharer {
-	return Sharer{Number: s.Number, Peer: s.Peer, Incarnation: s.Incarnation, Share: s.Share, Left: max(0, s.Until.Sub(now))}
+func (s *sharer) report(now algo.Instant) msg.Sharer {
+	return msg.Sharer{Number: s.Number, Peer: s.Peer, Incarnation: s.Incarnation, Share: s.Share, Left: max(0, s.Until.Sub(now))}
 }
 
 // sharerList is a list of sharers, sorted by number.
@@ -64,7 +65,7 @@ func (l *sharerList) remove(number algo.Token) {
 // merge adds the sharers of a message. The time that they have left is counted from now,
 // by a clock that may be slow: so it ends late, but never early (rule 34). No lease is longer
 // than a TTL, so quick handoffs do not add these allowances up.
-func (l *sharerList) merge(p *Process, said ...Sharer) {
+func (l *sharerList) merge(p *Process, said ...msg.Sharer) {
 	for _, s := range said {
 		if p.hasDeparted(s.Peer, s.Incarnation, s.Number) { // rule 54
 			continue
@@ -76,7 +77,7 @@ func (l *sharerList) merge(p *Process, said ...Sharer) {
 }
 
 // report returns the list as a message carries it.
-func (l sharerList) report(now algo.Instant) (said []Sharer) {
+func (l sharerList) report(now algo.Instant) (said []msg.Sharer) {
 	for i := range l {
 		said = append(said, l[i].report(now))
 	}

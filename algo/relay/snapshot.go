@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // snapshot is one lock at all peers at one moment, with the messages in flight.
@@ -31,10 +32,10 @@ type site struct {
 // token is relay's token at a peer, or on its way there.
 type token struct {
 	at              site
-	term            Term
+	term            msg.Term
 	number, ceiling algo.Token
 	left            algo.Duration // not positive if nobody can rely on it
-	sharers         []Sharer
+	sharers         []msg.Sharer
 	travels         bool
 }
 
@@ -46,11 +47,11 @@ func (t *token) String() string {
 }
 
 // sharer returns what the token says about a sharer.
-func (t *token) sharer(number algo.Token) (Sharer, bool) {
-	if i := slices.IndexFunc(t.sharers, func(s Sharer) bool { return s.Number == number }); i >= 0 {
+func (t *token) sharer(number algo.Token) (msg.Sharer, bool) {
+	if i := slices.IndexFunc(t.sharers, func(s msg.Sharer) bool { return s.Number == number }); i >= 0 {
 		return t.sharers[i], true
 	}
-	return Sharer{}, false
+	return msg.Sharer{}, false
 }
 
 // focus turns the snapshot to a lock, and finds its tokens.
@@ -64,7 +65,7 @@ func (s *snapshot) focus(name string) {
 	}
 	for i := range s.messages {
 		f := &s.messages[i]
-		if m, ok := f.Message.(Token); ok && f.Lock == name {
+		if m, ok := f.Message.(msg.Token); ok && f.Lock == name {
 			p := s.site(f.To)
 			s.tokens = append(s.tokens, token{p, m.Term, m.Number, m.Ceiling, p.worth(m.Lease), m.Inside, true})
 		}
@@ -77,7 +78,7 @@ func (s *snapshot) site(i int) site {
 }
 
 // token returns the token of a term, or nil.
-func (s *snapshot) token(term Term) *token {
+func (s *snapshot) token(term msg.Term) *token {
 	for i := range s.tokens {
 		if s.tokens[i].term == term {
 			return &s.tokens[i]
@@ -98,7 +99,7 @@ func (s *snapshot) majority(is func(site) bool) bool {
 func (p site) until(t algo.Instant) algo.Duration { return t.Sub(p.now) }
 
 // worth returns the time that would be left of a lease if it arrived here now.
-func (p site) worth(m Lease) algo.Duration {
+func (p site) worth(m msg.Lease) algo.Duration {
 	if m.Asked > p.now {
 		return 0
 	}
@@ -109,7 +110,7 @@ func (p site) worth(m Lease) algo.Duration {
 func (p site) silent(d algo.Duration) bool { return d <= 0 || p.until(p.abstains) >= d }
 
 // bound reports whether the voter supports no other term for the time d.
-func (p site) bound(term Term, d algo.Duration) bool {
+func (p site) bound(term msg.Term, d algo.Duration) bool {
 	return p.silent(d) || p.lock != nil && p.lock.voter.vote.term == term && p.until(p.lock.voter.vote.expiry) >= d
 }
 
@@ -132,7 +133,7 @@ func (p site) denies(number algo.Token, d algo.Duration) bool {
 }
 
 // covers returns the highest number that the voter will not offer to another term.
-func (p site) covers(term Term) algo.Token {
+func (p site) covers(term msg.Term) algo.Token {
 	if p.lock == nil {
 		return max(p.unknown, p.folded)
 	}
@@ -153,7 +154,7 @@ func (p site) excused(t algo.Ticket) bool {
 }
 
 // asks reports whether the term is this peer's open request, and can still win.
-func (p site) asks(term Term) bool {
+func (p site) asks(term msg.Term) bool {
 	return p.lock != nil && p.lock.candidate.own == term && p.lock.candidate.won != term
 }
 

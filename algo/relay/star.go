@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // Peers without a vote, the guests, have lasting links only to the voters (rules 55 to 57).
@@ -53,9 +54,9 @@ func (p *Process) spares(to int, m algo.Message) bool {
 		return false
 	}
 	switch m := m.(type) {
-	case Request, Cancel, Release:
+	case msg.Request, msg.Cancel, msg.Release:
 		return true
-	case Check:
+	case msg.Check:
 		return m.Revoke
 	}
 	return false
@@ -108,17 +109,17 @@ func (p *Process) concerned(i int) []*lock {
 // receiveStar handles the messages of rules 56 and 57.
 func (l *lock) receiveStar(from int, m algo.Message) {
 	switch m := m.(type) {
-	case Next:
+	case msg.Next:
 		l.hearsay.add(from, m)
-	case Behind:
+	case msg.Behind:
 		l.candidate.receiveBehind(from, m)
-	case Took:
+	case msg.Took:
 		l.voter.receiveTook(from, m)
-	case Call:
+	case msg.Call:
 		l.voter.receiveCall(from, m)
-	case Cancel:
+	case msg.Cancel:
 		l.passCancel(from, m)
-	case Left, Stays:
+	case msg.Left, msg.Stays:
 		l.voter.passAnswer(from, m)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // Clone implements algo.Process.
@@ -104,7 +105,7 @@ func (p *Process) AppendState(dst []byte) []byte {
 
 // append encodes a lock.
 func (l *lock) append(e *encoder) {
-	l.parked.append(e)
+	e.member(l.parked)
 	l.queue.append(e)
 	l.hearsay.append(e)
 	l.voter.append(e)
@@ -143,7 +144,7 @@ func (h *carried) append(e *encoder) {
 		e.numbers(int64(h.checked[v]), int64(h.granted[v]), int64(h.support[v].ceiling), int64(h.support[v].deadline), int64(h.support[v].vouched))
 	}
 	h.memo.append(e)
-	h.seat.append(e)
+	e.member(h.seat)
 }
 
 func (q *queue) append(e *encoder) {
@@ -217,7 +218,7 @@ func (o *owner) append(e *encoder) {
 	}
 	o.room.append(e)
 	o.memo.append(e)
-	o.seat.append(e)
+	e.member(o.seat)
 	e.numbers(int64(o.joins))
 }
 
@@ -260,7 +261,7 @@ func (s *stay) append(e *encoder) {
 	for _, g := range s.granted {
 		e.numbers(int64(g))
 	}
-	s.seat.append(e)
+	e.member(s.seat)
 	e.flags(s.memo != nil, s.reads)
 	if s.memo != nil {
 		e.memo(*s.memo)
@@ -284,6 +285,17 @@ func (e *encoder) memo(m algo.Memo) {
 func (e *encoder) ticket(t algo.Ticket) {
 	e.stamp(t.Term)
 	e.numbers(int64(t.Number), int64(t.Share.Take), int64(t.Share.Of), int64(t.Key), int64(t.Move))
+}
+
+// member encodes a member of a bundle, which may be nil.
+func (e *encoder) member(m *msg.Member) {
+	if e.flags(m != nil); m == nil {
+		return
+	}
+	e.text(m.Lock)
+	e.stamp(m.Term)
+	e.ticket(m.Ticket)
+	e.numbers(int64(m.Serial), int64(m.Number), int64(m.Share.Take), int64(m.Share.Of))
 }
 
 func (e *encoder) text(s string) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // stays are this peer's holds that share the lock. They do not need the token (rule 30).
@@ -18,14 +19,14 @@ type stays struct {
 type stay struct {
 	number   algo.Token
 	share    algo.Share
-	term     Term // in which it entered, or which has extended it last
+	term     msg.Term // in which it entered, or which has extended it last
 	deadline algo.Instant
 	asked    algo.Instant   // when it last asked for more time
 	granted  []algo.Instant // by peer: until when that voter lets it stay
 	callers  []int          // the peers that want to know when it leaves; never changed, but replaced
 	memo     *algo.Memo     // nil until the memo is confirmed
 	reads    bool           // a Read waits
-	seat     *Member        // in a bundle, or nil
+	seat     *msg.Member    // in a bundle, or nil
 }
 
 // find returns the stay with that number, or nil.
@@ -39,7 +40,7 @@ func (h *stays) find(number algo.Token) *stay {
 }
 
 // add begins a stay whose first lease is that of a term.
-func (h *stays) add(number algo.Token, share algo.Share, term Term, deadline algo.Instant) {
+func (h *stays) add(number algo.Token, share algo.Share, term msg.Term, deadline algo.Instant) {
 	h.doubt = min(h.doubt, number-1) // A higher doubt is about another lock.
 	h.list = append(h.list, stay{
 		number: number, share: share, term: term, deadline: deadline,
@@ -68,7 +69,7 @@ func (h *stays) leave(number algo.Token) {
 	}
 	callers := s.callers
 	h.remove(number)
-	var m algo.Message = Left{Number: number}
+	var m algo.Message = msg.Left{Number: number}
 	h.send(h.me, m, whyLeft)
 	for _, to := range callers {
 		h.send(to, m, whyLeft)
@@ -107,7 +108,7 @@ func (h *stays) renew() bool {
 		}
 		s.asked = h.now
 		number := s.number
-		var m algo.Message = Stay{Term: s.term, Number: s.number, Share: s.share, Now: h.now}
+		var m algo.Message = msg.Stay{Term: s.term, Number: s.number, Share: s.share, Now: h.now}
 		for _, v := range h.voters {
 			if h.reaches(v) && !h.peers[v].forgets {
 				h.upkeep(v, m, whyStay)
@@ -125,7 +126,7 @@ func (h *stays) extend(s *stay, deadline algo.Instant) {
 }
 
 // receiveStayed adds a voter's word. What a majority grants counts.
-func (h *stays) receiveStayed(from int, m Stayed) {
+func (h *stays) receiveStayed(from int, m msg.Stayed) {
 	s := h.find(m.Number)
 	if s == nil || !h.voters.contains(from) {
 		return
@@ -142,7 +143,7 @@ func (h *stays) receiveStayed(from int, m Stayed) {
 }
 
 // receiveWait answers if the hold has ended, or when it does.
-func (h *stays) receiveWait(from int, m Wait) {
+func (h *stays) receiveWait(from int, m msg.Wait) {
 	switch s := h.find(m.Number); {
 	case s != nil:
 		if !slices.Contains(s.callers, from) {
@@ -150,14 +151,14 @@ func (h *stays) receiveWait(from int, m Wait) {
 		}
 		h.answerWait(from, m, s.share)
 	case h.hasLeft(m.Number, m.Incarnation):
-		h.send(from, Left{Number: m.Number}, whyLeft)
+		h.send(from, msg.Left{Number: m.Number}, whyLeft)
 	}
 }
 
 // answerWait says at once that a sharer is inside, if the asker takes the lock for one of another
 // number of parts (rule 36), or calls the roll (rule 53).
-func (s *scope) answerWait(from int, m Wait, share algo.Share) {
-	switch answer := (Stays{Number: m.Number, Share: share, Roll: m.Roll}); {
+func (s *scope) answerWait(from int, m msg.Wait, share algo.Share) {
+	switch answer := (msg.Stays{Number: m.Number, Share: share, Roll: m.Roll}); {
 	case !share.Agrees(m.Share):
 		s.send(from, answer, whyStays)
 	case m.Roll != 0:

@@ -4,46 +4,15 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
-
-// Check asks a voter whether a ticket is valid (rule 43), or tells it that it is void.
-type Check struct {
-	Ticket algo.Ticket
-	Revoke bool // The ticket is void.
-	Forced bool // The hold was ended by force. No other Revoke is answered.
-	Again  bool // A majority has confirmed the forced end, and is asked once more.
-}
-
-// Checked answers a CHECK. It also refuses a RENEW or STAY because of its ticket.
-type Checked struct {
-	Ticket  algo.Ticket // as it was shown
-	Verdict algo.Verdict
-	Highest algo.Token // the highest number that a carrier may use on the voter's word
-	Again   bool       // as in the CHECK
-}
-
-// Kind implements algo.Message.
-func (Check) Kind() string { return "check" }
-
-// Kind implements algo.Message.
-func (Checked) Kind() string { return "checked" }
-
-// AppendFields implements algo.Message. The key is a secret, and is left out.
-func (m Check) AppendFields(dst []algo.Field) []algo.Field {
-	return number(number(dst, "number", uint64(m.Ticket.Number)), "move", m.Ticket.Move)
-}
-
-// AppendFields implements algo.Message.
-func (m Checked) AppendFields(dst []algo.Field) []algo.Field {
-	return append(Check{Ticket: m.Ticket}.AppendFields(dst), algo.Field{Key: "ticket", Value: m.Verdict.String()})
-}
 
 // stubs is a voter's record of the tickets of one lock (rule 42).
 type stubs struct {
 	*scope
 	list []algo.Stub
 	// released is the latest RELEASE of a hold that has not moved, as long as its stub lasts.
-	released *Release
+	released *msg.Release
 	passBy   algo.Instant // It is passed on before this time, or not at all.
 }
 
@@ -109,12 +78,12 @@ func (s *stubs) admit(from int, t *algo.Ticket) bool {
 		return true
 	}
 	if verdict := s.judge(from, *t); refuses(verdict) {
-		s.upkeep(from, Checked{Ticket: *t, Verdict: verdict}, whyRefuses)
+		s.upkeep(from, msg.Checked{Ticket: *t, Verdict: verdict}, whyRefuses)
 		return false
 	}
 	if old := s.find(*t); old != nil && old.Move < t.Move && old.Carrier != s.names[from] {
 		// Until its next renewal, the last carrier would answer tries for a hold that may have ended.
-		s.upkeep(s.index(old.Carrier), Checked{Ticket: old.Ticket, Verdict: algo.Superseded}, whyRefuses)
+		s.upkeep(s.index(old.Carrier), msg.Checked{Ticket: old.Ticket, Verdict: algo.Superseded}, whyRefuses)
 	}
 	s.record(from, *t)
 	return true
@@ -134,7 +103,7 @@ func (s *stubs) release(from int, t *algo.Ticket) bool {
 }
 
 // keep notes a RELEASE for passOn. Copies do not count, or it would go round for ever.
-func (s *stubs) keep(m Release) {
+func (s *stubs) keep(m msg.Release) {
 	if m.Ticket.Move == 0 && (s.released == nil || m.Ticket.Number > s.released.Ticket.Number) {
 		s.released, s.passBy = &m, s.now.Add(s.ttl)
 	}
@@ -155,16 +124,16 @@ func (s *stubs) passOn(supports func(voter int) bool) {
 }
 
 // revoke voids a ticket. It confirms a forced end, and tells a later carrier of it (rule 45).
-func (s *stubs) revoke(from int, m Check) {
+func (s *stubs) revoke(from int, m msg.Check) {
 	stub := s.record(from, m.Ticket)
 	stub.Void, stub.Revoked = true, stub.Revoked || m.Forced
 	if !m.Forced {
 		return
 	}
 	if stub.Move > m.Ticket.Move {
-		s.upkeep(s.index(stub.Carrier), Checked{Ticket: stub.Ticket, Verdict: algo.Revoked}, whyRefuses)
+		s.upkeep(s.index(stub.Carrier), msg.Checked{Ticket: stub.Ticket, Verdict: algo.Revoked}, whyRefuses)
 	}
-	s.upkeep(from, Checked{Ticket: m.Ticket, Verdict: algo.Revoked, Again: m.Again}, whyChecked)
+	s.upkeep(from, msg.Checked{Ticket: m.Ticket, Verdict: algo.Revoked, Again: m.Again}, whyChecked)
 }
 
 func (s *stubs) expire() {
@@ -182,7 +151,7 @@ func (s *stubs) setAlarm(a *alarm) {
 
 // receiveCheck answers whether this voter still supports the hold of a ticket. The question
 // changes nothing, since the ticket may be made up (rule 43).
-func (v *voter) receiveCheck(from int, m Check) {
+func (v *voter) receiveCheck(from int, m msg.Check) {
 	t := m.Ticket
 	if m.Revoke && v.votes && !v.stopped { // After a Stop, the stub would not be kept.
 		if t.Share.Whole() && v.claim.term == t.Term {
@@ -200,7 +169,7 @@ func (v *voter) receiveCheck(from int, m Check) {
 	if t.Number < v.latest.number && v.latest.alone && verdict != algo.Revoked { // This peer has had the whole lock since.
 		verdict = algo.Void
 	}
-	v.upkeep(from, Checked{Ticket: t, Verdict: verdict, Highest: v.highest(t.Term)}, whyChecked)
+	v.upkeep(from, msg.Checked{Ticket: t, Verdict: verdict, Highest: v.highest(t.Term)}, whyChecked)
 }
 
 // supports reports whether a lease that this voter has granted to a hold is still running.
@@ -212,9 +181,9 @@ func (v *voter) supports(t algo.Ticket) bool {
 }
 
 // highest returns the highest number that a carrier of a term may use on this voter's word.
-func (v *voter) highest(term Term) algo.Token {
+func (v *voter) highest(term msg.Term) algo.Token {
 	if v.vote.term == term {
-		return max(v.unknown, v.base, usable(v.vote.ceiling))
+		return max(v.unknown, v.base, msg.Usable(v.vote.ceiling))
 	}
 	return max(v.unknown, v.base)
 }

@@ -4,41 +4,8 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
-
-// Try asks whether a request is kept waiting by a hold (rule 53).
-type Try struct {
-	Stamp algo.Stamp
-	Share algo.Share
-	Again bool         // The first TRY was not answered, so a link may be down.
-	Now   algo.Instant // the sender's clock
-}
-
-// Taken answers a TRY: a hold at Holder is in the way.
-type Taken struct {
-	Stamp  algo.Stamp
-	Holder algo.PeerName
-}
-
-// Kind implements algo.Message.
-func (Try) Kind() string { return "try" }
-
-// Kind implements algo.Message.
-func (Taken) Kind() string { return "taken" }
-
-// AppendFields implements algo.Message.
-func (m Try) AppendFields(dst []algo.Field) []algo.Field { return stamp(dst, "stamp", m.Stamp) }
-
-// AppendFields implements algo.Message.
-func (m Taken) AppendFields(dst []algo.Field) []algo.Field {
-	return append(stamp(dst, "stamp", m.Stamp), algo.Field{Key: "holder", Value: string(m.Holder)})
-}
-
-// Legacy implements algo.Extended.
-func (Try) Legacy() algo.Message { return nil }
-
-// Legacy implements algo.Extended.
-func (Taken) Legacy() algo.Message { return nil }
 
 const (
 	// tryRepeat is the time after which an unanswered TRY is sent again.
@@ -82,7 +49,7 @@ func (t *tries) begin() {
 func (t *tries) ask(again bool) {
 	c := &t.lock.candidate
 	t.stamp, t.due = c.own, t.now.Add(tryRepeat)
-	var m algo.Message = Try{Stamp: t.stamp, Share: c.wants, Again: again, Now: t.now}
+	var m algo.Message = msg.Try{Stamp: t.stamp, Share: c.wants, Again: again, Now: t.now}
 	for i := range t.names {
 		if c.tells(i) {
 			t.tell(i, m, whyTries)
@@ -116,7 +83,7 @@ func (t *tries) dropOld(i int) {
 
 // receiveTry keeps a TRY until it can be answered. A voter passes one that is repeated on to the
 // other voters: the token may be with one that the asker does not reach.
-func (t *tries) receiveTry(from int, m Try) {
+func (t *tries) receiveTry(from int, m msg.Try) {
 	x := try{stamp: m.Stamp, share: m.Share, via: t.names[from], receipt: receipt{asked: m.Now, got: t.now}}
 	if k := slices.IndexFunc(t.list, func(old try) bool { return old.stamp == x.stamp && old.via == x.via }); k >= 0 {
 		x.called = t.list[k].called
@@ -140,11 +107,11 @@ func (t *tries) mayPassOn(x *try) bool {
 }
 
 func (t *tries) passOn(to int, x *try) {
-	t.tell(to, Try{Stamp: x.stamp, Share: x.share, Now: t.now}, whyPassesTry)
+	t.tell(to, msg.Try{Stamp: x.stamp, Share: x.share, Now: t.now}, whyPassesTry)
 }
 
 // receiveTaken ends this peer's try, or passes the answer on to the peer that has asked.
-func (t *tries) receiveTaken(m Taken) {
+func (t *tries) receiveTaken(m msg.Taken) {
 	if m.Stamp.Peer != t.self {
 		t.tell(t.index(m.Stamp.Peer), m, whyPassesTaken)
 	} else if m.Stamp == t.lock.candidate.own {
@@ -154,7 +121,7 @@ func (t *tries) receiveTaken(m Taken) {
 }
 
 // receiveStays notes that a sharer has answered the latest roll call.
-func (t *tries) receiveStays(m Stays) {
+func (t *tries) receiveStays(m msg.Stays) {
 	if m.Roll != 0 && m.Roll == t.lock.owner.room.roll && !slices.Contains(t.inside, m.Number) {
 		t.inside = append(slices.Clip(t.inside), m.Number)
 	}
@@ -199,7 +166,7 @@ func (t *tries) act() bool {
 func (t *tries) answer(k int, holder algo.PeerName) bool {
 	x := t.list[k]
 	t.list = slices.Delete(t.list, k, k+1)
-	t.tell(t.index(x.via), Taken{Stamp: x.stamp, Holder: holder}, whyTaken)
+	t.tell(t.index(x.via), msg.Taken{Stamp: x.stamp, Holder: holder}, whyTaken)
 	return true
 }
 
@@ -274,10 +241,3 @@ func (t *tries) append(e *encoder) {
 		e.numbers(int64(number))
 	}
 }
-
-var (
-	whyTries       = algo.Reason{Text: "a caller does not want to wait, and asks whether the lock is taken"}
-	whyPassesTry   = algo.Reason{Text: "passes a try on to a peer that may have the token"}
-	whyTaken       = algo.Reason{Text: "knows of a hold that keeps this request waiting"}
-	whyPassesTaken = algo.Reason{Text: "passes the answer on to the peer that tries"}
-)

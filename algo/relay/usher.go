@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // This file is a voter's part in rules 56 and 57. It hears all requests and reaches all peers,
@@ -34,7 +35,7 @@ func (v *voter) usher() {
 		if before != w.peer && w.told != before+1 && v.isGuest(before) {
 			w.told = before + 1
 			v.post(before, algo.Output{
-				Message: Next{Request: w.message(), Now: v.now}, Upkeep: w.since != w.got, Why: algo.Reason{Text: whyNext, About: w.stamp},
+				Message: msg.Next{Request: w.message(), Now: v.now}, Upkeep: w.since != w.got, Why: algo.Reason{Text: whyNext, About: w.stamp},
 			})
 		}
 		before = w.peer
@@ -52,7 +53,7 @@ func (v *voter) greet(from int) {
 	earlier := func(o request) bool { return o.stamp != v.vote.term && v.now.Sub(o.since) >= v.ttl/256 }
 	if slices.ContainsFunc(v.queue.waiting[k+1:], earlier) {
 		w.early = true
-		v.upkeep(from, Behind{Stamp: w.stamp}, whyBehind)
+		v.upkeep(from, msg.Behind{Stamp: w.stamp}, whyBehind)
 	}
 }
 
@@ -80,7 +81,7 @@ func (p *Process) Involved(lock string) (list []algo.PeerName) {
 
 // receiveTook notes where the token is. Reports of successive owners may overtake each other, so
 // the number decides. The sender's own request is forgotten, as by a peer that passes the token on.
-func (v *voter) receiveTook(from int, m Took) {
+func (v *voter) receiveTook(from int, m msg.Took) {
 	v.queue.serve(m.Served...)
 	v.queue.remove(from)
 	if v.vote.term == m.Term && m.Number > v.vote.took {
@@ -90,7 +91,7 @@ func (v *voter) receiveTook(from int, m Took) {
 
 // passCancel lets a CANCEL follow its request: from the voter to a guest, which takes the request
 // for ended.
-func (l *lock) passCancel(from int, m Cancel) {
+func (l *lock) passCancel(from int, m msg.Cancel) {
 	switch w := l.queue.of(from); {
 	case w.stamp == m.Stamp && l.isGuest(w.told-1):
 		l.upkeep(w.told-1, m, whyForward)
@@ -101,9 +102,9 @@ func (l *lock) passCancel(from int, m Cancel) {
 
 // receiveCall passes a WAIT on to the incarnation whose hold it is about, and to no other. It answers
 // for one that has said FAREWELL.
-func (v *voter) receiveCall(from int, m Call) {
+func (v *voter) receiveCall(from int, m msg.Call) {
 	if v.hasDeparted(m.Peer, m.Wait.Incarnation, m.Wait.Number) {
-		v.send(from, Left{Number: m.Wait.Number}, whyForward)
+		v.send(from, msg.Left{Number: m.Wait.Number}, whyForward)
 	} else if to := v.index(m.Peer); v.mayCall(to, m.Wait.Incarnation) {
 		v.send(to, m.Wait, whyForward)
 	}

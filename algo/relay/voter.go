@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // voter is this peer's part in lending terms (rules 1 to 7).
@@ -20,20 +21,20 @@ type voter struct {
 // entry is an entry with a token. Its number was confirmed by a majority, so all numbers
 // of later terms are higher (section 6).
 type entry struct {
-	term   Term
+	term   msg.Term
 	number algo.Token
 	alone  bool // it took the whole lock
 }
 
 // after says that it came after a term in which number was the last one used.
-func (e entry) after(term Term, number algo.Token) bool {
+func (e entry) after(term msg.Term, number algo.Token) bool {
 	return e.term != term && number < e.number
 }
 
 // vote is support for one term at a time. It is live until expiry, and removed
 // at the first look at the clock after that.
 type vote struct {
-	term     Term // zero: no vote
+	term     msg.Term // zero: no vote
 	ballot   uint64
 	ceiling  algo.Token
 	expiry   algo.Instant
@@ -46,7 +47,7 @@ type vote struct {
 
 // claim is a renewal that has to wait for another term's vote to end.
 type claim struct {
-	term   Term // zero: none
+	term   msg.Term // zero: none
 	number algo.Token
 	move   uint64
 	from   int
@@ -79,7 +80,7 @@ func (v *voter) elect() bool {
 	case !v.claim.term.IsZero(): // rule 4: before anybody's request
 		c := v.claim
 		v.claim = claim{}
-		v.renewVote(c, Renew{}) // its owner repeats what it says of the memo and of sharers
+		v.renewVote(c, msg.Renew{}) // its owner repeats what it says of the memo and of sharers
 		return true
 	case v.now < v.joins: // rule V6
 	case first >= 0 && !v.ledger.keepsOut(first):
@@ -94,14 +95,14 @@ func (v *voter) voteFor(i int) {
 	v.base = max(v.base, v.unknown)
 	v.base = max(v.base, v.least) // rule 49
 	v.ballot++
-	v.vote = vote{term: v.queue.of(i).stamp, ballot: v.ballot, ceiling: v.base + 1 + block, expiry: v.now.Add(v.ttl), owner: i}
+	v.vote = vote{term: v.queue.of(i).stamp, ballot: v.ballot, ceiling: v.base + 1 + msg.Block, expiry: v.now.Add(v.ttl), owner: i}
 	v.promise(v.vote.ceiling)
 	v.send(i, v.message(i), whyVote)
 }
 
 // message returns the VOTE for the request of peer i.
-func (v *voter) message(i int) Vote {
-	return Vote{
+func (v *voter) message(i int) msg.Vote {
+	return msg.Vote{
 		Term: v.vote.term, Ballot: v.vote.ballot, Offer: v.base + 1, Ceiling: v.vote.ceiling,
 		Lease: v.queue.of(i).lease(v.vote.expiry), Memo: v.recall(), Inside: v.ledger.report(v.now),
 	}
@@ -110,7 +111,7 @@ func (v *voter) message(i int) Vote {
 // receiveRequest queues a request, and repeats a vote whose candidate asks again (rule 3).
 // A lease counts from the request, and the one that the vote answered may have been on its
 // way for long. A vote that was asked back is not repeated, since it may have been yielded.
-func (v *voter) receiveRequest(from int, m Request) {
+func (v *voter) receiveRequest(from int, m msg.Request) {
 	if v.queue.add(from, m) && v.vote.term == m.Stamp && !v.vote.inquired && !v.vote.renewed {
 		v.upkeep(from, v.message(from), whyVoteAgain)
 	}
@@ -124,7 +125,7 @@ func (v *voter) inquire(first int) bool {
 		return false
 	}
 	v.vote.inquired = true
-	v.send(v.index(v.vote.term.Peer), Inquire{Term: v.vote.term, Ballot: v.vote.ballot}, whyInquire)
+	v.send(v.index(v.vote.term.Peer), msg.Inquire{Term: v.vote.term, Ballot: v.vote.ballot}, whyInquire)
 	return true
 }
 
@@ -133,21 +134,21 @@ func (v *voter) inquire(first int) bool {
 func (v *voter) inquireAgain(i int) {
 	if t := v.vote.term; t.Peer == v.names[i] && t.Incarnation == v.peers[i].incarnation && !v.vote.renewed {
 		v.vote.inquired = true
-		v.upkeep(i, Inquire{Term: t, Ballot: v.vote.ballot}, whyInquireAgain)
+		v.upkeep(i, msg.Inquire{Term: t, Ballot: v.vote.ballot}, whyInquireAgain)
 	}
 }
 
 // receiveYield ends the vote of exactly that term and ballot: a late one must
 // not end the next vote for the same request (rule 3). It ends no vote that has been
 // renewed, since a later owner of the term counts on that renewal.
-func (v *voter) receiveYield(from int, m Yield) {
+func (v *voter) receiveYield(from int, m msg.Yield) {
 	if m.Term.Peer == v.names[from] && m.Term == v.vote.term && m.Ballot == v.vote.ballot && !v.vote.renewed {
 		v.vote = vote{}
 	}
 }
 
 // receiveCancel ends the support for a request that has ended without winning (rule 3).
-func (v *voter) receiveCancel(from int, m Cancel) {
+func (v *voter) receiveCancel(from int, m msg.Cancel) {
 	if m.Stamp.Peer == v.names[from] {
 		v.queue.serve(m.Stamp)
 		v.endVote(m.Stamp)
@@ -157,7 +158,7 @@ func (v *voter) receiveCancel(from int, m Cancel) {
 // receiveRelease takes note that a term has ended (rule 5). A later carrier than the sender
 // may have used higher numbers. The vote itself remembers that, since late RENEWs without
 // the ticket can make it outlast the stub (rule 45).
-func (v *voter) receiveRelease(from int, m Release) {
+func (v *voter) receiveRelease(from int, m msg.Release) {
 	unreached := m.Unreached
 	m.Unreached = nil
 	v.passRelease(m, unreached)
@@ -170,20 +171,12 @@ func (v *voter) receiveRelease(from int, m Release) {
 		v.queue.serve(m.Term) // A carrier has not seen the token, which listed that request as served.
 		v.stubs.keep(m)
 	}
-	if v.stubs.release(from, m.Ticket) && (v.vote.term != m.Term || moveOf(m.Ticket) >= v.vote.move) {
+	if v.stubs.release(from, m.Ticket) && (v.vote.term != m.Term || msg.MoveOf(m.Ticket) >= v.vote.move) {
 		v.endVote(m.Term)
 	}
 }
 
-// moveOf returns the move of a ticket, or 0 if there is none.
-func moveOf(t *algo.Ticket) uint64 {
-	if t == nil {
-		return 0
-	}
-	return t.Move
-}
-
-func (v *voter) endVote(term Term) {
+func (v *voter) endVote(term msg.Term) {
 	if v.vote.term == term {
 		v.vote = vote{}
 	}
@@ -194,13 +187,13 @@ func (v *voter) endVote(term Term) {
 
 // receiveRenew supports a term for longer, or remembers that it should (rule 4). An
 // owner whose clock stood still with its machine is told that its term is over.
-func (v *voter) receiveRenew(from int, m Renew) {
-	c := claim{term: m.Term, number: m.Number, move: moveOf(m.Ticket), from: from, receipt: receipt{asked: m.Now, got: v.now}}
+func (v *voter) receiveRenew(from int, m msg.Renew) {
+	c := claim{term: m.Term, number: m.Number, move: msg.MoveOf(m.Ticket), from: from, receipt: receipt{asked: m.Now, got: v.now}}
 	switch {
 	case !v.votes || v.stopped:
 	case !v.stubs.admit(from, m.Ticket):
 	case v.latest.after(m.Term, m.Number):
-		v.upkeep(from, Renewed{Term: m.Term, Lease: Lease{Asked: m.Now}, Now: v.now}, whyOver)
+		v.upkeep(from, msg.Renewed{Term: m.Term, Lease: msg.Lease{Asked: m.Now}, Now: v.now}, whyOver)
 	case v.grants() && (v.vote.term.IsZero() || v.vote.term == m.Term): // rules 4 and 7
 		if !v.trusts(from, m) {
 			m.Memo = nil
@@ -212,17 +205,17 @@ func (v *voter) receiveRenew(from int, m Renew) {
 }
 
 // renewVote accepts a renewal, even below base (rule 4).
-func (v *voter) renewVote(c claim, m Renew) {
+func (v *voter) renewVote(c claim, m msg.Renew) {
 	if v.vote.term != c.term {
 		v.ballot++
 		v.vote = vote{term: c.term, ballot: v.ballot}
 	}
 	v.vote.expiry = max(v.vote.expiry, v.now.Add(v.ttl)) // rule V7
-	v.vote.ceiling = max(v.vote.ceiling, c.number+block)
+	v.vote.ceiling = max(v.vote.ceiling, c.number+msg.Block)
 	v.vote.renewed, v.vote.owner = true, c.from
 	v.vote.move = max(v.vote.move, c.move)
 	v.promise(v.vote.ceiling)
-	v.upkeep(c.from, Renewed{
+	v.upkeep(c.from, msg.Renewed{
 		Term: c.term, Ceiling: v.vote.ceiling, Lease: c.lease(v.now.Add(v.ttl)), Eldest: v.eldest(c.from), Now: v.now,
 		Memo: v.store(m.Memo), Inside: v.ledger.answer(v.vote.ballot, c.number, m.Gone),
 	}, whyRenewed)
@@ -239,7 +232,7 @@ func (v *voter) eldest(owner int) algo.Stamp {
 
 // receiveStay lets a sharer stay for longer (rule 30). A sharer whose clock stood still
 // with its machine is told that its hold is over.
-func (v *voter) receiveStay(from int, m Stay) {
+func (v *voter) receiveStay(from int, m msg.Stay) {
 	switch {
 	case !v.grants(): // rule 33
 		if v.votes && len(v.ledger.sharerList) < maxKnown {
@@ -250,7 +243,7 @@ func (v *voter) receiveStay(from int, m Stay) {
 		}
 	case !v.stubs.admit(from, m.Ticket):
 	case v.latest.alone && m.Number < v.latest.number:
-		v.upkeep(from, Stayed{Number: m.Number, Lease: Lease{Asked: m.Now}}, whyOver)
+		v.upkeep(from, msg.Stayed{Number: m.Number, Lease: msg.Lease{Asked: m.Now}}, whyOver)
 	default:
 		v.ledger.grant(from, m, &v.vote)
 	}
