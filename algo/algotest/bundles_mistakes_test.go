@@ -47,14 +47,14 @@ var bundleMistakes = []mistake{
 	{
 		what: "b7 a voter answers for a parked lock without extending its vote",
 		in:   "relay/voter.repeat",
-		old:  "v.vote.expiry = max(v.vote.expiry, v.now.Add(v.ttl))",
+		old:  "v.vote.expiry = max(v.vote.expiry, v.site.Now.Add(v.site.TTL))",
 		new:  "",
 		by:   "bundles unit",
 	},
 	{
 		what: "b8 a late answer revives a parked hold",
 		in:   "relay/Process.hear",
-		old:  "case end <= p.now:",
+		old:  "case end <= p.site.Now:",
 		new:  "case false:",
 		by:   "unit",
 	},

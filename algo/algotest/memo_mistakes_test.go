@@ -20,14 +20,14 @@ var memoMistakes = []mistake{
 		what: "m59 a voter answers for a memo while it votes for another term",
 		in:   "relay/voter.receiveRenew",
 		old:  "v.claim = c\n",
-		new:  "v.claim = c\nif m.Memo != nil {\nv.store(m.Memo)\nv.upkeep(from, msg.Renewed{Term: m.Term, Ceiling: 1, Lease: msg.Lease{Asked: m.Now}, Now: v.now, Memo: &msg.Recall{Kind: msg.Kept, Memo: m.Memo.Memo}}, whyRenewed)\n}\n",
+		new:  "v.claim = c\nif m.Memo != nil {\nv.store(m.Memo)\nv.site.Upkeep(from, msg.Renewed{Term: m.Term, Ceiling: 1, Lease: msg.Lease{Asked: m.Now}, Now: v.site.Now, Memo: &msg.Recall{Kind: msg.Kept, Memo: m.Memo.Memo}}, whyRenewed)\n}\n",
 		by:   "scenario", stories: "relay-memos",
 	},
 	{
 		what: "m60 a memo is forgotten with its lock",
 		in:   "relay/Process.forget",
-		old:  "\tdelete(p.locks, l.name)\n",
-		new:  "\tdelete(p.locks, l.name)\n\tp.memos.list = nil\n",
+		old:  "\tdelete(p.locks, l.site.Name)\n",
+		new:  "\tdelete(p.locks, l.site.Name)\n\tp.memos.list = nil\n",
 		by:   "memos",
 	},
 	{
@@ -50,8 +50,8 @@ var memoMistakes = []mistake{
 	{
 		what: "m63 a memo is shown before a majority has it",
 		in:   "relay/register.confirm",
-		old:  "r.voters.majority(has):",
-		new:  "r.voters.majority(has) || !r.writes:",
+		old:  "r.site.Voters.Majority(has):",
+		new:  "r.site.Voters.Majority(has) || !r.writes:",
 		by:   "memos",
 	},
 	{
@@ -88,14 +88,14 @@ var memoMistakes = []mistake{
 	{
 		what: "m68 what an older version does not say is taken for: there is none",
 		in:   "relay/Process.heard",
-		old:  "if m == nil && p.peers[from].forgets {",
+		old:  "if m == nil && p.site.Peers[from].Forgets {",
 		new:  "if false {",
 		by:   "memos",
 	},
 	{
 		what:    "m69 a voter that has lost its disk asks while it abstains",
 		in:      "relay/Process.fetch",
-		old:     " || p.ends || p.now < p.abstains {",
+		old:     " || p.ends || p.site.Now < p.abstains {",
 		new:     " || p.ends {",
 		stories: "relay-memos",
 		by:      "scenario",
@@ -103,14 +103,14 @@ var memoMistakes = []mistake{
 	{
 		what: "m70 the first answer makes up for a lost disk",
 		in:   "relay/Process.fetch",
-		old:  "enough := p.informed(",
-		new:  "enough := 0 < p.voters.count(",
+		old:  "enough := p.site.Informed(",
+		new:  "enough := 0 < p.site.Voters.Count(",
 		by:   "memos",
 	},
 	{
 		what: "m71 votes that have ended are read",
 		in:   "relay/register.recover",
-		old:  "return b.deadline > r.now",
+		old:  "return b.deadline > r.site.Now",
 		new:  "return b.deadline != 0",
 		by:   "scenario", stories: "relay-memos",
 	},
@@ -124,8 +124,8 @@ var memoMistakes = []mistake{
 	{
 		what: "m73 fewer voters than it takes are asked for the newest memo",
 		in:   "relay/register.learn",
-		old:  "!r.informed(knows)",
-		new:  "r.voters.count(knows) == 0",
+		old:  "!r.site.Informed(knows)",
+		new:  "r.site.Voters.Count(knows) == 0",
 		by:   "memos",
 	},
 	{
@@ -155,29 +155,29 @@ var memoMistakes = []mistake{
 	{
 		what: "an owner does not skip to the least number",
 		in:   "relay/owner.act",
-		old:  "o.number = max(o.number, o.least)",
+		old:  "o.number = max(o.number, o.site.Least)",
 		new:  "",
 		by:   "removed",
 	},
 	{
 		what: "a majority is enough for DROP",
 		in:   "relay/owner.hearKept",
-		old:  "!o.voters.all(has)",
-		new:  "!o.voters.majority(has)",
+		old:  "!o.site.Voters.All(has)",
+		new:  "!o.site.Voters.Majority(has)",
 		by:   "removed unit",
 	},
 	{
 		what: "a word counts for DROP after its support has ended",
 		in:   "relay/owner.hearKept",
-		old:  " && o.support[v].vouched > o.now",
+		old:  " && o.support[v].vouched > o.site.Now",
 		new:  "",
 		by:   "unit",
 	},
 	{
 		what: "a voter erases at once",
 		in:   "relay/voter.receiveDrop",
-		old:  "v.now.Add(v.longest() + v.slack(v.longest()))",
-		new:  "v.now",
+		old:  "v.site.Now.Add(v.site.Longest() + v.site.Slack(v.site.Longest()))",
+		new:  "v.site.Now",
 		by:   "unit",
 	},
 	{
@@ -211,8 +211,8 @@ var memoMistakes = []mistake{
 	{
 		what: "any echo will do",
 		in:   "relay/Process.receiveProbe",
-		old:  "p.peers[from].probed = m.Round",
-		new:  "p.peers[from].probed = p.round",
+		old:  "p.sources[from].probed = m.Round",
+		new:  "p.sources[from].probed = p.round",
 		by:   "unit",
 	},
 	{
@@ -225,8 +225,8 @@ var memoMistakes = []mistake{
 	{
 		what: "a voter's word about the memo outlasts its disk",
 		in:   "relay/register.confirm",
-		old:  "support[v].vouched > r.now",
-		new:  "support[v].deadline > r.now",
+		old:  "support[v].vouched > r.site.Now",
+		new:  "support[v].deadline > r.site.Now",
 		by:   "unit",
 	},
 }

@@ -12,8 +12,8 @@ var moveMistakes = []mistake{
 	{
 		what: "t2 a ticket is issued before a majority knows it",
 		in:   "relay/carried.extend",
-		old:  "deadline <= h.now || h.revoked",
-		new:  "deadline <= h.now && h.phase != issuing || h.revoked",
+		old:  "deadline <= h.site.Now || h.revoked",
+		new:  "deadline <= h.site.Now && h.phase != issuing || h.revoked",
 		by:   "script",
 	},
 	{
@@ -54,8 +54,8 @@ var moveMistakes = []mistake{
 	{
 		what: "t8 a stub ends before the lease",
 		in:   "relay/stubs.record",
-		old:  "s.now.Add(2*s.longest())",
-		new:  "s.now.Add(s.ttl / 4)",
+		old:  "s.site.Now.Add(2*s.site.Longest())",
+		new:  "s.site.Now.Add(s.site.TTL / 4)",
 		by:   "moves",
 	},
 	{
@@ -82,7 +82,7 @@ var moveMistakes = []mistake{
 	{
 		what: "t12 one answer to CHECK is enough",
 		in:   "relay/carried.vouched",
-		old:  "!h.voters.majority(h.hasChecked)",
+		old:  "!h.site.Voters.Majority(h.hasChecked)",
 		new:  "false",
 		by:   "script",
 	},
@@ -145,8 +145,8 @@ var moveMistakes = []mistake{
 	{
 		what: "t21 a carrier renews too seldom",
 		in:   "relay/carried.ask",
-		old:  "h.due = h.now.Add(h.retry())",
-		new:  "h.due = h.now.Add(h.ttl)",
+		old:  "h.due = h.site.Now.Add(h.site.Retry())",
+		new:  "h.due = h.site.Now.Add(h.site.TTL)",
 		by:   "script",
 	},
 	{
@@ -180,14 +180,14 @@ var moveMistakes = []mistake{
 	{
 		what: "t26 a forced end is not told to the voters",
 		in:   "relay/voter.receiveCheck",
-		old:  "m.Revoke && v.votes",
+		old:  "m.Revoke && v.site.Votes",
 		new:  "false",
 		by:   "moves",
 	},
 	{
 		what: "t27 a downgrade ends the term before a majority lets the hold stay",
 		in:   "relay/carried.downgraded",
-		old:  "h.staysUntil() <= h.now",
+		old:  "h.staysUntil() <= h.site.Now",
 		new:  "false",
 		by:   "moves",
 	},
@@ -229,7 +229,7 @@ var moveMistakes = []mistake{
 	{
 		what: "t33 a carrier that has stopped is newborn",
 		in:   "relay/Process.Outlived",
-		old:  "return p.now < p.outlived",
+		old:  "return p.site.Now < p.outlived",
 		new:  "return false",
 		by:   "script",
 	},

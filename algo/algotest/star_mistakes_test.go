@@ -12,7 +12,7 @@ var starMistakes = []mistake{
 	{
 		what: "g2 the token goes to another incarnation than the one whose clock was passed on",
 		in:   "relay/hearsay.route",
-		old:  " && h.peers[i].incarnation == e.stamp.Incarnation",
+		old:  " && h.site.Peers[i].Incarnation == e.stamp.Incarnation",
 		new:  "",
 		by:   "unit",
 	},

@@ -5,8 +5,8 @@ var tryMistakes = []mistake{
 	{
 		what: "y1 a sharer that may have left counts as inside",
 		in:   "relay/tries.fills",
-		old:  "sure.fits(t.lock.candidate.wants) {\n\t\treturn \"\"\n\t}\n\treturn sure.sharerList[0].Peer",
-		new:  "sure.scope != nil {\n\t\treturn \"\"\n\t}\n\treturn t.self",
+		old:  "sure.fits(t.lock.candidate.wants) {\n\t\treturn \"\"\n\t}\n\treturn sure.Sharers[0].Peer",
+		new:  "sure.scope != nil {\n\t\treturn \"\"\n\t}\n\treturn t.site.Self",
 		by:   "tries",
 	},
 	{
@@ -19,20 +19,20 @@ var tryMistakes = []mistake{
 	{
 		what: "y3 a voter does not take over the sharers of a RELEASE",
 		in:   "relay/voter.receiveRelease",
-		old:  "v.ledger.merge(v.Process, m.Inside...)",
+		old:  "v.ledger.Merge(v.site.Site, m.Inside...)",
 		new:  "",
 		by:   "script",
 	},
 	{
 		what: "y4 FAREWELL counts for sharers that were let go",
-		in:   "relay/Process.hasDeparted",
+		in:   "relay/internal/site/Site.HasDeparted",
 		old:  " && number > d.doubt",
 		new:  "",
 		by:   "script",
 	},
 	{
 		what: "y5 FAREWELL counts for an earlier incarnation",
-		in:   "relay/Process.hasDeparted",
+		in:   "relay/internal/site/Site.HasDeparted",
 		old:  "d.Life == msg.Life{Peer: peer, Incarnation: incarnation}",
 		new:  "d.Peer == peer",
 		by:   "script",
@@ -40,7 +40,7 @@ var tryMistakes = []mistake{
 	{
 		what: "y6 a free voter ignores the sharers of a RELEASE",
 		in:   "relay/voter.receiveRelease",
-		old:  " || v.votes && v.vote.term.IsZero() {",
+		old:  " || v.site.Votes && v.vote.term.IsZero() {",
 		new:  " {",
 		by:   "keeps",
 	},

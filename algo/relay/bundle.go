@@ -8,6 +8,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // A bundle renews many long holds with one message to each voter (rules 58 to 60). That is
@@ -64,10 +65,10 @@ type bundleCopy struct {
 
 // period returns the time between two rounds that a member needs (rule 59).
 func (p *Process) period(m *msg.Member) algo.Duration {
-	if m.Ticket != (algo.Ticket{}) || p.changing() {
-		return p.retry() // Its program expects that (rule 44), or a new voter may not know it yet (rule V6).
+	if m.Ticket != (algo.Ticket{}) || p.site.Changing() {
+		return p.site.Retry() // Its program expects that (rule 44), or a new voter may not know it yet (rule V6).
 	}
-	return p.ttl / 3
+	return p.site.TTL / 3
 }
 
 // joinBundle adds a member to the first bundle that has room. It returns nil if there is none.
@@ -81,7 +82,7 @@ func (p *Process) joinBundle(lock string, r msg.Routine) *msg.Member {
 	}
 	p.serial++
 	b, m := &p.bundles[i], &msg.Member{Serial: p.serial, Lock: lock, Routine: r}
-	b.members, b.version, b.due = append(b.members, slot{Member: m}), p.serial, min(b.due, p.now.Add(p.period(m)))
+	b.members, b.version, b.due = append(b.members, slot{Member: m}), p.serial, min(b.due, p.site.Now.Add(p.period(m)))
 	return m
 }
 
@@ -90,7 +91,7 @@ func (p *Process) joinBundle(lock string, r msg.Routine) *msg.Member {
 func (p *Process) hastenBundles() {
 	for i := range p.bundles {
 		if b := &p.bundles[i]; len(b.members) > 0 {
-			b.due = min(b.due, p.now)
+			b.due = min(b.due, p.site.Now)
 		}
 	}
 }
@@ -108,7 +109,7 @@ func (p *Process) nextRound() algo.Instant {
 func (p *Process) renewBundles() {
 	p.sweep()
 	for i := range p.bundles {
-		if p.bundles[i].due <= p.now {
+		if p.bundles[i].due <= p.site.Now {
 			p.renewBundle(i)
 		}
 	}
@@ -123,13 +124,13 @@ func (p *Process) renewBundle(i int) {
 	}
 	last := p.bundles[i].asked
 	gone := p.prune(&p.bundles[i])
-	for _, v := range p.voters {
-		if v != p.me && p.reaches(v) && !p.peers[v].legacy {
+	for _, v := range p.site.Voters {
+		if v != p.site.Me && p.site.Reaches(v) && !p.site.Peers[v].Legacy {
 			p.askAll(v, uint64(i), last, gone)
 		}
 	}
 	// These steps come last, since they may end holds and add members.
-	own := msg.RenewedAll{Lease: msg.Lease{Asked: p.now, Length: p.ttl}, Now: p.now}
+	own := msg.RenewedAll{Lease: msg.Lease{Asked: p.site.Now, Length: p.site.TTL}, Now: p.site.Now}
 	for k := range len(p.bundles[i].members) {
 		p.askOwnVoter(&p.bundles[i].members[k], &own)
 	}
@@ -149,7 +150,7 @@ func (p *Process) prune(b *bundle) (gone []*msg.Member) {
 			gone = append(gone, s.Member)
 			return true
 		}
-		b.due = min(b.due, p.now.Add(p.period(s.Member)))
+		b.due = min(b.due, p.site.Now.Add(p.period(s.Member)))
 		return false
 	})
 	if len(gone) > 0 {
@@ -173,11 +174,11 @@ func (p *Process) stands(s *slot) bool {
 // gives if the lock is parked.
 func (p *Process) askOwnVoter(s *slot, answer *msg.RenewedAll) {
 	switch l := s.parked(); {
-	case l != nil && p.votes:
-		l.voter.repeat(p.me, s.Member)
-		p.hear(p.me, s, answer)
+	case l != nil && p.site.Votes:
+		l.voter.repeat(p.site.Me, s.Member)
+		p.hear(p.site.Me, s, answer)
 	case l == nil && p.stands(s): // A peer without a vote ignores the question.
-		if l = p.deliver(p.me, s, s.Question(p.now)); l.confirmSeat(s.Member) {
+		if l = p.deliver(p.site.Me, s, s.Question(p.site.Now)); l.confirmSeat(s.Member) {
 			l.park(s.Member)
 		}
 	}
@@ -185,8 +186,8 @@ func (p *Process) askOwnVoter(s *slot, answer *msg.RenewedAll) {
 
 // askAll sends a voter the changes since the last round, or all members if it has missed that.
 func (p *Process) askAll(voter int, number, last uint64, gone []*msg.Member) {
-	b, link := &p.bundles[number], &p.peers[voter].bundleLink
-	m := msg.RenewAll{Bundle: number, Version: b.version, Now: p.now}
+	b, link := &p.bundles[number], &p.links[voter].bundleLink
+	m := msg.RenewAll{Bundle: number, Version: b.version, Now: p.site.Now}
 	told, hasCopy := link.told[number]
 	if told == last {
 		m.Base = last
@@ -204,7 +205,7 @@ func (p *Process) askAll(voter int, number, last uint64, gone []*msg.Member) {
 	} else if !hasCopy {
 		return
 	}
-	p.sendUpkeep(voter, m, whyRenewAll)
+	p.site.Tell(voter, m, whyRenewAll)
 }
 
 // upTo returns how many of the members had joined by a version.
@@ -219,20 +220,20 @@ func (b *bundle) upTo(version uint64) int {
 // receiveRenewAll takes each member's message as if it had come singly. It leaves out the
 // answers that RENEWED-ALL stands for (rule 60).
 func (p *Process) receiveRenewAll(from int, m msg.RenewAll) {
-	members, known := p.peers[from].update(&m)
+	members, known := p.links[from].update(&m)
 	if !known {
-		p.sendUpkeep(from, msg.RenewedAll{Bundle: m.Bundle}, whyNoBundle)
+		p.site.Tell(from, msg.RenewedAll{Bundle: m.Bundle}, whyNoBundle)
 	}
 	if len(members) == 0 {
 		return
 	}
-	all := msg.RenewedAll{Bundle: m.Bundle, Version: m.Version, Lease: msg.Lease{Asked: m.Now, Length: p.ttl}, Now: p.now}
+	all := msg.RenewedAll{Bundle: m.Bundle, Version: m.Version, Lease: msg.Lease{Asked: m.Now, Length: p.site.TTL}, Now: p.site.Now}
 	for i := range members {
 		if s := &members[i]; !p.grant(from, s, all.Lease) {
 			all.Except = append(all.Except, s.Serial)
 		}
 	}
-	p.sendUpkeep(from, all, whyRenewedAll)
+	p.site.Tell(from, all, whyRenewedAll)
 }
 
 // grant handles the message of one member, and reports whether the lease is all of its answer.
@@ -241,13 +242,13 @@ func (p *Process) grant(from int, s *slot, lease msg.Lease) bool {
 		l.voter.repeat(from, s.Member)
 		return true
 	}
-	before := len(p.out)
+	before := len(p.site.Out)
 	l := p.deliver(from, s, s.Question(lease.Asked))
-	k := slices.IndexFunc(p.out[before:], func(o algo.Output) bool { return o.To == p.names[from] && s.AnsweredBy(o.Message, lease) })
+	k := slices.IndexFunc(p.site.Out[before:], func(o algo.Output) bool { return o.To == p.site.Names[from] && s.AnsweredBy(o.Message, lease) })
 	if k < 0 {
 		return false
 	}
-	p.out = slices.Delete(p.out, before+k, before+k+1)
+	p.site.Out = slices.Delete(p.site.Out, before+k, before+k+1)
 	l.park(s.Member)
 	return true
 }
@@ -281,7 +282,7 @@ func (l *bundleLink) update(m *msg.RenewAll) (members []slot, known bool) {
 // receiveRenewedAll takes the answer to each member as if it had come singly (rule 60).
 func (p *Process) receiveRenewedAll(from int, m msg.RenewedAll) {
 	if m.Version == 0 {
-		delete(p.peers[from].told, m.Bundle)
+		delete(p.links[from].told, m.Bundle)
 	}
 	for s := range p.granted(&m) {
 		p.hear(from, s, &m)
@@ -305,11 +306,6 @@ func (p *Process) granted(m *msg.RenewedAll) iter.Seq[*slot] {
 	}
 }
 
-// sendUpkeep sends another peer a message that is about no single lock.
-func (p *Process) sendUpkeep(to int, m algo.Message, why algo.Reason) {
-	p.out = append(p.out, algo.Output{Kind: algo.Send, To: p.names[to], Message: m, Upkeep: true, Why: why})
-}
-
 func among(sorted []uint64, serial uint64) bool {
 	_, found := slices.BinarySearch(sorted, serial)
 	return found
@@ -325,12 +321,12 @@ func put[V any](m *map[uint64]V, key uint64, value V) {
 
 // unshareBundles gives a clone bundles of its own.
 func (p *Process) unshareBundles() {
-	unshare(&p.bundles)
+	site.Unshare(&p.bundles)
 	for i := range p.bundles {
 		p.bundles[i].members = p.cloneSlots(p.bundles[i].members)
 	}
-	for i := range p.peers {
-		l := &p.peers[i].bundleLink
+	for i := range p.site.Peers {
+		l := &p.links[i].bundleLink
 		l.told, l.copies = maps.Clone(l.told), maps.Clone(l.copies)
 		for number, c := range l.copies {
 			l.copies[number] = bundleCopy{c.version, p.cloneSlots(c.members)}
@@ -339,30 +335,30 @@ func (p *Process) unshareBundles() {
 }
 
 // appendBundles encodes the bundles of this peer, and its copies of others.
-func (p *Process) appendBundles(e *encoder) {
-	e.numbers(int64(p.serial), int64(p.sweeps), int64(len(p.bundles)))
+func (p *Process) appendBundles(e *site.Encoder) {
+	e.Numbers(int64(p.serial), int64(p.sweeps), int64(len(p.bundles)))
 	for _, b := range p.bundles {
-		e.numbers(int64(b.version), int64(b.asked), int64(b.due), int64(len(b.members)))
+		e.Numbers(int64(b.version), int64(b.asked), int64(b.due), int64(len(b.members)))
 		for _, m := range b.members {
-			e.member(m.Member)
+			e.Member(m.Member)
 		}
 	}
-	for i := range p.peers {
-		l := &p.peers[i].bundleLink
+	for i := range p.site.Peers {
+		l := &p.links[i].bundleLink
 		if len(l.told)+len(l.copies) == 0 {
 			continue
 		}
-		e.numbers(int64(i), int64(len(l.told)), int64(len(l.copies)))
+		e.Numbers(int64(i), int64(len(l.told)), int64(len(l.copies)))
 		for _, number := range slices.Sorted(maps.Keys(l.told)) {
-			e.numbers(int64(number), int64(l.told[number]))
+			e.Numbers(int64(number), int64(l.told[number]))
 		}
 		for _, number := range slices.Sorted(maps.Keys(l.copies)) {
 			c := l.copies[number]
-			e.numbers(int64(number), int64(c.version), int64(len(c.members)))
+			e.Numbers(int64(number), int64(c.version), int64(len(c.members)))
 			for k := range c.members {
-				e.member(c.members[k].Member)
+				e.Member(c.members[k].Member)
 			}
 		}
 	}
-	e.numbers(-1)
+	e.Numbers(-1)
 }

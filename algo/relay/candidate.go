@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // candidate is this peer's part in asking (rules 8 to 10).
@@ -14,7 +15,7 @@ type candidate struct {
 	wants   algo.Share   // how much own takes
 	joined  []joined     // the callers that wait with own
 	ballots []ballot     // for own, by peer; nil if none has come
-	sharers sharerList   // those that the votes for own have named
+	sharers site.Sharers // those that the votes for own have named
 	refresh algo.Instant // when to send own again
 	told    bool         // own has been sent
 	fresh   bool         // own is a guest's, and so new that it may get another stamp (rule 56)
@@ -47,18 +48,18 @@ func (c *candidate) waits() bool { return !c.own.IsZero() }
 
 // stamp returns the stamp of a request that is made now.
 func (c *candidate) stamp() algo.Stamp {
-	return algo.Stamp{Time: c.time, Peer: c.self, Incarnation: c.incarnation}
+	return algo.Stamp{Time: c.site.Time, Peer: c.site.Self, Incarnation: c.site.Incarnation}
 }
 
 // request returns the REQUEST for the open request.
 func (c *candidate) request() msg.Request {
-	return msg.Request{Stamp: c.own, Now: c.now, Share: c.wants}
+	return msg.Request{Stamp: c.own, Now: c.site.Now, Share: c.wants}
 }
 
 // tells reports whether peer i is told of this peer's requests (rule 55). The peer to which it has
 // passed the token would otherwise hear of them a hop later.
 func (c *candidate) tells(i int) bool {
-	return i == c.me || c.hears(i) || i == c.heir && c.passed != 0 && c.reaches(i)
+	return i == c.site.Me || c.site.Hears(i) || i == c.heir && c.passed != 0 && c.site.Reaches(i)
 }
 
 // ask opens a request with a new stamp and tells the others.
@@ -77,22 +78,22 @@ func (c *candidate) join(share algo.Share) {
 // tellAll sends the open request to all that are told of it, itself included. A candidate that
 // cannot win keeps still, and is forgotten (rule 18).
 func (c *candidate) tellAll(upkeep bool) {
-	c.refresh = c.now.Add(c.ttl / 4)
+	c.refresh = c.site.Now.Add(c.site.TTL / 4)
 	if !c.canWin() {
 		return
 	}
 	c.told = true
 	var m algo.Message = c.request() // one piece of memory for all
-	passed := c.passed != 0 && c.now.Sub(c.passed) < passTime
-	for i := range c.names {
-		if (c.reaches(i) || !upkeep) && c.tells(i) { // what else is sent to a peer that is down would only pile up
-			c.post(i, algo.Output{Message: m, Upkeep: upkeep, Late: passed && i != c.heir, Why: whyAsks})
+	passed := c.passed != 0 && c.site.Now.Sub(c.passed) < passTime
+	for i := range c.site.Names {
+		if (c.site.Reaches(i) || !upkeep) && c.tells(i) { // what else is sent to a peer that is down would only pile up
+			c.site.Post(i, algo.Output{Message: m, Upkeep: upkeep, Late: passed && i != c.heir, Why: whyAsks})
 		}
 	}
 }
 
 // canWin reports whether the links to a majority of the voters are up.
-func (c *candidate) canWin() bool { return c.voters.majority(c.mayVote) }
+func (c *candidate) canWin() bool { return c.site.Voters.Majority(c.site.MayVote) }
 
 // linked tells a peer whose link is new, or up again; or everybody, if there are
 // enough of them now.
@@ -102,7 +103,7 @@ func (c *candidate) linked(i int) {
 	case !c.told:
 		c.tellAll(false)
 	case c.canWin() && c.tells(i):
-		c.upkeep(i, c.request(), whyRefresh)
+		c.site.Upkeep(i, c.request(), whyRefresh)
 	}
 }
 
@@ -115,7 +116,7 @@ func (c *candidate) unlinked() {
 }
 
 // isDue reports whether it is time to refresh the open request.
-func (c *candidate) isDue() bool { return c.waits() && c.refresh <= c.now }
+func (c *candidate) isDue() bool { return c.waits() && c.refresh <= c.site.Now }
 
 // repeat refreshes the open request when that is due, since peers forget it after a TTL.
 func (c *candidate) repeat() {
@@ -131,10 +132,10 @@ func (c *candidate) receiveVote(from int, m msg.Vote) {
 		return
 	}
 	if c.ballots == nil {
-		c.ballots = make([]ballot, c.seats())
+		c.ballots = make([]ballot, c.site.Voters.Span())
 	}
-	c.ballots[from] = ballot{offer: m.Offer, ceiling: m.Ceiling, deadline: c.deadlineOf(m.Lease), memo: c.heard(from, m.Memo)}
-	c.sharers.merge(c.Process, m.Inside...)
+	c.ballots[from] = ballot{offer: m.Offer, ceiling: m.Ceiling, deadline: c.site.DeadlineOf(m.Lease), memo: c.heard(from, m.Memo)}
+	c.sharers.Merge(c.site.Site, m.Inside...)
 }
 
 // receiveInquire gives a vote back (rule 9): first it stops counting.
@@ -145,17 +146,17 @@ func (c *candidate) receiveInquire(from int, m msg.Inquire) {
 	if c.ballots != nil {
 		c.ballots[from] = ballot{}
 	}
-	c.send(from, msg.Yield(m), whyYield)
+	c.site.Send(from, msg.Yield(m), whyYield)
 }
 
 // accept reports whether a voter's message is about the open request. For a request that
 // has ended, it answers CANCEL (rule 9).
 func (c *candidate) accept(from int, t msg.Term) bool {
-	if !c.mayAnswer(t) || !c.voters.contains(from) {
+	if !c.mayAnswer(t) || !c.site.Voters.Contains(from) {
 		return false
 	}
 	if t != c.own {
-		c.send(from, msg.Cancel{Stamp: t}, whyEnded)
+		c.site.Send(from, msg.Cancel{Stamp: t}, whyEnded)
 	}
 	return t == c.own
 }
@@ -163,12 +164,12 @@ func (c *candidate) accept(from int, t msg.Term) bool {
 // mayAnswer says that a request is this incarnation's, and above the last that
 // won: any other may be a term that lives on in other hands (rule 9).
 func (c *candidate) mayAnswer(t msg.Term) bool {
-	return t.Peer == c.self && t.Incarnation == c.incarnation && t.Compare(c.won) > 0
+	return t.Peer == c.site.Self && t.Incarnation == c.site.Incarnation && t.Compare(c.won) > 0
 }
 
 // hasVote reports whether the open request has a live vote of that voter.
 func (c *candidate) hasVote(voter int) bool {
-	return c.ballots != nil && c.ballots[voter].deadline > c.now
+	return c.ballots != nil && c.ballots[voter].deadline > c.site.Now
 }
 
 // live returns a voter's ballot if it still counts, and the zero ballot otherwise.
@@ -189,7 +190,7 @@ func (c *candidate) entered() {
 	c.close()
 	for i, b := range ballots { // A winner has none.
 		if b.deadline != 0 {
-			c.send(i, msg.Cancel{Stamp: own}, whyServed)
+			c.site.Send(i, msg.Cancel{Stamp: own}, whyServed)
 		}
 	}
 }
@@ -199,15 +200,15 @@ func (c *candidate) entered() {
 func (c *candidate) cancel() {
 	own := c.own
 	if !c.waits() {
-		panic(fmt.Sprintf("relay: %s cancels %q, which it has not asked for", c.self, c.name))
+		panic(fmt.Sprintf("relay: %s cancels %q, which it has not asked for", c.site.Self, c.site.Name))
 	}
 	c.close()
 	if own == c.won {
 		return
 	}
-	for i := range c.names {
+	for i := range c.site.Names {
 		if c.tells(i) {
-			c.send(i, msg.Cancel{Stamp: own}, whyCancel)
+			c.site.Send(i, msg.Cancel{Stamp: own}, whyCancel)
 		}
 	}
 }
@@ -223,7 +224,7 @@ func (c *candidate) askAgain() {
 
 // close marks the open request as ended (rule 17).
 func (c *candidate) close() {
-	c.queue.serve(c.own)
+	c.site.Queue.Serve(c.own)
 	c.own, c.ballots, c.first, c.fresh = algo.Stamp{}, nil, false, false
 }
 
@@ -234,8 +235,8 @@ func (c *candidate) tidy() {
 	}
 }
 
-func (c *candidate) setAlarm(a *alarm) {
+func (c *candidate) setAlarm(a *site.Alarm) {
 	if c.waits() {
-		a.set(c.refresh)
+		a.Set(c.refresh)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // carried is a hold with a ticket, at the peer that renews it.
@@ -51,10 +52,10 @@ func (h *carried) act() bool {
 		h.memo.propose(h.number)
 	case h.memo.reads && !h.hasTerm: // rule 39
 		h.memo.abandon()
-		h.emit(algo.Output{Kind: algo.Unsure, Token: h.ticket.Number})
+		h.site.Emit(algo.Output{Kind: algo.Unsure, Token: h.ticket.Number})
 	case h.downgraded():
 		h.endTerm()
-	case h.needsMemo() && h.memo.mayAsk() || h.now >= h.due && !h.inBundle():
+	case h.needsMemo() && h.memo.mayAsk() || h.site.Now >= h.due && !h.inBundle():
 		h.ask()
 		h.seat = h.enlist(h.seat, h.routine())
 	default:
@@ -70,7 +71,7 @@ func (h *carried) needsMemo() bool {
 
 // ask sends the voters what the hold needs from them, and again every TTL/6 (rule 44).
 func (h *carried) ask() {
-	h.due = h.now.Add(h.retry())
+	h.due = h.site.Now.Add(h.site.Retry())
 	if h.revoked {
 		h.revoke()
 		return
@@ -79,18 +80,18 @@ func (h *carried) ask() {
 		h.owner.voter.stubs.passOn(func(v int) bool { return h.support[v] != support{} || h.granted[v] != 0 })
 	}
 	t, valid := h.ticket, h.phase > checking
-	for _, v := range h.voters {
-		if !h.reaches(v) || h.peers[v].noTickets || h.phase == dropped {
+	for _, v := range h.site.Voters {
+		if !h.site.Reaches(v) || h.site.Peers[v].NoTickets || h.phase == dropped {
 			continue
 		}
 		if !h.hasChecked(v) {
-			h.upkeep(v, msg.Check{Ticket: t}, whyChecks)
+			h.site.Upkeep(v, msg.Check{Ticket: t}, whyChecks)
 		}
 		if valid && !t.Share.Whole() {
-			h.upkeep(v, msg.Stay{Term: t.Term, Number: t.Number, Share: t.Share, Now: h.now, Ticket: &t}, whyCarries)
+			h.site.Upkeep(v, msg.Stay{Term: t.Term, Number: t.Number, Share: t.Share, Now: h.site.Now, Ticket: &t}, whyCarries)
 		}
 		if valid && (t.Share.Whole() || h.needsMemo()) {
-			h.upkeep(v, msg.Renew{Term: t.Term, Number: h.number, Now: h.now, Memo: h.memo.question(h.needsMemo()), Ticket: &t}, whyCarries)
+			h.site.Upkeep(v, msg.Renew{Term: t.Term, Number: h.number, Now: h.site.Now, Memo: h.memo.question(h.needsMemo()), Ticket: &t}, whyCarries)
 		}
 	}
 }
@@ -98,7 +99,7 @@ func (h *carried) ask() {
 // hasChecked reports whether a voter's answers count. Links keep their order, so those that
 // follow its CHECKED do not answer what was asked before the CHECK.
 func (h *carried) hasChecked(voter int) bool {
-	return h.voters.contains(voter) && (h.ticket.Move == 0 || h.checked[voter] != algo.Unanswered)
+	return h.site.Voters.Contains(voter) && (h.ticket.Move == 0 || h.checked[voter] != algo.Unanswered)
 }
 
 // receiveChecked counts a verdict. A hold that still has a lease is known in every majority,
@@ -107,7 +108,7 @@ func (h *carried) receiveChecked(from int, m msg.Checked) {
 	if m.Verdict == algo.Superseded && m.Ticket.Share != h.ticket.Share {
 		return // It refuses a RENEW from before the downgrade.
 	}
-	if !m.Ticket.SameHold(h.ticket) || m.Ticket.Move != h.ticket.Move || !h.voters.contains(from) {
+	if !m.Ticket.SameHold(h.ticket) || m.Ticket.Move != h.ticket.Move || !h.site.Voters.Contains(from) {
 		return
 	}
 	if h.revoked {
@@ -123,9 +124,9 @@ func (h *carried) receiveChecked(from int, m msg.Checked) {
 		return
 	}
 	h.number = max(h.number, m.Highest)
-	if slices.Contains(h.checked, algo.Void) && h.voters.majority(h.hasChecked) {
+	if slices.Contains(h.checked, algo.Void) && h.site.Voters.Majority(h.hasChecked) {
 		h.lose(algo.Void)
-	} else if h.informed(func(v int) bool { return h.checked[v] == algo.Unknown }) {
+	} else if h.site.Informed(func(v int) bool { return h.checked[v] == algo.Unknown }) {
 		h.lose(algo.Unknown)
 	}
 }
@@ -133,20 +134,20 @@ func (h *carried) receiveChecked(from int, m msg.Checked) {
 // vouched reports whether the verdicts suffice to go on. If they differ, the hold may have
 // expired everywhere but at a minority, so the other voters get a moment to say so.
 func (h *carried) vouched() bool {
-	if !h.voters.majority(h.hasChecked) {
+	if !h.site.Voters.Majority(h.hasChecked) {
 		return false
 	}
-	return !slices.Contains(h.checked, algo.Unknown) || h.now >= h.decides() ||
-		h.voters.all(func(v int) bool { return h.hasChecked(v) || !h.reaches(v) })
+	return !slices.Contains(h.checked, algo.Unknown) || h.site.Now >= h.decides() ||
+		h.site.Voters.All(func(v int) bool { return h.hasChecked(v) || !h.site.Reaches(v) })
 }
 
 // decides returns when a check stops waiting for more than a majority.
-func (h *carried) decides() algo.Instant { return h.since.Add(h.ttl / 20) }
+func (h *carried) decides() algo.Instant { return h.since.Add(h.site.TTL / 20) }
 
 // accept ends the check, and takes the hold over from an earlier move at this peer.
 func (h *carried) accept() {
 	h.phase, h.due = resuming, 0
-	h.since = h.now // An earlier move at this peer may have asked until now.
+	h.since = h.site.Now // An earlier move at this peer may have asked until now.
 	h.each(func(old *carried) {
 		if old.ticket.SameHold(h.ticket) && old.ticket.Move < h.ticket.Move {
 			old.lose(algo.Superseded)
@@ -164,13 +165,13 @@ func (h *carried) receiveRenewed(from int, m msg.Renewed) {
 		return
 	}
 	if s := &h.support[from]; m.Lease.Asked >= h.since {
-		s.ceiling, s.deadline = max(s.ceiling, m.Ceiling), max(s.deadline, h.deadlineOf(m.Lease))
+		s.ceiling, s.deadline = max(s.ceiling, m.Ceiling), max(s.deadline, h.site.DeadlineOf(m.Lease))
 	}
-	h.ceiling = max(h.ceiling, agreed(h.voters, func(v int) algo.Token { return h.support[v].ceiling }))
+	h.ceiling = max(h.ceiling, site.Agreed(h.site.Voters, func(v int) algo.Token { return h.support[v].ceiling }))
 	// The program learns of a ticket or a move only when the next carrier would find the
 	// numbers of its next writes.
 	if h.ticket.Share.Whole() && (h.phase == held || msg.Usable(h.ceiling) >= h.number+msg.Stride/2) {
-		h.extend(agreed(h.voters, func(v int) algo.Instant { return h.support[v].deadline }))
+		h.extend(site.Agreed(h.site.Voters, func(v int) algo.Instant { return h.support[v].deadline }))
 	}
 	h.memo.hear(from, m.Memo, h.support)
 }
@@ -182,30 +183,30 @@ func (h *carried) receiveStayed(from int, m msg.Stayed) {
 	case m.Lease.Length == 0:
 		h.lose(algo.Void)
 	case m.Lease.Asked >= h.since:
-		h.granted[from] = max(h.granted[from], h.deadlineOf(m.Lease))
+		h.granted[from] = max(h.granted[from], h.site.DeadlineOf(m.Lease))
 		h.extend(h.staysUntil())
 	}
 }
 
 func (h *carried) staysUntil() algo.Instant {
-	return agreed(h.voters, func(v int) algo.Instant { return h.granted[v] })
+	return site.Agreed(h.site.Voters, func(v int) algo.Instant { return h.granted[v] })
 }
 
 // extend announces what a majority has granted.
 func (h *carried) extend(deadline algo.Instant) {
-	if deadline <= h.now || h.revoked {
+	if deadline <= h.site.Now || h.revoked {
 		return
 	}
 	switch number := h.ticket.Number; {
 	case h.phase == resuming:
 		h.deadline = deadline
-		h.emit(algo.Output{Kind: algo.Resumed, Token: number, Ticket: new(h.ticket), Deadline: deadline, Why: whyResumed})
+		h.site.Emit(algo.Output{Kind: algo.Resumed, Token: number, Ticket: new(h.ticket), Deadline: deadline, Why: whyResumed})
 	case deadline > h.deadline:
 		h.deadline = deadline
-		h.emit(algo.Output{Kind: algo.Extend, Token: number, Deadline: deadline, Why: whyExtend})
+		h.site.Emit(algo.Output{Kind: algo.Extend, Token: number, Deadline: deadline, Why: whyExtend})
 	}
 	if h.phase == issuing {
-		h.emit(algo.Output{Kind: algo.Issued, Token: h.ticket.Number, Ticket: new(h.ticket)})
+		h.site.Emit(algo.Output{Kind: algo.Issued, Token: h.ticket.Number, Ticket: new(h.ticket)})
 	}
 	h.phase = held
 }
@@ -213,7 +214,7 @@ func (h *carried) extend(deadline algo.Instant) {
 // downgrade makes a sharer of a hold of the whole lock (rule 46).
 func (h *carried) downgrade(share algo.Share) {
 	if h.ticket.Share.Whole() && !share.Whole() {
-		h.ticket.Share, h.since, h.due = share, h.now, 0
+		h.ticket.Share, h.since, h.due = share, h.site.Now, 0
 		h.memo.abandon()
 	}
 }
@@ -221,25 +222,25 @@ func (h *carried) downgrade(share algo.Share) {
 // downgraded reports whether a sharer can do without its term: a majority lets it stay, and it
 // has the memo or cannot get it.
 func (h *carried) downgraded() bool {
-	if !h.hasTerm || h.ticket.Share.Whole() || h.staysUntil() <= h.now {
+	if !h.hasTerm || h.ticket.Share.Whole() || h.staysUntil() <= h.site.Now {
 		return false
 	}
-	return !h.needsMemo() || !h.memo.canSettle() || h.now >= h.since.Add(h.ttl/2)
+	return !h.needsMemo() || !h.memo.canSettle() || h.site.Now >= h.since.Add(h.site.TTL/2)
 }
 
 // endTerm frees the voters. No other hold can rely on this term (rule 41).
 func (h *carried) endTerm() {
 	h.hasTerm = false
-	m := msg.Release{Term: h.ticket.Term, Number: h.number, Served: h.queue.served, Ticket: new(h.ticket)}
+	m := msg.Release{Term: h.ticket.Term, Number: h.number, Served: h.site.Queue.Served, Ticket: new(h.ticket)}
 	h.release(m, algo.Output{Why: whyLastHolder})
 }
 
 // revoke tells the voters that the ticket is void.
 func (h *carried) revoke() {
-	m := msg.Check{Ticket: h.ticket, Revoke: true, Forced: h.revoked, Again: h.voters.majority(h.knowsEnd)}
-	for _, v := range h.voters {
-		if !h.peers[v].noTickets {
-			h.upkeep(v, m, whyRevokes)
+	m := msg.Check{Ticket: h.ticket, Revoke: true, Forced: h.revoked, Again: h.site.Voters.Majority(h.knowsEnd)}
+	for _, v := range h.site.Voters {
+		if !h.site.Peers[v].NoTickets {
+			h.site.Upkeep(v, m, whyRevokes)
 		}
 	}
 }
@@ -250,14 +251,14 @@ func (h *carried) revoke() {
 func (h *carried) confirmEnd(from int, m msg.Checked) {
 	switch {
 	case m.Verdict != algo.Revoked:
-	case !h.voters.majority(h.knowsEnd):
-		if h.checked[from] = algo.Revoked; h.voters.majority(h.knowsEnd) {
+	case !h.site.Voters.Majority(h.knowsEnd):
+		if h.checked[from] = algo.Revoked; h.site.Voters.Majority(h.knowsEnd) {
 			h.due = 0
 		}
 	case m.Again && h.knowsEnd(from) && !h.sure[from]:
-		if h.sure[from] = true; h.voters.majority(func(v int) bool { return h.sure[v] }) && !h.voided {
+		if h.sure[from] = true; h.site.Voters.Majority(func(v int) bool { return h.sure[v] }) && !h.voided {
 			h.voided = true
-			h.emit(algo.Output{Kind: algo.Voided, Token: h.ticket.Number, Ticket: new(h.ticket)})
+			h.site.Emit(algo.Output{Kind: algo.Voided, Token: h.ticket.Number, Ticket: new(h.ticket)})
 		}
 	}
 }
@@ -270,9 +271,9 @@ func (h *carried) unlock() {
 	h.drop()
 	if !h.ticket.Share.Whole() {
 		h.revoke()
-		for i := range h.peers {
-			if h.peers[i].up && !h.peers[i].forgets && (i == h.me || h.hears(i)) {
-				h.send(i, msg.Left{Number: h.ticket.Number}, whyLeft)
+		for i := range h.site.Peers {
+			if h.site.Peers[i].Up && !h.site.Peers[i].Forgets && (i == h.site.Me || h.site.Hears(i)) {
+				h.site.Send(i, msg.Left{Number: h.ticket.Number}, whyLeft)
 			}
 		}
 	}
@@ -282,7 +283,7 @@ func (h *carried) unlock() {
 }
 
 func (h *carried) expire() {
-	if h.deadline <= h.now {
+	if h.deadline <= h.site.Now {
 		h.lose(algo.Unanswered)
 	}
 }
@@ -299,7 +300,7 @@ func (h *carried) lose(verdict algo.Verdict) {
 	if h.phase < issuing {
 		h.reject(h.ticket, verdict)
 	} else {
-		h.emit(algo.Output{Kind: algo.Lost, Token: h.ticket.Number, Verdict: verdict, Why: why})
+		h.site.Emit(algo.Output{Kind: algo.Lost, Token: h.ticket.Number, Verdict: verdict, Why: why})
 	}
 	h.letGo()
 }

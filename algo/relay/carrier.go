@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // carrier is this peer's part in holds that have tickets (rules 41 to 47). It renews them
@@ -44,9 +45,9 @@ func (c *carrier) each(f func(*carried)) {
 
 func (c *carrier) add(t algo.Ticket, p phase, deadline algo.Instant) *carried {
 	h := &carried{
-		carrier: c, ticket: t, phase: p, since: c.now, deadline: deadline, hasTerm: t.Share.Whole(),
-		checked: make([]algo.Verdict, c.seats()), sure: make([]bool, c.seats()),
-		support: make([]support, c.seats()), granted: make([]algo.Instant, c.seats()),
+		carrier: c, ticket: t, phase: p, since: c.site.Now, deadline: deadline, hasTerm: t.Share.Whole(),
+		checked: make([]algo.Verdict, c.site.Voters.Span()), sure: make([]bool, c.site.Voters.Span()),
+		support: make([]support, c.site.Voters.Span()), granted: make([]algo.Instant, c.site.Voters.Span()),
 		memo: register{scope: c.scope, holder: t.Number},
 	}
 	h.memo.set(version{state: unknown})
@@ -55,7 +56,7 @@ func (c *carrier) add(t algo.Ticket, p phase, deadline algo.Instant) *carried {
 }
 
 func (c *carrier) reject(t algo.Ticket, verdict algo.Verdict) {
-	c.emit(algo.Output{Kind: algo.Rejected, Token: t.Number, Ticket: &t, Verdict: verdict})
+	c.site.Emit(algo.Output{Kind: algo.Rejected, Token: t.Number, Ticket: &t, Verdict: verdict})
 }
 
 // issue gives a hold of this peer a ticket (rule 41). A hold of the whole lock is the last
@@ -63,7 +64,7 @@ func (c *carrier) reject(t algo.Ticket, verdict algo.Verdict) {
 func (c *carrier) issue(number algo.Token, key uint64) {
 	o, t := c.owner, algo.Ticket{Number: number, Key: key}
 	switch s := c.stays.find(number); {
-	case !c.voters.all(func(v int) bool { return !c.peers[v].noTickets }):
+	case !c.site.Voters.All(func(v int) bool { return !c.site.Peers[v].NoTickets }):
 		c.reject(t, algo.Unsupported)
 	case s != nil && (s.memo != nil || !s.reads && !o.awaitsMemo()):
 		t.Term, t.Share = s.term, s.share
@@ -91,7 +92,7 @@ func (c *carrier) resume(t algo.Ticket) {
 		c.reject(t, algo.Superseded)
 		return
 	}
-	c.add(t, checking, c.now.Add(c.ttl/2))
+	c.add(t, checking, c.site.Now.Add(c.site.TTL/2))
 }
 
 // handle takes an input if it is about a carried hold, and reports whether it is.
@@ -128,7 +129,7 @@ func (c *carrier) act() (acted bool) {
 
 // linked lets the holds ask at once when a voter is within reach again.
 func (c *carrier) linked(i int) {
-	if c.voters.contains(i) {
+	if c.site.Voters.Contains(i) {
 		c.each(func(h *carried) { h.due = 0 })
 	}
 }
@@ -151,15 +152,15 @@ func (c *carrier) receive(from int, m algo.Message) {
 	})
 }
 
-func (c *carrier) setAlarm(a *alarm) {
+func (c *carrier) setAlarm(a *site.Alarm) {
 	for _, h := range c.list {
-		a.setLease(h.deadline)
-		a.set(h.due)
+		a.SetLease(h.deadline)
+		a.Set(h.due)
 		if h.phase == checking {
-			a.set(h.decides())
+			a.Set(h.decides())
 		}
 	}
 }
 
 // Outlived implements algo.Carrier.
-func (p *Process) Outlived() bool { return p.now < p.outlived }
+func (p *Process) Outlived() bool { return p.site.Now < p.outlived }

@@ -9,7 +9,7 @@ import (
 func (p *Process) Check() error {
 	for _, l := range p.sorted() {
 		if err := l.check(); err != nil {
-			return fmt.Errorf("%s, lock %q: %w", p.self, l.name, err)
+			return fmt.Errorf("%s, lock %q: %w", p.site.Self, l.site.Name, err)
 		}
 	}
 	return nil
@@ -19,7 +19,7 @@ func (l *lock) check() error {
 	o, c := &l.owner, &l.candidate
 	winner := c.own == c.won && o.owns && c.first
 	switch {
-	case l.idle() && l.wake > l.now: // else it is about to be
+	case l.idle() && l.wake > l.site.Now: // else it is about to be
 		return errors.New("invariant 1: it could be forgotten")
 	case l.voter.vote.ceiling > l.floor:
 		return fmt.Errorf("invariant 2: it confirms %d above the floor %d", l.voter.vote.ceiling, l.floor)
@@ -34,8 +34,8 @@ func (l *lock) check() error {
 	case c.waits() && !c.mayAnswer(c.own) && !winner:
 		return fmt.Errorf("invariant 4: asks with %v, after %v won", c.own, c.won)
 	}
-	for _, w := range l.queue.waiting {
-		if s := w.stamp; s.Peer != l.names[w.peer] || s.Incarnation != l.peers[w.peer].incarnation || l.queue.isServed(s) {
+	for _, w := range l.site.Queue.Waiting {
+		if s := w.Stamp; s.Peer != l.site.Names[w.Peer] || s.Incarnation != l.site.Peers[w.Peer].Incarnation || l.site.Queue.IsServed(s) {
 			return fmt.Errorf("invariant 5: %v is said to wait", s)
 		}
 	}

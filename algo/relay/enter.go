@@ -9,7 +9,7 @@ import (
 
 // mayEnter says that there is enough time left, and a number (rule 11).
 func (o *owner) mayEnter() bool {
-	return o.deadline.Sub(o.now) >= o.ttl/4 && o.number+1 <= o.ceiling
+	return o.deadline.Sub(o.site.Now) >= o.site.TTL/4 && o.number+1 <= o.ceiling
 }
 
 // findRoom forgets the sharers that are out, and reports whether a share fits then.
@@ -21,7 +21,7 @@ func (o *owner) findRoom(wants algo.Share) bool {
 // enterAgain enters without a request if the token rests here and no other peer waits
 // (rule 14). It reports whether it has.
 func (o *owner) enterAgain() bool {
-	if !o.owns || o.queue.lowest() >= 0 || o.starves() || o.number < o.least || !o.mayEnter() || !o.findRoom(o.candidate.wants) {
+	if !o.owns || o.site.Queue.Lowest() >= 0 || o.starves() || o.number < o.site.Least || !o.mayEnter() || !o.findRoom(o.candidate.wants) {
 		return false
 	}
 	o.enter(o.candidate.wants, whyRested)
@@ -52,14 +52,14 @@ func (o *owner) takeTurn() bool {
 // there may be no room for it beside that caller.
 func (o *owner) wouldDelay(j joined) bool {
 	taken := o.room.taken() + uint64(j.share.Take)
-	for _, w := range o.queue.waiting {
-		if w.peer == o.me || w.stamp.Compare(j.stamp) > 0 {
+	for _, w := range o.site.Queue.Waiting {
+		if w.Peer == o.site.Me || w.Stamp.Compare(j.stamp) > 0 {
 			continue
 		}
-		if w.share.Of != j.share.Of {
+		if w.Share.Of != j.share.Of {
 			return true
 		}
-		taken += uint64(w.share.Take)
+		taken += uint64(w.Share.Take)
 	}
 	if e := o.hearsay.first(); e != nil && e.stamp.Compare(j.stamp) < 0 {
 		return true // More may wait behind that one.
@@ -77,18 +77,18 @@ func (o *owner) enter(share algo.Share, why algo.Reason) {
 	lowest := o.number
 	if !o.inside {
 		o.beginStay(o.number, share)
-		lowest = o.room.sharerList[0].Number // rule 35
+		lowest = o.room.Sharers[0].Number // rule 35
 	}
-	o.emit(algo.Output{Kind: algo.Enter, Token: o.number, Lowest: lowest, Deadline: o.deadline, Why: why})
+	o.site.Emit(algo.Output{Kind: algo.Enter, Token: o.number, Lowest: lowest, Deadline: o.deadline, Why: why})
 }
 
 // beginStay begins a stay in the present term (rule 28).
 func (o *owner) beginStay(number algo.Token, share algo.Share) {
-	o.room.put(algo.Sharer{Number: number, Peer: o.self, Incarnation: o.incarnation, Share: share, Until: o.deadline})
+	o.room.Put(algo.Sharer{Number: number, Peer: o.site.Self, Incarnation: o.site.Incarnation, Share: share, Until: o.deadline})
 	o.stays.add(number, share, o.term, o.deadline)
 	o.informStays()
 	if o.patience == 0 && o.needsMemo() {
-		o.patience = o.now.Add(o.ttl + o.ttl/2)
+		o.patience = o.site.Now.Add(o.site.TTL + o.site.TTL/2)
 	}
 }
 
@@ -112,23 +112,23 @@ func (o *owner) makeRoom() bool {
 	c := o.candidate
 	c.tidy()
 	sent, late, own := false, false, c.own
-	for _, s := range slices.Clone(o.room.sharerList) { // This peer's own answers change the list.
-		late = late || s.Until <= o.now
+	for _, s := range slices.Clone(o.room.Sharers) { // This peer's own answers change the list.
+		late = late || s.Until <= o.site.Now
 		sent = o.room.call(s.Number, c.wants) || sent
 		if c.own != own {
 			return true // A hold of this peer has another limit.
 		}
 	}
-	return sent || (late || o.deadline.Sub(o.now) < o.ttl/2) && o.renew()
+	return sent || (late || o.deadline.Sub(o.site.Now) < o.site.TTL/2) && o.renew()
 }
 
 // receiveStays ends the open request if it takes the lock for one of another number of
 // parts than those that are inside (rule 36). A late answer of a sharer that is gone ends
 // nothing.
 func (o *owner) receiveStays(m msg.Stays) {
-	if c := o.candidate; c.waits() && !c.wants.Agrees(m.Share) && o.room.find(m.Number) != nil {
+	if c := o.candidate; c.waits() && !c.wants.Agrees(m.Share) && o.room.Find(m.Number) != nil {
 		c.cancel()
-		o.emit(algo.Output{Kind: algo.Differs, Share: m.Share, Why: whyDiffers})
+		o.site.Emit(algo.Output{Kind: algo.Differs, Share: m.Share, Why: whyDiffers})
 	}
 }
 
@@ -158,7 +158,7 @@ func (o *owner) needsMemo() bool {
 // It waits only if the voters can answer, and at most until their votes for other terms have
 // ended and two round trips have passed (rule 39).
 func (o *owner) awaitsMemo() bool {
-	return o.now < o.patience && o.needsMemo() && o.memo.canSettle()
+	return o.site.Now < o.patience && o.needsMemo() && o.memo.canSettle()
 }
 
 // informStays gives this peer's sharers the memo once it is confirmed (rule 39).

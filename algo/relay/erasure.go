@@ -6,6 +6,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // An empty memo stands in for a removed one, so that no older memo comes back (rule 24). This file
@@ -30,7 +31,7 @@ func isEmpty(m algo.Memo) bool { return m.Number > 0 && m.Text == "" }
 
 // mayDrop reports whether this owner's memo is an empty one that all voters could erase.
 func (o *owner) mayDrop() bool {
-	return isEmpty(o.memo.value) && o.voters.all(func(v int) bool { return o.reaches(v) && !o.peers[v].noDrops })
+	return isEmpty(o.memo.value) && o.site.Voters.All(func(v int) bool { return o.site.Reaches(v) && !o.site.Peers[v].NoDrops })
 }
 
 // read asks for the memo. An empty one goes to all voters again, since one of them may have been
@@ -46,10 +47,10 @@ func (o *owner) read() {
 // their answers (rule 50). One of them may have missed it, or an earlier holder has left without
 // DROP. It reports whether it has done so.
 func (o *owner) remind() bool {
-	if o.reminded || o.stopped || !o.mayDrop() {
+	if o.reminded || o.site.Stopped || !o.mayDrop() {
 		return false
 	}
-	o.reminded, o.rest = true, o.now.Add(o.retry())
+	o.reminded, o.rest = true, o.site.Now.Add(o.site.Retry())
 	o.memo.set(version{o.memo.value, unconfirmed})
 	o.askVoters()
 	return true
@@ -64,34 +65,34 @@ func (o *owner) hearKept(from int, m *msg.Recall) {
 	} else if m != nil {
 		s.kept = 0
 	}
-	has := func(v int) bool { return o.support[v].kept == number && o.support[v].vouched > o.now }
-	if o.memo.state != confirmed || !o.mayDrop() || !o.voters.all(has) {
+	has := func(v int) bool { return o.support[v].kept == number && o.support[v].vouched > o.site.Now }
+	if o.memo.state != confirmed || !o.mayDrop() || !o.site.Voters.All(has) {
 		return
 	}
 	o.memo.set(version{})
-	for _, v := range o.voters {
-		o.upkeep(v, msg.Drop{Number: number}, whyDrop)
+	for _, v := range o.site.Voters {
+		o.site.Upkeep(v, msg.Drop{Number: number}, whyDrop)
 	}
 }
 
 // receiveDrop begins the wait for earlier carriers, which may believe in their holds for another TTL
 // (rule 51).
 func (v *voter) receiveDrop(m msg.Drop) {
-	if v.votes && v.memos.get(v.name) == (algo.Memo{Number: m.Number}) && m.Number > 0 {
-		due := v.now.Add(v.longest() + v.slack(v.longest()))
-		due = due.Add(v.ttl - algo.Duration(due)%v.ttl) // Erasures come in batches, so PROBEs get through between them.
-		v.doomed = append(v.doomed, doomed{v.name, m.Number, due})
+	if v.site.Votes && v.memos.get(v.site.Name) == (algo.Memo{Number: m.Number}) && m.Number > 0 {
+		due := v.site.Now.Add(v.site.Longest() + v.site.Slack(v.site.Longest()))
+		due = due.Add(v.site.TTL - algo.Duration(due)%v.site.TTL) // Erasures come in batches, so PROBEs get through between them.
+		v.doomed = append(v.doomed, doomed{v.site.Name, m.Number, due})
 	}
 }
 
 // erase erases the memos whose time has come (rule 51). Older memos may still be on their way to a voter
 // that fetches, and a peer of an earlier version answers no PROBE.
 func (p *Process) erase() {
-	for len(p.doomed) > 0 && p.doomed[0].due <= p.now {
+	for len(p.doomed) > 0 && p.doomed[0].due <= p.site.Now {
 		d := p.doomed[0]
 		p.doomed = p.doomed[1:]
-		if !p.blank && !p.behind && !p.copies() && !p.stopped && !slices.ContainsFunc(p.peers, func(o peer) bool { return o.noDrops }) {
-			p.out = append(p.out, algo.Output{Kind: algo.Store, Lock: d.lock, Memo: &algo.Memo{Number: d.number, Erase: true}})
+		if !p.blank && !p.behind && !p.copies() && !p.site.Stopped && !slices.ContainsFunc(p.site.Peers, func(o site.Peer) bool { return o.NoDrops }) {
+			p.site.Out = append(p.site.Out, algo.Output{Kind: algo.Store, Lock: d.lock, Memo: &algo.Memo{Number: d.number, Erase: true}})
 		}
 	}
 }
@@ -112,16 +113,16 @@ func (v *voter) trusts(from int, m msg.Renew) bool {
 	if m.Ticket != nil { // A voter that has lost its disk has not waited for earlier carriers.
 		doubt = max(doubt, v.unknown)
 	}
-	if v.peers[from].suspect { // rule V12
+	if v.sources[from].suspect { // rule V12
 		doubt = math.MaxUint64
 	}
-	switch o := &v.peers[from]; {
+	switch o := &v.site.Peers[from]; {
 	case m.Memo == nil || m.Memo.Kind == msg.Unknown:
 	case v.isNew(): // rule V12
 		return false
-	case m.Memo.Number >= doubt || v.memos.get(v.name).Number > 0:
-	case from != v.me && o.probed != v.round && !o.noDrops:
-		v.tell(from, msg.Probe{Round: v.round}, whyProbe)
+	case m.Memo.Number >= doubt || v.memos.get(v.site.Name).Number > 0:
+	case from != v.site.Me && v.sources[from].probed != v.round && !o.NoDrops:
+		v.site.Tell(from, msg.Probe{Round: v.round}, whyProbe)
 		return false
 	}
 	return true
@@ -130,9 +131,9 @@ func (v *voter) trusts(from int, m msg.Renew) bool {
 // receiveProbe answers a PROBE, or takes note of the answer.
 func (p *Process) receiveProbe(from int, m msg.Probe) {
 	if m.Echo {
-		p.peers[from].probed = m.Round
-		p.peers[from].suspect = p.peers[from].suspect && m.Round != p.round
+		p.sources[from].probed = m.Round
+		p.sources[from].suspect = p.sources[from].suspect && m.Round != p.round
 	} else {
-		p.tell(from, msg.Probe{Round: m.Round, Echo: true}, whyEcho)
+		p.site.Tell(from, msg.Probe{Round: m.Round, Echo: true}, whyEcho)
 	}
 }

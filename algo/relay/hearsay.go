@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // hearsay is what a guest knows from the voters about those that wait behind it (rule 56). It may
@@ -19,24 +20,24 @@ type hearsay struct {
 type rumor struct {
 	stamp  algo.Stamp
 	share  algo.Share
-	direct receipt // for a lease to the waiter
+	direct site.Receipt // for a lease to the waiter
 	voter  int
-	via    receipt // for a lease to the voter
-	fresh  bool    // it has come in this step
+	via    site.Receipt // for a lease to the voter
+	fresh  bool         // it has come in this step
 }
 
 // add notes a request that a voter has passed on.
 func (h *hearsay) add(from int, m msg.Next) {
 	r := m.Request
-	if !h.voters.contains(from) || r.Stamp.Peer == h.self {
+	if !h.site.Voters.Contains(from) || r.Stamp.Peer == h.site.Self {
 		return
 	}
 	h.drop(func(e rumor) bool {
-		return e.stamp.Peer == r.Stamp.Peer && (e.voter == from || later(r.Stamp, e.stamp))
+		return e.stamp.Peer == r.Stamp.Peer && (e.voter == from || site.Later(r.Stamp, e.stamp))
 	})
 	h.list = append(h.list, rumor{
-		stamp: r.Stamp, share: r.Share, direct: receipt{asked: r.Now, got: h.now},
-		voter: from, via: receipt{asked: m.Now, got: h.now}, fresh: true,
+		stamp: r.Stamp, share: r.Share, direct: site.Receipt{Asked: r.Now, Got: h.site.Now},
+		voter: from, via: site.Receipt{Asked: m.Now, Got: h.site.Now}, fresh: true,
 	})
 }
 
@@ -44,30 +45,30 @@ func (h *hearsay) drop(is func(rumor) bool) { h.list = slices.DeleteFunc(h.list,
 
 // expire forgets the requests that have ended, or were not passed on again for a TTL.
 func (h *hearsay) expire() {
-	h.drop(func(e rumor) bool { return e.via.got.Add(h.ttl) <= h.now || h.queue.isServed(e.stamp) })
+	h.drop(func(e rumor) bool { return e.via.Got.Add(h.site.TTL) <= h.site.Now || h.site.Queue.IsServed(e.stamp) })
 }
 
 // route returns the peer to which the token goes for a request, and the receipt for its lease. That
 // is the waiter if there is a link to its very incarnation, or else the voter, or -1.
-func (h *hearsay) route(e *rumor) (int, receipt) {
-	if i := h.index(e.stamp.Peer); i >= 0 && h.reaches(i) && h.peers[i].incarnation == e.stamp.Incarnation {
+func (h *hearsay) route(e *rumor) (int, site.Receipt) {
+	if i := h.site.Index(e.stamp.Peer); i >= 0 && h.site.Reaches(i) && h.site.Peers[i].Incarnation == e.stamp.Incarnation {
 		return i, e.direct
 	}
-	if h.reaches(e.voter) {
+	if h.site.Reaches(e.voter) {
 		return e.voter, e.via
 	}
-	return -1, receipt{}
+	return -1, site.Receipt{}
 }
 
 // first returns the lowest request that the token can reach, if it goes before all in the queue.
 func (h *hearsay) first() (first *rumor) {
 	for k := range h.list {
 		e := &h.list[k]
-		if to, _ := h.route(e); to >= 0 && !h.queue.isServed(e.stamp) && (first == nil || e.stamp.Compare(first.stamp) < 0) {
+		if to, _ := h.route(e); to >= 0 && !h.site.Queue.IsServed(e.stamp) && (first == nil || e.stamp.Compare(first.stamp) < 0) {
 			first = e
 		}
 	}
-	if first != nil && !h.queue.precedes(first.stamp, h.queue.lowest()) {
+	if first != nil && !h.site.Queue.Precedes(first.stamp, h.site.Queue.Lowest()) {
 		return nil
 	}
 	return first
@@ -79,12 +80,12 @@ func (h *hearsay) first() (first *rumor) {
 func (h *hearsay) connect(expects bool) {
 	for k := range h.list {
 		e := &h.list[k]
-		switch i := h.index(e.stamp.Peer); {
-		case !e.fresh || !expects || h.voters.contains(i):
-		case i >= 0 && h.reaches(i):
-			h.connectTo(e.stamp.Peer)
-		case h.dials.take(h.now, h.ttl):
-			h.connectTo(e.stamp.Peer)
+		switch i := h.site.Index(e.stamp.Peer); {
+		case !e.fresh || !expects || h.site.Voters.Contains(i):
+		case i >= 0 && h.site.Reaches(i):
+			h.site.ConnectTo(e.stamp.Peer)
+		case h.dials.take(h.site.Now, h.site.TTL):
+			h.site.ConnectTo(e.stamp.Peer)
 		}
 		e.fresh = false
 	}
@@ -111,17 +112,17 @@ func (r *ration) take(now algo.Instant, ttl algo.Duration) bool {
 	return true
 }
 
-func (h *hearsay) setAlarm(a *alarm) {
+func (h *hearsay) setAlarm(a *site.Alarm) {
 	for k := range h.list {
-		a.set(h.list[k].via.got.Add(h.ttl))
+		a.Set(h.list[k].via.Got.Add(h.site.TTL))
 	}
 }
 
-func (h *hearsay) append(e *encoder) {
-	e.numbers(int64(len(h.list)))
+func (h *hearsay) append(e *site.Encoder) {
+	e.Numbers(int64(len(h.list)))
 	for _, w := range h.list {
-		e.stamp(w.stamp)
-		e.numbers(int64(w.share.Take), int64(w.share.Of), int64(w.direct.asked), int64(w.voter), int64(w.via.asked), int64(w.via.got))
+		e.Stamp(w.stamp)
+		e.Numbers(int64(w.share.Take), int64(w.share.Of), int64(w.direct.Asked), int64(w.voter), int64(w.via.Asked), int64(w.via.Got))
 	}
 }
 
@@ -146,7 +147,7 @@ func (o *owner) passAlong(e rumor) bool {
 		return o.prepare(to)
 	}
 	why := algo.Reason{Text: whyTurns, About: e.stamp}
-	if o.names[to] == e.stamp.Peer {
+	if o.site.Names[to] == e.stamp.Peer {
 		why.Text = whyPass
 	}
 	o.hearsay.drop(func(other rumor) bool { return other.stamp == e.stamp })
@@ -156,8 +157,8 @@ func (o *owner) passAlong(e rumor) bool {
 
 // report tells the voters that the token has come to this guest.
 func (o *owner) report() {
-	if !o.votes {
-		o.tellVoters(algo.Output{Message: msg.Took{Term: o.term, Number: o.number, Served: o.queue.served}, Upkeep: true, Late: true, Why: whyTook})
+	if !o.site.Votes {
+		o.site.TellVoters(algo.Output{Message: msg.Took{Term: o.term, Number: o.number, Served: o.site.Queue.Served}, Upkeep: true, Late: true, Why: whyTook})
 	}
 }
 
@@ -165,11 +166,11 @@ func (o *owner) report() {
 // moved the Lamport clock. That happens once for a request, which otherwise keeps its place.
 func (c *candidate) receiveBehind(from int, m msg.Behind) {
 	switch {
-	case m.Stamp != c.own || !c.waits() || !c.voters.contains(from):
+	case m.Stamp != c.own || !c.waits() || !c.site.Voters.Contains(from):
 	case c.fresh && c.ballots == nil && !c.first:
 		c.cancel()
 		c.ask(true)
 	default:
-		c.upkeep(from, c.request(), whyQueues)
+		c.site.Upkeep(from, c.request(), whyQueues)
 	}
 }

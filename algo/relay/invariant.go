@@ -7,6 +7,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // Seen is a process at one moment of its own clock.
@@ -17,11 +18,11 @@ type Seen = algo.Seen
 // peers and the messages in flight. One of them breaks as soon as a promise does, which is
 // long before two holders meet.
 func CheckTogether(peers []Seen, messages []algo.InFlight) error {
-	s := snapshot{peers: peers, messages: messages, voters: make(quorum, 0, len(peers)), managed: slices.ContainsFunc(peers, isManaged)}
+	s := snapshot{peers: peers, messages: messages, voters: make(site.Quorum, 0, len(peers)), managed: slices.ContainsFunc(peers, isManaged)}
 	locks := make([]string, 0, 16)
 	for i := range peers {
 		p := peers[i].Process.(*Process)
-		if p.votes {
+		if p.site.Votes {
 			s.voters = append(s.voters, i)
 		}
 		for name := range p.locks {
@@ -43,12 +44,12 @@ func (s *snapshot) check() (err error) {
 		err = cmp.Or(err, s.checkUnique(i), s.checkToken(&s.tokens[i]))
 	}
 	for i := range s.peers {
-		p := s.site(i)
+		p := s.at(i)
 		if p.lock == nil {
 			continue
 		}
 		for _, v := range s.voters {
-			err = cmp.Or(err, checkCounted(p, s.site(v)))
+			err = cmp.Or(err, checkCounted(p, s.at(v)))
 		}
 		for _, h := range p.lock.carrier.list {
 			err = cmp.Or(err, s.checkCarried(p, h))
@@ -87,41 +88,41 @@ func (s *snapshot) checkToken(t *token) error {
 	if t.left <= 0 {
 		return nil
 	}
-	if !s.majority(func(v site) bool { return v.bound(t.term, t.left) }) {
+	if !s.majority(func(v observed) bool { return v.bound(t.term, t.left) }) {
 		return fmt.Errorf("I3: no majority supports %v until its deadline", t)
 	}
-	if !s.majority(func(v site) bool { return max(v.covers(t.term), v.offers) >= t.ceiling }) {
+	if !s.majority(func(v observed) bool { return max(v.covers(t.term), v.offers) >= t.ceiling }) {
 		return fmt.Errorf("I4: no majority keeps the numbers up to %d for %v", t.ceiling, t)
 	}
 	for i := range s.peers {
-		if p := s.site(i); p.lock != nil && p.lock.voter.latest.number > t.number {
-			return fmt.Errorf("I4: %s has entered with %d, and %v is at %d", p.self, p.lock.voter.latest.number, t, t.number)
+		if p := s.at(i); p.lock != nil && p.lock.voter.latest.number > t.number {
+			return fmt.Errorf("I4: %s has entered with %d, and %v is at %d", p.site.Self, p.lock.voter.latest.number, t, t.number)
 		}
 	}
 	return nil
 }
 
 // checkCounted checks that voter v keeps every promise that peer p counts (I1, I6).
-func checkCounted(p, v site) error {
+func checkCounted(p, v observed) error {
 	c, o := &p.lock.candidate, &p.lock.owner
 	if c.ballots == nil && !o.owns && len(p.lock.stays.list) == 0 || !p.countsOn(v) {
 		return nil
 	}
-	i := p.index(v.self)
+	i := p.site.Index(v.site.Self)
 	if c.ballots != nil && !v.bound(c.own, p.until(c.ballots[i].deadline)) {
-		return fmt.Errorf("I1: %s counts a vote for %v that does not bind %s", p.self, c.own, v.self)
+		return fmt.Errorf("I1: %s counts a vote for %v that does not bind %s", p.site.Self, c.own, v.site.Self)
 	}
 	if o.owns && !v.bound(o.term, p.until(o.support[i].deadline)) {
-		return fmt.Errorf("I1: %s counts support for %v that does not bind %s", p.self, o.term, v.self)
+		return fmt.Errorf("I1: %s counts support for %v that does not bind %s", p.site.Self, o.term, v.site.Self)
 	}
-	for _, s := range o.room.sharerList {
-		if s.denied != nil && !v.denies(s.Number, p.until(s.denied[i])) {
-			return fmt.Errorf("I6: %s counts on %s to keep sharer %d out, and it may let it stay", p.self, v.self, s.Number)
+	for _, s := range o.room.Sharers {
+		if s.Denied != nil && !v.denies(s.Number, p.until(s.Denied[i])) {
+			return fmt.Errorf("I6: %s counts on %s to keep sharer %d out, and it may let it stay", p.site.Self, v.site.Self, s.Number)
 		}
 	}
 	for _, s := range p.lock.stays.list {
 		if s.deadline > p.now && !v.lists(s.number, p.until(s.granted[i])) {
-			return fmt.Errorf("I6: %s counts on %s to name sharer %d, and it does not", p.self, v.self, s.number)
+			return fmt.Errorf("I6: %s counts on %s to name sharer %d, and it does not", p.site.Self, v.site.Self, s.number)
 		}
 	}
 	return nil
@@ -129,7 +130,7 @@ func checkCounted(p, v site) error {
 
 // checkStay checks that every token that has time left names a sharer, and that every later
 // winner will hear of it, or comes after its end (I6).
-func (s *snapshot) checkStay(p site, h *stay) error {
+func (s *snapshot) checkStay(p observed, h *stay) error {
 	left := p.until(h.deadline)
 	if left <= 0 {
 		return nil
@@ -137,19 +138,19 @@ func (s *snapshot) checkStay(p site, h *stay) error {
 	for i := range s.tokens {
 		t := &s.tokens[i]
 		if _, named := t.sharer(h.number); !named && t.left > 0 {
-			return fmt.Errorf("I6: %s is inside with %d, and %v does not name it", p.self, h.number, t)
+			return fmt.Errorf("I6: %s is inside with %d, and %v does not name it", p.site.Self, h.number, t)
 		}
 	}
-	if s.majority(func(v site) bool { return v.lists(h.number, left) }) {
+	if s.majority(func(v observed) bool { return v.lists(h.number, left) }) {
 		return nil
 	}
 	// A voter that hears the RELEASE of the term goes from supporting it to naming the sharer.
-	if !s.majority(func(v site) bool { return v.bound(h.term, left) || v.lists(h.number, left) }) {
-		return fmt.Errorf("I6: %s is inside with %d, and no majority names it or supports its term", p.self, h.number)
+	if !s.majority(func(v observed) bool { return v.bound(h.term, left) || v.lists(h.number, left) }) {
+		return fmt.Errorf("I6: %s is inside with %d, and no majority names it or supports its term", p.site.Self, h.number)
 	}
 	if t := s.token(h.term); t != nil {
 		if named, _ := t.sharer(h.number); named.Left < left {
-			return fmt.Errorf("I6: sharer %d of %s relies on %v for longer than that says", h.number, p.self, t)
+			return fmt.Errorf("I6: sharer %d of %s relies on %v for longer than that says", h.number, p.site.Self, t)
 		}
 	}
 	return nil
@@ -157,18 +158,18 @@ func (s *snapshot) checkStay(p site, h *stay) error {
 
 // checkCarried checks that a carried hold of the whole lock is the last of its term (I7), and
 // that the voters keep the promises that its carrier counts (I1, I6).
-func (s *snapshot) checkCarried(p site, h *carried) error {
+func (s *snapshot) checkCarried(p observed, h *carried) error {
 	if t := s.token(h.ticket.Term); t != nil && h.hasTerm && h.phase > checking {
-		return fmt.Errorf("I7: %s carries hold %d, and there is still %v", p.self, h.ticket.Number, t)
+		return fmt.Errorf("I7: %s carries hold %d, and there is still %v", p.site.Self, h.ticket.Number, t)
 	}
 	for _, k := range s.voters {
-		v := s.site(k)
-		switch i := p.index(v.self); {
+		v := s.at(k)
+		switch i := p.site.Index(v.site.Self); {
 		case v.excused(h.ticket) || !p.countsOn(v):
 		case h.ticket.Share.Whole() && !v.bound(h.ticket.Term, p.until(h.support[i].deadline)):
-			return fmt.Errorf("I1: %s counts support for hold %d that does not bind %s", p.self, h.ticket.Number, v.self)
+			return fmt.Errorf("I1: %s counts support for hold %d that does not bind %s", p.site.Self, h.ticket.Number, v.site.Self)
 		case !v.lists(h.ticket.Number, p.until(h.granted[i])):
-			return fmt.Errorf("I6: %s counts on %s to name sharer %d, and it does not", p.self, v.self, h.ticket.Number)
+			return fmt.Errorf("I6: %s counts on %s to name sharer %d, and it does not", p.site.Self, v.site.Self, h.ticket.Number)
 		}
 	}
 	return nil
@@ -176,21 +177,21 @@ func (s *snapshot) checkCarried(p site, h *carried) error {
 
 // checkGrant checks that a promise in flight binds its voter if it can still be counted.
 func (s *snapshot) checkGrant(f *algo.InFlight) error {
-	if s.managed && !s.site(f.To).countsOn(s.site(f.From)) {
+	if s.managed && !s.at(f.To).countsOn(s.at(f.From)) {
 		return nil
 	}
 	switch m := f.Message.(type) {
 	case msg.Vote:
-		if v, p := s.site(f.From), s.site(f.To); p.asks(m.Term) && !v.bound(m.Term, p.worth(m.Lease)) {
-			return fmt.Errorf("I1: a VOTE for %v is on its way, and does not bind %s", m.Term, v.self)
+		if v, p := s.at(f.From), s.at(f.To); p.asks(m.Term) && !v.bound(m.Term, p.worth(m.Lease)) {
+			return fmt.Errorf("I1: a VOTE for %v is on its way, and does not bind %s", m.Term, v.site.Self)
 		}
 	case msg.Renewed:
-		if v, p := s.site(f.From), s.site(f.To); s.token(m.Term) != nil && !v.bound(m.Term, p.worth(m.Lease)) {
-			return fmt.Errorf("I1: a RENEWED for %v is on its way to %s, and does not bind %s", m.Term, p.self, v.self)
+		if v, p := s.at(f.From), s.at(f.To); s.token(m.Term) != nil && !v.bound(m.Term, p.worth(m.Lease)) {
+			return fmt.Errorf("I1: a RENEWED for %v is on its way to %s, and does not bind %s", m.Term, p.site.Self, v.site.Self)
 		}
 	case msg.Stayed:
-		if v, p := s.site(f.From), s.site(f.To); p.stay(m.Number) != nil && !v.lists(m.Number, p.worth(m.Lease)) {
-			return fmt.Errorf("I6: a STAYED for %d is on its way, and %s does not name that sharer", m.Number, v.self)
+		if v, p := s.at(f.From), s.at(f.To); p.stay(m.Number) != nil && !v.lists(m.Number, p.worth(m.Lease)) {
+			return fmt.Errorf("I6: a STAYED for %d is on its way, and %s does not name that sharer", m.Number, v.site.Self)
 		}
 	}
 	return nil
@@ -198,7 +199,7 @@ func (s *snapshot) checkGrant(f *algo.InFlight) error {
 
 // checkGrants is checkGrant for the answers that a RENEWED-ALL stands for (rule 60).
 func (s *snapshot) checkGrants(f algo.InFlight, all msg.RenewedAll) (err error) {
-	for m := range s.site(f.To).granted(&all) {
+	for m := range s.at(f.To).granted(&all) {
 		if m.Lock == s.name {
 			f.Message = m.Answer(&all)
 			err = cmp.Or(err, s.checkGrant(&f))
@@ -211,11 +212,11 @@ func (s *snapshot) checkGrants(f algo.InFlight, all msg.RenewedAll) (err error) 
 func (s *snapshot) checkEnd(f *algo.InFlight) error {
 	switch m := f.Message.(type) {
 	case msg.Yield:
-		if p, v := s.site(f.From), s.site(f.To); counts(p, v, m) {
-			return fmt.Errorf("I1: %s counts the vote of %s for %v, and its YIELD is on its way", p.self, v.self, m.Term)
+		if p, v := s.at(f.From), s.at(f.To); counts(p, v, m) {
+			return fmt.Errorf("I1: %s counts the vote of %s for %v, and its YIELD is on its way", p.site.Self, v.site.Self, m.Term)
 		}
 	case msg.Cancel:
-		if s.token(m.Stamp) != nil || s.site(f.From).asks(m.Stamp) {
+		if s.token(m.Stamp) != nil || s.at(f.From).asks(m.Stamp) {
 			return fmt.Errorf("I1: a CANCEL is on its way for %v, which has won or can win", m.Stamp)
 		}
 	case msg.Release:
@@ -223,17 +224,17 @@ func (s *snapshot) checkEnd(f *algo.InFlight) error {
 			return fmt.Errorf("I2: a RELEASE is on its way, and there is still %v", t)
 		}
 	case msg.Left:
-		if p := s.site(f.From); p.stay(m.Number) != nil {
-			return fmt.Errorf("I6: a LEFT is on its way, and %s is still inside with %d", p.self, m.Number)
+		if p := s.at(f.From); p.stay(m.Number) != nil {
+			return fmt.Errorf("I6: a LEFT is on its way, and %s is still inside with %d", p.site.Self, m.Number)
 		}
 	}
 	return nil
 }
 
 // counts reports whether candidate p counts the vote of v that a YIELD gives back.
-func counts(p, v site, m msg.Yield) bool {
+func counts(p, v observed, m msg.Yield) bool {
 	if !p.asks(m.Term) || !p.countsOn(v) || p.lock.candidate.ballots == nil || v.lock == nil || v.lock.voter.vote.ballot != m.Ballot {
 		return false
 	}
-	return p.lock.candidate.ballots[p.index(v.self)].deadline > p.now
+	return p.lock.candidate.ballots[p.site.Index(v.site.Self)].deadline > p.now
 }

@@ -5,13 +5,14 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // ledger is a voter's record of the sharers that it lets stay, and of those that it has
 // called out (rules 30 to 33).
 type ledger struct {
 	*scope
-	sharerList
+	site.Sharers
 	denied denial
 }
 
@@ -25,27 +26,27 @@ type denial struct {
 
 // expire forgets the sharers that have no time left.
 func (g *ledger) expire() {
-	g.sharerList = slices.DeleteFunc(g.sharerList, func(s sharer) bool { return s.Until <= g.now })
+	g.Sharers = slices.DeleteFunc(g.Sharers, func(s site.Sharer) bool { return s.Until <= g.site.Now })
 }
 
 // keepsOut reports that a peer must not win a term now: its version does not know that
 // others may be inside (rule 37).
-func (g *ledger) keepsOut(i int) bool { return g.peers[i].forgets && len(g.sharerList) > 0 }
+func (g *ledger) keepsOut(i int) bool { return g.site.Peers[i].Forgets && len(g.Sharers) > 0 }
 
 // grant gives a sharer another TTL, unless the voter has told a candidate or an owner that
 // this sharer is not inside (rules 31 and 32).
 func (g *ledger) grant(from int, m msg.Stay, v *vote) {
-	if g.find(m.Number) == nil && (v.seals(m.Term) || g.denies(v.ballot, m.Number) || len(g.sharerList) >= maxKnown) {
+	if g.Find(m.Number) == nil && (v.seals(m.Term) || g.denies(v.ballot, m.Number) || len(g.Sharers) >= site.MaxKnown) {
 		return
 	}
 	g.record(from, m)
-	g.upkeep(from, msg.Stayed{Number: m.Number, Lease: msg.Lease{Asked: m.Now, Length: g.ttl}}, whyStayed)
+	g.site.Upkeep(from, msg.Stayed{Number: m.Number, Lease: msg.Lease{Asked: m.Now, Length: g.site.TTL}}, whyStayed)
 }
 
 // record counts a sharer as inside for another TTL. After a downgrade, its program may still rely on
 // a lease from before the TTL has fallen (rule V9).
 func (g *ledger) record(from int, m msg.Stay) {
-	g.put(algo.Sharer{Number: m.Number, Peer: g.names[from], Incarnation: g.peers[from].incarnation, Share: m.Share, Until: g.now.Add(g.longest())})
+	g.Put(algo.Sharer{Number: m.Number, Peer: g.site.Names[from], Incarnation: g.site.Peers[from].Incarnation, Share: m.Share, Until: g.site.Now.Add(g.site.Longest())})
 }
 
 // seals reports whether the vote closes the ledger to sharers of a term. The VOTE has named
@@ -70,8 +71,8 @@ func (g *ledger) answer(ballot uint64, number algo.Token, gone []algo.Token) (sa
 		g.denied = denial{ballot: ballot, number: number, sharers: gone}
 	}
 	for _, n := range gone {
-		if s := g.find(n); s != nil {
-			said = append(said, s.report(g.now))
+		if s := g.Find(n); s != nil {
+			said = append(said, s.Report(g.site.Now))
 		} else {
 			said = append(said, msg.Sharer{Number: n})
 		}
@@ -81,8 +82,8 @@ func (g *ledger) answer(ballot uint64, number algo.Token, gone []algo.Token) (sa
 
 // save adds the ledger to the promise that a clean stop keeps (rule 33).
 func (g *ledger) save(m *algo.Promise) {
-	for i := range g.sharerList {
-		m.Sharers = append(m.Sharers, g.sharerList[i].Sharer)
+	for i := range g.Sharers {
+		m.Sharers = append(m.Sharers, g.Sharers[i].Sharer)
 	}
 	m.Denied, m.Asked = g.denied.sharers, g.denied.number
 }
@@ -90,7 +91,7 @@ func (g *ledger) save(m *algo.Promise) {
 // restore undoes save.
 func (g *ledger) restore(m algo.Promise) {
 	for _, s := range m.Sharers {
-		g.put(s)
+		g.Put(s)
 	}
 	g.expire()
 	if len(m.Denied) > 0 {

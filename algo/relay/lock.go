@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // lock is one lock as this peer knows it. It gives each input to the parts that it
@@ -26,7 +27,8 @@ type lock struct {
 // connect points the parts of a new or copied lock at their process and at each other.
 func (l *lock) connect(p *Process) {
 	s, o := &l.scope, &l.owner
-	s.Process, s.queue.Process, s.loopback = p, p, l
+	s.Process, s.loopback = p, l
+	s.site.Connect(&p.site, l)
 	l.voter.scope, l.voter.ledger.scope, l.candidate.scope, l.stays.scope = s, s, s, s
 	s.hearsay.scope = s
 	o.scope, o.room.scope, o.memo.scope = s, s, s
@@ -76,7 +78,7 @@ func (l *lock) expire() {
 	l.voter.ledger.expire()
 	l.owner.expire()
 	l.voter.expire()
-	l.queue.expire()
+	l.site.Queue.Expire()
 	l.hearsay.expire()
 	if l.candidate.isDue() {
 		l.owner.room.callUnlinked()
@@ -116,34 +118,34 @@ func (l *lock) handle(in *algo.Input) {
 	case algo.Stop:
 		l.carrier.each((*carried).letGo)
 	case algo.Receive:
-		l.receive(l.index(in.From), in.Message)
+		l.Receive(l.site.Index(in.From), in.Message)
 	case algo.Contact:
-		i := l.index(in.From)
+		i := l.site.Index(in.From)
 		l.candidate.linked(i)
 		l.voter.inquireAgain(i)
 		l.owner.renewAgain(i)
 		l.carrier.linked(i)
 		l.owner.room.linked(i)
 	case algo.Up:
-		i := l.index(in.From)
+		i := l.site.Index(in.From)
 		l.candidate.linked(i)
 		l.owner.renewAgain(i)
 		l.carrier.linked(i)
 	case algo.Down:
 		l.candidate.unlinked()
 	case algo.Leave:
-		l.queue.dropServed(in.From)
-		l.voter.departed(l.index(in.From))
+		l.site.Queue.DropServed(in.From)
+		l.voter.departed(l.site.Index(in.From))
 	}
 }
 
-// receive handles a message.
-func (l *lock) receive(from int, m algo.Message) {
+// Receive handles a message. It implements site.Receiver.
+func (l *lock) Receive(from int, m algo.Message) {
 	l.carrier.receive(from, m)
 	l.receiveStar(from, m)
 	switch m := m.(type) {
 	case msg.Request:
-		known := l.queue.of(from).stamp == m.Stamp
+		known := l.site.Queue.Of(from).Stamp == m.Stamp
 		if l.voter.receiveRequest(from, m); !known {
 			l.voter.greet(from)
 		}
@@ -170,8 +172,8 @@ func (l *lock) receive(from int, m algo.Message) {
 	case msg.Wait:
 		l.stays.receiveWait(from, m)
 	case msg.Left:
-		l.owner.room.remove(m.Number)
-		l.voter.ledger.remove(m.Number)
+		l.owner.room.Remove(m.Number)
+		l.voter.ledger.Remove(m.Number)
 	case msg.Check:
 		l.voter.receiveCheck(from, m)
 	case msg.Drop:
@@ -189,13 +191,13 @@ func (l *lock) receive(from int, m algo.Message) {
 // acquire opens a request, or enters at once with a token that rests here (rule 14).
 func (l *lock) acquire(share algo.Share) {
 	if l.owner.inside || l.candidate.waits() {
-		panic(fmt.Sprintf("relay: %s acquires %q twice", l.self, l.name))
+		panic(fmt.Sprintf("relay: %s acquires %q twice", l.site.Self, l.site.Name))
 	}
 	l.candidate.wants = share
 	if !l.owner.enterAgain() {
 		l.owner.room.callAgain("")
 		l.candidate.ask(false)
-		l.candidate.fresh = !l.votes
+		l.candidate.fresh = !l.site.Votes
 	}
 }
 
@@ -211,7 +213,7 @@ func (l *lock) keepStays() bool {
 // dropOld forgets what earlier incarnations of a peer have asked for or named. The next
 // one may be on another machine, and have another clock (section 2).
 func (l *lock) dropOld(i int) {
-	l.queue.remove(i)
+	l.site.Queue.Remove(i)
 	l.hearsay.drop(func(e rumor) bool { return e.voter == i })
 	l.tries.dropOld(i)
 	if l.voter.claim.from == i {
@@ -230,23 +232,23 @@ func (l *lock) waitsFor() []algo.PeerName {
 	case o.owns && !o.room.fits(c.wants):
 		return o.room.others()
 	case o.owns:
-		return l.otherVoters(func(i int) bool { return o.support[i].deadline.Sub(l.now) < l.ttl/2 })
-	case !v.term.IsZero() && v.owner >= 0 && v.owner != l.me:
-		return []algo.PeerName{l.names[v.owner]}
+		return l.site.OtherVoters(func(i int) bool { return o.support[i].deadline.Sub(l.site.Now) < l.site.TTL/2 })
+	case !v.term.IsZero() && v.owner >= 0 && v.owner != l.site.Me:
+		return []algo.PeerName{l.site.Names[v.owner]}
 	}
-	return l.otherVoters(func(i int) bool { return !c.hasVote(i) })
+	return l.site.OtherVoters(func(i int) bool { return !c.hasVote(i) })
 }
 
 // idle says that nothing is lost if the lock is forgotten.
 func (l *lock) idle() bool {
 	return l.owner.idle() && l.voter.idle() && !l.candidate.waits() && len(l.stays.list)+len(l.carrier.list) == 0 &&
-		l.queue.empty() && len(l.hearsay.list)+len(l.tries.list) == 0
+		l.site.Queue.Empty() && len(l.hearsay.list)+len(l.tries.list) == 0
 }
 
 // nextWake returns the next instant at which the clock changes anything.
 func (l *lock) nextWake() algo.Instant {
-	a := alarm{now: l.now, at: algo.Never, parked: l.parked != nil}
-	l.queue.setAlarm(&a)
+	a := site.Alarm{Now: l.site.Now, At: algo.Never, Parked: l.parked != nil}
+	l.site.Queue.SetAlarm(&a)
 	l.hearsay.setAlarm(&a)
 	l.voter.setAlarm(&a)
 	l.candidate.setAlarm(&a)
@@ -254,5 +256,5 @@ func (l *lock) nextWake() algo.Instant {
 	l.stays.setAlarm(&a)
 	l.carrier.setAlarm(&a)
 	l.tries.setAlarm(&a)
-	return a.at
+	return a.At
 }

@@ -81,7 +81,7 @@ func (m *memos) page(q algo.Query) msg.Memos {
 
 // List implements algo.Rememberer.
 func (p *Process) List(q algo.Query) algo.Page {
-	if !p.votes {
+	if !p.site.Votes {
 		return algo.Page{Blank: true}
 	}
 	page := p.memos.page(q)
@@ -95,22 +95,23 @@ func (p *Process) List(q algo.Query) algo.Page {
 // if all voters have answered (rule 25). A voter that has lost its vote with its disk never counts.
 func (p *Process) Covers(pages map[algo.PeerName]algo.Page) bool {
 	answered := func(v int) bool {
-		_, listed := pages[p.names[v]]
-		return listed && !p.peers[v].voteless
+		_, listed := pages[p.site.Names[v]]
+		return listed && !p.site.Peers[v].Voteless
 	}
-	knows := func(v int) bool { return answered(v) && !pages[p.names[v]].Blank }
-	return p.informed(knows) || p.voters.all(answered)
+	knows := func(v int) bool { return answered(v) && !pages[p.site.Names[v]].Blank }
+	return p.site.Informed(knows) || p.site.Voters.All(answered)
 }
 
 // Confirms implements algo.Rememberer (rule 21).
 func (p *Process) Confirms(peers []algo.PeerName) bool {
-	return p.voters.majority(func(v int) bool { return slices.Contains(peers, p.names[v]) })
+	return p.site.Voters.Majority(func(v int) bool { return slices.Contains(peers, p.site.Names[v]) })
 }
 
 // source is what a blank voter has got from another voter.
 type source struct {
 	// suspect means that the link may carry a memo that others have erased (rule V12).
 	suspect bool
+	probed  uint64 // the latest round in which the other peer has answered a PROBE (rule 52)
 
 	asked bool
 	said  sourceKind
@@ -138,7 +139,7 @@ type recovery struct {
 
 // recovers reports whether this peer is blank and may have lost memos. From version 1 on, a blank
 // voter is new unless its disk was damaged (rule V10).
-func (p *Process) recovers() bool { return p.blank && (p.config == nil || p.damaged) }
+func (p *Process) recovers() bool { return p.blank && (p.site.Config == nil || p.damaged) }
 
 // fetch asks the other voters for their memos, if what was on this voter's disk is lost
 // (rule 25). It begins when no lease can rest any longer on what was there.
@@ -148,7 +149,7 @@ func (p *Process) fetch() {
 		p.copyMemos()
 		return
 	}
-	if !p.votes || p.stopped || p.ends || p.now < p.abstains {
+	if !p.site.Votes || p.site.Stopped || p.ends || p.site.Now < p.abstains {
 		return
 	}
 	p.asks = true
@@ -156,17 +157,17 @@ func (p *Process) fetch() {
 		return
 	}
 	p.askForMemos(whyFetches)
-	enough := p.informed(func(v int) bool { return p.peers[v].said == whole })
-	answered := p.voters.all(func(v int) bool { return v == p.me || p.peers[v].said != silent })
+	enough := p.site.Informed(func(v int) bool { return p.sources[v].said == whole })
+	answered := p.site.Voters.All(func(v int) bool { return v == p.site.Me || p.sources[v].said != silent })
 	switch {
 	case enough || answered && p.again:
 		p.ends = true
 		p.promise(p.unknown) // The next incarnation is not blank, and skips nothing by itself.
-		p.out = append(p.out, algo.Output{Kind: algo.Store})
+		p.site.Out = append(p.site.Out, algo.Output{Kind: algo.Store})
 	case answered:
 		p.again = true
-		for _, v := range p.voters { // all those that were blank have to be so at one moment
-			if o := &p.peers[v]; o.said == blank {
+		for _, v := range p.site.Voters { // all those that were blank have to be so at one moment
+			if o := &p.sources[v]; o.said == blank {
 				o.said, o.asked = silent, false
 			}
 		}
@@ -178,48 +179,48 @@ func (p *Process) fetch() {
 // whether its disk was rolled back, and then any one of them may have the only other copy. It
 // answers from its own disk meanwhile, so a voter that is down delays nothing.
 func (p *Process) catchUp() {
-	if !p.behind || p.stopped {
+	if !p.behind || p.site.Stopped {
 		return
 	}
 	p.askForMemos(whyCatchesUp)
-	p.behind = !p.voters.all(func(v int) bool { return v == p.me || p.peers[v].forgets || p.peers[v].said != silent })
+	p.behind = !p.site.Voters.All(func(v int) bool { return v == p.site.Me || p.site.Peers[v].Forgets || p.sources[v].said != silent })
 }
 
 // askForMemos sends FETCH to the other voters, once on each link and in each version.
 func (p *Process) askForMemos(why algo.Reason) {
-	for _, v := range p.voters {
-		if o := &p.peers[v]; v != p.me && o.incarnation != 0 && p.agrees(v) && !o.forgets && !o.asked {
-			o.asked = true
-			p.tell(v, msg.Fetch{}, why)
+	for _, v := range p.site.Voters {
+		if o := &p.site.Peers[v]; v != p.site.Me && o.Incarnation != 0 && p.site.Agrees(v) && !o.Forgets && !p.sources[v].asked {
+			p.sources[v].asked = true
+			p.site.Tell(v, msg.Fetch{}, why)
 		}
 	}
 }
 
 // receiveFetch answers with the memos that this voter has on disk.
 func (p *Process) receiveFetch(from int, m msg.Fetch) {
-	if !p.votes || p.doubts {
+	if !p.site.Votes || p.doubts {
 		return
 	}
 	page := p.memos.page(algo.Query{After: m.After})
 	page.Blank = p.blank
-	p.peers[from].owed = p.blank && p.config == nil
-	p.tell(from, page, whyFetched)
+	p.sources[from].owed = p.blank && p.site.Config == nil
+	p.site.Tell(from, page, whyFetched)
 }
 
 // receiveMemos stores what another voter has.
 func (p *Process) receiveMemos(from int, m msg.Memos) {
-	o := &p.peers[from]
-	if wanted := p.behind || p.copies() || p.recovers(); !wanted || p.stopped || !p.voters.contains(from) {
+	o := &p.sources[from]
+	if wanted := p.behind || p.copies() || p.recovers(); !wanted || p.site.Stopped || !p.site.Voters.Contains(from) {
 		return
 	}
 	for i := range m.List {
 		if e := &m.List[i]; e.Number > p.memos.get(e.Lock).Number {
-			p.out = append(p.out, algo.Output{Kind: algo.Store, Lock: e.Lock, Memo: &e.Memo})
+			p.site.Out = append(p.site.Out, algo.Output{Kind: algo.Store, Lock: e.Lock, Memo: &e.Memo})
 		}
 	}
 	switch {
 	case m.More && len(m.List) > 0:
-		p.tell(from, msg.Fetch{After: m.List[len(m.List)-1].Lock}, whyFetches)
+		p.site.Tell(from, msg.Fetch{After: m.List[len(m.List)-1].Lock}, whyFetches)
 	case m.Blank:
 		o.said = blank
 	default:
@@ -242,22 +243,17 @@ func (p *Process) stored(in algo.Input) {
 		p.lock(in.Lock).step(in)
 		return
 	}
-	if p.config != nil {
+	if p.site.Config != nil {
 		p.copied()
 	}
 	p.blank, p.damaged, p.ends = false, false, false
 	for _, l := range p.sorted() {
 		l.step(algo.Input{Kind: algo.Stored})
 	}
-	for i := range p.peers {
-		if o := &p.peers[i]; o.owed && o.incarnation != 0 {
+	for i := range p.site.Peers {
+		if o := &p.sources[i]; o.owed && p.site.Peers[i].Incarnation != 0 {
 			o.owed = false
-			p.tell(i, p.memos.page(algo.Query{}), whyFetched)
+			p.site.Tell(i, p.memos.page(algo.Query{}), whyFetched)
 		}
 	}
-}
-
-// tell sends a message about no single lock.
-func (p *Process) tell(to int, m algo.Message, why algo.Reason) {
-	p.out = append(p.out, algo.Output{Kind: algo.Send, To: p.names[to], Message: m, Upkeep: true, Why: why})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // owner is this peer's part with the token (rules 11 to 16). This file has the token's way
@@ -42,15 +43,15 @@ type tenure struct {
 
 // take makes this peer the owner of a term. Its own holds that have ended are struck from
 // the list of sharers (rule 28).
-func (o *owner) take(term msg.Term, number, ceiling algo.Token, deadline algo.Instant, inside sharerList) {
+func (o *owner) take(term msg.Term, number, ceiling algo.Token, deadline algo.Instant, inside site.Sharers) {
 	o.tenure = tenure{
 		owns: true, term: term, number: number, ceiling: ceiling, deadline: deadline,
-		support: make([]support, o.seats()), asked: o.now.Add(-o.ttl),
+		support: make([]support, o.site.Voters.Span()), asked: o.site.Now.Add(-o.site.TTL),
 	}
 	o.seen = number
 	o.candidate.first, o.candidate.passed = o.candidate.waits(), 0 // rule 16: whoever else waits
-	o.room.sharerList = slices.DeleteFunc(inside, func(s sharer) bool {
-		return s.Peer == o.self && o.stays.hasLeft(s.Number, s.Incarnation)
+	o.room.Sharers = slices.DeleteFunc(inside, func(s site.Sharer) bool {
+		return s.Peer == o.site.Self && o.stays.hasLeft(s.Number, s.Incarnation)
 	})
 }
 
@@ -58,15 +59,15 @@ func (o *owner) take(term msg.Term, number, ceiling algo.Token, deadline algo.In
 // the sharers of all votes, which is more than rule 31 needs.
 func (o *owner) win() bool {
 	c := o.candidate
-	if o.owns || c.ballots == nil || !o.voters.majority(c.hasVote) {
+	if o.owns || c.ballots == nil || !o.site.Voters.Majority(c.hasVote) {
 		return false
 	}
 	var offer algo.Token
-	for _, v := range o.voters {
+	for _, v := range o.site.Voters {
 		offer = max(offer, c.live(v).offer)
 	}
-	ceiling := agreed(o.voters, func(v int) algo.Token { return c.live(v).ceiling })
-	deadline := agreed(o.voters, func(v int) algo.Instant { return c.live(v).deadline })
+	ceiling := site.Agreed(o.site.Voters, func(v int) algo.Token { return c.live(v).ceiling })
+	deadline := site.Agreed(o.site.Voters, func(v int) algo.Instant { return c.live(v).deadline })
 	o.take(c.own, offer-1, ceiling, deadline, c.sharers)
 	for i, b := range c.ballots {
 		o.support[i] = support{ceiling: b.ceiling, deadline: b.deadline, vouched: b.deadline}
@@ -79,30 +80,30 @@ func (o *owner) win() bool {
 
 // receiveToken accepts a token that is new and still worth something (rule 16).
 func (o *owner) receiveToken(from int, m msg.Token) {
-	o.queue.serve(m.Served...)
+	o.site.Queue.Serve(m.Served...)
 	if m.Number <= o.seen || o.owns {
-		o.emit(algo.Output{Kind: algo.Note, Why: whyOldToken})
+		o.site.Emit(algo.Output{Kind: algo.Note, Why: whyOldToken})
 		return
 	}
-	var inside sharerList
-	inside.merge(o.Process, m.Inside...)
-	o.take(m.Term, m.Number, m.Ceiling, o.deadlineOf(m.Lease), inside)
+	var inside site.Sharers
+	inside.Merge(o.site.Site, m.Inside...)
+	o.take(m.Term, m.Number, m.Ceiling, o.site.DeadlineOf(m.Lease), inside)
 	o.memo.inherit(o.heard(from, m.Memo))
-	if o.deadline <= o.now {
+	if o.deadline <= o.site.Now {
 		// Its voters need not wait. The next request may have ended and be forgotten by now.
 		o.destroy(whyLapsedToken)
 		return
 	}
 	o.informStays()
 	o.report()
-	if i := o.index(m.Next.Stamp.Peer); i >= 0 && i != o.me && later(m.Next.Stamp, o.queue.of(i).stamp) {
+	if i := o.site.Index(m.Next.Stamp.Peer); i >= 0 && i != o.site.Me && site.Later(m.Next.Stamp, o.site.Queue.Of(i).Stamp) {
 		o.voter.receiveRequest(i, m.Next)
 	}
 }
 
 // expire ends a term whose deadline has passed (rule 15).
 func (o *owner) expire() {
-	if o.owns && o.deadline <= o.now {
+	if o.owns && o.deadline <= o.site.Now {
 		o.lose()
 	}
 }
@@ -111,9 +112,9 @@ func (o *owner) expire() {
 // deadline, the program may still be inside, so the votes are left to the clock (rule 12).
 func (o *owner) lose() {
 	if o.inside {
-		o.emit(algo.Output{Kind: algo.Lost, Token: o.voter.latest.number, Why: whyLost})
+		o.site.Emit(algo.Output{Kind: algo.Lost, Token: o.voter.latest.number, Why: whyLost})
 	}
-	if o.inside && o.deadline > o.now {
+	if o.inside && o.deadline > o.site.Now {
 		o.drop()
 	} else {
 		o.destroy(whyLapsed)
@@ -124,7 +125,7 @@ func (o *owner) lose() {
 // act does what an owner does next. It reports whether it has done anything.
 func (o *owner) act() bool {
 	if o.owns && !o.inside {
-		o.number = max(o.number, o.least) // rule 49
+		o.number = max(o.number, o.site.Least) // rule 49
 	}
 	switch {
 	case !o.owns:
@@ -132,8 +133,8 @@ func (o *owner) act() bool {
 	case o.seek() || (o.unseals() || o.mayShutOut()) && o.renew():
 		return true
 	case o.inside:
-		return o.deadline.Sub(o.now) < o.ttl/2 && o.prolong() || o.ceiling-o.number < msg.Block/2 && o.renew() // rule 12
-	case o.awaitsMemo() && (o.next() != o.me || o.starves()):
+		return o.deadline.Sub(o.site.Now) < o.site.TTL/2 && o.prolong() || o.ceiling-o.number < msg.Block/2 && o.renew() // rule 12
+	case o.awaitsMemo() && (o.next() != o.site.Me || o.starves()):
 		return false
 	case o.successor() != nil: // rule 56
 		return o.passAlong(*o.successor())
@@ -143,15 +144,15 @@ func (o *owner) act() bool {
 	switch next := o.next(); {
 	case next < 0:
 		return o.lingers()
-	case next == o.me:
+	case next == o.site.Me:
 		return o.takeTurn()
 	case !o.mayPass(next):
 		return o.prepare(next)
 	default:
 		// Only the waiter itself marks its request as served, since the token may be lost (rule 17).
-		w := o.queue.of(next)
-		o.queue.remove(next)
-		o.pass(next, w.receipt, algo.Reason{Text: whyPass, About: w.stamp})
+		w := o.site.Queue.Of(next)
+		o.site.Queue.Remove(next)
+		o.pass(next, w.Receipt, algo.Reason{Text: whyPass, About: w.Stamp})
 		return true
 	}
 }
@@ -159,9 +160,9 @@ func (o *owner) act() bool {
 // next returns the peer that gets the token, or -1: the lowest stamp, its own taking part
 // (rule 13), unless the token came for its own request (rule 16).
 func (o *owner) next() int {
-	c, next := o.candidate, o.queue.lowest()
-	if c.first || c.waits() && o.queue.precedes(c.own, next) {
-		return o.me
+	c, next := o.candidate, o.site.Queue.Lowest()
+	if c.first || c.waits() && o.site.Queue.Precedes(c.own, next) {
+		return o.site.Me
 	}
 	return next
 }
@@ -176,7 +177,7 @@ func (o *owner) turnTo(voter int) bool {
 		return o.prepare(voter)
 	default:
 		s := o.support[voter]
-		o.pass(voter, s.receipt, algo.Reason{Text: whyTurns, About: s.eldest})
+		o.pass(voter, s.Receipt, algo.Reason{Text: whyTurns, About: s.eldest})
 	}
 	return true
 }
@@ -184,20 +185,20 @@ func (o *owner) turnTo(voter int) bool {
 // mayPass says that the token can travel (rule 13): else hot handoffs outrun
 // renewals, whose answers reach an owner that has passed it on.
 func (o *owner) mayPass(to int) bool {
-	return !o.keepsOut(to) && o.deadline.Sub(o.now) >= o.ttl/2 && o.lastNumber()+1 <= o.ceiling
+	return !o.keepsOut(to) && o.deadline.Sub(o.site.Now) >= o.site.TTL/2 && o.lastNumber()+1 <= o.ceiling
 }
 
 // keepsOut reports that a peer must not get the token now: its version does not know that
 // others may be inside (rule 37).
 func (o *owner) keepsOut(i int) bool {
-	return o.peers[i].forgets && !o.findRoom(algo.Share{})
+	return o.site.Peers[i].Forgets && !o.findRoom(algo.Share{})
 }
 
 // prepare removes what keeps the token from going to a peer. A peer that stops has no time
 // for that, and ends the term.
 func (o *owner) prepare(to int) bool {
 	switch {
-	case o.stopped:
+	case o.site.Stopped:
 		o.destroy(whyStops)
 		return true
 	case o.keepsOut(to):
@@ -216,28 +217,28 @@ func (o *owner) lastNumber() algo.Token {
 }
 
 // pass sends the token to a peer whose clock is known from r.
-func (o *owner) pass(to int, r receipt, why algo.Reason) {
+func (o *owner) pass(to int, r site.Receipt, why algo.Reason) {
 	o.number = o.lastNumber()
 	m := msg.Token{
-		Term: o.term, Number: o.number, Ceiling: o.ceiling, Lease: r.lease(o.deadline),
-		Served: o.queue.served, Next: o.newest(to), Memo: o.memo.bequeath(), Inside: o.room.report(o.now),
+		Term: o.term, Number: o.number, Ceiling: o.ceiling, Lease: r.Lease(o.deadline),
+		Served: o.site.Queue.Served, Next: o.newest(to), Memo: o.memo.bequeath(), Inside: o.room.Report(o.site.Now),
 	}
 	if o.voter.vote.term == o.term {
 		o.voter.vote.owner = to
 	}
 	o.drop()
-	o.send(to, m, why)
-	o.candidate.passed, o.candidate.heir = o.now, to
+	o.site.Send(to, m, why)
+	o.candidate.passed, o.candidate.heir = o.site.Now, to
 }
 
 // newest returns the request that is first in the queue after the receiver's, if it is so new
 // that the receiver may not have heard it (rule 13).
 func (o *owner) newest(to int) msg.Request {
-	i := o.queue.lowestBut(to)
-	if i < 0 || o.now.Sub(o.queue.of(i).got) >= o.ttl/64 {
+	i := o.site.Queue.LowestBut(to)
+	if i < 0 || o.site.Now.Sub(o.site.Queue.Of(i).Got) >= o.site.TTL/64 {
 		return msg.Request{}
 	}
-	return o.queue.of(i).message()
+	return o.site.Queue.Of(i).Message()
 }
 
 // lingers keeps a token that nobody waits for, for a while (rule 14), and as long as this
@@ -248,9 +249,9 @@ func (o *owner) lingers() bool {
 		return false
 	}
 	if o.rest == 0 {
-		o.rest = o.now.Add(o.rests)
+		o.rest = o.site.Now.Add(min(o.linger, o.site.TTL/3))
 	}
-	if o.now < max(o.rest, o.room.reliesUntil()) && !o.stopped {
+	if o.site.Now < max(o.rest, o.room.reliesUntil()) && !o.site.Stopped {
 		return false
 	}
 	if !o.remind() {
@@ -262,38 +263,38 @@ func (o *owner) lingers() bool {
 // destroy ends the term (rule 5): its voters are free, and know the last number and the sharers
 // that may rely on the term (rule 54).
 func (o *owner) destroy(why algo.Reason) {
-	m := msg.Release{Term: o.term, Number: o.number, Served: o.queue.served}
-	m.Inside = slices.DeleteFunc(o.room.report(o.now), func(s msg.Sharer) bool { return s.Left == 0 })
+	m := msg.Release{Term: o.term, Number: o.number, Served: o.site.Queue.Served}
+	m.Inside = slices.DeleteFunc(o.room.Report(o.site.Now), func(s msg.Sharer) bool { return s.Left == 0 })
 	o.drop()
 	o.release(m, algo.Output{Upkeep: true, Why: why})
 }
 
 // drop forgets the token, but not that it was here (section 6).
 func (o *owner) drop() {
-	o.seen, o.keep = max(o.seen, o.number), o.now.Add(o.ttl)
-	o.tenure, o.room.sharerList, o.memo = tenure{}, nil, register{scope: o.scope}
+	o.seen, o.keep = max(o.seen, o.number), o.site.Now.Add(o.site.TTL)
+	o.tenure, o.room.Sharers, o.memo = tenure{}, nil, register{scope: o.scope}
 	o.room.roll, o.candidate.first = 0, false
 }
 
-func (o *owner) idle() bool { return !o.owns && o.keep <= o.now }
+func (o *owner) idle() bool { return !o.owns && o.keep <= o.site.Now }
 
-func (o *owner) setAlarm(a *alarm) {
-	a.set(o.keep)
+func (o *owner) setAlarm(a *site.Alarm) {
+	a.Set(o.keep)
 	if !o.owns {
 		return
 	}
-	a.setLease(o.deadline)
-	a.set(o.asked.Add(o.retry()))
-	a.set(o.rest)
+	a.SetLease(o.deadline)
+	a.Set(o.asked.Add(o.site.Retry()))
+	a.Set(o.rest)
 	if o.inside {
-		a.set(o.joins)
+		a.Set(o.joins)
 	}
 	if o.inside || !o.room.empty() {
-		a.setLease(o.deadline.Add(-o.ttl/2) + 1)
+		a.SetLease(o.deadline.Add(-o.site.TTL/2) + 1)
 	}
 	if o.needsMemo() {
-		a.set(o.patience)
-		a.set(o.memo.due)
+		a.Set(o.patience)
+		a.Set(o.memo.due)
 	}
-	o.room.setAlarm(a)
+	o.room.SetAlarm(a)
 }

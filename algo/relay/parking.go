@@ -30,7 +30,7 @@ func (s *slot) parked() *lock {
 // deliver gives a member's lock a message that a bundle stands for, and returns the lock.
 func (p *Process) deliver(from int, s *slot, m algo.Message) *lock {
 	s.cached = p.lock(s.Lock)
-	s.cached.step(algo.Input{Kind: algo.Receive, Lock: s.Lock, From: p.names[from], Message: m})
+	s.cached.step(algo.Input{Kind: algo.Receive, Lock: s.Lock, From: p.site.Names[from], Message: m})
 	return s.cached
 }
 
@@ -43,10 +43,10 @@ func (p *Process) hear(from int, s *slot, all *msg.RenewedAll) {
 		return
 	}
 	switch end := l.leaseEnd(s.Member); {
-	case end <= p.now: // rule 15
+	case end <= p.site.Now: // rule 15
 		l.step(algo.Input{})
-	case end < p.deadlineOf(all.Lease):
-		l.receive(from, s.Answer(all))
+	case end < p.site.DeadlineOf(all.Lease):
+		l.Receive(from, s.Answer(all))
 	}
 }
 
@@ -56,7 +56,7 @@ func (v *voter) repeat(from int, m *msg.Member) {
 		v.stubs.record(from, m.Ticket)
 	}
 	if m.Share.Whole() {
-		v.vote.expiry = max(v.vote.expiry, v.now.Add(v.ttl))
+		v.vote.expiry = max(v.vote.expiry, v.site.Now.Add(v.site.TTL))
 	} else {
 		v.ledger.record(from, msg.Stay{Number: m.Number, Share: m.Share})
 	}
@@ -64,15 +64,15 @@ func (v *voter) repeat(from int, m *msg.Member) {
 
 // park parks the lock for a member if nobody waits, and this peer's voter has just granted it.
 func (l *lock) park(m *msg.Member) {
-	granted := !l.votes || l.grants() && l.voter.promised(m) >= l.now.Add(l.ttl)
-	if granted && l.lasts(m) && l.queue.empty() && l.voter.claim.term.IsZero() && !l.candidate.waits() {
-		l.parked, l.sweeps = m, min(l.sweeps, l.now.Add(l.ttl))
+	granted := !l.site.Votes || l.grants() && l.voter.promised(m) >= l.site.Now.Add(l.site.TTL)
+	if granted && l.lasts(m) && l.site.Queue.Empty() && l.voter.claim.term.IsZero() && !l.candidate.waits() {
+		l.parked, l.sweeps = m, min(l.sweeps, l.site.Now.Add(l.site.TTL))
 		l.schedule()
 	}
 }
 
 // lasts reports whether a member's lease lasts beyond the next round. Otherwise a hold needs its alarms.
-func (l *lock) lasts(m *msg.Member) bool { return l.leaseEnd(m) > l.now.Add(l.ttl/3) }
+func (l *lock) lasts(m *msg.Member) bool { return l.leaseEnd(m) > l.site.Now.Add(l.site.TTL/3) }
 
 // leaseEnd returns when a member's lease ends at this peer, which is its holder or a voter. It
 // returns 0 if the peer has the token or a hold for another reason.
@@ -84,7 +84,7 @@ func (l *lock) leaseEnd(m *msg.Member) algo.Instant {
 	stays, carried := l.stays.list, l.carrier.list
 	switch holds := len(stays) + len(carried); {
 	case holds > 1:
-	case o.seat == m && len(stays) == 1 && len(o.room.sharerList) == 1 && !o.starves():
+	case o.seat == m && len(stays) == 1 && len(o.room.Sharers) == 1 && !o.starves():
 		return min(o.deadline, stays[0].deadline)
 	case o.owns:
 	case len(stays) == 1 && stays[0].seat == m:
@@ -102,7 +102,7 @@ func (v *voter) promised(m *msg.Member) algo.Instant {
 	if m.Share.Whole() && v.vote.term == m.Term {
 		return v.vote.expiry
 	}
-	if s := v.ledger.find(m.Number); s != nil && !m.Share.Whole() {
+	if s := v.ledger.Find(m.Number); s != nil && !m.Share.Whole() {
 		return s.Until
 	}
 	return 0
@@ -111,7 +111,7 @@ func (v *voter) promised(m *msg.Member) algo.Instant {
 // sweep wakes the parked locks whose members are no longer renewed. It may come late, since nobody
 // waits for them.
 func (p *Process) sweep() {
-	if p.now < p.sweeps {
+	if p.site.Now < p.sweeps {
 		return
 	}
 	var ended []*lock
@@ -120,13 +120,13 @@ func (p *Process) sweep() {
 		if l.parked == nil {
 			continue
 		}
-		if end := l.leaseEnd(l.parked); end > p.now {
-			p.sweeps = min(p.sweeps, max(end, p.now.Add(p.ttl/6)))
+		if end := l.leaseEnd(l.parked); end > p.site.Now {
+			p.sweeps = min(p.sweeps, max(end, p.site.Now.Add(p.site.TTL/6)))
 		} else {
 			ended = append(ended, l)
 		}
 	}
-	slices.SortFunc(ended, func(a, b *lock) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(ended, func(a, b *lock) int { return strings.Compare(a.site.Name, b.site.Name) })
 	for _, l := range ended {
 		l.step(algo.Input{})
 	}
@@ -137,7 +137,7 @@ func (p *Process) cloneSlots(list []slot) []slot {
 	list = slices.Clone(list)
 	for i := range list {
 		if l := list[i].parked(); l != nil {
-			list[i].cached = p.locks[l.name]
+			list[i].cached = p.locks[l.site.Name]
 		} else {
 			list[i].cached = nil
 		}

@@ -8,7 +8,7 @@ import (
 // heard returns what a message has said about the memo. Older versions say nothing, and
 // that does not mean that there is none (rule 26).
 func (p *Process) heard(from int, m *msg.Recall) *msg.Recall {
-	if m == nil && p.peers[from].forgets {
+	if m == nil && p.site.Peers[from].Forgets {
 		return &msg.Recall{Kind: msg.Unknown}
 	}
 	return m
@@ -19,7 +19,7 @@ func (v *voter) recall() *msg.Recall {
 	if v.blank {
 		return &msg.Recall{Kind: msg.Unknown}
 	}
-	if m := v.memos.get(v.name); m.Number > 0 {
+	if m := v.memos.get(v.site.Name); m.Number > 0 {
 		return &msg.Recall{Kind: msg.Newest, Memo: m}
 	}
 	return nil
@@ -33,13 +33,13 @@ func (v *voter) store(m *msg.Recall) *msg.Recall {
 	case m.Kind == msg.Unknown:
 		return v.report()
 	}
-	if number := v.memos.get(v.name).Number; number >= m.Number {
+	if number := v.memos.get(v.site.Name).Number; number >= m.Number {
 		return &msg.Recall{Kind: msg.Kept, Memo: algo.Memo{Number: number}}
 	}
-	if v.failing || m.Kind != msg.Found && !v.memos.fits(v.name, m.Text) {
+	if v.failing || m.Kind != msg.Found && !v.memos.fits(v.site.Name, m.Text) {
 		return &msg.Recall{Kind: msg.Full}
 	}
-	v.emit(algo.Output{Kind: algo.Store, Memo: &m.Memo})
+	v.site.Emit(algo.Output{Kind: algo.Store, Memo: &m.Memo})
 	return nil // stored answers
 }
 
@@ -62,5 +62,5 @@ func (v *voter) stored(m *algo.Memo) {
 	if m != nil {
 		said = &msg.Recall{Kind: msg.Kept, Memo: algo.Memo{Number: m.Number}}
 	}
-	v.upkeep(to, msg.Renewed{Term: v.vote.term, Ceiling: v.vote.ceiling, Eldest: v.eldest(to), Now: v.now, Memo: said}, whyStored)
+	v.site.Upkeep(to, msg.Renewed{Term: v.vote.term, Ceiling: v.vote.ceiling, Eldest: v.eldest(to), Now: v.site.Now, Memo: said}, whyStored)
 }

@@ -39,7 +39,7 @@ const (
 func (r *register) set(v version) {
 	r.version, r.said = v, nil
 	if v.state != confirmed {
-		r.said = make([]msg.Recall, r.seats())
+		r.said = make([]msg.Recall, r.site.Voters.Span())
 	}
 }
 
@@ -51,10 +51,10 @@ func (r *register) waits() bool {
 // mayAsk reports whether the voters may be asked about the memo now. If so, the next time is
 // TTL/6 later.
 func (r *register) mayAsk() bool {
-	if r.now < r.due {
+	if r.site.Now < r.due {
 		return false
 	}
-	r.due = r.now.Add(r.ttl / 6)
+	r.due = r.site.Now.Add(r.site.TTL / 6)
 	return true
 }
 
@@ -72,14 +72,14 @@ func (r *register) needs(voter int) bool {
 // canSettle reports whether the voters within reach can confirm the memo. A blank voter
 // soon knows its memos if all voters are there (rule 25).
 func (r *register) canSettle() bool {
-	answers := func(v int) bool { return r.peers[v].up && !r.peers[v].forgets }
+	answers := func(v int) bool { return r.site.Peers[v].Up && !r.site.Peers[v].Forgets }
 	knows := func(v int) bool { return answers(v) && r.said[v].Kind != msg.Unknown }
-	return r.voters.majority(answers) && (r.state != unknown || r.voters.all(answers) || r.informed(knows))
+	return r.site.Voters.Majority(answers) && (r.state != unknown || r.site.Voters.All(answers) || r.site.Informed(knows))
 }
 
 // recover takes the newest memo from the votes that have won (rule 23).
 func (r *register) recover(ballots []ballot, support []support) {
-	live := func(b ballot) bool { return b.deadline > r.now }
+	live := func(b ballot) bool { return b.deadline > r.site.Now }
 	if !slices.ContainsFunc(ballots, func(b ballot) bool { return live(b) && b.memo != nil }) {
 		return // A majority knows that there is none.
 	}
@@ -180,11 +180,11 @@ func (r *register) settle(support []support) {
 	}
 	if r.writes && r.draft == nil {
 		r.writes = false
-		r.emit(algo.Output{Kind: algo.Written, Token: r.holder, Memo: new(r.value)})
+		r.site.Emit(algo.Output{Kind: algo.Written, Token: r.holder, Memo: new(r.value)})
 	}
 	if r.reads {
 		r.reads = false
-		r.emit(algo.Output{Kind: algo.Shown, Token: r.holder, Memo: new(r.value)})
+		r.site.Emit(algo.Output{Kind: algo.Shown, Token: r.holder, Memo: new(r.value)})
 	}
 }
 
@@ -192,11 +192,11 @@ func (r *register) settle(support []support) {
 // of them has every memo that was ever confirmed (rule 23).
 func (r *register) learn() {
 	knows := func(v int) bool { return r.said[v].Kind == msg.Newest }
-	if !r.informed(knows) {
+	if !r.site.Informed(knows) {
 		return
 	}
 	r.version, r.due = version{state: unconfirmed}, 0
-	for _, v := range r.voters {
+	for _, v := range r.site.Voters {
 		if knows(v) && r.said[v].Number > r.value.Number {
 			r.value = r.said[v].Memo
 		}
@@ -208,20 +208,20 @@ func (r *register) learn() {
 func (r *register) confirm(support []support) {
 	has := func(v int) bool {
 		s := &r.said[v]
-		return (s.Kind == msg.Newest || s.Kind == msg.Kept) && s.Number >= r.value.Number && support[v].vouched > r.now
+		return (s.Kind == msg.Newest || s.Kind == msg.Kept) && s.Number >= r.value.Number && support[v].vouched > r.site.Now
 	}
 	switch {
-	case r.value.Number == 0 || r.voters.majority(has):
+	case r.value.Number == 0 || r.site.Voters.Majority(has):
 		r.state, r.said, r.last = confirmed, nil, nil
 	case r.last != nil && r.refused():
 		if r.writes {
-			r.emit(algo.Output{Kind: algo.Refused, Token: r.holder})
+			r.site.Emit(algo.Output{Kind: algo.Refused, Token: r.holder})
 		}
 		r.set(*r.last)
 		r.last, r.writes, r.draft, r.due = nil, false, nil, 0
 	case r.reads && r.refused():
 		r.reads = false
-		r.emit(algo.Output{Kind: algo.Unsure, Token: r.holder})
+		r.site.Emit(algo.Output{Kind: algo.Unsure, Token: r.holder})
 	}
 }
 
@@ -229,6 +229,6 @@ func (r *register) confirm(support []support) {
 // that could take its place refuse it, too, or are out of reach (rule 27).
 func (r *register) refused() bool {
 	full := func(v int) bool { return r.said[v].Kind == msg.Full }
-	lacks := func(v int) bool { return full(v) || !r.reaches(v) && r.needs(v) }
-	return r.state == unconfirmed && r.voters.count(full) > 0 && r.voters.inEveryMajority(lacks)
+	lacks := func(v int) bool { return full(v) || !r.site.Reaches(v) && r.needs(v) }
+	return r.state == unconfirmed && r.site.Voters.Count(full) > 0 && r.site.Voters.InEveryMajority(lacks)
 }

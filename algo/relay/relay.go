@@ -28,6 +28,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // floorStep is by how much the floor on disk is raised beyond need: a raise
@@ -50,90 +51,58 @@ const floorStep = 15 * msg.Block
 //	(6) whoever is inside with the whole lock is alone;
 //	(7) a lock that is parked for its owner would ask just what that member does.
 type Process struct {
-	self        algo.PeerName
-	incarnation algo.Incarnation
-	open        bool                  // peers without a vote come and go
-	names       []algo.PeerName       // all peers; elsewhere peers are indices into this. Empty where one has left
-	places      map[algo.PeerName]int // where each is in names; never changed, but replaced
-	me          int
-	voters      quorum
-	votes       bool          // this peer is a voter
-	ttl, rests  algo.Duration // how long a token that nobody wants is kept
-	drift       int64
+	site    site.Site
+	links   []link   // by the index of the peer
+	sources []source // likewise
+	linger  algo.Duration
 
-	peers    []peer       // by index; the one at me is up
 	abstains algo.Instant // no vote and no renewal before (rule 7)
+	joins    algo.Instant // A new voter votes for no request before then.
 	outlived algo.Instant // until when programs may rely on holds that this peer has let go (rule 47)
 	dials    ration       // of new links to other guests
-	stopped  bool
-	floor    algo.Token // on disk, or about to be
-	folded   algo.Token // base of all locks that were forgotten, in one
-	doubted  algo.Token // likewise, the doubt of their stays
-	unknown  algo.Token // an incarnation whose disk is lost may have lent numbers up to this
-	least    algo.Token // later entries have higher numbers (rule 49)
-	ballot   uint64     // counts votes, over all locks
+	shared   bool         // A list of sharers may name this incarnation.
+	floor    algo.Token   // on disk, or about to be
+	folded   algo.Token   // base of all locks that were forgotten, in one
+	doubted  algo.Token   // likewise, the doubt of their stays
+	unknown  algo.Token   // an incarnation whose disk is lost may have lent numbers up to this
+	ballot   uint64       // counts votes, over all locks
 	locks    map[string]*lock
 	wakes    wakes
 	memos    memos // on disk
 	failing  bool  // The disk takes no more memos (rule 27).
 	recovery
 	erasures
-	farewells
 	bundler
-	adoption
 	copying
-
-	// Of the present step.
-	now  algo.Instant
-	time algo.Time
-	out  []algo.Output
 }
 
 // New returns the process of one incarnation.
 func New(s algo.Setup) algo.Process {
-	s = startFrom(s)
 	p := &Process{
-		self:        s.Self,
-		incarnation: s.Incarnation,
-		ttl:         s.TTL,
-		rests:       min(s.Linger, s.TTL/3), // rule 14
-		drift:       s.Drift,
-		floor:       s.Floor,
-		folded:      s.Floor, // section 6: nothing at or below it is offered again
-		locks:       make(map[string]*lock),
-		now:         s.Now,
-		recovery:    recovery{blank: s.Blank, doubts: s.Doubts},
-		erasures:    erasures{round: 1},
-		bundler:     bundler{bundling: Bundling{Locks: 16, Members: MaxMembers}, sweeps: algo.Never},
+		site:     site.New(s),
+		linger:   s.Linger,
+		floor:    s.Floor,
+		folded:   s.Floor, // Nothing at or below it is offered again.
+		locks:    make(map[string]*lock),
+		recovery: recovery{blank: s.Blank, doubts: s.Doubts},
+		erasures: erasures{round: 1},
+		bundler:  bundler{bundling: Bundling{Locks: 16, Members: MaxMembers}, sweeps: algo.Never},
 	}
 	for _, m := range s.Memos {
 		p.memos.put(m.Lock, m.Memo)
 	}
-	p.open = s.Open
-	p.names = votersFirst(append(slices.Clone(s.Others), s.Self), s.Voters)
-	p.places = make(map[algo.PeerName]int, len(p.names))
-	for i, name := range p.names {
-		p.places[name] = i
-	}
-	p.me = p.index(s.Self)
-	p.peers = make([]peer, len(p.names))
-	p.peers[p.me] = peer{incarnation: s.Incarnation, up: true, stranger: !s.Crashed}
-	for _, v := range s.Voters {
-		p.voters = append(p.voters, p.index(v))
-	}
-	slices.Sort(p.voters)
-	p.votes = p.voters.contains(p.me)
-	p.resumeVersion(s)
-	p.behind = s.CatchUp && p.votes && !p.blank
-	p.damaged = s.Damaged && p.votes
+	p.folded = max(p.folded, p.site.Floor())
+	p.addLinks()
+	p.behind = s.CatchUp && p.site.Votes && !p.blank
+	p.damaged = s.Damaged && p.site.Votes
 	if !s.Kept {
-		p.abstains = s.Now.Add(max(s.Bound, p.ttl+p.slack(p.ttl))) // rule 7
+		p.abstains = s.Now.Add(max(s.Bound, p.site.TTL+p.site.Slack(p.site.TTL))) // rule 7
 		if s.Blank {
 			p.unknown = s.Floor + 1 + msg.Block // section 6
 		}
 	}
 	if s.Crashed {
-		p.outlived = s.Now.Add(max(s.Bound, p.ttl+p.slack(p.ttl)))
+		p.outlived = s.Now.Add(max(s.Bound, p.site.TTL+p.site.Slack(p.site.TTL)))
 	}
 	for _, promise := range s.Promises {
 		l := p.lock(promise.Lock)
@@ -144,21 +113,16 @@ func New(s algo.Setup) algo.Process {
 	return p
 }
 
-// slack is by how much two clocks can differ over d (section 2).
-func (p *Process) slack(d algo.Duration) algo.Duration {
-	return d/1_000_000*algo.Duration(2*p.drift) + d%1_000_000*algo.Duration(2*p.drift)/1_000_000
-}
-
 // Step implements algo.Process.
 func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
-	p.now, p.time, p.out = in.Now, in.Time, out
+	p.site.Now, p.site.Time, p.site.Out = in.Now, in.Time, out
 	switch in.Kind {
 	case algo.Contact, algo.Up, algo.Down:
 		p.link(in)
 	case algo.Leave:
 		p.leave(in)
 	case algo.Tick:
-		for len(p.wakes) > 0 && p.wakes[0].wake <= p.now {
+		for len(p.wakes) > 0 && p.wakes[0].wake <= p.site.Now {
 			p.wakes[0].step(algo.Input{})
 		}
 		p.renewBundles()
@@ -174,8 +138,8 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 	case algo.Unstored:
 		p.failing = true
 	case algo.Receive:
-		from := p.index(in.From)
-		if from >= 0 && from != p.me && p.peers[from].incarnation != 0 && (p.agrees(from) || crosses(in.Message)) {
+		from := p.site.Index(in.From)
+		if from >= 0 && from != p.site.Me && p.site.Peers[from].Incarnation != 0 && (p.site.Agrees(from) || crosses(in.Message)) {
 			p.receive(from, in)
 		}
 	default:
@@ -184,7 +148,7 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 	}
 	p.fetch()
 	p.erase()
-	out, p.out = p.out, nil
+	out, p.site.Out = p.site.Out, nil
 	return out
 }
 
@@ -192,7 +156,7 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 func (p *Process) receive(from int, in algo.Input) {
 	switch m := in.Message.(type) {
 	case msg.Newborn:
-		p.peers[from].newborn = m.To
+		p.links[from].newborn = m.To
 		p.begin()
 	case msg.Adopted:
 		p.receiveAdopted(from, m)
@@ -216,7 +180,7 @@ func (p *Process) receive(from int, in algo.Input) {
 // stop hands on or ends what this peer keeps. Its votes stay as they are: they
 // are promises, and go to the next incarnation.
 func (p *Process) stop() {
-	p.stopped = true
+	p.site.Stopped = true
 	for _, l := range p.sorted() {
 		l.step(algo.Input{Kind: algo.Stop})
 	}
@@ -227,7 +191,7 @@ func (p *Process) stop() {
 // earlier incarnation has promised, and whom that has served (rule 7). One without a
 // vote abstains from nothing, but counts the time all the same.
 func (p *Process) Promises() (list []algo.Promise, all bool) {
-	if p.now < p.abstains {
+	if p.site.Now < p.abstains {
 		return nil, false
 	}
 	for _, l := range p.sorted() {
@@ -240,7 +204,7 @@ func (p *Process) Promises() (list []algo.Promise, all bool) {
 
 // Highest implements algo.Lender.
 func (p *Process) Highest() algo.Token {
-	highest := max(p.folded, p.unknown, p.least)
+	highest := max(p.folded, p.unknown, p.site.Least)
 	for _, l := range p.locks {
 		highest = max(highest, l.voter.base, l.voter.vote.ceiling)
 	}
@@ -248,7 +212,7 @@ func (p *Process) Highest() algo.Token {
 }
 
 // grants reports whether this peer votes now (rule 7).
-func (p *Process) grants() bool { return p.votes && !p.stopped && p.now >= p.abstains }
+func (p *Process) grants() bool { return p.site.Votes && !p.site.Stopped && p.site.Now >= p.abstains }
 
 // Wake implements algo.Process.
 func (p *Process) Wake() algo.Instant {
@@ -256,11 +220,11 @@ func (p *Process) Wake() algo.Instant {
 	if len(p.wakes) > 0 {
 		at = min(at, p.wakes[0].wake)
 	}
-	if p.recovers() && p.votes && !p.asks && !p.stopped {
+	if p.recovers() && p.site.Votes && !p.asks && !p.site.Stopped {
 		at = min(at, p.abstains)
 	}
 	if p.mustCopy() {
-		at = min(at, p.now)
+		at = min(at, p.site.Now)
 	}
 	if len(p.doomed) > 0 {
 		at = min(at, p.doomed[0].due)
@@ -272,9 +236,9 @@ func (p *Process) Wake() algo.Instant {
 func (p *Process) lock(name string) *lock {
 	l := p.locks[name]
 	if l == nil {
-		l = &lock{scope: scope{name: name}, voter: voter{base: p.folded}, stays: stays{doubt: p.doubted}, place: -1}
+		l = &lock{scope: scope{site: site.Lock{Name: name}}, voter: voter{base: p.folded}, stays: stays{doubt: p.doubted}, place: -1}
 		l.connect(p)
-		l.candidate.won = algo.Stamp{Time: max(p.time, 1) - 1, Peer: p.self, Incarnation: p.incarnation} // section 6
+		l.candidate.won = algo.Stamp{Time: max(p.site.Time, 1) - 1, Peer: p.site.Self, Incarnation: p.site.Incarnation} // section 6
 		p.locks[name] = l
 	}
 	return l
@@ -285,7 +249,7 @@ func (p *Process) forget(l *lock) {
 	p.folded = max(p.folded, l.voter.base)
 	p.doubted = max(p.doubted, l.stays.doubt)
 	p.wakes.remove(l)
-	delete(p.locks, l.name)
+	delete(p.locks, l.site.Name)
 }
 
 // sorted lists the locks in use by name, so that a run can be repeated.
@@ -302,14 +266,14 @@ func (p *Process) sorted() []*lock {
 func (p *Process) promise(ceiling algo.Token) {
 	if ceiling > p.floor {
 		p.floor = ceiling + floorStep
-		p.out = append(p.out, algo.Output{Kind: algo.Floor, Token: p.floor})
+		p.site.Out = append(p.site.Out, algo.Output{Kind: algo.Floor, Token: p.floor})
 	}
 }
 
 // raise makes the numbers of later entries higher than a given one (rule 49).
 func (p *Process) raise(number algo.Token) {
-	p.least = max(p.least, number)
-	if p.votes {
-		p.promise(p.least)
+	p.site.Least = max(p.site.Least, number)
+	if p.site.Votes {
+		p.promise(p.site.Least)
 	}
 }

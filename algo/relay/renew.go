@@ -3,22 +3,23 @@ package relay
 import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // support is what a voter has promised to the owner of a term.
 type support struct {
-	ceiling  algo.Token
-	deadline algo.Instant
-	eldest   algo.Stamp
-	vouched  algo.Instant // Its word about the memo counts until then: the deadline that came with it.
-	kept     algo.Token   // Its latest word is that it has this empty memo.
-	receipt               // of its latest RENEWED
+	ceiling      algo.Token
+	deadline     algo.Instant
+	eldest       algo.Stamp
+	vouched      algo.Instant // Its word about the memo counts until then: the deadline that came with it.
+	kept         algo.Token   // Its latest word is that it has this empty memo.
+	site.Receipt              // of its latest RENEWED
 }
 
 // renew asks every voter for more time and numbers, again every TTL/6 until
 // there are enough answers (rule 12).
 func (o *owner) renew() bool {
-	if o.now < o.asked.Add(o.retry()) {
+	if o.site.Now < o.asked.Add(o.site.Retry()) {
 		return false
 	}
 	o.askVoters()
@@ -35,12 +36,12 @@ func (o *owner) seek() bool {
 }
 
 func (o *owner) askVoters() {
-	o.asked = o.now
+	o.asked = o.site.Now
 	o.voter.stubs.passOn(func(v int) bool { return o.support[v].deadline != 0 })
 	var m algo.Message = o.renewal()
-	for _, v := range o.voters {
-		if o.reaches(v) {
-			o.upkeep(v, m, whyRenew)
+	for _, v := range o.site.Voters {
+		if o.site.Reaches(v) {
+			o.site.Upkeep(v, m, whyRenew)
 		}
 	}
 }
@@ -48,9 +49,9 @@ func (o *owner) askVoters() {
 // renewAgain lets an owner ask at once when a voter is within reach again: it may need
 // the renewal, or have been away for longer than its clock says (rule 12).
 func (o *owner) renewAgain(i int) {
-	if o.owns && o.voters.contains(i) && !o.inBundle() {
-		o.asked = o.now.Add(-o.ttl)
-		o.upkeep(i, o.renewal(), whyRenewAgain)
+	if o.owns && o.site.Voters.Contains(i) && !o.inBundle() {
+		o.asked = o.site.Now.Add(-o.site.TTL)
+		o.site.Upkeep(i, o.renewal(), whyRenewAgain)
 	}
 }
 
@@ -58,7 +59,7 @@ func (o *owner) renewAgain(i int) {
 // owner of the term has given the same number: so a voter knows which question is the later
 // one (rule 32).
 func (o *owner) renewal() msg.Renew {
-	m := msg.Renew{Term: o.term, Number: o.number, Now: o.now, Memo: o.memo.question(o.needsMemo()), Gone: o.room.overdue()}
+	m := msg.Renew{Term: o.term, Number: o.number, Now: o.site.Now, Memo: o.memo.question(o.needsMemo()), Gone: o.room.overdue()}
 	if !o.room.empty() {
 		m.Number = o.lastNumber()
 	}
@@ -69,7 +70,7 @@ func (o *owner) renewal() msg.Renew {
 // majority stands for, or the inherited one if later; the ceiling likewise
 // (rule 12).
 func (o *owner) receiveRenewed(from int, m msg.Renewed) {
-	if !o.owns || m.Term != o.term || !o.voters.contains(from) {
+	if !o.owns || m.Term != o.term || !o.site.Voters.Contains(from) {
 		return
 	}
 	if m.Ceiling == 0 { // time has passed that this peer's clock did not count
@@ -77,17 +78,17 @@ func (o *owner) receiveRenewed(from int, m msg.Renewed) {
 		return
 	}
 	s := &o.support[from]
-	s.ceiling, s.deadline = max(s.ceiling, m.Ceiling), max(s.deadline, o.deadlineOf(m.Lease))
-	s.eldest, s.receipt = m.Eldest, receipt{asked: m.Now, got: o.now}
-	if ceiling := agreed(o.voters, func(v int) algo.Token { return o.support[v].ceiling }); ceiling > o.ceiling {
+	s.ceiling, s.deadline = max(s.ceiling, m.Ceiling), max(s.deadline, o.site.DeadlineOf(m.Lease))
+	s.eldest, s.Receipt = m.Eldest, site.Receipt{Asked: m.Now, Got: o.site.Now}
+	if ceiling := site.Agreed(o.site.Voters, func(v int) algo.Token { return o.support[v].ceiling }); ceiling > o.ceiling {
 		o.ceiling = ceiling
-		o.asked = o.now.Add(-o.ttl) // answered: it may ask again at any time
+		o.asked = o.site.Now.Add(-o.site.TTL) // answered: it may ask again at any time
 		o.numberMemo()
 	}
-	if deadline := agreed(o.voters, func(v int) algo.Instant { return o.support[v].deadline }); deadline > o.deadline {
+	if deadline := site.Agreed(o.site.Voters, func(v int) algo.Instant { return o.support[v].deadline }); deadline > o.deadline {
 		o.deadline = deadline
 		if o.inside {
-			o.emit(algo.Output{Kind: algo.Extend, Token: o.voter.latest.number, Deadline: deadline, Why: whyExtend})
+			o.site.Emit(algo.Output{Kind: algo.Extend, Token: o.voter.latest.number, Deadline: deadline, Why: whyExtend})
 		}
 	}
 	o.extendStays()
@@ -105,8 +106,8 @@ func (o *owner) extendStays() {
 			continue
 		}
 		s.term = o.term
-		if listed := o.room.find(s.number); listed != nil {
-			listed.Until, listed.denied = max(listed.Until, o.deadline), nil
+		if listed := o.room.Find(s.number); listed != nil {
+			listed.Until, listed.Denied = max(listed.Until, o.deadline), nil
 		}
 		o.stays.extend(s, o.deadline)
 	}
@@ -114,20 +115,22 @@ func (o *owner) extendStays() {
 
 // starves reports whether a voter knows a waiter that the owner may never hear (rule 13).
 // One is enough: the majorities of the two may have only that voter in common.
-func (o *owner) starves() bool { return o.voters.count(o.knowsElder) > 0 || o.hearsay.first() != nil }
+func (o *owner) starves() bool {
+	return o.site.Voters.Count(o.knowsElder) > 0 || o.hearsay.first() != nil
+}
 
 // knowsElder reports whether another voter has named a waiter that goes before all that the
 // owner knows.
 func (o *owner) knowsElder(voter int) bool {
 	e := o.support[voter].eldest
-	return voter != o.me && !e.IsZero() && !o.queue.isServed(e) && !o.gone(e) && o.queue.precedes(e, o.queue.lowest())
+	return voter != o.site.Me && !e.IsZero() && !o.site.Queue.IsServed(e) && !o.site.IsOutdated(e) && o.site.Queue.Precedes(e, o.site.Queue.Lowest())
 }
 
 // closest returns the voter within reach that has named the eldest, or -1.
 func (o *owner) closest() int {
 	closest := -1
-	for _, v := range o.voters {
-		if o.reaches(v) && o.knowsElder(v) && (closest < 0 || o.support[v].eldest.Compare(o.support[closest].eldest) < 0) {
+	for _, v := range o.site.Voters {
+		if o.site.Reaches(v) && o.knowsElder(v) && (closest < 0 || o.support[v].eldest.Compare(o.support[closest].eldest) < 0) {
 			closest = v
 		}
 	}

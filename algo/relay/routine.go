@@ -18,7 +18,7 @@ func (s *scope) bundled(seat *msg.Member, r msg.Routine) bool {
 // mayBundle reports whether all voters know bundles, and no RELEASE waits to be passed on
 // with the next renewal (rule 45).
 func (s *scope) mayBundle() bool {
-	return s.now >= s.loopback.voter.stubs.passBy && s.voters.all(func(v int) bool { return !s.peers[v].legacy })
+	return s.site.Now >= s.loopback.voter.stubs.passBy && s.site.Voters.All(func(v int) bool { return !s.site.Peers[v].Legacy })
 }
 
 // enlist returns the seat of a hold that has just asked for time by itself, or needs none yet.
@@ -29,7 +29,7 @@ func (s *scope) enlist(seat *msg.Member, r msg.Routine) *msg.Member {
 	case r == msg.Routine{} || len(s.locks) < s.bundling.Locks || !s.mayBundle():
 		return nil
 	}
-	return s.joinBundle(s.name, r)
+	return s.joinBundle(s.site.Name, r)
 }
 
 // confirmSeat reports whether a member still stands for a hold. If not, that hold loses its seat.
@@ -73,17 +73,17 @@ func (o *owner) inBundle() bool { return o.seat != nil && o.bundled(o.seat, o.ro
 // planSeat notes when a hold that has just entered counts as long.
 func (o *owner) planSeat() {
 	if o.joins = 0; len(o.locks) >= o.bundling.Locks {
-		o.joins = o.now.Add(o.ttl / 8)
+		o.joins = o.site.Now.Add(o.site.TTL / 8)
 	}
 }
 
 // takeSeat enlists a long hold of the whole lock before it has asked even once, if its lease leaves
 // the bundle enough time.
 func (o *owner) takeSeat() {
-	if !o.inside || o.joins == 0 || o.now < o.joins {
+	if !o.inside || o.joins == 0 || o.site.Now < o.joins {
 		return
 	}
-	if o.joins = 0; o.deadline.Sub(o.now) >= o.ttl-o.ttl/4 {
+	if o.joins = 0; o.deadline.Sub(o.site.Now) >= o.site.TTL-o.site.TTL/4 {
 		o.seat = o.enlist(o.seat, o.routine())
 	}
 }
@@ -116,7 +116,7 @@ func (h *stays) takeSeat(number algo.Token) {
 func (h *carried) routine() msg.Routine {
 	t := h.ticket
 	switch {
-	case h.phase != held || h.revoked || !h.voters.all(func(v int) bool { return h.hasChecked(v) || !h.reaches(v) }):
+	case h.phase != held || h.revoked || !h.site.Voters.All(func(v int) bool { return h.hasChecked(v) || !h.site.Reaches(v) }):
 	case t.Share.Whole() && !h.needsMemo() && h.memo.question(false) == nil:
 		return msg.Routine{Term: t.Term, Number: h.number, Ticket: t}
 	case !t.Share.Whole() && !h.hasTerm:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // snapshot is one lock at all peers at one moment, with the messages in flight.
@@ -16,13 +17,13 @@ type snapshot struct {
 	name     string
 	peers    []Seen
 	messages []algo.InFlight // of all locks
-	voters   quorum          // as indices into peers
+	voters   site.Quorum     // as indices into peers
 	managed  bool            // The voters differ from peer to peer.
 	tokens   []token
 }
 
-// site is one peer in a snapshot.
-type site struct {
+// observed is one peer in a snapshot.
+type observed struct {
 	*Process
 	lock   *lock // nil if the peer has forgotten the lock
 	now    algo.Instant
@@ -31,7 +32,7 @@ type site struct {
 
 // token is relay's token at a peer, or on its way there.
 type token struct {
-	at              site
+	at              observed
 	term            msg.Term
 	number, ceiling algo.Token
 	left            algo.Duration // not positive if nobody can rely on it
@@ -41,9 +42,9 @@ type token struct {
 
 func (t *token) String() string {
 	if t.travels {
-		return fmt.Sprintf("the token of %v on its way to %s", t.term, t.at.self)
+		return fmt.Sprintf("the token of %v on its way to %s", t.term, t.at.site.Self)
 	}
-	return fmt.Sprintf("the token of %v at %s", t.term, t.at.self)
+	return fmt.Sprintf("the token of %v at %s", t.term, t.at.site.Self)
 }
 
 // sharer returns what the token says about a sharer.
@@ -58,23 +59,23 @@ func (t *token) sharer(number algo.Token) (msg.Sharer, bool) {
 func (s *snapshot) focus(name string) {
 	s.name, s.tokens = name, s.tokens[:0]
 	for i := range s.peers {
-		if p := s.site(i); p.lock != nil && p.lock.owner.owns {
+		if p := s.at(i); p.lock != nil && p.lock.owner.owns {
 			o := &p.lock.owner
-			s.tokens = append(s.tokens, token{p, o.term, o.number, o.ceiling, p.until(o.deadline), o.room.report(p.now), false})
+			s.tokens = append(s.tokens, token{p, o.term, o.number, o.ceiling, p.until(o.deadline), o.room.Report(p.now), false})
 		}
 	}
 	for i := range s.messages {
 		f := &s.messages[i]
 		if m, ok := f.Message.(msg.Token); ok && f.Lock == name {
-			p := s.site(f.To)
+			p := s.at(f.To)
 			s.tokens = append(s.tokens, token{p, m.Term, m.Number, m.Ceiling, p.worth(m.Lease), m.Inside, true})
 		}
 	}
 }
 
-func (s *snapshot) site(i int) site {
+func (s *snapshot) at(i int) observed {
 	p := s.peers[i].Process.(*Process)
-	return site{Process: p, lock: p.locks[s.name], now: s.peers[i].Now}
+	return observed{Process: p, lock: p.locks[s.name], now: s.peers[i].Now}
 }
 
 // token returns the token of a term, or nil.
@@ -88,52 +89,52 @@ func (s *snapshot) token(term msg.Term) *token {
 }
 
 // majority reports whether a condition holds at a majority of the voters.
-func (s *snapshot) majority(is func(site) bool) bool {
+func (s *snapshot) majority(is func(observed) bool) bool {
 	if s.managed {
 		return s.blocks(is)
 	}
-	return 2*s.voters.count(func(v int) bool { return is(s.site(v)) }) > len(s.voters)
+	return 2*s.voters.Count(func(v int) bool { return is(s.at(v)) }) > len(s.voters)
 }
 
 // until returns the time that is left until an instant of this peer's clock.
-func (p site) until(t algo.Instant) algo.Duration { return t.Sub(p.now) }
+func (p observed) until(t algo.Instant) algo.Duration { return t.Sub(p.now) }
 
 // worth returns the time that would be left of a lease if it arrived here now.
-func (p site) worth(m msg.Lease) algo.Duration {
+func (p observed) worth(m msg.Lease) algo.Duration {
 	if m.Asked > p.now {
 		return 0
 	}
-	return p.until(m.Asked.Add(m.Length - p.slack(m.Length)))
+	return p.until(m.Asked.Add(m.Length - p.site.Slack(m.Length)))
 }
 
 // silent reports whether the voter grants nothing for the time d. That keeps any promise.
-func (p site) silent(d algo.Duration) bool { return d <= 0 || p.until(p.abstains) >= d }
+func (p observed) silent(d algo.Duration) bool { return d <= 0 || p.until(p.abstains) >= d }
 
 // bound reports whether the voter supports no other term for the time d.
-func (p site) bound(term msg.Term, d algo.Duration) bool {
+func (p observed) bound(term msg.Term, d algo.Duration) bool {
 	return p.silent(d) || p.lock != nil && p.lock.voter.vote.term == term && p.until(p.lock.voter.vote.expiry) >= d
 }
 
 // lists reports whether the voter names a sharer in all its answers for the time d.
-func (p site) lists(number algo.Token, d algo.Duration) bool {
+func (p observed) lists(number algo.Token, d algo.Duration) bool {
 	if p.silent(d) || p.lock == nil {
 		return p.silent(d)
 	}
-	s := p.lock.voter.ledger.find(number)
+	s := p.lock.voter.ledger.Find(number)
 	return s != nil && p.until(s.Until) >= d
 }
 
 // denies reports whether the voter gives a sharer no more time for the time d.
-func (p site) denies(number algo.Token, d algo.Duration) bool {
+func (p observed) denies(number algo.Token, d algo.Duration) bool {
 	if p.silent(d) || p.lock == nil {
 		return p.silent(d)
 	}
 	v := &p.lock.voter
-	return v.ledger.find(number) == nil && v.ledger.denies(v.vote.ballot, number)
+	return v.ledger.Find(number) == nil && v.ledger.denies(v.vote.ballot, number)
 }
 
 // covers returns the highest number that the voter will not offer to another term.
-func (p site) covers(term msg.Term) algo.Token {
+func (p observed) covers(term msg.Term) algo.Token {
 	if p.lock == nil {
 		return max(p.unknown, p.folded)
 	}
@@ -145,7 +146,7 @@ func (p site) covers(term msg.Term) algo.Token {
 
 // excused reports whether the voter has heard that the hold of a ticket has ended, or has been
 // downgraded. What it has promised to an earlier carrier no longer binds it then.
-func (p site) excused(t algo.Ticket) bool {
+func (p observed) excused(t algo.Ticket) bool {
 	if p.lock == nil {
 		return false
 	}
@@ -154,12 +155,12 @@ func (p site) excused(t algo.Ticket) bool {
 }
 
 // asks reports whether the term is this peer's open request, and can still win.
-func (p site) asks(term msg.Term) bool {
+func (p observed) asks(term msg.Term) bool {
 	return p.lock != nil && p.lock.candidate.own == term && p.lock.candidate.won != term
 }
 
 // stay returns a hold of this peer that shares the lock and has time left, or nil.
-func (p site) stay(number algo.Token) *stay {
+func (p observed) stay(number algo.Token) *stay {
 	if p.lock != nil {
 		if s := p.lock.stays.find(number); s != nil && s.deadline > p.now {
 			return s

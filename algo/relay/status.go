@@ -1,16 +1,12 @@
 package relay
 
-import (
-	"slices"
-
-	"github.com/conchlock/conch/algo"
-)
+import "github.com/conchlock/conch/algo"
 
 // The methods in this file answer questions. They change no state.
 
 // Abstains says until when this peer grants nothing.
 func (p *Process) Abstains() algo.Instant {
-	if !p.votes {
+	if !p.site.Votes {
 		return 0
 	}
 	return p.abstains
@@ -18,8 +14,8 @@ func (p *Process) Abstains() algo.Instant {
 
 // Voteless reports whether another peer has said, on its present link, that it casts no vote.
 func (p *Process) Voteless(peer algo.PeerName) bool {
-	i := p.index(peer)
-	return i >= 0 && p.peers[i].voteless
+	i := p.site.Index(peer)
+	return i >= 0 && p.site.Peers[i].Voteless
 }
 
 // Lent says to whom this voter has lent its vote for a lock, a candidate or whoever had
@@ -29,7 +25,7 @@ func (p *Process) Lent(lock string) (algo.PeerName, algo.Instant) {
 	if l == nil || l.voter.vote.term.IsZero() || l.voter.vote.owner < 0 {
 		return "", 0
 	}
-	return p.names[l.voter.vote.owner], l.voter.vote.expiry
+	return p.site.Names[l.voter.vote.owner], l.voter.vote.expiry
 }
 
 // Lends lists the locks for which it has lent its vote, in no order.
@@ -84,7 +80,7 @@ func (p *Process) Memo(name string) algo.Memo {
 
 // Stock describes the memos that this peer keeps. It is zero for a peer without a vote.
 func (p *Process) Stock() algo.Stock {
-	if !p.votes {
+	if !p.site.Votes {
 		return algo.Stock{}
 	}
 	return algo.Stock{Used: p.memos.size, Limit: memosMax, Blank: p.blank, Damaged: p.damaged, Failing: p.failing}
@@ -94,19 +90,8 @@ func (p *Process) Stock() algo.Stock {
 func (p *Process) MemoWaitsFor(name string) []algo.PeerName {
 	if l := p.locks[name]; l != nil {
 		if r, needed := l.register(); needed {
-			return p.otherVoters(r.needs)
+			return p.site.OtherVoters(r.needs)
 		}
 	}
 	return nil
-}
-
-// otherVoters returns the voters, other than this peer, for which a condition holds.
-func (p *Process) otherVoters(is func(voter int) bool) (list []algo.PeerName) {
-	for _, v := range p.voters {
-		if v != p.me && is(v) {
-			list = append(list, p.names[v])
-		}
-	}
-	slices.Sort(list)
-	return list
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // stays are this peer's holds that share the lock. They do not need the token (rule 30).
@@ -44,15 +45,15 @@ func (h *stays) add(number algo.Token, share algo.Share, term msg.Term, deadline
 	h.doubt = min(h.doubt, number-1) // A higher doubt is about another lock.
 	h.list = append(h.list, stay{
 		number: number, share: share, term: term, deadline: deadline,
-		asked: h.now.Add(-h.ttl), granted: make([]algo.Instant, h.seats()),
+		asked: h.site.Now.Add(-h.site.TTL), granted: make([]algo.Instant, h.site.Voters.Span()),
 	})
 }
 
 // expire ends the stays whose time has passed.
 func (h *stays) expire() {
 	for i := 0; i < len(h.list); {
-		if s := &h.list[i]; s.deadline <= h.now {
-			h.emit(algo.Output{Kind: algo.Lost, Token: s.number, Why: whyLost})
+		if s := &h.list[i]; s.deadline <= h.site.Now {
+			h.site.Emit(algo.Output{Kind: algo.Lost, Token: s.number, Why: whyLost})
 			h.leave(s.number)
 		} else {
 			i++
@@ -70,9 +71,9 @@ func (h *stays) leave(number algo.Token) {
 	callers := s.callers
 	h.remove(number)
 	var m algo.Message = msg.Left{Number: number}
-	h.send(h.me, m, whyLeft)
+	h.site.Send(h.site.Me, m, whyLeft)
 	for _, to := range callers {
-		h.send(to, m, whyLeft)
+		h.site.Send(to, m, whyLeft)
 	}
 }
 
@@ -90,12 +91,12 @@ func (h *stays) remove(number algo.Token) {
 // hasLeft reports that a hold of this peer has ended for sure. A peer vouches only for its
 // own incarnation: an earlier one, or its program, may still be running (rule 33).
 func (h *stays) hasLeft(number algo.Token, incarnation algo.Incarnation) bool {
-	return incarnation == h.incarnation && number > h.doubt && h.find(number) == nil && !h.carrier.carries(number)
+	return incarnation == h.site.Incarnation && number > h.doubt && h.find(number) == nil && !h.carrier.carries(number)
 }
 
 // needTime reports whether a stay has less than half a TTL left.
 func (h *stays) needTime() bool {
-	return slices.ContainsFunc(h.list, func(s stay) bool { return s.deadline.Sub(h.now) < h.ttl/2 })
+	return slices.ContainsFunc(h.list, func(s stay) bool { return s.deadline.Sub(h.site.Now) < h.site.TTL/2 })
 }
 
 // renew asks the voters for more time for one such stay, and again every TTL/6. It reports
@@ -103,15 +104,15 @@ func (h *stays) needTime() bool {
 func (h *stays) renew() bool {
 	for i := range h.list {
 		s := &h.list[i]
-		if s.deadline.Sub(h.now) >= h.ttl/2 || h.now < s.asked.Add(h.retry()) {
+		if s.deadline.Sub(h.site.Now) >= h.site.TTL/2 || h.site.Now < s.asked.Add(h.site.Retry()) {
 			continue
 		}
-		s.asked = h.now
+		s.asked = h.site.Now
 		number := s.number
-		var m algo.Message = msg.Stay{Term: s.term, Number: s.number, Share: s.share, Now: h.now}
-		for _, v := range h.voters {
-			if h.reaches(v) && !h.peers[v].forgets {
-				h.upkeep(v, m, whyStay)
+		var m algo.Message = msg.Stay{Term: s.term, Number: s.number, Share: s.share, Now: h.site.Now}
+		for _, v := range h.site.Voters {
+			if h.site.Reaches(v) && !h.site.Peers[v].Forgets {
+				h.site.Upkeep(v, m, whyStay)
 			}
 		}
 		h.takeSeat(number)
@@ -122,22 +123,22 @@ func (h *stays) renew() bool {
 
 func (h *stays) extend(s *stay, deadline algo.Instant) {
 	s.deadline = deadline
-	h.emit(algo.Output{Kind: algo.Extend, Token: s.number, Deadline: deadline, Why: whyExtend})
+	h.site.Emit(algo.Output{Kind: algo.Extend, Token: s.number, Deadline: deadline, Why: whyExtend})
 }
 
 // receiveStayed adds a voter's word. What a majority grants counts.
 func (h *stays) receiveStayed(from int, m msg.Stayed) {
 	s := h.find(m.Number)
-	if s == nil || !h.voters.contains(from) {
+	if s == nil || !h.site.Voters.Contains(from) {
 		return
 	}
 	if m.Lease.Length == 0 { // time has passed that this peer's clock did not count
-		h.emit(algo.Output{Kind: algo.Lost, Token: m.Number, Why: whyLost})
+		h.site.Emit(algo.Output{Kind: algo.Lost, Token: m.Number, Why: whyLost})
 		h.letGo(m.Number)
 		return
 	}
-	s.granted[from] = max(s.granted[from], h.deadlineOf(m.Lease))
-	if d := agreed(h.voters, func(v int) algo.Instant { return s.granted[v] }); d > s.deadline {
+	s.granted[from] = max(s.granted[from], h.site.DeadlineOf(m.Lease))
+	if d := site.Agreed(h.site.Voters, func(v int) algo.Instant { return s.granted[v] }); d > s.deadline {
 		h.extend(s, d)
 	}
 }
@@ -151,7 +152,7 @@ func (h *stays) receiveWait(from int, m msg.Wait) {
 		}
 		h.answerWait(from, m, s.share)
 	case h.hasLeft(m.Number, m.Incarnation):
-		h.send(from, msg.Left{Number: m.Number}, whyLeft)
+		h.site.Send(from, msg.Left{Number: m.Number}, whyLeft)
 	}
 }
 
@@ -160,9 +161,9 @@ func (h *stays) receiveWait(from int, m msg.Wait) {
 func (s *scope) answerWait(from int, m msg.Wait, share algo.Share) {
 	switch answer := (msg.Stays{Number: m.Number, Share: share, Roll: m.Roll}); {
 	case !share.Agrees(m.Share):
-		s.send(from, answer, whyStays)
+		s.site.Send(from, answer, whyStays)
 	case m.Roll != 0:
-		s.send(from, answer, whyPresent)
+		s.site.Send(from, answer, whyPresent)
 	}
 }
 
@@ -195,19 +196,19 @@ func (h *stays) answer(mayLearn bool) {
 		case !s.reads:
 		case s.memo != nil:
 			s.reads = false
-			h.emit(algo.Output{Kind: algo.Shown, Token: s.number, Memo: s.memo})
+			h.site.Emit(algo.Output{Kind: algo.Shown, Token: s.number, Memo: s.memo})
 		case !mayLearn:
 			s.reads = false
-			h.emit(algo.Output{Kind: algo.Unsure, Token: s.number})
+			h.site.Emit(algo.Output{Kind: algo.Unsure, Token: s.number})
 		}
 	}
 }
 
-func (h *stays) setAlarm(a *alarm) {
+func (h *stays) setAlarm(a *site.Alarm) {
 	for i := range h.list {
 		s := &h.list[i]
-		a.setLease(s.deadline)
-		a.setLease(s.deadline.Add(-h.ttl/2) + 1)
-		a.set(s.asked.Add(h.retry()))
+		a.SetLease(s.deadline)
+		a.SetLease(s.deadline.Add(-h.site.TTL/2) + 1)
+		a.Set(s.asked.Add(h.site.Retry()))
 	}
 }

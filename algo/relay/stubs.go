@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // stubs is a voter's record of the tickets of one lock (rule 42).
@@ -34,7 +35,7 @@ func (s *stubs) superseded(from int, t algo.Ticket) bool {
 		return false
 	}
 	// Move 0 has only one carrier, and other peers pass its RELEASE on.
-	other := t.Move > 0 && (stub.Carrier != s.names[from] || stub.Incarnation != s.peers[from].incarnation)
+	other := t.Move > 0 && (stub.Carrier != s.site.Names[from] || stub.Incarnation != s.site.Peers[from].Incarnation)
 	return t.Move < stub.Move || t.Move == stub.Move && other || !stub.Share.Whole() && t.Share != stub.Share
 }
 
@@ -65,9 +66,9 @@ func (s *stubs) record(from int, t algo.Ticket) *algo.Stub {
 		stub = &s.list[len(s.list)-1]
 	}
 	if current {
-		stub.Ticket, stub.Carrier, stub.Incarnation = t, s.names[from], s.peers[from].incarnation
+		stub.Ticket, stub.Carrier, stub.Incarnation = t, s.site.Names[from], s.site.Peers[from].Incarnation
 	}
-	stub.Until = max(stub.Until, s.now.Add(2*s.longest()))
+	stub.Until = max(stub.Until, s.site.Now.Add(2*s.site.Longest()))
 	return stub
 }
 
@@ -78,12 +79,12 @@ func (s *stubs) admit(from int, t *algo.Ticket) bool {
 		return true
 	}
 	if verdict := s.judge(from, *t); refuses(verdict) {
-		s.upkeep(from, msg.Checked{Ticket: *t, Verdict: verdict}, whyRefuses)
+		s.site.Upkeep(from, msg.Checked{Ticket: *t, Verdict: verdict}, whyRefuses)
 		return false
 	}
-	if old := s.find(*t); old != nil && old.Move < t.Move && old.Carrier != s.names[from] {
+	if old := s.find(*t); old != nil && old.Move < t.Move && old.Carrier != s.site.Names[from] {
 		// Until its next renewal, the last carrier would answer tries for a hold that may have ended.
-		s.upkeep(s.index(old.Carrier), msg.Checked{Ticket: old.Ticket, Verdict: algo.Superseded}, whyRefuses)
+		s.site.Upkeep(s.site.Index(old.Carrier), msg.Checked{Ticket: old.Ticket, Verdict: algo.Superseded}, whyRefuses)
 	}
 	s.record(from, *t)
 	return true
@@ -105,19 +106,19 @@ func (s *stubs) release(from int, t *algo.Ticket) bool {
 // keep notes a RELEASE for passOn. Copies do not count, or it would go round for ever.
 func (s *stubs) keep(m msg.Release) {
 	if m.Ticket.Move == 0 && (s.released == nil || m.Ticket.Number > s.released.Ticket.Number) {
-		s.released, s.passBy = &m, s.now.Add(s.ttl)
+		s.released, s.passBy = &m, s.site.Now.Add(s.site.TTL)
 	}
 }
 
 // passOn repeats the last holder's RELEASE, once, to the voters that do not support the next
 // holder. They may have missed it, and their votes would be tied up for a TTL (rule 45).
 func (s *stubs) passOn(supports func(voter int) bool) {
-	if s.now >= s.passBy {
+	if s.site.Now >= s.passBy {
 		return
 	}
-	for _, v := range s.voters {
-		if v != s.me && s.reaches(v) && !supports(v) {
-			s.upkeep(v, *s.released, whyPassesOn)
+	for _, v := range s.site.Voters {
+		if v != s.site.Me && s.site.Reaches(v) && !supports(v) {
+			s.site.Upkeep(v, *s.released, whyPassesOn)
 		}
 	}
 	s.passBy = 0
@@ -131,21 +132,21 @@ func (s *stubs) revoke(from int, m msg.Check) {
 		return
 	}
 	if stub.Move > m.Ticket.Move {
-		s.upkeep(s.index(stub.Carrier), msg.Checked{Ticket: stub.Ticket, Verdict: algo.Revoked}, whyRefuses)
+		s.site.Upkeep(s.site.Index(stub.Carrier), msg.Checked{Ticket: stub.Ticket, Verdict: algo.Revoked}, whyRefuses)
 	}
-	s.upkeep(from, msg.Checked{Ticket: m.Ticket, Verdict: algo.Revoked, Again: m.Again}, whyChecked)
+	s.site.Upkeep(from, msg.Checked{Ticket: m.Ticket, Verdict: algo.Revoked, Again: m.Again}, whyChecked)
 }
 
 func (s *stubs) expire() {
-	s.list = slices.DeleteFunc(s.list, func(stub algo.Stub) bool { return stub.Until <= s.now })
+	s.list = slices.DeleteFunc(s.list, func(stub algo.Stub) bool { return stub.Until <= s.site.Now })
 	if s.released != nil && s.find(*s.released.Ticket) == nil {
 		s.released, s.passBy = nil, 0
 	}
 }
 
-func (s *stubs) setAlarm(a *alarm) {
+func (s *stubs) setAlarm(a *site.Alarm) {
 	for i := range s.list {
-		a.setLease(s.list[i].Until)
+		a.SetLease(s.list[i].Until)
 	}
 }
 
@@ -153,7 +154,7 @@ func (s *stubs) setAlarm(a *alarm) {
 // changes nothing, since the ticket may be made up (rule 43).
 func (v *voter) receiveCheck(from int, m msg.Check) {
 	t := m.Ticket
-	if m.Revoke && v.votes && !v.stopped { // After a Stop, the stub would not be kept.
+	if m.Revoke && v.site.Votes && !v.site.Stopped { // After a Stop, the stub would not be kept.
 		if t.Share.Whole() && v.claim.term == t.Term {
 			v.claim = claim{}
 		}
@@ -169,7 +170,7 @@ func (v *voter) receiveCheck(from int, m msg.Check) {
 	if t.Number < v.latest.number && v.latest.alone && verdict != algo.Revoked { // This peer has had the whole lock since.
 		verdict = algo.Void
 	}
-	v.upkeep(from, msg.Checked{Ticket: t, Verdict: verdict, Highest: v.highest(t.Term)}, whyChecked)
+	v.site.Upkeep(from, msg.Checked{Ticket: t, Verdict: verdict, Highest: v.highest(t.Term)}, whyChecked)
 }
 
 // supports reports whether a lease that this voter has granted to a hold is still running.
@@ -177,7 +178,7 @@ func (v *voter) supports(t algo.Ticket) bool {
 	if t.Share.Whole() {
 		return v.vote.term == t.Term
 	}
-	return v.ledger.find(t.Number) != nil
+	return v.ledger.Find(t.Number) != nil
 }
 
 // highest returns the highest number that a carrier of a term may use on this voter's word.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 const (
@@ -34,7 +35,7 @@ type try struct {
 	via    algo.PeerName // sent it: the peer that asks, or a voter
 	told   algo.PeerName // the owner to which this voter has passed it on
 	called bool          // It came before the latest roll call.
-	receipt
+	site.Receipt
 }
 
 // begin asks for an answer about the open request.
@@ -48,9 +49,9 @@ func (t *tries) begin() {
 // ask sends TRY to the peers that are told of the request, this one included.
 func (t *tries) ask(again bool) {
 	c := &t.lock.candidate
-	t.stamp, t.due = c.own, t.now.Add(tryRepeat)
-	var m algo.Message = msg.Try{Stamp: t.stamp, Share: c.wants, Again: again, Now: t.now}
-	for i := range t.names {
+	t.stamp, t.due = c.own, t.site.Now.Add(tryRepeat)
+	var m algo.Message = msg.Try{Stamp: t.stamp, Share: c.wants, Again: again, Now: t.site.Now}
+	for i := range t.site.Names {
 		if c.tells(i) {
 			t.tell(i, m, whyTries)
 		}
@@ -59,18 +60,18 @@ func (t *tries) ask(again bool) {
 
 // tell sends a message to a peer that is within reach and knows tries.
 func (t *tries) tell(to int, m algo.Message, why algo.Reason) {
-	if to >= 0 && t.reaches(to) && !t.peers[to].legacy {
-		t.send(to, m, why)
+	if to >= 0 && t.site.Reaches(to) && !t.site.Peers[to].Legacy {
+		t.site.Send(to, m, why)
 	}
 }
 
 // expire forgets the tries that have ended or were not repeated, and repeats this peer's own.
 func (t *tries) expire() {
-	t.list = slices.DeleteFunc(t.list, func(x try) bool { return x.got.Add(2*tryRepeat) <= t.now || t.queue.isServed(x.stamp) })
+	t.list = slices.DeleteFunc(t.list, func(x try) bool { return x.Got.Add(2*tryRepeat) <= t.site.Now || t.site.Queue.IsServed(x.stamp) })
 	switch {
 	case !t.lock.candidate.waits() || t.repeats == 0:
 		t.stamp, t.due, t.repeats = algo.Stamp{}, 0, 0
-	case t.due <= t.now:
+	case t.due <= t.site.Now:
 		t.repeats--
 		t.ask(true)
 	}
@@ -78,22 +79,22 @@ func (t *tries) expire() {
 
 // dropOld forgets the TRYs of a peer's earlier incarnations, since they carry its clock (rule 17).
 func (t *tries) dropOld(i int) {
-	t.list = slices.DeleteFunc(t.list, func(x try) bool { return x.via == t.names[i] })
+	t.list = slices.DeleteFunc(t.list, func(x try) bool { return x.via == t.site.Names[i] })
 }
 
 // receiveTry keeps a TRY until it can be answered. A voter passes one that is repeated on to the
 // other voters: the token may be with one that the asker does not reach.
 func (t *tries) receiveTry(from int, m msg.Try) {
-	x := try{stamp: m.Stamp, share: m.Share, via: t.names[from], receipt: receipt{asked: m.Now, got: t.now}}
+	x := try{stamp: m.Stamp, share: m.Share, via: t.site.Names[from], Receipt: site.Receipt{Asked: m.Now, Got: t.site.Now}}
 	if k := slices.IndexFunc(t.list, func(old try) bool { return old.stamp == x.stamp && old.via == x.via }); k >= 0 {
 		x.called = t.list[k].called
 		t.list[k] = x
 	} else {
 		t.list = append(t.list, x)
 	}
-	if m.Again && t.mayPassOn(&x) && from != t.me {
-		for _, v := range t.voters {
-			if v != t.me && v != from {
+	if m.Again && t.mayPassOn(&x) && from != t.site.Me {
+		for _, v := range t.site.Voters {
+			if v != t.site.Me && v != from {
 				t.passOn(v, &x)
 			}
 		}
@@ -107,16 +108,16 @@ func (t *tries) mayPassOn(x *try) bool {
 }
 
 func (t *tries) passOn(to int, x *try) {
-	t.tell(to, msg.Try{Stamp: x.stamp, Share: x.share, Now: t.now}, whyPassesTry)
+	t.tell(to, msg.Try{Stamp: x.stamp, Share: x.share, Now: t.site.Now}, whyPassesTry)
 }
 
 // receiveTaken ends this peer's try, or passes the answer on to the peer that has asked.
 func (t *tries) receiveTaken(m msg.Taken) {
-	if m.Stamp.Peer != t.self {
-		t.tell(t.index(m.Stamp.Peer), m, whyPassesTaken)
+	if m.Stamp.Peer != t.site.Self {
+		t.tell(t.site.Index(m.Stamp.Peer), m, whyPassesTaken)
 	} else if m.Stamp == t.lock.candidate.own {
 		t.repeats = 0
-		t.emit(algo.Output{Kind: algo.Taken, To: m.Holder})
+		t.site.Emit(algo.Output{Kind: algo.Taken, To: m.Holder})
 	}
 }
 
@@ -144,19 +145,19 @@ func (t *tries) act() bool {
 	}
 	for k := range t.list {
 		x := &t.list[k]
-		via := t.index(x.via)
+		via := t.site.Index(x.via)
 		switch owner := t.lock.voter.vote.owner; {
 		case t.keepsOut(x.share):
-			return t.answer(k, t.self)
+			return t.answer(k, t.site.Self)
 		case x.called && holder != "":
 			return t.answer(k, holder)
-		case x.via != x.stamp.Peer && t.voters.contains(via) && o.owns && !t.lock.candidate.waits():
+		case x.via != x.stamp.Peer && t.site.Voters.Contains(via) && o.owns && !t.lock.candidate.waits():
 			// Only that voter may hear the request, so the token takes the way of rule 13.
-			o.support[via].eldest, o.support[via].receipt = x.stamp, x.receipt
+			o.support[via].eldest, o.support[via].Receipt = x.stamp, x.Receipt
 			t.list = slices.Delete(t.list, k, k+1)
 			return true
-		case t.mayPassOn(x) && owner >= 0 && !t.voters.contains(owner) && owner != via && t.names[owner] != x.told:
-			x.told = t.names[owner] // Peers without a vote need not have links to each other.
+		case t.mayPassOn(x) && owner >= 0 && !t.site.Voters.Contains(owner) && owner != via && t.site.Names[owner] != x.told:
+			x.told = t.site.Names[owner] // Peers without a vote need not have links to each other.
 			t.passOn(owner, x)
 		}
 	}
@@ -166,7 +167,7 @@ func (t *tries) act() bool {
 func (t *tries) answer(k int, holder algo.PeerName) bool {
 	x := t.list[k]
 	t.list = slices.Delete(t.list, k, k+1)
-	t.tell(t.index(x.via), msg.Taken{Stamp: x.stamp, Holder: holder}, whyTaken)
+	t.tell(t.site.Index(x.via), msg.Taken{Stamp: x.stamp, Holder: holder}, whyTaken)
 	return true
 }
 
@@ -195,7 +196,7 @@ func (t *tries) callRoll() bool {
 	for k := range t.list {
 		t.list[k].called = true
 	}
-	room.roll, t.inside = t.time, nil
+	room.roll, t.inside = t.site.Time, nil
 	room.callAgain("")
 	return true
 }
@@ -205,39 +206,39 @@ func (t *tries) callRoll() bool {
 func (t *tries) fills() algo.PeerName {
 	var sure room
 	for _, number := range t.inside {
-		if s := t.lock.owner.room.find(number); s != nil {
-			sure.sharerList = append(sure.sharerList, *s)
+		if s := t.lock.owner.room.Find(number); s != nil {
+			sure.Sharers = append(sure.Sharers, *s)
 		}
 	}
 	if t.lock.owner.room.roll == 0 || sure.fits(t.lock.candidate.wants) {
 		return ""
 	}
-	return sure.sharerList[0].Peer
+	return sure.Sharers[0].Peer
 }
 
 // blocked reports whether the owner's own request goes first, and finds no room (rule 29).
 func (o *owner) blocked() bool {
-	return o.owns && o.candidate.waits() && o.next() == o.me && !o.room.fits(o.candidate.wants)
+	return o.owns && o.candidate.waits() && o.next() == o.site.Me && !o.room.fits(o.candidate.wants)
 }
 
-func (t *tries) setAlarm(a *alarm) {
-	a.set(t.due)
+func (t *tries) setAlarm(a *site.Alarm) {
+	a.Set(t.due)
 	for k := range t.list {
-		a.set(t.list[k].got.Add(2 * tryRepeat))
+		a.Set(t.list[k].Got.Add(2 * tryRepeat))
 	}
 }
 
-func (t *tries) append(e *encoder) {
-	e.stamp(t.stamp)
-	e.numbers(int64(t.due), int64(t.repeats), int64(t.lock.owner.room.roll), int64(len(t.list)), int64(len(t.inside)))
+func (t *tries) append(e *site.Encoder) {
+	e.Stamp(t.stamp)
+	e.Numbers(int64(t.due), int64(t.repeats), int64(t.lock.owner.room.roll), int64(len(t.list)), int64(len(t.inside)))
 	for _, x := range t.list {
-		e.stamp(x.stamp)
-		e.text(string(x.via))
-		e.text(string(x.told))
-		e.numbers(int64(x.share.Take), int64(x.share.Of), int64(x.asked), int64(x.got))
-		e.flags(x.called)
+		e.Stamp(x.stamp)
+		e.Text(string(x.via))
+		e.Text(string(x.told))
+		e.Numbers(int64(x.share.Take), int64(x.share.Of), int64(x.Asked), int64(x.Got))
+		e.Flags(x.called)
 	}
 	for _, number := range t.inside {
-		e.numbers(int64(number))
+		e.Numbers(int64(number))
 	}
 }

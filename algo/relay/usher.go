@@ -5,55 +5,49 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // This file is a voter's part in rules 56 and 57. It hears all requests and reaches all peers,
 // so it tells each guest in line who comes next.
 
-// seat is what a voter notes with a request for that.
-type seat struct {
-	since algo.Instant // when the request first came
-	told  int          // the guest to which it was passed on since it last came, plus one
-	early bool         // BEHIND was sent for it, and has not been answered
-}
-
 // usher passes each request on to the guest that is before it in line, once each time that it
 // arrives or that guest changes. The line begins with the peer that has the token.
 func (v *voter) usher() {
-	if !v.votes || !v.hasGuests() {
+	if !v.site.Votes || !v.site.HasGuests() {
 		return
 	}
 	before := -1
 	if !v.vote.term.IsZero() {
 		before = v.vote.owner
 	}
-	for k := range v.queue.waiting {
-		w := &v.queue.waiting[k]
-		if w.early || w.stamp == v.vote.term || !v.reaches(w.peer) {
+	for k := range v.site.Queue.Waiting {
+		w := &v.site.Queue.Waiting[k]
+		if w.Early || w.Stamp == v.vote.term || !v.site.Reaches(w.Peer) {
 			continue
 		}
-		if before != w.peer && w.told != before+1 && v.isGuest(before) {
-			w.told = before + 1
-			v.post(before, algo.Output{
-				Message: msg.Next{Request: w.message(), Now: v.now}, Upkeep: w.since != w.got, Why: algo.Reason{Text: whyNext, About: w.stamp},
+		if before != w.Peer && w.Told != before+1 && v.site.IsGuest(before) {
+			w.Told = before + 1
+			v.site.Post(before, algo.Output{
+				Message: msg.Next{Request: w.Message(), Now: v.site.Now}, Upkeep: w.Since != w.Got, Why: algo.Reason{Text: whyNext, About: w.Stamp},
 			})
 		}
-		before = w.peer
+		before = w.Peer
 	}
 }
 
 // greet answers BEHIND to a guest's new request if it would overtake one that has come clearly
 // earlier. A guest hears few messages, so its Lamport clock lags.
 func (v *voter) greet(from int) {
-	k := v.queue.find(from)
-	if k < 0 || !v.votes || !v.isGuest(from) {
+	k := v.site.Queue.Find(from)
+	if k < 0 || !v.site.Votes || !v.site.IsGuest(from) {
 		return
 	}
-	w := &v.queue.waiting[k]
-	earlier := func(o request) bool { return o.stamp != v.vote.term && v.now.Sub(o.since) >= v.ttl/256 }
-	if slices.ContainsFunc(v.queue.waiting[k+1:], earlier) {
-		w.early = true
-		v.upkeep(from, msg.Behind{Stamp: w.stamp}, whyBehind)
+	w := &v.site.Queue.Waiting[k]
+	earlier := func(o site.Waiter) bool { return o.Stamp != v.vote.term && v.site.Now.Sub(o.Since) >= v.site.TTL/256 }
+	if slices.ContainsFunc(v.site.Queue.Waiting[k+1:], earlier) {
+		w.Early = true
+		v.site.Upkeep(from, msg.Behind{Stamp: w.Stamp}, whyBehind)
 	}
 }
 
@@ -67,13 +61,13 @@ func (p *Process) Involved(lock string) (list []algo.PeerName) {
 	if to, _ := p.Lent(lock); to != "" {
 		list = append(list, to)
 	}
-	for _, w := range l.queue.waiting {
-		list = append(list, w.stamp.Peer)
+	for _, w := range l.site.Queue.Waiting {
+		list = append(list, w.Stamp.Peer)
 	}
-	for _, s := range l.queue.served {
+	for _, s := range l.site.Queue.Served {
 		list = append(list, s.Peer)
 	}
-	for _, s := range l.voter.ledger.sharerList {
+	for _, s := range l.voter.ledger.Sharers {
 		list = append(list, s.Peer)
 	}
 	return list
@@ -82,8 +76,8 @@ func (p *Process) Involved(lock string) (list []algo.PeerName) {
 // receiveTook notes where the token is. Reports of successive owners may overtake each other, so
 // the number decides. The sender's own request is forgotten, as by a peer that passes the token on.
 func (v *voter) receiveTook(from int, m msg.Took) {
-	v.queue.serve(m.Served...)
-	v.queue.remove(from)
+	v.site.Queue.Serve(m.Served...)
+	v.site.Queue.Remove(from)
 	if v.vote.term == m.Term && m.Number > v.vote.took {
 		v.vote.owner, v.vote.took = from, m.Number
 	}
@@ -92,27 +86,27 @@ func (v *voter) receiveTook(from int, m msg.Took) {
 // passCancel lets a CANCEL follow its request: from the voter to a guest, which takes the request
 // for ended.
 func (l *lock) passCancel(from int, m msg.Cancel) {
-	switch w := l.queue.of(from); {
-	case w.stamp == m.Stamp && l.isGuest(w.told-1):
-		l.upkeep(w.told-1, m, whyForward)
-	case m.Stamp.Peer != l.names[from] && l.voters.contains(from):
-		l.queue.serve(m.Stamp)
+	switch w := l.site.Queue.Of(from); {
+	case w.Stamp == m.Stamp && l.site.IsGuest(w.Told-1):
+		l.site.Upkeep(w.Told-1, m, whyForward)
+	case m.Stamp.Peer != l.site.Names[from] && l.site.Voters.Contains(from):
+		l.site.Queue.Serve(m.Stamp)
 	}
 }
 
 // receiveCall passes a WAIT on to the incarnation whose hold it is about, and to no other. It answers
 // for one that has said FAREWELL.
 func (v *voter) receiveCall(from int, m msg.Call) {
-	if v.hasDeparted(m.Peer, m.Wait.Incarnation, m.Wait.Number) {
-		v.send(from, msg.Left{Number: m.Wait.Number}, whyForward)
-	} else if to := v.index(m.Peer); v.mayCall(to, m.Wait.Incarnation) {
-		v.send(to, m.Wait, whyForward)
+	if v.site.HasDeparted(m.Peer, m.Wait.Incarnation, m.Wait.Number) {
+		v.site.Send(from, msg.Left{Number: m.Wait.Number}, whyForward)
+	} else if to := v.site.Index(m.Peer); v.site.MayCall(to, m.Wait.Incarnation) {
+		v.site.Send(to, m.Wait, whyForward)
 	}
 }
 
 // passAnswer passes a sharer's LEFT or STAYS on to the guest that has the token.
 func (v *voter) passAnswer(from int, m algo.Message) {
-	if to := v.vote.owner; !v.vote.term.IsZero() && to != from && v.isGuest(to) {
-		v.send(to, m, whyForward)
+	if to := v.vote.owner; !v.vote.term.IsZero() && to != from && v.site.IsGuest(to) {
+		v.site.Send(to, m, whyForward)
 	}
 }

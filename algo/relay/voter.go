@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
 // voter is this peer's part in lending terms (rules 1 to 7).
@@ -51,20 +52,20 @@ type claim struct {
 	number algo.Token
 	move   uint64
 	from   int
-	receipt
+	site.Receipt
 }
 
 // expire ends what the clock says has ended.
 func (v *voter) expire() {
-	if old := &v.vote; !old.term.IsZero() && old.expiry <= v.now {
+	if old := &v.vote; !old.term.IsZero() && old.expiry <= v.site.Now {
 		v.base = max(v.base, old.ceiling) // rule 1: its numbers may have been used
-		if i := v.index(old.term.Peer); i >= 0 && v.queue.of(i).stamp == old.term {
-			v.queue.remove(i) // rule 6: until its next refresh
+		if i := v.site.Index(old.term.Peer); i >= 0 && v.site.Queue.Of(i).Stamp == old.term {
+			v.site.Queue.Remove(i) // rule 6: until its next refresh
 		}
 		v.vote = vote{}
 		v.elect() // before that refresh, should it be what has just come
 	}
-	if !v.claim.term.IsZero() && v.claim.got.Add(v.ttl) <= v.now {
+	if !v.claim.term.IsZero() && v.claim.Got.Add(v.site.TTL) <= v.site.Now {
 		v.claim = claim{} // rule 4
 	}
 }
@@ -72,7 +73,7 @@ func (v *voter) expire() {
 // elect grants what a free voter can grant, and asks for its vote back where
 // somebody else goes first.
 func (v *voter) elect() bool {
-	switch first := v.queue.lowest(); {
+	switch first := v.site.Queue.Lowest(); {
 	case !v.grants(): // rule 7
 		return false
 	case !v.vote.term.IsZero(): // rule 2: it keeps a live vote
@@ -82,7 +83,7 @@ func (v *voter) elect() bool {
 		v.claim = claim{}
 		v.renewVote(c, msg.Renew{}) // its owner repeats what it says of the memo and of sharers
 		return true
-	case v.now < v.joins: // rule V6
+	case v.site.Now < v.joins: // rule V6
 	case first >= 0 && !v.ledger.keepsOut(first):
 		v.voteFor(first)
 		return true
@@ -93,18 +94,18 @@ func (v *voter) elect() bool {
 // voteFor votes for a peer's request (rule 1).
 func (v *voter) voteFor(i int) {
 	v.base = max(v.base, v.unknown)
-	v.base = max(v.base, v.least) // rule 49
+	v.base = max(v.base, v.site.Least) // rule 49
 	v.ballot++
-	v.vote = vote{term: v.queue.of(i).stamp, ballot: v.ballot, ceiling: v.base + 1 + msg.Block, expiry: v.now.Add(v.ttl), owner: i}
+	v.vote = vote{term: v.site.Queue.Of(i).Stamp, ballot: v.ballot, ceiling: v.base + 1 + msg.Block, expiry: v.site.Now.Add(v.site.TTL), owner: i}
 	v.promise(v.vote.ceiling)
-	v.send(i, v.message(i), whyVote)
+	v.site.Send(i, v.message(i), whyVote)
 }
 
 // message returns the VOTE for the request of peer i.
 func (v *voter) message(i int) msg.Vote {
 	return msg.Vote{
 		Term: v.vote.term, Ballot: v.vote.ballot, Offer: v.base + 1, Ceiling: v.vote.ceiling,
-		Lease: v.queue.of(i).lease(v.vote.expiry), Memo: v.recall(), Inside: v.ledger.report(v.now),
+		Lease: v.site.Queue.Of(i).Lease(v.vote.expiry), Memo: v.recall(), Inside: v.ledger.Report(v.site.Now),
 	}
 }
 
@@ -112,29 +113,29 @@ func (v *voter) message(i int) msg.Vote {
 // A lease counts from the request, and the one that the vote answered may have been on its
 // way for long. A vote that was asked back is not repeated, since it may have been yielded.
 func (v *voter) receiveRequest(from int, m msg.Request) {
-	if v.queue.add(from, m) && v.vote.term == m.Stamp && !v.vote.inquired && !v.vote.renewed {
-		v.upkeep(from, v.message(from), whyVoteAgain)
+	if v.site.Queue.Add(from, m) && v.vote.term == m.Stamp && !v.vote.inquired && !v.vote.renewed {
+		v.site.Upkeep(from, v.message(from), whyVoteAgain)
 	}
 }
 
 // inquire asks for the vote back, once per ballot, while a lower stamp or a
 // claim waits (rule 3). A term that is renewed has won and would not answer.
 func (v *voter) inquire(first int) bool {
-	contested := !v.claim.term.IsZero() || first >= 0 && v.queue.of(first).stamp.Compare(v.vote.term) < 0
+	contested := !v.claim.term.IsZero() || first >= 0 && v.site.Queue.Of(first).Stamp.Compare(v.vote.term) < 0
 	if v.vote.inquired || v.vote.renewed || !contested {
 		return false
 	}
 	v.vote.inquired = true
-	v.send(v.index(v.vote.term.Peer), msg.Inquire{Term: v.vote.term, Ballot: v.vote.ballot}, whyInquire)
+	v.site.Send(v.site.Index(v.vote.term.Peer), msg.Inquire{Term: v.vote.term, Ballot: v.vote.ballot}, whyInquire)
 	return true
 }
 
 // inquireAgain asks for the vote back of a candidate with which there is a new link:
 // VOTE, YIELD or CANCEL may have been lost with the old one (rule 3).
 func (v *voter) inquireAgain(i int) {
-	if t := v.vote.term; t.Peer == v.names[i] && t.Incarnation == v.peers[i].incarnation && !v.vote.renewed {
+	if t := v.vote.term; t.Peer == v.site.Names[i] && t.Incarnation == v.site.Peers[i].Incarnation && !v.vote.renewed {
 		v.vote.inquired = true
-		v.upkeep(i, msg.Inquire{Term: t, Ballot: v.vote.ballot}, whyInquireAgain)
+		v.site.Upkeep(i, msg.Inquire{Term: t, Ballot: v.vote.ballot}, whyInquireAgain)
 	}
 }
 
@@ -142,15 +143,15 @@ func (v *voter) inquireAgain(i int) {
 // not end the next vote for the same request (rule 3). It ends no vote that has been
 // renewed, since a later owner of the term counts on that renewal.
 func (v *voter) receiveYield(from int, m msg.Yield) {
-	if m.Term.Peer == v.names[from] && m.Term == v.vote.term && m.Ballot == v.vote.ballot && !v.vote.renewed {
+	if m.Term.Peer == v.site.Names[from] && m.Term == v.vote.term && m.Ballot == v.vote.ballot && !v.vote.renewed {
 		v.vote = vote{}
 	}
 }
 
 // receiveCancel ends the support for a request that has ended without winning (rule 3).
 func (v *voter) receiveCancel(from int, m msg.Cancel) {
-	if m.Stamp.Peer == v.names[from] {
-		v.queue.serve(m.Stamp)
+	if m.Stamp.Peer == v.site.Names[from] {
+		v.site.Queue.Serve(m.Stamp)
 		v.endVote(m.Stamp)
 	}
 }
@@ -162,13 +163,13 @@ func (v *voter) receiveRelease(from int, m msg.Release) {
 	unreached := m.Unreached
 	m.Unreached = nil
 	v.passRelease(m, unreached)
-	if v.vote.term == m.Term || v.votes && v.vote.term.IsZero() { // rule 54
-		v.ledger.merge(v.Process, m.Inside...)
+	if v.vote.term == m.Term || v.site.Votes && v.vote.term.IsZero() { // rule 54
+		v.ledger.Merge(v.site.Site, m.Inside...)
 	}
 	v.base = max(v.base, m.Number)
-	v.queue.serve(m.Served...)
+	v.site.Queue.Serve(m.Served...)
 	if m.Ticket != nil {
-		v.queue.serve(m.Term) // A carrier has not seen the token, which listed that request as served.
+		v.site.Queue.Serve(m.Term) // A carrier has not seen the token, which listed that request as served.
 		v.stubs.keep(m)
 	}
 	if v.stubs.release(from, m.Ticket) && (v.vote.term != m.Term || msg.MoveOf(m.Ticket) >= v.vote.move) {
@@ -188,12 +189,12 @@ func (v *voter) endVote(term msg.Term) {
 // receiveRenew supports a term for longer, or remembers that it should (rule 4). An
 // owner whose clock stood still with its machine is told that its term is over.
 func (v *voter) receiveRenew(from int, m msg.Renew) {
-	c := claim{term: m.Term, number: m.Number, move: msg.MoveOf(m.Ticket), from: from, receipt: receipt{asked: m.Now, got: v.now}}
+	c := claim{term: m.Term, number: m.Number, move: msg.MoveOf(m.Ticket), from: from, Receipt: site.Receipt{Asked: m.Now, Got: v.site.Now}}
 	switch {
-	case !v.votes || v.stopped:
+	case !v.site.Votes || v.site.Stopped:
 	case !v.stubs.admit(from, m.Ticket):
 	case v.latest.after(m.Term, m.Number):
-		v.upkeep(from, msg.Renewed{Term: m.Term, Lease: msg.Lease{Asked: m.Now}, Now: v.now}, whyOver)
+		v.site.Upkeep(from, msg.Renewed{Term: m.Term, Lease: msg.Lease{Asked: m.Now}, Now: v.site.Now}, whyOver)
 	case v.grants() && (v.vote.term.IsZero() || v.vote.term == m.Term): // rules 4 and 7
 		if !v.trusts(from, m) {
 			m.Memo = nil
@@ -210,13 +211,13 @@ func (v *voter) renewVote(c claim, m msg.Renew) {
 		v.ballot++
 		v.vote = vote{term: c.term, ballot: v.ballot}
 	}
-	v.vote.expiry = max(v.vote.expiry, v.now.Add(v.ttl)) // rule V7
+	v.vote.expiry = max(v.vote.expiry, v.site.Now.Add(v.site.TTL)) // rule V7
 	v.vote.ceiling = max(v.vote.ceiling, c.number+msg.Block)
 	v.vote.renewed, v.vote.owner = true, c.from
 	v.vote.move = max(v.vote.move, c.move)
 	v.promise(v.vote.ceiling)
-	v.upkeep(c.from, msg.Renewed{
-		Term: c.term, Ceiling: v.vote.ceiling, Lease: c.lease(v.now.Add(v.ttl)), Eldest: v.eldest(c.from), Now: v.now,
+	v.site.Upkeep(c.from, msg.Renewed{
+		Term: c.term, Ceiling: v.vote.ceiling, Lease: c.Lease(v.site.Now.Add(v.site.TTL)), Eldest: v.eldest(c.from), Now: v.site.Now,
 		Memo: v.store(m.Memo), Inside: v.ledger.answer(v.vote.ballot, c.number, m.Gone),
 	}, whyRenewed)
 }
@@ -224,8 +225,8 @@ func (v *voter) renewVote(c claim, m msg.Renew) {
 // eldest names the request that has waited longest, as far as this voter knows. The
 // owner's own is none: if it is not served, the owner knows best.
 func (v *voter) eldest(owner int) algo.Stamp {
-	if i := v.queue.lowestBut(owner); i >= 0 {
-		return v.queue.of(i).stamp
+	if i := v.site.Queue.LowestBut(owner); i >= 0 {
+		return v.site.Queue.Of(i).Stamp
 	}
 	return algo.Stamp{}
 }
@@ -235,7 +236,7 @@ func (v *voter) eldest(owner int) algo.Stamp {
 func (v *voter) receiveStay(from int, m msg.Stay) {
 	switch {
 	case !v.grants(): // rule 33
-		if v.votes && len(v.ledger.sharerList) < maxKnown {
+		if v.site.Votes && len(v.ledger.Sharers) < site.MaxKnown {
 			v.ledger.record(from, m)
 			if m.Ticket != nil {
 				v.stubs.record(from, *m.Ticket)
@@ -243,7 +244,7 @@ func (v *voter) receiveStay(from int, m msg.Stay) {
 		}
 	case !v.stubs.admit(from, m.Ticket):
 	case v.latest.alone && m.Number < v.latest.number:
-		v.upkeep(from, msg.Stayed{Number: m.Number, Lease: msg.Lease{Asked: m.Now}}, whyOver)
+		v.site.Upkeep(from, msg.Stayed{Number: m.Number, Lease: msg.Lease{Asked: m.Now}}, whyOver)
 	default:
 		v.ledger.grant(from, m, &v.vote)
 	}
@@ -259,7 +260,7 @@ func (v *voter) departed(i int) {
 
 // promises returns what binds the next incarnation (rules 7 and 33).
 func (v *voter) promises() algo.Promise {
-	m := algo.Promise{Lock: v.name, Term: v.vote.term, Ballot: v.vote.ballot, Ceiling: v.vote.ceiling, Expiry: v.vote.expiry}
+	m := algo.Promise{Lock: v.site.Name, Term: v.vote.term, Ballot: v.vote.ballot, Ceiling: v.vote.ceiling, Expiry: v.vote.expiry}
 	v.ledger.save(&m)
 	m.Stubs = slices.Clone(v.stubs.list)
 	return m
@@ -268,8 +269,8 @@ func (v *voter) promises() algo.Promise {
 // restore takes over a promise of the last incarnation.
 func (v *voter) restore(m algo.Promise) {
 	v.ballot = max(v.ballot, m.Ballot)
-	if m.Expiry > v.now { // else its ceiling is not above the floor
-		v.vote = vote{term: m.Term, ballot: m.Ballot, ceiling: m.Ceiling, expiry: m.Expiry, owner: v.index(m.Term.Peer)}
+	if m.Expiry > v.site.Now { // else its ceiling is not above the floor
+		v.vote = vote{term: m.Term, ballot: m.Ballot, ceiling: m.Ceiling, expiry: m.Expiry, owner: v.site.Index(m.Term.Peer)}
 	}
 	v.ledger.restore(m)
 	v.stubs.list = slices.Clone(m.Stubs)
@@ -285,22 +286,22 @@ func (v *voter) tidy() {
 }
 
 func (v *voter) idle() bool {
-	return v.vote.term.IsZero() && v.claim.term.IsZero() && len(v.ledger.sharerList) == 0 && len(v.stubs.list) == 0
+	return v.vote.term.IsZero() && v.claim.term.IsZero() && len(v.ledger.Sharers) == 0 && len(v.stubs.list) == 0
 }
 
-func (v *voter) setAlarm(a *alarm) {
+func (v *voter) setAlarm(a *site.Alarm) {
 	if !v.vote.term.IsZero() {
-		a.setLease(v.vote.expiry)
+		a.SetLease(v.vote.expiry)
 	}
 	if !v.claim.term.IsZero() {
-		a.set(v.claim.got.Add(v.ttl))
+		a.Set(v.claim.Got.Add(v.site.TTL))
 	}
-	if v.votes && v.now < v.abstains && (!v.claim.term.IsZero() || !v.queue.empty()) {
-		a.set(v.abstains)
+	if v.site.Votes && v.site.Now < v.abstains && (!v.claim.term.IsZero() || !v.site.Queue.Empty()) {
+		a.Set(v.abstains)
 	}
-	if !v.queue.empty() {
-		a.set(v.joins)
+	if !v.site.Queue.Empty() {
+		a.Set(v.joins)
 	}
-	v.ledger.setAlarm(a)
+	v.ledger.SetAlarm(a)
 	v.stubs.setAlarm(a)
 }

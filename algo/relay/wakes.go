@@ -1,10 +1,6 @@
 package relay
 
-import (
-	"container/heap"
-
-	"github.com/conchlock/conch/algo"
-)
+import "container/heap"
 
 // wakes is a heap of the locks that need to look at the clock, the first one on
 // top; of two at one instant, the one with the smaller name.
@@ -16,7 +12,7 @@ func (w wakes) Less(i, j int) bool {
 	if w[i].wake != w[j].wake {
 		return w[i].wake < w[j].wake
 	}
-	return w[i].name < w[j].name
+	return w[i].site.Name < w[j].site.Name
 }
 
 func (w wakes) Swap(i, j int) {
@@ -59,24 +55,5 @@ func (l *lock) schedule() {
 		heap.Push(&l.wakes, l)
 	} else {
 		heap.Fix(&l.wakes, l.place)
-	}
-}
-
-// alarm finds the earliest of the instants that are still to come.
-type alarm struct {
-	now, at algo.Instant
-	parked  bool
-}
-
-// setLease is set for an instant that each renewal moves. A parked lock does without these.
-func (a *alarm) setLease(t algo.Instant) {
-	if !a.parked {
-		a.set(t)
-	}
-}
-
-func (a *alarm) set(t algo.Instant) {
-	if t > a.now {
-		a.at = min(a.at, t)
 	}
 }
