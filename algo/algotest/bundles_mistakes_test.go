@@ -46,7 +46,7 @@ var bundleMistakes = []mistake{
 	},
 	{
 		what: "b7 a voter answers for a parked lock without extending its vote",
-		in:   "relay/voter.repeat",
+		in:   "relay/internal/voter/Voter.Repeat",
 		old:  "v.vote.expiry = max(v.vote.expiry, v.site.Now.Add(v.site.TTL))",
 		new:  "",
 		by:   "bundles unit",

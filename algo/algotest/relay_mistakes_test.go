@@ -5,14 +5,14 @@ package algotest_test
 var relayMistakes = []mistake{
 	{
 		what: "m1 a voter moves to a lower stamp at once",
-		in:   "relay/voter.elect",
+		in:   "relay/internal/voter/Voter.Act",
 		old:  "return v.inquire(first)",
 		new:  "if first >= 0 && v.site.Queue.Of(first).Stamp.Compare(v.vote.term) < 0 {\nv.voteFor(first)\nreturn true\n}\nreturn v.inquire(first)",
 		by:   "random explorer",
 	},
 	{
 		what: "m2 no abstention",
-		in:   "relay/New",
+		in:   "relay/internal/voter/NewLender",
 		old:  "if !s.Kept {",
 		new:  "if false {",
 		by:   "random",
@@ -80,9 +80,9 @@ var relayMistakes = []mistake{
 	},
 	{
 		what: "m10 the base is forgotten in a restart",
-		in:   "relay/New",
-		old:  "s.Floor, // Nothing",
-		new:  "0, // Nothing",
+		in:   "relay/internal/voter/NewLender",
+		old:  "folded: max(s.Floor,",
+		new:  "folded: max(0,",
 		by:   "random",
 	},
 	{
@@ -104,7 +104,7 @@ var relayMistakes = []mistake{
 	},
 	{
 		what: "m13 YIELD without ballot",
-		in:   "relay/voter.receiveYield",
+		in:   "relay/internal/voter/Voter.receiveYield",
 		old:  "&& m.Ballot == v.vote.ballot",
 		new:  "",
 		by:   "scenario",
@@ -139,7 +139,7 @@ var relayMistakes = []mistake{
 	},
 	{
 		what: "m18 no INQUIRE",
-		in:   "relay/voter.inquire",
+		in:   "relay/internal/voter/Voter.inquire",
 		old:  "if v.vote.inquired || ",
 		new:  "if true || ",
 		by:   "live explorer",
@@ -185,7 +185,7 @@ var relayMistakes = []mistake{
 	},
 	{
 		what: "m24 no claim",
-		in:   "relay/voter.receiveRenew",
+		in:   "relay/internal/voter/Voter.receiveRenew",
 		old:  "v.claim = c\n",
 		new:  "_ = c\n",
 		by:   "live",
@@ -199,7 +199,7 @@ var relayMistakes = []mistake{
 	},
 	{
 		what: "m26 an expired vote's request is not forgotten",
-		in:   "relay/voter.expire",
+		in:   "relay/internal/voter/Voter.ExpireVote",
 		old:  "v.site.Queue.Remove(i)",
 		new:  "_ = i",
 		by:   "live",
@@ -213,9 +213,9 @@ var relayMistakes = []mistake{
 	},
 	{
 		what: "m28 a forgotten lock begins without a base",
-		in:   "relay/Process.lock",
-		old:  "voter{base: p.folded}",
-		new:  "voter{}",
+		in:   "relay/internal/voter/Voter.Init",
+		old:  "v.base = lender.folded",
+		new:  "",
 		by:   "random",
 	},
 	{
@@ -268,7 +268,7 @@ var relayMistakes = []mistake{
 	{
 		what: "m35 a vote that was lost with its link is not asked for",
 		in:   "relay/lock.handle",
-		old:  "l.voter.inquireAgain(i)",
+		old:  "l.voter.Contact(i)",
 		new:  "",
 		by:   "scenario",
 	},
@@ -282,7 +282,7 @@ var relayMistakes = []mistake{
 	{
 		what: "m37 who stops while it abstains is taken to know all that binds it",
 		in:   "relay/Process.Promises",
-		old:  "\tif p.site.Now < p.abstains {\n\t\treturn nil, false",
+		old:  "\tif p.site.Now < p.lender.Abstains() {\n\t\treturn nil, false",
 		new:  "\tif false {\n\t\treturn nil, false",
 		by:   "explorer scenario",
 	},
@@ -295,15 +295,15 @@ var relayMistakes = []mistake{
 	},
 	{
 		what: "m39 a vote that is there again ends before it is due",
-		in:   "relay/voter.restore",
+		in:   "relay/internal/voter/Voter.Restore",
 		old:  "expiry: m.Expiry, owner",
 		new:  "expiry: v.site.Now.Add(v.site.TTL / 4), owner",
 		by:   "random explorer scenario",
 	},
 	{
 		what: "m40 ballots are counted anew after a stop in good order",
-		in:   "relay/voter.restore",
-		old:  "v.ballot = max(v.ballot, m.Ballot)",
+		in:   "relay/internal/voter/Voter.Restore",
+		old:  "v.lender.ballot = max(v.lender.ballot, m.Ballot)",
 		new:  "",
 		by:   "scenario",
 	},
@@ -344,7 +344,7 @@ var relayMistakes = []mistake{
 	},
 	{
 		what: "m46 a vote ends when its candidate is taken for gone",
-		in:   "relay/voter.departed",
+		in:   "relay/internal/voter/Voter.Leave",
 		old:  "v.vote.owner = -1",
 		new:  "v.vote = vote{}",
 		by:   "open",
@@ -359,8 +359,8 @@ var relayMistakes = []mistake{
 	{
 		what: "m48 a voter that is alone does not abstain where others come and go",
 		in:   "relay/New",
-		old:  "\tp.begin() // at once, if alone\n",
-		new:  "\tif len(p.site.Peers) == 1 {\n\t\tp.abstains = p.site.Now\n\t}\n",
+		old:  "p.begin() // at once, if alone",
+		new:  "if len(p.site.Peers) == 1 {\np.lender.StopAbstaining()\n}",
 		by:   "open",
 	},
 	{
@@ -387,27 +387,27 @@ var relayMistakes = []mistake{
 	{
 		what: "m52 who stops soon after a crash is taken for one that has not crashed, if it has no vote",
 		in:   "relay/Process.Promises",
-		old:  "\tif p.site.Now < p.abstains {\n\t\treturn nil, false",
-		new:  "\tif p.site.Votes && p.site.Now < p.abstains {\n\t\treturn nil, false",
+		old:  "\tif p.site.Now < p.lender.Abstains() {\n\t\treturn nil, false",
+		new:  "\tif p.site.Votes && p.site.Now < p.lender.Abstains() {\n\t\treturn nil, false",
 		by:   "scenario",
 	},
 	{
 		what: "m53 a vote is repeated that may have been given back",
-		in:   "relay/voter.receiveRequest",
+		in:   "relay/internal/voter/Voter.AddRequest",
 		old:  " && !v.vote.inquired",
 		new:  "",
 		by:   "scenario",
 	},
 	{
 		what: "m54 a vote is not repeated",
-		in:   "relay/voter.receiveRequest",
+		in:   "relay/internal/voter/Voter.AddRequest",
 		old:  "v.site.Upkeep(from, v.message(from), whyVoteAgain)",
 		new:  "",
 		by:   "scenario",
 	},
 	{
 		what: "m55 the renewal of a term that is over is granted",
-		in:   "relay/entry.after",
+		in:   "relay/internal/voter/entry.after",
 		old:  "return e.term != term && number < e.number",
 		new:  "return false",
 		by:   "unit",
@@ -421,7 +421,7 @@ var relayMistakes = []mistake{
 	},
 	{
 		what: "a vote forgets its move when an earlier move renews it",
-		in:   "relay/voter.renewVote",
+		in:   "relay/internal/voter/Voter.renewVote",
 		old:  "max(v.vote.move, c.move)",
 		new:  "c.move",
 		by:   "unit",

@@ -25,7 +25,7 @@ var shareMistakes = []mistake{
 	},
 	{
 		what: "m80 a voter that has told a candidate who is inside adds others",
-		in:   "relay/ledger.grant",
+		in:   "relay/internal/voter/ledger.grant",
 		old:  "v.seals(m.Term) || ",
 		new:  "",
 		by:   "scenario", stories: "relay-shares",
@@ -39,7 +39,7 @@ var shareMistakes = []mistake{
 	},
 	{
 		what: "m82 a voter adds whom it has denied",
-		in:   "relay/ledger.grant",
+		in:   "relay/internal/voter/ledger.grant",
 		old:  " || g.denies(v.ballot, m.Number)",
 		new:  "",
 		by:   "scenario", stories: "relay-shares",
@@ -60,7 +60,7 @@ var shareMistakes = []mistake{
 	},
 	{
 		what: "m85 a clean shutdown forgets who is inside",
-		in:   "relay/ledger.save",
+		in:   "relay/internal/voter/ledger.save",
 		old:  "m.Sharers = append(m.Sharers, g.Sharers[i].Sharer)",
 		new:  "_ = i",
 		by:   "scenario", stories: "relay-shares",
@@ -74,8 +74,8 @@ var shareMistakes = []mistake{
 	},
 	{
 		what: "m87 a voter that abstains lets sharers stay",
-		in:   "relay/voter.receiveStay",
-		old:  "case !v.grants(): // rule 33",
+		in:   "relay/internal/voter/Voter.receiveStay",
+		old:  "case !v.lender.Grants():",
 		new:  "case !v.site.Votes || v.site.Stopped:",
 		by:   "scenario", stories: "relay-shares",
 	},
@@ -95,7 +95,7 @@ var shareMistakes = []mistake{
 	},
 	{
 		what: "m90 a lock is forgotten whose sharers a voter knows",
-		in:   "relay/voter.idle",
+		in:   "relay/internal/voter/Voter.Idle",
 		old:  " && len(v.ledger.Sharers) == 0",
 		new:  "",
 		by:   "shares", stories: "relay-shares",
@@ -114,14 +114,14 @@ var shareMistakes = []mistake{
 	},
 	{
 		what: "m93 a late question of an earlier owner counts",
-		in:   "relay/ledger.answer",
+		in:   "relay/internal/voter/ledger.answer",
 		old:  "if g.denied.ballot == ballot && number < g.denied.number {",
 		new:  "if false {",
 		by:   "scenario", stories: "relay-shares",
 	},
 	{
 		what: "m94 a voter that has told a candidate who is inside adds nobody",
-		in:   "relay/vote.seals",
+		in:   "relay/internal/voter/vote.seals",
 		old:  " && v.term != term",
 		new:  "",
 		by:   "scenario", stories: "relay-shares",
@@ -149,7 +149,7 @@ var shareMistakes = []mistake{
 	},
 	{
 		what: "m98 a voter that has told a candidate who is inside adds nobody ever after",
-		in:   "relay/vote.seals",
+		in:   "relay/internal/voter/vote.seals",
 		old:  " && !v.renewed",
 		new:  "",
 		by:   "unit",
@@ -171,8 +171,8 @@ var shareMistakes = []mistake{
 	{
 		what: "m101 a hold that was downgraded is on no list",
 		in:   "relay/owner.downgrade",
-		old:  "o.beginStay(o.voter.latest.number, share)",
-		new:  "o.beginStay(o.voter.latest.number, share)\no.room.Sharers = nil",
+		old:  "o.beginStay(o.latest, share)",
+		new:  "o.beginStay(o.latest, share)\no.room.Sharers = nil",
 		by:   "shares", stories: "relay-shares",
 	},
 	{

@@ -5,7 +5,7 @@ package algotest_test
 var swarmMistakes = []mistake{
 	{
 		what: "s1 a late YIELD ends a vote that has been renewed",
-		in:   "relay/voter.receiveYield",
+		in:   "relay/internal/voter/Voter.receiveYield",
 		old:  "m.Ballot == v.vote.ballot && !v.vote.renewed {",
 		new:  "m.Ballot == v.vote.ballot {",
 		by:   "swarm",
@@ -34,8 +34,8 @@ var swarmMistakes = []mistake{
 	},
 	{
 		what: "s5 a voter with an empty disk offers numbers that it may have lent before",
-		in:   "relay/voter.voteFor",
-		old:  "v.base = max(v.base, v.unknown)",
+		in:   "relay/internal/voter/Voter.voteFor",
+		old:  "v.base = max(v.base, v.lender.unknown)",
 		new:  "",
 		by:   "script",
 	},

@@ -18,7 +18,7 @@ var tryMistakes = []mistake{
 	},
 	{
 		what: "y3 a voter does not take over the sharers of a RELEASE",
-		in:   "relay/voter.receiveRelease",
+		in:   "relay/internal/voter/Voter.receiveRelease",
 		old:  "v.ledger.Merge(v.site.Site, m.Inside...)",
 		new:  "",
 		by:   "script",
@@ -39,7 +39,7 @@ var tryMistakes = []mistake{
 	},
 	{
 		what: "y6 a free voter ignores the sharers of a RELEASE",
-		in:   "relay/voter.receiveRelease",
+		in:   "relay/internal/voter/Voter.receiveRelease",
 		old:  " || v.site.Votes && v.vote.term.IsZero() {",
 		new:  " {",
 		by:   "keeps",

@@ -4,7 +4,7 @@ package algotest_test
 var votersMistakes = []mistake{
 	{
 		what: "V2a a voter settles while old leases run",
-		in:   "relay/Process.Settles", old: "return max(p.abstains, p.site.Lapses)", new: "return p.abstains",
+		in:   "relay/Process.Settles", old: "return max(p.lender.Abstains(), p.site.Lapses)", new: "return p.lender.Abstains()",
 		by: "changes",
 	},
 	{
@@ -19,12 +19,12 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V3a the floor does not reach the locks that a voter has forgotten",
-		in:   "relay/Process.adopt", old: "p.folded = max(p.folded, c.Floor)", new: "",
+		in:   "relay/internal/voter/Lender.Adopt", old: "l.folded = max(l.folded, l.site.Floor())", new: "",
 		by: "changes",
 	},
 	{
 		what: "V3b the floor does not reach the locks that a voter knows",
-		in:   "relay/lock.forgetCounts", old: "max(l.voter.base, l.site.Config.Floor)", new: "l.voter.base",
+		in:   "relay/internal/voter/Voter.Adopt", old: "max(v.base, v.site.Floor())", new: "v.base",
 		by: "changes",
 	},
 	{
@@ -49,12 +49,12 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V5a a voter drops its vote",
-		in:   "relay/lock.forgetCounts", old: "l.voter.vote.inquired = !l.voter.vote.term.IsZero()", new: "l.voter.vote = vote{}",
+		in:   "relay/internal/voter/Voter.Adopt", old: "v.vote.inquired = !v.vote.term.IsZero()", new: "v.vote = vote{}",
 		by: "changes voters",
 	},
 	{
 		what: "V5b a voter drops its sharers",
-		in:   "relay/lock.forgetCounts", old: "l.voter.vote.inquired = !l.voter.vote.term.IsZero()", new: "l.voter.ledger.Sharers = nil",
+		in:   "relay/internal/voter/Voter.Adopt", old: "v.vote.inquired = !v.vote.term.IsZero()", new: "v.ledger.Sharers = nil",
 		by: "changes",
 	},
 	{
@@ -96,7 +96,7 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V6c a new voter votes before it has heard of the sharers",
-		in:   "relay/voter.elect", old: "case v.site.Now < v.joins:", new: "case false:",
+		in:   "relay/internal/voter/Voter.Act", old: "case v.site.Now < v.lender.joins:", new: "case false:",
 		by: "changes",
 	},
 	{
@@ -106,17 +106,17 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V7a a renewal shortens a vote",
-		in:   "relay/voter.renewVote", old: "max(v.vote.expiry, v.site.Now.Add(v.site.TTL))", new: "v.site.Now.Add(v.site.TTL)",
+		in:   "relay/internal/voter/Voter.renewVote", old: "max(v.vote.expiry, v.site.Now.Add(v.site.TTL))", new: "v.site.Now.Add(v.site.TTL)",
 		by: "changes voters",
 	},
 	{
 		what: "V7b a renewal grants what is left of an earlier version's promise",
-		in:   "relay/voter.renewVote", old: "c.Lease(v.site.Now.Add(v.site.TTL))", new: "c.Lease(v.vote.expiry)",
+		in:   "relay/internal/voter/Voter.renewVote", old: "c.Lease(v.site.Now.Add(v.site.TTL))", new: "c.Lease(v.vote.expiry)",
 		by: "changes",
 	},
 	{
 		what: "V8 a voter abstains only for the present TTL",
-		in:   "relay/New", old: "p.abstains = s.Now.Add(max(s.Bound, ", new: "p.abstains = s.Now.Add(max(0, ",
+		in:   "relay/internal/voter/NewLender", old: "s.Now.Add(max(s.Bound, ", new: "s.Now.Add(max(0, ",
 		by: "changes",
 	},
 	{
@@ -131,37 +131,37 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V9c a voter forgets a downgraded hold before its lease ends",
-		in:   "relay/ledger.record", old: "g.site.Now.Add(g.site.Longest())", new: "g.site.Now.Add(g.site.TTL)",
+		in:   "relay/internal/voter/ledger.record", old: "g.site.Now.Add(g.site.Longest())", new: "g.site.Now.Add(g.site.TTL)",
 		by: "changes",
 	},
 	{
 		what: "V9d a voter forgets a forced end before the lease ends",
-		in:   "relay/stubs.record", old: "max(stub.Until, s.site.Now.Add(2*s.site.Longest()))", new: "s.site.Now.Add(2 * s.site.TTL)",
+		in:   "relay/internal/voter/stubs.record", old: "max(stub.Until, s.site.Now.Add(2*s.site.Longest()))", new: "s.site.Now.Add(2 * s.site.TTL)",
 		by: "changes",
 	},
 	{
 		what: "V9e a voter erases a memo while earlier carriers have long leases",
-		in:   "relay/voter.receiveDrop", old: "v.site.Longest() + v.site.Slack(v.site.Longest())", new: "v.site.TTL + v.site.Slack(v.site.TTL)",
+		in:   "relay/internal/voter/Voter.receiveDrop", old: "v.site.Longest() + v.site.Slack(v.site.Longest())", new: "v.site.TTL + v.site.Slack(v.site.TTL)",
 		by: "changes",
 	},
 	{
 		what: "V9f a stub ends as early as before the TTL has risen",
-		in:   "relay/Process.adopt", old: "l.voter.stubs.prolong()", new: "",
+		in:   "relay/internal/voter/Voter.Adopt", old: "v.stubs.prolong()", new: "",
 		by: "unit",
 	},
 	{
 		what: "V10a only new voters fetch the memos",
-		in:   "relay/Process.copies", old: "p.site.Votes && !p.fetched &&", new: "p.site.Votes && p.blank &&",
+		in:   "relay/internal/voter/Store.copies", old: "s.site.Votes && !s.fetched &&", new: "s.site.Votes && s.blank &&",
 		by: "changes",
 	},
 	{
 		what: "V10b a voter settles before the memos are on its disk",
-		in:   "relay/Process.Settles", old: "(p.blank || p.copies())", new: "p.blank",
+		in:   "relay/internal/voter/Store.Settled", old: " && !s.copies()", new: "",
 		by: "changes",
 	},
 	{
 		what: "V10c a voter with a damaged memo counts itself",
-		in:   "relay/Process.recovers", old: " || p.damaged", new: "",
+		in:   "relay/internal/voter/Store.recovers", old: " || s.damaged", new: "",
 		by: "changes",
 	},
 	{
@@ -176,28 +176,28 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V12a a former voter keeps its memos",
-		in:   "relay/Process.adopt", old: "if voted && !p.site.Votes || !voted && p.remembers() {", new: "if false {",
-		also: []edit{{"relay/Process.isStale", "return p.site.Config != nil && !p.site.Votes && p.remembers()", "return false"}},
+		in:   "relay/internal/voter/Store.Adopt", old: "if voted && !s.site.Votes || !voted && s.remembers() {", new: "if false {",
+		also: []edit{{"relay/internal/voter/Store.isStale", "return s.site.Config != nil && !s.site.Votes && s.remembers()", "return false"}},
 		by:   "changes",
 	},
 	{
 		what: "V12b a new voter stores memos before it has fetched",
-		in:   "relay/voter.trusts", old: "case v.isNew():", new: "case false:",
+		in:   "relay/internal/voter/Voter.trusts", old: "case v.store.isNew():", new: "case false:",
 		by: "changes",
 	},
 	{
 		what: "V12c a new voter trusts what is on its links",
-		in:   "relay/Process.copied", old: "p.sources[i].suspect = true", new: "",
+		in:   "relay/internal/voter/Store.copied", old: "s.sources[i].suspect = true", new: "",
 		by: "changes",
 	},
 	{
 		what: "V12d a voter erases while MEMOS are on their way",
-		in:   "relay/Process.erase", old: " && !p.copies()", new: "",
+		in:   "relay/internal/voter/Store.erase", old: " && !s.copies()", new: "",
 		by: "changes",
 	},
 	{
 		what: "V12e a peer with memos from before an offline change can get a vote",
-		in:   "relay/Process.Settles", old: " || !p.site.Votes && len(p.memos.list) > 0", new: "",
+		in:   "relay/internal/voter/Store.Settled", old: " && len(s.memos.list) == 0", new: "",
 		by: "unit",
 	},
 	{
@@ -217,12 +217,12 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "doubt: a voter stops being blank",
-		in:   "relay/Process.fetch", old: "if p.doubts {", new: "if false {",
+		in:   "relay/internal/voter/Store.fetch", old: "if s.doubts {", new: "if false {",
 		by: "changes",
 	},
 	{
 		what: "doubt: a voter lets the others stop being blank",
-		in:   "relay/Process.receiveFetch", old: "!p.site.Votes || p.doubts", new: "!p.site.Votes",
+		in:   "relay/internal/voter/Store.receiveFetch", old: "!s.site.Votes || s.doubts", new: "!s.site.Votes",
 		by: "changes",
 	},
 }

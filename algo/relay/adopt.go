@@ -7,16 +7,12 @@ import (
 	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
-// This file lets voters, members and the TTL change while locks are held. Its rules, V1 and so on,
-// are in docs/algorithms/voters.md.
-
 // Settles implements algo.Adopter.
 func (p *Process) Settles() algo.Instant {
-	// Version 0 wipes nothing, though a peer may have memos from before an offline change (rule V12).
-	if p.wipes || p.isStale() || !p.site.Votes && len(p.memos.list) > 0 || p.site.Votes && (p.blank || p.copies()) {
+	if !p.store.Settled() {
 		return algo.Never
 	}
-	return max(p.abstains, p.site.Lapses)
+	return max(p.lender.Abstains(), p.site.Lapses)
 }
 
 // adopt goes on to a later version (rule V5).
@@ -27,17 +23,11 @@ func (p *Process) adopt(c *algo.Configuration) {
 	voted := p.site.Votes
 	p.site.Configure(c, p.site.Longest())
 	p.addLinks()
-	p.folded = max(p.folded, c.Floor) // rule V3
-	p.fetched = false
-	if voted && !p.site.Votes || !voted && p.remembers() { // A former voter may have Stores under way.
-		p.wipe()
-	}
-	if p.site.Votes && !voted {
-		p.joins = p.site.Now.Add(p.site.Retry() / 2) // rule V6
-	}
+	p.lender.Adopt(voted)
+	p.store.Adopt(voted)
 	for _, l := range p.locks {
 		l.forgetCounts()
-		l.voter.stubs.prolong()
+		l.voter.Adopt()
 		if p.site.Votes && !voted {
 			l.site.Queue.Waiting = nil // It has missed the RELEASEs that tell which requests have won.
 		}
@@ -77,7 +67,7 @@ func (p *Process) greet(i int) {
 			l.dropOld(i)
 		}
 	default:
-		p.sources[i] = source{suspect: p.sources[i].suspect, probed: p.sources[i].probed}
+		p.store.AskAgain(i)
 		p.links[i].bundleLink = bundleLink{}
 		p.site.Tell(i, msg.Adopted{Version: p.site.Version(), Votes: p.site.Votes}, whyAdopted)
 	}
@@ -106,8 +96,6 @@ func crosses(m algo.Message) bool {
 // forgetCounts drops what single voters have said. What a majority has granted stays, and so does
 // everything that this peer has promised (rule V5).
 func (l *lock) forgetCounts() {
-	l.voter.base, l.voter.claim = max(l.voter.base, l.site.Config.Floor), claim{}
-	l.voter.vote.inquired = !l.voter.vote.term.IsZero() // It is not repeated with a lease of the old version.
 	l.candidate.ballots, l.candidate.told = nil, false
 	if o := &l.owner; o.owns {
 		o.support = make([]support, l.site.Voters.Span())
@@ -152,13 +140,6 @@ func (p *Process) meet(i int) {
 func (h *stays) introduce(voter int) {
 	for _, s := range slices.Clone(h.list) { // This peer's own answers change the list.
 		h.site.Upkeep(voter, msg.Stay{Term: s.term, Number: s.number, Share: s.share, Now: h.site.Now}, whyStay)
-	}
-}
-
-// prolong keeps the stubs for as long as a voter that has missed an end may renew that hold (rule V9).
-func (s *stubs) prolong() {
-	for i := range s.list {
-		s.list[i].Until = max(s.list[i].Until, s.site.Now.Add(2*s.site.Longest()))
 	}
 }
 

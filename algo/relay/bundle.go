@@ -175,7 +175,7 @@ func (p *Process) stands(s *slot) bool {
 func (p *Process) askOwnVoter(s *slot, answer *msg.RenewedAll) {
 	switch l := s.parked(); {
 	case l != nil && p.site.Votes:
-		l.voter.repeat(p.site.Me, s.Member)
+		l.voter.Repeat(p.site.Me, s.Member)
 		p.hear(p.site.Me, s, answer)
 	case l == nil && p.stands(s): // A peer without a vote ignores the question.
 		if l = p.deliver(p.site.Me, s, s.Question(p.site.Now)); l.confirmSeat(s.Member) {
@@ -239,7 +239,7 @@ func (p *Process) receiveRenewAll(from int, m msg.RenewAll) {
 // grant handles the message of one member, and reports whether the lease is all of its answer.
 func (p *Process) grant(from int, s *slot, lease msg.Lease) bool {
 	if l := s.parked(); l != nil {
-		l.voter.repeat(from, s.Member)
+		l.voter.Repeat(from, s.Member)
 		return true
 	}
 	before := len(p.site.Out)

@@ -77,7 +77,7 @@ func (h *carried) ask() {
 		return
 	}
 	if h.phase == held {
-		h.owner.voter.stubs.passOn(func(v int) bool { return h.support[v] != support{} || h.granted[v] != 0 })
+		h.owner.voter.PassOn(func(v int) bool { return h.support[v] != support{} || h.granted[v] != 0 })
 	}
 	t, valid := h.ticket, h.phase > checking
 	for _, v := range h.site.Voters {
@@ -116,7 +116,7 @@ func (h *carried) receiveChecked(from int, m msg.Checked) {
 		return
 	}
 	// Void does not end a check at once, since that voter may have missed a forced end.
-	if refuses(m.Verdict) && (m.Verdict != algo.Void || h.phase != checking) {
+	if msg.Refuses(m.Verdict) && (m.Verdict != algo.Void || h.phase != checking) {
 		h.lose(m.Verdict)
 		return
 	}

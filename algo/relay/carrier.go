@@ -72,7 +72,7 @@ func (c *carrier) issue(number algo.Token, key uint64) {
 			h.memo.set(version{*s.memo, confirmed})
 		}
 		c.stays.remove(number)
-	case o.inside && o.voter.latest.number == number:
+	case o.inside && o.latest == number:
 		t.Term = o.term
 		h := c.add(t, issuing, o.deadline)
 		h.number, h.ceiling, h.memo = o.number, o.ceiling, o.memo

@@ -21,8 +21,6 @@ func (l *lock) check() error {
 	switch {
 	case l.idle() && l.wake > l.site.Now: // else it is about to be
 		return errors.New("invariant 1: it could be forgotten")
-	case l.voter.vote.ceiling > l.floor:
-		return fmt.Errorf("invariant 2: it confirms %d above the floor %d", l.voter.vote.ceiling, l.floor)
 	case o.inside && (!o.owns || o.number > o.ceiling):
 		return fmt.Errorf("invariant 3: inside with number %d, confirmed to %d, owner %t", o.number, o.ceiling, o.owns)
 	case l.parked != nil && l.parked == o.seat && !o.inBundle():
@@ -39,5 +37,5 @@ func (l *lock) check() error {
 			return fmt.Errorf("invariant 5: %v is said to wait", s)
 		}
 	}
-	return nil
+	return l.voter.View().Check()
 }

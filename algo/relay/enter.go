@@ -71,7 +71,8 @@ func (o *owner) wouldDelay(j joined) bool {
 func (o *owner) enter(share algo.Share, why algo.Reason) {
 	o.number++
 	o.seen, o.entered, o.rest, o.inside = o.number, true, 0, share.Whole()
-	o.voter.latest = entry{o.term, o.number, o.inside}
+	o.latest = o.number
+	o.voter.Entered(o.term, o.number, o.inside)
 	o.reminded = false
 	o.planSeat()
 	lowest := o.number
@@ -96,7 +97,7 @@ func (o *owner) beginStay(number algo.Token, share algo.Share) {
 func (o *owner) downgrade(share algo.Share) {
 	if o.inside && !share.Whole() {
 		o.leave()
-		o.beginStay(o.voter.latest.number, share)
+		o.beginStay(o.latest, share)
 	}
 }
 

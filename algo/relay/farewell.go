@@ -8,9 +8,6 @@ import (
 	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
-// This file lets a peer go without keeping others out (rule 54). It may have the token that
-// sharers rely on, and lists may name its own sharers, which have left without a word.
-
 // sayFarewell vouches for all sharers of this incarnation but those that it has let go (rule 33).
 func (p *Process) sayFarewell() {
 	if !p.shared {
@@ -33,7 +30,10 @@ func (p *Process) receiveFarewell(from int, m msg.Farewell) {
 	p.site.NoteFarewell(from, m)
 	var changed []string
 	for name, l := range p.locks {
-		for _, list := range [...]*site.Sharers{&l.owner.room.Sharers, &l.voter.ledger.Sharers, &l.candidate.sharers} {
+		if l.voter.RemoveDeparted() {
+			changed = append(changed, name)
+		}
+		for _, list := range [...]*site.Sharers{&l.owner.room.Sharers, &l.candidate.sharers} {
 			if list.RemoveDeparted(&p.site) {
 				changed = append(changed, name)
 			}
@@ -57,15 +57,6 @@ func (s *scope) release(m msg.Release, o algo.Output) {
 	for _, v := range s.site.Voters {
 		if len(m.Inside) == 0 || !s.site.Peers[v].Legacy {
 			s.site.Post(v, o)
-		}
-	}
-}
-
-// passRelease passes a RELEASE on to the voters that its sender does not reach.
-func (v *voter) passRelease(m msg.Release, unreached []msg.Life) {
-	for _, l := range unreached {
-		if to := v.site.Index(l.Peer); to >= 0 && to != v.site.Me && v.site.Reaches(to) && (len(m.Inside) == 0 || !v.site.Peers[to].Legacy) {
-			v.site.Upkeep(to, m, whyPassesOn)
 		}
 	}
 }

@@ -41,6 +41,13 @@ func (h *hearsay) add(from int, m msg.Next) {
 	})
 }
 
+// receiveCancel takes a request for ended if a voter has passed its CANCEL on.
+func (h *hearsay) receiveCancel(from int, m msg.Cancel) {
+	if m.Stamp.Peer != h.site.Names[from] && h.site.Voters.Contains(from) {
+		h.site.Queue.Serve(m.Stamp)
+	}
+}
+
 func (h *hearsay) drop(is func(rumor) bool) { h.list = slices.DeleteFunc(h.list, is) }
 
 // expire forgets the requests that have ended, or were not passed on again for a TTL.

@@ -95,8 +95,8 @@ func (s *snapshot) checkToken(t *token) error {
 		return fmt.Errorf("I4: no majority keeps the numbers up to %d for %v", t.ceiling, t)
 	}
 	for i := range s.peers {
-		if p := s.at(i); p.lock != nil && p.lock.voter.latest.number > t.number {
-			return fmt.Errorf("I4: %s has entered with %d, and %v is at %d", p.site.Self, p.lock.voter.latest.number, t, t.number)
+		if p := s.at(i); p.lock != nil && p.lock.voter.View().Latest() > t.number {
+			return fmt.Errorf("I4: %s has entered with %d, and %v is at %d", p.site.Self, p.lock.voter.View().Latest(), t, t.number)
 		}
 	}
 	return nil
@@ -233,7 +233,7 @@ func (s *snapshot) checkEnd(f *algo.InFlight) error {
 
 // counts reports whether candidate p counts the vote of v that a YIELD gives back.
 func counts(p, v observed, m msg.Yield) bool {
-	if !p.asks(m.Term) || !p.countsOn(v) || p.lock.candidate.ballots == nil || v.lock == nil || v.lock.voter.vote.ballot != m.Ballot {
+	if !p.asks(m.Term) || !p.countsOn(v) || p.lock.candidate.ballots == nil || v.lock == nil || v.lock.voter.View().Vote().Ballot != m.Ballot {
 		return false
 	}
 	return p.lock.candidate.ballots[p.site.Index(v.site.Self)].deadline > p.now

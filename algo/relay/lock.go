@@ -6,13 +6,14 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
 	"github.com/conchlock/conch/algo/relay/internal/site"
+	"github.com/conchlock/conch/algo/relay/internal/voter"
 )
 
 // lock is one lock as this peer knows it. It gives each input to the parts that it
 // concerns.
 type lock struct {
 	scope
-	voter     voter
+	voter     voter.Voter
 	candidate candidate
 	owner     owner
 	stays     stays
@@ -29,12 +30,12 @@ func (l *lock) connect(p *Process) {
 	s, o := &l.scope, &l.owner
 	s.Process, s.loopback = p, l
 	s.site.Connect(&p.site, l)
-	l.voter.scope, l.voter.ledger.scope, l.candidate.scope, l.stays.scope = s, s, s, s
+	l.candidate.scope, l.stays.scope = s, s
 	s.hearsay.scope = s
 	o.scope, o.room.scope, o.memo.scope = s, s, s
 	o.voter, o.candidate, o.stays = &l.voter, &l.candidate, &l.stays
 	l.tries.scope, l.tries.lock = s, l
-	l.carrier.scope, l.voter.stubs.scope = s, s
+	l.carrier.scope = s
 	l.carrier.owner, l.carrier.stays, l.stays.carrier = o, &l.stays, &l.carrier
 }
 
@@ -54,13 +55,12 @@ func (l *lock) step(in algo.Input) {
 	}
 	l.expire()
 	l.handle(&in)
-	for l.voter.elect() || l.owner.win() || l.owner.act() || l.keepStays() || l.carrier.act() || l.tries.act() {
+	for l.voter.Act() || l.owner.win() || l.owner.act() || l.keepStays() || l.carrier.act() || l.tries.act() {
 	}
 	l.stays.answer(l.owner.owns && !l.owner.memo.refused())
 	l.owner.takeSeat()
-	l.voter.usher()
+	l.voter.Finish()
 	l.hearsay.connect(l.owner.owns || l.candidate.waits())
-	l.voter.tidy()
 	l.candidate.tidy()
 	l.schedule()
 }
@@ -68,16 +68,15 @@ func (l *lock) step(in algo.Input) {
 // isLate reports whether an input names a hold that is gone, while another one has the
 // whole lock here.
 func (l *lock) isLate(in *algo.Input) bool {
-	return l.owner.inside && in.Token != 0 && in.Token != l.voter.latest.number && in.Kind != algo.Issue
+	return l.owner.inside && in.Token != 0 && in.Token != l.owner.latest && in.Kind != algo.Issue
 }
 
 func (l *lock) expire() {
 	l.stays.expire()
 	l.carrier.each((*carried).expire)
-	l.voter.stubs.expire()
-	l.voter.ledger.expire()
+	l.voter.ExpireRecords()
 	l.owner.expire()
-	l.voter.expire()
+	l.voter.ExpireVote()
 	l.site.Queue.Expire()
 	l.hearsay.expire()
 	if l.candidate.isDue() {
@@ -104,7 +103,7 @@ func (l *lock) handle(in *algo.Input) {
 	case algo.Write:
 		l.owner.write(in.Memo.Text)
 	case algo.Stored:
-		l.voter.stored(in.Memo)
+		l.voter.Stored(in.Memo)
 	case algo.Join:
 		l.candidate.join(in.Share)
 	case algo.Disband:
@@ -122,7 +121,7 @@ func (l *lock) handle(in *algo.Input) {
 	case algo.Contact:
 		i := l.site.Index(in.From)
 		l.candidate.linked(i)
-		l.voter.inquireAgain(i)
+		l.voter.Contact(i)
 		l.owner.renewAgain(i)
 		l.carrier.linked(i)
 		l.owner.room.linked(i)
@@ -135,49 +134,31 @@ func (l *lock) handle(in *algo.Input) {
 		l.candidate.unlinked()
 	case algo.Leave:
 		l.site.Queue.DropServed(in.From)
-		l.voter.departed(l.site.Index(in.From))
+		l.voter.Leave(l.site.Index(in.From))
 	}
 }
 
 // Receive handles a message. It implements site.Receiver.
 func (l *lock) Receive(from int, m algo.Message) {
+	l.voter.Receive(from, m)
 	l.carrier.receive(from, m)
-	l.receiveStar(from, m)
 	switch m := m.(type) {
-	case msg.Request:
-		known := l.site.Queue.Of(from).Stamp == m.Stamp
-		if l.voter.receiveRequest(from, m); !known {
-			l.voter.greet(from)
-		}
-	case msg.Cancel:
-		l.voter.receiveCancel(from, m)
 	case msg.Vote:
 		l.candidate.receiveVote(from, m)
 	case msg.Inquire:
 		l.candidate.receiveInquire(from, m)
-	case msg.Yield:
-		l.voter.receiveYield(from, m)
-	case msg.Renew:
-		l.voter.receiveRenew(from, m)
+	case msg.Behind:
+		l.candidate.receiveBehind(from, m)
 	case msg.Renewed:
 		l.owner.receiveRenewed(from, m)
-	case msg.Release:
-		l.voter.receiveRelease(from, m)
 	case msg.Token:
 		l.owner.receiveToken(from, m)
-	case msg.Stay:
-		l.voter.receiveStay(from, m)
 	case msg.Stayed:
 		l.stays.receiveStayed(from, m)
 	case msg.Wait:
 		l.stays.receiveWait(from, m)
 	case msg.Left:
 		l.owner.room.Remove(m.Number)
-		l.voter.ledger.Remove(m.Number)
-	case msg.Check:
-		l.voter.receiveCheck(from, m)
-	case msg.Drop:
-		l.voter.receiveDrop(m)
 	case msg.Stays:
 		l.tries.receiveStays(m)
 		l.owner.receiveStays(m)
@@ -185,6 +166,10 @@ func (l *lock) Receive(from int, m algo.Message) {
 		l.tries.receiveTry(from, m)
 	case msg.Taken:
 		l.tries.receiveTaken(m)
+	case msg.Next:
+		l.hearsay.add(from, m)
+	case msg.Cancel:
+		l.hearsay.receiveCancel(from, m)
 	}
 }
 
@@ -216,9 +201,7 @@ func (l *lock) dropOld(i int) {
 	l.site.Queue.Remove(i)
 	l.hearsay.drop(func(e rumor) bool { return e.voter == i })
 	l.tries.dropOld(i)
-	if l.voter.claim.from == i {
-		l.voter.claim = claim{}
-	}
+	l.voter.DropOld(i)
 	if i < len(l.owner.support) {
 		l.owner.support[i].eldest = algo.Stamp{}
 	}
@@ -227,21 +210,21 @@ func (l *lock) dropOld(i int) {
 // waitsFor returns the peers that can advance the open request: the owner if this peer's
 // voter knows it, the sharers that leave no room, or the voters whose support is missing.
 func (l *lock) waitsFor() []algo.PeerName {
-	o, c, v := &l.owner, &l.candidate, &l.voter.vote
+	o, c, v := &l.owner, &l.candidate, l.voter.View().Vote()
 	switch {
 	case o.owns && !o.room.fits(c.wants):
 		return o.room.others()
 	case o.owns:
 		return l.site.OtherVoters(func(i int) bool { return o.support[i].deadline.Sub(l.site.Now) < l.site.TTL/2 })
-	case !v.term.IsZero() && v.owner >= 0 && v.owner != l.site.Me:
-		return []algo.PeerName{l.site.Names[v.owner]}
+	case !v.Term.IsZero() && v.Owner >= 0 && v.Owner != l.site.Me:
+		return []algo.PeerName{l.site.Names[v.Owner]}
 	}
 	return l.site.OtherVoters(func(i int) bool { return !c.hasVote(i) })
 }
 
 // idle says that nothing is lost if the lock is forgotten.
 func (l *lock) idle() bool {
-	return l.owner.idle() && l.voter.idle() && !l.candidate.waits() && len(l.stays.list)+len(l.carrier.list) == 0 &&
+	return l.owner.idle() && l.voter.Idle() && !l.candidate.waits() && len(l.stays.list)+len(l.carrier.list) == 0 &&
 		l.site.Queue.Empty() && len(l.hearsay.list)+len(l.tries.list) == 0
 }
 
@@ -250,7 +233,7 @@ func (l *lock) nextWake() algo.Instant {
 	a := site.Alarm{Now: l.site.Now, At: algo.Never, Parked: l.parked != nil}
 	l.site.Queue.SetAlarm(&a)
 	l.hearsay.setAlarm(&a)
-	l.voter.setAlarm(&a)
+	l.voter.SetAlarm(&a)
 	l.candidate.setAlarm(&a)
 	l.owner.setAlarm(&a)
 	l.stays.setAlarm(&a)

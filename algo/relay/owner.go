@@ -6,21 +6,23 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
 	"github.com/conchlock/conch/algo/relay/internal/site"
+	"github.com/conchlock/conch/algo/relay/internal/voter"
 )
 
 // owner is this peer's part with the token (rules 11 to 16). This file has the token's way
 // here and away, enter.go its use, and renew.go its lease.
 type owner struct {
 	*scope
-	voter     *voter
+	voter     *voter.Voter
 	candidate *candidate
 	stays     *stays
 
 	tenure
-	room room
-	memo register
-	seen algo.Token   // highest number in a token it had
-	keep algo.Instant // the lock is not forgotten before: it had the token (section 6)
+	room   room
+	memo   register
+	seen   algo.Token   // highest number in a token it had
+	latest algo.Token   // the number of this peer's latest entry
+	keep   algo.Instant // the lock is not forgotten before: it had the token (section 6)
 }
 
 // tenure is the state of a token while it is at this peer. It is zero otherwise.
@@ -97,7 +99,7 @@ func (o *owner) receiveToken(from int, m msg.Token) {
 	o.informStays()
 	o.report()
 	if i := o.site.Index(m.Next.Stamp.Peer); i >= 0 && i != o.site.Me && site.Later(m.Next.Stamp, o.site.Queue.Of(i).Stamp) {
-		o.voter.receiveRequest(i, m.Next)
+		o.voter.AddRequest(i, m.Next)
 	}
 }
 
@@ -112,7 +114,7 @@ func (o *owner) expire() {
 // deadline, the program may still be inside, so the votes are left to the clock (rule 12).
 func (o *owner) lose() {
 	if o.inside {
-		o.site.Emit(algo.Output{Kind: algo.Lost, Token: o.voter.latest.number, Why: whyLost})
+		o.site.Emit(algo.Output{Kind: algo.Lost, Token: o.latest, Why: whyLost})
 	}
 	if o.inside && o.deadline > o.site.Now {
 		o.drop()
@@ -223,9 +225,7 @@ func (o *owner) pass(to int, r site.Receipt, why algo.Reason) {
 		Term: o.term, Number: o.number, Ceiling: o.ceiling, Lease: r.Lease(o.deadline),
 		Served: o.site.Queue.Served, Next: o.newest(to), Memo: o.memo.bequeath(), Inside: o.room.Report(o.site.Now),
 	}
-	if o.voter.vote.term == o.term {
-		o.voter.vote.owner = to
-	}
+	o.voter.Passed(o.term, to)
 	o.drop()
 	o.site.Send(to, m, why)
 	o.candidate.passed, o.candidate.heir = o.site.Now, to

@@ -50,22 +50,10 @@ func (p *Process) hear(from int, s *slot, all *msg.RenewedAll) {
 	}
 }
 
-// repeat grants the member for which the lock is parked what it has granted it before, from now on.
-func (v *voter) repeat(from int, m *msg.Member) {
-	if m.Ticket != (algo.Ticket{}) {
-		v.stubs.record(from, m.Ticket)
-	}
-	if m.Share.Whole() {
-		v.vote.expiry = max(v.vote.expiry, v.site.Now.Add(v.site.TTL))
-	} else {
-		v.ledger.record(from, msg.Stay{Number: m.Number, Share: m.Share})
-	}
-}
-
 // park parks the lock for a member if nobody waits, and this peer's voter has just granted it.
 func (l *lock) park(m *msg.Member) {
-	granted := !l.site.Votes || l.grants() && l.voter.promised(m) >= l.site.Now.Add(l.site.TTL)
-	if granted && l.lasts(m) && l.site.Queue.Empty() && l.voter.claim.term.IsZero() && !l.candidate.waits() {
+	granted := !l.site.Votes || l.lender.Grants() && l.voter.View().Promised(m) >= l.site.Now.Add(l.site.TTL)
+	if granted && l.lasts(m) && l.site.Queue.Empty() && !l.voter.View().HasClaim() && !l.candidate.waits() {
 		l.parked, l.sweeps = m, min(l.sweeps, l.site.Now.Add(l.site.TTL))
 		l.schedule()
 	}
@@ -92,18 +80,7 @@ func (l *lock) leaseEnd(m *msg.Member) algo.Instant {
 	case len(carried) == 1 && carried[0].seat == m:
 		return carried[0].deadline
 	case holds == 0:
-		return l.voter.promised(m)
-	}
-	return 0
-}
-
-// promised returns until when the voter supports a member, or 0.
-func (v *voter) promised(m *msg.Member) algo.Instant {
-	if m.Share.Whole() && v.vote.term == m.Term {
-		return v.vote.expiry
-	}
-	if s := v.ledger.Find(m.Number); s != nil && !m.Share.Whole() {
-		return s.Until
+		return l.voter.View().Promised(m)
 	}
 	return 0
 }

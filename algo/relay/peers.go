@@ -42,8 +42,7 @@ func (p *Process) contact(i int, restarted bool) {
 		p.links[i].newborn = nil
 	}
 	p.links[i].bundleLink = bundleLink{}
-	p.sources[i] = source{probed: p.sources[i].probed}
-	p.again = false // What it says now may be news to the others.
+	p.store.Contact(i)
 	p.greet(i)
 	p.tellNewborn(i, !restarted)
 	p.meetGuests(i)
@@ -53,13 +52,15 @@ func (p *Process) contact(i int, restarted bool) {
 // addLinks makes room for the peers that have just got an index.
 func (p *Process) addLinks() {
 	for len(p.links) < len(p.site.Peers) {
-		p.links, p.sources = append(p.links, link{}), append(p.sources, source{})
+		p.links = append(p.links, link{})
 	}
+	p.store.Grow()
 }
 
 // forgetPeer forgets the contact with a peer, so that nothing is sent to it.
 func (p *Process) forgetPeer(i int) {
-	p.site.Peers[i], p.links[i], p.sources[i] = site.Peer{}, link{}, source{}
+	p.site.Peers[i], p.links[i] = site.Peer{}, link{}
+	p.store.Leave(i)
 }
 
 // leave forgets a peer without a vote that is taken for gone. Nothing of what it
@@ -113,7 +114,7 @@ func (p *Process) newborn() []msg.Life {
 // incarnations of all peers are all newborn to each other. Why that is enough is
 // in section 7; that they say so of the same incarnations is needed.
 func (p *Process) begin() {
-	if p.abstains <= p.site.Now {
+	if p.lender.Abstains() <= p.site.Now {
 		return
 	}
 	to := p.newborn()
@@ -125,7 +126,7 @@ func (p *Process) begin() {
 			return
 		}
 	}
-	p.abstains, p.unknown = p.site.Now, 0
+	p.lender.StopAbstaining()
 	for _, l := range p.sorted() {
 		l.step(algo.Input{})
 	}

@@ -232,3 +232,60 @@ func (r *register) refused() bool {
 	lacks := func(v int) bool { return full(v) || !r.site.Reaches(v) && r.needs(v) }
 	return r.state == unconfirmed && r.site.Voters.Count(full) > 0 && r.site.Voters.InEveryMajority(lacks)
 }
+
+// heard returns what a message has said about the memo. Older versions say nothing, and
+// that does not mean that there is none (rule 26).
+func (p *Process) heard(from int, m *msg.Recall) *msg.Recall {
+	if m == nil && p.site.Peers[from].Forgets {
+		return &msg.Recall{Kind: msg.Unknown}
+	}
+	return m
+}
+
+func isEmpty(m algo.Memo) bool { return m.Number > 0 && m.Text == "" }
+
+// mayDrop reports whether this owner's memo is an empty one that all voters could erase.
+func (o *owner) mayDrop() bool {
+	return isEmpty(o.memo.value) && o.site.Voters.All(func(v int) bool { return o.site.Reaches(v) && !o.site.Peers[v].NoDrops })
+}
+
+// read asks for the memo. An empty one goes to all voters again, since one of them may have been
+// absent when it was written (rule 50).
+func (o *owner) read() {
+	if o.memo.state == confirmed && o.memo.draft == nil && o.mayDrop() {
+		o.memo.set(version{o.memo.value, unconfirmed})
+	}
+	o.memo.read(o.support)
+}
+
+// remind sends an empty memo to all voters once more before the term ends, and keeps the token for
+// their answers (rule 50). One of them may have missed it, or an earlier holder has left without
+// DROP. It reports whether it has done so.
+func (o *owner) remind() bool {
+	if o.reminded || o.site.Stopped || !o.mayDrop() {
+		return false
+	}
+	o.reminded, o.rest = true, o.site.Now.Add(o.site.Retry())
+	o.memo.set(version{o.memo.value, unconfirmed})
+	o.askVoters()
+	return true
+}
+
+// hearKept counts a voter that has the empty memo, and sends DROP once all have it (rule 50). A word
+// counts only for the support that came with it: after that, the voter may have lost its disk.
+func (o *owner) hearKept(from int, m *msg.Recall) {
+	number := o.memo.value.Number
+	if s := &o.support[from]; m != nil && m.Kind == msg.Kept && m.Number == number && isEmpty(o.memo.value) {
+		s.kept, s.vouched = number, s.deadline
+	} else if m != nil {
+		s.kept = 0
+	}
+	has := func(v int) bool { return o.support[v].kept == number && o.support[v].vouched > o.site.Now }
+	if o.memo.state != confirmed || !o.mayDrop() || !o.site.Voters.All(has) {
+		return
+	}
+	o.memo.set(version{})
+	for _, v := range o.site.Voters {
+		o.site.Upkeep(v, msg.Drop{Number: number}, whyDrop)
+	}
+}

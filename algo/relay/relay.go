@@ -29,11 +29,8 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
 	"github.com/conchlock/conch/algo/relay/internal/site"
+	"github.com/conchlock/conch/algo/relay/internal/voter"
 )
-
-// floorStep is by how much the floor on disk is raised beyond need: a raise
-// costs a sync, a restart costs what was left of it (section 6).
-const floorStep = 15 * msg.Block
 
 // Process is one peer's part in all its locks. It implements algo.Process.
 //
@@ -51,62 +48,38 @@ const floorStep = 15 * msg.Block
 //	(6) whoever is inside with the whole lock is alone;
 //	(7) a lock that is parked for its owner would ask just what that member does.
 type Process struct {
-	site    site.Site
-	links   []link   // by the index of the peer
-	sources []source // likewise
-	linger  algo.Duration
+	site   site.Site
+	lender voter.Lender
+	store  voter.Store
+	links  []link // by the index of the peer
+	linger algo.Duration
 
-	abstains algo.Instant // no vote and no renewal before (rule 7)
-	joins    algo.Instant // A new voter votes for no request before then.
 	outlived algo.Instant // until when programs may rely on holds that this peer has let go (rule 47)
 	dials    ration       // of new links to other guests
 	shared   bool         // A list of sharers may name this incarnation.
-	floor    algo.Token   // on disk, or about to be
-	folded   algo.Token   // base of all locks that were forgotten, in one
-	doubted  algo.Token   // likewise, the doubt of their stays
-	unknown  algo.Token   // an incarnation whose disk is lost may have lent numbers up to this
-	ballot   uint64       // counts votes, over all locks
+	doubted  algo.Token   // the highest doubt of the stays of any lock that was forgotten
 	locks    map[string]*lock
 	wakes    wakes
-	memos    memos // on disk
-	failing  bool  // The disk takes no more memos (rule 27).
-	recovery
-	erasures
 	bundler
-	copying
 }
 
 // New returns the process of one incarnation.
 func New(s algo.Setup) algo.Process {
 	p := &Process{
-		site:     site.New(s),
-		linger:   s.Linger,
-		floor:    s.Floor,
-		folded:   s.Floor, // Nothing at or below it is offered again.
-		locks:    make(map[string]*lock),
-		recovery: recovery{blank: s.Blank, doubts: s.Doubts},
-		erasures: erasures{round: 1},
-		bundler:  bundler{bundling: Bundling{Locks: 16, Members: MaxMembers}, sweeps: algo.Never},
+		site:    site.New(s),
+		linger:  s.Linger,
+		locks:   make(map[string]*lock),
+		bundler: bundler{bundling: Bundling{Locks: 16, Members: MaxMembers}, sweeps: algo.Never},
 	}
-	for _, m := range s.Memos {
-		p.memos.put(m.Lock, m.Memo)
-	}
-	p.folded = max(p.folded, p.site.Floor())
+	p.lender = voter.NewLender(&p.site, s)
+	p.store = voter.NewStore(&p.site, &p.lender, s)
 	p.addLinks()
-	p.behind = s.CatchUp && p.site.Votes && !p.blank
-	p.damaged = s.Damaged && p.site.Votes
-	if !s.Kept {
-		p.abstains = s.Now.Add(max(s.Bound, p.site.TTL+p.site.Slack(p.site.TTL))) // rule 7
-		if s.Blank {
-			p.unknown = s.Floor + 1 + msg.Block // section 6
-		}
-	}
 	if s.Crashed {
 		p.outlived = s.Now.Add(max(s.Bound, p.site.TTL+p.site.Slack(p.site.TTL)))
 	}
 	for _, promise := range s.Promises {
 		l := p.lock(promise.Lock)
-		l.voter.restore(promise)
+		l.voter.Restore(promise)
 		l.schedule()
 	}
 	p.begin() // at once, if alone
@@ -129,14 +102,14 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 	case algo.Stop:
 		p.stop()
 	case algo.Raise:
-		p.raise(in.Token)
+		p.site.Least = max(p.site.Least, in.Token)
+		p.lender.Raise()
 	case algo.Adopt:
 		p.adopt(in.Configuration)
 	case algo.Stored:
-		p.failing = false
 		p.stored(in)
 	case algo.Unstored:
-		p.failing = true
+		p.store.Unstored()
 	case algo.Receive:
 		from := p.site.Index(in.From)
 		if from >= 0 && from != p.site.Me && p.site.Peers[from].Incarnation != 0 && (p.site.Agrees(from) || crosses(in.Message)) {
@@ -146,8 +119,7 @@ func (p *Process) Step(in algo.Input, out []algo.Output) []algo.Output {
 		p.shared = p.shared || !in.Share.Whole()
 		p.lock(in.Lock).step(in)
 	}
-	p.fetch()
-	p.erase()
+	p.store.Act()
 	out, p.site.Out = p.site.Out, nil
 	return out
 }
@@ -162,12 +134,8 @@ func (p *Process) receive(from int, in algo.Input) {
 		p.receiveAdopted(from, m)
 	case msg.Farewell:
 		p.receiveFarewell(from, m)
-	case msg.Fetch:
-		p.receiveFetch(from, m)
-	case msg.Memos:
-		p.receiveMemos(from, m)
-	case msg.Probe:
-		p.receiveProbe(from, m)
+	case msg.Fetch, msg.Memos, msg.Probe:
+		p.store.Receive(from, in.Message)
 	case msg.RenewAll:
 		p.receiveRenewAll(from, m)
 	case msg.RenewedAll:
@@ -191,11 +159,11 @@ func (p *Process) stop() {
 // earlier incarnation has promised, and whom that has served (rule 7). One without a
 // vote abstains from nothing, but counts the time all the same.
 func (p *Process) Promises() (list []algo.Promise, all bool) {
-	if p.site.Now < p.abstains {
+	if p.site.Now < p.lender.Abstains() {
 		return nil, false
 	}
 	for _, l := range p.sorted() {
-		if m := l.voter.promises(); !m.Term.IsZero() || len(m.Sharers)+len(m.Stubs) > 0 {
+		if m := l.voter.Promises(); !m.Term.IsZero() || len(m.Sharers)+len(m.Stubs) > 0 {
 			list = append(list, m)
 		}
 	}
@@ -204,30 +172,18 @@ func (p *Process) Promises() (list []algo.Promise, all bool) {
 
 // Highest implements algo.Lender.
 func (p *Process) Highest() algo.Token {
-	highest := max(p.folded, p.unknown, p.site.Least)
+	highest := max(p.lender.Base(), p.site.Least)
 	for _, l := range p.locks {
-		highest = max(highest, l.voter.base, l.voter.vote.ceiling)
+		highest = max(highest, l.voter.View().Highest())
 	}
 	return highest
 }
 
-// grants reports whether this peer votes now (rule 7).
-func (p *Process) grants() bool { return p.site.Votes && !p.site.Stopped && p.site.Now >= p.abstains }
-
 // Wake implements algo.Process.
 func (p *Process) Wake() algo.Instant {
-	at := p.nextRound()
+	at := min(p.nextRound(), p.store.Wake())
 	if len(p.wakes) > 0 {
 		at = min(at, p.wakes[0].wake)
-	}
-	if p.recovers() && p.site.Votes && !p.asks && !p.site.Stopped {
-		at = min(at, p.abstains)
-	}
-	if p.mustCopy() {
-		at = min(at, p.site.Now)
-	}
-	if len(p.doomed) > 0 {
-		at = min(at, p.doomed[0].due)
 	}
 	return at
 }
@@ -236,8 +192,9 @@ func (p *Process) Wake() algo.Instant {
 func (p *Process) lock(name string) *lock {
 	l := p.locks[name]
 	if l == nil {
-		l = &lock{scope: scope{site: site.Lock{Name: name}}, voter: voter{base: p.folded}, stays: stays{doubt: p.doubted}, place: -1}
+		l = &lock{scope: scope{site: site.Lock{Name: name}}, stays: stays{doubt: p.doubted}, place: -1}
 		l.connect(p)
+		l.voter.Init(&l.site, &p.lender, &p.store)
 		l.candidate.won = algo.Stamp{Time: max(p.site.Time, 1) - 1, Peer: p.site.Self, Incarnation: p.site.Incarnation} // section 6
 		p.locks[name] = l
 	}
@@ -246,7 +203,7 @@ func (p *Process) lock(name string) *lock {
 
 // forget drops a lock and keeps what must not be forgotten (section 6).
 func (p *Process) forget(l *lock) {
-	p.folded = max(p.folded, l.voter.base)
+	l.voter.Forget()
 	p.doubted = max(p.doubted, l.stays.doubt)
 	p.wakes.remove(l)
 	delete(p.locks, l.site.Name)
@@ -261,19 +218,16 @@ func (p *Process) sorted() []*lock {
 	return list
 }
 
-// promise makes sure that the floor on disk is at least a ceiling that is
-// about to be confirmed (section 6).
-func (p *Process) promise(ceiling algo.Token) {
-	if ceiling > p.floor {
-		p.floor = ceiling + floorStep
-		p.site.Out = append(p.site.Out, algo.Output{Kind: algo.Floor, Token: p.floor})
-	}
-}
-
-// raise makes the numbers of later entries higher than a given one (rule 49).
-func (p *Process) raise(number algo.Token) {
-	p.site.Least = max(p.site.Least, number)
-	if p.site.Votes {
-		p.promise(p.site.Least)
+// stored tells the store what the disk has done, and then the locks for which that is news.
+func (p *Process) stored(in algo.Input) {
+	switch {
+	case !p.store.Stored(in):
+	case in.Lock != "":
+		p.lock(in.Lock).step(in)
+	default:
+		for _, l := range p.sorted() {
+			l.step(algo.Input{Kind: algo.Stored})
+		}
+		p.store.AnswerAgain()
 	}
 }

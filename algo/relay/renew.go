@@ -37,7 +37,7 @@ func (o *owner) seek() bool {
 
 func (o *owner) askVoters() {
 	o.asked = o.site.Now
-	o.voter.stubs.passOn(func(v int) bool { return o.support[v].deadline != 0 })
+	o.voter.PassOn(func(v int) bool { return o.support[v].deadline != 0 })
 	var m algo.Message = o.renewal()
 	for _, v := range o.site.Voters {
 		if o.site.Reaches(v) {
@@ -88,7 +88,7 @@ func (o *owner) receiveRenewed(from int, m msg.Renewed) {
 	if deadline := site.Agreed(o.site.Voters, func(v int) algo.Instant { return o.support[v].deadline }); deadline > o.deadline {
 		o.deadline = deadline
 		if o.inside {
-			o.site.Emit(algo.Output{Kind: algo.Extend, Token: o.voter.latest.number, Deadline: deadline, Why: whyExtend})
+			o.site.Emit(algo.Output{Kind: algo.Extend, Token: o.latest, Deadline: deadline, Why: whyExtend})
 		}
 	}
 	o.extendStays()

@@ -18,7 +18,7 @@ func (s *scope) bundled(seat *msg.Member, r msg.Routine) bool {
 // mayBundle reports whether all voters know bundles, and no RELEASE waits to be passed on
 // with the next renewal (rule 45).
 func (s *scope) mayBundle() bool {
-	return s.site.Now >= s.loopback.voter.stubs.passBy && s.site.Voters.All(func(v int) bool { return !s.site.Peers[v].Legacy })
+	return !s.loopback.voter.View().HasRelease() && s.site.Voters.All(func(v int) bool { return !s.site.Peers[v].Legacy })
 }
 
 // enlist returns the seat of a hold that has just asked for time by itself, or needs none yet.

@@ -108,11 +108,11 @@ func (p observed) worth(m msg.Lease) algo.Duration {
 }
 
 // silent reports whether the voter grants nothing for the time d. That keeps any promise.
-func (p observed) silent(d algo.Duration) bool { return d <= 0 || p.until(p.abstains) >= d }
+func (p observed) silent(d algo.Duration) bool { return d <= 0 || p.until(p.lender.Abstains()) >= d }
 
 // bound reports whether the voter supports no other term for the time d.
 func (p observed) bound(term msg.Term, d algo.Duration) bool {
-	return p.silent(d) || p.lock != nil && p.lock.voter.vote.term == term && p.until(p.lock.voter.vote.expiry) >= d
+	return p.silent(d) || p.lock != nil && p.lock.voter.View().Vote().Term == term && p.until(p.lock.voter.View().Vote().Expiry) >= d
 }
 
 // lists reports whether the voter names a sharer in all its answers for the time d.
@@ -120,28 +120,21 @@ func (p observed) lists(number algo.Token, d algo.Duration) bool {
 	if p.silent(d) || p.lock == nil {
 		return p.silent(d)
 	}
-	s := p.lock.voter.ledger.Find(number)
+	s := p.lock.voter.View().Sharers().Find(number)
 	return s != nil && p.until(s.Until) >= d
 }
 
 // denies reports whether the voter gives a sharer no more time for the time d.
 func (p observed) denies(number algo.Token, d algo.Duration) bool {
-	if p.silent(d) || p.lock == nil {
-		return p.silent(d)
-	}
-	v := &p.lock.voter
-	return v.ledger.Find(number) == nil && v.ledger.denies(v.vote.ballot, number)
+	return p.silent(d) || p.lock != nil && p.lock.voter.View().Denies(number)
 }
 
 // covers returns the highest number that the voter will not offer to another term.
 func (p observed) covers(term msg.Term) algo.Token {
 	if p.lock == nil {
-		return max(p.unknown, p.folded)
+		return p.lender.Base()
 	}
-	if v := &p.lock.voter; v.vote.term == term {
-		return max(v.highest(term), v.vote.ceiling)
-	}
-	return p.lock.voter.highest(term)
+	return p.lock.voter.View().Covers(term)
 }
 
 // excused reports whether the voter has heard that the hold of a ticket has ended, or has been
@@ -150,8 +143,8 @@ func (p observed) excused(t algo.Ticket) bool {
 	if p.lock == nil {
 		return false
 	}
-	stub := p.lock.voter.stubs.find(t)
-	return stub != nil && (stub.Void || stub.Share != t.Share)
+	stub, found := p.lock.voter.View().Stub(t)
+	return found && (stub.Void || stub.Share != t.Share)
 }
 
 // asks reports whether the term is this peer's open request, and can still win.

@@ -3,9 +3,6 @@ package relay
 import (
 	"slices"
 	"strings"
-
-	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
 // maxNewborn is the most guests with which a new cluster starts at once. All peers have to meet
@@ -39,32 +36,13 @@ func (p *Process) concerned(i int) []*lock {
 	}
 	var list []*lock
 	for _, l := range p.locks {
-		v := &l.voter
 		served := l.site.Queue.Remembers(p.site.Names[i])
 		waits := !l.site.Queue.Empty() || l.candidate.waits() || len(l.hearsay.list) > 0 || !l.owner.room.empty()
-		lent := v.vote.owner == i || v.vote.term.Peer == p.site.Names[i] || v.claim.from == i
+		lent := l.voter.View().Involves(i)
 		if served || waits || lent {
 			list = append(list, l)
 		}
 	}
 	slices.SortFunc(list, func(a, b *lock) int { return strings.Compare(a.site.Name, b.site.Name) })
 	return list
-}
-
-// receiveStar handles the messages of rules 56 and 57.
-func (l *lock) receiveStar(from int, m algo.Message) {
-	switch m := m.(type) {
-	case msg.Next:
-		l.hearsay.add(from, m)
-	case msg.Behind:
-		l.candidate.receiveBehind(from, m)
-	case msg.Took:
-		l.voter.receiveTook(from, m)
-	case msg.Call:
-		l.voter.receiveCall(from, m)
-	case msg.Cancel:
-		l.passCancel(from, m)
-	case msg.Left, msg.Stays:
-		l.voter.passAnswer(from, m)
-	}
 }

@@ -11,10 +11,11 @@ import (
 // Clone implements algo.Process.
 func (p *Process) Clone() algo.Process {
 	c := *p
-	c.site, c.links, c.sources = p.site.Clone(), slices.Clone(p.links), slices.Clone(p.sources)
+	c.site, c.links = p.site.Clone(), slices.Clone(p.links)
+	c.lender.Unshare(&c.site)
+	c.store.Unshare(&c.site, &c.lender)
 	c.locks = make(map[string]*lock, len(p.locks))
 	c.wakes = make(wakes, len(p.wakes))
-	c.memos.list, c.doomed = slices.Clone(p.memos.list), slices.Clone(p.doomed)
 	for name, l := range p.locks {
 		m := l.clone(&c)
 		c.locks[name] = m
@@ -30,9 +31,9 @@ func (p *Process) Clone() algo.Process {
 func (l *lock) clone(p *Process) *lock {
 	m := new(*l)
 	m.connect(p)
+	m.voter.Unshare(&m.site, &p.lender, &p.store)
 	site.Unshare(&m.site.Queue.Waiting)
 	site.Unshare(&m.hearsay.list)
-	site.Unshare(&m.voter.ledger.Sharers)
 	site.Unshare(&m.candidate.ballots)
 	site.Unshare(&m.candidate.joined)
 	site.Unshare(&m.candidate.sharers)
@@ -43,7 +44,6 @@ func (l *lock) clone(p *Process) *lock {
 	for i := range m.stays.list {
 		site.Unshare(&m.stays.list[i].granted)
 	}
-	site.Unshare(&m.voter.stubs.list)
 	site.Unshare(&m.tries.list)
 	m.carrier.list = nil
 	for _, old := range l.carrier.list {
@@ -63,27 +63,9 @@ func (l *lock) clone(p *Process) *lock {
 func (p *Process) AppendState(dst []byte) []byte {
 	e := site.Encoder(dst)
 	p.site.Append(&e)
-	e.Numbers(int64(p.abstains), int64(p.floor), int64(p.folded), int64(p.ballot), int64(p.doubted), int64(p.unknown), int64(p.outlived))
-	e.Numbers(int64(p.dials.next), int64(p.dials.pause))
-	e.Flags(p.behind, p.blank, p.damaged, p.asks, p.again, p.ends)
-	if p.site.Config != nil {
-		e.Numbers(int64(p.joins), int64(p.endsIn))
-		e.Flags(p.fetched, p.wipes)
-	}
-	for _, m := range p.memos.list {
-		e.Text(m.Lock)
-		e.Memo(m.Memo)
-	}
-	e.Text("")
-	e.Numbers(int64(p.erased), int64(p.round), int64(len(p.doomed)))
-	for _, d := range p.doomed {
-		e.Text(d.lock)
-		e.Numbers(int64(d.number), int64(d.due))
-	}
-	for _, o := range p.sources {
-		e.Flags(o.asked, o.owed, o.suspect)
-		e.Numbers(int64(o.said), int64(o.probed))
-	}
+	p.lender.Append(&e)
+	p.store.Append(&e)
+	e.Numbers(int64(p.doubted), int64(p.outlived), int64(p.dials.next), int64(p.dials.pause))
 	e.Flags(p.shared)
 	for _, l := range p.links {
 		e.Numbers(int64(len(l.newborn)))
@@ -105,7 +87,7 @@ func (l *lock) append(e *site.Encoder) {
 	e.Member(l.parked)
 	l.site.Queue.Append(e)
 	l.hearsay.append(e)
-	l.voter.append(e)
+	l.voter.Append(e)
 	l.candidate.append(e)
 	l.owner.append(e)
 	l.tries.append(e)
@@ -113,22 +95,9 @@ func (l *lock) append(e *site.Encoder) {
 	for i := range l.stays.list {
 		l.stays.list[i].append(e)
 	}
-	e.Numbers(int64(len(l.carrier.list)), int64(len(l.voter.stubs.list)))
+	e.Numbers(int64(len(l.carrier.list)))
 	for _, h := range l.carrier.list {
 		h.append(e)
-	}
-	if m := l.voter.stubs.released; m != nil {
-		e.Ticket(*m.Ticket)
-		e.Numbers(int64(m.Number), int64(l.voter.stubs.passBy))
-		for _, s := range m.Served {
-			e.Stamp(s)
-		}
-	}
-	for _, s := range l.voter.stubs.list {
-		e.Ticket(s.Ticket)
-		e.Text(string(s.Carrier))
-		e.Numbers(int64(s.Incarnation), int64(s.Until))
-		e.Flags(s.Void, s.Revoked)
 	}
 }
 
@@ -142,22 +111,6 @@ func (h *carried) append(e *site.Encoder) {
 	}
 	h.memo.append(e)
 	e.Member(h.seat)
-}
-
-func (v *voter) append(e *site.Encoder) {
-	e.Stamp(v.vote.term)
-	e.Numbers(int64(v.vote.ballot), int64(v.vote.ceiling), int64(v.vote.expiry), int64(v.vote.owner), int64(v.base))
-	e.Flags(v.vote.inquired, v.vote.renewed, v.latest.alone)
-	e.Stamp(v.latest.term)
-	e.Stamp(v.claim.term)
-	e.Numbers(int64(v.latest.number), int64(v.claim.number), int64(v.claim.from), int64(v.claim.Asked), int64(v.claim.Got))
-	e.Numbers(int64(v.vote.move), int64(v.claim.move), int64(v.vote.took))
-	v.ledger.Append(e)
-	d := &v.ledger.denied
-	e.Numbers(int64(d.ballot), int64(d.number), int64(len(d.sharers)))
-	for _, n := range d.sharers {
-		e.Numbers(int64(n))
-	}
 }
 
 func (c *candidate) append(e *site.Encoder) {

@@ -1,6 +1,10 @@
 package relay
 
-import "github.com/conchlock/conch/algo"
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
 
 // The methods in this file answer questions. They change no state.
 
@@ -9,7 +13,7 @@ func (p *Process) Abstains() algo.Instant {
 	if !p.site.Votes {
 		return 0
 	}
-	return p.abstains
+	return p.lender.Abstains()
 }
 
 // Voteless reports whether another peer has said, on its present link, that it casts no vote.
@@ -21,18 +25,19 @@ func (p *Process) Voteless(peer algo.PeerName) bool {
 // Lent says to whom this voter has lent its vote for a lock, a candidate or whoever had
 // the token last, and until when; empty if to nobody.
 func (p *Process) Lent(lock string) (algo.PeerName, algo.Instant) {
-	l := p.locks[lock]
-	if l == nil || l.voter.vote.term.IsZero() || l.voter.vote.owner < 0 {
-		return "", 0
+	if l := p.locks[lock]; l != nil {
+		if vote := l.voter.View().Vote(); !vote.Term.IsZero() && vote.Owner >= 0 {
+			return p.site.Names[vote.Owner], vote.Expiry
+		}
 	}
-	return p.site.Names[l.voter.vote.owner], l.voter.vote.expiry
+	return "", 0
 }
 
 // Lends lists the locks for which it has lent its vote, in no order.
 func (p *Process) Lends() []string {
 	var list []string
 	for name, l := range p.locks {
-		if !l.voter.vote.term.IsZero() {
+		if !l.voter.View().Vote().Term.IsZero() {
 			list = append(list, name)
 		}
 	}
@@ -69,21 +74,13 @@ func (l *lock) register() (r *register, needed bool) {
 
 // Memo implements algo.Rememberer.
 func (p *Process) Memo(name string) algo.Memo {
-	m := p.memos.get(name)
+	m := p.store.Memo(name)
 	if l := p.locks[name]; l != nil {
 		if r, _ := l.register(); r.value.Number > m.Number {
 			return r.value
 		}
 	}
 	return m
-}
-
-// Stock describes the memos that this peer keeps. It is zero for a peer without a vote.
-func (p *Process) Stock() algo.Stock {
-	if !p.site.Votes {
-		return algo.Stock{}
-	}
-	return algo.Stock{Used: p.memos.size, Limit: memosMax, Blank: p.blank, Damaged: p.damaged, Failing: p.failing}
 }
 
 // MemoWaitsFor implements algo.Rememberer.
@@ -94,4 +91,54 @@ func (p *Process) MemoWaitsFor(name string) []algo.PeerName {
 		}
 	}
 	return nil
+}
+
+// Involved lists the peers that may hold or want a lock, as far as this voter knows, in no order.
+// A sharer in its first lease is known only by its request.
+func (p *Process) Involved(lock string) (list []algo.PeerName) {
+	l := p.locks[lock]
+	if l == nil {
+		return nil
+	}
+	if to, _ := p.Lent(lock); to != "" {
+		list = append(list, to)
+	}
+	for _, w := range l.site.Queue.Waiting {
+		list = append(list, w.Stamp.Peer)
+	}
+	for _, s := range l.site.Queue.Served {
+		list = append(list, s.Peer)
+	}
+	for _, s := range l.voter.View().Sharers() {
+		list = append(list, s.Peer)
+	}
+	return list
+}
+
+// Stock describes the memos that this peer keeps. It is zero for a peer without a vote.
+func (p *Process) Stock() algo.Stock { return p.store.Stock() }
+
+// List implements algo.Rememberer.
+func (p *Process) List(q algo.Query) algo.Page {
+	page := p.store.List(q)
+	if p.site.Votes {
+		page.Highest = p.Highest()
+	}
+	return page
+}
+
+// Covers implements algo.Rememberer. It counts as an owner does (rule 23), or as a blank voter does
+// if all voters have answered (rule 25). A voter that has lost its vote with its disk never counts.
+func (p *Process) Covers(pages map[algo.PeerName]algo.Page) bool {
+	answered := func(v int) bool {
+		_, listed := pages[p.site.Names[v]]
+		return listed && !p.site.Peers[v].Voteless
+	}
+	knows := func(v int) bool { return answered(v) && !pages[p.site.Names[v]].Blank }
+	return p.site.Informed(knows) || p.site.Voters.All(answered)
+}
+
+// Confirms implements algo.Rememberer (rule 21).
+func (p *Process) Confirms(peers []algo.PeerName) bool {
+	return p.site.Voters.Majority(func(v int) bool { return slices.Contains(peers, p.site.Names[v]) })
 }

@@ -103,7 +103,7 @@ func (t *tries) receiveTry(from int, m msg.Try) {
 
 // mayPassOn reports whether this voter has a TRY at first hand, and its vote is another's.
 func (t *tries) mayPassOn(x *try) bool {
-	term := t.lock.voter.vote.term
+	term := t.lock.voter.View().Vote().Term
 	return x.via == x.stamp.Peer && !term.IsZero() && term != x.stamp
 }
 
@@ -146,7 +146,7 @@ func (t *tries) act() bool {
 	for k := range t.list {
 		x := &t.list[k]
 		via := t.site.Index(x.via)
-		switch owner := t.lock.voter.vote.owner; {
+		switch owner := t.lock.voter.View().Vote().Owner; {
 		case t.keepsOut(x.share):
 			return t.answer(k, t.site.Self)
 		case x.called && holder != "":

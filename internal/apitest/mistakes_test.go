@@ -12,7 +12,7 @@ import (
 // the tests that must notice.
 var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a voter that finds other voters claims to know all notes", "FewerVoters", "../state/State.NoteVoters", "s.blank = s.blank || changed", ""},
-	{"a voter in doubt lets new voters deny a note", "DoNotDenyThem", "../../algo/relay/Process.receiveFetch", "!p.site.Votes || p.doubts", "!p.site.Votes"},
+	{"a voter in doubt lets new voters deny a note", "DoNotDenyThem", "../../algo/relay/internal/voter/Store.receiveFetch", "!s.site.Votes || s.doubts", "!s.site.Votes"},
 	{"a restart ends the doubt", "DoNotDenyThem", "../state/State.NoteVoters", "risk == nil || !slices.Contains(voters, self)", "true"},
 	{"the holders of a note may all be removed", "WouldLoseNotes", "../state/loss", "len(gone) > len(before)/2", "len(gone) > len(before)"},
 	{"a former voter keeps its notes", "FormerVoterBringsNothingBack", "../state/State.dropOutdated", "len(s.memos) == 0 ||", "true ||"},
@@ -53,7 +53,7 @@ var recordMistakes = []struct{ what, tests, in, old, new string }{
 	{"any checksum will do", "DamagedBackup", "../records/parse", `return b, errors.New("it was changed or damaged: its checksum is wrong")`, "return b, nil"},
 	{"a restore replaces notes", "RestoreReplacesNothing", "../memo/Memo.Restore", "case len(k.GetNote()) == 0:", "case true:"},
 	{"a term that goes on keeps its low numbers", "RestoreRaisesTokens", "../../algo/relay/owner.enterAgain", "o.number < o.site.Least || ", ""},
-	{"voters go on offering low numbers", "RestoreRaisesTokens", "../../algo/relay/voter.voteFor", "v.base = max(v.base, v.site.Least)", ""},
-	{"a crash undoes the raise", "RestoreRaisesTokens", "../../algo/relay/Process.raise", "p.promise(p.site.Least)", ""},
+	{"voters go on offering low numbers", "RestoreRaisesTokens", "../../algo/relay/internal/voter/Voter.voteFor", "v.base = max(v.base, v.site.Least)", ""},
+	{"a crash undoes the raise", "RestoreRaisesTokens", "../../algo/relay/internal/voter/Lender.Raise", "l.promise(l.site.Least)", ""},
 	{"tokens may be ahead of the clock", "RestoreOfVersion1", "../node/Node.Raise", "time.UnixMicro(int64(above))", "time.Now()"},
 }

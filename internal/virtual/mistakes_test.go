@@ -19,7 +19,7 @@ func TestMistakes(t *testing.T) {
 		{"an empty disk counts for a list", "WipedVoterDoesNotVouchForRecords", "../../algo/relay/Process.Covers", "p.site.Informed(knows)", "p.site.Informed(knows) || p.site.Voters.Count(answered) > 1"},
 		{"a voter without its vote counts for a list", "NoBackupFromAMinorityOfDisks", "../../algo/relay/Process.Covers", " && !p.site.Peers[v].Voteless", ""},
 		{"a voter trusts its disk after a start", "JobStaysDoneAfterSnapshot", "../../Peer.setup", "CatchUp:     true", "CatchUp: false"},
-		{"a majority is enough to catch up", "JobStaysDoneAfterSnapshot", "../../algo/relay/Process.catchUp", "p.site.Voters.All(", "p.site.Voters.Majority("},
+		{"a majority is enough to catch up", "JobStaysDoneAfterSnapshot", "../../algo/relay/internal/voter/Store.catchUp", "s.site.Voters.All(", "s.site.Voters.Majority("},
 		{"a removal that finds nothing writes nothing", "RemovalOutranksAFailedWrite", "../records/Edit.within", "	err = h.Remember(", "if m, err := h.Recall(ctx); err == nil && len(m.Note())+len(e.Note) == 0 { return r, nil }\nerr = h.Remember("},
 		{"a wiped voter counts as healthy", "WipedVoterIsNotReady", "../voters/Survey.Health", "case own.State == view.MemberWiped:", "case false:"},
 		{"a refused peer advises a recovery", "RefusedPeerDoesNotAdviseRecovery", "../voters/Survey.remedy", "s.refused() || ", ""},

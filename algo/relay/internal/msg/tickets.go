@@ -48,3 +48,6 @@ const Stride = 1 << 8
 
 // Usable returns the highest number that a carrier may use under a ceiling (rule 44).
 func Usable(ceiling algo.Token) algo.Token { return max(ceiling+Stride, Block) - Block }
+
+// Refuses reports whether a voter's verdict forbids a carrier to go on.
+func Refuses(v algo.Verdict) bool { return v == algo.Superseded || v == algo.Void || v == algo.Revoked }

@@ -1,4 +1,4 @@
-package relay
+package voter
 
 import (
 	"slices"
@@ -8,9 +8,10 @@ import (
 	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
-// stubs is a voter's record of the tickets of one lock (rule 42).
+// stubs is a voter's record of the tickets of one lock. It makes sure that only the latest carrier
+// of a hold gets a lease, and that a hold which has ended is not resumed (rule 42).
 type stubs struct {
-	*scope
+	site *site.Lock
 	list []algo.Stub
 	// released is the latest RELEASE of a hold that has not moved, as long as its stub lasts.
 	released *msg.Release
@@ -54,9 +55,6 @@ func (s *stubs) judge(from int, t algo.Ticket) algo.Verdict {
 	return algo.Valid
 }
 
-// refuses reports whether a voter's verdict forbids a carrier to go on.
-func refuses(v algo.Verdict) bool { return v == algo.Superseded || v == algo.Void || v == algo.Revoked }
-
 // record notes a ticket and its carrier, unless a later move is known, and returns the stub.
 // A stub lasts for two TTLs, since a renewal may wait as a claim for one of them.
 func (s *stubs) record(from int, t algo.Ticket) *algo.Stub {
@@ -78,7 +76,7 @@ func (s *stubs) admit(from int, t *algo.Ticket) bool {
 	if t == nil {
 		return true
 	}
-	if verdict := s.judge(from, *t); refuses(verdict) {
+	if verdict := s.judge(from, *t); msg.Refuses(verdict) {
 		s.site.Upkeep(from, msg.Checked{Ticket: *t, Verdict: verdict}, whyRefuses)
 		return false
 	}
@@ -103,22 +101,23 @@ func (s *stubs) release(from int, t *algo.Ticket) bool {
 	return current
 }
 
-// keep notes a RELEASE for passOn. Copies do not count, or it would go round for ever.
+// keep notes a RELEASE for PassOn. Copies do not count, or it would go round for ever.
 func (s *stubs) keep(m msg.Release) {
 	if m.Ticket.Move == 0 && (s.released == nil || m.Ticket.Number > s.released.Ticket.Number) {
 		s.released, s.passBy = &m, s.site.Now.Add(s.site.TTL)
 	}
 }
 
-// passOn repeats the last holder's RELEASE, once, to the voters that do not support the next
+// PassOn repeats the last holder's RELEASE, once, to the voters that do not support the next
 // holder. They may have missed it, and their votes would be tied up for a TTL (rule 45).
-func (s *stubs) passOn(supports func(voter int) bool) {
+func (v *Voter) PassOn(supports func(voter int) bool) {
+	s := &v.stubs
 	if s.site.Now >= s.passBy {
 		return
 	}
-	for _, v := range s.site.Voters {
-		if v != s.site.Me && s.site.Reaches(v) && !supports(v) {
-			s.site.Upkeep(v, *s.released, whyPassesOn)
+	for _, to := range s.site.Voters {
+		if to != s.site.Me && s.site.Reaches(to) && !supports(to) {
+			s.site.Upkeep(to, *s.released, whyPassesOn)
 		}
 	}
 	s.passBy = 0
@@ -152,7 +151,7 @@ func (s *stubs) setAlarm(a *site.Alarm) {
 
 // receiveCheck answers whether this voter still supports the hold of a ticket. The question
 // changes nothing, since the ticket may be made up (rule 43).
-func (v *voter) receiveCheck(from int, m msg.Check) {
+func (v *Voter) receiveCheck(from int, m msg.Check) {
 	t := m.Ticket
 	if m.Revoke && v.site.Votes && !v.site.Stopped { // After a Stop, the stub would not be kept.
 		if t.Share.Whole() && v.claim.term == t.Term {
@@ -160,7 +159,7 @@ func (v *voter) receiveCheck(from int, m msg.Check) {
 		}
 		v.stubs.revoke(from, m)
 	}
-	if m.Revoke || !v.grants() {
+	if m.Revoke || !v.lender.Grants() {
 		return
 	}
 	verdict := v.stubs.judge(from, t)
@@ -174,7 +173,7 @@ func (v *voter) receiveCheck(from int, m msg.Check) {
 }
 
 // supports reports whether a lease that this voter has granted to a hold is still running.
-func (v *voter) supports(t algo.Ticket) bool {
+func (v *Voter) supports(t algo.Ticket) bool {
 	if t.Share.Whole() {
 		return v.vote.term == t.Term
 	}
@@ -182,9 +181,16 @@ func (v *voter) supports(t algo.Ticket) bool {
 }
 
 // highest returns the highest number that a carrier of a term may use on this voter's word.
-func (v *voter) highest(term msg.Term) algo.Token {
+func (v *Voter) highest(term msg.Term) algo.Token {
 	if v.vote.term == term {
-		return max(v.unknown, v.base, msg.Usable(v.vote.ceiling))
+		return max(v.lender.unknown, v.base, msg.Usable(v.vote.ceiling))
 	}
-	return max(v.unknown, v.base)
+	return max(v.lender.unknown, v.base)
+}
+
+// prolong keeps the stubs for as long as a voter that has missed an end may renew that hold (rule V9).
+func (s *stubs) prolong() {
+	for i := range s.list {
+		s.list[i].Until = max(s.list[i].Until, s.site.Now.Add(2*s.site.Longest()))
+	}
 }

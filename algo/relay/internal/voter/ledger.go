@@ -1,4 +1,4 @@
-package relay
+package voter
 
 import (
 	"slices"
@@ -11,7 +11,7 @@ import (
 // ledger is a voter's record of the sharers that it lets stay, and of those that it has
 // called out (rules 30 to 33).
 type ledger struct {
-	*scope
+	site *site.Lock
 	site.Sharers
 	denied denial
 }
@@ -29,7 +29,7 @@ func (g *ledger) expire() {
 	g.Sharers = slices.DeleteFunc(g.Sharers, func(s site.Sharer) bool { return s.Until <= g.site.Now })
 }
 
-// keepsOut reports that a peer must not win a term now: its version does not know that
+// keepsOut reports whether a peer must not win a term now, because its release does not know that
 // others may be inside (rule 37).
 func (g *ledger) keepsOut(i int) bool { return g.site.Peers[i].Forgets && len(g.Sharers) > 0 }
 
@@ -96,5 +96,26 @@ func (g *ledger) restore(m algo.Promise) {
 	g.expire()
 	if len(m.Denied) > 0 {
 		g.denied = denial{ballot: m.Ballot, number: m.Asked, sharers: m.Denied}
+	}
+}
+
+// receiveStay lets a sharer stay for longer (rule 30). A sharer whose clock stood still
+// with its machine is told that its hold is over.
+func (v *Voter) receiveStay(from int, m msg.Stay) {
+	switch {
+	case !v.lender.Grants():
+		// It lets nobody stay, but notes who asks, so that its first vote does not shut them out
+		// (rule 33).
+		if v.site.Votes && len(v.ledger.Sharers) < site.MaxKnown {
+			v.ledger.record(from, m)
+			if m.Ticket != nil {
+				v.stubs.record(from, *m.Ticket)
+			}
+		}
+	case !v.stubs.admit(from, m.Ticket):
+	case v.latest.alone && m.Number < v.latest.number:
+		v.site.Upkeep(from, msg.Stayed{Number: m.Number, Lease: msg.Lease{Asked: m.Now}}, whyOver)
+	default:
+		v.ledger.grant(from, m, &v.vote)
 	}
 }

@@ -1,4 +1,4 @@
-package relay
+package voter
 
 import (
 	"slices"
@@ -8,12 +8,13 @@ import (
 	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
-// This file is a voter's part in rules 56 and 57. It hears all requests and reaches all peers,
-// so it tells each guest in line who comes next.
+// Guests have lasting links only to the voters. A voter hears all requests and reaches all peers, so
+// it tells each guest in line who comes next, and passes messages on between them (rules 56 and 57).
+// A mistake here costs time, but lets nobody in.
 
 // usher passes each request on to the guest that is before it in line, once each time that it
 // arrives or that guest changes. The line begins with the peer that has the token.
-func (v *voter) usher() {
+func (v *Voter) usher() {
 	if !v.site.Votes || !v.site.HasGuests() {
 		return
 	}
@@ -36,9 +37,9 @@ func (v *voter) usher() {
 	}
 }
 
-// greet answers BEHIND to a guest's new request if it would overtake one that has come clearly
+// keepOrder answers BEHIND to a guest's new request if it would overtake one that has come clearly
 // earlier. A guest hears few messages, so its Lamport clock lags.
-func (v *voter) greet(from int) {
+func (v *Voter) keepOrder(from int) {
 	k := v.site.Queue.Find(from)
 	if k < 0 || !v.site.Votes || !v.site.IsGuest(from) {
 		return
@@ -51,31 +52,9 @@ func (v *voter) greet(from int) {
 	}
 }
 
-// Involved lists the peers that may hold or want a lock, as far as this voter knows, in no order.
-// A sharer in its first lease is known only by its request.
-func (p *Process) Involved(lock string) (list []algo.PeerName) {
-	l := p.locks[lock]
-	if l == nil {
-		return nil
-	}
-	if to, _ := p.Lent(lock); to != "" {
-		list = append(list, to)
-	}
-	for _, w := range l.site.Queue.Waiting {
-		list = append(list, w.Stamp.Peer)
-	}
-	for _, s := range l.site.Queue.Served {
-		list = append(list, s.Peer)
-	}
-	for _, s := range l.voter.ledger.Sharers {
-		list = append(list, s.Peer)
-	}
-	return list
-}
-
 // receiveTook notes where the token is. Reports of successive owners may overtake each other, so
 // the number decides. The sender's own request is forgotten, as by a peer that passes the token on.
-func (v *voter) receiveTook(from int, m msg.Took) {
+func (v *Voter) receiveTook(from int, m msg.Took) {
 	v.site.Queue.Serve(m.Served...)
 	v.site.Queue.Remove(from)
 	if v.vote.term == m.Term && m.Number > v.vote.took {
@@ -83,20 +62,16 @@ func (v *voter) receiveTook(from int, m msg.Took) {
 	}
 }
 
-// passCancel lets a CANCEL follow its request: from the voter to a guest, which takes the request
-// for ended.
-func (l *lock) passCancel(from int, m msg.Cancel) {
-	switch w := l.site.Queue.Of(from); {
-	case w.Stamp == m.Stamp && l.site.IsGuest(w.Told-1):
-		l.site.Upkeep(w.Told-1, m, whyForward)
-	case m.Stamp.Peer != l.site.Names[from] && l.site.Voters.Contains(from):
-		l.site.Queue.Serve(m.Stamp)
+// passCancel lets a CANCEL follow its request to the guest to which that was passed on.
+func (v *Voter) passCancel(from int, m msg.Cancel) {
+	if w := v.site.Queue.Of(from); w.Stamp == m.Stamp && v.site.IsGuest(w.Told-1) {
+		v.site.Upkeep(w.Told-1, m, whyForward)
 	}
 }
 
 // receiveCall passes a WAIT on to the incarnation whose hold it is about, and to no other. It answers
 // for one that has said FAREWELL.
-func (v *voter) receiveCall(from int, m msg.Call) {
+func (v *Voter) receiveCall(from int, m msg.Call) {
 	if v.site.HasDeparted(m.Peer, m.Wait.Incarnation, m.Wait.Number) {
 		v.site.Send(from, msg.Left{Number: m.Wait.Number}, whyForward)
 	} else if to := v.site.Index(m.Peer); v.site.MayCall(to, m.Wait.Incarnation) {
@@ -105,8 +80,17 @@ func (v *voter) receiveCall(from int, m msg.Call) {
 }
 
 // passAnswer passes a sharer's LEFT or STAYS on to the guest that has the token.
-func (v *voter) passAnswer(from int, m algo.Message) {
+func (v *Voter) passAnswer(from int, m algo.Message) {
 	if to := v.vote.owner; !v.vote.term.IsZero() && to != from && v.site.IsGuest(to) {
 		v.site.Send(to, m, whyForward)
+	}
+}
+
+// passRelease passes a RELEASE on to the voters that its sender does not reach.
+func (v *Voter) passRelease(m msg.Release, unreached []msg.Life) {
+	for _, l := range unreached {
+		if to := v.site.Index(l.Peer); to >= 0 && to != v.site.Me && v.site.Reaches(to) && (len(m.Inside) == 0 || !v.site.Peers[to].Legacy) {
+			v.site.Upkeep(to, m, whyPassesOn)
+		}
 	}
 }

@@ -1,0 +1,80 @@
+package voter
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
+)
+
+const (
+	// memosMax bounds the memos that a voter keeps, in bytes, with memoSize for each.
+	memosMax = 64 << 20
+	memoSize = 100
+	// pageMax bounds the memos of one message, in bytes. One that is larger has a message
+	// to itself.
+	pageMax = 1 << 20
+)
+
+// memos are the memos that a voter has on disk, sorted by lock.
+type memos struct {
+	list []algo.LockMemo
+	size int
+}
+
+func (m *memos) find(lock string) (int, bool) {
+	return slices.BinarySearchFunc(m.list, lock, func(e algo.LockMemo, lock string) int { return cmp.Compare(e.Lock, lock) })
+}
+
+// get returns the memo of a lock, with the number 0 if there is none.
+func (m *memos) get(lock string) algo.Memo {
+	if len(m.list) == 0 {
+		return algo.Memo{}
+	}
+	if i, found := m.find(lock); found {
+		return m.list[i].Memo
+	}
+	return algo.Memo{}
+}
+
+// put keeps a memo if it is newer than the one that is there.
+func (m *memos) put(lock string, memo algo.Memo) {
+	i, found := m.find(lock)
+	switch {
+	case !found:
+		m.list = slices.Insert(m.list, i, algo.LockMemo{Lock: lock, Memo: memo})
+		m.size += memoSize + len(lock) + len(memo.Text)
+	case memo.Number > m.list[i].Number:
+		m.size += len(memo.Text) - len(m.list[i].Text)
+		m.list[i].Memo = memo
+	}
+}
+
+// fits reports whether there is room for a text. There always is for one that is no
+// longer than the present one, so a memo can be removed.
+func (m *memos) fits(lock, text string) bool {
+	grows := memoSize + len(lock) + len(text)
+	if i, found := m.find(lock); found {
+		grows = len(text) - len(m.list[i].Text)
+	}
+	return grows <= 0 || m.size+grows <= memosMax
+}
+
+// page returns the first memos that a query selects, as many as fit into a message.
+func (m *memos) page(q algo.Query) msg.Memos {
+	i, found := m.find(max(q.After, q.Prefix))
+	if found && q.After >= q.Prefix {
+		i++
+	}
+	selects := func(at int) bool {
+		return at < len(m.list) && strings.HasPrefix(m.list[at].Lock, q.Prefix) && (!q.Exact || m.list[at].Lock == q.Prefix)
+	}
+	end, size := i, 0
+	for selects(end) && (end == i || size < pageMax) {
+		size += memoSize + len(m.list[end].Lock) + len(m.list[end].Text)
+		end++
+	}
+	return msg.Memos{List: slices.Clone(m.list[i:end]), More: selects(end)}
+}
