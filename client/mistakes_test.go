@@ -31,7 +31,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a reader moves without its note", "TestHoldMoves", "hold.prepare", "h.readNote(ctx)", ""},
 	{"a hold that was ended by force is resumed", "TestEndOfMovedHold", "hold.lose", "if e.GetLetGo() {", "if true {"},
 	{"a peer of another cluster takes over", "TestOtherCluster", "directory.admit", "!m.succeeds(*d.known)", "false"},
-	{"one voter confirms a forced end", "TestForcedEndSticks", "../algo/relay/carried.confirmEnd", "case m.Verdict != algo.Revoked:\n", "case true:\n\t\th.site.Emit(algo.Output{Kind: algo.Voided, Token: h.ticket.Number, Ticket: new(h.ticket)})\n"},
+	{"one voter confirms a forced end", "TestForcedEndSticks", "../algo/relay/internal/holder/carried.confirmEnd", "case m.Verdict != algo.Revoked:\n", "case true:\n\t\th.site.Emit(algo.Output{Kind: algo.Voided, Token: h.ticket.Number, Ticket: new(h.ticket)})\n"},
 	{"a voter takes a forced end for an unlock", "TestUnansweredUnlock", "../algo/relay/internal/voter/stubs.judge", "case stub.Revoked:", "case false:"},
 	{"Unlock gives up with its peer", "TestUnlockFindsAPeer", "hold.Release", `h.ticket != "" && !lost`, "false"},
 	{"Unlock believes a peer that never had the hold", "TestUnlockAfterLostResume", "hold.giveBackAnywhere", " && !answer.GetEnded()", ""},

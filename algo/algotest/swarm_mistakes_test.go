@@ -12,7 +12,7 @@ var swarmMistakes = []mistake{
 	},
 	{
 		what: "s2 a peer with an empty disk vouches for the sharers of an earlier incarnation",
-		in:   "relay/stays.hasLeft",
+		in:   "relay/internal/holder/stays.hasLeft",
 		old:  "return incarnation == h.site.Incarnation &&",
 		new:  "return (incarnation == h.site.Incarnation || h.site.Peers[h.site.Me].Stranger) &&",
 		also: []edit{{"relay/internal/site/Site.MayCall", " && s.Peers[to].Incarnation == incarnation", ""}},
@@ -20,14 +20,14 @@ var swarmMistakes = []mistake{
 	},
 	{
 		what: "s3 a waiter beyond a bridge counts only if a majority names it",
-		in:   "relay/owner.starves",
+		in:   "relay/internal/holder/owner.starves",
 		old:  "o.site.Voters.Count(o.knowsElder) > 0",
 		new:  "o.site.Voters.Count(o.knowsElder) > 0 && o.site.Voters.Majority(func(v int) bool { return v == o.site.Me || o.knowsElder(v) })",
 		by:   "swarm",
 	},
 	{
 		what: "s4 the token leaves before the sharers of its owner have the memo",
-		in:   "relay/owner.awaitsMemo",
+		in:   "relay/internal/holder/owner.awaitsMemo",
 		old:  "return o.site.Now < o.patience &&",
 		new:  "return false &&",
 		by:   "swarm",
@@ -41,14 +41,14 @@ var swarmMistakes = []mistake{
 	},
 	{
 		what: "s6 only the first sharer of an owner gets time for the memo",
-		in:   "relay/owner.informStays",
+		in:   "relay/internal/holder/owner.informStays",
 		old:  "o.patience = 0",
 		new:  "",
 		by:   "script",
 	},
 	{
 		what: "s7 an owner gives up on the memo before other votes have ended",
-		in:   "relay/owner.beginStay",
+		in:   "relay/internal/holder/owner.beginStay",
 		old:  "o.site.TTL + o.site.TTL/2",
 		new:  "o.site.TTL / 2",
 		by:   "script",

@@ -4,15 +4,15 @@ package algotest_test
 var tryMistakes = []mistake{
 	{
 		what: "y1 a sharer that may have left counts as inside",
-		in:   "relay/tries.fills",
-		old:  "sure.fits(t.lock.candidate.wants) {\n\t\treturn \"\"\n\t}\n\treturn sure.Sharers[0].Peer",
-		new:  "sure.scope != nil {\n\t\treturn \"\"\n\t}\n\treturn t.site.Self",
+		in:   "relay/internal/holder/tries.fills",
+		old:  "sure.fits(t.holder.candidate.wants) {\n\t\treturn \"\"\n\t}\n\treturn sure.Sharers[0].Peer",
+		new:  "sure.site != nil {\n\t\treturn \"\"\n\t}\n\treturn t.site.Self",
 		by:   "tries",
 	},
 	{
 		what: "y2 a TRY of an earlier incarnation gives the token its clock",
-		in:   "relay/lock.dropOld",
-		old:  "l.tries.dropOld(i)",
+		in:   "relay/internal/holder/Holder.DropOld",
+		old:  "h.tries.dropOld(i)",
 		new:  "",
 		by:   "unit",
 	},
@@ -46,7 +46,7 @@ var tryMistakes = []mistake{
 	},
 	{
 		what: "y7 a winner leaves the voters sealed while one is down",
-		in:   "relay/owner.act",
+		in:   "relay/internal/holder/owner.act",
 		old:  " || o.mayShutOut()",
 		new:  "",
 		by:   "keeps",

@@ -59,24 +59,24 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V5c a candidate keeps its votes",
-		in:   "relay/lock.forgetCounts", old: "l.candidate.ballots, l.candidate.told = nil, false",
-		new: "l.candidate.ballots = append(l.candidate.ballots, make([]ballot, l.site.Voters.Span())...)",
+		in:   "relay/internal/holder/Holder.Adopt", old: "h.candidate.ballots, h.candidate.told = nil, false",
+		new: "h.candidate.ballots = append(h.candidate.ballots, make([]ballot, h.site.Voters.Span())...)",
 		by:  "changes",
 	},
 	{
 		what: "V5d an owner keeps its support",
-		in:   "relay/lock.forgetCounts", old: "o.support = make([]support, l.site.Voters.Span())", new: "o.support = append(o.support, make([]support, l.site.Voters.Span())...)",
+		in:   "relay/internal/holder/Holder.Adopt", old: "o.support = make([]support, h.site.Voters.Span())", new: "o.support = append(o.support, make([]support, h.site.Voters.Span())...)",
 		by: "changes",
 	},
 	{
 		what: "V5e a sharer keeps its grants",
-		in:   "relay/lock.forgetCounts", old: "granted = make([]algo.Instant, l.site.Voters.Span())",
-		new: "granted = append(l.stays.list[i].granted, make([]algo.Instant, l.site.Voters.Span())...)",
+		in:   "relay/internal/holder/Holder.Adopt", old: "granted = make([]algo.Instant, h.site.Voters.Span())",
+		new: "granted = append(h.stays.list[i].granted, make([]algo.Instant, h.site.Voters.Span())...)",
 		by:  "changes",
 	},
 	{
 		what: "V5f a carrier keeps its support",
-		in:   "relay/lock.forgetCounts", old: "h.granted = make([]support, l.site.Voters.Span()),", new: "h.granted = append(h.support, make([]support, l.site.Voters.Span())...),",
+		in:   "relay/internal/holder/Holder.Adopt", old: "c.granted = make([]support, h.site.Voters.Span()),", new: "c.granted = append(c.support, make([]support, h.site.Voters.Span())...),",
 		by: "changes",
 	},
 	{
@@ -86,7 +86,7 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V6a a new voter shuts a sharer out",
-		in:   "relay/owner.unseals", old: "return o.site.Changing() && !o.room.empty()", new: "return false",
+		in:   "relay/internal/holder/owner.unseals", old: "return o.site.Changing() && !o.room.empty()", new: "return false",
 		by: "changes",
 	},
 	{
@@ -101,7 +101,7 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V6d sharers do not tell a new voter of themselves",
-		in:   "relay/Process.meet", old: "l.stays.introduce(i)", new: "",
+		in:   "relay/internal/holder/Holder.Introduce", old: "range list {", new: "range list[:0] {",
 		by: "changes",
 	},
 	{
@@ -166,12 +166,12 @@ var votersMistakes = []mistake{
 	},
 	{
 		what: "V11a half of the voters tell the newest memo",
-		in:   "relay/register.learn", old: "!r.site.Informed(knows)", new: "!r.site.Voters.InEveryMajority(knows)",
+		in:   "relay/internal/holder/register.learn", old: "!r.site.Informed(knows)", new: "!r.site.Voters.InEveryMajority(knows)",
 		by: "changes",
 	},
 	{
 		what: "V11b half of the voters refuse a ticket",
-		in:   "relay/carried.receiveChecked", old: "h.site.Informed(", new: "h.site.Voters.InEveryMajority(",
+		in:   "relay/internal/holder/carried.receiveChecked", old: "h.site.Informed(", new: "h.site.Voters.InEveryMajority(",
 		by: "changes",
 	},
 	{

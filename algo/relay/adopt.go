@@ -1,8 +1,6 @@
 package relay
 
 import (
-	"slices"
-
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
@@ -15,7 +13,8 @@ func (p *Process) Settles() algo.Instant {
 	return max(p.lender.Abstains(), p.site.Lapses)
 }
 
-// adopt goes on to a later version (rule V5).
+// adopt goes on to a later version. The peer keeps its promises, forgets what single voters have
+// said, and asks them again when they are in that version too (rule V5).
 func (p *Process) adopt(c *algo.Configuration) {
 	if c.Version <= p.site.Version() {
 		return
@@ -26,8 +25,8 @@ func (p *Process) adopt(c *algo.Configuration) {
 	p.lender.Adopt(voted)
 	p.store.Adopt(voted)
 	for _, l := range p.locks {
-		l.forgetCounts()
 		l.voter.Adopt()
+		l.holder.Adopt()
 		if p.site.Votes && !voted {
 			l.site.Queue.Waiting = nil // It has missed the RELEASEs that tell which requests have won.
 		}
@@ -93,57 +92,16 @@ func crosses(m algo.Message) bool {
 	return false
 }
 
-// forgetCounts drops what single voters have said. What a majority has granted stays, and so does
-// everything that this peer has promised (rule V5).
-func (l *lock) forgetCounts() {
-	l.candidate.ballots, l.candidate.told = nil, false
-	if o := &l.owner; o.owns {
-		o.support = make([]support, l.site.Voters.Span())
-		o.memo.askAnew()
-		for i := range o.room.Sharers {
-			o.room.Sharers[i].Denied = nil
-		}
-		o.room.callAgain("")
-	}
-	for i := range l.stays.list {
-		l.stays.list[i].granted = make([]algo.Instant, l.site.Voters.Span())
-	}
-	for _, h := range l.carrier.list {
-		h.checked, h.sure = make([]algo.Verdict, l.site.Voters.Span()), make([]bool, l.site.Voters.Span())
-		h.support, h.granted = make([]support, l.site.Voters.Span()), make([]algo.Instant, l.site.Voters.Span())
-		h.memo.askAnew()
-	}
-}
-
-// askAnew forgets what the voters have said about the memo.
-func (r *register) askAnew() {
-	r.set(r.version)
-	r.due = 0
-}
-
-// meet repeats all questions to a peer that is now in the same version, as over a new link (rule V4).
+// meet repeats all questions to a peer that is now in the same version. It has dropped them while
+// it was in another one (rule V4).
 func (p *Process) meet(i int) {
 	if p.site.Voters.Contains(i) {
 		p.hastenBundles()
 	}
 	for _, l := range p.concerned(i) {
 		l.step(algo.Input{Kind: algo.Contact, From: p.site.Names[i]})
-		if p.site.Voters.Contains(i) && len(l.stays.list) > 0 {
-			l.stays.introduce(i)
+		if p.site.Voters.Contains(i) && l.holder.Introduce(i) {
 			l.step(algo.Input{})
 		}
 	}
 }
-
-// introduce asks a voter to let this peer's sharers stay, however much time they have left. A new
-// voter must know them before it votes, since its vote shuts out all others (rule V6).
-func (h *stays) introduce(voter int) {
-	for _, s := range slices.Clone(h.list) { // This peer's own answers change the list.
-		h.site.Upkeep(voter, msg.Stay{Term: s.term, Number: s.number, Share: s.share, Now: h.site.Now}, whyStay)
-	}
-}
-
-// unseals reports whether an owner renews early for the sake of the sharers. A new voter shuts out
-// those that it does not know while its vote is not renewed, or the owner takes them for gone, and
-// they may need it for a majority (rule V6).
-func (o *owner) unseals() bool { return o.site.Changing() && !o.room.empty() }

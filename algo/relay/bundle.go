@@ -43,6 +43,13 @@ type bundler struct {
 	sweeps   algo.Instant // The next sweep is due then.
 }
 
+// bundles is a process as holder.Bundles.
+type bundles struct{ of *Process }
+
+func (b bundles) Wanted() bool { return len(b.of.locks) >= b.of.bundling.Locks }
+
+func (b bundles) Join(lock string, r msg.Routine) *msg.Member { return b.of.joinBundle(lock, r) }
+
 // bundle is a set of holds that are renewed together.
 type bundle struct {
 	members []slot       // They are in the order of their serial numbers.
@@ -167,7 +174,7 @@ func (p *Process) stands(s *slot) bool {
 		return true
 	}
 	l := p.locks[s.Lock]
-	return l != nil && l.confirmSeat(s.Member)
+	return l != nil && l.holder.ConfirmMember(s.Member)
 }
 
 // askOwnVoter asks this peer's voter for a member, if it has one. The answer is the one that it
@@ -178,7 +185,7 @@ func (p *Process) askOwnVoter(s *slot, answer *msg.RenewedAll) {
 		l.voter.Repeat(p.site.Me, s.Member)
 		p.hear(p.site.Me, s, answer)
 	case l == nil && p.stands(s): // A peer without a vote ignores the question.
-		if l = p.deliver(p.site.Me, s, s.Question(p.site.Now)); l.confirmSeat(s.Member) {
+		if l = p.deliver(p.site.Me, s, s.Question(p.site.Now)); l.holder.ConfirmMember(s.Member) {
 			l.park(s.Member)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/holder"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
 	"github.com/conchlock/conch/algo/relay/internal/site"
 )
@@ -51,11 +52,11 @@ func (s *snapshot) check() (err error) {
 		for _, v := range s.voters {
 			err = cmp.Or(err, checkCounted(p, s.at(v)))
 		}
-		for _, h := range p.lock.carrier.list {
+		for h := range p.lock.holder.View().Carried() {
 			err = cmp.Or(err, s.checkCarried(p, h))
 		}
-		for k := range p.lock.stays.list {
-			err = cmp.Or(err, s.checkStay(p, &p.lock.stays.list[k]))
+		for h := range p.lock.holder.View().Stays() {
+			err = cmp.Or(err, s.checkStay(p, h))
 		}
 	}
 	for i := range s.messages {
@@ -104,25 +105,25 @@ func (s *snapshot) checkToken(t *token) error {
 
 // checkCounted checks that voter v keeps every promise that peer p counts (I1, I6).
 func checkCounted(p, v observed) error {
-	c, o := &p.lock.candidate, &p.lock.owner
-	if c.ballots == nil && !o.owns && len(p.lock.stays.list) == 0 || !p.countsOn(v) {
+	h := p.lock.holder.View()
+	if h.Request().IsZero() && !h.Holds() || !p.countsOn(v) {
 		return nil
 	}
 	i := p.site.Index(v.site.Self)
-	if c.ballots != nil && !v.bound(c.own, p.until(c.ballots[i].deadline)) {
-		return fmt.Errorf("I1: %s counts a vote for %v that does not bind %s", p.site.Self, c.own, v.site.Self)
+	if !v.bound(h.Request(), p.until(h.VoteUntil(i))) {
+		return fmt.Errorf("I1: %s counts a vote for %v that does not bind %s", p.site.Self, h.Request(), v.site.Self)
 	}
-	if o.owns && !v.bound(o.term, p.until(o.support[i].deadline)) {
-		return fmt.Errorf("I1: %s counts support for %v that does not bind %s", p.site.Self, o.term, v.site.Self)
+	if t, owns := h.Token(); owns && !v.bound(t.Term, p.until(h.SupportUntil(i))) {
+		return fmt.Errorf("I1: %s counts support for %v that does not bind %s", p.site.Self, t.Term, v.site.Self)
 	}
-	for _, s := range o.room.Sharers {
+	for _, s := range h.Room() {
 		if s.Denied != nil && !v.denies(s.Number, p.until(s.Denied[i])) {
 			return fmt.Errorf("I6: %s counts on %s to keep sharer %d out, and it may let it stay", p.site.Self, v.site.Self, s.Number)
 		}
 	}
-	for _, s := range p.lock.stays.list {
-		if s.deadline > p.now && !v.lists(s.number, p.until(s.granted[i])) {
-			return fmt.Errorf("I6: %s counts on %s to name sharer %d, and it does not", p.site.Self, v.site.Self, s.number)
+	for s := range h.Stays() {
+		if s.Deadline > p.now && !v.lists(s.Number, p.until(s.Granted[i])) {
+			return fmt.Errorf("I6: %s counts on %s to name sharer %d, and it does not", p.site.Self, v.site.Self, s.Number)
 		}
 	}
 	return nil
@@ -130,27 +131,27 @@ func checkCounted(p, v observed) error {
 
 // checkStay checks that every token that has time left names a sharer, and that every later
 // winner will hear of it, or comes after its end (I6).
-func (s *snapshot) checkStay(p observed, h *stay) error {
-	left := p.until(h.deadline)
+func (s *snapshot) checkStay(p observed, h holder.Stay) error {
+	left := p.until(h.Deadline)
 	if left <= 0 {
 		return nil
 	}
 	for i := range s.tokens {
 		t := &s.tokens[i]
-		if _, named := t.sharer(h.number); !named && t.left > 0 {
-			return fmt.Errorf("I6: %s is inside with %d, and %v does not name it", p.site.Self, h.number, t)
+		if _, named := t.sharer(h.Number); !named && t.left > 0 {
+			return fmt.Errorf("I6: %s is inside with %d, and %v does not name it", p.site.Self, h.Number, t)
 		}
 	}
-	if s.majority(func(v observed) bool { return v.lists(h.number, left) }) {
+	if s.majority(func(v observed) bool { return v.lists(h.Number, left) }) {
 		return nil
 	}
 	// A voter that hears the RELEASE of the term goes from supporting it to naming the sharer.
-	if !s.majority(func(v observed) bool { return v.bound(h.term, left) || v.lists(h.number, left) }) {
-		return fmt.Errorf("I6: %s is inside with %d, and no majority names it or supports its term", p.site.Self, h.number)
+	if !s.majority(func(v observed) bool { return v.bound(h.Term, left) || v.lists(h.Number, left) }) {
+		return fmt.Errorf("I6: %s is inside with %d, and no majority names it or supports its term", p.site.Self, h.Number)
 	}
-	if t := s.token(h.term); t != nil {
-		if named, _ := t.sharer(h.number); named.Left < left {
-			return fmt.Errorf("I6: sharer %d of %s relies on %v for longer than that says", h.number, p.site.Self, t)
+	if t := s.token(h.Term); t != nil {
+		if named, _ := t.sharer(h.Number); named.Left < left {
+			return fmt.Errorf("I6: sharer %d of %s relies on %v for longer than that says", h.Number, p.site.Self, t)
 		}
 	}
 	return nil
@@ -158,18 +159,19 @@ func (s *snapshot) checkStay(p observed, h *stay) error {
 
 // checkCarried checks that a carried hold of the whole lock is the last of its term (I7), and
 // that the voters keep the promises that its carrier counts (I1, I6).
-func (s *snapshot) checkCarried(p observed, h *carried) error {
-	if t := s.token(h.ticket.Term); t != nil && h.hasTerm && h.phase > checking {
-		return fmt.Errorf("I7: %s carries hold %d, and there is still %v", p.site.Self, h.ticket.Number, t)
+func (s *snapshot) checkCarried(p observed, h holder.Carried) error {
+	ticket := h.Ticket()
+	if t := s.token(ticket.Term); t != nil && h.HasTerm() {
+		return fmt.Errorf("I7: %s carries hold %d, and there is still %v", p.site.Self, ticket.Number, t)
 	}
 	for _, k := range s.voters {
 		v := s.at(k)
 		switch i := p.site.Index(v.site.Self); {
-		case v.excused(h.ticket) || !p.countsOn(v):
-		case h.ticket.Share.Whole() && !v.bound(h.ticket.Term, p.until(h.support[i].deadline)):
-			return fmt.Errorf("I1: %s counts support for hold %d that does not bind %s", p.site.Self, h.ticket.Number, v.site.Self)
-		case !v.lists(h.ticket.Number, p.until(h.granted[i])):
-			return fmt.Errorf("I6: %s counts on %s to name sharer %d, and it does not", p.site.Self, v.site.Self, h.ticket.Number)
+		case v.excused(ticket) || !p.countsOn(v):
+		case ticket.Share.Whole() && !v.bound(ticket.Term, p.until(h.SupportUntil(i))):
+			return fmt.Errorf("I1: %s counts support for hold %d that does not bind %s", p.site.Self, ticket.Number, v.site.Self)
+		case !v.lists(ticket.Number, p.until(h.StaysUntil(i))):
+			return fmt.Errorf("I6: %s counts on %s to name sharer %d, and it does not", p.site.Self, v.site.Self, ticket.Number)
 		}
 	}
 	return nil
@@ -190,7 +192,7 @@ func (s *snapshot) checkGrant(f *algo.InFlight) error {
 			return fmt.Errorf("I1: a RENEWED for %v is on its way to %s, and does not bind %s", m.Term, p.site.Self, v.site.Self)
 		}
 	case msg.Stayed:
-		if v, p := s.at(f.From), s.at(f.To); p.stay(m.Number) != nil && !v.lists(m.Number, p.worth(m.Lease)) {
+		if v, p := s.at(f.From), s.at(f.To); p.stays(m.Number) && !v.lists(m.Number, p.worth(m.Lease)) {
 			return fmt.Errorf("I6: a STAYED for %d is on its way, and %s does not name that sharer", m.Number, v.site.Self)
 		}
 	}
@@ -224,7 +226,7 @@ func (s *snapshot) checkEnd(f *algo.InFlight) error {
 			return fmt.Errorf("I2: a RELEASE is on its way, and there is still %v", t)
 		}
 	case msg.Left:
-		if p := s.at(f.From); p.stay(m.Number) != nil {
+		if p := s.at(f.From); p.stays(m.Number) {
 			return fmt.Errorf("I6: a LEFT is on its way, and %s is still inside with %d", p.site.Self, m.Number)
 		}
 	}
@@ -233,8 +235,8 @@ func (s *snapshot) checkEnd(f *algo.InFlight) error {
 
 // counts reports whether candidate p counts the vote of v that a YIELD gives back.
 func counts(p, v observed, m msg.Yield) bool {
-	if !p.asks(m.Term) || !p.countsOn(v) || p.lock.candidate.ballots == nil || v.lock == nil || v.lock.voter.View().Vote().Ballot != m.Ballot {
+	if !p.asks(m.Term) || !p.countsOn(v) || v.lock == nil || v.lock.voter.View().Vote().Ballot != m.Ballot {
 		return false
 	}
-	return p.lock.candidate.ballots[p.site.Index(v.site.Self)].deadline > p.now
+	return p.lock.holder.View().VoteUntil(p.site.Index(v.site.Self)) > p.now
 }

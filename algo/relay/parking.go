@@ -43,7 +43,7 @@ func (p *Process) hear(from int, s *slot, all *msg.RenewedAll) {
 		return
 	}
 	switch end := l.leaseEnd(s.Member); {
-	case end <= p.site.Now: // rule 15
+	case end <= p.site.Now: // The hold is lost, and that takes a whole step.
 		l.step(algo.Input{})
 	case end < p.site.DeadlineOf(all.Lease):
 		l.Receive(from, s.Answer(all))
@@ -52,9 +52,9 @@ func (p *Process) hear(from int, s *slot, all *msg.RenewedAll) {
 
 // park parks the lock for a member if nobody waits, and this peer's voter has just granted it.
 func (l *lock) park(m *msg.Member) {
-	granted := !l.site.Votes || l.lender.Grants() && l.voter.View().Promised(m) >= l.site.Now.Add(l.site.TTL)
-	if granted && l.lasts(m) && l.site.Queue.Empty() && !l.voter.View().HasClaim() && !l.candidate.waits() {
-		l.parked, l.sweeps = m, min(l.sweeps, l.site.Now.Add(l.site.TTL))
+	granted := !l.site.Votes || l.process.lender.Grants() && l.voter.View().Promised(m) >= l.site.Now.Add(l.site.TTL)
+	if granted && l.lasts(m) && l.site.Queue.Empty() && !l.voter.View().HasClaim() && l.holder.View().Request().IsZero() {
+		l.parked, l.process.sweeps = m, min(l.process.sweeps, l.site.Now.Add(l.site.TTL))
 		l.schedule()
 	}
 }
@@ -65,24 +65,10 @@ func (l *lock) lasts(m *msg.Member) bool { return l.leaseEnd(m) > l.site.Now.Add
 // leaseEnd returns when a member's lease ends at this peer, which is its holder or a voter. It
 // returns 0 if the peer has the token or a hold for another reason.
 func (l *lock) leaseEnd(m *msg.Member) algo.Instant {
-	o := &l.owner
-	if o.inside && o.seat == m && len(l.carrier.list) == 0 {
-		return o.deadline
+	if h := l.holder.View(); h.Holds() {
+		return h.LeaseEnd(m)
 	}
-	stays, carried := l.stays.list, l.carrier.list
-	switch holds := len(stays) + len(carried); {
-	case holds > 1:
-	case o.seat == m && len(stays) == 1 && len(o.room.Sharers) == 1 && !o.starves():
-		return min(o.deadline, stays[0].deadline)
-	case o.owns:
-	case len(stays) == 1 && stays[0].seat == m:
-		return stays[0].deadline
-	case len(carried) == 1 && carried[0].seat == m:
-		return carried[0].deadline
-	case holds == 0:
-		return l.voter.View().Promised(m)
-	}
-	return 0
+	return l.voter.View().Promised(m)
 }
 
 // sweep wakes the parked locks whose members are no longer renewed. It may come late, since nobody

@@ -1,8 +1,8 @@
 package relay
 
 import (
-	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
@@ -63,8 +63,8 @@ func (p *Process) forgetPeer(i int) {
 	p.store.Leave(i)
 }
 
-// leave forgets a peer without a vote that is taken for gone. Nothing of what it
-// was lent ends by that (rule 19): the news may be false.
+// leave forgets a peer without a vote that is reported gone. Nothing that was lent to it ends by
+// that, since the news may be false (rule 19).
 func (p *Process) leave(in algo.Input) {
 	i := p.site.Index(in.From)
 	if i < 0 || i == p.site.Me || p.site.Voters.Contains(i) {
@@ -78,56 +78,21 @@ func (p *Process) leave(in algo.Input) {
 	p.site.Rename("", i)
 }
 
-// tellNewborn says to everybody to whom this peer is newborn, when that has
-// changed because peer i has a new incarnation; else only to i.
-func (p *Process) tellNewborn(i int, again bool) {
-	to := p.newborn()
-	if to == nil {
-		return
+// concerned lists by name the locks to which the link to peer i may matter. Links to guests
+// come and go all the time, and most locks have nothing to do with them.
+func (p *Process) concerned(i int) []*lock {
+	if p.site.Voters.Contains(i) || i == p.site.Me {
+		return p.sorted()
 	}
-	for j := range p.site.Peers {
-		if j != p.site.Me && (j == i || !again) {
-			p.site.Out = append(p.site.Out, algo.Output{Kind: algo.Send, To: p.site.Names[j], Message: msg.Newborn{To: to}, Upkeep: true, Why: whyNewborn})
+	var list []*lock
+	for _, l := range p.locks {
+		served := l.site.Queue.Remembers(p.site.Names[i])
+		waits := !l.site.Queue.Empty() || l.holder.View().MayNeedGuests()
+		lent := l.voter.View().Involves(i)
+		if served || waits || lent {
+			list = append(list, l)
 		}
 	}
-}
-
-// newborn lists the present incarnations of all peers, if none of them has known
-// an earlier incarnation of this one, and the last one did not crash; else nil. In an
-// open cluster nobody can say so of all peers.
-func (p *Process) newborn() []msg.Life {
-	if !p.mayBeNewborn() {
-		return nil // somebody who is not known here may have relied on it
-	}
-	to := make([]msg.Life, len(p.site.Peers))
-	for i, o := range p.site.Peers {
-		if !o.Stranger {
-			return nil
-		}
-		to[i] = msg.Life{Peer: p.site.Names[i], Incarnation: o.Incarnation}
-	}
-	slices.SortFunc(to, func(a, b msg.Life) int { return cmp.Compare(a.Peer, b.Peer) })
-	return to
-}
-
-// begin ends the abstention of a voter on which nobody relies (rule 7): these
-// incarnations of all peers are all newborn to each other. Why that is enough is
-// in section 7; that they say so of the same incarnations is needed.
-func (p *Process) begin() {
-	if p.lender.Abstains() <= p.site.Now {
-		return
-	}
-	to := p.newborn()
-	if to == nil {
-		return
-	}
-	for i, o := range p.links {
-		if i != p.site.Me && !slices.Equal(o.newborn, to) {
-			return
-		}
-	}
-	p.lender.StopAbstaining()
-	for _, l := range p.sorted() {
-		l.step(algo.Input{})
-	}
+	slices.SortFunc(list, func(a, b *lock) int { return strings.Compare(a.site.Name, b.site.Name) })
+	return list
 }

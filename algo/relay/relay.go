@@ -1,25 +1,25 @@
 // Package relay is Conch's default algorithm: a quorum-leased token.
 //
-// A majority of voters lends a term of the lock to whoever wins their votes;
-// inside a term there is one token, which goes straight from holder to next
-// waiter, one message, while whoever has it keeps the lease alive. When it is
-// lost, the lease ends and the next term begins, with higher numbers.
+// A majority of the voters lends a term of the lock to whoever wins their votes. A term has one
+// token, which goes straight from the holder to the next waiter, in one message. The peer that has
+// the token keeps the lease alive. If the token is lost, the lease ends, and the next term begins
+// with higher numbers.
 //
-// docs/algorithms/relay.md is the specification; comments cite its rules by
-// number. A lock (lock.go) gives each input to its parts, which have a type each:
+// The roles are internal packages. Each one explains its terms and invariants, and imports only
+// those below it:
 //
-//	queue      the requests that a peer knows (rule 17)
-//	voter      lends terms (rules 1 to 7); its ledger has the sharers that it lets stay
-//	candidate  asks for a term (rules 8 to 10)
-//	owner      has the token (rules 11 to 16), and with it the room of the sharers and
-//	           the register of the memo
-//	hearsay    the requests that voters have passed on to a peer without a vote (rule 56)
-//	stays      the peer's own holds that share the lock (rule 30)
-//	carrier    renews the holds that have tickets; the voter keeps their stubs (rules 41 to 47)
-//	tries      tells callers that do not want to wait whether the lock is taken (rule 53)
+//	holder  asks for a lock, enters it and keeps it
+//	voter   lends terms, and stores memos
+//	site    has what both need: the clock, the peers, the quorum, the queue, the means to send
+//	msg     defines the messages
 //
-// Type quorum counts voters for all of them. A bundle renews the holds of many locks together
-// (rules 58 to 60).
+// This package puts them together. A [Process] gives each input to the locks that it concerns, and a
+// lock gives it to its two roles (lock.go). The rest is about all locks of a peer: links to other
+// peers (peers.go, newborn.go, farewell.go), versions of the configuration (adopt.go), bundles of
+// renewals (bundle.go, parking.go), and the invariants that span peers (invariant.go).
+//
+// docs/algorithms/relay.md is the specification, and comments cite its rules by number. Rules V1 and
+// so on are in docs/algorithms/voters.md.
 package relay
 
 import (
@@ -27,6 +27,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/holder"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
 	"github.com/conchlock/conch/algo/relay/internal/site"
 	"github.com/conchlock/conch/algo/relay/internal/voter"
@@ -51,15 +52,12 @@ type Process struct {
 	site   site.Site
 	lender voter.Lender
 	store  voter.Store
-	links  []link // by the index of the peer
-	linger algo.Duration
+	common holder.Common
 
-	outlived algo.Instant // until when programs may rely on holds that this peer has let go (rule 47)
-	dials    ration       // of new links to other guests
-	shared   bool         // A list of sharers may name this incarnation.
-	doubted  algo.Token   // the highest doubt of the stays of any lock that was forgotten
-	locks    map[string]*lock
-	wakes    wakes
+	locks  map[string]*lock
+	wakes  wakes
+	links  []link // by the index of the peer
+	shared bool   // A list of sharers may name this incarnation.
 	bundler
 }
 
@@ -67,16 +65,13 @@ type Process struct {
 func New(s algo.Setup) algo.Process {
 	p := &Process{
 		site:    site.New(s),
-		linger:  s.Linger,
 		locks:   make(map[string]*lock),
 		bundler: bundler{bundling: Bundling{Locks: 16, Members: MaxMembers}, sweeps: algo.Never},
 	}
 	p.lender = voter.NewLender(&p.site, s)
 	p.store = voter.NewStore(&p.site, &p.lender, s)
+	p.common = holder.NewCommon(&p.site, bundles{p}, s)
 	p.addLinks()
-	if s.Crashed {
-		p.outlived = s.Now.Add(max(s.Bound, p.site.TTL+p.site.Slack(p.site.TTL)))
-	}
 	for _, promise := range s.Promises {
 		l := p.lock(promise.Lock)
 		l.voter.Restore(promise)
@@ -188,23 +183,24 @@ func (p *Process) Wake() algo.Instant {
 	return at
 }
 
-// lock returns the lock of that name, made if need be.
+// lock returns the lock of that name, and makes it if it is not in memory.
 func (p *Process) lock(name string) *lock {
 	l := p.locks[name]
 	if l == nil {
-		l = &lock{scope: scope{site: site.Lock{Name: name}}, stays: stays{doubt: p.doubted}, place: -1}
-		l.connect(p)
+		l = &lock{process: p, site: site.Lock{Name: name}, place: -1}
+		l.site.Connect(&p.site, l)
 		l.voter.Init(&l.site, &p.lender, &p.store)
-		l.candidate.won = algo.Stamp{Time: max(p.site.Time, 1) - 1, Peer: p.site.Self, Incarnation: p.site.Incarnation} // section 6
+		l.holder.Init(&l.site, &p.common, &l.voter)
 		p.locks[name] = l
 	}
 	return l
 }
 
-// forget drops a lock and keeps what must not be forgotten (section 6).
+// forget drops an idle lock from memory. What must outlast it is kept once for all locks, so an
+// unused lock costs nothing.
 func (p *Process) forget(l *lock) {
 	l.voter.Forget()
-	p.doubted = max(p.doubted, l.stays.doubt)
+	l.holder.Forget()
 	p.wakes.remove(l)
 	delete(p.locks, l.site.Name)
 }

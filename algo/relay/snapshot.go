@@ -59,9 +59,13 @@ func (t *token) sharer(number algo.Token) (msg.Sharer, bool) {
 func (s *snapshot) focus(name string) {
 	s.name, s.tokens = name, s.tokens[:0]
 	for i := range s.peers {
-		if p := s.at(i); p.lock != nil && p.lock.owner.owns {
-			o := &p.lock.owner
-			s.tokens = append(s.tokens, token{p, o.term, o.number, o.ceiling, p.until(o.deadline), o.room.Report(p.now), false})
+		p := s.at(i)
+		if p.lock == nil {
+			continue
+		}
+		h := p.lock.holder.View()
+		if t, owns := h.Token(); owns {
+			s.tokens = append(s.tokens, token{p, t.Term, t.Number, t.Ceiling, p.until(t.Deadline), h.Room().Report(p.now), false})
 		}
 	}
 	for i := range s.messages {
@@ -148,16 +152,17 @@ func (p observed) excused(t algo.Ticket) bool {
 }
 
 // asks reports whether the term is this peer's open request, and can still win.
-func (p observed) asks(term msg.Term) bool {
-	return p.lock != nil && p.lock.candidate.own == term && p.lock.candidate.won != term
-}
+func (p observed) asks(term msg.Term) bool { return p.lock != nil && p.lock.holder.View().Asks(term) }
 
-// stay returns a hold of this peer that shares the lock and has time left, or nil.
-func (p observed) stay(number algo.Token) *stay {
-	if p.lock != nil {
-		if s := p.lock.stays.find(number); s != nil && s.deadline > p.now {
-			return s
+// stays reports whether a hold of this peer shares the lock and has time left.
+func (p observed) stays(number algo.Token) bool {
+	if p.lock == nil {
+		return false
+	}
+	for s := range p.lock.holder.View().Stays() {
+		if s.Number == number {
+			return s.Deadline > p.now
 		}
 	}
-	return nil
+	return false
 }

@@ -46,38 +46,27 @@ func (p *Process) Lends() []string {
 
 // WaitsFor implements algo.Process.
 func (p *Process) WaitsFor(name string) []algo.PeerName {
-	l := p.locks[name]
-	if l == nil || !l.candidate.waits() {
-		return nil
+	if l := p.locks[name]; l != nil {
+		return l.holder.View().WaitsFor()
 	}
-	return l.waitsFor()
+	return nil
 }
 
 // Asks returns the stamp of this peer's open request for a lock, which gives its place in line.
 // It is zero if there is none.
 func (p *Process) Asks(lock string) algo.Stamp {
 	if l := p.locks[lock]; l != nil {
-		return l.candidate.own
+		return l.holder.View().Request()
 	}
 	return algo.Stamp{}
-}
-
-// register returns the register of the hold that has the whole lock here, or the owner's.
-func (l *lock) register() (r *register, needed bool) {
-	for _, h := range l.carrier.list {
-		if h.hasTerm && h.phase >= issuing {
-			return &h.memo, h.needsMemo()
-		}
-	}
-	return &l.owner.memo, l.owner.needsMemo()
 }
 
 // Memo implements algo.Rememberer.
 func (p *Process) Memo(name string) algo.Memo {
 	m := p.store.Memo(name)
 	if l := p.locks[name]; l != nil {
-		if r, _ := l.register(); r.value.Number > m.Number {
-			return r.value
+		if held := l.holder.View().Memo(); held.Number > m.Number {
+			return held
 		}
 	}
 	return m
@@ -86,9 +75,7 @@ func (p *Process) Memo(name string) algo.Memo {
 // MemoWaitsFor implements algo.Rememberer.
 func (p *Process) MemoWaitsFor(name string) []algo.PeerName {
 	if l := p.locks[name]; l != nil {
-		if r, needed := l.register(); needed {
-			return p.site.OtherVoters(r.needs)
-		}
+		return l.holder.View().MemoWaitsFor()
 	}
 	return nil
 }
@@ -142,3 +129,6 @@ func (p *Process) Covers(pages map[algo.PeerName]algo.Page) bool {
 func (p *Process) Confirms(peers []algo.PeerName) bool {
 	return p.site.Voters.Majority(func(v int) bool { return slices.Contains(peers, p.site.Names[v]) })
 }
+
+// Outlived implements algo.Carrier.
+func (p *Process) Outlived() bool { return p.site.Now < p.common.Outlived() }

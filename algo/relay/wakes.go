@@ -47,13 +47,13 @@ func (w *wakes) remove(l *lock) {
 // schedule notes when the lock needs to look at the clock again, or forgets it.
 func (l *lock) schedule() {
 	if l.idle() {
-		l.forget(l)
+		l.process.forget(l)
 		return
 	}
 	l.wake = l.nextWake()
 	if l.place < 0 {
-		heap.Push(&l.wakes, l)
+		heap.Push(&l.process.wakes, l)
 	} else {
-		heap.Fix(&l.wakes, l.place)
+		heap.Fix(&l.process.wakes, l.place)
 	}
 }

@@ -52,7 +52,7 @@ var recordMistakes = []struct{ what, tests, in, old, new string }{
 	{"the longest page counts", "BackupOfManyPages", "../records/scan.advance", "slices.Min(ends)", "slices.Max(ends)"},
 	{"any checksum will do", "DamagedBackup", "../records/parse", `return b, errors.New("it was changed or damaged: its checksum is wrong")`, "return b, nil"},
 	{"a restore replaces notes", "RestoreReplacesNothing", "../memo/Memo.Restore", "case len(k.GetNote()) == 0:", "case true:"},
-	{"a term that goes on keeps its low numbers", "RestoreRaisesTokens", "../../algo/relay/owner.enterAgain", "o.number < o.site.Least || ", ""},
+	{"a term that goes on keeps its low numbers", "RestoreRaisesTokens", "../../algo/relay/internal/holder/owner.enterAgain", "o.number < o.site.Least || ", ""},
 	{"voters go on offering low numbers", "RestoreRaisesTokens", "../../algo/relay/internal/voter/Voter.voteFor", "v.base = max(v.base, v.site.Least)", ""},
 	{"a crash undoes the raise", "RestoreRaisesTokens", "../../algo/relay/internal/voter/Lender.Raise", "l.promise(l.site.Least)", ""},
 	{"tokens may be ahead of the clock", "RestoreOfVersion1", "../node/Node.Raise", "time.UnixMicro(int64(above))", "time.Now()"},

@@ -21,7 +21,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"its caller is not told", "ForcedHold", "Node.steer", "h.Ask(w.By, w.Reason, cause)", "_ = cause"},
 	{"a context ends by a slow timer", "SlowTimers", "../lease/Guard.arm", "clock.Timer(time.Duration(wait))", "clock.Timer(time.Duration(wait*10/9))"},
 	{"a voter with a full disk says nothing", "FullDisks", "../../algo/relay/internal/voter/Voter.keepMemo", "if v.store.failing || ", "if "},
-	{"a writer waits for a dead voter in place of a full one", "FullDiskAndDead", "../../algo/relay/register.refused", " || !r.site.Reaches(v) && r.needs(v)", ""},
+	{"a writer waits for a dead voter in place of a full one", "FullDiskAndDead", "../../algo/relay/internal/holder/register.refused", " || !r.site.Reaches(v) && r.needs(v)", ""},
 }
 
 // TestMistakes makes every mistake and demands that a test notices:

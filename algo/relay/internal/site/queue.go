@@ -2,6 +2,7 @@ package site
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/conchlock/conch/algo"
@@ -176,6 +177,16 @@ func (q *Queue) SetAlarm(a *Alarm) {
 	for k := range q.Waiting {
 		a.Set(q.Waiting[k].Got.Add(q.site.TTL))
 	}
+}
+
+// Check tests that every waiting request is of a present incarnation, and has not been served.
+func (q *Queue) Check() error {
+	for _, w := range q.Waiting {
+		if s := w.Stamp; s.Peer != q.site.Names[w.Peer] || s.Incarnation != q.site.Peers[w.Peer].Incarnation || q.IsServed(s) {
+			return fmt.Errorf("invariant 5: %v is said to wait", s)
+		}
+	}
+	return nil
 }
 
 // Append encodes the queue.

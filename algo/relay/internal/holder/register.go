@@ -1,28 +1,29 @@
-package relay
+package holder
 
 import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
+	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
-// register is what an owner or a carrier knows about the memo of its lock (rules 21 to 23). Apart from
-// its scope, it is zero for a lock that is known to have no memo.
+// register is what an owner or a carrier knows about the memo of its lock (rules 21 to 23). Apart
+// from its site, it is zero for a lock that is known to have no memo.
 type register struct {
-	*scope
-	version
-	holder algo.Token   // the carried hold that it answers; 0 for the owner's
+	site *site.Lock
+	memoState
+	hold   algo.Token   // the carried hold that it answers; 0 for the owner's
 	said   []msg.Recall // what the voters have said, by peer; nil while the memo is confirmed
 	due    algo.Instant // when the voters may be asked again; 0: at once
 	reads  bool         // a Read waits
 	writes bool         // a Write waits
 	draft  *string      // what it writes, as long as there is no number for it
-	last   *version     // what a Write that fails leaves; never changed, but replaced
+	last   *memoState   // what a Write that fails leaves; never changed, but replaced
 }
 
-// version is a memo, and how certain it is.
-type version struct {
+// memoState is a memo, and how certain it is.
+type memoState struct {
 	value algo.Memo
 	state certainty
 }
@@ -36,8 +37,8 @@ const (
 )
 
 // set replaces the memo, and forgets what the voters have said.
-func (r *register) set(v version) {
-	r.version, r.said = v, nil
+func (r *register) set(v memoState) {
+	r.memoState, r.said = v, nil
 	if v.state != confirmed {
 		r.said = make([]msg.Recall, r.site.Voters.Span())
 	}
@@ -48,8 +49,8 @@ func (r *register) waits() bool {
 	return (r.reads || r.writes) && (r.state != confirmed || r.draft != nil)
 }
 
-// mayAsk reports whether the voters may be asked about the memo now. If so, the next time is
-// TTL/6 later.
+// mayAsk reports whether the voters may be asked about the memo now. If so, the next time is a
+// sixth of a TTL later.
 func (r *register) mayAsk() bool {
 	if r.site.Now < r.due {
 		return false
@@ -77,13 +78,14 @@ func (r *register) canSettle() bool {
 	return r.site.Voters.Majority(answers) && (r.state != unknown || r.site.Voters.All(answers) || r.site.Informed(knows))
 }
 
-// recover takes the newest memo from the votes that have won (rule 23).
+// recover takes the newest memo from the votes that have won. One of these voters is in the
+// majority that has confirmed the last memo (rule 23).
 func (r *register) recover(ballots []ballot, support []support) {
 	live := func(b ballot) bool { return b.deadline > r.site.Now }
 	if !slices.ContainsFunc(ballots, func(b ballot) bool { return live(b) && b.memo != nil }) {
 		return // A majority knows that there is none.
 	}
-	r.set(version{state: unknown})
+	r.set(memoState{state: unknown})
 	for i, b := range ballots {
 		switch {
 		case !live(b):
@@ -101,11 +103,11 @@ func (r *register) inherit(m *msg.Recall) {
 	switch {
 	case m == nil:
 	case m.Kind == msg.Unknown:
-		r.set(version{state: unknown})
+		r.set(memoState{state: unknown})
 	case m.Kind == msg.Confirmed:
-		r.set(version{m.Memo, confirmed})
+		r.set(memoState{m.Memo, confirmed})
 	default:
-		r.set(version{m.Memo, unconfirmed})
+		r.set(memoState{m.Memo, unconfirmed})
 	}
 }
 
@@ -137,7 +139,8 @@ func (r *register) question(needed bool) *msg.Recall {
 	return nil
 }
 
-// read asks for the memo. The answer waits until a majority has it (rule 22).
+// read asks for the memo. The answer waits until a majority has it, or a later holder could read an
+// older one (rule 22).
 func (r *register) read(support []support) {
 	r.reads = true
 	r.settle(support)
@@ -149,9 +152,9 @@ func (r *register) write(text string) { r.draft, r.writes = &text, true }
 // propose makes the draft the newest memo.
 func (r *register) propose(number algo.Token) {
 	if r.last == nil {
-		r.last = new(r.version)
+		r.last = new(r.memoState)
 	}
-	r.set(version{algo.Memo{Number: number, Text: *r.draft}, unconfirmed})
+	r.set(memoState{algo.Memo{Number: number, Text: *r.draft}, unconfirmed})
 	r.draft, r.due = nil, 0
 }
 
@@ -180,11 +183,11 @@ func (r *register) settle(support []support) {
 	}
 	if r.writes && r.draft == nil {
 		r.writes = false
-		r.site.Emit(algo.Output{Kind: algo.Written, Token: r.holder, Memo: new(r.value)})
+		r.site.Emit(algo.Output{Kind: algo.Written, Token: r.hold, Memo: new(r.value)})
 	}
 	if r.reads {
 		r.reads = false
-		r.site.Emit(algo.Output{Kind: algo.Shown, Token: r.holder, Memo: new(r.value)})
+		r.site.Emit(algo.Output{Kind: algo.Shown, Token: r.hold, Memo: new(r.value)})
 	}
 }
 
@@ -195,7 +198,7 @@ func (r *register) learn() {
 	if !r.site.Informed(knows) {
 		return
 	}
-	r.version, r.due = version{state: unconfirmed}, 0
+	r.memoState, r.due = memoState{state: unconfirmed}, 0
 	for _, v := range r.site.Voters {
 		if knows(v) && r.said[v].Number > r.value.Number {
 			r.value = r.said[v].Memo
@@ -215,13 +218,13 @@ func (r *register) confirm(support []support) {
 		r.state, r.said, r.last = confirmed, nil, nil
 	case r.last != nil && r.refused():
 		if r.writes {
-			r.site.Emit(algo.Output{Kind: algo.Refused, Token: r.holder})
+			r.site.Emit(algo.Output{Kind: algo.Refused, Token: r.hold})
 		}
 		r.set(*r.last)
 		r.last, r.writes, r.draft, r.due = nil, false, nil, 0
 	case r.reads && r.refused():
 		r.reads = false
-		r.site.Emit(algo.Output{Kind: algo.Unsure, Token: r.holder})
+		r.site.Emit(algo.Output{Kind: algo.Unsure, Token: r.hold})
 	}
 }
 
@@ -235,57 +238,15 @@ func (r *register) refused() bool {
 
 // heard returns what a message has said about the memo. Older versions say nothing, and
 // that does not mean that there is none (rule 26).
-func (p *Process) heard(from int, m *msg.Recall) *msg.Recall {
-	if m == nil && p.site.Peers[from].Forgets {
+func heard(at *site.Lock, from int, m *msg.Recall) *msg.Recall {
+	if m == nil && at.Peers[from].Forgets {
 		return &msg.Recall{Kind: msg.Unknown}
 	}
 	return m
 }
 
-func isEmpty(m algo.Memo) bool { return m.Number > 0 && m.Text == "" }
-
-// mayDrop reports whether this owner's memo is an empty one that all voters could erase.
-func (o *owner) mayDrop() bool {
-	return isEmpty(o.memo.value) && o.site.Voters.All(func(v int) bool { return o.site.Reaches(v) && !o.site.Peers[v].NoDrops })
-}
-
-// read asks for the memo. An empty one goes to all voters again, since one of them may have been
-// absent when it was written (rule 50).
-func (o *owner) read() {
-	if o.memo.state == confirmed && o.memo.draft == nil && o.mayDrop() {
-		o.memo.set(version{o.memo.value, unconfirmed})
-	}
-	o.memo.read(o.support)
-}
-
-// remind sends an empty memo to all voters once more before the term ends, and keeps the token for
-// their answers (rule 50). One of them may have missed it, or an earlier holder has left without
-// DROP. It reports whether it has done so.
-func (o *owner) remind() bool {
-	if o.reminded || o.site.Stopped || !o.mayDrop() {
-		return false
-	}
-	o.reminded, o.rest = true, o.site.Now.Add(o.site.Retry())
-	o.memo.set(version{o.memo.value, unconfirmed})
-	o.askVoters()
-	return true
-}
-
-// hearKept counts a voter that has the empty memo, and sends DROP once all have it (rule 50). A word
-// counts only for the support that came with it: after that, the voter may have lost its disk.
-func (o *owner) hearKept(from int, m *msg.Recall) {
-	number := o.memo.value.Number
-	if s := &o.support[from]; m != nil && m.Kind == msg.Kept && m.Number == number && isEmpty(o.memo.value) {
-		s.kept, s.vouched = number, s.deadline
-	} else if m != nil {
-		s.kept = 0
-	}
-	has := func(v int) bool { return o.support[v].kept == number && o.support[v].vouched > o.site.Now }
-	if o.memo.state != confirmed || !o.mayDrop() || !o.site.Voters.All(has) {
-		return
-	}
-	o.memo.set(version{})
-	for _, v := range o.site.Voters {
-		o.site.Upkeep(v, msg.Drop{Number: number}, whyDrop)
-	}
+// askAnew forgets what the voters have said about the memo.
+func (r *register) askAnew() {
+	r.set(r.memoState)
+	r.due = 0
 }

@@ -1,4 +1,4 @@
-package relay
+package holder
 
 import (
 	"slices"
@@ -11,8 +11,9 @@ import (
 // hearsay is what a guest knows from the voters about those that wait behind it (rule 56). It may
 // have no link to them, and may never have met them, so these requests are not in its queue.
 type hearsay struct {
-	*scope
-	list []rumor // at most one for each waiter and voter, in the order of their arrival
+	site   *site.Lock
+	common *Common
+	list   []rumor // at most one for each waiter and voter, in the order of their arrival
 }
 
 // rumor is a request that a voter has passed on. The clock readings of the waiter and of the voter
@@ -91,7 +92,7 @@ func (h *hearsay) connect(expects bool) {
 		case !e.fresh || !expects || h.site.Voters.Contains(i):
 		case i >= 0 && h.site.Reaches(i):
 			h.site.ConnectTo(e.stamp.Peer)
-		case h.dials.take(h.site.Now, h.site.TTL):
+		case h.common.dials.take(h.site.Now, h.site.TTL):
 			h.site.ConnectTo(e.stamp.Peer)
 		}
 		e.fresh = false
@@ -125,16 +126,8 @@ func (h *hearsay) setAlarm(a *site.Alarm) {
 	}
 }
 
-func (h *hearsay) append(e *site.Encoder) {
-	e.Numbers(int64(len(h.list)))
-	for _, w := range h.list {
-		e.Stamp(w.stamp)
-		e.Numbers(int64(w.share.Take), int64(w.share.Of), int64(w.direct.Asked), int64(w.voter), int64(w.via.Asked), int64(w.via.Got))
-	}
-}
-
-// successor returns the passed-on request that is served next, or nil. A RENEWED may have named
-// a still lower one (rule 13).
+// successor returns the passed-on request that is served next, or nil. It is nil, too, if a voter
+// has named a still lower stamp in its RENEWED.
 func (o *owner) successor() *rumor {
 	e := o.hearsay.first()
 	if e == nil || o.candidate.first {
@@ -166,18 +159,5 @@ func (o *owner) passAlong(e rumor) bool {
 func (o *owner) report() {
 	if !o.site.Votes {
 		o.site.TellVoters(algo.Output{Message: msg.Took{Term: o.term, Number: o.number, Served: o.site.Queue.Served}, Upkeep: true, Late: true, Why: whyTook})
-	}
-}
-
-// receiveBehind gives a new request a stamp above those that the voter knows, since its message has
-// moved the Lamport clock. That happens once for a request, which otherwise keeps its place.
-func (c *candidate) receiveBehind(from int, m msg.Behind) {
-	switch {
-	case m.Stamp != c.own || !c.waits() || !c.site.Voters.Contains(from):
-	case c.fresh && c.ballots == nil && !c.first:
-		c.cancel()
-		c.ask(true)
-	default:
-		c.site.Upkeep(from, c.request(), whyQueues)
 	}
 }

@@ -1,4 +1,4 @@
-package relay
+package holder
 
 import (
 	"slices"
@@ -22,7 +22,7 @@ type carried struct {
 	sure     []bool         // by peer: it has confirmed the forced end twice
 	granted  []algo.Instant // by peer: until when that voter lets it stay as a sharer
 	memo     register
-	seat     *msg.Member // in a bundle, or nil
+	member   *msg.Member // in a bundle, or nil
 
 	hasTerm bool       // it relies on its term: it has the whole lock, or was downgraded just now
 	number  algo.Token // no carrier has used a higher one
@@ -47,17 +47,17 @@ func (h *carried) act() bool {
 	switch {
 	case h.phase == checking && h.vouched():
 		h.accept()
-	case h.memo.draft != nil && h.number < msg.Usable(h.ceiling): // rule 22
+	case h.memo.draft != nil && h.number < msg.Usable(h.ceiling): // A memo takes the next confirmed number.
 		h.number++
 		h.memo.propose(h.number)
-	case h.memo.reads && !h.hasTerm: // rule 39
+	case h.memo.reads && !h.hasTerm: // A sharer cannot find out the memo without the term.
 		h.memo.abandon()
 		h.site.Emit(algo.Output{Kind: algo.Unsure, Token: h.ticket.Number})
 	case h.downgraded():
 		h.endTerm()
 	case h.needsMemo() && h.memo.mayAsk() || h.site.Now >= h.due && !h.inBundle():
 		h.ask()
-		h.seat = h.enlist(h.seat, h.routine())
+		h.member = h.bundling.enlist(h.member, h.routine())
 	default:
 		return false
 	}
@@ -228,11 +228,12 @@ func (h *carried) downgraded() bool {
 	return !h.needsMemo() || !h.memo.canSettle() || h.site.Now >= h.since.Add(h.site.TTL/2)
 }
 
-// endTerm frees the voters. No other hold can rely on this term (rule 41).
+// endTerm frees the voters. No other hold can rely on this term, whose token was destroyed when the
+// ticket was issued (rule 41).
 func (h *carried) endTerm() {
 	h.hasTerm = false
 	m := msg.Release{Term: h.ticket.Term, Number: h.number, Served: h.site.Queue.Served, Ticket: new(h.ticket)}
-	h.release(m, algo.Output{Why: whyLastHolder})
+	release(h.site, m, algo.Output{Why: whyLastHolder})
 }
 
 // revoke tells the voters that the ticket is void.
@@ -305,10 +306,11 @@ func (h *carried) lose(verdict algo.Verdict) {
 	h.letGo()
 }
 
-// letGo forgets a hold that may go on at another peer, and tells nobody (rule 47).
+// letGo forgets a hold that may go on at another peer. It tells nobody, since only the program's
+// unlock may free the lock (rule 47).
 func (h *carried) letGo() {
 	if h.phase >= issuing {
-		h.outlived = max(h.outlived, h.deadline)
+		h.common.outlived = max(h.common.outlived, h.deadline)
 	}
 	if h.phase > checking && !h.ticket.Share.Whole() {
 		h.stays.letGo(h.ticket.Number)

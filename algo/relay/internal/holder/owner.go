@@ -1,4 +1,4 @@
-package relay
+package holder
 
 import (
 	"slices"
@@ -9,20 +9,23 @@ import (
 	"github.com/conchlock/conch/algo/relay/internal/voter"
 )
 
-// owner is this peer's part with the token (rules 11 to 16). This file has the token's way
-// here and away, enter.go its use, and renew.go its lease.
+// owner is this peer's part with the token (rules 11 to 16). This file has the token's way here and
+// away, enter.go its use, and renew.go its lease.
 type owner struct {
-	*scope
+	site      *site.Lock
+	common    *Common
 	voter     *voter.Voter
 	candidate *candidate
 	stays     *stays
+	hearsay   *hearsay
+	bundling  *bundling
 
 	tenure
 	room   room
 	memo   register
-	seen   algo.Token   // highest number in a token it had
+	seen   algo.Token   // the highest number of a token that it has had
 	latest algo.Token   // the number of this peer's latest entry
-	keep   algo.Instant // the lock is not forgotten before: it had the token (section 6)
+	keep   algo.Instant // The lock is not forgotten before then, so that seen is not.
 }
 
 // tenure is the state of a token while it is at this peer. It is zero otherwise.
@@ -39,8 +42,8 @@ type tenure struct {
 	rest     algo.Instant // while nobody waits: when to give the token up; 0: not yet known
 	asked    algo.Instant // when it last asked for a renewal
 	patience algo.Instant // until when it keeps the token for sharers that lack the memo; 0: none has
-	seat     *msg.Member  // in a bundle, or nil
-	joins    algo.Instant // when the latest hold has lasted long enough for a bundle, or 0
+	member   *msg.Member  // in a bundle, or nil
+	longAt   algo.Instant // when the latest hold has lasted long enough for a bundle, or 0
 }
 
 // take makes this peer the owner of a term. Its own holds that have ended are struck from
@@ -51,14 +54,15 @@ func (o *owner) take(term msg.Term, number, ceiling algo.Token, deadline algo.In
 		support: make([]support, o.site.Voters.Span()), asked: o.site.Now.Add(-o.site.TTL),
 	}
 	o.seen = number
-	o.candidate.first, o.candidate.passed = o.candidate.waits(), 0 // rule 16: whoever else waits
+	o.candidate.first, o.candidate.passed = o.candidate.waits(), 0 // It goes first, whoever else waits.
 	o.room.Sharers = slices.DeleteFunc(inside, func(s site.Sharer) bool {
 		return s.Peer == o.site.Self && o.stays.hasLeft(s.Number, s.Incarnation)
 	})
 }
 
-// win makes the token of a new term, if a majority supports it now (rule 8). It takes over
-// the sharers of all votes, which is more than rule 31 needs.
+// win makes the token of a new term, if a majority supports the open request now (rule 8). The
+// first number is the highest offer, since only one of these voters may know the last term's
+// numbers. The owner takes over the sharers of all votes, even of those that have ended.
 func (o *owner) win() bool {
 	c := o.candidate
 	if o.owns || c.ballots == nil || !o.site.Voters.Majority(c.hasVote) {
@@ -90,7 +94,7 @@ func (o *owner) receiveToken(from int, m msg.Token) {
 	var inside site.Sharers
 	inside.Merge(o.site.Site, m.Inside...)
 	o.take(m.Term, m.Number, m.Ceiling, o.site.DeadlineOf(m.Lease), inside)
-	o.memo.inherit(o.heard(from, m.Memo))
+	o.memo.inherit(heard(o.site, from, m.Memo))
 	if o.deadline <= o.site.Now {
 		// Its voters need not wait. The next request may have ended and be forgotten by now.
 		o.destroy(whyLapsedToken)
@@ -127,7 +131,7 @@ func (o *owner) lose() {
 // act does what an owner does next. It reports whether it has done anything.
 func (o *owner) act() bool {
 	if o.owns && !o.inside {
-		o.number = max(o.number, o.site.Least) // rule 49
+		o.number = max(o.number, o.site.Least) // A restored backup has used those numbers.
 	}
 	switch {
 	case !o.owns:
@@ -135,12 +139,13 @@ func (o *owner) act() bool {
 	case o.seek() || (o.unseals() || o.mayShutOut()) && o.renew():
 		return true
 	case o.inside:
-		return o.deadline.Sub(o.site.Now) < o.site.TTL/2 && o.prolong() || o.ceiling-o.number < msg.Block/2 && o.renew() // rule 12
+		// A holder renews before it runs short of time, or of numbers for its memos (rule 12).
+		return o.deadline.Sub(o.site.Now) < o.site.TTL/2 && o.prolong() || o.ceiling-o.number < msg.Block/2 && o.renew()
 	case o.awaitsMemo() && (o.next() != o.site.Me || o.starves()):
 		return false
-	case o.successor() != nil: // rule 56
+	case o.successor() != nil: // A voter has passed on the request that goes first.
 		return o.passAlong(*o.successor())
-	case !o.candidate.first && o.starves(): // rule 13
+	case !o.candidate.first && o.starves(): // Only a voter hears the waiter that goes first.
 		return o.turnTo(o.closest())
 	}
 	switch next := o.next(); {
@@ -159,8 +164,8 @@ func (o *owner) act() bool {
 	}
 }
 
-// next returns the peer that gets the token, or -1: the lowest stamp, its own taking part
-// (rule 13), unless the token came for its own request (rule 16).
+// next returns the peer that gets the token, or -1. That is the one with the lowest stamp, which
+// may be this peer. A peer to which the token was sent goes first in any case (rules 13 and 16).
 func (o *owner) next() int {
 	c, next := o.candidate, o.site.Queue.Lowest()
 	if c.first || c.waits() && o.site.Queue.Precedes(c.own, next) {
@@ -184,8 +189,9 @@ func (o *owner) turnTo(voter int) bool {
 	return true
 }
 
-// mayPass says that the token can travel (rule 13): else hot handoffs outrun
-// renewals, whose answers reach an owner that has passed it on.
+// mayPass reports whether the token has enough time and numbers left to travel. If it always could,
+// quick handoffs would outrun the renewals, whose answers reach an owner that has passed it on
+// (rule 13).
 func (o *owner) mayPass(to int) bool {
 	return !o.keepsOut(to) && o.deadline.Sub(o.site.Now) >= o.site.TTL/2 && o.lastNumber()+1 <= o.ceiling
 }
@@ -241,15 +247,16 @@ func (o *owner) newest(to int) msg.Request {
 	return o.site.Queue.Of(i).Message()
 }
 
-// lingers keeps a token that nobody waits for, for a while (rule 14), and as long as this
-// peer has sharers.
+// lingers keeps a token that nobody waits for, so that the next entry needs no votes (rule 14). It
+// keeps it for a while, and as long as sharers rely on the term. It reports whether it has ended
+// the term.
 func (o *owner) lingers() bool {
 	if len(o.stays.list) > 0 {
 		o.rest = 0
 		return false
 	}
 	if o.rest == 0 {
-		o.rest = o.site.Now.Add(min(o.linger, o.site.TTL/3))
+		o.rest = o.site.Now.Add(min(o.common.linger, o.site.TTL/3))
 	}
 	if o.site.Now < max(o.rest, o.room.reliesUntil()) && !o.site.Stopped {
 		return false
@@ -266,13 +273,13 @@ func (o *owner) destroy(why algo.Reason) {
 	m := msg.Release{Term: o.term, Number: o.number, Served: o.site.Queue.Served}
 	m.Inside = slices.DeleteFunc(o.room.Report(o.site.Now), func(s msg.Sharer) bool { return s.Left == 0 })
 	o.drop()
-	o.release(m, algo.Output{Upkeep: true, Why: why})
+	release(o.site, m, algo.Output{Upkeep: true, Why: why})
 }
 
-// drop forgets the token, but not that it was here (section 6).
+// drop forgets the token, but not that it was here, so that it does not accept the same one again.
 func (o *owner) drop() {
 	o.seen, o.keep = max(o.seen, o.number), o.site.Now.Add(o.site.TTL)
-	o.tenure, o.room.Sharers, o.memo = tenure{}, nil, register{scope: o.scope}
+	o.tenure, o.room.Sharers, o.memo = tenure{}, nil, register{site: o.site}
 	o.room.roll, o.candidate.first = 0, false
 }
 
@@ -287,7 +294,7 @@ func (o *owner) setAlarm(a *site.Alarm) {
 	a.Set(o.asked.Add(o.site.Retry()))
 	a.Set(o.rest)
 	if o.inside {
-		a.Set(o.joins)
+		a.Set(o.longAt)
 	}
 	if o.inside || !o.room.empty() {
 		a.SetLease(o.deadline.Add(-o.site.TTL/2) + 1)
@@ -297,4 +304,20 @@ func (o *owner) setAlarm(a *site.Alarm) {
 		a.Set(o.memo.due)
 	}
 	o.room.SetAlarm(a)
+}
+
+// release sends RELEASE to the voters that understand it, and asks them to pass it on to those
+// that are out of reach. Otherwise these would keep their votes for a lock that is free.
+func release(at *site.Lock, m msg.Release, o algo.Output) {
+	for _, v := range at.Voters {
+		if !at.Peers[v].Up && msg.MoveOf(m.Ticket) == 0 { // Only its carrier can release a hold that has moved.
+			m.Unreached = append(m.Unreached, msg.Life{Peer: at.Names[v], Incarnation: at.Peers[v].Incarnation})
+		}
+	}
+	o.Message = m
+	for _, v := range at.Voters {
+		if len(m.Inside) == 0 || !at.Peers[v].Legacy {
+			at.Post(v, o)
+		}
+	}
 }

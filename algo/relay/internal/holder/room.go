@@ -1,4 +1,4 @@
-package relay
+package holder
 
 import (
 	"slices"
@@ -11,14 +11,15 @@ import (
 // room is the owner's list of the sharers that may be inside (rules 28, 29 and 32). It
 // travels with the token.
 type room struct {
-	*scope
+	site *site.Lock
 	site.Sharers
 	roll algo.Time // when the roll call began that is under way (rule 53); 0: none is
 }
 
-// isOut reports that a sharer has no time left, and that a majority of voters has said so
-// since then: it may have renewed there. The word of a voter counts as long as its vote lasts,
-// since it may let the sharer stay again after that (rule 32).
+// isOut reports whether a sharer has no time left, and a majority of the voters has said so since
+// then. Its time alone proves nothing, because it may have renewed with the voters. The word of a
+// voter counts as long as its vote lasts, since it may let the sharer stay again after that (rule
+// 32).
 func (r *room) isOut(s site.Sharer) bool {
 	return s.Until <= r.site.Now && r.site.Voters.Majority(func(v int) bool { return s.Denied != nil && s.Denied[v] > r.site.Now })
 }

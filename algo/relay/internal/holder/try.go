@@ -1,4 +1,4 @@
-package relay
+package holder
 
 import (
 	"slices"
@@ -17,8 +17,8 @@ const (
 
 // tries is this peer's part in answering tries, and in getting an answer to its own (rule 53).
 type tries struct {
-	*scope
-	lock *lock
+	site   *site.Lock
+	holder *Holder
 
 	stamp   algo.Stamp   // what this peer's latest TRY has named
 	due     algo.Instant // when to send TRY again
@@ -40,7 +40,7 @@ type try struct {
 
 // begin asks for an answer about the open request.
 func (t *tries) begin() {
-	if t.lock.candidate.waits() {
+	if t.holder.candidate.waits() {
 		t.repeats = tryRepeats
 		t.ask(false)
 	}
@@ -48,7 +48,7 @@ func (t *tries) begin() {
 
 // ask sends TRY to the peers that are told of the request, this one included.
 func (t *tries) ask(again bool) {
-	c := &t.lock.candidate
+	c := &t.holder.candidate
 	t.stamp, t.due = c.own, t.site.Now.Add(tryRepeat)
 	var m algo.Message = msg.Try{Stamp: t.stamp, Share: c.wants, Again: again, Now: t.site.Now}
 	for i := range t.site.Names {
@@ -69,7 +69,7 @@ func (t *tries) tell(to int, m algo.Message, why algo.Reason) {
 func (t *tries) expire() {
 	t.list = slices.DeleteFunc(t.list, func(x try) bool { return x.Got.Add(2*tryRepeat) <= t.site.Now || t.site.Queue.IsServed(x.stamp) })
 	switch {
-	case !t.lock.candidate.waits() || t.repeats == 0:
+	case !t.holder.candidate.waits() || t.repeats == 0:
 		t.stamp, t.due, t.repeats = algo.Stamp{}, 0, 0
 	case t.due <= t.site.Now:
 		t.repeats--
@@ -77,7 +77,7 @@ func (t *tries) expire() {
 	}
 }
 
-// dropOld forgets the TRYs of a peer's earlier incarnations, since they carry its clock (rule 17).
+// dropOld forgets the TRYs of a peer's earlier incarnations, since they have readings of its clock.
 func (t *tries) dropOld(i int) {
 	t.list = slices.DeleteFunc(t.list, func(x try) bool { return x.via == t.site.Names[i] })
 }
@@ -103,7 +103,7 @@ func (t *tries) receiveTry(from int, m msg.Try) {
 
 // mayPassOn reports whether this voter has a TRY at first hand, and its vote is another's.
 func (t *tries) mayPassOn(x *try) bool {
-	term := t.lock.voter.View().Vote().Term
+	term := t.holder.voter.View().Vote().Term
 	return x.via == x.stamp.Peer && !term.IsZero() && term != x.stamp
 }
 
@@ -115,7 +115,7 @@ func (t *tries) passOn(to int, x *try) {
 func (t *tries) receiveTaken(m msg.Taken) {
 	if m.Stamp.Peer != t.site.Self {
 		t.tell(t.site.Index(m.Stamp.Peer), m, whyPassesTaken)
-	} else if m.Stamp == t.lock.candidate.own {
+	} else if m.Stamp == t.holder.candidate.own {
 		t.repeats = 0
 		t.site.Emit(algo.Output{Kind: algo.Taken, To: m.Holder})
 	}
@@ -123,15 +123,15 @@ func (t *tries) receiveTaken(m msg.Taken) {
 
 // receiveStays notes that a sharer has answered the latest roll call.
 func (t *tries) receiveStays(m msg.Stays) {
-	if m.Roll != 0 && m.Roll == t.lock.owner.room.roll && !slices.Contains(t.inside, m.Number) {
+	if m.Roll != 0 && m.Roll == t.holder.owner.room.roll && !slices.Contains(t.inside, m.Number) {
 		t.inside = append(slices.Clip(t.inside), m.Number)
 	}
 }
 
 // act does the next thing for a try, and reports whether there was one.
 func (t *tries) act() bool {
-	o := &t.lock.owner
-	if c := &t.lock.candidate; t.repeats > 0 && c.waits() && t.stamp != c.own { // rules 10 and 56
+	o := &t.holder.owner
+	if c := &t.holder.candidate; t.repeats > 0 && c.waits() && t.stamp != c.own { // The request has got a new stamp.
 		t.ask(false)
 		return true
 	}
@@ -146,13 +146,13 @@ func (t *tries) act() bool {
 	for k := range t.list {
 		x := &t.list[k]
 		via := t.site.Index(x.via)
-		switch owner := t.lock.voter.View().Vote().Owner; {
+		switch owner := t.holder.voter.View().Vote().Owner; {
 		case t.keepsOut(x.share):
 			return t.answer(k, t.site.Self)
 		case x.called && holder != "":
 			return t.answer(k, holder)
-		case x.via != x.stamp.Peer && t.site.Voters.Contains(via) && o.owns && !t.lock.candidate.waits():
-			// Only that voter may hear the request, so the token takes the way of rule 13.
+		case x.via != x.stamp.Peer && t.site.Voters.Contains(via) && o.owns && !t.holder.candidate.waits():
+			// Only that voter may hear the request, so the token goes to that voter (rule 13).
 			o.support[via].eldest, o.support[via].Receipt = x.stamp, x.Receipt
 			t.list = slices.Delete(t.list, k, k+1)
 			return true
@@ -171,8 +171,8 @@ func (t *tries) answer(k int, holder algo.PeerName) bool {
 	return true
 }
 
-// keepsOut reports whether this peer's own holds leave no room for a share. One that gives
-// another number of parts gets a better answer by rule 36.
+// keepsOut reports whether this peer's own holds leave no room for a share. They do not count
+// against one that gives another number of parts, which gets a better answer: algo.Differs.
 func (t *tries) keepsOut(wants algo.Share) bool {
 	var taken uint64
 	fills := func(s algo.Share) bool {
@@ -180,16 +180,16 @@ func (t *tries) keepsOut(wants algo.Share) bool {
 		return s.Whole() || s.Agrees(wants) && taken+uint64(wants.Take) > uint64(wants.Of)
 	}
 	// A carrier that is cut off does not hear that its hold has moved on and ended.
-	linked := t.lock.candidate.canWin()
-	return t.lock.owner.inside ||
-		slices.ContainsFunc(t.lock.stays.list, func(s stay) bool { return fills(s.share) }) ||
-		linked && slices.ContainsFunc(t.lock.carrier.list, func(h *carried) bool { return h.phase >= issuing && fills(h.ticket.Share) })
+	linked := t.holder.candidate.canWin()
+	return t.holder.owner.inside ||
+		slices.ContainsFunc(t.holder.stays.list, func(s stay) bool { return fills(s.share) }) ||
+		linked && slices.ContainsFunc(t.holder.carrier.list, func(h *carried) bool { return h.phase >= issuing && fills(h.ticket.Share) })
 }
 
 // callRoll asks the sharers whether they are still inside, since they leave without a word. It
 // reports whether it has, which is not before the last roll call has served its tries.
 func (t *tries) callRoll() bool {
-	room := &t.lock.owner.room
+	room := &t.holder.owner.room
 	if room.roll != 0 && slices.ContainsFunc(t.list, func(x try) bool { return x.called }) {
 		return false
 	}
@@ -206,11 +206,11 @@ func (t *tries) callRoll() bool {
 func (t *tries) fills() algo.PeerName {
 	var sure room
 	for _, number := range t.inside {
-		if s := t.lock.owner.room.Find(number); s != nil {
+		if s := t.holder.owner.room.Find(number); s != nil {
 			sure.Sharers = append(sure.Sharers, *s)
 		}
 	}
-	if t.lock.owner.room.roll == 0 || sure.fits(t.lock.candidate.wants) {
+	if t.holder.owner.room.roll == 0 || sure.fits(t.holder.candidate.wants) {
 		return ""
 	}
 	return sure.Sharers[0].Peer
@@ -225,20 +225,5 @@ func (t *tries) setAlarm(a *site.Alarm) {
 	a.Set(t.due)
 	for k := range t.list {
 		a.Set(t.list[k].Got.Add(2 * tryRepeat))
-	}
-}
-
-func (t *tries) append(e *site.Encoder) {
-	e.Stamp(t.stamp)
-	e.Numbers(int64(t.due), int64(t.repeats), int64(t.lock.owner.room.roll), int64(len(t.list)), int64(len(t.inside)))
-	for _, x := range t.list {
-		e.Stamp(x.stamp)
-		e.Text(string(x.via))
-		e.Text(string(x.told))
-		e.Numbers(int64(x.share.Take), int64(x.share.Of), int64(x.Asked), int64(x.Got))
-		e.Flags(x.called)
-	}
-	for _, number := range t.inside {
-		e.Numbers(int64(number))
 	}
 }

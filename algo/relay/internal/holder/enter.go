@@ -1,4 +1,4 @@
-package relay
+package holder
 
 import (
 	"slices"
@@ -7,7 +7,8 @@ import (
 	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
-// mayEnter says that there is enough time left, and a number (rule 11).
+// mayEnter reports whether a hold would have a confirmed number, and enough time to be renewed
+// (rule 11).
 func (o *owner) mayEnter() bool {
 	return o.deadline.Sub(o.site.Now) >= o.site.TTL/4 && o.number+1 <= o.ceiling
 }
@@ -39,7 +40,7 @@ func (o *owner) takeTurn() bool {
 	}
 	o.enter(c.wants, whyTurn)
 	c.entered()
-	for _, j := range c.joined { // rule 40
+	for _, j := range c.joined { // They enter with the request, as long as nobody else waits longer for it.
 		if o.inside || !o.mayEnter() || !o.findRoom(j.share) || o.wouldDelay(j) {
 			break
 		}
@@ -74,11 +75,11 @@ func (o *owner) enter(share algo.Share, why algo.Reason) {
 	o.latest = o.number
 	o.voter.Entered(o.term, o.number, o.inside)
 	o.reminded = false
-	o.planSeat()
+	o.planBundle()
 	lowest := o.number
 	if !o.inside {
 		o.beginStay(o.number, share)
-		lowest = o.room.Sharers[0].Number // rule 35
+		lowest = o.room.Sharers[0].Number // A resource must still accept the sharers that are inside.
 	}
 	o.site.Emit(algo.Output{Kind: algo.Enter, Token: o.number, Lowest: lowest, Deadline: o.deadline, Why: why})
 }
@@ -123,9 +124,9 @@ func (o *owner) makeRoom() bool {
 	return sent || (late || o.deadline.Sub(o.site.Now) < o.site.TTL/2) && o.renew()
 }
 
-// receiveStays ends the open request if it takes the lock for one of another number of
-// parts than those that are inside (rule 36). A late answer of a sharer that is gone ends
-// nothing.
+// receiveStays ends the open request if it divides the lock into another number of parts than the
+// sharers that are inside, so that it could never join them (rule 36). A late answer of a sharer
+// that is gone ends nothing.
 func (o *owner) receiveStays(m msg.Stays) {
 	if c := o.candidate; c.waits() && !c.wants.Agrees(m.Share) && o.room.Find(m.Number) != nil {
 		c.cancel()
@@ -167,5 +168,53 @@ func (o *owner) informStays() {
 	if o.memo.state == confirmed {
 		o.stays.inform(o.memo.value)
 		o.patience = 0
+	}
+}
+
+func isEmpty(m algo.Memo) bool { return m.Number > 0 && m.Text == "" }
+
+// mayDrop reports whether this owner's memo is an empty one that all voters could erase.
+func (o *owner) mayDrop() bool {
+	return isEmpty(o.memo.value) && o.site.Voters.All(func(v int) bool { return o.site.Reaches(v) && !o.site.Peers[v].NoDrops })
+}
+
+// read asks for the memo. An empty one goes to all voters again, since one of them may have been
+// absent when it was written (rule 50).
+func (o *owner) read() {
+	if o.memo.state == confirmed && o.memo.draft == nil && o.mayDrop() {
+		o.memo.set(memoState{o.memo.value, unconfirmed})
+	}
+	o.memo.read(o.support)
+}
+
+// remind sends an empty memo to all voters once more before the term ends, and keeps the token for
+// their answers (rule 50). One of them may have missed it, or an earlier holder has left without
+// DROP. It reports whether it has done so.
+func (o *owner) remind() bool {
+	if o.reminded || o.site.Stopped || !o.mayDrop() {
+		return false
+	}
+	o.reminded, o.rest = true, o.site.Now.Add(o.site.Retry())
+	o.memo.set(memoState{o.memo.value, unconfirmed})
+	o.askVoters()
+	return true
+}
+
+// hearKept counts a voter that has the empty memo, and sends DROP once all have it (rule 50). A word
+// counts only for the support that came with it: after that, the voter may have lost its disk.
+func (o *owner) hearKept(from int, m *msg.Recall) {
+	number := o.memo.value.Number
+	if s := &o.support[from]; m != nil && m.Kind == msg.Kept && m.Number == number && isEmpty(o.memo.value) {
+		s.kept, s.vouched = number, s.deadline
+	} else if m != nil {
+		s.kept = 0
+	}
+	has := func(v int) bool { return o.support[v].kept == number && o.support[v].vouched > o.site.Now }
+	if o.memo.state != confirmed || !o.mayDrop() || !o.site.Voters.All(has) {
+		return
+	}
+	o.memo.set(memoState{})
+	for _, v := range o.site.Voters {
+		o.site.Upkeep(v, msg.Drop{Number: number}, whyDrop)
 	}
 }

@@ -1,4 +1,4 @@
-package relay
+package holder
 
 import (
 	"github.com/conchlock/conch/algo"
@@ -55,9 +55,9 @@ func (o *owner) renewAgain(i int) {
 	}
 }
 
-// renewal returns what an owner asks the voters. Where it may ask about sharers, no earlier
-// owner of the term has given the same number: so a voter knows which question is the later
-// one (rule 32).
+// renewal returns what an owner asks the voters. If it may ask about sharers, it gives a number
+// that no earlier owner of the term has given. So a voter knows which question is the later one
+// (rule 32).
 func (o *owner) renewal() msg.Renew {
 	m := msg.Renew{Term: o.term, Number: o.number, Now: o.site.Now, Memo: o.memo.question(o.needsMemo()), Gone: o.room.overdue()}
 	if !o.room.empty() {
@@ -73,7 +73,7 @@ func (o *owner) receiveRenewed(from int, m msg.Renewed) {
 	if !o.owns || m.Term != o.term || !o.site.Voters.Contains(from) {
 		return
 	}
-	if m.Ceiling == 0 { // time has passed that this peer's clock did not count
+	if m.Ceiling == 0 { // The term is over, so this peer's clock must have stood still.
 		o.lose()
 		return
 	}
@@ -136,3 +136,15 @@ func (o *owner) closest() int {
 	}
 	return closest
 }
+
+// mayShutOut reports whether a winner renews at once for the sake of the sharers. Until then a voter
+// that does not know them lets none stay (rule 31), and they may need it while another one is down.
+func (o *owner) mayShutOut() bool {
+	renewed := func(v int) bool { return o.support[v].Got != 0 }
+	return !o.room.empty() && o.term == o.candidate.won && !o.site.Voters.All(o.site.Reaches) && !o.site.Voters.Majority(renewed)
+}
+
+// unseals reports whether an owner renews early for the sake of the sharers. A new voter shuts out
+// those that it does not know while its vote is not renewed, or the owner takes them for gone, and
+// they may need it for a majority (rule V6).
+func (o *owner) unseals() bool { return o.site.Changing() && !o.room.empty() }

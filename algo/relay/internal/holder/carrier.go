@@ -1,4 +1,4 @@
-package relay
+package holder
 
 import (
 	"slices"
@@ -11,10 +11,12 @@ import (
 // carrier is this peer's part in holds that have tickets (rules 41 to 47). It renews them
 // without relay's token, so any peer can take over.
 type carrier struct {
-	*scope
-	owner *owner
-	stays *stays
-	list  []*carried
+	site     *site.Lock
+	common   *Common
+	owner    *owner
+	stays    *stays
+	bundling *bundling
+	list     []*carried
 }
 
 // find returns the hold with that number, or nil. A ticket that is still being resumed is no
@@ -48,9 +50,9 @@ func (c *carrier) add(t algo.Ticket, p phase, deadline algo.Instant) *carried {
 		carrier: c, ticket: t, phase: p, since: c.site.Now, deadline: deadline, hasTerm: t.Share.Whole(),
 		checked: make([]algo.Verdict, c.site.Voters.Span()), sure: make([]bool, c.site.Voters.Span()),
 		support: make([]support, c.site.Voters.Span()), granted: make([]algo.Instant, c.site.Voters.Span()),
-		memo: register{scope: c.scope, holder: t.Number},
+		memo: register{site: c.site, hold: t.Number},
 	}
-	h.memo.set(version{state: unknown})
+	h.memo.set(memoState{state: unknown})
 	c.list = append(c.list, h)
 	return h
 }
@@ -69,14 +71,14 @@ func (c *carrier) issue(number algo.Token, key uint64) {
 	case s != nil && (s.memo != nil || !s.reads && !o.awaitsMemo()):
 		t.Term, t.Share = s.term, s.share
 		if h := c.add(t, issuing, s.deadline); s.memo != nil {
-			h.memo.set(version{*s.memo, confirmed})
+			h.memo.set(memoState{*s.memo, confirmed})
 		}
 		c.stays.remove(number)
 	case o.inside && o.latest == number:
 		t.Term = o.term
 		h := c.add(t, issuing, o.deadline)
 		h.number, h.ceiling, h.memo = o.number, o.ceiling, o.memo
-		h.memo.holder = number
+		h.memo.hold = number
 		o.drop()
 	default: // The voters' answers about the memo are still to come.
 		c.reject(t, algo.Unanswered)
@@ -146,7 +148,7 @@ func (c *carrier) receive(from int, m algo.Message) {
 			h.receiveStayed(from, m)
 		case msg.Wait:
 			if m.Number == h.ticket.Number && h.phase > checking && !h.ticket.Share.Whole() {
-				c.answerWait(from, m, h.ticket.Share)
+				answerWait(c.site, from, m, h.ticket.Share)
 			}
 		}
 	})
@@ -161,6 +163,3 @@ func (c *carrier) setAlarm(a *site.Alarm) {
 		}
 	}
 }
-
-// Outlived implements algo.Carrier.
-func (p *Process) Outlived() bool { return p.site.Now < p.outlived }

@@ -1,4 +1,4 @@
-package relay
+package holder
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 
 // candidate is this peer's part in asking (rules 8 to 10).
 type candidate struct {
-	*scope
+	site    *site.Lock
 	own     algo.Stamp   // its open request; zero: none
 	wants   algo.Share   // how much own takes
 	joined  []joined     // the callers that wait with own
@@ -76,17 +76,17 @@ func (c *candidate) join(share algo.Share) {
 }
 
 // tellAll sends the open request to all that are told of it, itself included. A candidate that
-// cannot win keeps still, and is forgotten (rule 18).
+// cannot win sends nothing, since it would only take votes from those that can (rule 18).
 func (c *candidate) tellAll(upkeep bool) {
 	c.refresh = c.site.Now.Add(c.site.TTL / 4)
 	if !c.canWin() {
 		return
 	}
 	c.told = true
-	var m algo.Message = c.request() // one piece of memory for all
+	var m algo.Message = c.request() // All receivers share one allocation.
 	passed := c.passed != 0 && c.site.Now.Sub(c.passed) < passTime
 	for i := range c.site.Names {
-		if (c.site.Reaches(i) || !upkeep) && c.tells(i) { // what else is sent to a peer that is down would only pile up
+		if (c.site.Reaches(i) || !upkeep) && c.tells(i) { // Refreshes would pile up for a peer that is down.
 			c.site.Post(i, algo.Output{Message: m, Upkeep: upkeep, Late: passed && i != c.heir, Why: whyAsks})
 		}
 	}
@@ -134,11 +134,12 @@ func (c *candidate) receiveVote(from int, m msg.Vote) {
 	if c.ballots == nil {
 		c.ballots = make([]ballot, c.site.Voters.Span())
 	}
-	c.ballots[from] = ballot{offer: m.Offer, ceiling: m.Ceiling, deadline: c.site.DeadlineOf(m.Lease), memo: c.heard(from, m.Memo)}
+	c.ballots[from] = ballot{offer: m.Offer, ceiling: m.Ceiling, deadline: c.site.DeadlineOf(m.Lease), memo: heard(c.site, from, m.Memo)}
 	c.sharers.Merge(c.site.Site, m.Inside...)
 }
 
-// receiveInquire gives a vote back (rule 9): first it stops counting.
+// receiveInquire gives a vote back. It stops counting the vote first, since the voter is free as
+// soon as the YIELD arrives (rule 9).
 func (c *candidate) receiveInquire(from int, m msg.Inquire) {
 	if !c.accept(from, m.Term) {
 		return
@@ -161,8 +162,8 @@ func (c *candidate) accept(from int, t msg.Term) bool {
 	return t == c.own
 }
 
-// mayAnswer says that a request is this incarnation's, and above the last that
-// won: any other may be a term that lives on in other hands (rule 9).
+// mayAnswer reports whether a request is this incarnation's, and later than the last one that won.
+// Any other may be a term that lives on at another peer, which a CANCEL would end (rule 9).
 func (c *candidate) mayAnswer(t msg.Term) bool {
 	return t.Peer == c.site.Self && t.Incarnation == c.site.Incarnation && t.Compare(c.won) > 0
 }
@@ -180,8 +181,8 @@ func (c *candidate) live(voter int) ballot {
 	return c.ballots[voter]
 }
 
-// entered ends the open request because this peer has entered (rule 10): if another
-// term's token served it, the voters whose votes it has get them back.
+// entered ends the open request because this peer has entered. If the token of another term has
+// served it, the voters whose votes it has get them back (rule 10).
 func (c *candidate) entered() {
 	if !c.waits() {
 		return
@@ -222,7 +223,7 @@ func (c *candidate) askAgain() {
 	}
 }
 
-// close marks the open request as ended (rule 17).
+// close ends the open request, and marks it as served.
 func (c *candidate) close() {
 	c.site.Queue.Serve(c.own)
 	c.own, c.ballots, c.first, c.fresh = algo.Stamp{}, nil, false, false
@@ -238,5 +239,18 @@ func (c *candidate) tidy() {
 func (c *candidate) setAlarm(a *site.Alarm) {
 	if c.waits() {
 		a.Set(c.refresh)
+	}
+}
+
+// receiveBehind gives a new request a stamp above those that the voter knows, since its message has
+// moved the Lamport clock. That happens once for a request, which otherwise keeps its place.
+func (c *candidate) receiveBehind(from int, m msg.Behind) {
+	switch {
+	case m.Stamp != c.own || !c.waits() || !c.site.Voters.Contains(from):
+	case c.fresh && c.ballots == nil && !c.first:
+		c.cancel()
+		c.ask(true)
+	default:
+		c.site.Upkeep(from, c.request(), whyQueues)
 	}
 }

@@ -1,4 +1,4 @@
-package relay
+package holder
 
 import (
 	"slices"
@@ -10,10 +10,12 @@ import (
 
 // stays are this peer's holds that share the lock. They do not need the token (rule 30).
 type stays struct {
-	*scope
-	carrier *carrier
-	list    []stay
-	doubt   algo.Token // this peer vouches for no sharer up to this number
+	site     *site.Lock
+	owner    *owner
+	carrier  *carrier
+	bundling *bundling
+	list     []stay
+	doubt    algo.Token // this peer vouches for no sharer up to this number
 }
 
 // stay is one of these holds.
@@ -27,7 +29,7 @@ type stay struct {
 	callers  []int          // the peers that want to know when it leaves; never changed, but replaced
 	memo     *algo.Memo     // nil until the memo is confirmed
 	reads    bool           // a Read waits
-	seat     *msg.Member    // in a bundle, or nil
+	member   *msg.Member    // in a bundle, or nil
 }
 
 // find returns the stay with that number, or nil.
@@ -88,8 +90,8 @@ func (h *stays) remove(number algo.Token) {
 	h.list = slices.DeleteFunc(h.list, func(s stay) bool { return s.number == number })
 }
 
-// hasLeft reports that a hold of this peer has ended for sure. A peer vouches only for its
-// own incarnation: an earlier one, or its program, may still be running (rule 33).
+// hasLeft reports whether a hold of this peer has certainly ended. A peer vouches only for its own
+// incarnation: an earlier one, or its program, may still be running (rule 33).
 func (h *stays) hasLeft(number algo.Token, incarnation algo.Incarnation) bool {
 	return incarnation == h.site.Incarnation && number > h.doubt && h.find(number) == nil && !h.carrier.carries(number)
 }
@@ -115,7 +117,7 @@ func (h *stays) renew() bool {
 				h.site.Upkeep(v, m, whyStay)
 			}
 		}
-		h.takeSeat(number)
+		h.joinBundle(number)
 		return true
 	}
 	return false
@@ -132,7 +134,7 @@ func (h *stays) receiveStayed(from int, m msg.Stayed) {
 	if s == nil || !h.site.Voters.Contains(from) {
 		return
 	}
-	if m.Lease.Length == 0 { // time has passed that this peer's clock did not count
+	if m.Lease.Length == 0 { // The hold is over, so this peer's clock must have stood still.
 		h.site.Emit(algo.Output{Kind: algo.Lost, Token: m.Number, Why: whyLost})
 		h.letGo(m.Number)
 		return
@@ -150,7 +152,7 @@ func (h *stays) receiveWait(from int, m msg.Wait) {
 		if !slices.Contains(s.callers, from) {
 			s.callers = append(slices.Clip(s.callers), from)
 		}
-		h.answerWait(from, m, s.share)
+		answerWait(h.site, from, m, s.share)
 	case h.hasLeft(m.Number, m.Incarnation):
 		h.site.Send(from, msg.Left{Number: m.Number}, whyLeft)
 	}
@@ -158,12 +160,12 @@ func (h *stays) receiveWait(from int, m msg.Wait) {
 
 // answerWait says at once that a sharer is inside, if the asker takes the lock for one of another
 // number of parts (rule 36), or calls the roll (rule 53).
-func (s *scope) answerWait(from int, m msg.Wait, share algo.Share) {
+func answerWait(at *site.Lock, from int, m msg.Wait, share algo.Share) {
 	switch answer := (msg.Stays{Number: m.Number, Share: share, Roll: m.Roll}); {
 	case !share.Agrees(m.Share):
-		s.site.Send(from, answer, whyStays)
+		at.Send(from, answer, whyStays)
 	case m.Roll != 0:
-		s.site.Send(from, answer, whyPresent)
+		at.Send(from, answer, whyPresent)
 	}
 }
 
