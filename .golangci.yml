@@ -59,6 +59,21 @@ linters:
             - github.com/conchlock/conch/algo$
             - github.com/conchlock/conch/algo/relay/internal/
             - github.com/conchlock/conch/internal/lockname
+        # In relay, a package imports only those below it: holder, voter, site, msg. So a vote can be
+        # reviewed without the code that asks for it.
+        relay-voter-knows-no-holder:
+          list-mode: lax
+          files: ["${base-path}/algo/relay/internal/voter/**"]
+          deny: [pkg: github.com/conchlock/conch/algo/relay/internal/holder]
+        relay-site-knows-no-role:
+          list-mode: lax
+          files: ["${base-path}/algo/relay/internal/site/**"]
+          deny: [pkg: github.com/conchlock/conch/algo/relay/internal/]
+          allow: [github.com/conchlock/conch/algo/relay/internal/msg]
+        relay-messages-stand-alone:
+          list-mode: lax
+          files: ["${base-path}/algo/relay/internal/msg/**"]
+          deny: [pkg: github.com/conchlock/conch/algo/relay/internal/]
         # Only the roster knows all algorithms, and it is as pure as they are.
         roster-only-lists:
           list-mode: strict
