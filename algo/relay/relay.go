@@ -33,7 +33,7 @@ import (
 	"github.com/conchlock/conch/algo/relay/internal/voter"
 )
 
-// Process is one peer's part in all its locks. It implements algo.Process.
+// Process is one peer's part in all its locks. It implements algo.Process and algo.Leaser.
 //
 // Invariants:
 //
@@ -60,6 +60,8 @@ type Process struct {
 	shared bool   // A list of sharers may name this incarnation.
 	bundler
 }
+
+var _ algo.Leaser = (*Process)(nil)
 
 // New returns the process of one incarnation.
 func New(s algo.Setup) algo.Process {

@@ -117,7 +117,7 @@ func (n *Node) admitMembers() {
 
 // beginStoreWatch starts watchStore, once, if this peer is a voter.
 func (n *Node) beginStoreWatch() {
-	if _, ok := n.process.(stocker); ok && !n.agreement.stocks && slices.Contains(n.cfg.Setup.Voters, n.self) {
+	if n.leaser != nil && !n.agreement.stocks && slices.Contains(n.cfg.Setup.Voters, n.self) {
 		n.agreement.stocks = true
 		n.memos.work.Go(n.watchStore)
 	}

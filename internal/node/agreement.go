@@ -93,7 +93,7 @@ func (n *Node) agree(in membership.Input) {
 		in := inputs[0]
 		in.Now, in.Settled = n.now, n.cfg.Agreement.Managed && n.now >= n.settles()
 		if _, asked := in.Message.(membership.Prepare); asked {
-			in.Highest = n.process.(algo.Lender).Highest()
+			in.Highest = n.leaser.Highest()
 		}
 		for _, m := range n.enact(n.agreement.machine.Step(in)) {
 			inputs = append(inputs, membership.Input{Kind: membership.Receive, From: n.self, Message: m})
@@ -133,8 +133,8 @@ func (n *Node) agreeNow(in membership.Input) {
 
 // settles returns when the process is ready for the next version.
 func (n *Node) settles() algo.Instant {
-	if adopter, ok := n.process.(algo.Adopter); ok {
-		return adopter.Settles()
+	if n.leaser != nil {
+		return n.leaser.Settles()
 	}
 	return algo.Never
 }

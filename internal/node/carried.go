@@ -48,7 +48,7 @@ func (n *Node) Movable() error {
 }
 
 func (n *Node) movable() error {
-	if _, ok := n.process.(algo.Carrier); !ok {
+	if n.leaser == nil {
 		return fmt.Errorf("%w with the algorithm %s: start all peers with relay", fault.ErrNoTickets, n.cfg.Algorithm)
 	}
 	for _, v := range n.cfg.Setup.Voters {

@@ -24,14 +24,6 @@ func saysLeft(reason string, peer algo.PeerName) bool {
 // peer then.
 func (p PeerStatus) Unlinked() bool { return p.OnDemand && !p.Up }
 
-// usher is a process whose voters pass requests on.
-type usher interface {
-	// Involved lists the peers that may hold or want a lock, as far as this voter knows, in no order.
-	Involved(lock string) []algo.PeerName
-	// Asks returns the stamp of this peer's open request.
-	Asks(lock string) algo.Stamp
-}
-
 // votes reports whether a peer has a vote. n.mu is held.
 func (n *Node) votes(name algo.PeerName) bool { return slices.Contains(n.cfg.Setup.Voters, name) }
 
@@ -46,11 +38,10 @@ func (n *Node) expected(name algo.PeerName) bool {
 func (n *Node) Guests(lock string) (list []PeerStatus) {
 	n.mu.Lock()
 	defer n.unlock()
-	u, ushers := n.process.(usher)
-	if !ushers || !n.votes(n.self) {
+	if n.leaser == nil || !n.votes(n.self) {
 		return nil
 	}
-	names := u.Involved(lock)
+	names := n.leaser.Involved(lock)
 	if lock == "" {
 		names = slices.Collect(maps.Keys(n.peers))
 	}

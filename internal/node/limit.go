@@ -1,7 +1,6 @@
 package node
 
 import (
-	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
 )
 
@@ -16,7 +15,7 @@ const (
 
 // lockLimit returns how many locks this peer can have.
 func (n *Node) lockLimit() int {
-	if _, leases := n.process.(algo.Carrier); !leases {
+	if n.leaser == nil {
 		return maxLocksSingly
 	}
 	for _, p := range n.peers {

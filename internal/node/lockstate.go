@@ -56,23 +56,14 @@ const (
 // more. It is more than are looked at at a time.
 const maxWatchers = 2048
 
-// lender is a process that lends its vote for a time.
-type lender interface {
-	// Lent says to whom it has lent its vote for a lock, and until when; empty if
-	// to nobody.
-	Lent(lock string) (algo.PeerName, algo.Instant)
-	// Lends lists the locks for which it has, in no order.
-	Lends() []string
-}
-
 // Look says what is known of a lock.
 func (n *Node) Look(name string) LockState {
 	n.mu.Lock()
 	defer n.unlock()
 	n.endExpired()
 	s := n.lockState(name, maxWaiters)
-	if r, ok := n.process.(algo.Rememberer); ok {
-		s.Memo = r.Memo(name)
+	if n.leaser != nil {
+		s.Memo = n.leaser.Memo(name)
 	}
 	return s
 }
@@ -86,8 +77,8 @@ func (n *Node) LookAll() (list []LockState, more int) {
 	n.endExpired()
 	names := slices.Sorted(maps.Keys(n.locks))
 	more = max(0, len(names)-maxListed)
-	if l, ok := n.process.(lender); ok && more == 0 {
-		lent := slices.DeleteFunc(l.Lends(), func(name string) bool { return n.locks[name] != nil })
+	if n.leaser != nil && more == 0 {
+		lent := slices.DeleteFunc(n.leaser.Lends(), func(name string) bool { return n.locks[name] != nil })
 		slices.Sort(lent)
 		names = append(names, lent...)
 	}
@@ -105,8 +96,8 @@ func (n *Node) LookAll() (list []LockState, more int) {
 // lockState looks at one lock, and lists so many of its waiters. n.mu is held.
 func (n *Node) lockState(name string, most int) LockState {
 	s := LockState{Name: name}
-	if process, ok := n.process.(lender); ok {
-		to, until := process.Lent(name)
+	if n.leaser != nil {
+		to, until := n.leaser.Lent(name)
 		if left := until.Sub(n.now); to != "" && left > 0 {
 			s.LentTo, s.LentFor = to, time.Duration(left)
 		}
@@ -128,8 +119,8 @@ func (n *Node) lockState(name string, most int) LockState {
 	}
 	if l.open {
 		s.Stamp, s.WaitsFor = l.stamp, n.missing(l)
-		if u, ok := n.process.(usher); ok {
-			s.Stamp = u.Asks(name).Time // A request may get a later stamp.
+		if n.leaser != nil {
+			s.Stamp = n.leaser.Asks(name).Time // A request may get a later stamp.
 		}
 	}
 	return s

@@ -209,7 +209,7 @@ func (h *Hold) memoWaitsFor() fault.Wait {
 	n := h.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	waits := n.process.(algo.Rememberer).MemoWaitsFor(h.name)
+	waits := n.leaser.MemoWaitsFor(h.name)
 	return n.describe("waits until a majority of the voters confirms what the lock remembers: ", waits)
 }
 

@@ -87,9 +87,10 @@ type Node struct {
 
 	mu      sync.Mutex
 	process algo.Process
-	ended   bool  // no caller is served any more; done is closed
-	closing bool  // Close was called
-	failure error // why the node can take no more steps, if so
+	leaser  algo.Leaser // the process again; nil with an algorithm that has no leases
+	ended   bool        // no caller is served any more; done is closed
+	closing bool        // Close was called
+	failure error       // why the node can take no more steps, if so
 	clock   algo.Clock
 	ceiling algo.Time
 	floor   algo.Token
@@ -171,6 +172,7 @@ func Start(cfg Config) (*Node, error) {
 	setup := cfg.Setup
 	setup.Now = n.now
 	n.process = cfg.New(setup)
+	n.leaser, _ = n.process.(algo.Leaser)
 	for _, p := range setup.Others {
 		n.peers[p] = &peer{since: time.Now(), reason: noContact}
 	}
@@ -230,15 +232,14 @@ func (n *Node) stop() {
 	}
 	var promises []algo.Promise
 	now := algo.Never // a process without promises of its own does not know those of another algorithm
-	if keeper, ok := n.process.(algo.Keeper); ok {
+	if n.leaser != nil {
 		all := false
-		if promises, all = keeper.Promises(); !all {
+		if promises, all = n.leaser.Promises(); !all {
 			return // the next start is as after a crash
 		}
 		now = n.now
 	}
-	carrier, carries := n.process.(algo.Carrier)
-	if err := n.cfg.Memory.Keep(promises, now, carries && carrier.Outlived()); err != nil {
+	if err := n.cfg.Memory.Keep(promises, now, n.leaser != nil && n.leaser.Outlived()); err != nil {
 		n.cfg.Logger.Warn("the next start will be as after a crash", "error", err)
 	}
 }

@@ -14,11 +14,10 @@ import (
 
 // rememberer returns the process if its locks have memos.
 func (n *Node) rememberer() (algo.Rememberer, error) {
-	r, ok := n.process.(algo.Rememberer)
-	if !ok {
+	if n.leaser == nil {
 		return nil, fmt.Errorf("%w with the algorithm %s: start all peers with relay", fault.ErrNotesUnsupported, n.cfg.Algorithm)
 	}
-	return r, n.cfg.Doubt
+	return n.leaser, n.cfg.Doubt
 }
 
 // List returns memos that this peer has on disk as a voter.

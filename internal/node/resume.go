@@ -84,10 +84,10 @@ func (n *Node) show(m move, w *waiter) error {
 	n.mu.Lock()
 	defer n.unlock()
 	n.endExpired()
-	switch _, carries := n.process.(algo.Carrier); {
+	switch {
 	case n.ended:
 		return n.err()
-	case !carries:
+	case n.leaser == nil:
 		return n.movable()
 	case n.resuming[m] != nil:
 		return errUsed

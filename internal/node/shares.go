@@ -38,7 +38,7 @@ var errShares = errors.New("only a hold of the whole lock can set its note")
 func (n *Node) mayShare() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if _, ok := n.process.(algo.Rememberer); !ok {
+	if n.leaser == nil {
 		return fmt.Errorf("%w with the algorithm %s: start all peers with relay", fault.ErrNotShared, n.cfg.Algorithm)
 	}
 	if old, _ := n.forgetful(); old != "" {

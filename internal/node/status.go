@@ -24,15 +24,6 @@ type Status struct {
 	Store    view.Store // zero if this peer keeps no memos
 }
 
-// abstainer is a process that may have to grant nothing for a while.
-type abstainer interface {
-	// Abstains returns until when it grants nothing; an instant that is past if
-	// it does.
-	Abstains() algo.Instant
-	// Voteless reports whether another peer has said that it casts no vote.
-	Voteless(peer algo.PeerName) bool
-}
-
 // PeerStatus is what a node knows of another peer.
 type PeerStatus struct {
 	Name        algo.PeerName
@@ -86,7 +77,7 @@ func (n *Node) missing(l *lock) []algo.PeerName {
 		return nil
 	}
 	waits := n.process.WaitsFor(l.name)
-	if _, leases := n.process.(algo.Keeper); leases {
+	if n.leaser != nil {
 		return waits
 	}
 	for name, p := range n.peers {

@@ -10,11 +10,6 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// stocker is a process that keeps memos if it votes.
-type stocker interface {
-	Stock() algo.Stock
-}
-
 // disk is a Memory that knows how much room is left for it.
 type disk interface {
 	// Free returns that room in bytes. It reports false if it cannot tell.
@@ -53,11 +48,10 @@ func (n *Node) Store() view.Store {
 
 // storeStatus is Store with n.mu held.
 func (n *Node) storeStatus() (s view.Store, worst trouble) {
-	process, ok := n.process.(stocker)
-	if !ok {
+	if n.leaser == nil {
 		return s, noTrouble
 	}
-	stock := process.Stock()
+	stock := n.leaser.Stock()
 	s = view.Store{Used: int64(stock.Used), Limit: int64(stock.Limit), Blank: stock.Blank, Failing: stock.Failing, DiskLow: n.memos.diskLow}
 	switch missing := n.awaitedVoter(stock); {
 	case s.Failing:
@@ -84,7 +78,7 @@ func (n *Node) volatile() bool { return n.cfg.Volatile && n.Store().Limit > 0 }
 // awaitedVoter returns a voter that is down while this one, which is blank, asks the others
 // for their memos. It returns "" if there is none.
 func (n *Node) awaitedVoter(stock algo.Stock) algo.PeerName {
-	if a, ok := n.process.(abstainer); !stock.Blank || ok && n.now < a.Abstains() {
+	if !stock.Blank || n.abstains() {
 		return ""
 	}
 	for _, v := range n.cfg.Setup.Voters {

@@ -37,8 +37,7 @@ func (n *Node) turnsAway(l *lock, share algo.Share) error {
 
 // abstains reports whether this peer grants nothing for now.
 func (n *Node) abstains() bool {
-	a, ok := n.process.(abstainer)
-	return ok && a.Abstains() > n.now
+	return n.leaser != nil && n.leaser.Abstains() > n.now
 }
 
 // try asks the process whether the open request is kept waiting by a hold, if a caller wants

@@ -7,8 +7,8 @@ import "github.com/conchlock/conch/algo"
 func (n *Node) Used() (algo.Time, algo.Token) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if lender, ok := n.process.(algo.Lender); ok {
-		return n.clock.Now(), lender.Highest()
+	if n.leaser != nil {
+		return n.clock.Now(), n.leaser.Highest()
 	}
 	return n.clock.Now(), n.floor
 }

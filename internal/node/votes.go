@@ -17,8 +17,8 @@ func (n *Node) Abstains() time.Duration {
 
 // abstention returns for how much longer this peer grants nothing. n.mu is held.
 func (n *Node) abstention(now algo.Instant) time.Duration {
-	if a, ok := n.process.(abstainer); ok {
-		return time.Duration(max(0, a.Abstains().Sub(now)))
+	if n.leaser != nil {
+		return time.Duration(max(0, n.leaser.Abstains().Sub(now)))
 	}
 	return 0
 }
@@ -48,8 +48,7 @@ func (n *Node) awaitVotes() algo.Instant {
 
 // noteVote takes over what the process has heard about the vote of a peer. n.mu is held.
 func (n *Node) noteVote(name algo.PeerName) {
-	a, ok := n.process.(abstainer)
-	if p := n.peers[name]; ok && p.voteless != a.Voteless(name) {
+	if p := n.peers[name]; n.leaser != nil && p.voteless != n.leaser.Voteless(name) {
 		p.voteless = !p.voteless
 		n.move()
 	}
