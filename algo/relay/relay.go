@@ -35,19 +35,16 @@ import (
 
 // Process is one peer's part in all its locks. It implements algo.Process and algo.Leaser.
 //
-// Invariants:
+// [Process.Check] tests these invariants for each lock:
 //
-//	(1) no lock is kept that could be forgotten;
-//	(2) the floor on disk is at least every ceiling that a live vote confirms;
-//
-// and for each lock
-//
-//	(3) inside only with the token, and only with a confirmed number;
-//	(4) a request is open only outside, and is above the last that won, unless
-//	    it is the one that won and has yet to enter;
-//	(5) whoever is known to wait is a present incarnation's, and not served;
-//	(6) whoever is inside with the whole lock is alone;
-//	(7) a lock that is parked for its owner would ask just what that member does.
+//  1. The lock is in memory only if it cannot be forgotten.
+//  2. The floor on disk is at least the ceiling of its vote.
+//  3. A peer that is inside with the whole lock has the token, and a confirmed number.
+//  4. That peer has no open request. An open request is later than the last one that won, unless it
+//     is that one, and has yet to enter.
+//  5. Every request in the queue is of a present incarnation, and has not been served.
+//  6. A peer that is inside with the whole lock is alone.
+//  7. If the lock is parked for its owner, that would ask exactly what its member in the bundle asks.
 type Process struct {
 	site   site.Site
 	lender voter.Lender

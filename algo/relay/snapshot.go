@@ -12,7 +12,7 @@ import (
 // snapshot is one lock at all peers at one moment, with the messages in flight.
 //
 // The proof compares instants in real time. The peers have different clocks, so a snapshot
-// compares the times that are left. By section 2, an asker never has more left than its granter.
+// compares the times that are left. An asker never has more time left than its granter (see msg.Lease).
 type snapshot struct {
 	name     string
 	peers    []Seen

@@ -8,7 +8,7 @@ import (
 
 // The methods in this file answer questions. They change no state.
 
-// Abstains says until when this peer grants nothing.
+// Abstains returns until when this peer grants nothing.
 func (p *Process) Abstains() algo.Instant {
 	if !p.site.Votes {
 		return 0
@@ -22,8 +22,8 @@ func (p *Process) Voteless(peer algo.PeerName) bool {
 	return i >= 0 && p.site.Peers[i].Voteless
 }
 
-// Lent says to whom this voter has lent its vote for a lock, a candidate or whoever had
-// the token last, and until when; empty if to nobody.
+// Lent returns the peer to which this voter has lent its vote for a lock, and until when. That is a
+// candidate, or the peer that had the token last. The name is empty if there is none.
 func (p *Process) Lent(lock string) (algo.PeerName, algo.Instant) {
 	if l := p.locks[lock]; l != nil {
 		if vote := l.voter.View().Vote(); !vote.Term.IsZero() && vote.Owner >= 0 {
@@ -33,7 +33,7 @@ func (p *Process) Lent(lock string) (algo.PeerName, algo.Instant) {
 	return "", 0
 }
 
-// Lends lists the locks for which it has lent its vote, in no order.
+// Lends lists the locks for which this voter has lent its vote, in no order.
 func (p *Process) Lends() []string {
 	var list []string
 	for name, l := range p.locks {
@@ -125,7 +125,7 @@ func (p *Process) Covers(pages map[algo.PeerName]algo.Page) bool {
 	return p.site.Informed(knows) || p.site.Voters.All(answered)
 }
 
-// Confirms implements algo.Rememberer (rule 21).
+// Confirms implements algo.Rememberer. A memo is safe if a majority of the voters has it (rule 21).
 func (p *Process) Confirms(peers []algo.PeerName) bool {
 	return p.site.Voters.Majority(func(v int) bool { return slices.Contains(peers, p.site.Names[v]) })
 }

@@ -69,7 +69,8 @@ func (h *carried) needsMemo() bool {
 	return h.hasTerm && (h.memo.waits() || !h.ticket.Share.Whole() && h.memo.state != confirmed)
 }
 
-// ask sends the voters what the hold needs from them, and again every TTL/6 (rule 44).
+// ask sends the voters what the hold needs from them, and again every sixth of a TTL. That is more
+// often than an owner asks, so that its program has time to move if this peer fails (rule 44).
 func (h *carried) ask() {
 	h.due = h.site.Now.Add(h.site.Retry())
 	if h.revoked {

@@ -17,7 +17,7 @@ type hearsay struct {
 }
 
 // rumor is a request that a voter has passed on. The clock readings of the waiter and of the voter
-// were both taken before it arrived here, so a lease can count from either (section 2).
+// were both taken before it arrived here, so a lease can count from either.
 type rumor struct {
 	stamp  algo.Stamp
 	share  algo.Share
@@ -158,6 +158,7 @@ func (o *owner) passAlong(e rumor) bool {
 // report tells the voters that the token has come to this guest.
 func (o *owner) report() {
 	if !o.site.Votes {
-		o.site.TellVoters(algo.Output{Message: msg.Took{Term: o.term, Number: o.number, Served: o.site.Queue.Served}, Upkeep: true, Late: true, Why: whyTook})
+		m := msg.Took{Term: o.term, Number: o.number, Served: o.site.Queue.Served}
+		o.site.TellVoters(algo.Output{Message: m, Upkeep: true, Late: true, Why: whyTook})
 	}
 }

@@ -25,7 +25,7 @@ type owner struct {
 	memo   register
 	seen   algo.Token   // the highest number of a token that it has had
 	latest algo.Token   // the number of this peer's latest entry
-	keep   algo.Instant // The lock is not forgotten before then, so that seen is not.
+	keep   algo.Instant // The lock stays in memory until then, since seen is still needed.
 }
 
 // tenure is the state of a token while it is at this peer. It is zero otherwise.
@@ -174,8 +174,8 @@ func (o *owner) next() int {
 	return next
 }
 
-// turnTo hands the token to a voter that knows of a waiter that would starve, or
-// ends the term if there is none within reach (rule 13).
+// turnTo hands the token to a voter that knows of a waiter which this peer does not hear, and which
+// would otherwise starve. If no such voter is within reach, it ends the term (rule 13).
 func (o *owner) turnTo(voter int) bool {
 	switch {
 	case voter < 0:
@@ -215,8 +215,9 @@ func (o *owner) prepare(to int) bool {
 	return o.renew()
 }
 
-// lastNumber is what a TOKEN from here says: an owner that never entered skips
-// one, so that no two of a term are alike (rule 11).
+// lastNumber returns the number that a TOKEN from here has. An owner that has not entered skips
+// one. So no two TOKENs of a term are alike, and a receiver can tell a new one from one that it has
+// had (rule 11).
 func (o *owner) lastNumber() algo.Token {
 	if !o.entered {
 		return o.number + 1

@@ -46,7 +46,10 @@ func (g *ledger) grant(from int, m msg.Stay, v *vote) {
 // record counts a sharer as inside for another TTL. After a downgrade, its program may still rely on
 // a lease from before the TTL has fallen (rule V9).
 func (g *ledger) record(from int, m msg.Stay) {
-	g.Put(algo.Sharer{Number: m.Number, Peer: g.site.Names[from], Incarnation: g.site.Peers[from].Incarnation, Share: m.Share, Until: g.site.Now.Add(g.site.Longest())})
+	g.Put(algo.Sharer{
+		Number: m.Number, Peer: g.site.Names[from], Incarnation: g.site.Peers[from].Incarnation, Share: m.Share,
+		Until: g.site.Now.Add(g.site.Longest()),
+	})
 }
 
 // seals reports whether the vote closes the ledger to sharers of a term. The VOTE has named

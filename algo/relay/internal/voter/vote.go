@@ -88,7 +88,10 @@ func (v *Voter) voteFor(i int) {
 	v.base = max(v.base, v.lender.unknown)
 	v.base = max(v.base, v.site.Least) // A restored backup has used those numbers.
 	v.lender.ballot++
-	v.vote = vote{term: v.site.Queue.Of(i).Stamp, ballot: v.lender.ballot, ceiling: v.base + 1 + msg.Block, expiry: v.site.Now.Add(v.site.TTL), owner: i}
+	v.vote = vote{
+		term: v.site.Queue.Of(i).Stamp, ballot: v.lender.ballot,
+		ceiling: v.base + 1 + msg.Block, expiry: v.site.Now.Add(v.site.TTL), owner: i,
+	}
 	v.lender.promise(v.vote.ceiling)
 	v.site.Send(i, v.message(i), whyVote)
 }
