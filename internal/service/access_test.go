@@ -190,6 +190,11 @@ func TestSeenLocks(t *testing.T) {
 			t.Errorf("%s, for who may see all: %s", call, text)
 		}
 	}
+	for want, who := range map[bool]rules.Identity{true: report, false: other} {
+		if text := r.as(who, "Views/Get", "{}").Body.String(); strings.Contains(text, "hide some locks") != want {
+			t.Errorf("%s is told that the list is incomplete: want %t, got %s", who, want, text)
+		}
+	}
 }
 
 // Nobody uses the session of another program, even if its name has leaked, nor its holds.
