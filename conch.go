@@ -245,7 +245,7 @@ func Join(ctx context.Context, cfg Config) (*Peer, error) {
 		return nil, fmt.Errorf("conch: %w", err)
 	}
 	on := env.RealPeer()
-	if sealed := env.Open(&cfg); sealed != nil {
+	if sealed := env.Open(&cfg.sealedEnv); sealed != nil {
 		on = *sealed
 	}
 	p := &Peer{

@@ -16,7 +16,7 @@ type (
 
 // seal gives the service access to the parts of a peer that has started.
 func (p *Peer) seal() {
-	env.Seal(p, &env.Parts[Status]{
+	env.Seal(&p.sealedParts, &env.Parts[Status]{
 		Env: p.env, Node: p.node, Queue: (*own)(p), Board: p.holders().from, Records: p.records, Voters: p.voters,
 		Standing: func() Status { return p.status(p.node.Standing()) },
 	})
@@ -25,6 +25,8 @@ func (p *Peer) seal() {
 // binder binds the methods that a Peer and a client.Client have in common to the sources of a
 // client. It has no state, so package client takes it from a zero Mutex.
 type binder struct{}
+
+var _ = Mutex{}.sealedBinder // Linters do not see that package client uses it.
 
 func (binder) Locks(from locker.Source) locks    { return locks{from} }
 func (binder) Holders(from board.Source) holders { return holders{from} }

@@ -31,3 +31,5 @@ linters:
     rules:
       # Like a deferred Close, a deferred Unlock has no caller to report to.
       - {linters: [errcheck], source: 'defer .*Unlock\('}
+      # Deprecated functions keep their tests.
+      - {linters: [staticcheck], text: SA1019, path: deprecated_test\.go$}

@@ -153,7 +153,7 @@ func (c *Client) locks() locks { return env.Open(new(conch.Mutex)).Locks(c) }
 // wrong with Config.Addr.
 func New(cfg Config) (*Client, error) {
 	on := env.RealClient()
-	if sealed := env.Open(&cfg); sealed != nil {
+	if sealed := env.Open(&cfg.sealedEnv); sealed != nil {
 		on = *sealed
 	}
 	var err error

@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 These tests keep the deprecated functions working.
+
 package apitest
 
 import (

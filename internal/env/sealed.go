@@ -14,6 +14,9 @@ type Sealed[T any] struct{ value T }
 
 func (s *Sealed[T]) slot() *T { return &s.value }
 
+// Linters do not see that the functions below call slot through a generic interface.
+var _ = (*Sealed[any]).slot
+
 // Open returns the value that is sealed in v.
 func Open[T any](v interface{ slot() *T }) T { return *v.slot() }
 

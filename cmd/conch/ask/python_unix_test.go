@@ -3,7 +3,7 @@
 package ask
 
 import (
-	"io"
+	"fmt"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -66,7 +66,7 @@ except ConchError as e: print(e.code)
 	if r := startLock(t, addr, "x", "--try", "--", "true"); r.Wait() != exit.NotAcquired {
 		t.Errorf("somebody else gets in: %s", r.Err.String())
 	}
-	io.WriteString(p.In, "\n")
+	fmt.Fprintln(p.In)
 	p.Expect("busy: deadline_exceeded")
 	p.Expect("True")
 	p.Expect("shared True")
@@ -130,7 +130,7 @@ except ConchError as e: print(str(e).split(" at ")[0])
 `)
 		p.Expect("in")
 		peer.Process.Signal(sig)
-		io.WriteString(p.In, "\n")
+		fmt.Fprintln(p.In)
 		p.Expect("lock 'x' is lost")
 		p.Expect("no peer answers")
 		peer.Process.Signal(syscall.SIGCONT)
