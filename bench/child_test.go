@@ -43,6 +43,8 @@ func TestMain(m *testing.M) {
 		err = voterChild(os.Stdin, os.Stdout)
 	case "programs":
 		err = programsChild(os.Stdin, os.Stdout)
+	case "spinner":
+		err = spinnerChild(os.Stdin)
 	case "peer":
 		err = peerChild(os.Stdin, os.Stdout)
 	}
@@ -64,7 +66,7 @@ func startOn(b *testing.B, core int, role string, env ...string) *child.Process 
 	cmd := child.Self()
 	cmd.Stderr = os.Stderr
 	var p *child.Process
-	if err := onCore(core, func() { p = child.Start(b, cmd, append(env, childEnv+"="+role)...) }); err != nil {
+	if err := onCores(core, core, func() { p = child.Start(b, cmd, append(env, childEnv+"="+role)...) }); err != nil {
 		b.Fatal(err)
 	}
 	return p

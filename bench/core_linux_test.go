@@ -7,30 +7,30 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// onCore starts a process that runs on one core only, the first is 1; on any if that
-// is 0. The thread that starts it hands its own down.
-func onCore(core int, start func()) error {
-	if core == 0 {
+// onCores starts processes that run only on the cores from first to last, counted from 1; on any
+// if last is 0. The thread that starts them hands its own down.
+func onCores(first, last int, start func()) error {
+	if last == 0 {
 		start()
 		return nil
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	var before, one unix.CPUSet
+	var before, some unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &before); err != nil {
 		return err
 	}
-	if before.Count() < core {
+	if before.Count() < last {
 		return fmt.Errorf("there are only %d cores", before.Count())
 	}
-	for cpu, n := 0, 0; n < core; cpu++ {
+	for cpu, n := 0, 0; n < last; cpu++ {
 		if before.IsSet(cpu) {
-			one.Zero()
-			one.Set(cpu)
-			n++
+			if n++; n >= first {
+				some.Set(cpu)
+			}
 		}
 	}
-	if err := unix.SchedSetaffinity(0, &one); err != nil {
+	if err := unix.SchedSetaffinity(0, &some); err != nil {
 		return err
 	}
 	defer unix.SchedSetaffinity(0, &before)

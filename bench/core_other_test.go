@@ -4,9 +4,9 @@ package bench
 
 import "errors"
 
-// onCore starts a process that runs on one core only: not on this system.
-func onCore(core int, start func()) error {
-	if core != 0 {
+// onCores starts processes that run only on some cores: not on this system.
+func onCores(_, last int, start func()) error {
+	if last != 0 {
 		return errors.New("processes cannot be given cores of their own here")
 	}
 	start()

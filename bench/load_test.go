@@ -12,7 +12,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -31,24 +30,38 @@ import (
 
 // holdings counts what becomes of the holds of a process.
 type holdings struct {
-	holds                 []*conch.Hold
 	lost, entries, failed atomic.Int64
 	explain               sync.Once
+
+	mu    sync.Mutex
+	holds []*conch.Hold
+}
+
+// keep takes a lock and keeps it.
+func (h *holdings) keep(mutex *conch.Mutex) error {
+	hold, err := mutex.Lock(context.Background())
+	if err != nil {
+		h.failed.Add(1)
+		return err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.holds = append(h.holds, hold)
+	return nil
 }
 
 // take takes n locks, 64 at a time, and keeps them.
 func (h *holdings) take(n int, mutex func(i int) *conch.Mutex) error {
 	var callers sync.WaitGroup
-	holds, failures := make([]*conch.Hold, n), make([]error, 64)
+	failures := make([]error, 64)
 	for k := range failures {
 		callers.Go(func() {
 			for i := k; i < n && failures[k] == nil; i += len(failures) {
-				holds[i], failures[k] = mutex(i).Lock(context.Background())
+				failures[k] = h.keep(mutex(i))
 			}
 		})
 	}
 	callers.Wait()
-	h.holds = append(h.holds, holds...)
 	return cmp.Or(failures...)
 }
 
@@ -68,7 +81,9 @@ func (h *holdings) churn(mutex *conch.Mutex) {
 }
 
 func (h *holdings) count() Counts {
-	c := Counts{Lost: h.lost.Load(), Entries: h.entries.Load(), Failed: h.failed.Load()}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c := Counts{Held: int64(len(h.holds)), Lost: h.lost.Load(), Entries: h.entries.Load(), Failed: h.failed.Load()}
 	for _, hold := range h.holds {
 		if cause := context.Cause(hold.Context()); cause != nil {
 			c.Lost++
@@ -135,12 +150,13 @@ type programsTask struct {
 	Addr     string
 	TLS      conch.TLS
 	Programs int
-	Pause    time.Duration // It lies between the first requests of two programs.
-	Locks    int           // All of them together hold so many.
+	Pause    time.Duration // For "want", it lies between the first calls of two programs.
+	Locks    int           // For "hold", all of them together take so many.
 }
 
 // programsChild plays programs that have a session each. The command "hold" lets them take their
-// locks, and "churn" lets each take and give back another one as fast as it can.
+// locks. After "want", one after the other connects and waits for a lock, which a full peer refuses.
+// After "churn", each takes and gives back a lock as fast as it can.
 func programsChild(in io.Reader, out io.Writer) error {
 	var task programsTask
 	if err := json.Unmarshal([]byte(os.Getenv(taskEnv)), &task); err != nil {
@@ -153,7 +169,12 @@ func programsChild(in io.Reader, out io.Writer) error {
 	clients := make([]*client.Client, task.Programs)
 	for i := range clients {
 		var err error
-		if clients[i], err = client.Dial(context.Background(), client.Config{Addr: task.Addr, TLS: task.TLS}); err != nil {
+		if cfg := (client.Config{Addr: task.Addr, TLS: task.TLS}); task.Pause > 0 {
+			clients[i], err = client.New(cfg)
+		} else {
+			clients[i], err = client.Dial(context.Background(), cfg)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -161,15 +182,14 @@ func programsChild(in io.Reader, out io.Writer) error {
 	return answerCommands(in, out, func(command string) error {
 		name := func(i int) string { return fmt.Sprint(command, "-", os.Getpid(), "-", i) }
 		if command == "hold" {
-			began := time.Now()
-			return h.take(task.Locks, func(i int) *conch.Mutex {
-				program := i * len(clients) / task.Locks
-				<-time.After(time.Until(began.Add(time.Duration(program) * task.Pause)))
-				return clients[program].Mutex(name(i))
-			})
+			return h.take(task.Locks, func(i int) *conch.Mutex { return clients[i*len(clients)/task.Locks].Mutex(name(i)) })
 		}
 		for i, c := range clients {
-			go h.churn(c.Mutex(name(i)))
+			if command == "churn" {
+				go h.churn(c.Mutex(name(i)))
+			} else {
+				time.AfterFunc(time.Duration(i)*task.Pause, func() { _ = h.keep(c.Mutex(name(i))) }) // It counts a failure.
+			}
 		}
 		return nil
 	}, h.count)
@@ -219,12 +239,8 @@ func (c crew) settled(b *testing.B) upkeep {
 	b.Helper()
 	<-time.After(conch.DefaultTTL + conch.DefaultTTL/2)
 	u := c.watch(b, 2*conch.DefaultTTL)
-	var lost int64
-	for _, member := range c.ask(b, askCost) {
-		lost += member.Lost
-	}
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(float64(lost), "lost")
+	b.ReportMetric(float64(c.total(b).Lost), "lost")
 	b.ReportMetric(u.bytes, "upkeep-B/s")
 	b.ReportMetric(u.cores[0], "%core-peer")
 	b.ReportMetric(u.cores[0]+u.cores[1]+u.cores[2], "%core-cluster")
@@ -256,17 +272,19 @@ func BenchmarkScaleTickets(b *testing.B) {
 }
 
 // BenchmarkScaleSessions is what programs cost their peer: 1,000 at its socket, and 10,000 over TCP
-// or 3,000 over TLS, which are spread over the voters. Each holds a lock.
+// or 3,000 over TLS, which are spread over the voters. Each holds a lock, unless its peer is full.
 func BenchmarkScaleSessions(b *testing.B) {
+	const pause = 5 * time.Millisecond
 	run := func(b *testing.B, s site, addrs []string, each int) {
 		before := s.ask(b, askMemory)[0]
 		var programs crew
 		for _, addr := range addrs {
-			programs = append(programs, enroll(b, "programs", programsTask{Addr: addr, TLS: s.tls, Programs: each, Pause: 5 * time.Millisecond, Locks: each}))
+			programs = append(programs, enroll(b, "programs", programsTask{Addr: addr, TLS: s.tls, Programs: each, Pause: pause}))
 		}
-		programs.ask(b, askCost) // All have their sessions.
-		programs.ask(b, "hold")
+		programs.ask(b, "want")
+		<-time.After(time.Duration(each) * pause)
 		append(s.crew, programs...).settled(b)
+		b.ReportMetric(float64(int64(len(addrs)*each)-programs.total(b).Held), "refused")
 		after := s.ask(b, askMemory)[0]
 		b.ReportMetric((after.Memory-before.Memory)/float64(each), "B/program")
 		b.ReportMetric((after.Descriptors-before.Descriptors)/float64(each), "descriptors/program")
@@ -283,36 +301,4 @@ func BenchmarkScaleSessions(b *testing.B) {
 		s := startSite(b, true)
 		run(b, s, s.ports, scaled(1000))
 	})
-}
-
-// BenchmarkScaleCrash kills a voter at which 500 programs hold a lock each over TLS. All of them
-// have to reach another voter before their leases end, with the CPU time of one process.
-func BenchmarkScaleCrash(b *testing.B) {
-	s, n := startSite(b, true), scaled(500)
-	programs := crew{enroll(b, "programs", programsTask{Addr: strings.Join(s.ports, ","), TLS: s.tls, Programs: n, Locks: n})}
-	programs.ask(b, "hold")
-	<-time.After(conch.DefaultTTL)
-	if err := s.crew[0].Process.Kill(); err != nil {
-		b.Fatal(err)
-	}
-	<-time.After(2 * conch.DefaultTTL)
-	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(float64(programs.ask(b, askCost)[0].Lost), "lost")
-}
-
-// BenchmarkScaleBusy lets 5,000 programs at one voter take and give back locks as fast as they
-// can, while 100 others hold one each. It counts the holds that either kind loses.
-func BenchmarkScaleBusy(b *testing.B) {
-	s := startSite(b, false)
-	quiet := crew{enroll(b, "programs", programsTask{Addr: s.ports[0], Programs: 100, Locks: 100})}
-	busy := crew{enroll(b, "programs", programsTask{Addr: s.ports[0], Programs: scaled(5000)})}
-	quiet.ask(b, "hold")
-	busy.ask(b, "churn")
-	u := busy.watch(b, 4*conch.DefaultTTL)
-	last := busy.ask(b, askCost)[0]
-	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(u.entries, "entries/s")
-	b.ReportMetric(float64(quiet.ask(b, askCost)[0].Lost), "lost-quiet")
-	b.ReportMetric(float64(last.Lost), "lost-busy")
-	b.ReportMetric(float64(last.Failed), "failed")
 }

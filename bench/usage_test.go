@@ -25,8 +25,8 @@ type cost struct {
 	Counts
 }
 
-// Counts say what has become of the holds of a child process.
-type Counts struct{ Lost, Entries, Failed int64 }
+// Counts say what has become of the holds of a child process. Held includes those that were lost later.
+type Counts struct{ Held, Lost, Entries, Failed int64 }
 
 // The commands of answerCommands.
 const (
@@ -96,6 +96,16 @@ func (c crew) ask(b *testing.B, command string) []cost {
 		}
 	}
 	return costs
+}
+
+// total returns the CPU time and the counts of all of them together.
+func (c crew) total(b *testing.B) (sum cost) {
+	b.Helper()
+	for _, one := range c.ask(b, askCost) {
+		sum.CPU += one.CPU
+		sum.Counts = Counts{sum.Held + one.Held, sum.Lost + one.Lost, sum.Entries + one.Entries, sum.Failed + one.Failed}
+	}
+	return sum
 }
 
 // upkeep is what a crew uses while it is watched.

@@ -112,13 +112,18 @@ var scaleMetrics = []metric{
 	{"1,000 programs at a socket, with a lock each: bytes of a program at its peer", "Sessions/local=1000", "B/program"},
 	{"the same: file descriptors of a program", "Sessions/local=1000", "descriptors/program"},
 	{"10,000 remote programs at three voters, with a lock each: lost", "Sessions/remote=10000", "lost"},
+	{"the same: refused", "Sessions/remote=10000", "refused"},
 	{"the same: % of a core, all voters together", "Sessions/remote=10000", "%core-cluster"},
 	{"the same: bytes of a program at its peer", "Sessions/remote=10000", "B/program"},
 	{"the same: file descriptors of a program", "Sessions/remote=10000", "descriptors/program"},
 	{"3,000 remote programs over TLS, with a lock each: bytes of a program at its peer", "Sessions/tls=3000", "B/program"},
-	{"500 programs over TLS, with a lock each, whose peer is killed: lost", "Crash", "lost"},
-	{"5,000 programs that lock as fast as they can: holds that 100 quiet ones lose", "Busy", "lost-quiet"},
-	{"the same: holds that the busy ones lose", "Busy", "lost-busy"},
+	{"500 programs over TLS, with a lock each, whose peer is killed: lost", "Crash/cores=2/clients=500", "lost"},
+	{"the same, all on one core: lost", "Crash/cores=1/clients=500", "lost"},
+	{"the same with 2,000 on two cores: lost", "Crash/cores=2/clients=2000", "lost"},
+	{"twice as many programs as their peer can carry: lost", "Overload/percent=200", "lost"},
+	{"the same: µs until a new request is refused, median", "Overload/percent=200", "refusal-p50-us"},
+	{"5,000 programs that lock as fast as they can: holds that 100 quiet ones lose", "Busy/clients=5000", "lost-quiet"},
+	{"the same: holds that the busy ones lose", "Busy/clients=5000", "lost-busy"},
 }
 
 // scale runs the benchmarks of large clusters, and returns their table.

@@ -1,0 +1,174 @@
+package bench
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"connectrpc.com/connect/v2"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/local"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
+)
+
+// eachSize runs a sub-benchmark NAME=SIZE for each size. If the flag -bench names another size in
+// that way, it runs that one instead.
+func eachSize(b *testing.B, name string, sizes []int, run func(b *testing.B, size int)) {
+	if m := regexp.MustCompile(name + `=(\d+)`).FindStringSubmatch(flag.Lookup("test.bench").Value.String()); m != nil {
+		size, err := strconv.Atoi(m[1])
+		if err != nil {
+			b.Fatal(err)
+		}
+		sizes = []int{size}
+	}
+	for _, size := range sizes {
+		b.Run(fmt.Sprint(name, "=", size), func(b *testing.B) { run(b, size) })
+	}
+}
+
+// confine restricts the processes that start starts to the cores from first to last.
+func confine(b *testing.B, first, last int, start func()) {
+	b.Helper()
+	if err := onCores(first, last, start); err != nil {
+		b.Skip(err)
+	}
+}
+
+// BenchmarkScaleCrash kills a voter at which clients hold a lock each over TLS. All of them have to
+// reach another voter before their leases end. The voters and the clients share the cores.
+func BenchmarkScaleCrash(b *testing.B) {
+	eachSize(b, "cores", []int{1, 2}, func(b *testing.B, cores int) {
+		eachSize(b, "clients", []int{500, 2000}[:min(cores, 2)], func(b *testing.B, clients int) {
+			var s site
+			var programs crew
+			confine(b, 1, cores, func() {
+				s = startSite(b, true)
+				for left := clients; left > 0; left -= 500 {
+					n := min(left, 500)
+					programs = append(programs, enroll(b, "programs", programsTask{Addr: strings.Join(s.ports, ","), TLS: s.tls, Programs: n, Locks: n}))
+					programs[len(programs)-1:].ask(b, "hold")
+				}
+			})
+			<-time.After(conch.DefaultTTL)
+			before, peersBefore := programs.total(b), s.crew[1:].total(b)
+			s.crew[0].Kill()
+			<-time.After(conch.DefaultTTL)
+			after, peersAfter := programs.total(b), s.crew[1:].total(b)
+			<-time.After(conch.DefaultTTL)
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(float64(programs.total(b).Lost), "lost")
+			b.ReportMetric((after.CPU-before.CPU).Seconds()*1e3/float64(clients), "client-cpu-ms/client")
+			b.ReportMetric((peersAfter.CPU-peersBefore.CPU).Seconds()*1e3/float64(clients), "peer-cpu-ms/client")
+		})
+	})
+}
+
+// BenchmarkScaleOverload confines the voters to one core, and finds out how many clients with a lock
+// each one of them could carry. Then a multiple of that number comes, given in percent.
+//
+// A client needs more CPU time than its peer does for it, and the clients have only one core, too.
+// So three processes that only compute leave the peer a quarter of its core.
+func BenchmarkScaleOverload(b *testing.B) {
+	const first, spinners, arrival = 500, 3, 30 * time.Second
+	eachSize(b, "percent", []int{200}, func(b *testing.B, percent int) {
+		var s site
+		confine(b, 1, 1, func() {
+			s = startSite(b, false)
+			for range spinners {
+				startChild(b, "spinner")
+			}
+		})
+		start := func(task programsTask) (programs crew) {
+			confine(b, 2, 2, func() { programs = crew{enroll(b, "programs", task)} })
+			return programs
+		}
+		early := start(programsTask{Addr: s.ports[0], Programs: first, Locks: first})
+		early.ask(b, "hold")
+		<-time.After(conch.DefaultTTL)
+		capacity := int(first * 100 / (1 + spinners) / s.crew[:1].watch(b, conch.DefaultTTL).cores[0])
+		n := max(capacity*percent/100-first, 1)
+		late := start(programsTask{Addr: s.ports[0], Programs: n, Pause: arrival / time.Duration(n)})
+		late.ask(b, "want")
+		<-time.After(arrival)
+		refusals := refusals(b, s.ports[0], 4*conch.DefaultTTL)
+		all := append(early, late...).total(b)
+		b.ReportMetric(0, "ns/op")
+		b.ReportMetric(float64(capacity), "capacity")
+		b.ReportMetric(float64(first+n), "clients")
+		b.ReportMetric(float64(all.Held), "admitted")
+		b.ReportMetric(float64(all.Lost), "lost")
+		b.ReportMetric(float64(all.Failed), "failed")
+		b.ReportMetric(float64(len(refusals)), "refusals")
+		if len(refusals) > 0 {
+			refusals.report(b, "refusal-")
+		}
+	})
+}
+
+// refusals asks a peer for free locks for a while, and returns how long each refusal took. It makes
+// the calls itself, because package client would repeat them.
+func refusals(b *testing.B, addr string, d time.Duration) (times sample) {
+	b.Helper()
+	wire, err := local.Dial(addr, nil)
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer wire.Close()
+	calls := conchv1connect.NewLocksClient(connect.NewClient(wire))
+	opened, err := calls.Open(b.Context(), new(conchv1.OpenRequest))
+	if err != nil {
+		b.Fatal(err)
+	}
+	for i, end := 0, time.Now().Add(d); time.Now().Before(end); i++ {
+		began, name := time.Now(), fmt.Sprint("one-more-", i)
+		_, err := calls.Acquire(b.Context(), &conchv1.AcquireRequest{Session: opened.GetSession(), RequestId: name, Lock: name})
+		if refusal := fault.Decode(err); refusal != nil && errors.Is(refusal, fault.ErrOverloaded) {
+			times = append(times, time.Since(began))
+		} else if err != nil {
+			b.Fatal(err)
+		}
+		<-time.After(100 * time.Millisecond)
+	}
+	return times
+}
+
+// spinnerChild uses CPU time until its input ends.
+func spinnerChild(in io.Reader) error {
+	ended := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(io.Discard, in)
+		ended <- err
+	}()
+	for len(ended) == 0 {
+	}
+	return <-ended
+}
+
+// BenchmarkScaleBusy lets clients at one voter take and give back locks as fast as they can, while
+// 100 others hold one each. It counts the holds that either kind loses. The voters share one core.
+func BenchmarkScaleBusy(b *testing.B) {
+	eachSize(b, "clients", []int{scaled(5000)}, func(b *testing.B, clients int) {
+		var s site
+		confine(b, 1, 1, func() { s = startSite(b, false) })
+		quiet := crew{enroll(b, "programs", programsTask{Addr: s.ports[0], Programs: 100, Locks: 100})}
+		busy := crew{enroll(b, "programs", programsTask{Addr: s.ports[0], Programs: clients})}
+		quiet.ask(b, "hold")
+		busy.ask(b, "churn")
+		u := busy.watch(b, 4*conch.DefaultTTL)
+		last := busy.total(b)
+		b.ReportMetric(0, "ns/op")
+		b.ReportMetric(u.entries, "entries/s")
+		b.ReportMetric(float64(quiet.total(b).Lost), "lost-quiet")
+		b.ReportMetric(float64(last.Lost), "lost-busy")
+		b.ReportMetric(float64(last.Failed), "failed")
+	})
+}
