@@ -97,6 +97,23 @@ func (l *lessor) Check() error                    { return nil }
 func (l *lessor) Clone() algo.Process             { panic("not needed") }
 func (l *lessor) AppendState([]byte) []byte       { panic("not needed") }
 
+// The rest of algo.Leaser is that of a peer without a vote, memos or tickets.
+var _ algo.Leaser = (*lessor)(nil)
+
+func (*lessor) Highest() algo.Token                       { return 0 }
+func (*lessor) Outlived() bool                            { return false }
+func (*lessor) Settles() algo.Instant                     { return algo.Never }
+func (*lessor) Stock() algo.Stock                         { return algo.Stock{} }
+func (*lessor) Memo(string) algo.Memo                     { return algo.Memo{} }
+func (*lessor) MemoWaitsFor(string) []algo.PeerName       { return nil }
+func (*lessor) List(algo.Query) algo.Page                 { return algo.Page{Blank: true} }
+func (*lessor) Covers(map[algo.PeerName]algo.Page) bool   { return false }
+func (*lessor) Confirms([]algo.PeerName) bool             { return false }
+func (*lessor) Lent(string) (algo.PeerName, algo.Instant) { return "", 0 }
+func (*lessor) Lends() []string                           { return nil }
+func (*lessor) Involved(string) []algo.PeerName           { return nil }
+func (*lessor) Asks(string) algo.Stamp                    { return algo.Stamp{} }
+
 func newLessor(s algo.Setup) *lessor {
 	return &lessor{
 		setup: s, holds: make(map[string]algo.Instant), contacts: make(map[algo.PeerName]bool),
