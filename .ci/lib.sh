@@ -145,6 +145,25 @@ changed() {
 	git ls-files --others --exclude-standard -- "$3"
 }
 
+# enter_lint_copy continues in a copy of the project that has the same path for every checkout. The
+# cache of golangci-lint saves minutes, but it has absolute paths: findings under the path of
+# another checkout would match neither its exclusions nor its test for new code.
+enter_lint_copy() {
+	local copy=$tools/lint
+	exec 9>"$copy.lock"
+	! has flock || flock 9
+	copy_project "$copy"
+	[ ! -e .git ] || echo "gitdir: $(git rev-parse --absolute-git-dir)" >"$copy/.git"
+	cd -P "$copy"
+	root=$PWD
+	export GOLANGCI_LINT_CACHE=$copy.cache
+}
+
+# lint_new_go COMMIT [FLAG...] lints the Go code of a module that is newer than a commit.
+lint_new_go() {
+	[ -z "$(changed "$1" d '*.go')" ] || golangci-lint run --config "$root/.ci/golangci-new.yml" --new-from-rev "$@"
+}
+
 # build_conch puts the command into PATH, and the names of its algorithms into $algorithms.
 build_conch() {
 	go build -o "$tmp/bin/conch" ./cmd/conch

@@ -62,6 +62,8 @@ install_version() {
 	fi
 }
 
+need_golangci_lint() { need_version golangci-lint 2.12.2 github.com/golangci/golangci-lint/v2/cmd/golangci-lint; }
+
 # need_pytest sets $python to an interpreter that has pytest and can build wheels. With micromamba,
 # that is the oldest Python that clients/python supports.
 need_pytest() {
