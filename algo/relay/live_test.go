@@ -253,7 +253,12 @@ func pairCut(t *testing.T) {
 	for i := range r.names {
 		r.hot[i] = true
 	}
-	r.wait(5 * ttl)
+	r.wait(ttl / 10)
+	votes := r.sent["vote"]
+	r.wait(5*ttl - ttl/10)
+	if later := r.sent["vote"] - votes; later > 0 {
+		t.Errorf("%d votes after the first term was won; its token can reach everybody", later)
+	}
 	var last [3]algo.Duration
 	for _, e := range r.entries {
 		if waited := e.at - last[e.peer]; waited > ttl/50 {
