@@ -50,7 +50,7 @@ func (s sources) apply(e Edit) error {
 	var inside []match
 	var elsewhere []string
 	for _, m := range matches {
-		if m.declaration == name || filepath.Base(m.file) == name {
+		if m.declaration == name {
 			inside = append(inside, m)
 		} else if m.declaration != "" {
 			elsewhere = append(elsewhere, m.declaration)
