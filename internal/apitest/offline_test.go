@@ -257,6 +257,29 @@ func TestFormerVotersKeepTheOnlyCopies(t *testing.T) {
 	})
 }
 
+// The voters change twice, and b never gets the note. The way back stays open, although neither step
+// alone would lose it.
+func TestFormerVoterKeepsWhatItHasNotPassedOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStopped(t)
+		s.up("abc", "abc")
+		<-time.After(time.Minute)
+		s.down("b")
+		if _, err := s.note('a', "x", "done"); err != nil {
+			t.Fatal(err)
+		}
+		s.down("ac")
+		s.up("a", "ab")
+		s.down("a")
+		s.up("ab", "Ab")
+		s.down("ab")
+		s.up("ab", "ab")
+		if note, err := s.note('b', "x", ""); note != "done" {
+			t.Errorf("the note is %q, %v", note, err)
+		}
+	})
+}
+
 // A bare majority has a note, and the voters become any others of which one is an old one.
 func TestEveryOfflineChange(t *testing.T) {
 	for _, before := range longtest.Pick(nil, []string{"abc"}, []string{"ab", "abc", "abcd", "abcde"}) {

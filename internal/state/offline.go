@@ -58,8 +58,9 @@ func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *Lo
 				return fmt.Errorf("%s is damaged (%w); %s", keyVoters, err, mend)
 			}
 		}
-		if !s.blank || !slices.Contains(voters, self) {
-			past = past[max(0, len(past)-1):]
+		// A voter that loses its vote while it is blank may not have passed its memos on.
+		if last := past[max(0, len(past)-1):]; !s.blank || !slices.Contains(voters, self) && !votesIn(last, self) {
+			past = last
 		}
 		if changed = len(past) > 0 && !slices.Equal(past[len(past)-1], voters); changed {
 			if risk = loss(past, voters); risk != nil && len(s.memos) > 0 && slices.Contains(voters, self) {
@@ -70,7 +71,7 @@ func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *Lo
 			}
 		}
 		past = slices.DeleteFunc(past, func(list []algo.PeerName) bool { return slices.Equal(list, voters) })
-		s.relisted = slices.ContainsFunc(past, func(list []algo.PeerName) bool { return slices.Contains(list, self) })
+		s.relisted = votesIn(past, self)
 		if risk == nil || !slices.Contains(voters, self) && len(s.memos) == 0 {
 			past = append(past, voters)
 		}
@@ -85,6 +86,11 @@ func (s *State) NoteVoters(self algo.PeerName, voters []algo.PeerName) (risk *Lo
 	}
 	s.blank = s.blank || changed
 	return risk, nil
+}
+
+// votesIn reports whether a peer is in one of some lists of voters.
+func votesIn(lists [][]algo.PeerName, peer algo.PeerName) bool {
+	return slices.ContainsFunc(lists, func(list []algo.PeerName) bool { return slices.Contains(list, peer) })
 }
 
 // dropOutdated deletes the memos of a former voter that gets its vote back. It has missed the removals
