@@ -47,16 +47,21 @@ func TestDamagedNoteIsRepaired(t *testing.T) {
 	}
 }
 
+// leaveVersion0 makes fixed voters managed ones, and adds d as a member without a vote.
+func leaveVersion0(c *cluster) {
+	for name, cfg := range c.configs {
+		cfg.Managed = true
+		c.configs[name] = cfg
+		c.start(name)
+	}
+	c.install("d", "abcd")
+	c.become("a", "abcD")
+}
+
 func repairNote(c *cluster, dir string, managed bool) {
 	c.idle.Store(true)
 	if managed {
-		for name, cfg := range c.configs {
-			cfg.Managed = true
-			c.configs[name] = cfg
-			c.start(name)
-		}
-		c.install("d", "abcd")
-		c.become("a", "abcD") // The cluster leaves version 0.
+		leaveVersion0(c)
 	}
 	c.cut("b", "ac", true)
 	pass(2 * ttl)
@@ -119,4 +124,64 @@ func TestOnlyVoterNeedsConsentToLoseANote(t *testing.T) {
 			}
 		}
 	})
+}
+
+// damageAfterChange leaves the voters a, b, c and d, of which only a has the note: c's copy is
+// damaged, and a was cut off from the others before they could copy from it.
+func damageAfterChange(c *cluster, dir string) {
+	c.idle.Store(true)
+	leaveVersion0(c)
+	pass(2 * ttl)
+	c.cut("b", "ac", true)
+	pass(2 * ttl)
+	c.setNote("a", "import", "row 4711")
+	pass(2 * ttl)
+	c.stop("c")
+	flipBit(c.t, dir)
+	c.cut("b", "ac", false)
+	c.cut("a", "cd", true)
+	pass(2 * ttl)
+	if err := c.propose("b", c.change("b", "abcd"), 10*ttl); err != nil {
+		c.t.Fatal(err)
+	}
+	c.cut("a", "b", true)
+	c.start("c")
+	pass(5 * ttl)
+}
+
+// inDir starts with fixed voters, and gives c a real directory.
+func inDir(dir string) func(*conch.Config) {
+	return func(cfg *conch.Config) {
+		if cfg.Managed = false; cfg.Name == "c" {
+			cfg.Dir = dir
+		}
+	}
+}
+
+// The others do not count c when they copy the notes, so they still ask a before it loses its vote.
+func TestNobodyCopiesFromADamagedVoter(t *testing.T) {
+	dir := t.TempDir()
+	run(t, func(c *cluster) {
+		damageAfterChange(c, dir)
+		c.cut("a", "bd", false)
+		c.become("b", "Abcd")
+		pass(5 * ttl)
+		if note, err := c.peers["b"].Note(c.soon(), "import", 0); string(note) != "row 4711" {
+			c.t.Errorf("the note is %q, %v", note, err)
+		}
+	}, inDir(dir))
+}
+
+// The others reach only c. They copy from it as soon as it has recovered, and then need a no longer.
+func TestRecoveredVoterAnswersAgain(t *testing.T) {
+	dir := t.TempDir()
+	run(t, func(c *cluster) {
+		damageAfterChange(c, dir)
+		c.cut("a", "c", false)
+		pass(5 * ttl)
+		c.stop("a")
+		if note, err := c.peers["b"].Note(c.soon(), "import", 0); string(note) != "row 4711" {
+			c.t.Errorf("the note is %q, %v", note, err)
+		}
+	}, inDir(dir))
 }

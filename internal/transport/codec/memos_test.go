@@ -32,7 +32,7 @@ func memoSamples() []node.Packet {
 	}
 	for _, m := range []algo.Message{
 		relay.Adopted{Version: 1<<64 - 1, Votes: true}, relay.Fetch{}, relay.Fetch{After: lock},
-		relay.Memos{Blank: true}, relay.Probe{Round: 1<<64 - 1}, relay.Probe{Round: 1, Echo: true},
+		relay.Memos{Blank: true}, relay.Memos{Blank: true, Damaged: true}, relay.Probe{Round: 1<<64 - 1}, relay.Probe{Round: 1, Echo: true},
 		relay.Memos{List: []algo.LockMemo{{Lock: "x", Memo: algo.Memo{Number: 3}}, {Lock: lock, Memo: large}}, More: true},
 	} {
 		packets = append(packets, node.Packet{Number: 1<<64 - 1, Time: algo.MaxTime, Message: m, Upkeep: true})

@@ -206,6 +206,7 @@ func memos(c *Coder, m relay.Memos) relay.Memos {
 	sorted(c, "memos", m.List, func(e algo.LockMemo) string { return e.Lock })
 	boolean(c, 2, &m.More)
 	boolean(c, 3, &m.Blank)
+	boolean(c, 4, &m.Damaged)
 	return m
 }
 

@@ -5084,7 +5084,8 @@ type RelayMemos struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Memos         []*RelayMemo           `protobuf:"bytes,1,rep,name=memos,proto3" json:"memos,omitempty"` // sorted by lock
 	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
-	Blank         bool                   `protobuf:"varint,3,opt,name=blank,proto3" json:"blank,omitempty"` // the sender may have had more
+	Blank         bool                   `protobuf:"varint,3,opt,name=blank,proto3" json:"blank,omitempty"`     // the sender may have had more
+	Damaged       bool                   `protobuf:"varint,4,opt,name=damaged,proto3" json:"damaged,omitempty"` // it is blank because it has dropped a damaged memo
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5136,6 +5137,13 @@ func (x *RelayMemos) GetMore() bool {
 func (x *RelayMemos) GetBlank() bool {
 	if x != nil {
 		return x.Blank
+	}
+	return false
+}
+
+func (x *RelayMemos) GetDamaged() bool {
+	if x != nil {
+		return x.Damaged
 	}
 	return false
 }
@@ -6400,12 +6408,13 @@ const file_peers_proto_rawDesc = "" +
 	"KIND_FOUND\x10\x06\"\"\n" +
 	"\n" +
 	"RelayFetch\x12\x14\n" +
-	"\x05after\x18\x01 \x01(\tR\x05after\"g\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\"\x81\x01\n" +
 	"\n" +
 	"RelayMemos\x12/\n" +
 	"\x05memos\x18\x01 \x03(\v2\x19.conch.peers.v1.RelayMemoR\x05memos\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
-	"\x05blank\x18\x03 \x01(\bR\x05blank\"#\n" +
+	"\x05blank\x18\x03 \x01(\bR\x05blank\x12\x18\n" +
+	"\adamaged\x18\x04 \x01(\bR\adamaged\"#\n" +
 	"\tRelayDrop\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\"6\n" +
 	"\n" +

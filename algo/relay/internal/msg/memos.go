@@ -51,9 +51,10 @@ func (m Fetch) AppendFields(dst []algo.Field) []algo.Field {
 
 // Memos answers a Fetch. It is about no single lock.
 type Memos struct {
-	List  []algo.LockMemo
-	More  bool // there are more after the last one
-	Blank bool // the sender does not know all its memos either
+	List    []algo.LockMemo
+	More    bool // there are more after the last one
+	Blank   bool // the sender does not know all its memos either
+	Damaged bool // it is blank because it has dropped a damaged memo
 }
 
 // Kind implements algo.Message.
@@ -62,7 +63,10 @@ func (Memos) Kind() string { return "memos" }
 // AppendFields implements algo.Message.
 func (m Memos) AppendFields(dst []algo.Field) []algo.Field {
 	dst = number(dst, "memos", uint64(len(m.List)))
-	if m.Blank {
+	switch {
+	case m.Damaged:
+		dst = append(dst, algo.Field{Key: "sender", Value: "damaged"})
+	case m.Blank:
 		dst = append(dst, algo.Field{Key: "sender", Value: "blank"})
 	}
 	return dst

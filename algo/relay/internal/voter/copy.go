@@ -45,7 +45,7 @@ func (s *Store) mustCopy() bool {
 }
 
 // copyMemos fetches all memos from a majority that is in this version (rule V10). A blank voter
-// counts, since it is new: a voter of this version has never lost its disk.
+// counts if it is new, and not if it has dropped a damaged memo. No voter of this version has lost its disk.
 func (s *Store) copyMemos() {
 	if s.isStale() {
 		s.wipe()
@@ -54,7 +54,8 @@ func (s *Store) copyMemos() {
 		return
 	}
 	s.askForMemos(whyCopies)
-	if s.site.Voters.Majority(func(v int) bool { return v == s.site.Me || s.sources[v].said != silent }) {
+	counts := func(v int) bool { return v == s.site.Me || s.sources[v].said != silent && !s.sources[v].damaged }
+	if s.site.Voters.Majority(counts) {
 		s.ends, s.endsIn = true, s.site.Version()
 		s.lender.promise(s.lender.unknown)
 		s.site.Out = append(s.site.Out, algo.Output{Kind: algo.Store})

@@ -21,9 +21,10 @@ type source struct {
 	suspect bool   // The link may carry a memo that others have erased (rule V12).
 	probed  uint64 // the latest round in which that peer has answered a PROBE
 
-	asked bool // FETCH has been sent.
-	said  sourceKind
-	owed  bool // That peer has asked while this voter was blank, and gets another answer afterwards.
+	asked   bool // FETCH has been sent.
+	said    sourceKind
+	damaged bool // That peer has said that it is blank because of a damaged memo.
+	owed    bool // That peer has asked while this voter was blank, and gets another answer afterwards.
 }
 
 // sourceKind says how a voter has answered FETCH.
@@ -100,8 +101,8 @@ func (s *Store) receiveFetch(from int, m msg.Fetch) {
 		return
 	}
 	page := s.memos.page(algo.Query{After: m.After})
-	page.Blank = s.blank
-	s.sources[from].owed = s.blank && s.site.Config == nil
+	page.Blank, page.Damaged = s.blank, s.damaged
+	s.sources[from].owed = s.blank
 	s.site.Tell(from, page, whyFetched)
 }
 
@@ -120,9 +121,9 @@ func (s *Store) receiveMemos(from int, m msg.Memos) {
 	case m.More && len(m.List) > 0:
 		s.site.Tell(from, msg.Fetch{After: m.List[len(m.List)-1].Lock}, whyFetches)
 	case m.Blank:
-		o.said = blank
+		o.said, o.damaged = blank, m.Damaged
 	default:
-		o.said = whole
+		o.said, o.damaged = whole, false
 	}
 }
 
