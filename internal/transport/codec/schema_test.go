@@ -30,7 +30,8 @@ func TestSchema(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if name := fmt.Sprintf("%T", got[0].Message); !strings.EqualFold(strings.ReplaceAll(name, ".", ""), k.JSONName()) {
+			name := strings.Replace(fmt.Sprintf("%T", got[0].Message), "msg.", "relay.", 1) // Package relay has aliases of these types.
+			if !strings.EqualFold(strings.ReplaceAll(name, ".", ""), k.JSONName()) {
 				t.Fatalf("it is a %s", name)
 			}
 			if g := got[0]; g.Number != 1 || g.Time != 2 || g.Lock != "x" || !g.Upkeep {
