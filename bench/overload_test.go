@@ -43,6 +43,20 @@ func confine(b *testing.B, first, last int, start func()) {
 	}
 }
 
+// perProcess is how many clients share a process, and so a run queue and a garbage collector.
+const perProcess = 500
+
+// enrollClients starts processes with n clients in all. The task's Pause is that for one process.
+func enrollClients(b *testing.B, n int, task programsTask) (programs crew) {
+	b.Helper()
+	for ; n > 0; n -= perProcess {
+		task.Programs, task.Locks = min(n, perProcess), min(n, perProcess)
+		programs = append(programs, enroll(b, "programs", task))
+		programs[len(programs)-1:].total(b) // It has connected, unless it waits for "want".
+	}
+	return programs
+}
+
 // BenchmarkScaleCrash kills a voter at which clients hold a lock each over TLS. All of them have to
 // reach another voter before their leases end. The voters and the clients share the cores.
 func BenchmarkScaleCrash(b *testing.B) {
@@ -52,12 +66,9 @@ func BenchmarkScaleCrash(b *testing.B) {
 			var programs crew
 			confine(b, 1, cores, func() {
 				s = startSite(b, true)
-				for left := clients; left > 0; left -= 500 {
-					n := min(left, 500)
-					programs = append(programs, enroll(b, "programs", programsTask{Addr: strings.Join(s.ports, ","), TLS: s.tls, Programs: n, Locks: n}))
-					programs[len(programs)-1:].ask(b, "hold")
-				}
+				programs = enrollClients(b, clients, programsTask{Addr: strings.Join(s.ports, ","), TLS: s.tls})
 			})
+			programs.ask(b, "hold")
 			<-time.After(conch.DefaultTTL)
 			before, peersBefore := programs.total(b), s.crew[1:].total(b)
 			s.crew[0].Kill()
@@ -87,16 +98,16 @@ func BenchmarkScaleOverload(b *testing.B) {
 				startChild(b, "spinner")
 			}
 		})
-		start := func(task programsTask) (programs crew) {
-			confine(b, 2, 2, func() { programs = crew{enroll(b, "programs", task)} })
+		start := func(n int, pause time.Duration) (programs crew) {
+			confine(b, 2, 2, func() { programs = enrollClients(b, n, programsTask{Addr: s.ports[0], Pause: pause}) })
 			return programs
 		}
-		early := start(programsTask{Addr: s.ports[0], Programs: first, Locks: first})
+		early := start(first, 0)
 		early.ask(b, "hold")
 		<-time.After(conch.DefaultTTL)
 		capacity := int(first * 100 / (1 + spinners) / s.crew[:1].watch(b, conch.DefaultTTL).cores[0])
 		n := max(capacity*percent/100-first, 1)
-		late := start(programsTask{Addr: s.ports[0], Programs: n, Pause: arrival / time.Duration(n)})
+		late := start(n, arrival/perProcess)
 		late.ask(b, "want")
 		<-time.After(arrival)
 		refusals := refusals(b, s.ports[0], 4*conch.DefaultTTL)
