@@ -67,7 +67,7 @@ func (l *lock) expect(at time.Time, want string) {
 func TestOverdueAndMissed(t *testing.T) {
 	l := newLock(t)
 	weekdays := l.cron("0 3 * * 1-5", "")
-	at := func(days, hours time.Duration) time.Time { return friday().Add(days*day + hours*time.Hour) }
+	at := func(days, hours int) time.Time { return friday().Add(time.Duration(24*days+hours) * time.Hour) }
 	l.run(weekdays, at(0, 3))
 	l.expect(at(2, 12), "overdue false, due Mon 04:00, next Mon 03:00, missed 0")
 	l.expect(at(3, 4).Add(-time.Second), "overdue false, due Mon 04:00, next Tue 03:00, missed 0")
@@ -92,17 +92,17 @@ func TestOverdueAndMissed(t *testing.T) {
 
 func TestMissedPeriodStaysVisible(t *testing.T) {
 	l := newLock(t)
-	for _, hour := range []time.Duration{0, 1, 3} {
-		l.run(l.every("1h", ""), friday().Add(hour*time.Hour))
+	for _, after := range []time.Duration{0, time.Hour, 3 * time.Hour} {
+		l.run(l.every("1h", ""), friday().Add(after))
 	}
 	l.expect(friday().Add(4*time.Hour), "overdue false, due Fri 05:00, next Fri 05:00, missed 1 until Fri 02:00")
 }
 
 func TestFirstRunFails(t *testing.T) {
 	l := newLock(t)
-	for days := range time.Duration(2) {
-		l.start(l.cron("@daily", ""), friday().Add(days*day))
-		l.must(l.Fail(l.token, friday().Add(days*day), 1, "no"))
+	for days := range 2 {
+		l.start(l.cron("@daily", ""), friday().AddDate(0, 0, days))
+		l.must(l.Fail(l.token, friday().AddDate(0, 0, days), 1, "no"))
 	}
 	l.expect(friday().Add(day), "overdue true, due Fri 01:00, next Sun 00:00, missed 1 until Fri 00:00")
 }
@@ -196,8 +196,8 @@ func TestBacklogOfScheduledTimes(t *testing.T) {
 	l := newLock(t)
 	s := l.cron("* * * * *", "")
 	for round := range 2 {
-		for i := range time.Duration(memo.MaxRuns + 10) {
-			if v := l.run(s, friday().Add(i*time.Minute)); (v.Done != "") != (round == 1) {
+		for i := range memo.MaxRuns + 10 {
+			if v := l.run(s, friday().Add(time.Duration(i)*time.Minute)); (v.Done != "") != (round == 1) {
 				t.Fatalf("minute %d in round %d: %v", i, round, v)
 			}
 		}

@@ -153,8 +153,8 @@ func TestLengthsWhenClocksChange(t *testing.T) {
 		zone := zoneOf(t, name)
 		_, spring := time.Date(2027, 1, 1, 0, 0, 0, 0, zone).ZoneBounds()
 		_, autumn := spring.ZoneBounds()
-		for _, minutes := range []time.Duration{10, 30, 40, 60, 90, 120, 180, 240, 360, 480, 720, 1440} {
-			every := minutes * time.Minute
+		for _, minutes := range []int{10, 30, 40, 60, 90, 120, 180, 240, 360, 480, 720, 1440} {
+			every := time.Duration(minutes) * time.Minute
 			for _, change := range []time.Time{spring, autumn} {
 				for _, wildcard := range []bool{false, every < 24*time.Hour} {
 					checkLength(t, every, name, localStarts(change.Add(-36*time.Hour), every, zone, wildcard))
