@@ -69,17 +69,24 @@ type Call struct {
 }
 
 // Serve serves a connection, which is the server's from now on, and returns at once. What
-// has been read of it already is in r. All its calls have the context.
-func (s *Server) Serve(ctx context.Context, conn net.Conn, r *bufio.Reader) {
+// has been read of it already is in r. All its calls have the context. The channel is
+// closed when the connection has ended.
+func (s *Server) Serve(ctx context.Context, conn net.Conn, r *bufio.Reader) <-chan struct{} {
+	ended := make(chan struct{})
 	c := &served{server: s, ctx: ctx, in: reader{in: resume(r, conn), max: headSize + 1 + 255 + s.limits.Request}, out: newWriter(conn, s.limits.Silence), calls: make(map[uint64]*Call)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		conn.Close()
-		return
+		close(ended)
+		return ended
 	}
 	s.conns[c] = struct{}{}
-	s.work.Go(c.serve)
+	s.work.Go(func() {
+		defer close(ended)
+		c.serve()
+	})
+	return ended
 }
 
 // Close ends all connections, once the calls that have been taken up are through with

@@ -93,7 +93,14 @@ func (d *direct) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		conn.Close()
 		return
 	}
-	d.Serve(ctx, conn, buffered.Reader)
+	ended := d.Serve(ctx, conn, buffered.Reader)
+	if _, isPeer := IdentityOf(r.Context()).PeerName(); isPeer {
+		select {
+		case <-ended:
+		case <-r.Context().Done(): // The peer was removed: see onlyMembers.
+			_ = conn.Close()
+		}
+	}
 }
 
 // call is the mux.Handler. Acquire is the only call that may wait for long, and does

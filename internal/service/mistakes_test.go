@@ -22,6 +22,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"who watches goes on for ever", "UserAtSocket", "views.Watch", "		if err := v.access.checkLook(ctx, lock); err != nil {\n			return err\n		}\n		v.", "		v."},
 	{"a call outlives its right", "CallsEndWithTheirRight", "access.begin", "return check(call) })", "return nil })"},
 	{"a removed peer comes back as a client", "RemovedPeerIsNoClient", "access.onlyMembers", "; !isPeer {", "; isPeer {"},
+	{"a removed peer keeps its connection", "RemovedPeerLosesItsUpgradedConnection", "direct.ServeHTTP", "; isPeer {", "; isPeer && false {"},
 	{"a rule for anyone lets a removed peer in", "RemovedPeerIsNoClient", "CheckMember", "inForce.Mentions(who)", "inForce.Named(who)"},
 	{"a certificate says nothing", "CertifiedProgram", "conn.identity", "c.who = certified(secure)", "_ = certified(secure)"},
 	{"a peer passes for a program", "CertifiedProgram", "certified", "return rules.Peer(id.Name)", "return rules.Program(id.Name)"},

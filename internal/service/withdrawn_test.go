@@ -1,6 +1,8 @@
 package service
 
 import (
+	"context"
+	"net"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -10,6 +12,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/internal/virtual"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
 // frame returns the body of a call that streams.
@@ -93,5 +97,49 @@ func TestRemovedPeerIsNoClient(t *testing.T) {
 			want(r, rules.Program("b"), 200)
 		}
 		want(r, rules.Peer("named"), 200)
+	})
+}
+
+// A waiting Acquire keeps its session alive, and with it all holds of that session.
+func TestRemovedPeerLosesItsUpgradedConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peer := founder(t)
+		if _, err := peer.Mutex("held").Lock(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		s, l := New(peer), virtual.NewListener()
+		defer s.Close()
+		s.http.ConnContext = func(ctx context.Context, socket net.Conn) context.Context {
+			c := &conn{Conn: socket}
+			c.asked.Do(func() { c.who = rules.Peer("b") })
+			return context.WithValue(ctx, connKey{}, c)
+		}
+		s.Serve(l)
+		socket, err := l.Dial(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, ended := upgrade(t, socket), make(chan error, 1)
+		defer c.Close()
+		request := &conchv1.AcquireRequest{Session: open(t, s).ID(), RequestId: "1", Lock: "held"}
+		go func() {
+			ended <- directly(t.Context(), c, conchv1connect.LocksAcquireProcedure, request, new(conchv1.AcquireResponse))
+		}()
+		select {
+		case err := <-ended:
+			t.Fatalf("the call of a member has ended: %v", err)
+		case <-time.After(time.Minute):
+		}
+		if _, err := peer.ChangeVoters(t.Context(), conch.Change{Remove: "b"}, conch.Request{By: "test"}, nil); err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case err := <-ended:
+			if err == nil {
+				t.Error("the removed peer has got the lock")
+			}
+		case <-time.After(time.Second):
+			t.Error("the call of the removed peer goes on")
+		}
 	})
 }
