@@ -75,7 +75,8 @@ func (l *Log) appendEnds(ends []byte, path string) ([]byte, error) {
 
 // replace gives a file a new content, whole or not at all.
 func replace(path string, content []byte) error {
-	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	_ = os.Remove(path + ".new") // It is left from a crash, or is a link that must not be followed.
+	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}

@@ -113,3 +113,17 @@ func TestRotationFails(t *testing.T) {
 		t.Errorf("%d entries, %v; logged:\n%s", n, err, &logged)
 	}
 }
+
+// Under sudo, the directory belongs to another user.
+func TestRotationWritesThroughNoLink(t *testing.T) {
+	l, other := small(t.TempDir()), filepath.Join(t.TempDir(), "other")
+	if err := os.Symlink(other, l.path+".2.new"); err != nil {
+		t.Skip(err)
+	}
+	for token := range uint64(30) {
+		end(t, l, token+1)
+	}
+	if _, err := os.Stat(other); err == nil || len(endsIn(t, l)) != 30 {
+		t.Errorf("the link's target: %v; the log has the ends %v", err, endsIn(t, l))
+	}
+}

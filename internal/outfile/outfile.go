@@ -30,7 +30,7 @@ var descriptors = regexp.MustCompile(`^(?:/dev|/proc/(\d+)(?:/task/\d+)?)/fd/(\d
 // must call Commit or Discard.
 func Create(path string, perm fs.FileMode) (*File, error) {
 	info, err := os.Stat(path) // The kernel decides which links this user may follow.
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil && (path == "" || !errors.Is(err, fs.ErrNotExist)) {
 		return nil, err
 	}
 	target, err := resolve(path)
@@ -51,7 +51,7 @@ func Create(path string, perm fs.FileMode) (*File, error) {
 		}
 		return &File{file: file}, nil
 	}
-	temp, err := os.CreateTemp(filepath.Dir(target), ".conch-*")
+	temp, err := os.CreateTemp(dirOf(target), ".conch-*")
 	if err != nil {
 		return nil, err
 	}
@@ -77,24 +77,44 @@ func appendTo(info fs.FileInfo) int {
 const maxLinks = 40
 
 // resolve follows symbolic links up to a name that is no link, does not exist, or is a descriptor.
+// It leaves links to directories to the kernel: the text of one in /proc may lead elsewhere.
 func resolve(path string) (string, error) {
 	for range maxLinks + 1 {
-		// The path must not be cleaned before this: ".." after a link leads elsewhere.
 		dir, name := filepath.Split(path)
-		dir, err := filepath.EvalSymlinks(cmp.Or(dir, "."))
+		if plain, err := filepath.EvalSymlinks(dirOf(path)); err == nil && descriptors.MatchString(filepath.Join(plain, name)) {
+			return filepath.Join(plain, name), nil
+		}
+		info, _ := os.Lstat(path) // If the path cannot be used, the caller finds out.
+		if info == nil || info.Mode()&fs.ModeSymlink == 0 {
+			return path, nil
+		}
+		if untrusted(dirOf(path), info) {
+			return "", &fs.PathError{Op: "open", Path: path, Err: errors.New("it is another user's symbolic link in a shared directory")}
+		}
+		link, err := os.Readlink(path)
 		if err != nil {
 			return "", err
 		}
-		path = filepath.Join(dir, name)
-		link, err := os.Readlink(path)
-		if err != nil || descriptors.MatchString(path) {
-			return path, nil
-		}
 		if path = link; !filepath.IsAbs(link) {
-			path = dir + string(filepath.Separator) + link
+			path = dir + link
 		}
 	}
 	return "", &fs.PathError{Op: "open", Path: path, Err: errors.New("too many levels of symbolic links")}
+}
+
+// dirOf is filepath.Dir without cleaning, because ".." after a link leads elsewhere.
+func dirOf(path string) string {
+	dir, _ := filepath.Split(path)
+	return cmp.Or(dir, ".")
+}
+
+// untrusted reports whether another user has put a link into a directory like /tmp. Linux does not
+// follow such a link either (fs.protected_symlinks).
+func untrusted(dir string, link fs.FileInfo) bool {
+	const shared = fs.ModeSticky | 0o002
+	info, err := os.Stat(dir)
+	maker := ownerIn(link)
+	return maker.LockedOut() && (err != nil || info.Mode()&shared == shared && ownerIn(info).UID != maker.UID)
 }
 
 // Target returns the regular file that Commit replaces. It is empty for any other output.
@@ -118,7 +138,7 @@ func (f *File) Commit() error {
 	if err := os.Rename(f.file.Name(), f.target); err != nil {
 		return err
 	}
-	if dir, err := os.Open(filepath.Dir(f.target)); err == nil {
+	if dir, err := os.Open(dirOf(f.target)); err == nil {
 		defer dir.Close()
 		_ = dir.Sync() // Not all systems can sync a directory.
 	}

@@ -3,9 +3,11 @@ package outfile
 import (
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/internal/testkit/longtest"
@@ -55,11 +57,44 @@ func TestLinksAreFollowed(t *testing.T) {
 
 	must(t, os.Symlink("loop", "loop"))
 	must(t, os.Symlink("unmounted/saved", "broken"))
-	for _, path := range []string{"loop", "broken", "storage", "missing/"} {
+	for _, path := range []string{"loop", "broken", "storage", "missing/", ""} {
 		if _, err := Create(path, 0o600); err == nil {
 			t.Errorf("%s can be written", path)
 		}
 	}
+}
+
+// The text of a link in /proc may be no path to its directory, as for the root of a container. Here
+// it is too long.
+func TestDirectoryIsLeftToTheKernel(t *testing.T) {
+	root, err := os.OpenRoot(t.TempDir())
+	must(t, err)
+	defer root.Close()
+	deep := strings.Repeat(strings.Repeat("d", 250)+"/", 17)
+	must(t, root.MkdirAll(deep, 0o700))
+	dir, err := root.Open(deep)
+	must(t, err)
+	defer dir.Close()
+	path := fmt.Sprintf("/proc/self/fd/%d/saved", dir.Fd())
+	write(t, path, "text")
+	wantText(t, path, "text")
+}
+
+// The kernel's check in Create is not enough, because the link may appear after it.
+func TestLinkOfAnotherUserInSharedDirectory(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give links away")
+	}
+	t.Chdir(t.TempDir())
+	must(t, os.Chmod(".", fs.ModeSticky|0o777))
+	must(t, os.Symlink("target", "own"))
+	must(t, os.Symlink("target", "foreign"))
+	must(t, os.Lchown("foreign", 4321, 4321))
+	if target, err := resolve("foreign"); err == nil {
+		t.Errorf("the link is followed to %s", target)
+	}
+	write(t, "own", "text")
+	wantText(t, "target", "text")
 }
 
 func TestDescriptorKeepsItsContent(t *testing.T) {
@@ -110,7 +145,7 @@ func TestLinksAreNotGivenAway(t *testing.T) {
 func TestMistakes(t *testing.T) {
 	for _, m := range []struct{ what, test, in, old, new string }{
 		{"a link is replaced", "LinksAreFollowed", "Create", "target: target}", "target: path}"},
-		{"the file behind a descriptor is replaced", "DescriptorKeepsItsContent", "resolve", " || descriptors.MatchString(path)", ""},
+		{"the file behind a descriptor is replaced", "DescriptorKeepsItsContent", "resolve", "err == nil && descriptors", "err != nil && descriptors"},
 		{"the file behind a descriptor is overwritten", "DescriptorKeepsItsContent", "Create", "|appendTo(info)", ""},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "1m")

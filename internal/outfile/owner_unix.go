@@ -22,6 +22,10 @@ func OwnerOf(path string) Owner {
 	if err != nil {
 		return Owner{}
 	}
+	return ownerIn(info)
+}
+
+func ownerIn(info fs.FileInfo) Owner {
 	s := info.Sys().(*syscall.Stat_t)
 	return Owner{UID: int(s.Uid), GID: int(s.Gid)}
 }
@@ -29,7 +33,7 @@ func OwnerOf(path string) Owner {
 // Give makes o the owner of a file or directory of this user. It leaves alone symbolic links and
 // files with several names, because o may have put them there to get hold of another file.
 func (o Owner) Give(path string) error {
-	if info, err := os.Lstat(path); err != nil || !info.IsDir() && !info.Mode().IsRegular() || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
+	if info, err := os.Lstat(path); err != nil || !info.IsDir() && !info.Mode().IsRegular() || ownerIn(info).UID != os.Geteuid() {
 		return err
 	}
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)

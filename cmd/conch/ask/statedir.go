@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,10 +22,19 @@ import (
 // state file or, if there is none yet, of the directory.
 func changeStateDir(cmd *cobra.Command, dir string, change func() error) error {
 	owner, created := outfile.OwnerOf(filepath.Join(dir, state.File)), missingDirs(dir)
+	var kept []fs.FileInfo // The peer's user may have given these their names, to get hold of them.
+	for path, info := range stateFiles(dir) {
+		if err := outfile.CheckLink(path); err != nil {
+			return err
+		}
+		if outfile.OwnerOf(path).UID == os.Geteuid() {
+			kept = append(kept, info)
+		}
+	}
 	err := change()
 	switch {
 	case owner.LockedOut():
-		if failed := giveStateDir(owner, dir, created); failed != nil && err == nil {
+		if failed := giveStateDir(owner, dir, created, kept); failed != nil && err == nil {
 			exit.Warn(cmd, "the new files cannot be given to the owner of the directory (%v): if the peer runs as that user, run chown -R %d:%d %s", failed, owner.UID, owner.GID, dir)
 		}
 	case err == nil && os.Geteuid() == 0 && os.Getenv("SUDO_USER") != "":
@@ -44,12 +54,23 @@ func missingDirs(dir string) (missing []string) {
 	return missing
 }
 
-// giveStateDir hands over the state file, the audit logs and the directories that were created.
-func giveStateDir(owner outfile.Owner, dir string, created []string) error {
-	entries, err := os.ReadDir(dir)
+// stateFiles returns the state file, the audit logs and their temporary files, by their paths.
+func stateFiles(dir string) map[string]fs.FileInfo {
+	files := make(map[string]fs.FileInfo)
+	entries, _ := os.ReadDir(dir) // It may not exist yet.
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), state.File) || strings.HasPrefix(e.Name(), audit.File) {
-			err = cmp.Or(err, owner.Give(filepath.Join(dir, e.Name())))
+		if info, err := e.Info(); err == nil && (strings.HasPrefix(e.Name(), state.File) || strings.HasPrefix(e.Name(), audit.File)) {
+			files[filepath.Join(dir, e.Name())] = info
+		}
+	}
+	return files
+}
+
+// giveStateDir hands over the directories that were created, and the state files except those to be kept.
+func giveStateDir(owner outfile.Owner, dir string, created []string, kept []fs.FileInfo) (err error) {
+	for path, info := range stateFiles(dir) {
+		if !slices.ContainsFunc(kept, func(k fs.FileInfo) bool { return os.SameFile(k, info) }) {
+			err = cmp.Or(err, owner.Give(path))
 		}
 	}
 	for _, path := range created {
