@@ -70,7 +70,7 @@ func New(t testing.TB, n int, configure ...func(*conch.Config)) *Cluster {
 		t: t, world: virtual.NewWorld(), configure: configure, configs: make(map[string]conch.Config),
 		processes: make(map[string]*process), clients: make(map[*client.Client]*connSet),
 	}
-	env.Seal(c, c.world)
+	env.Seal(&c.sealedWorld, c.world)
 	addrs := virtual.Peers(n)
 	t.Cleanup(c.close)
 	for _, name := range slices.Sorted(maps.Keys(addrs)) {

@@ -20,7 +20,8 @@ var _ = (*Sealed[any]).slot
 // Open returns the value that is sealed in v.
 func Open[T any](v interface{ slot() *T }) T { return *v.slot() }
 
-// Seal stores a value in v.
+// Seal stores a value in v. Where it can, a caller names the embedded field, so that linters see
+// its use.
 func Seal[T any](v interface{ slot() *T }, value T) { *v.slot() = value }
 
 // On returns a copy of a conch.Config or a client.Config that runs in the given environment
