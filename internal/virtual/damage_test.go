@@ -141,6 +141,7 @@ func damageAfterChange(c *cluster, dir string) {
 	c.cut("b", "ac", false)
 	c.cut("a", "cd", true)
 	pass(2 * ttl)
+	c.Delay(ttl/100, ttl/100) // So the cut comes before a's answer to FETCH.
 	if err := c.propose("b", c.change("b", "abcd"), 10*ttl); err != nil {
 		c.t.Fatal(err)
 	}
