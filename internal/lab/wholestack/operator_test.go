@@ -3,6 +3,7 @@ package wholestack
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -17,12 +18,14 @@ import (
 type operator struct {
 	*run
 	background sync.WaitGroup // forced ends and the change
+	kinds      []faultKind    // Each is listed as often as it is to be drawn.
 	down       map[string]bool
 	wiped      string        // the peer whose disk this episode has erased
 	change     *conch.Change // the change that this episode has begun
 	changed    error         // its result, once background is done
 	snapshot   *snapshot
 	probes     int
+	visits     int
 }
 
 // snapshot is a copy of the disk of a running peer.
@@ -32,7 +35,29 @@ type snapshot struct {
 	restore func()
 }
 
-func newOperator(r *run) *operator { return &operator{run: r, down: make(map[string]bool)} }
+// faultKind is a kind of fault.
+type faultKind int
+
+const (
+	restarts faultKind = iota
+	wipes
+	changes
+	isolations
+	cuts
+	clientCuts
+	forcedEnds
+	fullDisks
+)
+
+// newOperator draws how often each kind of fault occurs. Each run leaves out some kinds, because one
+// fault often prevents the state in which another does harm.
+func newOperator(r *run) *operator {
+	o := &operator{run: r, down: make(map[string]bool), kinds: []faultKind{restarts, restarts, wipes}}
+	for kind := restarts; kind <= fullDisks; kind++ {
+		o.kinds = append(o.kinds, slices.Repeat([]faultKind{kind}, pick(r.rng, []int{0, 0, 1, 2}))...)
+	}
+	return o
+}
 
 // episode causes faults, judges what the peers say about them, and repairs them.
 func (o *operator) episode() {
@@ -40,13 +65,14 @@ func (o *operator) episode() {
 	if !o.gentle && o.rng.IntN(4) == 0 {
 		o.takeSnapshot()
 	}
-	faults := 1 + o.rng.IntN(6)
+	faults := 1 + o.rng.IntN(8)
 	if o.gentle {
 		faults = 1
 	}
 	for range faults {
 		o.fault()
 		o.wait(upTo(o.rng, 16*time.Second))
+		o.visit()
 	}
 	if o.rng.IntN(3) == 0 {
 		o.background.Wait()
@@ -64,26 +90,29 @@ func (o *operator) episode() {
 
 func (o *operator) wait(d time.Duration) { <-time.After(d) }
 
-// fault causes one random fault, or ends one.
+// fault causes one random fault, or starts a peer that is down. Most faults hit voters.
 func (o *operator) fault() {
 	peer, other := pick(o.rng, o.names), pick(o.rng, o.names)
+	if voters := o.voters(); len(voters) > 0 && o.rng.IntN(4) > 0 {
+		peer = pick(o.rng, voters)
+	}
 	canLoseDisk := o.wiped == "" && o.change == nil && o.snapshot == nil
-	switch what := o.rng.IntN(14); {
-	case what < 2 && canLoseDisk:
+	switch kind := pick(o.rng, o.kinds); {
+	case kind == wipes && canLoseDisk:
 		o.wipe(peer)
-	case what < 4 && canLoseDisk && o.managed:
+	case kind == changes && canLoseDisk && o.managed:
 		o.beginChange(peer, o.drawChange(other))
-	case what == 4:
+	case kind == isolations:
 		o.logf("* isolate %s", peer)
 		o.cluster.Cut(peer)
-	case what == 5 && peer != other:
+	case kind == cuts && peer != other:
 		o.logf("* cut %s from %s", peer, other)
 		o.world.SetCut(peer, other, true)
-	case what == 6 && !o.gentle:
+	case kind == clientCuts && !o.gentle:
 		o.cutClient(o.rng.IntN(len(o.clients)))
-	case what == 7:
+	case kind == forcedEnds:
 		o.endHold(peer)
-	case what == 8:
+	case kind == fullDisks:
 		o.logf("* fill the disk of %s", peer)
 		o.world.SetFull(peer, true)
 	case o.down[peer]:
@@ -91,6 +120,24 @@ func (o *operator) fault() {
 	default:
 		o.stop(peer)
 	}
+}
+
+// visit checks a backup at one peer, and edits a record at another. So every fault meets a read and a
+// write, however rarely the programs act.
+func (o *operator) visit() {
+	at := func(peer string) *program {
+		o.visits++
+		name := fmt.Sprintf("operator%d@%s", o.visits, peer)
+		return &program{run: o.run, name: name, rng: o.fork(), api: func() api { return o.cluster.Peer(peer) }}
+	}
+	running := slices.DeleteFunc(slices.Clone(o.names), func(peer string) bool { return o.down[peer] })
+	if len(running) == 0 {
+		return
+	}
+	_ = within(firstTTL, at(pick(o.rng, running)).checkBackup) // It may fail, but must not be wrong.
+	ctx, cancel := context.WithTimeout(context.Background(), firstTTL)
+	defer cancel()
+	at(pick(o.rng, running)).edit(ctx)
 }
 
 // stop ends a peer, cleanly or by a crash.
