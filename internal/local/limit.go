@@ -53,6 +53,9 @@ type limited struct {
 	answer string // It is written to a connection that is refused.
 	warn   func(string)
 
+	inBatch     int    // So many sockets were accepted since awaitOthers.
+	awaitOthers func() // It is AwaitPoller.
+
 	late    map[string][]syscall.RawConn // The connections from shared on, by Origin. Some are closed.
 	refused []net.Conn
 	warned  time.Time
@@ -60,29 +63,34 @@ type limited struct {
 
 // Limit returns a listener that leaves an eighth of the process's file descriptors for other uses, and
 // keeps one client from taking all the rest. It calls warn, at most once a minute, when it refuses a
-// connection. It has no effect on connections that are not plain sockets, or where there is no limit.
+// connection. After each batch of new connections, it lets the existing ones be served first. It has
+// no effect on connections that are not plain sockets.
 func Limit(l net.Listener, warn func(string)) net.Listener { return limit(l, refusal(), warn) }
 
 func limit(l net.Listener, answer string, warn func(string)) net.Listener {
-	return &limited{Listener: l, descriptors: divide(maxDescriptors()), answer: answer, warn: warn, late: make(map[string][]syscall.RawConn)}
+	return &limited{Listener: l, descriptors: divide(maxDescriptors()), answer: answer, warn: warn, awaitOthers: AwaitPoller, late: make(map[string][]syscall.RawConn)}
 }
 
 // Accept implements net.Listener.
 func (l *limited) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
-		if err != nil || l.admits(conn) {
+		socket, ok := conn.(syscall.Conn)
+		if !ok {
 			return conn, err
+		}
+		if l.inBatch++; l.inBatch > handshakeBatch { // Even without TLS, a connection costs many keep-alives.
+			l.awaitOthers()
+			l.inBatch = 1
+		}
+		if l.admits(conn, socket) {
+			return conn, nil
 		}
 		l.refuse(conn)
 	}
 }
 
-func (l *limited) admits(conn net.Conn) bool {
-	socket, ok := conn.(syscall.Conn)
-	if !ok {
-		return true
-	}
+func (l *limited) admits(conn net.Conn, socket syscall.Conn) bool {
 	raw, err := socket.SyscallConn()
 	number := 0
 	if err != nil || raw.Control(func(fd uintptr) { number = int(fd) }) != nil || number < l.shared {

@@ -79,3 +79,24 @@ func TestReservedDescriptorsAreRefused(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestNewConnectionsComeInBatches(t *testing.T) {
+	tcp, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tcp.Close()
+	l, pauses := Limit(tcp, nil).(*limited), 0
+	l.awaitOthers = func() { pauses++ }
+	for i := range 2*handshakeBatch + 1 {
+		near, err := net.Dial("tcp", tcp.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		far, err := l.Accept()
+		if err != nil || pauses != i/handshakeBatch {
+			t.Fatalf("connection %d comes after %d pauses: %v", i, pauses, err)
+		}
+		_, _ = near.Close(), far.Close()
+	}
+}
