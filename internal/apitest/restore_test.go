@@ -76,6 +76,7 @@ func TestRestoreRaisesTokens(t *testing.T) {
 			_ = h.Unlock()
 			return c.Peer("b").Mutex("busy")
 		},
+		"resting": func(c *conchtest.Cluster, _ *conch.Hold) *conch.Mutex { return c.Peer("b").Mutex("free") },
 		"passed": func(c *conchtest.Cluster, h *conch.Hold) *conch.Mutex {
 			c.Heal()
 			c.Settle()
@@ -109,7 +110,9 @@ func TestRestoreRaisesTokens(t *testing.T) {
 				old.Settle()
 				c.Cut("d")
 				c.Settle()
-				if _, err := c.Peer("a").Restore(t.Context(), strings.NewReader(backupOf(t, old.Peer("d"))), operator); err != nil || busy.Token() > last {
+				backup := backupOf(t, old.Peer("d"))
+				_ = holdOf(t, c.Peer("b").Mutex("free")).Unlock() // Its term goes on for a while.
+				if _, err := c.Peer("a").Restore(t.Context(), strings.NewReader(backup), operator); err != nil || busy.Token() > last {
 					t.Fatalf("tokens %d and %d before: %v", last, busy.Token(), err)
 				}
 				if got := holdOf(t, after(c, busy)).Token(); got <= last {
