@@ -39,6 +39,7 @@ func (p *Peer) openAgreement(cfg Config, kept env.State, logger *slog.Logger) (a
 		return a, wrong("Managed", "it is not set, but the directory is managed, and stays so: set it again")
 	case a.Record.Configuration.Version > 0:
 		p.warnOutdated(cfg, a.Record.Configuration, logger)
+		a.Former = p.formerMembers(kept.Former(), a.Record.Configuration)
 		p.identity = p.identity.In(a.Record.Configuration)
 	case a.Managed:
 		err = p.resumeFirst(kept, &a.Record)
@@ -118,4 +119,16 @@ func (p *Peer) warnOutdated(cfg Config, c algo.Configuration, logger *slog.Logge
 		logger.Warn("the configured voters or TTL are out of date: those of the cluster apply",
 			"version", c.Version, "voters", c.Voters(), "ttl", time.Duration(c.TTL))
 	}
+}
+
+// formerMembers adds the configured peers that are no members to those that the directory has.
+// Earlier releases kept no such names.
+func (p *Peer) formerMembers(kept []algo.PeerName, c algo.Configuration) []algo.PeerName {
+	former := slices.Clone(kept)
+	for _, m := range p.identity.Members {
+		if _, member := c.Member(m.Name); !member && !slices.Contains(former, m.Name) {
+			former = append(former, m.Name)
+		}
+	}
+	return former
 }

@@ -74,6 +74,7 @@ type State interface {
 	node.Memory
 	node.Disk
 	Membership() (r membership.Record, managed bool)
+	Former() []algo.PeerName
 	Incarnation() algo.Incarnation
 	Floor() algo.Token
 	Bound() algo.Duration

@@ -59,6 +59,9 @@ func (n *Node) margin() algo.Duration {
 func (n *Node) keep(r membership.Record) bool {
 	a, cfg, c := &n.agreement, &n.cfg.Agreement, r.Configuration
 	defer n.readClock() // The disk takes its time.
+	if c.Version > a.config.Version {
+		n.keepFormer(c, memberNames(a.config))
+	}
 	var err error
 	if bound := Promised(max(c.TTL, c.Before), n.cfg.Setup.Drift); c.Version > a.config.Version && bound > a.bound {
 		a.bound, err = bound, cfg.Disk.Bind(bound)

@@ -25,7 +25,8 @@ type Agreement struct {
 	Follows, Managed bool
 	// Record has the configuration in force, even if that is version 0.
 	Record membership.Record
-	Bound  algo.Duration // the Setup.Bound that the next incarnation would find
+	Bound  algo.Duration   // the Setup.Bound that the next incarnation would find
+	Former []algo.PeerName // These are known to have been members.
 	Disk   Disk
 	Links  Links
 }
@@ -34,6 +35,8 @@ type Agreement struct {
 type Disk interface {
 	// KeepMembership syncs the record of a managed peer.
 	KeepMembership(r membership.Record) error
+	// KeepFormer syncs the names of former members.
+	KeepFormer(names []algo.PeerName) error
 	// Bind syncs the Setup.Bound of the next incarnation.
 	Bind(bound algo.Duration) error
 }
@@ -52,6 +55,10 @@ type Learner interface {
 	// Learn is told of a valid configuration of this cluster. It may be called about any peer at
 	// any time between Start and the end of Close.
 	Learn(c algo.Configuration)
+	// Former returns the names of former members, for a welcome. The list must not be changed.
+	Former() []algo.PeerName
+	// LearnFormer is told, after Learn, of those in another peer's welcome. They are not checked.
+	LearnFormer(names []algo.PeerName)
 }
 
 // agreement is the node's state for all that. Unless a field says otherwise, n.mu guards it.
@@ -67,6 +74,8 @@ type agreement struct {
 	proposer chan struct{}   // has an element while a caller proposes
 	adopted  chan struct{}   // tells follow of a new version
 	former   []algo.PeerName // They are no members any more, and follow has yet to see to it.
+	removed  []algo.PeerName // They have been members, and some may be again. See former.go.
+	warned   []algo.PeerName // Excludes has warned of them.
 	stocks   bool            // watchStore runs.
 	follows  sync.WaitGroup
 	changing sync.Mutex // is held while peers come and go, and is taken before n.mu
@@ -76,7 +85,7 @@ type agreement struct {
 func (n *Node) beginAgreement() {
 	a, cfg := &n.agreement, &n.cfg.Agreement
 	a.machine = membership.New(membership.Setup{Self: n.self, Incarnation: n.cfg.Setup.Incarnation, Managed: cfg.Managed, Record: cfg.Record})
-	a.config, a.bound = cfg.Record.Configuration, cfg.Bound
+	a.config, a.bound, a.removed = cfg.Record.Configuration, cfg.Bound, cfg.Former
 	a.outcome, a.proposer, a.adopted = make(chan membership.Output, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 	a.ttl.Store(int64(n.cfg.Setup.TTL))
 	a.lapses = n.now.Add(a.bound)

@@ -131,19 +131,7 @@ func (n *Node) Knows(name algo.PeerName) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	p := n.peers[name]
-	return p != nil && !p.gone && !n.excludes(name)
-}
-
-// Excludes reports whether the agreed list of members leaves out another peer. That is never so in
-// an open cluster, or before the first change of the configuration.
-func (n *Node) Excludes(name algo.PeerName) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.excludes(name)
-}
-
-func (n *Node) excludes(name algo.PeerName) bool {
-	return n.agreement.config.Version > 0 && !n.cfg.Setup.Open && name != n.self && !n.member(name)
+	return p != nil && !p.gone && !n.unlisted(name)
 }
 
 // comes says that a peer of that name is one that comes and goes.

@@ -13,14 +13,11 @@ import (
 	"github.com/conchlock/conch/internal/rules"
 )
 
-// CheckMember returns an error if a client has the certificate of a peer that the cluster's agreed
-// list of members leaves out. Otherwise a removed peer could come back as a client.
-//
-// The cluster does not remember former members, so this also applies to peers that never were one.
-// A rule that has the peer's name makes an exception. The rules may be nil.
+// CheckMember returns an error if a client has the certificate of a removed peer. A rule that has
+// the peer's name makes an exception. The rules may be nil.
 func CheckMember(peer *conch.Peer, who rules.Identity, inForce *rules.Set) error {
-	if name, ok := who.PeerName(); ok && env.Open(peer).Node.Excludes(name) && !inForce.Mentions(who) {
-		return fmt.Errorf("the certificate is for peer %s, which is not a member of the cluster: give a client a certificate of its own, with conch tls issue NAME --program", name)
+	if name, ok := who.PeerName(); ok && !inForce.Mentions(who) && env.Open(peer).Node.Excludes(name) {
+		return fmt.Errorf("the certificate is for peer %s, which is not a member of the cluster any more: give a client a certificate of its own, with conch tls issue NAME --program", name)
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func TestCallsEndWithTheirRight(t *testing.T) {
 func TestRemovedPeerIsNoClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peer := founder(t)
-		r, bare := obey(t, New(peer), rule("anyone", "*", "see")+rule("peer:named", "*", "see")), &ruled{Server: New(peer), t: t}
+		r, bare := obey(t, New(peer), rule("anyone", "*", "see")), &ruled{Server: New(peer), t: t}
 		defer r.end()
 		defer bare.end()
 		want := func(r *ruled, who rules.Identity, code int) {
@@ -85,7 +85,6 @@ func TestRemovedPeerIsNoClient(t *testing.T) {
 				t.Errorf("%s: %d, want %d: %s", who, w.Code, code, w.Body)
 			}
 		}
-		want(bare, rules.Peer("unlisted"), 200) // Nobody can have been removed yet.
 		bare.outlasts(rules.Peer("b"), "Views/Watch", frame("{}"), func() {
 			if _, err := peer.ChangeVoters(t.Context(), conch.Change{Remove: "b"}, conch.Request{By: "test"}, nil); err != nil {
 				t.Fatal(err)
@@ -95,8 +94,10 @@ func TestRemovedPeerIsNoClient(t *testing.T) {
 			want(r, rules.Peer("b"), 403)
 			want(r, rules.Peer("a"), 200)
 			want(r, rules.Program("b"), 200)
+			want(r, rules.Peer("never-a-member"), 200)
 		}
-		want(r, rules.Peer("named"), 200)
+		r.change(rule("peer:b", "*", "see"))
+		want(r, rules.Peer("b"), 200)
 	})
 }
 

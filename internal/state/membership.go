@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"go.etcd.io/bbolt"
 
@@ -15,6 +16,9 @@ import (
 // after the name of its peer. Earlier versions ignore keys that they do not know, and would vote in
 // version 0 of the configuration. They refuse a directory with another name, and show that name.
 var keyMembership = []byte("membership")
+
+// keyFormer has the names of former members, separated by line ends. It may be missing.
+var keyFormer = []byte("former")
 
 const managedMark = " (managed, which needs a later version of Conch)"
 
@@ -80,6 +84,32 @@ func (s *State) KeepMembership(r membership.Record) error {
 	return s.file.update(func(tx *bbolt.Tx) error { return putRecord(tx.Bucket(bucket), r) })
 }
 
+// Former returns the names that KeepFormer has kept before this incarnation.
+func (s *State) Former() []algo.PeerName { return s.former }
+
+// KeepFormer syncs the names of former members.
+func (s *State) KeepFormer(names []algo.PeerName) error {
+	if s.file == nil {
+		return ErrNoDirectory
+	}
+	return s.file.update(func(tx *bbolt.Tx) error { return putFormer(tx.Bucket(bucket), names) })
+}
+
+func putFormer(b *bbolt.Bucket, names []algo.PeerName) error {
+	text := []byte{}
+	for _, name := range names {
+		text = fmt.Appendln(text, name)
+	}
+	return b.Put(keyFormer, text)
+}
+
+func readFormer(b *bbolt.Bucket) (names []algo.PeerName) {
+	for name := range strings.FieldsSeq(string(b.Get(keyFormer))) {
+		names = append(names, algo.PeerName(name))
+	}
+	return names
+}
+
 // Bind sets the Bound of the next incarnation. The caller vouches that no promise of this or an
 // earlier incarnation binds for longer.
 func (s *State) Bind(bound algo.Duration) error {
@@ -107,6 +137,7 @@ func (s *State) readMembership(b *bbolt.Bucket) error {
 	if _, s.managed = ownerOf(b); !s.managed {
 		return nil
 	}
+	s.former = readFormer(b)
 	var w record
 	err := json.Unmarshal(b.Get(keyMembership), &w)
 	s.record = membership.Record{ID: w.ID, Configuration: w.Configuration.read(), Promised: algo.Stamp(w.Promised), Accepted: algo.Stamp(w.Accepted)}

@@ -64,6 +64,17 @@ func TestRecordIsKept(t *testing.T) {
 	}
 }
 
+func TestFormerMembersAreKept(t *testing.T) {
+	dir, names := copyOf(t, "version-4/managed.db"), []algo.PeerName{"x", "node-7.eu"}
+	for _, want := range [][]algo.PeerName{nil, names} {
+		s := open(t, dir, "a")
+		if got, err := s.Former(), s.KeepFormer(names); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("got %v and %v, want %v", got, err, want)
+		}
+		crash(t, s)
+	}
+}
+
 // Earlier versions demand their own name, so that is how they are kept out of managed directories only.
 func TestEarlierVersionsAndManagedDirectories(t *testing.T) {
 	for _, fixture := range []string{"first-release/clean.db", "first-release/killed.db", "version-3/outlived.db"} {
@@ -163,6 +174,9 @@ func TestRecover(t *testing.T) {
 	c := record.Configuration
 	if !c.HasVote("a", record.ID) || !c.Recovered || c.Cluster == undecided().Configuration.Cluster || record.Value != nil {
 		t.Errorf("the record is %+v", record)
+	}
+	if !reflect.DeepEqual(s.Former(), []algo.PeerName{"c"}) {
+		t.Errorf("the former members are %v", s.Former())
 	}
 	if !s.Crashed() || s.Floor() != r.Floor || c.Floor != r.Floor || s.Bound() != r.Bound {
 		t.Errorf("crashed %t, floors %d and %d, bound %d", s.Crashed(), s.Floor(), c.Floor, s.Bound())

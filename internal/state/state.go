@@ -42,6 +42,7 @@ type State struct {
 	relisted    bool
 	managed     bool
 	record      membership.Record
+	former      []algo.PeerName
 	// stop is what the last incarnation has kept, as long as this one has taken no
 	// step; nil if there was nothing.
 	stop *stop

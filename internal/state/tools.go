@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -136,7 +137,13 @@ func Recover(dir string, r Recovery) error {
 			}
 		}
 		b := tx.Bucket(bucket)
-		return errors.Join(err, putRecord(b, record),
+		former := readFormer(b)
+		for _, m := range old.Record.Configuration.Members {
+			if _, stays := record.Configuration.Member(m.Name); !stays && !slices.Contains(former, m.Name) {
+				former = append(former, m.Name)
+			}
+		}
+		return errors.Join(err, putRecord(b, record), putFormer(b, former),
 			put(b, keyFloor, uint64(record.Configuration.Floor)), put(b, keyBound, uint64(max(old.Bound, r.Bound))),
 			b.Delete(keyBlank), b.Delete(keyStop), b.Delete(keyOutlived))
 	})

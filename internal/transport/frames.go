@@ -38,6 +38,9 @@ func encodeHello(h *link.Hello) *wire.Hello {
 	for _, m := range h.Members {
 		hello.Members = append(hello.Members, &wire.Member{Name: string(m.Name), Votes: uint32(m.Votes)})
 	}
+	for _, name := range h.Former {
+		hello.Former = append(hello.Former, string(name))
+	}
 	return hello
 }
 
@@ -69,6 +72,9 @@ func decodeHello(h *wire.Hello) *link.Hello {
 	}
 	for _, m := range h.GetMembers() {
 		hello.Members = append(hello.Members, link.Member{Name: algo.PeerName(m.GetName()), Votes: int(m.GetVotes())})
+	}
+	for _, name := range h.GetFormer() {
+		hello.Former = append(hello.Former, algo.PeerName(name))
 	}
 	return hello
 }

@@ -20,7 +20,8 @@ type disk struct {
 	memos  map[string]algo.LockMemo
 	blank  bool
 	record *membership.Record // nil unless it is managed
-	full   bool               // It takes no memo and no record.
+	former []algo.PeerName
+	full   bool // It takes no memo and no record.
 }
 
 // record is what a disk holds besides memos.
@@ -50,7 +51,7 @@ func (d *disk) open(at state.Moment) env.State {
 func (d *disk) clone() *disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return &disk{saved: d.saved, memos: maps.Clone(d.memos), blank: d.blank, record: d.record}
+	return &disk{saved: d.saved, memos: maps.Clone(d.memos), blank: d.blank, record: d.record, former: d.former}
 }
 
 func (d *disk) Raise(t algo.Time) (algo.Time, error) {
@@ -111,6 +112,22 @@ func (d *disk) KeepMembership(r membership.Record) error {
 		return errFull
 	}
 	d.record = &r
+	return nil
+}
+
+func (d *disk) Former() []algo.PeerName {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.former
+}
+
+func (d *disk) KeepFormer(names []algo.PeerName) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.full {
+		return errFull
+	}
+	d.former = names
 	return nil
 }
 

@@ -23,6 +23,8 @@ func TestMistakes(t *testing.T) {
 		{"a removal that finds nothing writes nothing", "RemovalOutranksAFailedWrite", "../records/Edit.within", "	err = h.Remember(", "if m, err := h.Recall(ctx); err == nil && len(m.Note())+len(e.Note) == 0 { return r, nil }\nerr = h.Remember("},
 		{"a wiped voter counts as healthy", "WipedVoterIsNotReady", "../voters/Survey.Health", "case own.State == view.MemberWiped:", "case false:"},
 		{"a refused peer advises a recovery", "RefusedPeerDoesNotAdviseRecovery", "../voters/Survey.remedy", "s.refused() || ", ""},
+		{"former members are not stored", "FormerMembersAreRemembered", "../node/Node.keepFormer", "KeepFormer(a.removed)", "KeepFormer(nil)"},
+		{"former members are not passed on", "FormerMembersAreRemembered", "../transport/link/Transport.learn", "len(h.Former) > 0", "len(h.Former) < 0"},
 		{"a removed peer is answered", "RemovedMemberIsShutOut", "../transport/Views.asked", "GetFrom())); err != nil {\n\t\treturn nil, status.Error(codes.PermissionDenied, err.Error())\n\t}\n\treturn *l", "GetFrom())); false {\n\t\treturn nil, err\n\t}\n\treturn *l"},
 		{"a removed peer keeps its connection as a client", "RemovedMemberIsShutOut", "../service/direct.call", "d.locks.peer); err != nil {", "d.locks.peer); false {"},
 		{"a managed voter with a damaged note is taken for a new one", "DamagedNoteIsRepaired", "../../Peer.setup", `damage(kept) != ""`, "false"},

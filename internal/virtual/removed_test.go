@@ -101,3 +101,29 @@ func TestRemovedMemberStaysOutAfterARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestFormerMembersAreRemembered(t *testing.T) {
+	run(t, func(c *cluster) {
+		check := func(at, when string) {
+			c.t.Helper()
+			if n := c.node(at); !n.Excludes("c") || n.Excludes("b") || n.Excludes("never-a-member") {
+				c.t.Errorf("%s, %s does not refuse exactly the removed c", when, at)
+			}
+		}
+		c.stop("c")
+		c.become("a", "ab")
+		c.stop("b")
+		c.configure("a", "ab")
+		c.start("a")
+		check("a", "after a restart with a list that lacks c")
+		c.start("b")
+		c.install("d", "abd")
+		c.become("a", "abD")
+		c.works("abd", "abD")
+		check("d", "as a later member")
+		c.install("c", "abc")
+		if c.become("a", "abCD"); c.node("a").Excludes("c") {
+			c.t.Error("c is refused after it was added again")
+		}
+	})
+}

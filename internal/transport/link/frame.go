@@ -92,6 +92,8 @@ type Hello struct {
 	// Abstains, in a welcome, is for how much longer this peer grants no votes, at most. It is
 	// only shown to operators.
 	Abstains time.Duration
+	// Former, in a welcome, has the names of former members.
+	Former []algo.PeerName
 
 	// Floor: sessions with the other begin above it. Both begin above the larger
 	// of the two, so that they agree on the first one and need no second.

@@ -248,6 +248,9 @@ func (p *peer) greet(in *incoming) error {
 	if a, ok := p.t.handler.(node.Abstainer); ok {
 		welcome.Abstains = a.Abstains()
 	}
+	if l, ok := p.t.handler.(node.Learner); ok {
+		welcome.Former = l.Former()
+	}
 	in.push(Frame{Kind: WelcomeFrame, Hello: welcome}) // an older one learns from it that it is
 	if in.incarnation < p.known || in.incarnation == p.known && in.process != p.process {
 		return in.refuse(olderRefusal(p.name, in.incarnation, p.known))

@@ -62,10 +62,14 @@ func (t *Transport) checkVersions(own *Identity, h *Hello) *Refusal {
 	return nil
 }
 
-// learn tells the handler of a later version in a Welcome that has passed check.
+// learn tells the handler of a later version and of former members in a Welcome that has passed check.
 func (t *Transport) learn(h *Hello) {
-	if l, ok := t.handler.(node.Learner); ok && h.Configuration.Version > t.identity().Configuration.Version {
+	l, ok := t.handler.(node.Learner)
+	if ok && h.Configuration.Version > t.identity().Configuration.Version {
 		l.Learn(h.Configuration)
+	}
+	if ok && len(h.Former) > 0 {
+		l.LearnFormer(h.Former)
 	}
 }
 

@@ -466,6 +466,7 @@ type Hello struct {
 	Configuration *Configuration         `protobuf:"bytes,45,opt,name=configuration,proto3" json:"configuration,omitempty"`                    // from its version 1 on; members and ttl_ns repeat it
 	Follows       bool                   `protobuf:"varint,46,opt,name=follows,proto3" json:"follows,omitempty"`                               // it can adopt later versions of the configuration
 	AbstainsNs    int64                  `protobuf:"varint,18,opt,name=abstains_ns,json=abstainsNs,proto3" json:"abstains_ns,omitempty"`       // in a welcome: for how much longer it grants no votes, at most
+	Former        []string               `protobuf:"bytes,19,rep,name=former,proto3" json:"former,omitempty"`                                  // in a welcome: former members, whose certificates are refused for clients
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -645,6 +646,13 @@ func (x *Hello) GetAbstainsNs() int64 {
 		return x.AbstainsNs
 	}
 	return 0
+}
+
+func (x *Hello) GetFormer() []string {
+	if x != nil {
+		return x.Former
+	}
+	return nil
 }
 
 // Configuration says who belongs to a cluster. See package algo/membership, also for the messages
@@ -6036,7 +6044,7 @@ const file_peers_proto_rawDesc = "" +
 	"\x05ready\x18\x03 \x01(\v2\x15.conch.peers.v1.ReadyH\x00R\x05ready\x12'\n" +
 	"\x03ack\x18\x04 \x01(\v2\x13.conch.peers.v1.AckH\x00R\x03ack\x12\x17\n" +
 	"\awall_ms\x18\x05 \x01(\x03R\x06wallMsB\b\n" +
-	"\x06answer\"\xf2\x04\n" +
+	"\x06answer\"\x8a\x05\n" +
 	"\x05Hello\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x1f\n" +
 	"\vversion_min\x18\x02 \x01(\rR\n" +
@@ -6061,7 +6069,8 @@ const file_peers_proto_rawDesc = "" +
 	"\rconfiguration\x18- \x01(\v2\x1d.conch.peers.v1.ConfigurationR\rconfiguration\x12\x18\n" +
 	"\afollows\x18. \x01(\bR\afollows\x12\x1f\n" +
 	"\vabstains_ns\x18\x12 \x01(\x03R\n" +
-	"abstainsNs\"\xea\x01\n" +
+	"abstainsNs\x12\x16\n" +
+	"\x06former\x18\x13 \x03(\tR\x06former\"\xea\x01\n" +
 	"\rConfiguration\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12=\n" +
 	"\amembers\x18\x02 \x03(\v2#.conch.peers.v1.ConfigurationMemberR\amembers\x12\x15\n" +
