@@ -12,6 +12,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/backoff"
+	"github.com/conchlock/conch/internal/failover"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/locker"
@@ -34,47 +35,42 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (lo
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	var obstacle error
 	overload := backoff.Backoff{Min: overloadMin, Max: overloadMax}
-	for retry := newBackoff(); ; {
-		var extra time.Duration
-		s, err := c.live(ctx)
-		if err == nil {
-			retry.Reset()
-			obstacle = nil
-			h, wait, failed := s.acquire(ctx, lock, o)
-			switch timeout := connect.CodeOf(failed) == connect.CodeDeadlineExceeded; {
-			case failed == nil:
-				return h, nil
-			case refusedWith(failed, fault.ErrTaken):
-				return nil, s.link().explain(failed)
-			case ctx.Err() != nil && timeout:
-				return nil, wait.Wrap(context.Cause(ctx))
-			case ctx.Err() != nil:
-				return nil, wait.Wrap(cause(ctx, s.link().wire.Explain(failed)))
-			case refusedWith(failed, fault.ErrNotAcquired) && wait.Text == "":
-				return nil, s.link().explain(failed)
-			case timeout && o.Try:
-				return nil, wait.Wrap(conch.ErrCannotTell)
-			case timeout && limited(ctx):
-				<-ctx.Done() // The peer was told of the deadline, and has a clock of its own.
-				return nil, wait.Wrap(context.Cause(ctx))
-			case refusedWith(failed, fault.ErrOverloaded) && o.Try:
-				return nil, fault.Wait{Text: fault.ErrOverloaded.Error()}.Wrap(conch.ErrCannotTell)
-			case refusedWith(failed, fault.ErrOverloaded):
-				// Programs that were refused together must not come back together.
-				obstacle, extra = fault.ErrOverloaded, rand.N(overload.Next())
-			case refusedWith(failed, fault.ErrRevoked): // The caller has never seen that hold.
-			case !temporary(failed) && s.serving.Err() == nil:
-				return nil, s.link().explain(failed)
-			}
-		} else if errors.Is(err, ErrNoPeer) {
-			obstacle = err
-		} else if ctx.Err() == nil {
+	for {
+		var obstacle error
+		pause := newBackoff().Min
+		s, err := c.live(ctx, true)
+		if err != nil {
 			return nil, err
 		}
+		h, wait, failed := s.acquire(ctx, lock, o)
+		switch timeout := connect.CodeOf(failed) == connect.CodeDeadlineExceeded; {
+		case failed == nil:
+			return h, nil
+		case refusedWith(failed, fault.ErrTaken):
+			return nil, s.link().explain(failed)
+		case ctx.Err() != nil && timeout:
+			return nil, wait.Wrap(context.Cause(ctx))
+		case ctx.Err() != nil:
+			return nil, wait.Wrap(cause(ctx, s.link().wire.Explain(failed)))
+		case refusedWith(failed, fault.ErrNotAcquired) && wait.Text == "":
+			return nil, s.link().explain(failed)
+		case timeout && o.Try:
+			return nil, wait.Wrap(conch.ErrCannotTell)
+		case timeout && limited(ctx):
+			<-ctx.Done() // The peer was told of the deadline, and has a clock of its own.
+			return nil, wait.Wrap(context.Cause(ctx))
+		case refusedWith(failed, fault.ErrOverloaded) && o.Try:
+			return nil, fault.Wait{Text: fault.ErrOverloaded.Error()}.Wrap(conch.ErrCannotTell)
+		case refusedWith(failed, fault.ErrOverloaded):
+			// Programs that were refused together must not come back together.
+			obstacle, pause = fault.ErrOverloaded, pause+rand.N(overload.Next())
+		case refusedWith(failed, fault.ErrRevoked): // The caller has never seen that hold.
+		case !temporary(failed) && s.serving.Err() == nil:
+			return nil, s.link().explain(failed)
+		}
 		select {
-		case <-time.After(retry.Next() + extra):
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return nil, cause(ctx, obstacle)
 		case <-c.ctx.Done():
@@ -105,7 +101,7 @@ func (s *session) acquire(ctx context.Context, lock string, o locker.Request) (h
 		}
 		s.notice(err)
 		again = again || !local.Unsent(err) && !refusedWith(err, fault.ErrOverloaded)
-		if !temporary(err) || !retry.Wait(ctx) { // Otherwise the request keeps its place.
+		if !temporary(err) || !s.pause(ctx, &retry) { // Otherwise the request keeps its place.
 			if refusedWith(err, fault.ErrTaken) {
 				go s.giveUp(w.RequestId) // Only a late copy of the call could still be granted.
 			} else if again {
@@ -114,6 +110,15 @@ func (s *session) acquire(ctx context.Context, lock string, o locker.Request) (h
 			return nil, wait, err
 		}
 	}
+}
+
+// pause waits before a call is repeated, and then while the session has no connection. It returns
+// false if ctx has ended.
+func (s *session) pause(ctx context.Context, retry *backoff.Backoff) bool {
+	if retry.Wait(ctx) {
+		_, _ = s.c.live(ctx, true) // If a peer refuses the client, the next call learns that, too.
+	}
+	return ctx.Err() == nil && s.serving.Err() == nil
 }
 
 // progress tells what a request waits for, as long as the peer says so.
@@ -145,17 +150,16 @@ var errSession = errors.New("the session with the peer has ended")
 // take makes a hold of the lease that a request was granted.
 func (s *session) take(ctx context.Context, wish string, again bool, o locker.Request, l *conchv1.Lease) (*hold, error) {
 	h := &hold{
-		c: s.c, first: leg{s: s}, wish: wish, again: again, share: o.Share, label: o.Label, trace: o.Trace, leads: o.Leads, since: s.c.clock(),
+		c: s.c, first: leg{s: s}, wish: wish, again: again, share: o.Share, label: o.Label, trace: o.Trace, leads: o.Leads,
 		lock: l.GetLock(), token: algo.Token(l.GetToken()), low: algo.Token(l.GetLowest()),
 	}
 	h.leg = &h.first
 	s.c.guard.Init(&h.Lease, h, nil)
-	deadline := until(l)
-	if waited := h.since.Sub(algo.Instant(l.GetAskedNs())); waited > 10*deadline.Sub(h.since) {
+	deadline, now := until(l), s.c.clock()
+	if waited := now.Sub(algo.Instant(l.GetAskedNs())); waited > 10*deadline.Sub(now) {
 		// After a long wait the slack takes much of the lease, so ask for a fresh one.
-		answer, _ := s.link().calls.KeepAlive(ctx, &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(s.c.clock())})
-		if fresh := leasesOf(answer)[h.id()]; fresh != nil {
-			deadline = max(deadline, until(fresh))
+		if answer, err := s.report(ctx, s.link(), 0); err == nil && answer.leases[h.id()] != nil {
+			deadline = max(deadline, until(answer.leases[h.id()]))
 		}
 	}
 	if ctx.Err() != nil || !s.add(h, deadline) {
@@ -172,12 +176,12 @@ func (s *session) take(ctx context.Context, wish string, again bool, o locker.Re
 // awaitTicket waits until the hold has its ticket or cannot have one, and returns its Err.
 // A ticket that takes too long does not cost the caller a lock that was granted in time.
 func (h *hold) awaitTicket(ctx context.Context) error {
-	select {
-	case <-h.prepared:
-	case <-h.Context().Done():
-	case <-ctx.Done():
-	case <-time.After(h.first.s.term()):
-	}
+	ctx, cancel := context.WithTimeout(ctx, h.first.s.term())
+	defer cancel()
+	defer h.Tie(func(error) { cancel() })()
+	h.c.mu.Lock()
+	defer h.c.mu.Unlock()
+	h.c.await(ctx, &h.changed, func() bool { return h.prepared })
 	return h.Err()
 }
 
@@ -191,14 +195,8 @@ func (s *session) add(h *hold, deadline algo.Instant) bool {
 		_ = h.Drop(errSession)
 		return false
 	}
-	s.holds[h] = true
-	if h.due < s.wakes {
-		signal(s.news)
-	}
-	if s.c.cfg.Eager && s.moves {
-		s.age(0)
-	} else {
-		s.ageLater(shortHold)
-	}
+	s.c.lastHold++
+	h.number, s.c.holds[s.c.lastHold] = s.c.lastHold, h
+	s.c.step(failover.Event{Kind: failover.Granted, Hold: h.number, Until: failover.Time(deadline), Eager: s.c.cfg.Eager})
 	return true
 }

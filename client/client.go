@@ -39,12 +39,12 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/failover"
 	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/local"
 )
@@ -74,7 +74,8 @@ type Config struct {
 	//
 	// Several addresses are separated by commas, and a host name stands for all its IP
 	// addresses. An address may also be that of a TCP load balancer. All must lead to one
-	// cluster. The client uses the first peer that is ready, and stays there until it fails.
+	// cluster. The client uses the first peer that is ready, and stays there until that
+	// fails or loses the majority.
 	Addr string
 	// TLS is the certificate by which this program proves its name at HOST:PORT, and the
 	// authorities that it trusts. The program accepts every peer that they have issued a
@@ -120,7 +121,6 @@ type Client struct {
 	cfg   Config
 	clock func() algo.Instant
 	peers *directory
-	crowd atomic.Pointer[crowd]
 
 	guard    *lease.Guard
 	expired  chan struct{} // The guard signals here.
@@ -131,11 +131,23 @@ type Client struct {
 	work    sync.WaitGroup
 	closing sync.Once
 
-	mu       sync.Mutex        // It also protects the sessions and their holds.
-	session  *session          // It is the current session, or nil.
-	sessions map[*session]bool // These include the retired ones that are not closed yet.
-	search   *search           // It is nil unless a session is being opened.
-	closed   bool              // Close has begun, so no hold begins any more.
+	mu        sync.Mutex // It also protects the sessions and their holds.
+	machine   *failover.Machine
+	timer     *time.Timer   // It gives the machine its ticks.
+	armed     failover.Time // The timer fires by then.
+	calls     map[int]*call
+	session   *session         // It is the current session, or nil.
+	sessions  map[int]*session // These include the retired ones that are not closed yet.
+	holds     map[int]*hold
+	lastHold  int
+	unlocking int  // So many holds wait for a peer that releases them.
+	closed    bool // Close has begun, so no hold begins any more.
+
+	targets  []target
+	failures map[target]error // These are from the present round of the search.
+	rounds   int              // So many rounds have failed.
+	failure  error            // It says why the latest one has, unless a peer was found since.
+	changed  change           // It is about the fields above, and the state of sessions.
 }
 
 // locks makes the mutexes of a client. Package conch implements it.
@@ -160,7 +172,12 @@ func New(cfg Config) (*Client, error) {
 	if cfg.Addr, err = local.Addr(cfg.Addr); err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
-	c := &Client{cfg: cfg, clock: on.Clock, expired: make(chan struct{}, 1), sessions: make(map[*session]bool)}
+	c := &Client{
+		cfg: cfg, clock: on.Clock, expired: make(chan struct{}, 1), machine: failover.New(), armed: failover.Never,
+		calls: make(map[int]*call), sessions: make(map[int]*session), holds: make(map[int]*hold), failures: make(map[target]error),
+	}
+	c.timer = time.AfterFunc(time.Hour, c.tick)
+	c.timer.Stop()
 	c.guard = lease.NewGuard(c.clock, c.expired)
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	if c.peers, err = newDirectory(c.ctx, cfg, on); err != nil {
@@ -176,7 +193,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := c.live(ctx); err != nil {
+	if _, err := c.live(ctx, false); err != nil {
 		_ = c.Close() // It has no session.
 		return nil, fmt.Errorf("client: %w", err)
 	}
@@ -203,7 +220,8 @@ func (c *Client) Close() error {
 		c.endHolds()
 		c.mu.Lock()
 		c.cancel(conch.ErrClosed)
-		sessions := slices.Collect(maps.Keys(c.sessions))
+		c.timer.Stop()
+		sessions := slices.Collect(maps.Values(c.sessions))
 		current := c.session
 		c.mu.Unlock()
 		c.work.Wait()

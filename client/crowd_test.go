@@ -112,7 +112,7 @@ func TestCrowdBehindBalancer(t *testing.T) {
 		n.steer(2)
 		hold := must(n.client("balancer", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
 		n.Cut("a")
-		n.steer(2 * 6) // Six attempts reach peer a.
+		n.steer(6) // Six attempts reach peer a.
 		lasts(t, hold)
 	})
 }
@@ -155,7 +155,7 @@ func TestCrowdPassesHungPeer(t *testing.T) {
 		hold := must(n.client("balancer", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
 		<-time.After(ttl)
 		n.hang("a")
-		n.steer(2 * 4) // Four attempts reach peer a, and as many to reconnect.
+		n.steer(4) // Four attempts reach peer a.
 		lasts(t, hold)
 	})
 }
@@ -215,7 +215,7 @@ func TestCrowdLetsHoldersGoFirst(t *testing.T) {
 	})
 }
 
-// orphan returns a client without a session, whose latest peer a had a crowd.
+// orphan returns a client without holds, whose peer a had a crowd before it was restarted.
 func (n *network) orphan() *client.Client {
 	n.crowd("a")
 	c := n.client("a,b,c", client.Config{})
@@ -262,7 +262,7 @@ func TestCrowdThatHasGone(t *testing.T) {
 	})
 }
 
-// Others wait for a request that was given up, so its session does not stand back.
+// Others wait for a request that was given up, so its session is not treated as idle.
 func TestCrowdWithFarewell(t *testing.T) {
 	inNetwork(t, "dead connection", func(t *testing.T, n *network) {
 		n.crowd("a")

@@ -27,6 +27,8 @@ type directory struct {
 	lookedUp chan struct{}       // It is closed when the current lookup ends, and nil without one.
 	known    *member             // Other peers must be of its cluster.
 	last     target              // It has answered last.
+	surveyed bool                // The targets have been compared, and no two are of different clusters.
+	choosing *choice             // It is nil unless pick is waiting for one.
 	shared   map[target]*link    // These serve the calls that need no session.
 }
 
@@ -52,10 +54,9 @@ func (d *directory) close() {
 	}
 }
 
-// targets lists the places to try, beginning with the one that has answered last. The first
-// call makes sure that they are of one cluster.
-func (d *directory) targets(ctx context.Context) (list []target, err error) {
-	d.resolve(ctx)
+// targets lists the places to try. The first call makes sure that they are of one cluster.
+func (d *directory) targets() (list []target, err error) {
+	d.resolve()
 	d.mu.Lock()
 	for _, addr := range d.addrs {
 		for _, ip := range d.ips[addr] {
@@ -71,12 +72,14 @@ func (d *directory) targets(ctx context.Context) (list []target, err error) {
 			delete(d.shared, t)
 		}
 	}
-	first, fresh := max(0, slices.Index(list, d.last)), d.known == nil
+	fresh := !d.surveyed && d.known == nil
 	d.mu.Unlock()
 	if fresh && len(list) > 1 {
-		err = d.survey(ctx, list)
+		if err := d.survey(list); err != nil {
+			return nil, err
+		}
 	}
-	return slices.Concat(list[first:], list[:first]), err
+	return list, nil
 }
 
 // A lookup goes on in the background after these times. The outage that makes a hold move
@@ -87,7 +90,7 @@ const (
 )
 
 // resolve looks up the host names among the addresses.
-func (d *directory) resolve(ctx context.Context) {
+func (d *directory) resolve() {
 	d.mu.Lock()
 	if d.lookedUp == nil {
 		d.lookedUp = make(chan struct{})
@@ -101,7 +104,7 @@ func (d *directory) resolve(ctx context.Context) {
 	select {
 	case <-done:
 	case <-time.After(limit):
-	case <-ctx.Done():
+	case <-d.ctx.Done():
 	}
 }
 
@@ -135,24 +138,4 @@ func (d *directory) link(t target) *link {
 		d.shared[t] = d.newLink(t, nil)
 	}
 	return d.shared[t]
-}
-
-// pick returns a link for a call that needs no session. If there is a choice, its peer has
-// just answered, so the call itself is sent only once.
-func (d *directory) pick(ctx context.Context) (*link, error) {
-	targets, err := d.targets(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if len(targets) == 1 {
-		return d.link(targets[0]), nil
-	}
-	impatient := func(int) time.Duration { return 0 }
-	return race[*link]{targets, newStagger(), impatient, d.link, func(ctx context.Context, l *link) (*link, error) {
-		roll, err := l.roll(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return l, d.admit(ctx, member{l.target, roll}, len(targets))
-	}, func(*link) {}}.run(ctx)
 }

@@ -8,7 +8,7 @@ import (
 
 // OpenSession does for an existing client what Dial does for a new one.
 func OpenSession(ctx context.Context, c *Client) error {
-	_, err := c.live(ctx)
+	_, err := c.live(ctx, false)
 	return err
 }
 

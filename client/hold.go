@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -27,7 +26,6 @@ type hold struct {
 	leads bool
 	token algo.Token
 	low   algo.Token // It is the result of Lowest, or 0 if that is token.
-	since algo.Instant
 
 	sequence atomic.Uint64         // It numbers the calls that change the note or the share.
 	heard    atomic.Int64          // It is the instant at which the peer last reported the lease.
@@ -41,22 +39,25 @@ type hold struct {
 
 	// The client's mutex protects the rest.
 	first     leg
+	number    int // The failover machine knows it by this.
 	leg       *leg
 	share     algo.Share
-	keeps     algo.Share   // Downgrade has asked for it.
-	due       algo.Instant // The next keep-alive is due then.
+	keeps     algo.Share // Downgrade has asked for it.
 	released  bool
 	note      *conchv1.Memo // It is what a sharer has read.
 	written   uint64        // It is the sequence number of the latest write of the note.
 	confirmed uint64        // It is that of the latest write that has succeeded.
 
 	// These are for a hold that lasts. See move.go.
-	roaming  bool          // Its goroutine roam was started.
-	prepared chan struct{} // It is closed when the hold has a ticket or is fixed.
-	changed  chan struct{} // It is closed by announce, and nil if nobody waits.
-	ticket   string
-	fixed    bool         // Its peer has refused a ticket so far.
-	overdue  algo.Instant // It looks for another peer unless it is renewed by then.
+	roaming   bool       // Its ticket has been asked for.
+	prepared  bool       // The peer has issued or refused the ticket.
+	unsure    []*session // They have not granted a Resume, but may still do so.
+	ticket    string
+	unlocking bool           // It has ended, and still moves until a peer releases it.
+	why       error          // It is the latest reason why its peer might not renew it.
+	ending    *conchv1.Ended // Its peer has ended it for good, if this is not nil.
+	refusal   error          // It is the answer to Resume after which it no longer moves.
+	changed   change
 }
 
 // slack is by how much a lease is taken for shorter, since the clocks of two
@@ -77,35 +78,19 @@ func until(l *conchv1.Lease) algo.Instant {
 	return algo.Instant(l.GetAskedNs()).Add(length - slack(length))
 }
 
-// accept takes a lease, unless the hold has left the leg that granted it. The caller holds c.mu.
-func (h *hold) accept(from *leg, l *conchv1.Lease) {
-	if from != h.leg || l == nil {
-		return
+// extend moves the deadline. It returns false if the hold has ended. The caller holds c.mu.
+func (h *hold) extend(deadline algo.Instant) bool {
+	now := h.c.clock()
+	term := min(max(algo.Duration(h.term.Load()), deadline.Sub(now)), algo.Duration(h.leg.s.term()))
+	if !h.Extend(deadline, lease.Margin(term), now) {
+		return false
 	}
-	// Two reports of the same lease differ by the delays of their calls. After the TTL was lowered,
-	// a renewal may end before the lease that the hold has.
-	if renewed := until(l).Sub(min(h.Until(), cmp.Or(from.until, algo.Never))) > algo.Duration(from.s.term()/100); renewed {
-		h.expect(from.s, h.c.clock())
-		h.announce()
-	}
-	from.until = until(l)
-	if from.granted() {
+	h.term.Store(int64(term))
+	h.heard.Store(int64(now))
+	if h.leg.granted() {
 		h.obstacle.Store(nil)
 	}
-	h.extend(max(h.Until(), until(l)))
-	h.report(l.GetAskedBy(), l.GetAskedReason(), nil)
-}
-
-// extend moves the deadline, unless the hold has ended. The caller holds c.mu.
-func (h *hold) extend(deadline algo.Instant) {
-	now := h.c.clock()
-	left := deadline.Sub(now)
-	term := min(max(algo.Duration(h.term.Load()), left), algo.Duration(h.leg.s.term()))
-	if h.Extend(deadline, lease.Margin(term), now) {
-		h.term.Store(int64(term))
-		h.heard.Store(int64(now))
-		h.due = now.Add(left / 3)
-	}
+	return true
 }
 
 // Token implements locker.Hold.
@@ -147,24 +132,6 @@ func notRenewed(silent, term algo.Duration) string {
 
 // errLostThere is the cause of a hold that the peer has ended without giving a reason.
 var errLostThere = fmt.Errorf("%w: the peer has lost it", conch.ErrLost)
-
-// lose deals with a hold for which the peer lists no lease. A hold that the peer has ended is
-// never resumed. The caller holds c.mu.
-func (h *hold) lose(ended []*conchv1.Ended) {
-	for _, e := range ended {
-		if algo.Token(e.GetToken()) != h.token || e.GetLock() != h.lock {
-			continue
-		}
-		cause := fault.Errorf(conch.ErrLost, "%s", e.GetReason())
-		if e.GetLetGo() {
-			h.strand(h.leg, cause)
-			cause = nil
-		}
-		h.report(e.GetAskedBy(), e.GetAskedReason(), cause)
-		return
-	}
-	h.strand(h.leg, errLostThere)
-}
 
 // report passes on who has asked for the lock and why the hold has ended, if either happened.
 func (h *hold) report(by, reason string, cause error) {

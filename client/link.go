@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect/v2"
@@ -31,6 +31,15 @@ func (t target) String() string {
 	return t.addr + " (" + t.ip + ")"
 }
 
+// key returns the address by which the failover machine knows the target.
+func (t target) key() string { return t.addr + " " + t.ip }
+
+// targetOf is the inverse of key.
+func targetOf(key string) target {
+	i := strings.LastIndexByte(key, ' ')
+	return target{key[:i], key[i+1:]}
+}
+
 // link makes calls to one target. It connects when it is used.
 type link struct {
 	target
@@ -40,34 +49,20 @@ type link struct {
 	peers   conchv1connect.PeersClient
 	records conchv1connect.RecordsClient
 	voters  conchv1connect.VotersClient
-	stage   atomic.Int32
 }
 
-// These are the stages of a link after the first, in which it has no connection yet.
-const (
-	stageDialed = iota + 1
-	stageOpened // A session was opened over it.
-)
-
-// newLink returns a link with connections of its own. The first one has to pass the throttle,
-// which may be nil. The caller must close the link.
-func (d *directory) newLink(t target, th *throttle) *link {
-	l, early := &link{target: t}, th.busy(t)
-	admitted := sync.OnceValue(func() bool { return th.admits(t) })
+// newLink returns a link with connections of its own. The first one is only used if admit returns
+// true, or is nil. The caller must close the link.
+func (d *directory) newLink(t target, admit func() bool) *link {
+	l, admitted := &link{target: t}, sync.OnceValue(func() bool { return admit == nil || admit() })
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
-		if early {
-			return nil, context.DeadlineExceeded
-		}
 		if _, port, _ := net.SplitHostPort(addr); t.ip != "" {
 			addr = net.JoinHostPort(t.ip, port)
 		}
 		conn, err := d.on.Dial(ctx, network, addr)
 		if err == nil && !admitted() {
 			_ = conn.Close()
-			return nil, context.DeadlineExceeded // It has come too late, which says nothing about the peer.
-		}
-		if err == nil {
-			l.stage.CompareAndSwap(0, stageDialed)
+			return nil, context.Canceled
 		}
 		return conn, err
 	}
@@ -147,15 +142,7 @@ func during(ctx, other context.Context) (context.Context, context.CancelFunc) {
 	}
 }
 
-// sleep waits for d, and returns false as soon as ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	return (&backoff.Backoff{Min: d, Max: d}).Wait(ctx)
-}
-
-// signal sends on a channel if there is room.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+// newBackoff returns the pauses before a call is repeated.
+func newBackoff() backoff.Backoff {
+	return backoff.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
 }

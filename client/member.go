@@ -101,12 +101,8 @@ func otherCluster(a, b member) error {
 	return fmt.Errorf("%w: %s, but %s; %s", ErrOtherCluster, a, b, advice)
 }
 
-// admit returns an error if a peer is or may be of another cluster than the earlier ones. If it is
-// not ready, admit first waits for the other targets to have their turn in the race.
-func (d *directory) admit(ctx context.Context, m member, targets int) error {
-	if !m.ready() && !sleep(ctx, time.Duration(targets-1)*2*newStagger().Min) {
-		return ctx.Err()
-	}
+// admit returns an error if a peer is or may be of another cluster than the earlier ones.
+func (d *directory) admit(m member) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.known != nil && !m.succeeds(*d.known) {
@@ -140,8 +136,8 @@ const surveyTime = 250 * time.Millisecond
 
 // survey compares the peers at all targets, so that a wrong address shows at the start and not
 // on the day it is needed. Peers that answer too late are compared when they are used.
-func (d *directory) survey(ctx context.Context, targets []target) error {
-	ctx, cancel := context.WithTimeout(ctx, surveyTime)
+func (d *directory) survey(targets []target) error {
+	ctx, cancel := context.WithTimeout(d.ctx, surveyTime)
 	defer cancel()
 	members := make([]member, len(targets))
 	var all sync.WaitGroup
@@ -162,5 +158,8 @@ func (d *directory) survey(ctx context.Context, targets []target) error {
 			}
 		}
 	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.surveyed = true
 	return nil
 }

@@ -41,7 +41,7 @@ func TestUnreadyStranger(t *testing.T) {
 		at("b:1", "v:1", "no majority"): nil,
 		at("a:1", "w:1", "no majority"): nil,
 	} {
-		if err := d.admit(t.Context(), next, 1); !errors.Is(err, want) {
+		if err := d.admit(next); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", next, err, want)
 		}
 	}

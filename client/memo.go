@@ -131,11 +131,10 @@ func (h *hold) call(ctx context.Context, unsupported error, do func(context.Cont
 	defer cancel(nil)
 	defer h.Tie(cancel)()
 	for retry := newBackoff(); ; {
-		l := h.await(ctx, func() bool { return h.leg.granted() })
+		l, moved, err := h.callOnce(ctx, do)
 		if l == nil {
-			return context.Cause(ctx)
+			return cmp.Or(context.Cause(ctx), conch.ErrClosed)
 		}
-		moved, err := h.callAt(ctx, l, do)
 		switch code := connect.CodeOf(err); {
 		case err == nil && !moved:
 			return nil
@@ -157,21 +156,28 @@ func (h *hold) call(ctx context.Context, unsupported error, do func(context.Cont
 	}
 }
 
-// callAt makes a call during one leg. If that has ended meanwhile, the answer does not count.
-func (h *hold) callAt(ctx context.Context, l *leg, do func(context.Context, *leg) error) (moved bool, err error) {
-	lasts := func() bool { return h.leg == l && l.granted() }
-	ctx, cancel := h.while(ctx, lasts)
+// callOnce waits until a peer carries the hold, and makes a call during that leg. If the leg has
+// ended meanwhile, the answer does not count. The leg is nil if ctx has ended first.
+func (h *hold) callOnce(ctx context.Context, do func(context.Context, *leg) error) (l *leg, moved bool, err error) {
+	c := h.c
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.await(ctx, &h.changed, func() bool { return h.leg.granted() }) {
+		return nil, false, nil
+	}
+	l = h.leg
+	ctx, cancel := during(ctx, l.context())
 	defer cancel()
+	c.mu.Unlock()
 	err = do(ctx, l)
 	l.s.notice(err)
+	c.mu.Lock()
 	code, text := local.Answer(err)
 	if code == connect.CodeFailedPrecondition || refusedWith(err, fault.ErrLetGo) {
-		_ = l.s.ping(ctx, 0) // The answer says whether the hold may move, or who has ended it.
+		l.s.awaitKeepAlive(ctx) // The answer says whether the hold may move, or who has ended it.
 	}
-	h.c.mu.Lock()
-	defer h.c.mu.Unlock()
-	if code == connect.CodeFailedPrecondition && lasts() {
-		h.End(fmt.Errorf("%w: %s", conch.ErrLost, text))
+	if code == connect.CodeFailedPrecondition && !l.ended {
+		h.abandon(fmt.Errorf("%w: %s", conch.ErrLost, text))
 	}
-	return !lasts(), err
+	return l, l.ended && !h.released, err
 }

@@ -3,159 +3,157 @@ package client
 import (
 	"cmp"
 	"context"
-	"slices"
+	"errors"
+	"fmt"
 
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/backoff"
+	"github.com/conchlock/conch/internal/failover"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
-// search is one attempt to open a session. All callers that need one share it.
-type search struct {
-	done chan struct{}
-	err  error // It stays nil if the caller that ran the search has given up.
+// errNoBetter is the result of an attempt whose peer has answered, in case the search goes on.
+var errNoBetter = fault.Errorf(ErrNoPeer, "no peer that answers reaches a majority of the voters")
+
+// resolve carries out the action Resolve.
+func (c *Client) resolve() {
+	targets, err := c.peers.targets()
+	e := failover.Event{Kind: failover.Addresses}
+	for _, t := range targets {
+		e.Addrs = append(e.Addrs, t.key())
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.targets = targets; err != nil {
+		c.failure = err
+	}
+	c.step(e)
 }
 
-// live returns the current session, and opens one if there is none.
-func (c *Client) live(ctx context.Context) (*session, error) { return c.other(ctx, nil) }
-
-// other is like live, but does not return old. If that is the current session, other opens one
-// at another peer and retires old. The error wraps ErrNoPeer if another call may succeed.
-func (c *Client) other(ctx context.Context, old *session) (*session, error) {
-	for {
+// dial carries out the action Dial. Named is the session that it looks for, or nil.
+func (c *Client) dial(ctx context.Context, a failover.Action, named *session) {
+	l := c.peers.newLink(targetOf(a.Addr), func() bool {
 		c.mu.Lock()
-		current, running := c.session, c.search
-		switch {
-		case c.ctx.Err() != nil:
-			c.mu.Unlock()
-			return nil, conch.ErrClosed
-		case current != nil && current != old:
-			c.mu.Unlock()
-			return current, nil
-		case running == nil:
-			c.search = &search{done: make(chan struct{})}
-			c.mu.Unlock()
-			s, err := c.find(ctx, current)
-			return c.install(ctx, s, err)
+		defer c.mu.Unlock()
+		c.step(failover.Event{Kind: failover.Connected, Call: a.Call})
+		return ctx.Err() == nil
+	})
+	var opened *session
+	var answer *reply
+	var err error
+	if named != nil {
+		answer, err = named.lookFor(ctx, l)
+	}
+	e := failover.Event{Kind: failover.Failed, Call: a.Call}
+	if a.Open && (named == nil || connect.CodeOf(err) == connect.CodeNotFound) {
+		opened, e, err = c.open(ctx, l, a.Call)
+	} else {
+		err = l.wire.Explain(err)
+	}
+
+	c.mu.Lock()
+	offer := cmp.Or(c.calls[a.Call], new(call))
+	if offer.link, offer.session = l, opened; ctx.Err() == nil {
+		c.failures[l.target] = cmp.Or(err, errNoBetter)
+		if answer != nil {
+			named.hear(a.Call, answer)
+		} else {
+			c.step(e)
 		}
-		c.mu.Unlock()
-		select {
-		case <-running.done:
-			if running.err != nil {
-				return nil, running.err
-			}
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		}
+	}
+	c.finish(a.Call)
+	adopted := offer.link == nil
+	c.mu.Unlock()
+	switch {
+	case adopted:
+	case opened != nil:
+		go opened.discard()
+	default:
+		l.close()
 	}
 }
 
-// find opens a session at the first peer that answers and does not have old, which may be nil.
-func (c *Client) find(ctx context.Context, old *session) (*session, error) {
-	ctx, cancel := during(ctx, c.ctx)
-	defer cancel()
-	targets, err := c.peers.targets(ctx)
-	if err != nil {
-		return nil, err
+// lookFor sends a keep-alive over a new link. Behind a load balancer, only that shows which peer
+// the link has reached.
+func (s *session) lookFor(ctx context.Context, l *link) (*reply, error) {
+	l.wire.Inherit(s.link().wire)
+	answer, err := s.report(ctx, l, 0)
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	// An older peer does not say that it is another one, and the old connection may only be slow.
+	if sessionEnded(err) && (s.broken || !local.IsTCP(l.addr)) {
+		s.end(l.explain(err))
 	}
-	th := new(throttle)
-	if old != nil {
-		th = &old.seeks // The search is repeated while it finds the same peer.
-		if len(targets) == 1 && !local.IsTCP(targets[0].addr) {
-			return nil, errSamePeer
-		}
-		next := slices.Index(targets, old.link().target) + 1
-		targets = slices.Concat(targets[next:], targets[:next])
-	}
-	dial := func(t target) *link { return c.peers.newLink(t, th) }
-	return race[*session]{targets, c.paced(newStagger()), c.patience, dial, func(ctx context.Context, l *link) (*session, error) {
-		// Behind a load balancer, only the session shows which peer a connection has reached.
-		if old != nil && old.serving.Err() == nil {
-			if err := old.refresh(ctx, l, 0); connect.CodeOf(err) != connect.CodeNotFound {
-				l.close()
-				return nil, cmp.Or(l.wire.Explain(err), errSamePeer)
-			}
-		}
-		return c.open(ctx, l, len(targets))
-	}, (*session).discard}.run(ctx)
+	return answer, err
 }
 
-var errSamePeer = fault.Errorf(ErrNoPeer, "no other peer answers")
-
-// open opens a session at one of so many targets. It takes over the link.
-func (c *Client) open(ctx context.Context, l *link, targets int) (*session, error) {
+// open opens a session, and returns the event that reports the result.
+func (c *Client) open(ctx context.Context, l *link, number int) (*session, failover.Event, error) {
+	failed := failover.Event{Kind: failover.Failed, Call: number}
 	r := &conchv1.OpenRequest{Label: c.cfg.Label, Process: local.Process(), Alone: c.cfg.Alone, Punctual: true, Moves: true}
 	if c.cfg.TTL != 0 {
 		r.Ttl = durationpb.New(c.cfg.TTL)
 	}
 	answer, err := l.calls.Open(ctx, r)
 	if err != nil {
-		defer l.close()
-		return nil, l.wire.Explain(err)
+		return nil, failed, l.wire.Explain(err)
 	}
-	l.stage.Store(stageOpened)
-	s, roll := newSession(c, l, answer), answer.GetRoll()
-	if roll == nil && targets > 1 { // An older peer has to be asked.
+	s, roll := newSession(c, l, number, answer), answer.GetRoll()
+	c.mu.Lock()
+	several := len(c.targets) > 1
+	c.mu.Unlock()
+	if roll == nil && several { // An older peer has to be asked.
 		roll, err = l.roll(ctx)
 	}
 	if roll != nil {
-		err = c.peers.admit(ctx, member{l.target, roll}, targets)
+		err = c.peers.admit(member{l.target, roll})
 	}
 	if err != nil {
-		s.discard()
-		return nil, err
+		return s, failed, err
 	}
-	return s, nil
+	return s, failover.Event{
+		Kind: failover.Opened, Call: number, TTL: s.ttl, Term: s.term(), Grace: answer.GetGrace().AsDuration(), Moves: s.moves,
+		// A peer that is too old to report its health is ready whenever it has a majority.
+		Serves: !answer.GetNoMajority() && (roll.GetHealth() != nil || roll.GetUnready() == ""),
+		Brief:  c.cfg.TTL != 0 && !c.cfg.Eager && s.ttl < answer.GetRoll().GetTtl().AsDuration(),
+	}, nil
 }
 
-// install ends the search, and makes its session the current one.
-func (c *Client) install(ctx context.Context, s *session, err error) (*session, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if ctx.Err() == nil {
-		c.search.err = err
+// adopt takes the connection that a Dial offers, for s or for the session that the Dial has opened.
+// Calls that wait on the old connection of s fail, and are repeated. The caller holds c.mu.
+func (c *Client) adopt(offer *call, s *session) {
+	if offer.session != nil {
+		c.session, c.sessions[offer.session.number] = offer.session, offer.session
+		c.expiring.Do(func() { c.work.Go(c.watchLeases) })
+	} else {
+		s.broken = false
+		go s.via.Swap(offer.link).close() // Closing a dead connection can block.
 	}
-	close(c.search.done)
-	c.search = nil
-	switch {
-	case err != nil:
-		return nil, err
-	case c.ctx.Err() != nil:
-		go s.discard()
-		return nil, conch.ErrClosed
-	case c.session != nil:
-		c.session.retire()
-	}
-	c.session, c.sessions[s] = s, true
-	c.work.Go(s.keepAlive)
-	c.expiring.Do(func() { c.work.Go(c.watchLeases) })
-	return s, nil
+	offer.link, c.failure = nil, nil
+	clear(c.failures)
+	c.announce()
 }
 
-// paced keeps pauses short while a hold depends on them.
-func (c *Client) paced(b backoff.Backoff) backoff.Backoff {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	b.Max = newBackoff().Max
-	for s := range c.sessions {
-		if s.has(func(h *hold) bool { return h.Cause() == nil }) {
-			b.Max = min(b.Max, s.pause())
+// unreachable tells callers and holds why a round of the search has failed. The caller holds c.mu.
+func (c *Client) unreachable() {
+	if len(c.targets) > 0 { // Otherwise resolve has set the error.
+		c.failure = summarize(c.targets, c.failures)
+	}
+	if errors.Is(c.failure, ErrOtherCluster) || errors.Is(c.failure, ErrDenied) {
+		for _, h := range c.holds {
+			if h.ticket != "" {
+				h.obstacle.Store(new(fmt.Errorf("%w: it cannot move: %w", conch.ErrLost, c.failure)))
+			}
 		}
 	}
-	return b
-}
-
-// persist calls try until it returns true or ctx ends.
-func (c *Client) persist(ctx context.Context, try func() bool) {
-	for retry := newBackoff(); !try(); {
-		retry = c.paced(retry)
-		if retry.Max = max(retry.Max, c.patience(0)); !retry.Wait(ctx) {
-			return
-		}
+	if s := c.session; s != nil && errors.Is(c.failure, ErrOtherCluster) && c.failures[s.link().target] != errNoBetter {
+		c.work.Go(func() { s.tellMachine(failover.Stopping) }) // So its waiters learn of the error, too.
 	}
+	c.rounds++
+	clear(c.failures)
+	c.announce()
 }

@@ -75,6 +75,7 @@ func TestUnlockAfterUnheardEnd(t *testing.T) {
 		hold := must(n.client("a,b", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
 		must(n.Peer("c").EndHold(t.Context(), "x", hold.Token(), conch.Request{By: "root", Reason: "it hangs"}))
 		<-time.After(time.Millisecond)
+		n.queue(100 * time.Millisecond) // The hold does not reach b before Unlock.
 		n.Crash("a")
 		if <-time.After(10 * time.Millisecond); hold.Context().Err() != nil {
 			t.Fatal("the program has already heard of the end")

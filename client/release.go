@@ -3,10 +3,10 @@ package client
 import (
 	"cmp"
 	"context"
-	"sync"
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/failover"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -20,39 +20,41 @@ const releaseAttempts = 3
 func (h *hold) Release() error {
 	c := h.c
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.expire()
-	earlier, released, l := h.Drop(context.Canceled), h.released, h.leg
-	h.released = true
-	// A lost hold is given back, too, because others and a stopping peer wait for it. But it
-	// is never resumed.
-	lost := earlier != nil
-	movable, away := h.ticket != "" && !lost, !l.granted()
-	c.mu.Unlock()
-	if released {
+	earlier := h.Drop(context.Canceled)
+	if h.released {
 		return earlier
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, max(time.Duration(h.Until().Sub(c.clock())), tellTime))
+	h.released = true
+	ctx, cancel := h.lastChance()
 	defer cancel()
 	var answer *conchv1.ReleaseResponse
-	if movable {
-		answer = h.giveBackAnywhere(ctx, l, away)
+	if lost := earlier != nil; lost || h.ticket == "" {
+		// A lost hold is given back, too, because others and a stopping peer wait for it. But it
+		// is never resumed.
+		answer = h.giveBack(ctx, lost)
+		h.forget(answer, lost)
 	} else {
-		answer = h.giveBack(ctx, l.s, lost)
+		answer = h.unlock(ctx)
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if answer == nil || h.again { // An older peer takes a late Acquire for a new request.
-		h.leg.s.tellLater(h.farewell(lost))
-	}
-	h.leg.s.remove(h)
 	if answer.GetLost() {
 		return cmp.Or(earlier, errLostThere)
 	}
 	return earlier
 }
 
-// giveBack tells a peer that the hold is over. It returns the answer, or nil if there is none.
-func (h *hold) giveBack(ctx context.Context, s *session, lost bool) *conchv1.ReleaseResponse {
+// lastChance returns a context that ends when it is no longer worth giving the hold back.
+func (h *hold) lastChance() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(h.c.ctx, max(time.Duration(h.Until().Sub(h.c.clock())), tellTime))
+}
+
+// giveBack tells the hold's peer that the hold is over. It returns the answer, or nil if there is
+// none. The caller holds c.mu, which is released meanwhile.
+func (h *hold) giveBack(ctx context.Context, lost bool) *conchv1.ReleaseResponse {
+	s := h.leg.s
+	h.c.mu.Unlock()
+	defer h.c.mu.Lock()
 	for i := 0; i < releaseAttempts && ctx.Err() == nil; i++ {
 		l := s.link()
 		answer, err := s.release(ctx, l, h.id(), lost)
@@ -63,70 +65,109 @@ func (h *hold) giveBack(ctx context.Context, s *session, lost bool) *conchv1.Rel
 	return nil
 }
 
-// giveBackAnywhere is giveBack for a hold with a ticket. If its peer is gone or does not have the
-// hold, which away says, it resumes the hold only to free the lock.
-func (h *hold) giveBackAnywhere(ctx context.Context, l *leg, away bool) *conchv1.ReleaseResponse {
-	for range releaseAttempts {
-		var avoid *session
-		if !away {
-			here, cancel := during(ctx, l.s.serving)
-			answer := h.giveBack(here, l.s, false)
-			cancel()
-			if answer == nil {
-				avoid = l.s
-			} else if answer.GetLost() || !answer.GetLetGo() && !answer.GetEnded() {
-				// Ended alone is not final: the Resume, or an answer with LetGo, may have been lost.
-				return answer
-			}
-		}
-		s, err := h.c.other(ctx, avoid)
-		if err != nil {
-			return nil
-		}
-		h.c.mu.Lock()
-		l = h.moveTo(s)
-		h.c.mu.Unlock()
-		here, cancel := during(ctx, s.serving)
-		_, err = h.resume(here, l)
-		cancel()
-		if refusedWith(err, fault.ErrRevoked) {
-			return &conchv1.ReleaseResponse{Ended: true, Lost: true}
-		}
-		if err != nil && !temporary(err) {
-			return nil
-		}
-		away = err != nil && !unanswered(err)
+// unlock gives back a hold with a ticket, through any peer. If the search finds none, unlock returns
+// nil and goes on in the background. The caller holds c.mu, which is released meanwhile.
+func (h *hold) unlock(ctx context.Context) *conchv1.ReleaseResponse {
+	rounds := h.c.rounds
+	h.beginUnlock()
+	answer, done := h.deliver(ctx, func() bool { return h.c.rounds != rounds })
+	if done || h.c.ctx.Err() != nil {
+		h.forget(answer, false)
+	} else {
+		h.c.work.Go(h.finishUnlock)
 	}
-	return nil
+	return answer
+}
+
+// beginUnlock makes the machine move the hold on although it has ended. The caller holds c.mu.
+func (h *hold) beginUnlock() {
+	h.unlocking = true
+	h.c.unlocking++
+	h.c.step(failover.Event{Kind: failover.Unlock, Hold: h.number})
+}
+
+func (h *hold) finishUnlock() {
+	ctx, cancel := h.lastChance()
+	defer cancel()
+	h.c.mu.Lock()
+	defer h.c.mu.Unlock()
+	answer, _ := h.deliver(ctx, func() bool { return false })
+	h.forget(answer, false)
+}
+
+// deliver calls Release wherever the hold is carried, until the lock is free or ctx ends. It is not
+// done if it had no peer when leave returned true. The caller holds c.mu, which is released meanwhile.
+func (h *hold) deliver(ctx context.Context, leave func() bool) (answer *conchv1.ReleaseResponse, done bool) {
+	c := h.c
+	carried := func() bool { return h.leg.granted() && !h.leg.s.broken }
+	for c.await(ctx, &h.changed, func() bool { return h.refusal != nil || carried() || leave() }) {
+		if refusedWith(h.refusal, fault.ErrRevoked) {
+			return &conchv1.ReleaseResponse{Ended: true, Lost: true}, true
+		}
+		if h.refusal != nil || !carried() {
+			return nil, h.refusal != nil
+		}
+		l := h.leg
+		here, cancel := during(ctx, l.context())
+		answer = h.giveBack(here, false)
+		switch {
+		case answer == nil:
+			l.s.awaitKeepAlive(here)
+		case answer.GetLost() || !answer.GetLetGo() && !answer.GetEnded():
+			done = true
+		default: // Ended alone is not final: an earlier answer with LetGo may have been lost.
+			c.step(failover.Event{Kind: failover.LetGo, Hold: h.number, Move: l.move})
+		}
+		if cancel(); done {
+			return answer, true
+		}
+	}
+	return nil, true
+}
+
+// forget removes a hold that was released or has expired. Without an answer from its peer, the next
+// keep-alive tells that. The caller holds c.mu.
+func (h *hold) forget(answer *conchv1.ReleaseResponse, lost bool) {
+	c := h.c
+	if answer == nil || h.again { // An older peer takes a late Acquire for a new request.
+		h.leg.s.tellLater(h.farewell(lost))
+	}
+	for _, s := range h.unsure {
+		s.tellLater(farewell{holdID: h.id(), lost: lost})
+	}
+	h.leg.end()
+	c.step(failover.Event{Kind: failover.Forget, Hold: h.number})
+	delete(c.holds, h.number)
+	if h.unlocking {
+		c.unlocking--
+		c.changed.announce()
+	}
 }
 
 // endHolds ends all holds for Close, and gives back those with tickets through any peer. It waits
-// for half a lease at most, which is enough to get past a silent peer. The holds that remain are
-// left to session.close.
+// for half a lease at most, which is enough to get past a silent peer. If no address answers, it only
+// waits as long as a restart takes. The holds that remain are left to session.close.
 func (c *Client) endHolds() {
-	var work sync.WaitGroup
-	defer work.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
-	for s := range c.sessions {
-		for h := range s.holds {
-			h.released = true
-			if h.Drop(conch.ErrClosed) != nil || h.ticket == "" {
-				continue
-			}
-			l, away := h.leg, !h.leg.granted()
-			work.Go(func() {
-				ctx, cancel := context.WithTimeout(c.ctx, s.term()/2)
-				defer cancel()
-				if h.giveBackAnywhere(ctx, l, away) != nil {
-					c.mu.Lock()
-					defer c.mu.Unlock()
-					h.leg.s.remove(h)
-				}
-			})
+	var limit time.Duration
+	for _, h := range c.holds {
+		if limit = max(limit, h.leg.s.term()/2); h.released {
+			continue
+		}
+		if h.released = true; h.Drop(conch.ErrClosed) == nil && h.ticket != "" {
+			h.beginUnlock()
+			c.work.Go(h.finishUnlock)
 		}
 	}
+	ctx, cancel := context.WithTimeout(c.ctx, limit)
+	defer cancel()
+	rounds := c.rounds
+	c.await(ctx, &c.changed, func() bool { return c.unlocking == 0 || c.rounds != rounds })
+	ctx, cancel = context.WithTimeout(ctx, closeTime)
+	defer cancel()
+	c.await(ctx, &c.changed, func() bool { return c.unlocking == 0 })
 }
 
 // farewell returns what ends the hold in its present session. The caller holds c.mu.
@@ -142,8 +183,7 @@ func (c *Client) expire() {
 	for _, expired := range c.guard.Expired(c.clock()) {
 		if h := expired.(*hold); !h.released {
 			h.released = true
-			h.leg.s.tellLater(h.farewell(true))
-			h.leg.s.remove(h)
+			h.forget(nil, true)
 		}
 	}
 }

@@ -5,16 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/failover"
 	"github.com/conchlock/conch/internal/fault"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
@@ -27,30 +29,24 @@ import (
 // has reached the end of its lease. The peer is told at once. If it does not answer, each
 // keep-alive repeats that farewell.
 type session struct {
-	c     *Client
-	id    string
-	ttl   time.Duration
-	limit atomic.Int64 // See term.
-	extra atomic.Int64 // See grace.
-	seeks throttle     // It lies before the attempts to find another peer.
-	moves bool         // The peer knows tickets and keep-alives that wait.
-	brief bool         // Its holds get tickets only when the peer stops. See Config.TTL.
-	via   atomic.Pointer[link]
-	news  chan struct{} // It tells keepAlive to look again at what is due.
+	c        *Client
+	id       string
+	number   int // The failover machine knows it by this.
+	ttl      time.Duration
+	moves    bool         // The peer knows tickets and keep-alives that wait.
+	limit    atomic.Int64 // See term.
+	lastWish atomic.Uint64
+	via      atomic.Pointer[link]
 
 	ctx, serving      context.Context // The first ends with the session, the second when it retires.
 	stop, stopServing context.CancelFunc
 
 	// The client's mutex protects the rest.
-	lastWish uint64
-	holds    map[*hold]bool
-	over     map[farewell]bool
-	listed   *conchv1.KeepAliveResponse // It is the latest answer with a numbered list, or nil.
-	shown    algo.Instant               // The latest keep-alive that was answered was sent then.
-	wakes    algo.Instant               // The next one is due then.
-	doubted  bool                       // The next one is due at once, for example because a call has failed.
-	aging    bool                       // A timer will call age.
-	watching bool                       // It has started watch.
+	over        map[farewell]bool
+	listed      *conchv1.KeepAliveResponse // It is the latest answer with a numbered list, or nil.
+	sent, heard int                        // They number the latest keep-alive, and the latest one that was answered.
+	doubted     bool                       // A call has failed since that answer.
+	broken      bool                       // A keep-alive has failed, and the session has no new link yet.
 }
 
 // farewell tells the peer that a request is over.
@@ -60,15 +56,12 @@ type farewell struct {
 	lost bool
 }
 
-func newSession(c *Client, l *link, opened *conchv1.OpenResponse) *session {
+func newSession(c *Client, l *link, number int, opened *conchv1.OpenResponse) *session {
 	s := &session{
-		c: c, id: opened.GetSession(), ttl: opened.GetTtl().AsDuration(), moves: opened.GetRoll() != nil,
-		news: make(chan struct{}, 1), holds: make(map[*hold]bool), over: make(map[farewell]bool), shown: c.clock(),
+		c: c, id: opened.GetSession(), number: number, ttl: opened.GetTtl().AsDuration(), moves: opened.GetRoll() != nil,
+		over: make(map[farewell]bool),
 	}
 	s.follow(cmp.Or(opened.GetRoll().GetTtl().AsDuration(), s.ttl))
-	s.noteGrace(opened.GetGrace().AsDuration())
-	s.seeks.spread = s.spare
-	s.brief = c.cfg.TTL != 0 && !c.cfg.Eager && s.ttl < opened.GetRoll().GetTtl().AsDuration()
 	s.via.Store(l)
 	s.ctx, s.stop = context.WithCancel(c.ctx)
 	s.serving, s.stopServing = context.WithCancel(s.ctx)
@@ -80,54 +73,50 @@ func (s *session) link() *link { return s.via.Load() }
 // term returns the length of the longest lease that the peer grants now.
 func (s *session) term() time.Duration { return time.Duration(s.limit.Load()) }
 
-// follow takes note of the TTL of the peers. The caller holds c.mu, unless the session is new.
+// follow takes note of the TTL of the peers, which is 0 if an older peer has not named it.
 func (s *session) follow(ttl time.Duration) {
-	term := int64(min(s.ttl, ttl))
-	if s.limit.Swap(term) == term {
-		return
-	}
-	for h := range s.holds {
-		h.expect(s, s.c.clock())
-		h.announce()
+	if ttl > 0 {
+		s.limit.Store(int64(min(s.ttl, ttl)))
 	}
 }
 
 // wish returns the id of a new request.
-func (s *session) wish() string {
-	s.c.mu.Lock()
-	defer s.c.mu.Unlock()
-	s.lastWish++
-	return strconv.FormatUint(s.lastWish, 10)
-}
+func (s *session) wish() string { return strconv.FormatUint(s.lastWish.Add(1), 10) }
 
-// has reports whether one of the holds matches. The caller holds c.mu.
-func (s *session) has(matches func(*hold) bool) bool {
-	for h := range s.holds {
-		if matches(h) {
-			return true
+// holds yields the holds of the session. The caller holds c.mu.
+func (s *session) holds() iter.Seq[*hold] {
+	return func(yield func(*hold) bool) {
+		for _, h := range s.c.holds {
+			if h.leg.s == s && !yield(h) {
+				return
+			}
 		}
 	}
-	return false
 }
 
-// remove takes out a hold that has moved on or was given back. The caller holds c.mu.
-func (s *session) remove(h *hold) {
-	delete(s.holds, h)
-	if s.serving.Err() != nil {
-		s.retire()
-	}
+// tellMachine reports an event about the session. The caller does not hold c.mu.
+func (s *session) tellMachine(kind failover.EventKind) {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	s.c.step(failover.Event{Kind: kind, Session: s.number})
 }
 
-// retire sends waiters and new requests to another session. The caller holds c.mu.
-func (s *session) retire() {
-	if s.c.session == s {
-		s.c.session = nil
+// sessionEnded reports whether the peer that had a session no longer has it. A load balancer may
+// choose another peer, which knows nothing about that.
+func sessionEnded(err error) bool {
+	return connect.CodeOf(err) == connect.CodeNotFound && !refusedWith(err, fault.ErrOtherPeer)
+}
+
+// end reports that the peer no longer has the session. The caller holds c.mu.
+func (s *session) end(why error) {
+	if s.ctx.Err() != nil {
+		return
 	}
-	s.stopServing()
-	if len(s.holds) == 0 {
-		s.stop()
-		signal(s.news)
+	s.stop()
+	for h := range s.holds() {
+		h.why = fmt.Errorf("%w: %w", conch.ErrLost, why)
 	}
+	s.c.step(failover.Event{Kind: failover.Ended, Session: s.number})
 }
 
 // notice draws the conclusions from a call that may have failed.
@@ -137,21 +126,16 @@ func (s *session) notice(err error) {
 	}
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
-	// A load balancer has chosen another peer. What cannot move needs a connection to this one.
-	astray := refusedWith(err, fault.ErrOtherPeer) && (len(s.over) > 0 || s.has(func(h *hold) bool { return h.ticket == "" }))
-	if connect.CodeOf(err) == connect.CodeNotFound && !astray {
-		s.stop()
-		s.retire()
-		for h := range s.holds {
-			h.strand(h.leg, fmt.Errorf("%w: %w", conch.ErrLost, s.link().explain(err)))
-		}
-	} else if astray || unanswered(err) || refusedWith(err, fault.ErrClosed) {
+	if sessionEnded(err) {
+		s.end(s.link().explain(err))
+	} else if unanswered(err) || refusedWith(err, fault.ErrOtherPeer) || refusedWith(err, fault.ErrClosed) {
 		s.doubted = true
-		signal(s.news)
+		s.c.step(failover.Event{Kind: failover.Prompt, Session: s.number})
 	}
 }
 
-// tell sends a farewell, and returns what the request was waiting for.
+// tell sends a farewell, and returns what the request was waiting for. After an error it has to be
+// sent again.
 func (s *session) tell(ctx context.Context, l *link, f farewell) (wait fault.Wait, err error) {
 	if f.wish == "" {
 		_, err = s.release(ctx, l, f.holdID, f.lost)
@@ -160,14 +144,38 @@ func (s *session) tell(ctx context.Context, l *link, f farewell) (wait fault.Wai
 		answer, err = l.calls.Cancel(ctx, &conchv1.CancelRequest{Session: s.id, RequestId: f.wish, Lost: f.lost})
 		wait = fault.Wait{Peers: answer.GetWaitsFor(), Text: answer.GetWaiting()}
 	}
-	s.c.mu.Lock()
-	defer s.c.mu.Unlock()
-	if err == nil || !temporary(err) {
-		delete(s.over, f)
-		return wait, nil
+	if err != nil && temporary(err) {
+		return wait, err
 	}
-	s.tellLater(f)
-	return wait, err
+	return wait, nil
+}
+
+// farewellBatch is how many farewells are sent at once. A busy program collects hundreds of them
+// while its connection is dead, and its holds cannot wait a round trip for each.
+const farewellBatch = 256
+
+// tellAll sends the pending farewells.
+func (s *session) tellAll(ctx context.Context, l *link) (failed error) {
+	s.c.mu.Lock()
+	over := slices.Collect(maps.Keys(s.over))
+	s.c.mu.Unlock()
+	for batch := range slices.Chunk(over, farewellBatch) {
+		var all sync.WaitGroup
+		for _, f := range batch {
+			all.Go(func() {
+				_, err := s.tell(ctx, l, f)
+				s.c.mu.Lock()
+				defer s.c.mu.Unlock()
+				if failed = cmp.Or(failed, err); err == nil {
+					delete(s.over, f)
+				}
+			})
+		}
+		if all.Wait(); failed != nil {
+			break
+		}
+	}
+	return failed
 }
 
 // release makes one call of Release.
@@ -178,14 +186,19 @@ func (s *session) release(ctx context.Context, l *link, id holdID, lost bool) (*
 // tellLater leaves a farewell to the next keep-alive. The caller holds c.mu.
 func (s *session) tellLater(f farewell) {
 	s.over[f] = true
-	signal(s.news)
+	s.c.step(failover.Event{Kind: failover.Prompt, Session: s.number})
 }
 
 // giveUp tells the peer at once that a request is over, and returns what it was waiting for.
 func (s *session) giveUp(wish string) fault.Wait {
 	ctx, cancel := context.WithTimeout(s.ctx, tellTime)
 	defer cancel()
-	wait, _ := s.tell(ctx, s.link(), farewell{wish: wish}) // A keep-alive repeats it if it fails.
+	wait, err := s.tell(ctx, s.link(), farewell{wish: wish})
+	if err != nil {
+		s.c.mu.Lock()
+		defer s.c.mu.Unlock()
+		s.tellLater(farewell{wish: wish})
+	}
 	return wait
 }
 
@@ -201,25 +214,21 @@ const (
 func (s *session) close() error {
 	s.stop()
 	s.c.mu.Lock()
-	limit, farewells := closeTime, slices.Collect(maps.Keys(s.over))
-	if len(s.holds) == 0 && (len(s.over) > 0 || s.doubted) {
+	limit := closeTime
+	if len(s.over) > 0 || s.doubted || s.broken {
 		limit = tellTime // The peer has already failed to answer.
 	}
-	for h := range s.holds {
-		if h.roaming { // Close alone would leave the lock taken until the lease ends.
-			farewells = append(farewells, farewell{holdID: h.id()})
+	for h := range s.holds() {
+		if limit = closeTime; h.roaming { // Close alone would leave the lock taken until the lease ends.
+			s.over[farewell{holdID: h.id()}] = true
 		}
 	}
 	s.c.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	for _, f := range farewells {
-		if _, err := s.tell(ctx, s.link(), f); err != nil {
-			break
-		}
-	}
 	l := s.link()
 	defer l.close()
+	_ = s.tellAll(ctx, l) // The next call reports a failure.
 	_, err := l.calls.Close(ctx, &conchv1.CloseRequest{Session: s.id})
 	return l.wire.Explain(err)
 }

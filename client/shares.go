@@ -100,7 +100,7 @@ func (h *hold) downgrade(share algo.Share) error {
 	switch {
 	case err == nil:
 	case uncertain, ctx.Err() != nil, !h.leg.share.Whole(): // A call may still arrive, and let others in beside a writer.
-		h.End(fmt.Errorf("%w: the peer has not confirmed its downgrade", conch.ErrLost))
+		h.abandon(fmt.Errorf("%w: the peer has not confirmed its downgrade", conch.ErrLost))
 		return h.Err()
 	default:
 		h.keeps = algo.Share{}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
@@ -30,5 +31,17 @@ func TestRecordedRuns(t *testing.T) {
 		if want, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s is out of date (%v): run this test with -update, and change the other clients, too", path, err)
 		}
+	}
+}
+
+// A hold that was lost, and that its holder has not given back yet, causes no keep-alives.
+func TestLostHoldIsQuiet(t *testing.T) {
+	m := New()
+	m.Step(0, Event{Kind: Want})
+	m.Step(0, Event{Kind: Addresses, Addrs: []string{"a"}})
+	m.Step(0, Event{Kind: Opened, Call: 1, TTL: time.Minute, Term: time.Minute, Serves: true, Moves: true})
+	m.Step(0, Event{Kind: Granted, Hold: 1, Until: time.Second})
+	if actions, wake := m.Step(0, Event{Kind: Lost, Hold: 1}); len(actions) > 0 || wake != time.Minute/3 {
+		t.Errorf("got %+v, and a tick at %s", actions, wake)
 	}
 }

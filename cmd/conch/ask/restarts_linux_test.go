@@ -150,3 +150,16 @@ func TestWaitEndsAtPausedPeer(t *testing.T) {
 	}
 	lock("y", "--wait", "1s", "--", "true").Exits(exit.NotAcquired)
 }
+
+// A command that ends while its only peer is away frees the lock when the peer is back.
+func TestCommandEndsDuringRestart(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	s := newSite(t)
+	job, in := holding(t, s.socket(0))
+	s.stop(0, syscall.SIGTERM)
+	_ = in.Close()
+	s.start(0)
+	job.Exits(0)
+	startLock(t, s.socket(1), "x", "--wait", "1s", "--", "true").Exits(0)
+}

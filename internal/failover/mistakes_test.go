@@ -1,0 +1,24 @@
+package failover
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+// TestMistakes breaks each rule that the simulation checks, and demands that it notices:
+//
+//	CONCH_TESTS=deep go test ./internal/failover -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	for what, edit := range map[string]overlay.Edit{
+		"the lease of an earlier carrier counts": {In: "Machine.applyToHold", Old: "e.Move == h.move && ", New: ""},
+		"an earlier carrier reports on the hold": {In: "Machine.answered", Old: "m.holdsOf(s)", New: "m.holdsOf(m.current)"},
+		"a lease counts after a gap":             {In: "Machine.accept", Old: "!m.live(h) || ", New: ""},
+		"two moves have one number":              {In: "Machine.planMove", Old: "h.move++", New: "h.move = 1"},
+		"handshakes pile up":                     {In: "Machine.connected", Old: "+m.gap()", New: ""},
+		"a peer without a majority will do":      {In: "Machine.deadline", Old: " || !s.serves", New: ""},
+	} {
+		overlay.Mistake(t, longtest.Deep(), what, edit, "TestSimulation", "1m")
+	}
+}
