@@ -1106,7 +1106,7 @@ components:
           description: "It takes the place of leases if these are still those of the listing in the request."
           $ref: "#/components/schemas/Renewal"
         grace:
-          description: "A busy peer cannot answer all sessions at once, and says here how late its next answer may\nbe. Wait that much longer for an answer or a renewal before you try another connection. It\nis at most a quarter of peers_ttl, and absent if the peer is not busy."
+          description: "A busy peer cannot answer all sessions at once, and says here how late its next answer may\nbe. Wait that much longer for an answer or a renewal before you try another connection. It\nis at most a fifth of peers_ttl, and absent if the peer is not busy."
           type: string
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'

@@ -346,7 +346,7 @@ type KeepAliveResponse struct {
 	Renewal *Renewal `protobuf:"bytes,5,opt,name=renewal,proto3" json:"renewal,omitempty"`
 	// A busy peer cannot answer all sessions at once, and says here how late its next answer may
 	// be. Wait that much longer for an answer or a renewal before you try another connection. It
-	// is at most a quarter of peers_ttl, and absent if the peer is not busy.
+	// is at most a fifth of peers_ttl, and absent if the peer is not busy.
 	Grace *durationpb.Duration `protobuf:"bytes,6,opt,name=grace,proto3" json:"grace,omitempty"`
 	// The peer does not reach a majority of the voters, so it can neither grant nor renew a lock.
 	// The session and its requests go on. Prefer another peer, if one answers without this flag.
