@@ -2,6 +2,7 @@ package service
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -13,6 +14,7 @@ func TestAnswersTellOfMajority(t *testing.T) {
 		for _, cut := range []bool{false, true, false} {
 			f.cut("b", cut)
 			time.Sleep(fleetTTL / 2)
+			synctest.Wait()
 			opened, err := calls.Open(t.Context(), new(conchv1.OpenRequest))
 			f.must(opened, err)
 			alive, err := calls.KeepAlive(t.Context(), &conchv1.KeepAliveRequest{Session: opened.GetSession()})
