@@ -21,10 +21,11 @@ import (
 )
 
 // A request that an overloaded peer has refused is repeated after a random pause. Its limit doubles
-// from overloadMin to overloadMax.
+// from overloadMin to overloadMax. The pause must get much longer than the time between two
+// keep-alives, or a client that is refused would cost the peer as much as one that holds a lock.
 const (
 	overloadMin = 500 * time.Millisecond
-	overloadMax = 4 * time.Second
+	overloadMax = 16 * time.Second
 )
 
 // Acquire implements Mutex.Lock. It retries when connections break, sessions end, or the peer is
