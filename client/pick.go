@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -47,8 +48,8 @@ func (d *directory) pick(ctx context.Context) (*link, error) {
 	}
 }
 
-// choose asks the targets in turn, beginning with the one that has answered last, and returns the
-// first peer that is ready. If none is, it takes one that is not.
+// choose returns a link to the first peer that is ready, beginning with the one that has answered
+// last. If none is ready, it takes one that is not.
 func (d *directory) choose() (*link, error) {
 	targets, err := d.targets()
 	if err != nil {
@@ -57,49 +58,69 @@ func (d *directory) choose() (*link, error) {
 	if len(targets) == 1 {
 		return d.link(targets[0]), nil
 	}
+	d.mu.Lock()
+	first := max(0, slices.Index(targets, d.last))
+	d.mu.Unlock()
+	errs := make(map[target]error)
+	admitted := func(m member) bool {
+		errs[m.at] = d.admit(m)
+		return errs[m.at] == nil
+	}
 	ctx, cancel := context.WithTimeout(d.ctx, failover.AttemptTime)
 	defer cancel()
+	var unready *member
+	for m, err := range d.rolls(ctx, slices.Concat(targets[first:], targets[:first])) {
+		switch {
+		case err != nil:
+			errs[m.at] = err
+		case m.ready() && admitted(m):
+			return d.link(m.at), nil
+		case !m.ready() && unready == nil: // The others still get their turns.
+			unready = &m
+			defer time.AfterFunc(time.Duration(2*len(targets))*headStart, cancel).Stop()
+		}
+	}
+	if unready != nil && admitted(*unready) {
+		return d.link(unready.at), nil
+	}
+	return nil, summarize(targets, errs)
+}
+
+// rolls asks the targets in turn, and yields their answers until all have answered or ctx ends.
+// While one hangs, the others are asked again.
+func (d *directory) rolls(ctx context.Context, targets []target) iter.Seq2[member, error] {
 	type result struct {
 		member
 		err error
 	}
-	results, asking, errs := make(chan result, len(targets)), make(map[target]bool), make(map[target]error)
-	d.mu.Lock()
-	first := max(0, slices.Index(targets, d.last))
-	d.mu.Unlock()
-	var unready *member
-	for turn := 0; turn < len(targets) || len(asking) > 0 && ctx.Err() == nil && (unready == nil || turn < 2*len(targets)); turn++ {
-		if t := targets[(first+turn)%len(targets)]; !asking[t] && (turn < len(targets) || unready == nil) {
-			asking[t] = true
-			go func() {
-				roll, err := d.link(t).roll(ctx)
-				results <- result{member{t, roll}, err}
-			}()
-		}
-		for timeout := time.After(headStart); timeout != nil; {
+	return func(yield func(member, error) bool) {
+		results, asking := make(chan result, len(targets)), make(map[target]bool)
+		next := time.NewTimer(0)
+		defer next.Stop()
+		for turns := 0; turns < len(targets) || len(asking) > 0; {
 			select {
-			case <-timeout:
-				timeout = nil
+			case <-next.C:
+				if t := targets[turns%len(targets)]; !asking[t] {
+					asking[t] = true
+					go func() {
+						roll, err := d.link(t).roll(ctx)
+						results <- result{member{t, roll}, err}
+					}()
+				}
+				turns++
+				next.Reset(headStart)
 			case r := <-results:
-				if delete(asking, r.at); turn+1 < len(targets) || len(asking) == 0 {
-					timeout = nil
+				if delete(asking, r.at); !yield(r.member, r.err) {
+					return
 				}
-				if errs[r.at] = r.err; r.err == nil && !r.ready() {
-					unready = cmp.Or(unready, &r.member)
-				} else if r.err == nil {
-					if errs[r.at] = d.admit(r.member); errs[r.at] == nil {
-						return d.link(r.at), nil
-					}
+				if turns < len(targets) {
+					next.Reset(0)
 				}
+			case <-ctx.Done():
+				return
 			}
 		}
 	}
-	if unready != nil {
-		if errs[unready.at] = d.admit(*unready); errs[unready.at] == nil {
-			return d.link(unready.at), nil
-		}
-	}
-	return nil, summarize(targets, errs)
 }
 
 // summarize returns the refusal of a peer if there is one, and otherwise the errors of all targets.
@@ -107,7 +128,7 @@ func summarize(targets []target, errs map[target]error) error {
 	var all []error
 	for _, t := range targets {
 		err := errs[t]
-		if err == nil || errors.Is(err, context.DeadlineExceeded) {
+		if err == nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 			err = fmt.Errorf("%w at %s within %s", ErrNoPeer, t, failover.AttemptTime)
 		} else if !errors.Is(err, ErrNoPeer) {
 			return err
