@@ -224,7 +224,9 @@ func changeUnderLoad(e *estate) {
 	holders := make(map[*child.Process]string) // Each had said this when it had entered.
 	for _, args := range [][]string{{"lock", "whole"}, {"lock", "shared", "--shared"}, {"lead", "leader", "--note", "here"}} {
 		p := spawn(t, os.Args[0], append(args, "--addr", e.sockets("cbadef"), "--", "sh", "-c", `echo "in $CONCH_TOKEN."; exec cat`)...)
-		p.Await(".\n")
+		if p.Await(".\n"); args[0] == "lead" {
+			p.Await("with token") // It comes through another pipe.
+		}
 		holders[p] = p.Printed()
 	}
 	stop := e.load(y, "abc")
