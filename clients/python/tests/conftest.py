@@ -76,7 +76,7 @@ def other(cluster, connect):
 
 @pytest.fixture
 def new_proxy(cleanup):
-    return lambda *upstreams: cleanup.enter_context(contextlib.closing(Proxy(*upstreams)))
+    return lambda *to, **options: cleanup.enter_context(contextlib.closing(Proxy(*to, **options)))
 
 
 @pytest.fixture

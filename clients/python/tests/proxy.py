@@ -33,9 +33,9 @@ class Proxy(http.server.ThreadingHTTPServer):
     answer, or None to break the connection.
     """
 
-    def __init__(self, *upstreams):
-        super().__init__(("127.0.0.1", 0), _Handler)
-        self.addr = f"127.0.0.1:{self.server_address[1]}"
+    def __init__(self, *upstreams, place=("127.0.0.1", 0)):
+        super().__init__(place, _Handler)
+        self.addr = "{}:{}".format(*self.server_address)
         self.upstreams = itertools.cycle(upstreams)
         self.rules, self.calls, self.connections = {}, [], 0
         self.closing = threading.Event()

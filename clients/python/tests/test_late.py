@@ -72,6 +72,18 @@ def test_a_wait_that_ends_as_its_call_is_repeated(one, other, name, monkeypatch)
         other.lock(name, 0.2)
 
 
+def test_a_wait_that_is_repeated_after_its_end(one, proxy, connect, name, monkeypatch, background):
+    monkeypatch.setattr("conch._acquiring._REPEAT_TIME", 1)
+
+    def still_waiting(call):
+        del call.fields["wait"]
+        return proxy.hang(background(call.forward))
+
+    proxy.once("Acquire", still_waiting)
+    with one.lock(name), pytest.raises(conch.NotAcquired):
+        connect(proxy.addr).lock(name, 0.5)
+
+
 def test_a_late_acquire_takes_no_lock(proxy, connect, name):
     connect(proxy.addr).lock(name).release()
     assert proxy.seen("Acquire")[0].forward()[1]["code"] == "unavailable"

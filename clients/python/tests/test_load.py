@@ -51,13 +51,12 @@ def test_many_holds_live_on_renewals(proxy, connect, name):
         hold.release()
 
 
-def test_grace_is_bounded(proxy, connect, name):
+def test_grace_is_bounded(cluster, proxy, connect, name):
     proxy.rules["Open"] = proxy.rules["KeepAlive"] = crowded
-    hold = connect(proxy.addr, ttl=2).lock(name)
-    until(lambda: len(proxy.seen("KeepAlive")) >= 2, "keep-alives")
-    session = hold._tenure.leg.session
-    assert session.grace == session.term / 5
-    hold.release()
+    client = connect([proxy.addr, cluster.addr["b"]], ttl=6, eager=True)
+    with client.lock(name):
+        proxy.rules["*"] = proxy.rules["KeepAlive"] = proxy.hang
+        until(lambda: client.session.endswith(".b"))
 
 
 def test_crowd_makes_one_attempt(proxy, connect, name):

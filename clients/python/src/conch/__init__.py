@@ -37,8 +37,8 @@ from ._errors import (
     Silent,
     Taken,
 )
+from ._grant import Asked
 from ._leaders import Leader
-from ._tenure import Asked
 from ._tls import TLS
 
 __all__ = [

@@ -8,7 +8,7 @@ import random
 import uuid
 
 from ._client import OPEN_TIME, Client
-from ._clock import backoff, format_duration, now, now_ns
+from ._clock import backoff, format_duration, now
 from ._errors import CannotTell, ConchError, NoPeer, NotAcquired, Taken, is_temporary
 from ._http import BROKEN
 from ._link import Message
@@ -18,8 +18,9 @@ from ._tenure import Tenure
 _GRACE = OPEN_TIME  # After the caller's time is over, a peer has this long to answer.
 # A connection may die unnoticed, so Acquire is repeated this often. It keeps its place.
 _REPEAT_TIME = 5.0
+_MIN_WAIT = 0.1  # A repeated call with a wait of 0 has no limit, unless its request is a try.
 # A request that an overloaded peer has refused is repeated after a random pause. Its limit doubles.
-_OVERLOAD_MIN, _OVERLOAD_MAX = 0.5, 4.0
+_OVERLOAD_MIN, _OVERLOAD_MAX = 0.5, 16.0
 
 
 class _AskAgain(ConchError):
@@ -36,8 +37,7 @@ async def acquire(client: Client, want: Message, end: float) -> Tenure:
         client.check_open()
         session = None
         try:
-            timeout = last - now()
-            session = await client.changes.unless(lambda: client.closing, client.session(), timeout)
+            session = await client.session(last - now())
             request = {"requestId": uuid.uuid4().hex, **want}
             return await _request(client, session, request, end, last)
         except ConchError as error:
@@ -69,14 +69,12 @@ async def _request(
     hold = None
     try:
         granted = await _await_grant(client, session, request, end, last)
-        # Nothing is awaited from here until the hold is in its session, where close finds it.
-        taken = Tenure(client, session, request, granted)
-        if client.closing or session.retired or taken.has_ended():
+        # Nothing is awaited between the grant and take, so close finds every hold.
+        if not (taken := client.take(session, request, granted)):
             raise _AskAgain("its turn has passed")
         hold = taken
-        hold.start()
         if client.settings.eager:
-            await hold.changes.until(lambda: taken.ticket or _is_fixed(taken), session.term)
+            await hold.changes.until(lambda: taken.prepared or taken.has_ended(), session.term)
             if hold.has_ended():
                 raise _AskAgain("its hold has ended at once")
         return hold
@@ -95,10 +93,6 @@ async def _request(
         raise
 
 
-def _is_fixed(hold: Tenure) -> bool:
-    return hold.refused or hold.has_ended()
-
-
 def _not_acquired(lock: str, error: NotAcquired, cancelled: asyncio.Future[Message]) -> NotAcquired:
     """Add what the request was waiting for, if the peer has said so."""
     waiting = cancelled.result().get("waiting") if cancelled.done() else None
@@ -112,24 +106,31 @@ def _not_acquired(lock: str, error: NotAcquired, cancelled: asyncio.Future[Messa
 async def _await_grant(
     client: Client, session: Session, request: Message, end: float, last: float
 ) -> Message:
-    pauses = backoff(session.pause)
+    pauses = backoff(max(session.term / 50, 0.1))
+    shortest, is_try = 0.0, now() >= end
 
     def is_over() -> bool:
         return client.closing or session.retired
 
+    async def reconnect() -> None:
+        await session.refresh()
+        await client.session(last - now())
+
     while True:
-        wait = format_duration(end - now())
+        link, wait = session.link, format_duration(max(end - now(), shortest))
         timeout = min(_REPEAT_TIME, last - now())
-        asking = session.call("Acquire", None, wait=wait, askedNs=now_ns(), **request)
+        asking = session.call_now("Acquire", None, wait=wait, **request)
         try:
             granted: Message = (await client.changes.unless(is_over, asking, timeout))["lease"]
             return granted
         except ConchError as error:
             if not is_temporary(error) or is_over() or now() >= last:
                 raise
-            if isinstance(error.__cause__, BROKEN) and now() >= end:
-                # The connection has failed. Only another peer is worth the rest of the grace.
+            shortest = 0 if is_try else _MIN_WAIT
+            if isinstance(error.__cause__, BROKEN):
                 with contextlib.suppress(NoPeer):
-                    await client.session(other_than=session)
-                raise
+                    await client.changes.unless(is_over, reconnect())
+                # Only a new connection is worth the rest of the grace.
+                if is_over() or now() >= end and session.link is link:
+                    raise
         await client.changes.until(is_over, next(pauses))

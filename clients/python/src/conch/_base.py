@@ -14,10 +14,11 @@ from . import _address, _loop
 from ._acquiring import acquire
 from ._client import DEFAULT_TTL, Client, Settings
 from ._clock import now
-from ._errors import Lost
+from ._errors import ConchError, Lost
+from ._grant import Asked
 from ._jobs import Run, complete
 from ._link import Message
-from ._tenure import CLOSED, RELEASED, Asked, Tenure
+from ._tenure import CLOSED, RELEASED, Tenure
 from ._tls import TLS, Credentials
 
 UNFINISHED = "the lock was released before the run was completed"
@@ -76,11 +77,22 @@ class BaseConch:
         client, end = self._client, math.inf if wait is None else now() + wait
 
         async def take() -> Tenure:
-            tenure = await acquire(client, want, end)
-            tenure.owner, tenure.run = self, run
-            return tenure
+            while True:
+                tenure = await acquire(client, want, end)
+                tenure.owner, tenure.run = self, run
+                try:
+                    if run:
+                        await run.begin(tenure.memo, end)
+                    return tenure
+                except ConchError as error:
+                    await tenure.release()
+                    if not isinstance(error, Lost):  # Otherwise the majority was gone for a while.
+                        raise
+                except BaseException:
+                    tenure.release()
+                    raise
 
-        return (lambda: run.begin(take, end)) if run else take
+        return take
 
 
 def _close_later(clients: dict[int, Client]) -> None:
@@ -154,10 +166,10 @@ class BaseHold:
     def _completing(self, key: str | None, wait: float) -> Callable[[], Awaitable[None]]:
         tenure, run = self._own(), self._tenure.run
         if run and key in (None, run.key):
-            return lambda: run.complete(tenure, wait)
+            return lambda: run.complete(tenure.memo, wait)
         if key is None:
             raise ValueError("give a key, or acquire the lock with once, every or schedule")
-        return lambda: complete(tenure, key, wait)
+        return lambda: complete(tenure.memo, key, wait)
 
     def _downgrading(self, slots: int, take: int) -> Callable[[], Awaitable[None]]:
         memo = self._own().memo
@@ -187,7 +199,7 @@ async def _leave(tenure: Tenure, failure: str | None, closed: bool) -> None:
     tenure.has_left = True
     try:
         if tenure.run:
-            await tenure.run.finish(tenure, failure)
+            await tenure.run.finish(tenure.memo, failure)
     finally:
         lost_there = await tenure.release()
     cause = tenure.lease.cause()

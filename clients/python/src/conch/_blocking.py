@@ -55,7 +55,11 @@ class Conch(BaseConch):
         eager: bool = False,
     ):
         super().__init__(addr, ttl, label, tls, alone, eager)
-        _loop.run(self._client.session)
+        try:
+            _loop.run(self._client.session)
+        except BaseException:
+            _loop.post(self._closing())  # Otherwise the search for a peer would go on.
+            raise
 
     def lock(
         self,
@@ -207,7 +211,7 @@ class Hold(BaseHold):
 
     def done(self, key: str, wait: float = WAIT) -> bool:
         """Report whether the key is among the latest 100 successful runs. Prefer lock(once=key)."""
-        return _loop.run(functools.partial(_jobs.is_done, self._own(), key, wait))
+        return _loop.run(functools.partial(_jobs.is_done, self._own().memo, key, wait))
 
     def complete(self, key: str | None = None, wait: float = WAIT) -> None:
         """Record that the run with the key has succeeded: by default, the hold's own key."""

@@ -1,29 +1,35 @@
-"""The state behind a Conch or an AsyncConch: its sessions, and how it opens and closes them."""
+"""The state behind a Conch or an AsyncConch. It drives the failover machine."""
 
 from __future__ import annotations
 
 import asyncio
-import contextlib
-import functools
+import collections
+import copy
+import itertools
+import math
 import os
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from ._address import UNIX, process
-from ._clock import format_duration, now
+from ._clock import format_duration, now, now_ns, parse_duration, to_ns
 from ._cluster import Cluster, Member
-from ._errors import Closed, ConchError, NoPeer
+from ._errors import Closed, ConchError, Denied, NoPeer, OtherCluster, has_ended_session
+from ._events import NEVER, Action, Event
+from ._failover import Machine
 from ._http import Target
+from ._lease import end_of
 from ._link import Link, Message
 from ._loop import spawn, urgently
-from ._session import Session
-from ._tenure import CLOSED
+from ._session import CLOSE_TIME, Session
+from ._tenure import CLOSED, Tenure
 from ._tls import Credentials
-from ._waiting import Changes, Interrupted, race
+from ._waiting import Changes
 
 DEFAULT_TTL = 15.0
 OPEN_TIME = 5.0
-_UNREADY_DELAY = 0.3  # For each other target, a peer without a majority waits this long.
-_GRACES_PER_HANDSHAKE = 5  # A handshake and a move take a peer so many times as long as an answer.
+# With more holds than this, their events are planned for together, after so long for each hold.
+_MANY_HOLDS, _PLAN_DELAY_NS = 32, 20_000
+_NO_BETTER = "no peer that answers reaches a majority of the voters"
 
 
 @dataclass(frozen=True)
@@ -38,168 +44,363 @@ class Settings:
     eager: bool
 
 
-@dataclass
-class _Search:
-    """One attempt to open a session. All tasks that need a session share it."""
-
-    avoids: Session | None = None
-    over: bool = False
-    error: ConchError | None = None
-    hurried: bool = False  # A peer that is not ready waits for the other targets.
-    links: list[Link] = field(default_factory=list)
-
-
 class Client:
-    """Uses a cluster through one peer at a time."""
+    """Reports events to the machine, and carries out its actions."""
 
     def __init__(self, settings: Settings):
         self.settings = settings
         self.pid = os.getpid()
         self.changes = Changes()
-        self.sessions: set[Session] = set()
         self.current: Session | None = None
-        self.crowd = 0.0  # It is the latest grace of any session, and outlasts it.
         self.closing = False  # No hold begins any more.
-        self._stopped = False  # No session is opened any more.
+        self._stopped = False  # The machine takes no more steps.
         self._cluster = Cluster(settings.addrs, settings.credentials)
-        self._search = _Search(over=True)
+        self._machine = Machine()
+        self._events: collections.deque[Event] = collections.deque()
+        self._stepping = False
+        self._timer: asyncio.TimerHandle | None = None
+        self._armed = NEVER
+
+        self._sessions: dict[int, Session] = {}
+        self._closings: set[asyncio.Future[None]] = set()
+        self._holds: dict[int, Tenure] = {}
+        self._numbers = itertools.count(1)
+        self._calls: dict[int, asyncio.Task[None]] = {}  # These dial, or send a keep-alive.
+        self._offer: tuple[Link, Session] | None = None  # The dial that is ending has made it.
+        self._failures: dict[str, ConchError] = {}  # They are of the present round of the search.
+        self._failure: ConchError = NoPeer()  # It says why the latest round has failed.
+        self._rounds = 0
+        self._callers = 0  # So many tasks wait for a session.
+        self._unresolved = False  # The addresses lead nowhere, or to two clusters.
 
     def check_open(self) -> None:
         """Raise Closed if the client is being closed."""
         if self.closing:
             raise Closed("the client is closed")
 
-    async def session(self, other_than: Session | None = None) -> Session:
-        """Return the current session, and open one if there is none.
+    async def session(self, timeout: float = OPEN_TIME) -> Session:
+        """Return the current session once it has a connection, or raise why the search fails."""
 
-        If the current one is other_than, open one at another peer, and retire the old one.
-        """
-        while not self._stopped:
-            current, search = self.current, self._search
-            if current and not current.retired and current is not other_than:
-                return current
-            if search.over:
-                return await self._replace(current)
-            await self.changes.until(functools.partial(getattr, search, "over"))
-            if search.error and search.avoids in (None, other_than):
-                raise search.error
-        raise Closed("the client is closed")
+        def usable() -> Session | None:
+            return self.current if self.current and not self.current.broken else None
 
-    async def _replace(self, old: Session | None) -> Session:
-        search = self._search = _Search(avoids=old if old and not old.retired else None)
-        try:
-            return await self.changes.unless(lambda: self._stopped, self._find(old, search))
-        except ConchError as error:
-            search.error = error
-            raise
-        finally:
-            search.over = True
+        # A round that has begun may have passed a peer that has come back since.
+        rounds = self._rounds
+        last = rounds + (2 if self._machine.searching else 1)
+        if not usable() and not self.closing:
+            self._step(Event("want"))
+            self._callers += 1
             self.changes.announce()
+            try:
+                await self.changes.until(
+                    lambda: usable() or self.closing or self._rounds >= last, timeout
+                )
+            finally:
+                self._callers -= 1
+        self.check_open()
+        if session := usable():
+            return session
+        if self._rounds > rounds:
+            raise copy.copy(self._failure)  # Its traceback would keep the program's client alive.
+        raise NoPeer(f"no peer answers at {','.join(self.settings.addrs)} within {timeout:.3g} s")
 
-    async def _find(self, old: Session | None, search: _Search) -> Session:
-        """Open a session at the first peer that answers, beginning after that of the old one."""
-        targets = await self._cluster.targets()
-        choice = len(targets) > 1
-        if old and old.link.target in targets:
-            after = targets.index(old.link.target) + 1
-            targets = targets[after:] + targets[:after]
-            if not old.retired and old.link.target.addr.startswith(UNIX):
-                targets.pop()  # Over TCP, a load balancer may choose another peer.
-        if not targets:
-            raise NoPeer("no other peer answers")
-        delay = _UNREADY_DELAY * (len(targets) - 1) if choice else None
-        attempts = [functools.partial(self._open, t, old, delay, search) for t in targets]
+    def take(self, session: Session, request: Message, granted: Message) -> Tenure | None:
+        """Begin a hold, unless the lock was granted too late for its session or its lease."""
+        hold = Tenure(next(self._numbers), session, request, granted)
+        if self.closing or session.retired or hold.has_ended():
+            return None
+        self._holds[hold.number], until = hold, to_ns(hold.lease.deadline)
+        self._step(Event("granted", hold=hold.number, until=until, eager=self.settings.eager))
+        hold.watch_lease()
+        return hold
+
+    def _step(self, event: Event) -> None:
+        """Give an event to the machine. One that an action causes waits for the other actions."""
+        self._events.append(event)
+        while self._events and not self._stepping:
+            self._stepping = True
+            try:
+                self._take_step(self._events.popleft())
+            finally:
+                self._stepping = False
+
+    def _take_step(self, event: Event) -> None:
+        if event.kind == "forget":
+            del self._holds[event.hold]
+            if self.closing:
+                self.changes.announce()
+        if self._stopped:
+            return
+        time, holds = now_ns(), len(self._holds)
+        frequent = event.kind == "prompt" or event.hold and event.kind != "granted"
+        put_off = bool(frequent) and holds > _MANY_HOLDS
+        actions, wake = self._machine.step(time, event, plan=not put_off)
+        if put_off:
+            wake = min(wake, time + holds * _PLAN_DELAY_NS)
+        if wake < self._armed:  # An early tick does no harm, so short holds leave the timer alone.
+            if self._timer:
+                self._timer.cancel()
+            delay = min((wake - time) / 1e9, 1)  # Timers stand still while the machine sleeps.
+            self._timer = asyncio.get_running_loop().call_later(delay, self._tick)
+            self._armed = wake
+        for action in actions:
+            if action.hold:
+                self._perform_for(self._holds[action.hold], action)
+            else:
+                self._perform(action)
+
+    def _tick(self) -> None:
+        self._armed = NEVER
+        self._step(Event("tick"))
+
+    def _perform(self, action: Action) -> None:
+        if action.kind == "resolve":
+            spawn(self._resolve())
+        elif action.kind == "dial":
+            named = self._sessions.get(action.session)
+            self._calls[action.call] = spawn(self._dial(action, named))
+        elif action.kind == "adopt":
+            self._adopt()
+        elif action.kind == "abort":
+            self._calls.pop(action.call).cancel()
+        elif action.kind == "unreachable":
+            self._unreachable()
+        elif action.kind == "keep-alive":
+            session = self._sessions[action.session]
+            session.sent = action.call
+            self._calls[action.call] = spawn(self._keep_alive(action, session))
+        elif action.kind == "watch":
+            self._sessions[action.session].watch()
+        elif action.kind == "retire":
+            self._sessions[action.session].retired, self.current = True, None
+            self.changes.announce()
+        elif action.kind == "close":
+            self._discard(self._sessions.pop(action.session))
+
+    def _perform_for(self, hold: Tenure, action: Action) -> None:
+        if action.kind == "ask-ticket":
+            hold.ask_ticket()
+        elif action.kind == "resume":
+            hold.move_to(self._sessions[action.session], action.move)
+        elif action.kind == "extend":
+            hold.extend(action.until)
+        elif action.kind == "strand":
+            hold.strand()
+        elif action.kind == "end":
+            hold.end()
+
+    async def _resolve(self) -> None:
+        await self.changes.until(lambda: not self._unresolved or self._callers or self.closing)
+        if self._unresolved and self.closing:
+            return
         try:
-            return await race(attempts, OPEN_TIME, lambda: self._waits(search, len(targets)))
-        except Interrupted:
-            places = ",".join(self.settings.addrs)
-            raise NoPeer(f"no peer answers at {places} within {OPEN_TIME:g} s") from None
+            addrs = [target.key() for target in await self._cluster.targets()]
+        except ConchError as error:
+            addrs, self._failures = [], {"": error}
+        self._unresolved = not addrs  # Only a caller is worth another try.
+        self._step(Event("addresses", addrs=addrs))
 
-    def _waits(self, search: _Search, targets: int) -> bool:
-        """Report whether the attempts that have a connection get more time for their answers.
+    async def _dial(self, action: Action, named: Session | None) -> None:
+        def connected() -> None:
+            self._step(Event("connected", action.call))
+            if action.call not in self._calls:
+                raise ConnectionAbortedError
 
-        All programs of a crowded peer connect at once when it fails, and each should need only one
-        handshake. But a hold keeps time for more attempts, and one that cannot move or is being
-        given back does not wait. Each target gets its turn, because races keep their order.
-        """
-        times = [link.unanswered for link in search.links if link.unanswered is not None]
-        patience = min(self.crowd * _GRACES_PER_HANDSHAKE * len(times), OPEN_TIME / (targets + 1))
-        for hold in (hold for session in self.sessions for hold in session.holds):
-            if hold.released or not hold.has_ended():  # A hold that is released has no time left.
-                patience = min(patience, hold.lease.left() / 2 if hold.ticket else 0)
-        return bool(times) and not search.hurried and now() - max(times) < patience
+        link, session = self._cluster.link(Target.of(action.addr), connected), None
+        try:
+            answer = await self._look_for(named, link, action.open) if named else None
+            if named and answer is not None:
+                event = self._read(action.call, named, answer)
+                self._offer = link, named
+            else:
+                opened = await self._open(link)
+                session = Session(action.call, link, opened, self._step, self.changes)
+                event = await self._meet(session, opened)
+                self._offer = link, session
+            self._failures[action.addr] = NoPeer(_NO_BETTER)
+            self._conclude(event)
+            if named and answer:
+                self._heed(action.call, named, answer)
+        except ConchError as error:
+            if action.call in self._calls:
+                self._failures[action.addr] = error
+                self._conclude(Event("failed", action.call))
+        finally:
+            self._offer = None
+            if session and not link.adopted:
+                self._discard(session)
+            elif not link.adopted:
+                link.close()
 
-    async def _open(
-        self, target: Target, old: Session | None, delay: float | None, search: _Search
-    ) -> Session:
-        """Open a session and make it the current one. The delay is None if there is no choice."""
-        link, settings = self._cluster.link(target), self.settings
-        search.links.append(link)
-        with contextlib.ExitStack() as on_failure:
-            on_failure.callback(link.close)
-            peer = None
-            if delay is not None or old and not old.retired:
-                peer = await self._meet(link, old, delay or 0)
-            opened = await link.call(
-                "Locks/Open",
-                None,
-                ttl=format_duration(DEFAULT_TTL if settings.ttl is None else settings.ttl),
-                label=settings.label,
-                process=process(),
-                alone=settings.alone,
-                punctual=True,
-                moves=True,
-            )
-            if "session" not in opened or "ttl" not in opened:
-                raise NoPeer(f"no peer answers at {target.addr}: something else serves there")
-            if self.current is not old or search.over or self._stopped:
-                raise NoPeer("another peer has answered first")  # This session expires unused.
-            if not peer and "roll" in opened:
-                peer = Member(target.addr, opened["roll"])
-            if peer:
-                self._cluster.admit(peer)
-            on_failure.pop_all()
-        return self._install(link, opened, peer)
+    async def _look_for(self, session: Session, link: Link, opens: bool) -> Message | None:
+        """Send a keep-alive over a new link. Return None if a session is to be opened there."""
+        try:
+            self._expire()
+            return await session.keep_alive(link)
+        except ConchError as error:
+            # An older peer does not say that it is another one, and the old link may only be slow.
+            if has_ended_session(error) and (session.broken or link.target.addr.startswith(UNIX)):
+                session.end(error)
+            if error.code != "not_found" or not opens:
+                raise
+            return None
 
-    def identify(self, cluster_id: int) -> None:
-        """Take note of the cluster's ID, which stays when all voters are replaced."""
-        self._cluster.identify(cluster_id)
+    async def _open(self, link: Link) -> Message:
+        settings = self.settings
+        opened = await link.call(
+            "Locks/Open",
+            None,
+            ttl=format_duration(DEFAULT_TTL if settings.ttl is None else settings.ttl),
+            label=settings.label,
+            process=process(),
+            alone=settings.alone,
+            punctual=True,
+            moves=True,
+        )
+        if "session" not in opened or "ttl" not in opened:
+            raise NoPeer(f"no peer answers at {link.target.addr}: something else serves there")
+        return opened
 
-    async def _meet(self, link: Link, old: Session | None, delay: float) -> Member:
-        """Ask a peer who it is. Raise an error if the client must not open a session there."""
-        answer = await link.call("Peers/Get", None)
-        peer = Member(link.target.addr, answer.get("roll", {}))
-        if old and not old.retired:
-            same = old.peer.run == peer.run if old.peer else old.link.target == link.target
-            if same:
-                raise NoPeer("no other peer answers")
-        if not peer.ready:
-            self._search.hurried = True
-            await asyncio.sleep(delay)
-        self._cluster.admit(peer)
-        return peer
+    async def _meet(self, session: Session, opened: Message) -> Event:
+        """Return the event for a new session. Raise an error if it is of another cluster."""
+        roll, settings = opened.get("roll", {}), self.settings
+        if not roll and self._cluster.has_choice:  # An older peer has to be asked.
+            roll = (await session.link.call("Peers/Get", None)).get("roll", {})
+        if roll:
+            self._cluster.admit(Member(session.link.target.addr, roll))
+        return Event(
+            "opened",
+            session.number,
+            ttl=to_ns(session.ttl),
+            term=to_ns(session.term),
+            grace=to_ns(parse_duration(opened.get("grace", "0s"))),
+            # A peer that is too old to report its health is ready whenever it has a majority.
+            serves=not opened.get("noMajority") and ("health" in roll or not roll.get("unready")),
+            moves=session.moves,
+            # A ticket could keep others waiting for longer than the TTL that the program chose.
+            brief=not settings.eager and (settings.ttl or math.inf) < session.peers_ttl,
+        )
 
-    def _install(self, link: Link, opened: Message, peer: Member | None) -> Session:
-        if self.current:
-            self.current.retire()
-        session = self.current = Session(self, link, opened, peer)
-        self.sessions.add(session)
-        spawn(session.run())
-        return session
+    def _conclude(self, event: Event) -> None:
+        """Report the result of a call, unless the machine has aborted it."""
+        if self._calls.pop(event.call, None):
+            self._step(event)
+
+    def _adopt(self) -> None:
+        assert self._offer
+        link, session = self._offer
+        if session.link is link:
+            self._sessions[session.number] = self.current = session
+        else:
+            session.link.close()  # The calls that wait on it fail, and are repeated.
+        session.link, session.broken, link.adopted = link, False, True
+        self._failures.clear()
+        self.changes.announce()
+        for hold in self._holds.values():
+            hold.changes.announce()
+
+    def _unreachable(self) -> None:
+        """Tell callers and holds why a round of the search has failed."""
+        failures, self._failures = self._failures, {}
+        texts = "; ".join(dict.fromkeys(map(str, failures.values())))
+        refusals = [error for error in failures.values() if not isinstance(error, NoPeer)]
+        failure = self._failure = refusals[0] if refusals else NoPeer(texts or "no peer answers")
+        for hold in self._holds.values():
+            if hold.ticket and isinstance(failure, (Denied, OtherCluster)):
+                hold.obstacle = f"it cannot move: {failure}"
+            hold.miss_peers()
+        if self.current and isinstance(failure, OtherCluster) and _NO_BETTER not in texts:
+            self._step(Event("stopping", session=self.current.number))  # So its waiters learn it.
+        self._rounds += 1
+        self.changes.announce()
+
+    def _expire(self) -> None:
+        """Give back the holds whose leases are over. Their farewells must precede a keep-alive."""
+        time = now()
+        for hold in [hold for hold in self._holds.values() if hold.lease.deadline <= time]:
+            hold.expire()
+
+    async def _keep_alive(self, action: Action, session: Session) -> None:
+        wait = action.wait / 1e9
+        if wait and len(self._holds) > _MANY_HOLDS:
+            # Each answer lists all holds, so a session with many must not get one for each renewal.
+            pause = min(len(self._holds) / 2000, session.term / 32)
+            wait = await asyncio.sleep(pause, wait - pause)
+        try:
+            self._expire()
+            answer = await session.keep_alive(session.link, wait)
+        except ConchError as error:
+            if has_ended_session(error):
+                return session.end(error)
+            session.broken = True
+            self._conclude(Event("failed", action.call))
+            self.changes.announce()
+        else:
+            self._conclude(self._read(action.call, session, answer))
+            self._heed(action.call, session, answer)
+
+    def _read(self, call: int, session: Session, answer: Message) -> Event:
+        """Return the event for the answer to a keep-alive, and give the holds their news."""
+        listed, ended = (
+            {(entry["lock"], int(entry["token"])): entry for entry in answer.get(field, [])}
+            for field in ("leases", "ended")
+        )
+        leases, over = {}, set()
+        for hold in self._holds.values():
+            key = hold.lock, hold.token
+            if hold.leg.session is session:
+                hold.note(listed.get(key) or ended.get(key, {}))
+                if key in listed:
+                    leases[hold.number] = to_ns(end_of(listed[key]))
+                elif key in ended and not ended[key].get("letGo"):
+                    over.add(hold.number)
+        return Event(
+            "answered",
+            call,
+            term=to_ns(session.term),
+            grace=to_ns(parse_duration(answer.get("grace", "0s"))),
+            serves=not answer.get("noMajority"),
+            leases=leases,
+            over=over,
+        )
+
+    def _heed(self, call: int, session: Session, answer: Message) -> None:
+        """Take what the answer to a keep-alive says about the peer and its cluster."""
+        session.heard = max(session.heard, call)
+        self._cluster.identify(int(answer.get("clusterId", 0)))
+        if not answer.get("noMajority"):
+            self._cluster.confirm(session.link)
+        if answer.get("stopping"):
+            self._step(Event("stopping", session=session.number))
+        self.changes.announce()
+
+    def _discard(self, session: Session) -> None:
+        session.retired, closing = True, urgently(session.close())
+        self._closings.add(closing)
+        closing.add_done_callback(self._closings.discard)
 
     def close(self) -> asyncio.Future[None]:
         """End all holds and requests now. The result is done when the peers have been told."""
         self.closing = True
         self.changes.announce()
-        holds = [hold for session in self.sessions for hold in session.holds]
-        for hold in holds:
+        for hold in list(self._holds.values()):
             hold.release(CLOSED)
         return urgently(self._finish())
 
     async def _finish(self) -> None:
-        await self.changes.until(lambda: not any(session.holds for session in self.sessions))
-        self._stopped = True
-        for session in self.sessions:
-            session.retire()
+        # Half a lease gets past a silent peer. If none answers, wait as long as a restart takes.
+        end, rounds = now() + self._machine.term / 2e9, self._rounds
+        await self.changes.until(lambda: not self._holds or self._rounds > rounds, end - now())
+        await self.changes.until(lambda: not self._holds, min(end - now(), CLOSE_TIME))
+        self._stopped, self.current = True, None
+        if self._timer:
+            self._timer.cancel()
+        while self._calls:
+            self._calls.popitem()[1].cancel()
+        for hold in list(self._holds.values()):
+            hold.expire()
+        while self._sessions:
+            self._discard(self._sessions.popitem()[1])
         self.changes.announce()
-        await self.changes.until(lambda: not self.sessions)
+        if self._closings:
+            await asyncio.wait(self._closings)

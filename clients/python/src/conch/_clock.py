@@ -26,6 +26,11 @@ def now() -> float:
     return now_ns() / 1e9
 
 
+def to_ns(seconds: float) -> int:
+    """Convert a time for the failover machine."""
+    return int(seconds * 1e9)
+
+
 def format_duration(seconds: float) -> str | None:
     """Write a duration for a request. A negative one counts as zero, and infinity as none."""
     return None if seconds == math.inf else f"{max(0.0, seconds):.6f}s"

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import ipaddress
-import socket
-import threading
+from collections.abc import Callable
 
 from ._address import UNIX, host_and_port
 from ._errors import ConchError, NoPeer, OtherCluster
 from ._http import Target
 from ._link import Link, Message
-from ._loop import resolve, spawn
+from ._loop import spawn
+from ._resolve import look_up
 from ._tls import Credentials
 
 _FIRST_LOOKUP_TIME = 5.0
 # The outage that makes a hold move may affect the name server, so earlier results will do.
 _NEXT_LOOKUP_TIME = 0.05
+_CONFIRM_TIME = 10.0
 _SURVEY_TIME = 0.25  # An address that does not answer delays the first session this long.
 
 
@@ -32,7 +32,8 @@ class Member:
         self.cluster: str = roll.get("cluster", "")
         self.id = int(roll.get("clusterId", 0))  # It is 0 until the configuration has changed.
         self.managed = bool(roll.get("managed"))
-        self.ready = not roll.get("unready")
+        # A voter that abstains can reach a majority although it is not ready.
+        self.has_majority = not roll.get("unready") or bool(roll.get("health", {}).get("majority"))
         self.voters = {p["name"]: p for p in [peer, *roll.get("others", [])] if p.get("voter")}
 
     def __str__(self) -> str:
@@ -51,9 +52,12 @@ class Member:
         if self.id and other.id:
             return self.id == other.id
         changes = self.managed or other.managed or self.id or other.id
-        if changes and (not self.ready or not other.ready or self.knows_voter_of(other)):
+        if changes and (not self._both_serve(other) or self.knows_voter_of(other)):
             return True
         return self.voters.keys() == other.voters.keys()
+
+    def _both_serve(self, other: Member) -> bool:
+        return self.has_majority and other.has_majority
 
     def knows_voter_of(self, other: Member) -> bool:
         """Report whether two peers know a common voter, by its address or its incarnation."""
@@ -71,8 +75,9 @@ class Member:
         Names do not show that, since many clusters keep the default. But two peers that both
         reach a majority know a common voter.
         """
-        both_ready = self.ready and other.ready
-        return self.has_names_of(other) and (not both_ready or self.knows_voter_of(other))
+        return self.has_names_of(other) and (
+            not self._both_serve(other) or self.knows_voter_of(other)
+        )
 
     def succeeds(self, old: Member) -> bool:
         """Report whether this peer may take the place of one that was met earlier."""
@@ -91,10 +96,13 @@ class Cluster:
         self._ips: dict[str, list[str]] = {}
         self._lookups: dict[str, asyncio.Future[list[str]]] = {}
         self._known: Member | None = None
+        self._surveyed = False
+        self._confirming: asyncio.Task[None] | None = None
+        self.has_choice = False  # There is more than one target.
 
-    def link(self, target: Target) -> Link:
+    def link(self, target: Target, connected: Callable[[], None] | None = None) -> Link:
         """Return a link with connections of its own. The caller must close it."""
-        return Link(target, self._credentials)
+        return Link(target, self._credentials, connected)
 
     async def targets(self) -> list[Target]:
         """List the places to try. A host name stands for all its IP addresses."""
@@ -109,8 +117,10 @@ class Cluster:
         targets = self._list()
         if not targets:
             raise NoPeer(f"no peer answers at {','.join(hosts)}: the host was not found")
-        if self._known is None and len(targets) > 1:
+        self.has_choice = len(targets) > 1
+        if self.has_choice and not self._known and not self._surveyed:
             await self._survey(targets)
+            self._surveyed = True
         return targets
 
     def _list(self) -> list[Target]:
@@ -127,17 +137,8 @@ class Cluster:
         if addr in self._lookups and not self._lookups[addr].done():
             return self._lookups[addr]
         self._list()  # It keeps the result of the lookup that is replaced.
-        found = self._lookups[addr] = asyncio.get_running_loop().create_future()
-        host, _ = host_and_port(addr)
-        try:
-            found.set_result([str(ipaddress.ip_address(host))])
-        except ValueError:
-            # The threads of asyncio's own lookups would keep the process from exiting.
-            try:
-                threading.Thread(target=lambda: resolve(found, _ips_of(host)), daemon=True).start()
-            except RuntimeError:
-                found.set_result([])
-        return found
+        self._lookups[addr] = spawn(look_up(host_and_port(addr)[0]))
+        return self._lookups[addr]
 
     async def _survey(self, targets: list[Target]) -> None:
         """Compare all peers, so that a wrong address shows now and not on the day it is needed."""
@@ -159,23 +160,30 @@ class Cluster:
         known = self._known
         if known and not member.succeeds(known):
             raise _other_cluster(known, member)
-        if known and known.ready and member.addr != known.addr and not member.knows_voter_of(known):
+        is_stranger = known and member.addr != known.addr and not member.knows_voter_of(known)
+        if known and known.has_majority and is_stranger:
             raise NoPeer(f"the peer at {member.addr} is not ready, and may be of another cluster")
-        if not known or member.ready:
+        if not known or member.has_majority:
             self._known = member
+
+    def confirm(self, link: Link) -> None:
+        """Ask a peer that has a majority about its cluster, if no such peer has described that.
+
+        What a peer without a majority says fits other clusters, too.
+        """
+
+        async def ask() -> None:
+            answer = await link.call("Peers/Get", _CONFIRM_TIME)
+            self.admit(Member(link.target.addr, answer.get("roll", {})))
+
+        is_asking = self._confirming and not self._confirming.done()
+        if self._known and not self._known.has_majority and not is_asking:
+            self._confirming = spawn(ask())
 
     def identify(self, cluster_id: int) -> None:
         """Take note of the ID that the cluster gets with its first change."""
         if self._known and not self._known.id:
             self._known.id = cluster_id
-
-
-def _ips_of(host: str) -> list[str]:
-    try:
-        found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
-        return []
-    return list(dict.fromkeys(str(place[0]) for *_, place in found))
 
 
 def _other_cluster(a: Member, b: Member) -> OtherCluster:

@@ -81,6 +81,11 @@ def refusal(code: str, message: str, name: str | None = None, outcome: str = "")
     return error
 
 
+def has_ended_session(error: ConchError) -> bool:
+    """Report whether the peer that had a session says that it no longer has it."""
+    return error.code == "not_found" and error.name != "OTHER_PEER"
+
+
 def is_temporary(error: ConchError) -> bool:
     """Report whether the call may succeed when it is repeated, in its session or in a new one."""
     if isinstance(error, Closed):

@@ -22,6 +22,15 @@ class Target(NamedTuple):
     addr: str
     ip: str = ""
 
+    def key(self) -> str:
+        """Return the name by which the failover machine knows the target."""
+        return f"{self.addr} {self.ip}"
+
+    @classmethod
+    def of(cls, key: str) -> Target:
+        """Return the target with a name."""
+        return cls(*key.rsplit(" ", 1))
+
 
 class Connection:
     """A connection that carries one request at a time."""
@@ -32,14 +41,11 @@ class Connection:
 
     @classmethod
     async def open(
-        cls,
-        target: Target,
-        credentials: Credentials | None,
-        dialed: Callable[[], None] = lambda: None,
+        cls, target: Target, credentials: Credentials | None, dialed: Callable[[], None]
     ) -> Connection:
-        """Connect to a target. Over TCP, call dialed and then use the credentials."""
+        """Connect to a target and call dialed, which may refuse. Over TCP, use the credentials."""
         if target.addr.startswith(UNIX):
-            return cls("localhost", *await _open_unix(target.addr.removeprefix(UNIX)))
+            return cls("localhost", *await _open_unix(target.addr.removeprefix(UNIX), dialed))
         host, port = host_and_port(target.addr)
         flags = socket.AI_NUMERICHOST
         family, _, _, _, place = socket.getaddrinfo(target.ip, port, flags=flags)[0]
@@ -47,10 +53,10 @@ class Connection:
         try:
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             await asyncio.get_running_loop().sock_connect(sock, place)
+            dialed()
         except BaseException:
             sock.close()
             raise
-        dialed()
         if not credentials:
             return cls(target.addr, *await asyncio.open_connection(sock=sock))
         streams = asyncio.open_connection(
@@ -106,7 +112,9 @@ class Connection:
             self._writer.transport.abort()
 
 
-async def _open_unix(path: str) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+async def _open_unix(
+    path: str, dialed: Callable[[], None]
+) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
     if sys.platform == "win32":
         raise OSError("Python has no Unix sockets on Windows; use HOST:PORT")
     if sys.platform == "linux" and path.startswith("@"):
@@ -114,6 +122,7 @@ async def _open_unix(path: str) -> tuple[asyncio.StreamReader, asyncio.StreamWri
     sock = new_socket(socket.AF_UNIX)
     try:
         sock.connect(path)  # It succeeds or fails at once.
+        dialed()
     except BaseException:
         sock.close()
         raise

@@ -9,12 +9,11 @@ import os
 import re
 import socket
 import sys
-from collections.abc import Awaitable, Callable
 
 from ._clock import format_duration, now
-from ._errors import ConchError, Done, Lost
+from ._errors import ConchError, Done
 from ._link import Message
-from ._tenure import Tenure
+from ._memo import Memo
 
 WAIT = 30.0  # By default, the voters have this long to confirm a note or a run.
 _FAIL_WAIT = 2.0  # A program that has failed should not be held up for long.
@@ -98,25 +97,11 @@ class Run:
         self._warnings: list[str] = []
         self._completed = False
 
-    async def begin(self, take: Callable[[], Awaitable[Tenure]], end: float) -> Tenure:
-        """Acquire the lock and record that the run has begun, or raise Done."""
-        while True:
-            hold = await take()
-            try:
-                await self._begin(hold, end)
-                return hold
-            except ConchError as error:
-                await hold.release()
-                if not isinstance(error, Lost):  # Otherwise the majority was gone for a while.
-                    raise
-            except BaseException:
-                hold.release()
-                raise
-
-    async def _begin(self, hold: Tenure, end: float) -> None:
+    async def begin(self, memo: Memo, end: float) -> None:
+        """Record that the run has begun, or raise Done."""
         wait = min(max(end - now(), _MIN_BEGIN_WAIT), _MAX_BEGIN_WAIT)
         try:
-            answer = await hold.memo.change("Begin", wait, lambda: self._request)
+            answer = await memo.change("Begin", wait, lambda: self._request)
         except ConchError as error:
             key = self._request["run"]["key"]
             if "schedule" in self._request and "unknown field" in str(error):
@@ -124,35 +109,35 @@ class Run:
             if error.code != "unimplemented" or not key:
                 raise
             # An older peer only lists the latest successful runs.
-            answer = {"key": key, "done": await is_done(hold, key, wait) and key}
+            answer = {"key": key, "done": await is_done(memo, key, wait) and key}
         self.key = answer["key"]
-        self._warnings += [f"lock {hold.lock!r}: {text}" for text in answer.get("warnings", [])]
+        self._warnings += [f"lock {memo.lock!r}: {text}" for text in answer.get("warnings", [])]
         if why := answer.get("done"):
-            raise Done(f"lock {hold.lock!r}: done already: {why}")
+            raise Done(f"lock {memo.lock!r}: done already: {why}")
 
     def log_warnings(self) -> None:
         """Log what the peer has warned of. A handler may block, so the caller's thread does it."""
         for warning in self._warnings:
             logging.getLogger("conch").warning("%s", warning)
 
-    async def complete(self, hold: Tenure, wait: float) -> None:
+    async def complete(self, memo: Memo, wait: float) -> None:
         """Record that the run has succeeded."""
         if self._completed:
             return
         try:
-            await complete(hold, self.key, wait)
+            await complete(memo, self.key, wait)
         except ConchError as error:
             error.args = (f"the run succeeded, but is not recorded and may run again: {error}",)
             raise
         self._completed = True
 
-    async def finish(self, hold: Tenure, failure: str | None) -> None:
+    async def finish(self, memo: Memo, failure: str | None) -> None:
         """Record the result of the run, unless it was completed before."""
         if failure is None:
-            await self.complete(hold, WAIT)
+            await self.complete(memo, WAIT)
         elif not self._completed:
             with contextlib.suppress(ConchError):  # The run then shows as interrupted.
-                await hold.memo.change("Fail", _FAIL_WAIT, lambda: {"error": _cut(failure, 160)})
+                await memo.change("Fail", _FAIL_WAIT, lambda: {"error": _cut(failure, 160)})
 
 
 def failure_of(error: BaseException | None) -> str | None:
@@ -164,11 +149,11 @@ def failure_of(error: BaseException | None) -> str | None:
     return type(error).__name__
 
 
-async def is_done(hold: Tenure, key: str, wait: float) -> bool:
+async def is_done(memo: Memo, key: str, wait: float) -> bool:
     """Report whether the lock lists a successful run with the key."""
-    return any(run["key"] == key for run in (await hold.memo.recall(wait)).get("runs", []))
+    return any(run["key"] == key for run in (await memo.recall(wait)).get("runs", []))
 
 
-async def complete(hold: Tenure, key: str, wait: float) -> None:
+async def complete(memo: Memo, key: str, wait: float) -> None:
     """Record a successful run with the key."""
-    await hold.memo.change("Complete", wait, lambda: {"run": {"key": key}})
+    await memo.change("Complete", wait, lambda: {"run": {"key": key}})

@@ -64,15 +64,16 @@ async def leader(client: Client, lock: str) -> Leader | None:
     """Return who holds a lock now."""
     _check(client, lock)
     session = await client.session()
+    link = session.link
     try:
         return await _get(client, session, lock)
     except ConchError as error:
         if isinstance(error, Silent) or not is_temporary(error):
             raise
-        try:
-            session = await client.session(other_than=session)
-        except ConchError:
-            raise error from None
+        await session.refresh()
+        session = await client.session()
+        if session.link is link:
+            raise
     return await _get(client, session, lock)
 
 

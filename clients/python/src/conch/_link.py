@@ -8,7 +8,6 @@ import struct
 from collections.abc import Callable
 from typing import Any
 
-from ._clock import now
 from ._errors import ConchError, NoPeer, refusal
 from ._http import BROKEN, Connection, Target
 from ._tls import Credentials
@@ -16,7 +15,7 @@ from ._waiting import Interrupted, within
 
 Message = dict[str, Any]
 
-_MAX_IDLE = 8
+MAX_PARALLEL = 16  # A session makes so many calls of one method at a time, apart from Acquire.
 _MAX_DETOURS = 12  # So many connections may lead to other peers behind a load balancer.
 _ENVELOPE = struct.Struct(">BI")  # Each message of a stream begins with flags and its length.
 _LAST_MESSAGE = 2
@@ -29,18 +28,37 @@ _NEWER_FIELD = re.compile(r'unknown field "(alone|leads|lost|moves|process|punct
 class Link:
     """Makes calls to one target, each over a connection that no other call is using."""
 
-    def __init__(self, target: Target, credentials: Credentials | None):
-        self.target, self._credentials = target, credentials
+    def __init__(
+        self,
+        target: Target,
+        credentials: Credentials | None,
+        connected: Callable[[], None] | None = None,
+    ):
+        """The first connection calls connected before its handshake, which may raise OSError."""
+        self.target, self._credentials, self._connected = target, credentials, connected
+        self.adopted = False  # It belongs to a session, so only that session's peer will do.
         self._idle: list[Connection] = []
+        self._busy: set[Connection] = set()
         self._unknown: set[tuple[str, str]] = set()
         self._closed = False
-        self.unanswered: float | None = None  # A new connection has had no answer since then.
 
-    def _dialed(self) -> None:
-        self.unanswered = now()
+    async def _connect(self) -> Connection:
+        def dialed() -> None:
+            connected, self._connected = self._connected, None
+            if connected:
+                connected()
+
+        if not self._closed:
+            connection = await Connection.open(self.target, self._credentials, dialed)
+            if not self._closed:
+                return connection
+            connection.close()
+        raise EOFError
 
     async def call(self, method: str, timeout: float | None, /, **fields: object) -> Message:
         """Call a method, such as "Locks/Open". It may be sent twice, so it must be repeatable."""
+        if timeout is None:
+            return await self._call(method, fields)
         try:
             return await within(timeout, self._call(method, fields))
         except Interrupted:
@@ -64,33 +82,32 @@ class Link:
         for _ in range(_MAX_DETOURS):
             reused = self._idle.pop() if self._idle else None
             try:
-                connection = reused or await Connection.open(
-                    self.target, self._credentials, self._dialed
-                )
-                return await self._exchange(connection, method, body)
+                return await self._exchange(reused or await self._connect(), method, body)
             except BROKEN as error:
                 self._drop_idle()
                 if not reused:  # Otherwise the peer may only have closed an idle connection.
                     raise self._no_peer(error) from error
             except ConchError as error:
-                if error.name != "OTHER_PEER":
+                if error.name != "OTHER_PEER" or not self.adopted:
                     raise
         raise self._no_peer("its connections lead to other peers than that of the session")
 
     async def _exchange(self, connection: Connection, method: str, body: bytes) -> Message:
         reusable = False
+        self._busy.add(connection)
         try:
             status = await connection.post("/conch.v1." + method, "application/json", body)
-            text, self.unanswered = await connection.read(), None
+            text = await connection.read()
             if status == 200:
                 answer = _parse(text)
                 reusable = True
                 return answer
             error = _failure(status, text)
-            reusable = error.name != "OTHER_PEER"
+            reusable = error.name != "OTHER_PEER" or not self.adopted
             raise error
         finally:
-            wanted = not self._closed and len(self._idle) < _MAX_IDLE
+            self._busy.discard(connection)
+            wanted = not self._closed and len(self._idle) < MAX_PARALLEL
             if reusable and wanted and connection.is_reusable():
                 self._idle.append(connection)
             else:
@@ -101,7 +118,8 @@ class Link:
         request = json.dumps(fields).encode()
         request = _ENVELOPE.pack(0, len(request)) + request
         try:
-            connection = await Connection.open(self.target, self._credentials)
+            connection = await self._connect()
+            self._busy.add(connection)
             try:
                 path = "/conch.v1." + method
                 status = await connection.post(path, "application/connect+json", request)
@@ -109,14 +127,17 @@ class Link:
                     raise _failure(status, await connection.read())
                 await _read_stream(connection, tell)
             finally:
+                self._busy.discard(connection)
                 connection.close()
         except BROKEN as error:
             raise self._no_peer(error) from error
 
     def close(self) -> None:
-        """Close the idle connections, and the others when their calls end."""
-        self._closed, self.unanswered = True, None
+        """Close all connections. The calls that are under way fail."""
+        self._closed = True
         self._drop_idle()
+        for connection in self._busy:
+            connection.close()
 
     def _drop_idle(self) -> None:
         while self._idle:

@@ -80,9 +80,9 @@ if sys.platform != "win32":
     os.register_at_fork(after_in_child=_own)
 
 
-def new_socket(family: int) -> socket.socket:
+def new_socket(family: int, kind: int = socket.SOCK_STREAM) -> socket.socket:
     """Return a non-blocking socket that a forked child does not keep."""
-    sock = socket.socket(family, socket.SOCK_STREAM)
+    sock = socket.socket(family, kind)
     _own().sockets.add(sock)
     sock.setblocking(False)
     return sock

@@ -6,17 +6,15 @@ import asyncio
 import base64
 import contextlib
 from collections.abc import Callable, Coroutine
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._clock import backoff, format_duration, now
 from ._errors import ConchError, NoPeer, NotAcquired, is_temporary
+from ._grant import Grant, Leg
 from ._link import Message
 from ._waiting import Interrupted, within
 
-if TYPE_CHECKING:
-    from ._tenure import Leg, Tenure
-
-    Attempt = Callable[[Leg, float], Coroutine[Any, Any, Message]]
+Attempt = Callable[[Leg, float], Coroutine[Any, Any, Message]]
 
 _GRACE = 1.0  # After its time is over, a peer has this long to say for whom it has waited.
 _WITHOUT_EFFECT = ("invalid_argument", "permission_denied", "unimplemented", "unknown")
@@ -25,7 +23,8 @@ _WITHOUT_EFFECT = ("invalid_argument", "permission_denied", "unimplemented", "un
 class Memo:
     """Makes the calls about one hold, and follows the hold when it moves."""
 
-    def __init__(self, hold: Tenure):
+    def __init__(self, hold: Grant):
+        self.lock = hold.lock
         self.sequence = 0  # It numbers the changes, so that a late one cannot undo a later one.
         self._hold = hold
         self._shared = hold.request["share"] is not None
@@ -82,7 +81,7 @@ class Memo:
         async with self._turn:
             if self._shared:
                 raise ConchError(f"lock {hold.lock!r} is shared already")
-            memo = await self._try_recall() if hold.lasts else None
+            memo = await self._try_recall() if hold.roams else None
             hold.kept, before = share, self.sequence
             try:
                 await self._follow(self._send_downgrade, hold.leg.session.ttl)
@@ -95,7 +94,7 @@ class Memo:
                 hold.end(f"the peer has not confirmed its downgrade: {error}")
                 raise hold.error() from error
             self._shared, self._kept = True, None if self._unconfirmed else memo
-        if hold.lasts:
+        if hold.roams:
             await self.prefetch()
 
     async def _send_downgrade(self, leg: Leg, left: float) -> Message:
@@ -152,8 +151,7 @@ class Memo:
         except ConchError as error:
             if error.code == "failed_precondition" or error.name == "LET_GO":
                 # The answer says whether the hold may move, or who has ended it.
-                with contextlib.suppress(ConchError):
-                    await leg.session.refresh(leg.session.patience)
+                await leg.session.refresh()
             if error.name == "LOST" and not is_over():
                 hold.end(str(error))
             if not is_over():

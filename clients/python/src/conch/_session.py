@@ -1,230 +1,192 @@
-"""What one peer keeps of a client, and the calls that keep it alive."""
+"""What one peer keeps of a client, and the calls in it."""
 
 from __future__ import annotations
 
 import asyncio
+import collections
 import contextlib
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
-from ._clock import backoff, format_duration, now, now_ns, parse_duration
-from ._cluster import Member
-from ._errors import ConchError, NoPeer, OtherCluster
-from ._link import Link, Message
-from ._loop import spawn, urgently
-
-if TYPE_CHECKING:
-    from ._client import Client
-    from ._tenure import Tenure
+from ._clock import backoff, format_duration, now_ns, parse_duration
+from ._errors import ConchError, NoPeer, has_ended_session
+from ._events import Event
+from ._link import MAX_PARALLEL, Link, Message
+from ._loop import spawn, start, urgently
+from ._waiting import Changes, within
 
 TELL_TIME = 0.25  # A peer gets at least this long to confirm the end of a request.
-_CLOSE_TIME = 2.0
-_MIN_INTERVAL = 0.005
-_MAX_INTERVAL = 5.0  # A lease counts from the latest keep-alive, so its slack grows with this.
-
-
-def _renewed(leases: list[Message], renewal: Message) -> list[Message]:
-    """Return the leases of a listing with the times of a renewal."""
-    asked, lengths = renewal["askedNs"], renewal["lengths"]
-    return [{**old, "askedNs": asked, "length": lengths[old.get("group", 0)]} for old in leases]
+CLOSE_TIME = 2.0
 
 
 class Session:
     """A session at one peer.
 
     New requests go to the client's current session. An earlier one is retired: it only serves the
-    holds that it still has, and is closed after the last of them. A session has ended when the
-    peer says that it does not know it.
+    holds that it still has, and is closed after the last of them.
+
+    A farewell is a call of Cancel or Release. Until the peer answers it, it goes ahead of each
+    keep-alive, which would otherwise renew the hold or count as the acceptance of its move.
     """
 
-    def __init__(self, client: Client, link: Link, opened: Message, peer: Member | None):
-        self.link, self.peer = link, peer
+    def __init__(
+        self,
+        number: int,
+        link: Link,
+        opened: Message,
+        step: Callable[[Event], None],
+        changes: Changes,
+    ):
+        self.number, self.link, self.step, self._changes = number, link, step, changes
         self.id: str = opened["session"]
         self.ttl = parse_duration(opened["ttl"])
         self.moves = "roll" in opened  # The peer knows tickets and keep-alives that wait.
-        self.holds: set[Tenure] = set()
-        self._follow(parse_duration(opened.get("roll", {}).get("ttl", opened["ttl"])))
-        self.grace = client.crowd = self._grace_in(opened)
-        self.retired = self.ended = self.closed = False
+        self._follow(opened.get("roll", {}).get("ttl", opened["ttl"]))
+        self.retired = self.closed = False
+        self.broken = False  # A keep-alive has failed, and the session has no new link yet.
+        self.ended: str | None = None  # The peer has said that it does not know the session.
+        self.sent = self.heard = 0  # They number the latest keep-alive, and the latest answered.
 
-        self._client, self._changes = client, client.changes
-        self._shown = now()  # The latest keep-alive that was answered was sent then.
-        self._doubted = False  # The next keep-alive is due at once.
+        self._doubted = False  # A call has failed since that answer.
         self._listed: Message = {}  # It is the latest answer with a numbered list of leases.
-        self._farewells: set[asyncio.Future[Message]] = set()
+        self._farewells: dict[object, tuple[str, Message]] = {}
+        self._watching: asyncio.Task[None] | None = None
+        # Each method has a queue of its own, so that calls that wait for voters delay no others.
+        self._queues = collections.defaultdict[str, asyncio.Semaphore](
+            lambda: asyncio.Semaphore(MAX_PARALLEL)
+        )
 
-    def _follow(self, peers_ttl: float) -> None:
+    def _follow(self, peers_ttl: str) -> None:
         """Take note of the TTL of the peers, which an operator may change."""
-        self.peers_ttl = peers_ttl
-        self.term = min(self.ttl, peers_ttl)  # No new lease is longer.
-        self.pause = max(self.term / 50, 0.1)  # It lies between attempts on which a hold depends.
+        self.peers_ttl = parse_duration(peers_ttl)
+        self.term = min(self.ttl, self.peers_ttl)  # No new lease is longer.
         self.patience = max(self.term / 4, TELL_TIME)  # After it, a connection may be dead.
-        for hold in self.holds:
-            hold.expect_renewal()
-
-    def _grace_in(self, answer: Message) -> float:
-        """Return by how much answers may be late because the peer has many sessions."""
-        return min(parse_duration(answer.get("grace", "0s")), self.term / 5)
 
     async def call(self, method: str, timeout: float | None, /, **fields: object) -> Message:
-        """Call a method of Locks in this session, and draw the conclusions if it fails."""
+        """Call a method of Locks once a connection is free. The timeout begins then."""
+        async with self._queues[method]:
+            return await self.call_now(method, timeout, **fields)
+
+    async def call_now(self, method: str, timeout: float | None, /, **fields: object) -> Message:
+        """Call a method of Locks, and tell the machine what a failure says about the session."""
+        if method in ("Acquire", "Ticket", "Resume"):
+            fields["askedNs"] = now_ns()
+        link = self.link
         try:
-            return await self.link.call("Locks/" + method, timeout, session=self.id, **fields)
+            return await link.call("Locks/" + method, timeout, session=self.id, **fields)
         except ConchError as error:
-            if error.code == "not_found":
-                self.ended = True
-                self.retire()
-                for hold in list(self.holds):
-                    hold.strand(hold.leg, str(error))
-            elif isinstance(error, NoPeer) or error.name == "CLOSED":
+            if has_ended_session(error):
+                self.end(error)
+            elif link is self.link and (isinstance(error, NoPeer) or error.name == "CLOSED"):
                 self._doubted = True
-                self._changes.announce()
+                self.prompt()
             raise
 
-    def tell(self, method: str, **fields: object) -> asyncio.Future[Message]:
-        """End a request or a hold. The call is repeated for as long as the session is open."""
+    def end(self, why: ConchError) -> None:
+        """Report that the peer no longer has the session."""
+        if self.ended is None:
+            self.ended = str(why)
+            self.step(Event("ended", session=self.number))
+            self._changes.announce()
 
-        async def repeat() -> Message:
-            pauses, timeout = backoff(self.pause), self.patience
-            while not self.ended and not self.closed:
-                try:
-                    return await self.call(method, timeout, **fields)
-                except ConchError as error:
-                    # Any other error may be a proxy's, and keep-alives would renew the hold.
-                    if error.code == "invalid_argument":
-                        break
-                await self._changes.until(lambda: self.ended or self.closed, next(pauses))
-                timeout = min(1.5 * timeout, self.ttl)
+    def prompt(self) -> None:
+        """Ask for a keep-alive."""
+        self.step(Event("prompt", session=self.number))
+
+    async def refresh(self) -> None:
+        """Ask for a keep-alive, and wait for its answer or until that is unlikely to come."""
+        before = self.sent
+        self.prompt()
+        await self._changes.until(
+            lambda: self.heard > before or self.broken or self.ended or self.closed, self.patience
+        )
+
+    def tell(self, method: str, **fields: object) -> asyncio.Future[Message]:
+        """Send a farewell. The result is the answer to the first attempt, or empty without one."""
+        key = object()
+        self._farewells[key] = method, fields
+
+        async def attempt() -> Message:
+            if not self.ended and not self.closed:
+                with contextlib.suppress(ConchError):
+                    async with self._queues[method]:
+                        return await self._say(key, self.link, self.patience)
+                self._doubted = True
+                self.prompt()
             return {}
 
-        told = urgently(repeat())
-        self._farewells.add(told)
-        told.add_done_callback(self._farewells.discard)
-        return told
+        return urgently(attempt())
 
-    def retire(self) -> None:
-        """Send waiters and new requests to another session."""
-        if not self.retired:
-            self.retired = True
-            for hold in self.holds:
-                hold.changes.announce()
-        self._changes.announce()
+    async def _say(self, key: object, link: Link, timeout: float | None) -> Message:
+        answer: Message = {}
+        if key in self._farewells:
+            method, fields = self._farewells[key]
+            try:
+                answer = await link.call("Locks/" + method, timeout, session=self.id, **fields)
+            except ConchError as error:
+                if error.code != "invalid_argument":  # Any other error may be a proxy's.
+                    raise
+            self._farewells.pop(key, None)
+        return answer
 
-    def add(self, hold: Tenure) -> None:
-        """Take in a hold that was granted or is to be resumed."""
-        self.holds.add(hold)
-        self._changes.announce()
+    async def _say_farewells(self, link: Link) -> None:
+        pending, size = list(self._farewells), 1  # The first call tests the connection.
+        while pending:
+            batch = [start(self._say(key, link, None)) for key in pending[:size]]
+            try:
+                await asyncio.gather(*batch)
+            finally:
+                for task in batch:
+                    task.cancel()
+            pending, size = pending[size:], MAX_PARALLEL
 
-    def remove(self, hold: Tenure) -> None:
-        """Take out a hold that has moved on or was given back."""
-        self.holds.discard(hold)
-        self._changes.announce()
+    async def keep_alive(self, link: Link, wait: float = 0) -> Message:
+        """Send the pending farewells and a keep-alive. The answer lists all leases."""
+        await self._say_farewells(link)
+        listed = self._listed
+        fields = {"wait": format_duration(wait) if wait else None, "listing": listed.get("listing")}
+        answer = await link.call(
+            "Locks/KeepAlive", None, session=self.id, askedNs=now_ns(), **fields
+        )
+        if renewal := answer.get("renewal"):
+            asked, lengths = renewal["askedNs"], renewal["lengths"]
+            answer["leases"] = [
+                {**old, "askedNs": asked, "length": lengths[old.get("group", 0)]}
+                for old in listed["leases"]
+            ]
+        else:
+            self._listed = answer
+        if "peersTtl" in answer:
+            self._follow(answer["peersTtl"])
+        self._doubted = False
+        return answer
 
-    async def run(self) -> None:
-        """Keep the session alive while it is needed, and then close it."""
-        alive = spawn(self._keep_alive())
-        await self._changes.until(lambda: self.retired and not self.holds)
-        alive.cancel()
-        await urgently(self._close())
+    def watch(self) -> None:
+        """Ask for a keep-alive whenever the peer has news of holds that have no ticket."""
+        self._watching = spawn(self._watch())
 
-    async def _close(self) -> None:
-        timeout = TELL_TIME if self._doubted else _CLOSE_TIME
+    async def _watch(self) -> None:
+        for pause in backoff(1.0):
+            try:
+                await self.link.stream("Locks/Watch", lambda _: self.prompt(), session=self.id)
+            except ConchError as error:
+                if error.code == "unimplemented":
+                    return  # The regular keep-alives bring the news, too.
+            self.prompt()  # The peer may be about to stop.
+            await asyncio.sleep(pause)
+
+    async def close(self) -> None:
+        """Close the session. If the peer does not answer, the session expires there."""
+        timeout = TELL_TIME if self._doubted or self.broken else CLOSE_TIME
+        if self._watching:
+            self._watching.cancel()
         try:
-            # Close alone would leave the lock of a hold with a ticket taken until its lease ends.
-            if self._farewells:
-                await asyncio.wait(self._farewells, timeout=timeout)
             if not self.ended:
-                with contextlib.suppress(ConchError):  # The session then expires at the peer.
-                    await self.call("Close", timeout)
+                # Close alone would leave the lock of a hold with a ticket taken for a lease.
+                with contextlib.suppress(ConchError):
+                    await within(timeout, self._say_farewells(self.link))
+                with contextlib.suppress(ConchError):
+                    await self.link.call("Locks/Close", timeout, session=self.id)
         finally:
             self.closed = True
             self.link.close()
-            self._client.sessions.discard(self)
             self._changes.announce()
-
-    async def _keep_alive(self) -> None:
-        while not self.ended:
-            # Each answer lists all holds, so a session with many must not get one for each renewal.
-            await asyncio.sleep(_MIN_INTERVAL + min(len(self.holds) / 2000, self.term / 32))
-            # Older peers do not say how long leases are, so the holds are asked, too.
-            interval = min(self.ttl / 3, self.term / 2, _MAX_INTERVAL)
-            while not self._doubted and not self._listens():
-                due = min([self._shown + interval, *(hold.due() for hold in self.holds)])
-                if due <= now():
-                    break
-                await self._sleep_until(due)
-            await self._check(min(self.term / 5, self.ttl / 8) if self._listens() else 0)
-
-    async def _sleep_until(self, due: float) -> None:
-        def sooner() -> bool:
-            return self._doubted or self._listens() or any(h.due() < due for h in self.holds)
-
-        await self._changes.until(sooner, due - now())
-
-    def _listens(self) -> bool:
-        """Report whether a keep-alive should always wait at the peer for news."""
-        return self.moves and any(hold.lasts and not hold.released for hold in self.holds)
-
-    async def _check(self, wait: float) -> None:
-        """Send keep-alives until one is answered. After a failure, also look for another peer."""
-        pauses, timeout = backoff(self.pause if self.holds else 1.0), self.patience
-        replacing: asyncio.Task[None] | None = None
-        try:
-            while not self.ended:
-                wait = 0 if self._doubted else wait
-                # Holds that cannot move, or have lost time already, need the rest of their leases.
-                hurried = self._doubted or not all(hold.ticket for hold in self.holds)
-                with contextlib.suppress(ConchError):
-                    return await self.refresh(wait + timeout + (0 if hurried else self.grace), wait)
-                self._doubted = True
-                replacing = replacing or spawn(self._replace())
-                await asyncio.sleep(next(pauses))
-                timeout = min(1.2 * timeout, 2 * self.patience)  # The peer may only be slow.
-        finally:
-            if replacing:
-                replacing.cancel()
-
-    async def _replace(self) -> None:
-        """Look for another peer. This one gets a head start, because waiters have places here."""
-        pauses = backoff(self.pause if self.holds else 1.0)
-        await asyncio.sleep(self.pause)
-        while not self.retired:
-            try:
-                await self._client.session(other_than=self)
-            except OtherCluster:
-                self.retire()  # The waiters then find that out, too.
-            except ConchError:
-                await asyncio.sleep(next(pauses))
-
-    async def refresh(self, timeout: float, wait: float = 0) -> None:
-        """Make one call of KeepAlive, and pass the answer on to the holds."""
-        asked = now_ns()
-        known = {hold.leg for hold in self.holds if hold.leg.is_granted()}
-        waits = {"wait": format_duration(wait)} if wait else {}
-        listed = self._listed
-        names = {"listing": listed["listing"]} if "listing" in listed else {}
-        answer = await self.call("KeepAlive", timeout, askedNs=asked, **waits, **names)
-        if "renewal" in answer:
-            answer["leases"] = _renewed(listed["leases"], answer["renewal"])
-        else:
-            self._listed = answer
-        self._shown, self._doubted = max(self._shown, asked / 1e9), False
-        if "peersTtl" in answer and (ttl := parse_duration(answer["peersTtl"])) != self.peers_ttl:
-            self._follow(ttl)
-        self.grace = self._client.crowd = self._grace_in(answer)
-        self._client.identify(int(answer.get("clusterId", 0)))
-        if answer.get("stopping"):
-            self.retire()
-        leases, ended = (
-            {(entry["lock"], int(entry["token"])): entry for entry in answer.get(field, [])}
-            for field in ("leases", "ended")
-        )
-        for hold in list(self.holds):
-            key = (hold.lock, hold.token)
-            if hold.leg not in known:
-                # The answer may be older than the hold, or be about an earlier move.
-                self._doubted |= hold.lasts and hold.leg.is_granted()
-            elif key in leases:
-                hold.accept(hold.leg, leases[key])
-            else:
-                hold.lose(ended.get(key))
-        self._changes.announce()

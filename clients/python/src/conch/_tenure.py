@@ -1,191 +1,227 @@
-"""One hold from its grant to its end: its lease, and the session that carries it."""
+"""The calls that move a hold and give it back: the program's side of rules 41 to 48 of relay.
+
+The hold accepts a lease only while the one before still runs. Once it has begun a move, it takes
+nothing from an earlier leg, and sends nothing to it while the hold lasts.
+"""
 
 from __future__ import annotations
 
 import asyncio
-import math
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, NamedTuple
+import contextlib
+from collections.abc import Callable
 
-from . import _moving
-from ._clock import now
-from ._errors import Lost
-from ._lease import EXPIRED, Lease, end_of
+from ._clock import backoff, now, to_ns
+from ._errors import Closed, ConchError, NoPeer, is_temporary
+from ._events import Event
+from ._grant import Grant, Leg
+from ._jobs import Run
+from ._lease import end_of
 from ._link import Message
 from ._loop import spawn, urgently
 from ._memo import Memo
 from ._session import TELL_TIME, Session
-from ._waiting import Changes
-
-if TYPE_CHECKING:
-    from ._client import Client
-    from ._jobs import Run
+from ._waiting import within
 
 RELEASED = "it was released"
 CLOSED = "its client was closed"
-LOST_THERE = "the peer has lost it"
+
+_RELEASE_ATTEMPTS = 3  # They get past a broken connection without waiting for a dead peer.
 
 
-class Asked(NamedTuple):
-    """Who has asked a holder to give way, and why."""
+class Tenure(Grant):
+    """The state behind a Hold, from its grant until the client forgets it."""
 
-    by: str
-    reason: str
-
-
-@dataclass(eq=False)
-class Leg:
-    """The time that a hold spends in one session, from its grant or a move to the next move."""
-
-    session: Session
-    move: int = 0
-    share: Message | None = None  # Resume has asked for it.
-    pending: bool = False  # Resume has not been answered.
-    ended: str | None = None  # It says why the peer no longer renews the hold.
-    until: float = math.inf  # The latest lease from the peer ends then.
-
-    def is_granted(self) -> bool:
-        """Report whether the peer has the hold, as far as the program knows."""
-        return not self.pending and self.ended is None
-
-
-class Tenure:
-    """The state behind a Hold. Other threads may read it; only the package's thread changes it."""
-
-    def __init__(self, client: Client, session: Session, request: Message, granted: Message):
-        self.client, self.request = client, request
-        self.changes = Changes()  # They include the retirement of its session.
-        self.lock: str = granted["lock"]
-        self.token = int(granted["token"])
-        self.lowest = int(granted.get("lowest", self.token))
-        self.lease = Lease(end_of(granted), session.term)
-        self.leg = Leg(session)
+    def __init__(self, number: int, session: Session, request: Message, granted: Message):
+        super().__init__(number, session, request, granted)
         self.memo = Memo(self)
-        self.asked: Asked | None = None
         self.run: Run | None = None
-        self.has_left = False  # The program has called release.
-        self.released = False  # The lock is being given back, for whatever reason.
         self.owner: object = None  # It keeps the program's client from being collected.
-
-        self.lasts = False  # It is old enough for a ticket.
+        self.has_left = False  # The program has called release.
+        self.prepared = not session.moves  # The peer has issued or refused the ticket.
         self.ticket = ""
-        self.refused = not session.moves  # Its peer has refused a ticket so far.
-        self.kept: Message | None = None  # Downgrade has asked for this share.
-        self.overdue = math.inf  # It looks for another peer unless it is renewed by then.
-        self.obstacle: str | None = None  # It says why the lease is not being renewed.
 
-        self._due = now() + self.lease.left() / 3
-        self._tasks: list[asyncio.Task[None]] = []
+        self._released = self._unlocking = self._forgotten = False
+        self._unreachable = False  # The search has tried all addresses since the release.
+        self._refusal: ConchError | None = None  # After this answer to Resume, it no longer moves.
+        self._bypassed: set[Session] = set()  # A Resume may still take effect in them.
+        self._calling: asyncio.Task[None] | None = None  # It calls Ticket or Resume.
+        self._timer: asyncio.TimerHandle | None = None
 
-    def start(self) -> None:
-        """Let the session renew the hold, and look after it until it is given back."""
-        self.leg.session.add(self)
-        self._tasks = [spawn(self._expire()), spawn(_moving.roam(self))]
-
-    def has_ended(self) -> bool:
-        """Report whether the program can no longer rely on the hold."""
-        return not self.lease.left()
-
-    def error(self, cause: str | None = None) -> Lost:
-        """Return the exception for a hold that has ended."""
-        cause, obstacle = cause or self.lease.cause(), self.obstacle
-        if cause == EXPIRED and obstacle:
-            cause = f"{cause}: {obstacle}"
-        error = Lost(f"lock {self.lock!r} is lost: {cause}")
-        error.lock, error.token = self.lock, self.token
-        return error
-
-    def due(self) -> float:
-        """Return when the hold needs a keep-alive."""
-        return self._due if self.leg.is_granted() and not self.has_ended() else math.inf
-
-    def accept(self, leg: Leg, granted: Message) -> None:
-        """Take a lease, unless the hold has left the leg that it comes from."""
-        if leg is not self.leg:
+    def watch_lease(self) -> None:
+        """Give back the hold if its lease is over, and otherwise check again later."""
+        if self._timer:
+            self._timer.cancel()
+        if self._released:
             return
-        # Two reports of the same lease differ by the delays of their calls.
-        # After the TTL was lowered, a renewal may end before the lease that the hold has.
-        if end_of(granted) - min(self.lease.deadline, leg.until) > leg.session.term / 100:
-            self.expect_renewal()
-        leg.until = end_of(granted)
-        self.lease.set_term(leg.session.term)
-        if leg.is_granted():
-            self.obstacle = None
-        self.lease.extend(end_of(granted))
-        self._due = now() + self.lease.left() / 3
-        self._note_asked(granted)
-        self.changes.announce()
-
-    def expect_renewal(self) -> None:
-        """Set the time by which the next lease must have come. Peers renew six times in a term."""
-        term, grace = self.leg.session.term, self.leg.session.grace
-        self.overdue = now() + term / 6 + max(term / 16, _moving.SHORT_HOLD) + grace
-
-    def lose(self, ended: Message | None) -> None:
-        """Take note that the peer lists no lease. A hold that it has ended is never resumed."""
-        if ended is None:
-            self.strand(self.leg, LOST_THERE)
-            return
-        self._note_asked(ended)
-        if ended.get("letGo"):
-            self.strand(self.leg, ended.get("reason", LOST_THERE))
-        else:
-            self.end(ended.get("reason", LOST_THERE))
-
-    def _note_asked(self, news: Message) -> None:
-        if "askedBy" in news or "askedReason" in news:
-            self.asked = Asked(news.get("askedBy", ""), news.get("askedReason", ""))
-
-    def strand(self, leg: Leg, why: str) -> None:
-        """End a leg. The hold ends with it, unless it can move."""
-        if leg is not self.leg or leg.ended:
-            return
-        leg.ended = self.obstacle = why
-        if self.refused or not self.lasts:
-            self.end(why)
-        self.changes.announce()
-
-    def end(self, cause: str) -> None:
-        """End the hold. The lock stays taken until the release or the end of the lease."""
-        if not self.has_ended():
-            self.lease.end(cause)
-        self.changes.announce()
-
-    async def _expire(self) -> None:
-        """Give back a hold that has ended, once the program has had the time to stop."""
+        if not (left := self.lease.left()):
+            self.end()
+            left = self.lease.deadline - now()  # Until then, the program has the time to stop.
+        if left <= 0:
+            return self.expire()
         # Timers run slow while the clock is steered, and stand still while the machine sleeps.
-        while left := self.lease.left():
-            await self.changes.until(self.has_ended, min(0.9 * left, 1.0))
+        self._timer = asyncio.get_running_loop().call_later(min(0.9 * left, 1), self.watch_lease)
+
+    def ask_ticket(self) -> None:
+        """Call Ticket once. A sharer first reads its note, which it cannot do after a move."""
+        if self.has_ended():
+            return self.end()
+        self._calling, self.roams = spawn(self._ask_ticket(first=not self.roams)), True
+
+    async def _ask_ticket(self, first: bool) -> None:
+        if first:
+            await self.memo.prefetch()
+        session, fields = self.leg.session, {"lock": self.lock, "token": str(self.token)}
+        try:
+            answer = await session.call("Ticket", 2 * session.patience, **fields)
+        except ConchError as error:
+            if is_temporary(error) and error.name != "LET_GO":
+                return self._step(Event("ticket-failed", hold=self.number))
+            self._step(Event("ticket-refused", hold=self.number))
+        else:
+            self.ticket, until = answer["ticket"], to_ns(end_of(answer["lease"]))
+            self._step(Event("ticket-issued", hold=self.number, until=until))
+        self.prepared = True
         self.changes.announce()
-        while (left := self.lease.deadline - now()) > 0:
-            await asyncio.sleep(min(left, 1.0))
-        self.release()
+
+    def move_to(self, session: Session, move: int) -> None:
+        """Begin a new leg, and call Resume once. A hold that is lost is never resumed."""
+        if self.has_ended() and not self._unlocking:
+            return self.end()
+        if self._calling:
+            self._calling.cancel()
+        if self.leg.pending:
+            self._bypassed.add(self.leg.session)
+        self.leg.ended = True
+        self.leg = Leg(session, move, share=self.kept, pending=True)
+        self._calling = spawn(self._resume(self.leg))
+        self.changes.announce()
+
+    async def _resume(self, leg: Leg) -> None:
+        try:
+            answer = await leg.session.call(
+                "Resume",
+                leg.session.peers_ttl / 2 + leg.session.patience,
+                lock=self.lock,
+                ticket=self.ticket,
+                move=leg.move,
+                share=leg.share,
+                label=self.request["label"],
+                leads=self.request["leads"],
+                sequence=self.memo.sequence,
+            )
+        except ConchError as error:
+            passes = is_temporary(error) or error.code in ("resource_exhausted", "aborted")
+            if error.code == "failed_precondition" or self._unlocking and not passes:
+                self._refusal = error
+                self.end(str(error))
+            else:  # Another peer may have room, or other rules.
+                self._why = f"it cannot move: {error}"
+                self._step(
+                    Event("let-go" if passes else "refused", hold=self.number, move=leg.move)
+                )
+        else:
+            leg.pending, until = False, to_ns(end_of(answer["lease"]))
+            self.note(answer["lease"])
+            self._step(Event("resumed", hold=self.number, move=leg.move, until=until))
+            self.changes.announce()
+
+    def miss_peers(self) -> None:
+        """Take note that the search has tried all addresses in vain."""
+        self._unreachable = self._released
+        self.changes.announce()
 
     def release(self, cause: str = RELEASED) -> asyncio.Future[bool]:
         """End the hold now, and free the lock. The result says whether the peer had lost it."""
-        if self.released:
+        if self._released:
             return urgently(asyncio.sleep(0, False))
-        lost, self.released = self.has_ended(), True
-        self.end(cause)
-        for task in self._tasks:
-            task.cancel()
-        return urgently(self._give_back(lost, closing=cause == CLOSED))
-
-    async def _give_back(self, lost: bool, closing: bool) -> bool:
+        lost, self._released = self.has_ended(), True
+        self.lease.end(cause)
+        self.changes.announce()
         # Nobody else enters before the lease ends, so there is no reason to wait for longer.
-        timeout = self.lease.deadline - now()
-        if closing:
-            timeout = min(timeout, self.leg.session.term / 2)
+        end = max(0 if lost else self.lease.deadline, now() + TELL_TIME)
+        if self.ticket and not lost:
+            self._unlocking = True
+            self._step(Event("unlock", hold=self.number))
+            return urgently(self._unlock(end))
+        if self.roams:
+            self.end()
+        return urgently(self._give_back(lost, end))
+
+    async def _give_back(self, lost: bool, end: float) -> bool:
+        """Release a hold that cannot move, or that is lost: others wait for that one, too."""
         answer = None
-        try:
-            answer = await _moving.give_back(self, lost, TELL_TIME if lost else timeout)
-            return bool(answer and answer.get("lost"))
-        finally:
-            session = self.leg.session
-            if answer is None and self.leg.move:
-                session.tell("Release", lock=self.lock, token=str(self.token), lost=lost)
-            elif answer is None or not session.moves:
-                # An older peer would take a late copy of Acquire for a new request.
-                session.tell("Cancel", requestId=self.request["requestId"], lost=lost)
-            session.remove(self)
-            self.owner = None
+        with contextlib.suppress(ConchError):
+            answer = await within(end - now(), self._send_release(self.leg.session, lost))
+        self._forget(lost, confirmed=answer is not None)
+        return bool(answer and answer.get("lost"))
+
+    async def _send_release(self, session: Session, lost: bool) -> Message | None:
+        fields = {"lock": self.lock, "token": str(self.token), "lost": lost}
+        for _ in range(_RELEASE_ATTEMPTS):
+            with contextlib.suppress(NoPeer):
+                return await session.call("Release", session.patience, **fields)
+        return None
+
+    async def _unlock(self, end: float) -> bool:
+        """Release the hold through any peer. If none answers, go on in the background."""
+
+        async def go_on() -> None:
+            self._forget(False, confirmed=await self._deliver(end, lambda: False) is not None)
+
+        answer = await self._deliver(end, lambda: self._unreachable)
+        if answer is None:
+            urgently(go_on())
+            return False
+        self._forget(False, confirmed=True)
+        return bool(answer.get("lost"))
+
+    async def _deliver(self, end: float, leave: Callable[[], bool]) -> Message | None:
+        """Call Release wherever the hold is carried. Return the final answer, if there is one."""
+
+        def is_carried() -> bool:
+            return self.leg.is_granted() and not self.leg.session.broken
+
+        for pause in backoff(TELL_TIME):
+            await self.changes.until(lambda: self._refusal or is_carried() or leave(), end - now())
+            if self._refusal and self._refusal.name == "REVOKED":
+                return {"lost": True}
+            if self._refusal or not is_carried() or now() >= end:
+                break
+            if (answer := await self._release_in(self.leg, end, pause)) is not None:
+                return answer
+        return None
+
+    async def _release_in(self, leg: Leg, end: float, pause: float) -> Message | None:
+        answer, releasing = None, self._send_release(leg.session, lost=False)
+        with contextlib.suppress(ConchError):
+            answer = await self.changes.unless(lambda: leg.ended, releasing, end - now())
+        if answer is None:
+            await self.changes.until(lambda: leg.ended, pause)
+        # "ended" alone is not final: an earlier answer with "letGo" may have been lost.
+        elif answer.get("lost") or not (answer.get("letGo") or answer.get("ended")):
+            return answer
+        else:
+            self._step(Event("let-go", hold=self.number, move=leg.move))
+        return None
+
+    def expire(self) -> None:
+        """Stop waiting for a peer to confirm the end of the hold."""
+        self._forget(lost=self.lease.cause() not in (RELEASED, CLOSED))
+
+    def _forget(self, lost: bool, confirmed: bool = False) -> None:
+        """Drop a hold that has ended, and leave farewells with the sessions that may have it."""
+        if self._forgotten:
+            return
+        self._forgotten = self._released = self.leg.ended = True
+        self._refusal = self._refusal or Closed()
+        for pending in self._timer, self._calling:
+            if pending:
+                pending.cancel()
+        here = self.leg.session
+        for session in self._bypassed - {here} if confirmed else self._bypassed | {here}:
+            session.tell("Release", lock=self.lock, token=str(self.token), lost=lost)
+        if not here.moves:  # An older peer would take a late copy of Acquire for a new request.
+            here.tell("Cancel", requestId=self.request["requestId"], lost=lost)
+        self.owner = None
+        self._step(Event("forget", hold=self.number))
+        self.changes.announce()

@@ -1,20 +1,17 @@
-"""Ways for a task to wait: for a condition, for work, or for the first of several attempts."""
+"""Ways for a task to wait: for a condition, or for work."""
 
 from __future__ import annotations
 
 import asyncio
-import itertools
 import math
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
-from ._errors import ConchError, NoPeer
+from ._errors import NoPeer
 from ._loop import start
 
 T = TypeVar("T")
 Condition = Callable[[], object]
-
-_HEAD_START = 0.15
 
 
 class Interrupted(NoPeer):
@@ -71,48 +68,3 @@ async def within(timeout: float | None, work: Coroutine[Any, Any, T]) -> T:
     Before Python 3.12, asyncio.wait_for can swallow the cancellation of its caller.
     """
     return await Changes().unless(lambda: False, work, timeout)
-
-
-async def race(
-    attempts: Sequence[Callable[[], Coroutine[Any, Any, T]]],
-    timeout: float,
-    waits: Callable[[], bool],
-) -> T:
-    """Start the attempts in order, each with a head start, and return the first result.
-
-    A slow attempt keeps its chance, and meanwhile all are made again, so that none has to wait for
-    TCP to repeat a lost packet. The race fails when all were made and none is left. No attempt
-    starts while waits returns true.
-    """
-    clock = asyncio.get_running_loop().time
-    end = clock() + timeout
-    running: set[asyncio.Task[T]] = set()
-    errors: list[ConchError] = []
-    try:
-        for started, attempt in enumerate(itertools.cycle(attempts), 1):
-            running.add(start(attempt()))
-            turn = clock() + _HEAD_START * (1 + (started - 1) // len(attempts))
-            while running and clock() < turn:
-                done, running = await asyncio.wait(
-                    running, timeout=turn - clock(), return_when=asyncio.FIRST_COMPLETED
-                )
-                for task in done:
-                    try:
-                        return task.result()
-                    except ConchError as error:
-                        errors.append(error)
-                if waits():
-                    turn = min(clock() + _HEAD_START, end)
-                elif started < len(attempts):
-                    break
-            if started >= len(attempts) and not running or clock() >= end:
-                break
-    finally:
-        for task in running:
-            task.cancel()
-    for refusal in errors:
-        if not isinstance(refusal, NoPeer):
-            raise refusal
-    if running:
-        raise Interrupted("no peer has answered in time")
-    raise NoPeer("; ".join(dict.fromkeys(map(str, errors))))

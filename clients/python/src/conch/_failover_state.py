@@ -1,0 +1,79 @@
+"""The records that the failover machine keeps. Only that changes them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from ._events import NEVER
+
+
+@dataclass(eq=False)
+class Session:
+    """The current session, or a retired one that still has holds."""
+
+    id: int
+    addr: str
+    ttl: int
+    moves: bool
+    brief: bool
+    sent: int  # The latest keep-alive was sent then.
+    heard: int  # It is the highest call that was answered.
+    term: int = 0
+    grace: int = 0
+    serves: bool = False
+    broken: bool = False
+    stopping: bool = False
+    ended: bool = False
+    watched: bool = False
+    call: int = 0  # It is the keep-alive that is under way.
+    wait: int = 0
+    prompted: int = 0  # A call with a higher number than this is needed.
+    resumed: int = 0
+
+
+@dataclass(eq=False)
+class Hold:
+    """A hold, from its grant until it is released or has expired."""
+
+    id: int
+    session: Session
+    since: int  # Only the answers to later calls know that the session carries the hold.
+    until: int
+    told: int  # The latest lease from this session ends then.
+    refresh: int  # A third of the rest of the lease has passed then.
+    retry: int  # The next call of Ticket or Resume is due then.
+    state: str = "carried"  # Otherwise it is "resuming" or "stranded".
+    move: int = 0
+    renewed: int = 0
+    tries: int = 0
+    roams: bool = False  # Its ticket has been asked for.
+    asking: bool = False
+    ticket: bool = False
+    refused: bool = False
+    lost: bool = False
+    unlocking: bool = False
+
+    def is_pinned(self) -> bool:
+        """Report whether the hold depends on its session, and will go on doing so."""
+        return not self.ticket and (self.refused or self.session.brief or not self.session.moves)
+
+
+@dataclass(eq=False)
+class Address:
+    """A place to dial, and its back-off."""
+
+    name: str
+    dialed: int = -NEVER
+    handshake: int = -NEVER
+    tries: int = 0
+    failed: bool = False  # An attempt has ended since the last "unreachable".
+
+
+@dataclass(eq=False)
+class Attempt:
+    """A dial that is under way."""
+
+    session: int
+    addr: Address
+    began: int
+    connected: bool = False
