@@ -106,7 +106,11 @@ func (h *hold) resume(ctx context.Context, l *leg) {
 		h.abandon(l.s.link().explain(err))
 	default: // Another peer may have room, or other rules.
 		h.why = fmt.Errorf("%w: it cannot move: %w", conch.ErrLost, l.s.link().explain(err))
-		c.step(failover.Event{Kind: failover.LetGo, Hold: h.number, Move: l.move})
+		e := failover.Event{Kind: failover.Refused, Hold: h.number, Move: l.move}
+		if passing {
+			e.Kind = failover.LetGo
+		}
+		c.step(e)
 	}
 	h.changed.announce()
 }

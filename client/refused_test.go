@@ -52,6 +52,20 @@ func TestMovesPastRefusal(t *testing.T) {
 	})
 }
 
+// Peers that refuse a ticket do not use up the time in which the hold's own peer may come back.
+func TestRestartBehindRefusals(t *testing.T) {
+	inNetwork(t, "b and c refuse", func(t *testing.T, n *network) {
+		n.garble("conch-ticket-", func(path string) bool { return path != "conchtest/a" })
+		hold := must(n.client("a,b,c", client.Config{Eager: true}).Mutex("x").Lock(t.Context()))
+		<-time.After(700 * time.Millisecond)
+		n.Stop("a")
+		time.AfterFunc(ttl/2, func() { n.Restart("a") })
+		if least := lasts(t, hold); least < ttl/5 {
+			t.Errorf("only %s of the lease was left", least)
+		}
+	})
+}
+
 // The repetition of a Downgrade may reach a proxy or an older peer that does not know the call.
 // Its refusal says nothing about the first attempt.
 func TestDowngradeRefusedElsewhere(t *testing.T) {

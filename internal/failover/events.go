@@ -62,6 +62,7 @@ const (
 	TicketRefused EventKind = "ticket-refused" // The peer has refused AskTicket: Hold.
 	Resumed       EventKind = "resumed"        // Resume has succeeded: Hold, Move, Until.
 	LetGo         EventKind = "let-go"         // Resume has failed, or Release has not freed the lock: Hold, Move.
+	Refused       EventKind = "refused"        // Resume has failed, and would fail again at this peer: Hold, Move.
 	Lost          EventKind = "lost"           // The driver has ended the hold: Hold.
 	Unlock        EventKind = "unlock"         // A hold with a ticket only needs a peer to release it: Hold.
 	Forget        EventKind = "forget"         // The hold was released, or has expired: Hold.

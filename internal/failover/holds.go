@@ -109,6 +109,11 @@ func (m *Machine) applyToHold(h *hold, e Event) {
 		if e.Move == h.move {
 			m.strand(h)
 		}
+	case Refused: // No renewal will come from this peer, so its session is late at once.
+		if e.Move == h.move {
+			m.strand(h)
+			h.renewed = -Never
+		}
 	case Lost:
 		h.lost = true
 	case Unlock:

@@ -82,7 +82,7 @@ func (m *Machine) apply(e Event) (replan bool) {
 		return e.Eager
 	case Forget:
 		return m.forget(e.Hold)
-	case TicketIssued, TicketFailed, TicketRefused, Resumed, LetGo, Lost, Unlock:
+	case TicketIssued, TicketFailed, TicketRefused, Resumed, LetGo, Refused, Lost, Unlock:
 		if i, ok := m.findHold(e.Hold); ok {
 			m.applyToHold(&m.holds[i], e)
 		}
