@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -63,6 +64,34 @@ func TestUnansweredUnlock(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The connection is dead, and all addresses fail while Unlock waits on it. Then a peer is found, and
+// Unlock waits for its answer.
+func TestUnlockAfterFailedRounds(t *testing.T) {
+	inNetwork(t, "forced", func(t *testing.T, n *network) {
+		var outage atomic.Bool
+		on := env.Client{
+			Clock:  n.on.Clock,
+			Lookup: func(_ context.Context, host string) ([]string, error) { return []string{host}, nil },
+			Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
+				if outage.Load() {
+					return nil, syscall.ECONNREFUSED
+				}
+				return n.dial(ctx, network, addr)
+			},
+		}
+		c := must(client.New(env.On(client.Config{Addr: "a:1,b:1", Eager: true}, on)))
+		defer c.Close()
+		hold := must(c.Mutex("x").Lock(t.Context()))
+		n.drop(time.Hour, "a")
+		check(n.end(hold.Token()))
+		outage.Store(true)
+		time.AfterFunc(ttl/2, func() { outage.Store(false) })
+		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
+			t.Errorf("Unlock returns %v, want ErrLost", err)
+		}
+	})
 }
 
 // Lock does not return a hold that was ended while its grant was lost.

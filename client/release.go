@@ -70,7 +70,7 @@ func (h *hold) giveBack(ctx context.Context, lost bool) *conchv1.ReleaseResponse
 func (h *hold) unlock(ctx context.Context) *conchv1.ReleaseResponse {
 	rounds := h.c.rounds
 	h.beginUnlock()
-	answer, done := h.deliver(ctx, func() bool { return h.c.rounds != rounds })
+	answer, done := h.deliver(ctx, func() bool { return h.c.rounds != rounds && h.c.failure != nil })
 	if done || h.c.ctx.Err() != nil {
 		h.forget(answer, false)
 	} else {
