@@ -148,6 +148,10 @@ type Client struct {
 	rounds   int              // So many rounds have failed.
 	failure  error            // It says why the latest one has, unless a peer was found since.
 	changed  change           // It is about the fields above, and the state of sessions.
+
+	mixed   bool   // The latest Resolve has found peers of different clusters.
+	callers int    // So many calls wait for a session.
+	wanted  change // It announces each of them.
 }
 
 // locks makes the mutexes of a client. Package conch implements it.

@@ -22,14 +22,15 @@ type directory struct {
 	certs *certs.Source
 	addrs []string
 
-	mu       sync.Mutex
-	ips      map[string][]string // These are the latest results for the addresses with a host name.
-	lookedUp chan struct{}       // It is closed when the current lookup ends, and nil without one.
-	known    *member             // Other peers must be of its cluster.
-	last     target              // It has answered last.
-	surveyed bool                // The targets have been compared, and no two are of different clusters.
-	choosing *choice             // It is nil unless pick is waiting for one.
-	shared   map[target]*link    // These serve the calls that need no session.
+	mu         sync.Mutex
+	ips        map[string][]string // These are the latest results for the addresses with a host name.
+	lookedUp   chan struct{}       // It is closed when the current lookup ends, and nil without one.
+	known      *member             // Other peers must be of its cluster.
+	confirming bool                // The goroutine of confirm runs.
+	last       target              // It has answered last.
+	surveyed   bool                // The targets have been compared, and no two are of different clusters.
+	choosing   *choice             // It is nil unless pick is waiting for one.
+	shared     map[target]*link    // These serve the calls that need no session.
 }
 
 func newDirectory(ctx context.Context, cfg Config, on env.Client) (*directory, error) {

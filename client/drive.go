@@ -114,6 +114,9 @@ func (c *Client) live(ctx context.Context, patient bool) (*session, error) {
 	defer c.mu.Unlock()
 	usable := func() bool { return c.session != nil && !c.session.broken }
 	if rounds := c.rounds; !usable() {
+		c.callers++
+		defer func() { c.callers-- }()
+		c.wanted.announce()
 		c.step(failover.Event{Kind: failover.Want})
 		c.await(ctx, &c.changed, func() bool {
 			return usable() || c.rounds != rounds && c.failure != nil && !(patient && errors.Is(c.failure, ErrNoPeer))

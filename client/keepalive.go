@@ -60,6 +60,9 @@ func (s *session) report(ctx context.Context, l *link, wait time.Duration) (*rep
 		return nil, err
 	}
 	c.peers.identify(answer.GetClusterId())
+	if !answer.GetNoMajority() {
+		c.peers.confirm(s.link())
+	}
 	return &reply{answer, expand(answer, listed)}, nil
 }
 

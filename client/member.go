@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/conchlock/conch/internal/failover"
 	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
@@ -32,6 +33,10 @@ func (m member) name() string { return m.roll.GetSelf().GetName() }
 
 func (m member) ready() bool { return m.roll.GetUnready() == "" }
 
+// reachesMajority reports whether the roll describes a majority of the voters. A voter that abstains
+// can reach a majority although it is not ready.
+func (m member) reachesMajority() bool { return m.ready() || m.roll.GetHealth().GetMajority() }
+
 // voters returns the voters, sorted by name.
 func (m member) voters() []*conchv1.Peer {
 	all := append([]*conchv1.Peer{m.roll.GetSelf()}, m.roll.GetOthers()...)
@@ -53,7 +58,7 @@ func (m member) sameNames(o member) bool {
 		return false
 	case m.id() != 0 && o.id() != 0:
 		return m.id() == o.id()
-	case (m.changes() || o.changes()) && (!m.ready() || !o.ready() || !m.strangers(o)):
+	case (m.changes() || o.changes()) && (!m.reachesMajority() || !o.reachesMajority() || !m.strangers(o)):
 		return true
 	}
 	return slices.EqualFunc(m.voters(), o.voters(), func(a, b *conchv1.Peer) bool { return a.GetName() == b.GetName() })
@@ -63,7 +68,7 @@ func (m member) sameNames(o member) bool {
 // many clusters keep the default. But two peers that both reach a majority know a common
 // voter, by its address or by its incarnation.
 func (m member) sameCluster(o member) bool {
-	return m.sameNames(o) && (!m.ready() || !o.ready() || !m.strangers(o))
+	return m.sameNames(o) && (!m.reachesMajority() || !o.reachesMajority() || !m.strangers(o))
 }
 
 // strangers reports whether two peers know no common voter.
@@ -108,13 +113,34 @@ func (d *directory) admit(m member) error {
 	if d.known != nil && !m.succeeds(*d.known) {
 		return otherCluster(*d.known, m)
 	}
-	if k := d.known; k != nil && k.ready() && m.at.addr != k.at.addr && m.strangers(*k) {
+	if k := d.known; k != nil && k.reachesMajority() && m.at.addr != k.at.addr && m.strangers(*k) {
 		return fmt.Errorf("%w at %s: peer %s is not ready, and may be of another cluster: %s", ErrNoPeer, m.at, m.name(), m.roll.GetUnready())
 	}
-	if d.last = m.at; d.known == nil || m.ready() {
+	if d.last = m.at; d.known == nil || m.reachesMajority() {
 		d.known = &m
 	}
 	return nil
+}
+
+// confirm asks a peer that now reaches a majority about its cluster, if only a peer without one has
+// described that so far. Such a description fits other clusters, too.
+func (d *directory) confirm(l *link) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.known == nil || d.known.reachesMajority() || d.confirming {
+		return
+	}
+	d.confirming = true
+	go func() {
+		ctx, cancel := context.WithTimeout(d.ctx, failover.AttemptTime)
+		defer cancel()
+		if roll, err := l.roll(ctx); err == nil {
+			_ = d.admit(member{l.target, roll}) // A peer that does not fit changes nothing.
+		}
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.confirming = false
+	}()
 }
 
 // identify takes note of the ID that the cluster gets with its first change. By that ID the client

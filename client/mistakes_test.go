@@ -29,6 +29,8 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a reader moves without its note", "TestHoldMoves", "hold.askTicket", "h.readNote(ctx)", ""},
 	{"a hold that was ended by force is resumed", "TestEndOfMovedHold", "session.hear", "case end.GetLetGo():", "case end != nil:"},
 	{"a peer of another cluster takes over", "TestOtherCluster", "directory.admit", "!m.succeeds(*d.known)", "false"},
+	{"a peer that abstains does not identify its cluster", "TestUnreadyPeerIdentifiesCluster", "member.reachesMajority", "m.roll.GetHealth().GetMajority()", "false"},
+	{"a cluster is known by a peer without a majority", "TestUnreadyPeerIdentifiesCluster", "session.report", "c.peers.confirm(s.link())", ""},
 	{"one voter confirms a forced end", "TestForcedEndSticks", "../algo/relay/internal/holder/carried.confirmEnd", "case m.Verdict != algo.Revoked:\n", "case true:\n\t\th.site.Emit(algo.Output{Kind: algo.Voided, Token: h.ticket.Number, Ticket: new(h.ticket)})\n"},
 	{"a voter takes a forced end for an unlock", "TestUnansweredUnlock", "../algo/relay/internal/voter/stubs.judge", "case stub.Revoked:", "case false:"},
 	{"Unlock gives up with its peer", "TestUnlockFindsAPeer", "hold.Release", `lost || h.ticket == ""`, "true"},
@@ -37,6 +39,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"sessions without holds dial a crowded peer early", "TestCrowdLetsHoldersGoFirst", "../internal/failover/Machine.deadline", "if idle {", "if idle && false {"},
 	{"Unlock believes a peer that has let the hold go", "TestUnlockAfterLetGo", "hold.deliver", "!answer.GetLetGo() && !answer.GetEnded()", "true"},
 	{"Unlock gives up after one round", "TestUnlockDuringRestartFreesTheLock", "hold.unlock", "done || h.c.ctx.Err() != nil", "done || true"},
+	{"Unlock gives up when it has found a peer", "TestUnlockAfterFailedRounds", "hold.unlock", "h.c.failure != nil", "true"},
 	{"a lock is taken again after a forced end", "TestForcedBeforeTicket", "session.take", "(ctx), fault.ErrLetGo)", "(ctx), conch.ErrLost)"},
 }
 

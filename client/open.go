@@ -19,8 +19,12 @@ import (
 // errNoBetter is the result of an attempt whose peer has answered, in case the search goes on.
 var errNoBetter = fault.Errorf(ErrNoPeer, "no peer that answers reaches a majority of the voters")
 
-// resolve carries out the action Resolve.
+// resolve carries out the action Resolve. Addresses that have led to two clusters are compared again
+// only when a caller waits, because that takes a connection to each of them.
 func (c *Client) resolve() {
+	c.mu.Lock()
+	c.await(c.ctx, &c.wanted, func() bool { return !c.mixed || c.callers > 0 })
+	c.mu.Unlock()
 	targets, err := c.peers.targets()
 	e := failover.Event{Kind: failover.Addresses}
 	for _, t := range targets {
@@ -28,7 +32,7 @@ func (c *Client) resolve() {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.targets = targets; err != nil {
+	if c.targets, c.mixed = targets, err != nil; c.mixed {
 		c.failure = err
 	}
 	c.step(e)
