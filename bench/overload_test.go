@@ -87,17 +87,13 @@ func BenchmarkScaleCrash(b *testing.B) {
 // each one of them could carry. Then a multiple of that number comes, given in percent.
 //
 // A client needs more CPU time than its peer does for it, and the clients have only one core, too.
-// So three processes that only compute leave the peer a quarter of its core.
+// So processes that only compute take as much of the peer's core as leaves it a capacity of about
+// 1,000 clients, on a fast machine as on a slow one.
 func BenchmarkScaleOverload(b *testing.B) {
-	const first, spinners, arrival = 500, 3, 30 * time.Second
+	const first, most, arrival = 500, 1000, 30 * time.Second
 	eachSize(b, "percent", []int{200}, func(b *testing.B, percent int) {
 		var s site
-		confine(b, 1, 1, func() {
-			s = startSite(b, false)
-			for range spinners {
-				startChild(b, "spinner")
-			}
-		})
+		confine(b, 1, 1, func() { s = startSite(b, false) })
 		start := func(n int, pause time.Duration) (programs crew) {
 			confine(b, 2, 2, func() { programs = enrollClients(b, n, programsTask{Addr: s.ports[0], Pause: pause}) })
 			return programs
@@ -105,7 +101,14 @@ func BenchmarkScaleOverload(b *testing.B) {
 		early := start(first, 0)
 		early.ask(b, "hold")
 		<-time.After(conch.DefaultTTL)
-		capacity := int(first * 100 / (1 + spinners) / s.crew[:1].watch(b, conch.DefaultTTL).cores[0])
+		whole := int(first * 100 / s.crew[:1].watch(b, conch.DefaultTTL).cores[0])
+		spinners := whole / most
+		capacity := whole / (1 + spinners)
+		confine(b, 1, 1, func() {
+			for range spinners {
+				startChild(b, "spinner")
+			}
+		})
 		n := max(capacity*percent/100-first, 1)
 		late := start(n, arrival/perProcess)
 		late.ask(b, "want")
@@ -113,6 +116,7 @@ func BenchmarkScaleOverload(b *testing.B) {
 		refusals := refusals(b, s.ports[0], 4*conch.DefaultTTL)
 		all := append(early, late...).total(b)
 		b.ReportMetric(0, "ns/op")
+		b.ReportMetric(100/float64(1+spinners), "%-of-a-core")
 		b.ReportMetric(float64(capacity), "capacity")
 		b.ReportMetric(float64(first+n), "clients")
 		b.ReportMetric(float64(all.Held), "admitted")
