@@ -37,6 +37,9 @@ func (o *operator) probe(mayStop bool) {
 			ready = append(ready, peer.Name())
 		}
 	}
+	if o.managed && slices.Contains(ready, o.wiped) && slices.Contains(o.voters(), o.wiped) {
+		o.failf("%s is ready, although it has lost its vote with its disk", o.wiped)
+	}
 	for _, peer := range ready {
 		o.count("ready peer")
 		if err := o.lockOnce(peer); err != nil {
