@@ -142,8 +142,9 @@ func (s *Server) Log(l *slog.Logger) {
 
 // Serve answers at a listener, until Close. It returns at once.
 func (s *Server) Serve(l net.Listener) {
+	l = local.Limit(l, s.warn)
 	s.serves.Go(func() {
-		if err := s.http.Serve(local.Limit(l, s.warn)); !errors.Is(err, http.ErrServerClosed) {
+		if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.failed = cmp.Or(s.failed, fmt.Errorf("no more programs are served at %s: %w", l.Addr(), err))
