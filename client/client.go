@@ -67,10 +67,8 @@ type Config struct {
 
 	// Addr is the address at which the peer serves programs: unix:PATH, or HOST:PORT. A
 	// peer on another machine requires TLS. The default is $CONCH_ADDR, or else the address
-	// in the file /etc/conch/addr if the user may read it, or else a Unix socket:
-	// conch/conch.sock in $XDG_RUNTIME_DIR if that is set, otherwise
-	// /run/conch/conch.sock for root, and conch-UID/conch.sock in the directory for
-	// temporary files for other users.
+	// in the file /etc/conch/addr if the user may read it, or else the Unix socket of the
+	// user's own peer: ~/.conch/HOSTNAME/conch.sock. The page docs/reference.md has the details.
 	//
 	// Several addresses are separated by commas, and a host name stands for all its IP
 	// addresses. An address may also be that of a TCP load balancer. All must lead to one

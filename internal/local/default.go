@@ -23,23 +23,22 @@ const (
 )
 
 // Addr says where a peer is asked: at addr, at $CONCH_ADDR, at the address in AddrFile, or at
-// the default socket. The choice never depends on which peers are running, because they may be
-// of different clusters.
+// the socket of the user's own peer. The choice never depends on which peers answer, because they
+// may be of different clusters.
 func Addr(addr string) (string, error) {
 	if addr = cmp.Or(addr, os.Getenv(addrEnv)); addr != "" {
 		return addr, nil
 	}
-	return defaultAddr(AddrFile, DefaultSocket())
+	return defaultAddr(AddrFile, userPlaces())
 }
 
 // defaultAddr returns the address in a file or, if there is none that this user may read, that
 // of the user's own socket. A user who has both could mean either, and gets an error.
-func defaultAddr(file, socket string) (string, error) {
-	own := UnixPrefix + socket
+func defaultAddr(file string, user places) (string, error) {
 	text, err := os.ReadFile(file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR):
-		return own, nil
+		return user.addr()
 	case err != nil:
 		return "", err
 	}
@@ -51,9 +50,10 @@ func defaultAddr(file, socket string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", file, err)
 	}
-	// Anybody can create a socket among the temporary files, so only one of this user counts.
-	if info, err := os.Lstat(socket); err == nil && info.Mode().Type() == os.ModeSocket && isOwn(info) && !leadsTo(list, info) {
-		return "", fmt.Errorf("two peers could be meant: %s has %s, and your own peer has %s. Set %s to one of them, or stop your own peer and remove its socket", file, addr, own, addrEnv)
+	for _, socket := range user.peers() {
+		if info, ok := ownSocket(socket); ok && !leadsTo(list, info) {
+			return "", fmt.Errorf("two peers could be meant: %s has %s, and your own peer has %s. Set %s to one of them, or stop your own peer and remove its socket", file, addr, UnixPrefix+socket, addrEnv)
+		}
 	}
 	return addr, nil
 }
@@ -73,29 +73,19 @@ func advice(addr string) string {
 		return start
 	}
 	text, err := os.ReadFile(AddrFile)
-	switch usual := DefaultSocket(); {
+	user := userPlaces()
+	switch {
 	case err == nil && addr == strings.TrimSpace(string(plain.Text(text))):
-		return "that is the address in " + AddrFile + "; see whether its peer is running (systemctl status conch)"
-	case addr != UnixPrefix+usual:
+		return "that is the address in " + AddrFile + "; see whether its peer is running (systemctl status conch), or set this machine up with conch init or conch join"
+	case addr == UnixPrefix+user.home && user.settled:
+		return "this machine's peer is not running: start it with conch peer"
+	case addr != UnixPrefix+user.session && addr != UnixPrefix+user.home:
 		return start
 	case errors.Is(err, fs.ErrPermission):
 		return "to use the peer of this machine, join the group that may read " + AddrFile + " (gpasswd -a USER conch) and log in again; or " + start
 	default:
-		return start + elsewhere(usual)
+		return "set this machine up with conch init or conch join; or " + start + elsewhere(strings.TrimPrefix(addr, UnixPrefix))
 	}
-}
-
-// DefaultSocket is where a peer serves that was given neither a directory nor a
-// socket: in $XDG_RUNTIME_DIR, for root in /run, else in a folder of the user's
-// below the system's folder for temporary files.
-func DefaultSocket() string {
-	switch dir := os.Getenv("XDG_RUNTIME_DIR"); {
-	case dir != "":
-		return filepath.Join(dir, "conch", SocketName)
-	case os.Getuid() == 0:
-		return filepath.Join("/run/conch", SocketName)
-	}
-	return filepath.Join(os.TempDir(), fmt.Sprintf("conch-%d", os.Getuid()), SocketName)
 }
 
 // elsewhere names the sockets of other usual places that are there, and says how to use
@@ -104,9 +94,10 @@ func elsewhere(place string) string {
 	user := fmt.Sprintf("conch-%d", os.Getuid())
 	var found strings.Builder
 	for _, path := range []string{
-		filepath.Join("/run/user", fmt.Sprint(os.Getuid()), "conch", SocketName),
-		filepath.Join("/run/conch", SocketName),
+		filepath.Join(loginRuntimeDir(), "conch", SocketName),
+		filepath.Join(serviceRuntimeDir, SocketName),
 		filepath.Join(os.TempDir(), user, SocketName),
+		userPlaces().home,
 	} {
 		if info, err := os.Stat(path); path != place && err == nil && info.Mode().Type() == os.ModeSocket {
 			fmt.Fprintf(&found, "; there is a socket at %s, which may be another cluster's: to use it, export %s=%s%s", path, addrEnv, UnixPrefix, path)

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/conchlock/conch/internal/state"
 )
 
 // machine returns the paths of a file with the default address and of a user's own socket.
@@ -31,7 +33,7 @@ func writeAddr(t *testing.T, file, text string) {
 
 func TestAddrFile(t *testing.T) {
 	file, socket := machine(t)
-	if addr, err := defaultAddr(file, socket); addr != UnixPrefix+socket || err != nil {
+	if addr, err := defaultAddr(file, places{session: socket}); addr != UnixPrefix+socket || err != nil {
 		t.Errorf("without the file: %q, %v", addr, err)
 	}
 	for text, want := range map[string]string{
@@ -43,7 +45,7 @@ func TestAddrFile(t *testing.T) {
 		"unix:/a.sock\nunix:/b.sock\n": "",
 	} {
 		writeAddr(t, file, text)
-		addr, err := defaultAddr(file, socket)
+		addr, err := defaultAddr(file, places{session: socket})
 		if addr != want || want == "" && (err == nil || !strings.Contains(err.Error(), file)) {
 			t.Errorf("%q: got %q, %v", text, addr, err)
 		}
@@ -60,7 +62,7 @@ func TestTwoPeersCouldBeMeant(t *testing.T) {
 	defer l.Close()
 	const system = "unix:/no/peer.sock"
 	writeAddr(t, file, system)
-	if addr, err := defaultAddr(file, socket); err == nil || !strings.Contains(err.Error(), "Set CONCH_ADDR") {
+	if addr, err := defaultAddr(file, places{session: socket}); err == nil || !strings.Contains(err.Error(), "Set CONCH_ADDR") {
 		t.Errorf("with two peers: %q, %v", addr, err)
 	}
 
@@ -69,7 +71,7 @@ func TestTwoPeersCouldBeMeant(t *testing.T) {
 		t.Fatal(err)
 	}
 	writeAddr(t, file, UnixPrefix+link)
-	if addr, err := defaultAddr(file, socket); addr != UnixPrefix+link || err != nil {
+	if addr, err := defaultAddr(file, places{session: socket}); addr != UnixPrefix+link || err != nil {
 		t.Errorf("with two paths to one peer: %q, %v", addr, err)
 	}
 
@@ -81,7 +83,50 @@ func TestTwoPeersCouldBeMeant(t *testing.T) {
 	if err := change(); err != nil {
 		t.Fatal(err)
 	}
-	if addr, err := defaultAddr(file, socket); addr != want || err != nil {
+	if addr, err := defaultAddr(file, places{session: socket}); addr != want || err != nil {
 		t.Errorf("got %q, %v; want %q", addr, err, want)
 	}
+}
+
+// A user's own peer is found in every environment, and no other peer is taken for it.
+func TestOwnPeer(t *testing.T) {
+	_, session := machine(t)
+	home := filepath.Dir(session)
+	t.Setenv("HOME", home)
+	t.Setenv("XDG_RUNTIME_DIR", loginRuntimeDir())
+	dir, err := DefaultDir()
+	if host, _ := os.Hostname(); err != nil || dir != filepath.Join(home, ".conch", strings.ToLower(host)) {
+		t.Fatalf("the default directory is %q, %v", dir, err)
+	}
+	inHome := filepath.Join(dir, SocketName)
+	finds := func(when, want string) {
+		t.Helper()
+		p := userPlaces()
+		p.session = session
+		if addr, err := p.addr(); want == "" && err == nil || want != "" && addr != UnixPrefix+want {
+			t.Errorf("%s: got %q, %v; want %q", when, addr, err, want)
+		}
+	}
+	finds("before any peer has run", session)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	finds("after a peer has run in another environment", inHome)
+	t.Setenv("XDG_RUNTIME_DIR", home)
+	finds("with a runtime directory of the user's choice", session)
+
+	t.Setenv("XDG_RUNTIME_DIR", loginRuntimeDir())
+	l, err := net.Listen("unix", session)
+	if err != nil {
+		t.Fatal(err)
+	}
+	finds("with a peer in this environment", session)
+	writeAddr(t, filepath.Join(dir, state.File), "")
+	finds("with two peers", "")
+	if path := HomeSocket(); path != "" {
+		t.Errorf("a peer without a state directory would serve at %s", path)
+	}
+	l.Close()
+	t.Setenv("XDG_RUNTIME_DIR", home)
+	finds("after conch init", inHome)
 }

@@ -29,6 +29,7 @@ def test_bad_addresses(addr):
 def test_the_default_address(monkeypatch, tmp_path):
     file, own = tmp_path / "addr", tmp_path / "conch" / "conch.sock"
     monkeypatch.setattr(_address, "ADDR_FILE", file)
+    monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
     assert conch.default_addr() == f"unix:{own}"
     file.write_text("")
@@ -46,6 +47,26 @@ def test_the_default_address(monkeypatch, tmp_path):
     assert conch.default_addr() == f"unix:{own}"
     monkeypatch.setenv("CONCH_ADDR", "b:2")
     assert conch.default_addr() == "b:2"
+
+
+def test_the_own_peer_is_found_in_every_environment(monkeypatch, tmp_path):
+    session, home = tmp_path / "s.sock", tmp_path / ".conch" / socket.gethostname().lower()
+    monkeypatch.setattr(_address, "ADDR_FILE", tmp_path / "addr")
+    monkeypatch.setattr(_address, "_session_socket", lambda: str(session))
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("XDG_RUNTIME_DIR", f"/run/user/{_address._user()}")
+    assert conch.default_addr() == f"unix:{session}"
+    home.mkdir(parents=True)
+    assert conch.default_addr() == f"unix:{home}/conch.sock"
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
+    assert conch.default_addr() == f"unix:{session}"
+    (home / "state.db").touch()
+    assert conch.default_addr() == f"unix:{home}/conch.sock"
+    monkeypatch.chdir(tmp_path)
+    with socket.socket(socket.AF_UNIX) as peer:
+        peer.bind(session.name)
+    with pytest.raises(conch.ConchError, match="two peers could be meant"):
+        conch.default_addr()
 
 
 def test_no_peer(tmp_path):

@@ -4,7 +4,11 @@ package conchtest
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
+	"go/build"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -32,9 +36,26 @@ func Main(m *testing.M, conch func()) {
 		panic(err)
 	}
 	os.Setenv("XDG_RUNTIME_DIR", dir)
+	if err := moveHome(dir); err != nil {
+		panic(err)
+	}
 	code := pulse.Main(m)
 	os.RemoveAll(dir)
 	os.Exit(code)
+}
+
+// moveHome keeps the tests away from the user's own peer, whose socket is in the home directory.
+// The go command keeps its caches and settings.
+func moveHome(dir string) error {
+	cache, _ := os.UserCacheDir()
+	config, _ := os.UserConfigDir()
+	return errors.Join(
+		os.Setenv("GOCACHE", cmp.Or(os.Getenv("GOCACHE"), filepath.Join(cache, "go-build"))),
+		os.Setenv("GOENV", cmp.Or(os.Getenv("GOENV"), filepath.Join(config, "go", "env"))),
+		os.Setenv("GOPATH", build.Default.GOPATH),
+		os.Setenv("XDG_CACHE_HOME", cache),
+		os.Setenv("HOME", dir),
+	)
 }
 
 // Run runs a command line in this process.

@@ -103,10 +103,29 @@ func serveLocal(peer *conch.Peer, o *Options, door local.Door, rules *ruleKeeper
 		})
 		l.Keep(warn)
 		server.Serve(l)
+		if o.socket == "" && o.Dir == "" {
+			serveAtHome(server, mode, warn)
+		}
 	case o.socket != "":
 		return nil, errors.Join(fmt.Errorf("--socket: %w", err), server.Close())
 	default:
 		warn(fmt.Sprintf("programs on this machine cannot reach this peer: %v (use --socket PATH, or --socket none)", err))
 	}
 	return server, nil
+}
+
+// serveAtHome adds the socket at which cron jobs find a peer without a state directory. They do
+// not know the runtime directory of a login, and it is deleted at the logout.
+func serveAtHome(server *service.Server, mode os.FileMode, warn func(string)) {
+	path := local.HomeSocket()
+	if path == "" {
+		return
+	}
+	l, err := local.ListenUnixMode(path, mode)
+	if err != nil {
+		warn(fmt.Sprintf("cron jobs will find this peer only with CONCH_ADDR=%s%s: %v", local.UnixPrefix, local.DefaultSocket(), err))
+		return
+	}
+	l.Keep(warn)
+	server.Serve(l)
 }

@@ -6,6 +6,7 @@ import codecs
 import ipaddress
 import os
 import re
+import socket
 import stat
 import sys
 import tempfile
@@ -17,6 +18,7 @@ from ._errors import ConchError
 UNIX = "unix:"
 ADDR_FILE = Path("/etc/conch/addr")
 
+_SOCKET = "conch.sock"
 _HOST_PORT = re.compile(r"(?:\[([\w:.%-]+)\]|([\w.-]+)):([0-9]{1,5})")
 
 
@@ -24,24 +26,25 @@ def default_addr() -> str:
     """Return the address that a client uses if it is given none.
 
     That is $CONCH_ADDR, the address in /etc/conch/addr, or the user's own socket. The choice never
-    depends on which peers are running, because they may be of different clusters.
+    depends on which peers answer, because they may be of different clusters.
     """
     if addr := os.environ.get("CONCH_ADDR"):
         return addr
-    own = _own_socket()
     try:
         addr = read_text(ADDR_FILE).strip()
     except (FileNotFoundError, NotADirectoryError, PermissionError):
-        return UNIX + own
+        return UNIX + _own_socket()
     except OSError as error:
         raise ConchError(f"cannot read the default address: {error}") from error
     if len(addr.splitlines()) != 1:
         raise ConchError(f"{ADDR_FILE}: write one line with an address, or remove the file")
-    if _is_another_peer(own, split(addr)):
-        raise ConchError(
-            f"two peers could be meant: {ADDR_FILE} has {addr}, and your own peer has {UNIX}{own}. "
-            "Set CONCH_ADDR to one of them"
-        )
+    home = _default_dir()
+    for own in [_session_socket(), *([str(home / _SOCKET)] if home and _is_settled(home) else [])]:
+        if _is_another_peer(own, split(addr)):
+            raise ConchError(
+                f"two peers could be meant: {ADDR_FILE} has {addr}, and your own peer has "
+                f"{UNIX}{own}. Set CONCH_ADDR to one of them"
+            )
     return addr
 
 
@@ -49,12 +52,50 @@ def _user() -> int:
     return -1 if sys.platform == "win32" else os.getuid()
 
 
+def _default_dir() -> Path | None:
+    """Return the state directory of a peer that is given none, or None without a home."""
+    home = Path(os.path.expanduser("~"))
+    return home / ".conch" / socket.gethostname().lower() if home.is_absolute() else None
+
+
+def _is_settled(directory: Path) -> bool:
+    """Report whether a peer keeps its state in a directory."""
+    return os.path.exists(directory / "state.db")
+
+
 def _own_socket() -> str:
+    """Return the socket of the user's own peer, which need not be running."""
+    session, home = _session_socket(), _default_dir()
+    if home is None or not os.path.exists(home):
+        return session
+    in_session = _is_another_peer(session, [])
+    if not _is_settled(home):
+        return session if in_session or _is_session_reserved() else str(home / _SOCKET)
+    if in_session:
+        raise ConchError(
+            f"two peers could be meant: one has its state in {home}, and another has the socket "
+            f"{session}. Set CONCH_ADDR to {UNIX}{home / _SOCKET} or {UNIX}{session}"
+        )
+    return str(home / _SOCKET)
+
+
+def _is_session_reserved() -> bool:
+    """Report whether the session's socket is the service's, or in a directory of the user's choice.
+
+    No other peer may stand in while the peer of such a socket restarts.
+    """
     if runtime := os.environ.get("XDG_RUNTIME_DIR"):
-        return os.path.join(runtime, "conch", "conch.sock")
+        return os.path.normpath(runtime) != f"/run/user/{_user()}"
+    return _user() == 0 and os.path.exists("/run/conch") and os.stat("/run/conch").st_uid != 0
+
+
+def _session_socket() -> str:
+    """Return the socket of a peer without a state directory, if it has this environment."""
+    if runtime := os.environ.get("XDG_RUNTIME_DIR"):
+        return os.path.join(runtime, "conch", _SOCKET)
     if _user() == 0:
         return "/run/conch/conch.sock"
-    return os.path.join(tempfile.gettempdir(), f"conch-{_user()}", "conch.sock")
+    return os.path.join(tempfile.gettempdir(), f"conch-{_user()}", _SOCKET)
 
 
 def _is_another_peer(path: str, addrs: list[str]) -> bool:
