@@ -12,7 +12,6 @@ import (
 	"os"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -136,7 +135,7 @@ func (a *admin) serve(peer *conch.Peer, rules *ruleKeeper, logger *slog.Logger, 
 		WriteTimeout:   adminTime, // package pprof adds the time that a profile takes
 		IdleTimeout:    adminIdle,
 		MaxHeaderBytes: adminHeader,
-		ConnState:      atMost(adminConns),
+		ConnState:      (&connLimit{max: adminConns}).track,
 		ErrorLog:       slog.NewLogLogger(logger.Handler(), slog.LevelWarn),
 	}
 	a.serving.Go(func() {
@@ -165,30 +164,15 @@ func (a *admin) Close() error {
 	return err
 }
 
-// atMost returns what closes new connections while there are n.
-func atMost(n int64) func(net.Conn, http.ConnState) {
-	var open atomic.Int64
-	return func(c net.Conn, s http.ConnState) {
-		switch s {
-		case http.StateNew:
-			if open.Add(1) > n {
-				c.Close() // the server notices, and says that it is closed
-			}
-		case http.StateClosed:
-			open.Add(-1)
-		}
-	}
-}
-
 // adminHandler answers GET and HEAD, and nothing else.
 func adminHandler(peer *conch.Peer, from prometheus.Gatherer) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(from, promhttp.HandlerOpts{MaxRequestsInFlight: adminScrapes}))
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, "the peer runs", peer.Err()) })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		text, err := readyText(peer.Status())
-		answer(w, text, err)
-	})
+	mux.Handle("GET /healthz", newProbe(func() (string, error) {
+		peer.Health() // It waits for the peer's links, too.
+		return "the peer runs", peer.Err()
+	}))
+	mux.Handle("GET /readyz", newProbe(func() (string, error) { return readyText(peer.Status()) }))
 	// Not the command line: it is nobody's business which files it names.
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)

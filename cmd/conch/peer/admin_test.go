@@ -160,7 +160,7 @@ func TestAdminPaths(t *testing.T) {
 	}
 }
 
-// There are never more connections than the bound, and room again once some end.
+// Idle connections do not keep a probe out, and there are never more of them than the limit.
 func TestAdminConnections(t *testing.T) {
 	t.Parallel()
 	peers := threePeers(t)
@@ -186,11 +186,12 @@ func TestAdminConnections(t *testing.T) {
 			t.Fatalf("connection %d is not served", i+1)
 		}
 	}
-	if ask(dial()) {
+	if !ask(dial()) {
+		t.Errorf("%d idle connections keep a probe out", adminConns)
+	}
+	if !slices.ContainsFunc(open, func(c net.Conn) bool { return !ask(c) }) {
 		t.Errorf("more than %d connections are served", adminConns)
 	}
-	open[0].Close()
-	conchtest.Wait(t, "room for another connection", func() bool { return ask(dial()) })
 }
 
 // Nothing is served without the flag; what is wrong with it is said of it.
