@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"strconv"
@@ -24,8 +25,9 @@ type notifier struct {
 const notifyTime = time.Second
 
 // newNotifier reads the environment, and takes out of it what is for this process
-// alone.
-func newNotifier() (*notifier, error) {
+// alone. A socket that cannot be reached only causes a warning: a container may inherit the
+// variable without the socket.
+func newNotifier(logger *slog.Logger) (*notifier, error) {
 	path, period, pid := os.Getenv("NOTIFY_SOCKET"), os.Getenv("WATCHDOG_USEC"), os.Getenv("WATCHDOG_PID")
 	for _, name := range []string{"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"} {
 		os.Unsetenv(name)
@@ -35,7 +37,8 @@ func newNotifier() (*notifier, error) {
 	}
 	conn, err := net.Dial("unixgram", path)
 	if err != nil {
-		return nil, fmt.Errorf("the service manager cannot be told (NOTIFY_SOCKET): %w", err)
+		logger.Warn("cannot reach the service manager at NOTIFY_SOCKET, so it will not learn that the peer is ready", "error", err)
+		return nil, nil
 	}
 	n := &notifier{conn: conn}
 	if period != "" && (pid == "" || pid == strconv.Itoa(os.Getpid())) {

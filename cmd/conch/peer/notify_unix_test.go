@@ -4,6 +4,7 @@ package peer
 
 import (
 	"context"
+	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -109,7 +110,7 @@ func TestNotifierEnvironment(t *testing.T) {
 	for _, tt := range []struct {
 		socket, period, pid string
 		watchdog            time.Duration
-		want                string
+		want, warning       string
 	}{
 		{socket: path, period: "30000000", watchdog: 30 * time.Second},
 		{socket: path},
@@ -117,16 +118,21 @@ func TestNotifierEnvironment(t *testing.T) {
 		{period: "30000000"},
 		{socket: path, period: "soon", want: "WATCHDOG_USEC=soon: it must be a number"},
 		{socket: path, period: "0", want: "WATCHDOG_USEC=0: it must be a number"},
-		{socket: path + "x", want: "no such file"},
+		{socket: path + "x", warning: "no such file"},
 	} {
 		t.Setenv("NOTIFY_SOCKET", tt.socket)
 		t.Setenv("WATCHDOG_USEC", tt.period)
 		t.Setenv("WATCHDOG_PID", tt.pid)
-		n, err := newNotifier()
+		var log strings.Builder
+		n, err := newNotifier(slog.New(slog.NewTextHandler(&log, nil)))
 		switch {
 		case tt.want != "":
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("%+v: %v", tt, err)
+			}
+		case tt.warning != "":
+			if err != nil || n != nil || !strings.Contains(log.String(), tt.warning) {
+				t.Errorf("%+v: %v, %v, and the log has %q", tt, n, err, &log)
 			}
 		case err != nil || (n == nil) != (tt.socket == ""):
 			t.Errorf("%+v: %v, %v", tt, n, err)

@@ -118,16 +118,16 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 	if err := o.verify(cmd); err != nil {
 		return o.config.locate(err)
 	}
-	manager, err := newNotifier()
-	if err != nil {
-		return err
-	}
-	defer manager.close()
 	notices, err := o.openNotices(cmd)
 	if err != nil {
 		return err
 	}
 	defer notices.Close()
+	manager, err := newNotifier(notices.Logger())
+	if err != nil {
+		return err
+	}
+	defer manager.close()
 	o.warnOverridden(manager, notices.Logger())
 	outliveReaders()
 	ctx, cancel := context.WithCancel(cmd.Context())
