@@ -154,6 +154,7 @@ linters:
             - github.com/conchlock/conch/internal/certs
             - github.com/conchlock/conch/internal/clock
             - github.com/conchlock/conch/internal/command
+            - github.com/conchlock/conch/internal/credential
             - github.com/conchlock/conch/internal/lab/
             - github.com/conchlock/conch/internal/local
             - github.com/conchlock/conch/internal/outfile
