@@ -155,6 +155,8 @@ linters:
             - github.com/conchlock/conch/internal/clock
             - github.com/conchlock/conch/internal/command
             - github.com/conchlock/conch/internal/credential
+            - github.com/conchlock/conch/internal/invite
+            - github.com/conchlock/conch/internal/join
             - github.com/conchlock/conch/internal/lab/
             - github.com/conchlock/conch/internal/local
             - github.com/conchlock/conch/internal/outfile

@@ -1,0 +1,27 @@
+package view
+
+import "time"
+
+// Invitation describes an invitation or a client's credential that is still valid. It contains no secret.
+type Invitation struct {
+	ID      string    `json:"id"`
+	Client  string    `json:"client,omitempty"` // the name of the client, if this is a credential
+	Created time.Time `json:"created"`
+	Expires time.Time `json:"expires,omitzero"` // zero if it lasts until it is revoked
+	// Uses is how many more machines it admits. It is 0 for a credential and for a reusable invitation.
+	Uses     int  `json:"uses,omitempty"`
+	Reusable bool `json:"reusable,omitempty"`
+}
+
+// Removed is the result of removing a member from the cluster.
+type Removed struct {
+	Name    string `json:"name"`
+	Version uint64 `json:"version"` // of the first configuration without the member
+	// Unaware lists the members that have not confirmed the removal. They may accept the removed
+	// machine until they hear from another member.
+	Unaware []string `json:"unaware,omitempty"`
+	// Reusable lists the IDs of reusable invitations. If the machine has one, it can join again.
+	Reusable []string `json:"reusable,omitempty"`
+	// NewCA means that the CA was replaced, and that all invitations and credentials were revoked.
+	NewCA bool `json:"new_ca,omitempty"`
+}
