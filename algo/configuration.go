@@ -18,6 +18,12 @@ type Member struct {
 	Addr  string // No algorithm reads it.
 	Votes bool
 	ID    MemberID // Only the peer with this Setup.ID casts the vote.
+
+	// The rest is set only if the cluster pins keys. No algorithm reads it.
+
+	Key      Key
+	NoVote   bool // It gets no vote automatically.
+	Rejoined bool // It has lost a vote with its disk, and no member has got that vote yet.
 }
 
 // Configuration says who belongs to a cluster, who votes, and how long leases last. Each version
@@ -36,6 +42,7 @@ type Configuration struct {
 
 	Cluster   uint64 // chosen at random for version 1; it tells clusters of the same name apart
 	Recovered bool   // The cluster was made of what was left of another, and has no founders.
+	Policy
 }
 
 // Member returns the member of that name.

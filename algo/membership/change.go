@@ -27,6 +27,7 @@ type Change struct {
 	Base    uint64        // the version on which it rests
 	Members []algo.Member // all of them, in any order; their IDs are ignored
 	TTL     algo.Duration
+	Policy  algo.Policy
 	// Completes, if set, is asked before an undecided change is completed in place of this one. An
 	// error ends the proposal, and leaves that change undecided. It must not block.
 	Completes func(algo.Configuration) error
@@ -42,6 +43,7 @@ func (m *Machine) successor(c Change, random uint64) (algo.Configuration, error)
 		return base, fmt.Errorf("%s knows only version %d, not %d", m.self, base.Version, c.Base)
 	}
 	next := base
+	next.Policy = c.Policy
 	next.Version, next.TTL, next.Before, next.Cluster = base.Version+1, c.TTL, base.TTL, cmp.Or(base.Cluster, random)
 	next.Members = slices.SortedFunc(slices.Values(c.Members), func(a, b algo.Member) int { return cmp.Compare(a.Name, b.Name) })
 	for i := range next.Members {
@@ -75,7 +77,7 @@ func follows(base, next algo.Configuration) error {
 	if err := Check(next); err != nil {
 		return err
 	}
-	sameCluster := next.Cluster == cmp.Or(base.Cluster, next.Cluster) && next.Recovered == base.Recovered
+	sameCluster := next.Cluster == cmp.Or(base.Cluster, next.Cluster) && next.Recovered == base.Recovered && next.PinsKeys() == base.PinsKeys()
 	if !sameCluster || next.Version != base.Version+1 || next.Before != base.TTL || next.Floor < base.Floor {
 		return fmt.Errorf("it is no successor of version %d", base.Version)
 	}
@@ -97,7 +99,7 @@ func lostVotes(a, b algo.Configuration) (names []algo.PeerName) {
 
 // sameChange reports whether two configurations differ only in what the proposer does not choose.
 func sameChange(a, b algo.Configuration) bool {
-	return a.Version == b.Version && a.TTL == b.TTL && slices.Equal(a.Members, b.Members)
+	return a.Version == b.Version && a.TTL == b.TTL && slices.Equal(a.Members, b.Members) && a.Policy.Equal(b.Policy)
 }
 
 // Check returns an error unless c is a valid configuration of version 1 or later. Whatever comes
@@ -125,7 +127,7 @@ func Check(c algo.Configuration) error {
 			return fmt.Errorf("the address of %s, %.80q, is not HOST:PORT", m.Name, m.Addr)
 		}
 	}
-	return nil
+	return checkPolicy(c)
 }
 
 // Belongs returns an error unless a peer that is in version own can be in one cluster with a peer
@@ -145,6 +147,8 @@ func Belongs(self algo.PeerName, id algo.MemberID, open bool, own, other algo.Co
 	switch _, named := other.Member(self); {
 	case own.Version > 0 && own.Cluster != other.Cluster, own.Version == 0 && id == algo.Founder && other.Recovered:
 		return errors.New("belongs to another cluster of the same name, or one of the two was recovered: " + start)
+	case own.Version == 0 && other.PinsKeys():
+		return errors.New("belongs to a cluster that machines join by invitation: run conch join with an empty directory")
 	case own.Version == other.Version && !sameChange(own, other):
 		return fmt.Errorf("has another version %d of the configuration: %s", own.Version, start)
 	case own.Version == 0 && !open && !named:

@@ -22,6 +22,10 @@ var keyFormer = []byte("former")
 
 const managedMark = " (managed, which needs a later version of Conch)"
 
+// The directory of a cluster that pins keys is format version 5. Its record has the keys, which
+// earlier versions would drop, so it has pinnedMark in place of managedMark.
+const pinnedMark = " (joined by invitation, which needs a later version of Conch)"
+
 // ErrNoDirectory means that a record cannot be kept, because the peer has no directory.
 var ErrNoDirectory = errors.New("the peer has no directory")
 
@@ -48,6 +52,26 @@ type configuration struct {
 	Floor     algo.Token    `json:"floor"`
 	Cluster   uint64        `json:"cluster"`
 	Recovered bool          `json:"recovered,omitempty"`
+
+	CA           algo.Key      `json:"ca,omitzero"`
+	Invitations  []invitation  `json:"invitations,omitempty"`
+	Clients      []client      `json:"clients,omitempty"`
+	WantVoters   uint32        `json:"want_voters,omitempty"`
+	ReplaceAfter algo.Duration `json:"replace_after,omitempty"`
+}
+
+type invitation struct {
+	Key      algo.Key `json:"key"`
+	Created  int64    `json:"created"`
+	Expires  int64    `json:"expires"`
+	Uses     uint32   `json:"uses"`
+	Reusable bool     `json:"reusable,omitempty"`
+}
+
+type client struct {
+	Name    string   `json:"name"`
+	Key     algo.Key `json:"key"`
+	Created int64    `json:"created"`
 }
 
 type member struct {
@@ -55,12 +79,22 @@ type member struct {
 	Addr  string        `json:"addr,omitempty"`
 	Votes bool          `json:"votes"`
 	ID    algo.MemberID `json:"id"`
+
+	Key      algo.Key `json:"key,omitzero"`
+	NoVote   bool     `json:"no_vote,omitempty"`
+	Rejoined bool     `json:"rejoined,omitempty"`
 }
 
 func newConfiguration(c algo.Configuration) configuration {
-	w := configuration{c.Version, nil, c.TTL, c.Before, c.Floor, c.Cluster, c.Recovered}
+	w := configuration{c.Version, nil, c.TTL, c.Before, c.Floor, c.Cluster, c.Recovered, c.CA, nil, nil, c.WantVoters, c.ReplaceAfter}
 	for _, m := range c.Members {
 		w.Members = append(w.Members, member(m))
+	}
+	for _, i := range c.Invitations {
+		w.Invitations = append(w.Invitations, invitation(i))
+	}
+	for _, cl := range c.Clients {
+		w.Clients = append(w.Clients, client(cl))
 	}
 	return w
 }
@@ -69,6 +103,13 @@ func (w configuration) read() algo.Configuration {
 	c := algo.Configuration{Version: w.Version, TTL: w.TTL, Before: w.Before, Floor: w.Floor, Cluster: w.Cluster, Recovered: w.Recovered}
 	for _, m := range w.Members {
 		c.Members = append(c.Members, algo.Member(m))
+	}
+	c.Policy = algo.Policy{CA: w.CA, WantVoters: w.WantVoters, ReplaceAfter: w.ReplaceAfter}
+	for _, i := range w.Invitations {
+		c.Invitations = append(c.Invitations, algo.Invitation(i))
+	}
+	for _, cl := range w.Clients {
+		c.Clients = append(c.Clients, algo.Client(cl))
 	}
 	return c
 }
@@ -129,7 +170,11 @@ func putRecord(b *bbolt.Bucket, r membership.Record) error {
 		return err
 	}
 	name, _ := ownerOf(b)
-	return errors.Join(b.Put(keyName, []byte(string(name)+managedMark)), b.Put(keyMembership, text))
+	mark := managedMark
+	if r.Configuration.PinsKeys() {
+		mark = pinnedMark
+	}
+	return errors.Join(b.Put(keyName, []byte(string(name)+mark)), b.Put(keyMembership, text))
 }
 
 // readMembership reads the record of a managed directory.

@@ -22,7 +22,8 @@ import (
 // ownerOf returns the name of the directory's peer, and whether the directory is managed.
 func ownerOf(b *bbolt.Bucket) (name algo.PeerName, managed bool) {
 	text, managed := strings.CutSuffix(string(b.Get(keyName)), managedMark)
-	return algo.PeerName(text), managed
+	text, pinned := strings.CutSuffix(text, pinnedMark)
+	return algo.PeerName(text), managed || pinned
 }
 
 // NewID returns a random ID for a directory or a cluster. It is neither algo.Founder nor membership.Nobody.

@@ -72,7 +72,7 @@ func (c *Cluster) View() (view.Voters, error) {
 
 // Change takes the steps of a valid change, and returns the configuration after them.
 func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, progress func(view.Step)) (view.Voters, error) {
-	defer c.reach(ctx, change)()
+	defer c.reach(ctx, algo.PeerName(change.Add), algo.PeerName(change.Remove), algo.PeerName(change.Move))()
 	progress = c.noteStranger(change, progress)
 	if change.DryRun {
 		s := c.Survey()
@@ -83,6 +83,14 @@ func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, 
 		}
 		return s.View(), cmp.Or(c.Node.Err(), err)
 	}
+	return c.follow(ctx, change.Wait, func(s Survey) ([]Step, error) { return Plan(s, change) }, by, progress)
+}
+
+// plan returns the steps that are left of a change.
+type plan func(Survey) ([]Step, error)
+
+// follow takes the steps of a plan until none is left. Wait is as in Change.
+func (c *Cluster) follow(ctx context.Context, wait time.Duration, plan plan, by records.Author, progress func(view.Step)) (view.Voters, error) {
 	taken := make(map[string]bool)
 	record := func(step view.Step) {
 		if step.State == view.StepDone && step.Action != view.StepFinish {
@@ -91,17 +99,27 @@ func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, 
 		progress(step)
 	}
 	for {
-		done, err := c.advance(ctx, change, taken, by, record)
+		done, err := c.advance(ctx, wait, plan, taken, by, record)
 		if err != nil {
 			return view.Voters{}, err
 		}
 		if done {
-			ctx, cancel := context.WithTimeout(ctx, spreadTime)
-			defer cancel()
-			_ = c.await(ctx, (*Survey).spread) // The view shows which peers lag.
+			c.awaitSpread(ctx)
 			return c.View()
 		}
 	}
+}
+
+// awaitSpread gives the other peers a moment to adopt the version in force.
+func (c *Cluster) awaitSpread(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, spreadTime)
+	defer cancel()
+	_ = c.await(ctx, (*Survey).spread) // The view shows which peers lag.
+}
+
+// patience returns how long one step may take. Wait is as in Change.
+func (s *Survey) patience(wait time.Duration) time.Duration {
+	return cmp.Or(wait, defaultWait) + time.Duration(max(s.TTL, s.Before))
 }
 
 // noteStranger returns a progress function that adds to each step that the voter to be replaced is
@@ -124,16 +142,16 @@ var errLate = errors.New("the step has taken too long")
 //
 // Taken has the texts of the steps that this change has done. None is done twice, because two
 // changes that contradict each other would never end.
-func (c *Cluster) advance(ctx context.Context, change Change, taken map[string]bool, by records.Author, progress func(view.Step)) (done bool, err error) {
+func (c *Cluster) advance(ctx context.Context, wait time.Duration, plan plan, taken map[string]bool, by records.Author, progress func(view.Step)) (done bool, err error) {
 	s := c.Survey()
-	limit := cmp.Or(change.Wait, defaultWait) + time.Duration(max(s.TTL, s.Before))
+	limit := s.patience(wait)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errLate)
 	defer cancel()
 	var step Step
 	var refused error
 	err = c.await(ctx, func(now *Survey) bool {
 		var steps []Step
-		steps, refused = Plan(*now, change)
+		steps, refused = plan(*now)
 		if len(steps) > 0 && taken[steps[0].Text] {
 			steps, refused = nil, refuse("another change has undone the step in which %s. "+
 				"Find out who else changes the voters, and repeat this change if it is still wanted", steps[0].Text)
@@ -158,7 +176,8 @@ func (c *Cluster) advance(ctx context.Context, change Change, taken map[string]b
 	case step.State == "" || step.WaitsFor != "": // Another operator has made a version meanwhile.
 		return false, nil
 	}
-	return false, c.propose(ctx, s, step, by, progress)
+	_, err = c.propose(ctx, s, step, by, progress)
+	return false, err
 }
 
 // late explains a step that has waited in vain.
@@ -193,14 +212,16 @@ func (c *Cluster) await(ctx context.Context, holds func(*Survey) bool) error {
 	return cmp.Or(c.Node.Err(), context.Cause(ctx))
 }
 
-// propose has the voters decide on a step. It is no error if another change comes first. A step that
-// cannot be recorded is not proposed.
-func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by records.Author, progress func(view.Step)) error {
+// propose has the voters decide on a step, and reports whether they have chosen it. It is no error
+// if another change comes first. A step that cannot be recorded is not proposed.
+func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by records.Author, progress func(view.Step)) (bool, error) {
 	entry := entryOf(step.Next, step.Text, by)
 	if err := c.Audit.Change("asked for", entry); err != nil {
-		return refuse("%v", err)
+		return false, refuse("%v", err)
 	}
-	chosen, err := c.Node.Propose(ctx, membership.Change{Base: step.Version - 1, Members: step.Next.Members, TTL: step.Next.TTL, Completes: s.completes})
+	chosen, err := c.Node.Propose(ctx, membership.Change{
+		Base: step.Version - 1, Members: step.Next.Members, TTL: step.Next.TTL, Policy: step.Next.Policy, Completes: s.completes,
+	})
 	outcome := "done"
 	switch {
 	case err == nil:
@@ -216,7 +237,7 @@ func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by records.
 		outcome, err = "left undecided", fault.Errorf(fault.ErrUndecided, "version %d, in which %s: %v (%s)", step.Version, step.Text, fault.ErrUndecided, why)
 	}
 	_ = c.Audit.Change(outcome, entry) // The peer's log has it, and the step cannot be taken back.
-	return err
+	return outcome == "done", err
 }
 
 // found records and reports a version that was chosen in place of a step. If it was undecided

@@ -65,14 +65,8 @@ type Step struct {
 // Plan returns the steps that are left of a valid change. It fails with fault.ErrUnmanaged, or with
 // fault.ErrRefusedChange if a step would cost the majority or is likely a mistake.
 func Plan(s Survey, c Change) ([]Step, error) {
-	if why := s.fixed(); why != "" {
-		return nil, fault.Errorf(fault.ErrUnmanaged, "%v: %s", fault.ErrUnmanaged, why)
-	}
-	if !s.Peers[s.Self].Managed {
-		return nil, fault.Errorf(fault.ErrUnmanaged, "the setting managed is missing at %s: ask a voter instead", s.Self)
-	}
-	if s.survives(s.Configuration) < 0 {
-		return nil, refuse("%s has no majority to decide with: %s. %s", s.Self, s.shortage(), s.remedy())
+	if err := s.changeable(); err != nil {
+		return nil, err
 	}
 	s.Peers = maps.Clone(s.Peers)
 	p := &planner{Survey: s}
@@ -96,6 +90,19 @@ func Plan(s Survey, c Change) ([]Step, error) {
 		return nil, p.err
 	}
 	return p.steps, nil
+}
+
+// changeable returns why this peer cannot propose any change, or nil.
+func (s *Survey) changeable() error {
+	switch why := s.fixed(); {
+	case why != "":
+		return fault.Errorf(fault.ErrUnmanaged, "%v: %s", fault.ErrUnmanaged, why)
+	case !s.Peers[s.Self].Managed:
+		return fault.Errorf(fault.ErrUnmanaged, "the setting managed is missing at %s: ask a voter instead", s.Self)
+	case s.survives(s.Configuration) < 0:
+		return refuse("%s has no majority to decide with: %s. %s", s.Self, s.shortage(), s.remedy())
+	}
+	return nil
 }
 
 func refuse(format string, args ...any) error {
@@ -135,6 +142,19 @@ func with(c algo.Configuration, m algo.Member) algo.Configuration {
 	c = without(c, m.Name)
 	c.Members = append(c.Members, m)
 	slices.SortFunc(c.Members, func(a, b algo.Member) int { return cmp.Compare(a.Name, b.Name) })
+	return c
+}
+
+// promote returns a configuration in which a peer has a vote. That vote makes up for one that was
+// lost with a disk, if there is one.
+func promote(c algo.Configuration, name algo.PeerName, id algo.MemberID) algo.Configuration {
+	m, _ := c.Member(name)
+	own := m.Rejoined
+	m.Name, m.Votes, m.ID, m.NoVote, m.Rejoined = name, true, id, false, false
+	c = with(c, m)
+	if i := slices.IndexFunc(c.Members, func(m algo.Member) bool { return m.Rejoined }); i >= 0 && !own {
+		c.Members[i].Rejoined = false
+	}
 	return c
 }
 
@@ -282,6 +302,6 @@ func (p *planner) vote(name algo.PeerName) {
 	}
 	peer.Up = true
 	p.Peers[name] = peer
-	p.step(view.StepVote, name, with(p.Configuration, algo.Member{Name: name, Addr: m.Addr, Votes: true, ID: peer.ID}), fmt.Sprintf("%s gets a vote", name))
+	p.step(view.StepVote, name, promote(p.Configuration, name, peer.ID), fmt.Sprintf("%s gets a vote", name))
 	p.steps[len(p.steps)-1].WaitsFor = waits
 }

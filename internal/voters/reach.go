@@ -12,11 +12,10 @@ import (
 // reachTime is how long a change waits for links on demand before it takes their peers for down.
 const reachTime = 2 * time.Second
 
-// reach keeps links to the peers that a change names, until stop is called. Two peers without a
+// reach keeps links to some peers until stop is called. Two peers without a
 // vote have none otherwise, and the plan depends on whether these peers run.
-func (c *Cluster) reach(ctx context.Context, change Change) (stop func()) {
-	names := slices.DeleteFunc([]algo.PeerName{algo.PeerName(change.Add), algo.PeerName(change.Remove), algo.PeerName(change.Move)},
-		func(name algo.PeerName) bool { return name == "" })
+func (c *Cluster) reach(ctx context.Context, names ...algo.PeerName) (stop func()) {
+	names = slices.DeleteFunc(names, func(name algo.PeerName) bool { return name == "" })
 	ctx, cancel := context.WithCancel(ctx)
 	attempt := func(within time.Duration) {
 		ctx, cancel := context.WithTimeout(ctx, within)

@@ -1,0 +1,160 @@
+package voters
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/discovery"
+)
+
+// This file has the edits of a configuration that pins keys. They are pure, leave their argument
+// as it is, and are meant for Cluster.Amend.
+
+// The policy of a new cluster, unless its founder asks for another.
+const (
+	DefaultVoters       = 3
+	DefaultReplaceAfter = 10 * time.Minute
+)
+
+// keepExpired is how long an invitation stays listed after it has expired, so that a machine that
+// shows it can be told why it is refused.
+const keepExpired = 24 * time.Hour
+
+// ErrNextBatch means that a machine cannot be admitted in the same version as the others. It can be
+// in the next one.
+var ErrNextBatch = errors.New("another voter rejoins first")
+
+// Joiner is a machine that asks to become a member. The caller has checked that it has the private
+// keys of both Key and Invitation, and that it answers at Addr.
+type Joiner struct {
+	Name       algo.PeerName
+	Addr       string
+	Key        algo.Key
+	NoVote     bool
+	Invitation algo.Key
+}
+
+// Admit makes machines members without a vote, and spends their invitations. It returns an error or
+// nil for each of them. A machine that is refused changes nothing.
+//
+// A machine that is a member with the same key is admitted again without an invitation. One that has
+// the name and the address of a member, but another key, has lost its disk: the old key and its vote
+// end together.
+func Admit(c algo.Configuration, joiners []Joiner, now time.Time) (next algo.Configuration, refused []error) {
+	next, refused = c, make([]error, len(joiners))
+	for i, j := range joiners {
+		admitted, err := admit(next, j, now)
+		before, _ := c.Member(j.Name)
+		switch m, _ := next.Member(j.Name); {
+		case err != nil:
+			refused[i] = err
+		case m.Key != before.Key && m.Key != j.Key:
+			refused[i] = fmt.Errorf("another machine is joining as %s: choose another name with --name", j.Name)
+		case len(admitted.Voters()) < len(c.Voters())-1:
+			refused[i] = ErrNextBatch
+		default:
+			next = admitted
+		}
+	}
+	return next, refused
+}
+
+func admit(c algo.Configuration, j Joiner, now time.Time) (algo.Configuration, error) {
+	if err := errors.Join(j.Name.Check(), discovery.CheckAddr(j.Addr)); err != nil {
+		return c, err
+	}
+	m, known := c.Member(j.Name)
+	if !c.Pins(algo.MemberKey, string(j.Name), j.Key) {
+		var err error
+		if c, err = spend(c, j.Invitation, now); err != nil {
+			return c, err
+		}
+	}
+	other := slices.IndexFunc(c.Members, func(o algo.Member) bool { return o.Addr == j.Addr && o.Name != j.Name })
+	switch {
+	case known && m.Addr != j.Addr && (m.Key != j.Key || m.Votes):
+		return c, fmt.Errorf("the name %s is taken by the member at %s: choose another with --name or, if that machine is gone, run conch remove %[1]s", j.Name, m.Addr)
+	case other >= 0:
+		return c, fmt.Errorf("%s is the address of the member %s: join with --name %[2]s, or run conch remove %[2]s", j.Addr, c.Members[other].Name)
+	case known && m.Key == j.Key:
+		m.Addr = j.Addr
+	default:
+		noVote := j.NoVote || m.NoVote
+		m = algo.Member{Name: j.Name, Addr: j.Addr, Key: j.Key, NoVote: noVote, Rejoined: (m.Votes || m.Rejoined) && !noVote}
+	}
+	c = with(c, m)
+	return c, membership.Check(c)
+}
+
+// CheckInvitation returns why an invitation admits nobody, or nil.
+func CheckInvitation(c algo.Configuration, key algo.Key, now time.Time) error {
+	_, err := spend(c, key, now)
+	return err
+}
+
+// spend counts one use of an invitation.
+func spend(c algo.Configuration, key algo.Key, now time.Time) (algo.Configuration, error) {
+	const fix = "get a new one with conch invite at a member"
+	i := slices.IndexFunc(c.Invitations, func(i algo.Invitation) bool { return i.Key == key })
+	if i < 0 {
+		return c, fmt.Errorf("the invitation %s was revoked, or expired long ago: %s", key.ID(), fix)
+	}
+	switch invitation := c.Invitations[i]; {
+	case invitation.Reusable:
+		return c, nil
+	case invitation.Uses == 0:
+		return c, fmt.Errorf("the invitation %s has been used: %s", key.ID(), fix)
+	case now.Unix() >= invitation.Expires:
+		return c, fmt.Errorf("the invitation %s expired at %s: %s", key.ID(), time.Unix(invitation.Expires, 0).UTC().Format(time.RFC3339), fix)
+	}
+	c.Invitations = slices.Clone(c.Invitations)
+	c.Invitations[i].Uses--
+	return c, nil
+}
+
+// AddInvitation lists an invitation, unless its key is listed. It drops those that expired long ago
+// and, if the list is full, all that admit nobody.
+func AddInvitation(c algo.Configuration, invitation algo.Invitation, now time.Time) (algo.Configuration, error) {
+	if c.Pins(algo.InvitationKey, invitation.Key.ID(), invitation.Key) {
+		return c, nil
+	}
+	full := len(c.Invitations) >= membership.MaxInvitations
+	kept := slices.DeleteFunc(slices.Clone(c.Invitations), func(i algo.Invitation) bool {
+		return !i.Reusable && (now.Add(-keepExpired).Unix() >= i.Expires || full && CheckInvitation(c, i.Key, now) != nil)
+	})
+	if len(kept) >= membership.MaxInvitations {
+		return c, refuse("%d invitations are open, and no more are allowed: withdraw some with conch invite --revoke, or use one that is reusable", len(kept))
+	}
+	c.Invitations = append(kept, invitation)
+	return c, nil
+}
+
+// AddClient lists a client, unless it is listed with that key.
+func AddClient(c algo.Configuration, client algo.Client) (algo.Configuration, error) {
+	switch err := algo.PeerName(client.Name).Check(); {
+	case err != nil:
+		return c, refuse("the name of a client follows the rules for peers: %v", err)
+	case c.Pins(algo.ClientKey, client.Name, client.Key):
+		return c, nil
+	case len(c.Clients) >= membership.MaxClients:
+		return c, refuse("the cluster has %d clients, and no more are allowed: withdraw some with conch invite --revoke, or let workers share a credential", len(c.Clients))
+	}
+	c.Clients = append(slices.Clip(c.Clients), client)
+	return c, nil
+}
+
+// Revoke withdraws the invitation or client whose key has that ID, or all clients of that name.
+func Revoke(c algo.Configuration, idOrName string) (algo.Configuration, error) {
+	next := c
+	next.Invitations = slices.DeleteFunc(slices.Clone(c.Invitations), func(i algo.Invitation) bool { return i.Key.ID() == idOrName })
+	next.Clients = slices.DeleteFunc(slices.Clone(c.Clients), func(cl algo.Client) bool { return cl.Key.ID() == idOrName || cl.Name == idOrName })
+	if next.Policy.Equal(c.Policy) {
+		// The argument is not repeated, because it may be a whole invitation, which is a secret.
+		return c, refuse("no invitation or client has that ID or name: conch invite --list shows them")
+	}
+	return next, nil
+}

@@ -1,0 +1,184 @@
+package voters
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/view"
+)
+
+// Amend proposes what edit makes of the configuration of a cluster that pins keys, and returns the
+// configuration once that is in force here. If edit changes nothing, nothing is proposed.
+//
+// Edit is called when the voters are ready for the next version, which takes up to a TTL, and again
+// whenever another change comes first. Amend returns its error as it is. Other errors are those of
+// Change. Without a majority, Amend fails at once.
+func (c *Cluster) Amend(ctx context.Context, by records.Author, edit func(algo.Configuration) (algo.Configuration, error)) (algo.Configuration, error) {
+	for {
+		s, err := c.settle(ctx)
+		if err != nil {
+			return algo.Configuration{}, err
+		}
+		next, err := edit(s.Configuration)
+		if err != nil || slices.Equal(next.Members, s.Members) && next.Policy.Equal(s.Policy) {
+			return s.Configuration, err
+		}
+		p := &planner{Survey: *s}
+		if p.step(view.StepFinish, "", next, amendment(s.Configuration, next)); p.err != nil {
+			return algo.Configuration{}, p.err
+		}
+		limited, cancel := context.WithTimeoutCause(ctx, s.patience(0), errLate)
+		chosen, err := c.propose(limited, s, p.steps[0], by, func(view.Step) {})
+		cancel()
+		if chosen || err != nil {
+			c.awaitSpread(ctx)
+			return c.Node.Membership().Configuration, err
+		}
+	}
+}
+
+// settle waits until the voters of a cluster that pins keys are ready for the next version.
+func (c *Cluster) settle(ctx context.Context) (s *Survey, err error) {
+	s = c.Survey()
+	limit := s.patience(0)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errLate)
+	defer cancel()
+	var refused error
+	err = c.await(ctx, func(now *Survey) bool {
+		s, refused = now, cmp.Or(now.needsPins(), now.changeable())
+		return refused != nil || s.unsettled(Step{}) == ""
+	})
+	if errors.Is(err, errLate) {
+		err = refuse("it has waited %s for %s", limit, s.unsettled(Step{}))
+	}
+	return s, cmp.Or(err, refused)
+}
+
+// needsPins returns an error unless the cluster pins keys.
+func (s *Survey) needsPins() error {
+	if s.PinsKeys() {
+		return nil
+	}
+	return fault.Errorf(fault.ErrUnmanaged, "this cluster was not made with conch init, so it has no invitations and no automatic changes: use conch voters to change its members")
+}
+
+// Removal takes a member off the list of a cluster that pins keys, which locks it out.
+type Removal struct {
+	Name algo.PeerName
+	// NewCA is set if the member is compromised. It replaces the CA, and all invitations and clients
+	// are revoked, in the version that removes the member. That also works for a former member.
+	NewCA algo.Key
+}
+
+// Remove takes the steps of a removal, and returns the configuration after them. The member may be
+// this peer. Its errors are those of Change.
+func (c *Cluster) Remove(ctx context.Context, r Removal, by records.Author, progress func(view.Step)) (view.Voters, error) {
+	s := c.Survey()
+	if _, member := s.Member(r.Name); s.PinsKeys() && !member && r.NewCA == (algo.Key{}) {
+		return view.Voters{}, refuse("%s is not a member: conch voters lists them", r.Name)
+	}
+	names := []algo.PeerName{r.Name}
+	if m, _ := s.Member(r.Name); m.Votes && !s.votes() { // Two members without a vote have no link otherwise.
+		names = append(names, s.candidates()[:min(len(s.candidates()), membership.MaxWantVoters)]...)
+	}
+	defer c.reach(ctx, names...)()
+	return c.follow(ctx, 0, func(s Survey) ([]Step, error) { return PlanRemoval(s, r) }, by, progress)
+}
+
+// PlanRemoval returns the steps that are left of a removal. A voter that runs first hands its vote
+// to a spare, if there is one. A compromised one goes at once, unless that would cost the majority.
+func PlanRemoval(s Survey, r Removal) ([]Step, error) {
+	m, member := s.Member(r.Name)
+	compromised := r.NewCA != algo.Key{}
+	if err := s.needsPins(); err != nil || !member && (!compromised || s.CA == r.NewCA) {
+		return nil, err
+	}
+	if err := s.changeable(); err != nil {
+		return nil, err
+	}
+	s.Peers = maps.Clone(s.Peers)
+	p := &planner{Survey: s}
+	needed := s.survives(without(s.Configuration, r.Name)) < 0
+	wanted := !compromised && s.state(m) == view.MemberUp && len(s.Voters())%2 == 1
+	if spares := s.spares(); m.Votes && len(spares) > 0 && (needed || wanted) {
+		p.vote(spares[0])
+	}
+	next := without(p.Configuration, r.Name)
+	text := fmt.Sprintf("%s is removed", r.Name)
+	if compromised {
+		next.CA, next.Invitations, next.Clients = r.NewCA, nil, nil
+		text += ", the CA is replaced, and all invitations and clients are revoked"
+	}
+	if p.step(view.StepRemove, r.Name, next, text); p.err != nil {
+		return nil, p.err
+	}
+	return p.steps, nil
+}
+
+// candidates lists the members that may get a vote automatically. Those that have rejoined come first.
+func (s *Survey) candidates() []algo.PeerName {
+	var rejoined, others []algo.PeerName
+	for _, m := range s.Members {
+		switch {
+		case m.Votes || m.NoVote:
+		case m.Rejoined:
+			rejoined = append(rejoined, m.Name)
+		default:
+			others = append(others, m.Name)
+		}
+	}
+	return append(rejoined, others...)
+}
+
+// spares lists the candidates that are connected.
+func (s *Survey) spares() []algo.PeerName {
+	return slices.DeleteFunc(s.candidates(), func(name algo.PeerName) bool { return !s.Peers[name].Up || !s.Peers[name].Managed })
+}
+
+// amendment says what a version changes about the members and keys. It shows only IDs.
+func amendment(from, to algo.Configuration) string {
+	var parts []string
+	add := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
+	for _, m := range to.Members {
+		switch old, known := from.Member(m.Name); {
+		case !known || old.Key == m.Key && old.Addr != m.Addr:
+			parts = append(parts, joins(m))
+		case old.Key != m.Key && old.Votes:
+			add("%s rejoins with a new key, and loses its vote", m.Name)
+		case old.Key != m.Key:
+			add("%s rejoins with a new key", m.Name)
+		}
+	}
+	for _, i := range to.Invitations {
+		if k := slices.IndexFunc(from.Invitations, func(old algo.Invitation) bool { return old.Key == i.Key }); k < 0 {
+			add("the invitation %s is made", i.Key.ID())
+		} else if from.Invitations[k] != i {
+			add("the invitation %s is used", i.Key.ID())
+		}
+	}
+	for _, i := range from.Invitations {
+		if !to.Pins(algo.InvitationKey, i.Key.ID(), i.Key) {
+			add("the invitation %s is withdrawn", i.Key.ID())
+		}
+	}
+	for _, client := range to.Clients {
+		if !from.Pins(algo.ClientKey, client.Name, client.Key) {
+			add("the client %s gets the credential %s", client.Name, client.Key.ID())
+		}
+	}
+	for _, client := range from.Clients {
+		if !to.Pins(algo.ClientKey, client.Name, client.Key) {
+			add("the credential %s of the client %s is revoked", client.Key.ID(), client.Name)
+		}
+	}
+	return cmp.Or(strings.Join(parts, ", "), "the policy changes")
+}
