@@ -19,6 +19,8 @@ tags:
     description: "Views shows the locks of the whole cluster. Each peer knows what is held and wanted at\nitself; the peer that is asked asks the others, for as long as somebody looks. So a\nview is of no single moment, and nothing decides by it."
   - name: conch.v1.Records
     description: "Records shows and changes what locks remember. No call needs a session. All but ListJobs and\nGetNote are recorded in the audit log of the peer."
+  - name: conch.v1.Members
+    description: "Members lets machines and clients into the cluster, and locks them out. Only root and the peer's\nown user may call it, at the Unix socket, whatever the rules say. No call needs a session.\nFAILED_PRECONDITION: conch init has not made the cluster, or the change is refused. UNAVAILABLE:\nthe change is undecided, and may still come into force."
   - name: conch.v1.Voters
     description: "Voters shows and changes the configuration of the cluster. No call needs a session."
 paths:
@@ -547,6 +549,132 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Members/Invite:
+    post:
+      operationId: Members.Invite
+      tags: [conch.v1.Members]
+      description: "Invite makes an invitation for conch join."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/InviteRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/InviteResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Members/InviteClient:
+    post:
+      operationId: Members.InviteClient
+      tags: [conch.v1.Members]
+      description: "InviteClient makes the credential of a remote client."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/InviteClientRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/InviteClientResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Members/List:
+    post:
+      operationId: Members.List
+      tags: [conch.v1.Members]
+      description: "List returns the open invitations and the clients, without their secrets."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ListInvitationsRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/ListInvitationsResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Members/Revoke:
+    post:
+      operationId: Members.Revoke
+      tags: [conch.v1.Members]
+      description: "Revoke withdraws an invitation or the credential of a client."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/RevokeRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/RevokeResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Members/Remove:
+    post:
+      operationId: Members.Remove
+      tags: [conch.v1.Members]
+      description: "Remove takes a machine out of the cluster, and locks it out."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/RemoveRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/RemoveResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Members/Leave:
+    post:
+      operationId: Members.Leave
+      tags: [conch.v1.Members]
+      description: "Leave removes the peer that is asked. That peer then stops."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/LeaveRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/LeaveResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
   /conch.v1.Voters/Get:
     post:
       operationId: Voters.Get
@@ -866,6 +994,11 @@ components:
         health:
           description: "absent if self runs an earlier release"
           $ref: "#/components/schemas/Health"
+        clientAddrs:
+          description: "For a client with a credential: where the members serve clients now, the voters first. It\nreplaces the addresses in the credential, unless the peer lacks a majority."
+          type: array
+          items:
+            type: string
     Health:
       type: object
       description: "Health says which voters can vote, as the peer that is asked sees it."
@@ -1114,6 +1247,11 @@ components:
         noMajority:
           description: "The peer does not reach a majority of the voters, so it can neither grant nor renew a lock.\nThe session and its requests go on. Prefer another peer, if one answers without this flag.\nOlder peers never set it."
           type: boolean
+        clientAddrs:
+          description: "as in Roll"
+          type: array
+          items:
+            type: string
     Renewal:
       type: object
       description: "Renewal has new times for all leases of a listing."
@@ -1963,6 +2101,127 @@ components:
           type: array
           items:
             type: string
+    InviteRequest:
+      type: object
+      properties:
+        reusable:
+          description: "it admits any number of machines until it is revoked"
+          type: boolean
+        uses:
+          description: "how many machines it admits otherwise; 0 means one"
+          type: integer
+          format: uint32
+        author:
+          $ref: "#/components/schemas/Author"
+    InviteResponse:
+      type: object
+      properties:
+        invitation:
+          description: "a secret"
+          type: string
+    InviteClientRequest:
+      type: object
+      properties:
+        name:
+          description: "the rules know the client as program:NAME"
+          type: string
+        author:
+          $ref: "#/components/schemas/Author"
+    InviteClientResponse:
+      type: object
+      properties:
+        credential:
+          description: "a secret"
+          type: string
+    ListInvitationsRequest:
+      type: object
+    ListInvitationsResponse:
+      type: object
+      properties:
+        invitations:
+          type: array
+          items:
+            $ref: "#/components/schemas/Invitation"
+    Invitation:
+      type: object
+      description: "Invitation describes an invitation for machines, or the credential of a client."
+      properties:
+        id:
+          type: string
+        client:
+          description: "its name, if this is a credential"
+          type: string
+        created:
+          type: string
+          format: date-time
+        expires:
+          description: "absent if it lasts until it is revoked"
+          type: string
+          format: date-time
+        uses:
+          description: "how many more machines it admits, unless it is reusable"
+          type: integer
+          format: uint32
+        reusable:
+          type: boolean
+    RevokeRequest:
+      type: object
+      properties:
+        id:
+          description: "or the name of a client"
+          type: string
+        author:
+          $ref: "#/components/schemas/Author"
+    RevokeResponse:
+      type: object
+    RemoveRequest:
+      type: object
+      properties:
+        name:
+          type: string
+        compromised:
+          description: "also replace the CA, and revoke all invitations and credentials"
+          type: boolean
+        author:
+          $ref: "#/components/schemas/Author"
+    RemoveResponse:
+      type: object
+      properties:
+        removed:
+          $ref: "#/components/schemas/Removed"
+    LeaveRequest:
+      type: object
+      properties:
+        author:
+          $ref: "#/components/schemas/Author"
+    LeaveResponse:
+      type: object
+      properties:
+        removed:
+          $ref: "#/components/schemas/Removed"
+    Removed:
+      type: object
+      description: "Removed says that a machine is no longer a member, and by which ways it could still return."
+      properties:
+        name:
+          type: string
+        version:
+          description: "of the configuration without it"
+          type: string
+          format: uint64
+        unaware:
+          description: "the members that are not known to have that version yet"
+          type: array
+          items:
+            type: string
+        reusable:
+          description: "the IDs of the reusable invitations"
+          type: array
+          items:
+            type: string
+        newCa:
+          description: "the CA was replaced"
+          type: boolean
     GetVotersRequest:
       type: object
     GetVotersResponse:

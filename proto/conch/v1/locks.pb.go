@@ -351,7 +351,8 @@ type KeepAliveResponse struct {
 	// The peer does not reach a majority of the voters, so it can neither grant nor renew a lock.
 	// The session and its requests go on. Prefer another peer, if one answers without this flag.
 	// Older peers never set it.
-	NoMajority    bool `protobuf:"varint,12,opt,name=no_majority,json=noMajority,proto3" json:"no_majority,omitempty"`
+	NoMajority    bool     `protobuf:"varint,12,opt,name=no_majority,json=noMajority,proto3" json:"no_majority,omitempty"`
+	ClientAddrs   []string `protobuf:"bytes,44,rep,name=client_addrs,json=clientAddrs,proto3" json:"client_addrs,omitempty"` // as in Roll
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -447,6 +448,13 @@ func (x *KeepAliveResponse) GetNoMajority() bool {
 		return x.NoMajority
 	}
 	return false
+}
+
+func (x *KeepAliveResponse) GetClientAddrs() []string {
+	if x != nil {
+		return x.ClientAddrs
+	}
+	return nil
 }
 
 // Renewal has new times for all leases of a listing.
@@ -2511,7 +2519,7 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x19\n" +
 	"\basked_ns\x18\x02 \x01(\x03R\aaskedNs\x12-\n" +
 	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x18\n" +
-	"\alisting\x18\x04 \x01(\x04R\alisting\"\xef\x02\n" +
+	"\alisting\x18\x04 \x01(\x04R\alisting\"\x92\x03\n" +
 	"\x11KeepAliveResponse\x12'\n" +
 	"\x06leases\x18\x01 \x03(\v2\x0f.conch.v1.LeaseR\x06leases\x12%\n" +
 	"\x05ended\x18\x02 \x03(\v2\x0f.conch.v1.EndedR\x05ended\x12\x1a\n" +
@@ -2524,7 +2532,8 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\arenewal\x18\x05 \x01(\v2\x11.conch.v1.RenewalR\arenewal\x12/\n" +
 	"\x05grace\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x05grace\x12\x1f\n" +
 	"\vno_majority\x18\f \x01(\bR\n" +
-	"noMajority\"Y\n" +
+	"noMajority\x12!\n" +
+	"\fclient_addrs\x18, \x03(\tR\vclientAddrs\"Y\n" +
 	"\aRenewal\x12\x19\n" +
 	"\basked_ns\x18\x01 \x01(\x03R\aaskedNs\x123\n" +
 	"\alengths\x18\x02 \x03(\v2\x19.google.protobuf.DurationR\alengths\"\x9e\x01\n" +

@@ -225,8 +225,11 @@ type Roll struct {
 	ClusterId uint64 `protobuf:"varint,21,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// If self has no vote: the other peers without one to which it has no link now. They are not among
 	// the others, and a voter knows whether they are up.
-	Unlinked      []*Peer `protobuf:"bytes,58,rep,name=unlinked,proto3" json:"unlinked,omitempty"`
-	Health        *Health `protobuf:"bytes,12,opt,name=health,proto3" json:"health,omitempty"` // absent if self runs an earlier release
+	Unlinked []*Peer `protobuf:"bytes,58,rep,name=unlinked,proto3" json:"unlinked,omitempty"`
+	Health   *Health `protobuf:"bytes,12,opt,name=health,proto3" json:"health,omitempty"` // absent if self runs an earlier release
+	// For a client with a credential: where the members serve clients now, the voters first. It
+	// replaces the addresses in the credential, unless the peer lacks a majority.
+	ClientAddrs   []string `protobuf:"bytes,44,rep,name=client_addrs,json=clientAddrs,proto3" json:"client_addrs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -362,6 +365,13 @@ func (x *Roll) GetUnlinked() []*Peer {
 func (x *Roll) GetHealth() *Health {
 	if x != nil {
 		return x.Health
+	}
+	return nil
+}
+
+func (x *Roll) GetClientAddrs() []string {
+	if x != nil {
+		return x.ClientAddrs
 	}
 	return nil
 }
@@ -819,7 +829,7 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\x05locks\x18\x02 \x03(\v2\x14.conch.v1.LockStatusR\x05locks\"\x13\n" +
 	"\x11WatchPeersRequest\"8\n" +
 	"\x12WatchPeersResponse\x12\"\n" +
-	"\x04roll\x18\x01 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\x9a\x04\n" +
+	"\x04roll\x18\x01 \x01(\v2\x0e.conch.v1.RollR\x04roll\"\xbd\x04\n" +
 	"\x04Roll\x12\"\n" +
 	"\x04self\x18\x01 \x01(\v2\x0e.conch.v1.PeerR\x04self\x12&\n" +
 	"\x06others\x18\x02 \x03(\v2\x0e.conch.v1.PeerR\x06others\x12\x16\n" +
@@ -837,7 +847,8 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\n" +
 	"cluster_id\x18\x15 \x01(\x04R\tclusterId\x12*\n" +
 	"\bunlinked\x18: \x03(\v2\x0e.conch.v1.PeerR\bunlinked\x12(\n" +
-	"\x06health\x18\f \x01(\v2\x10.conch.v1.HealthR\x06health\"\x7f\n" +
+	"\x06health\x18\f \x01(\v2\x10.conch.v1.HealthR\x06health\x12!\n" +
+	"\fclient_addrs\x18, \x03(\tR\vclientAddrs\"\x7f\n" +
 	"\x06Health\x12\x14\n" +
 	"\x05votes\x18\x01 \x01(\bR\x05votes\x12\x1a\n" +
 	"\bmajority\x18\x02 \x01(\bR\bmajority\x12\x1a\n" +
