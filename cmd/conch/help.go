@@ -1,7 +1,9 @@
 package main
 
 import (
+	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,13 +15,18 @@ import (
 )
 
 func init() { // cobra has them for all commands of a process
+	cobra.EnableCommandSorting = false
 	cobra.AddTemplateFunc("flagUsages", flagUsages)
+	cobra.AddTemplateFunc("topicList", topicList)
 	cobra.AddTemplateFunc("fit", func(text string) string { return fit(text, helpWidth()) })
 }
 
-// setHelp has help fit the terminal, and list the flags first that people use every day.
+// setHelp makes the help fit the terminal, list everyday flags first, and refer to topics.
 func setHelp(root *cobra.Command) {
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".LocalFlags.FlagUsages", "flagUsages ."))
+	root.SetUsageTemplate(strings.NewReplacer(
+		".LocalFlags.FlagUsages", "flagUsages .",
+		"{{if .HasHelpSubCommands}}", "{{topicList .}}{{if .HasHelpSubCommands}}",
+	).Replace(root.UsageTemplate()))
 	root.SetHelpTemplate(strings.Replace(root.HelpTemplate(), "trimTrailingWhitespaces", "fit | trimTrailingWhitespaces", 1))
 	root.SetHelpCommand(helpCommand())
 }
@@ -32,15 +39,12 @@ func helpWidth() int {
 	return min(show.Columns(os.Stdout), maxHelpWidth)
 }
 
-// flagUsages lists a command's flags.
+// flagUsages lists a command's flags, except those that a topic describes.
 func flagUsages(cmd *cobra.Command) string {
-	everyday, more := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
-	everyday.SortFlags = false
-	for name := range strings.FieldsSeq(cmd.Annotations[exit.Everyday]) {
-		everyday.AddFlag(cmd.Flag(name))
-	}
+	everyday, more := pick(cmd, strings.Fields(cmd.Annotations[exit.Everyday])), pflag.NewFlagSet("", pflag.ContinueOnError)
+	all := topics()
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if everyday.Lookup(f.Name) == nil {
+		if everyday.Lookup(f.Name) == nil && !slices.ContainsFunc(all, func(t topic) bool { return t.covers(cmd, f) }) {
 			more.AddFlag(f)
 		}
 	})
@@ -49,6 +53,16 @@ func flagUsages(cmd *cobra.Command) string {
 		return everyday.FlagUsagesWrapped(helpWidth()) + "\nMore flags:\n" + text
 	}
 	return text
+}
+
+// pick returns some flags of a command, in the given order.
+func pick(cmd *cobra.Command, names []string) *pflag.FlagSet {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.SortFlags = false
+	for _, name := range names {
+		flags.AddFlag(cmd.Flag(name))
+	}
+	return flags
 }
 
 // fit breaks paragraphs anew, at words; 0 leaves them as they are. A line that begins with
@@ -81,12 +95,18 @@ func blocks(text string) (all []string) {
 
 func indented(text string) bool { return strings.HasPrefix(text, " ") || strings.HasPrefix(text, "\t") }
 
-// helpCommand is cobra's, but for a name that is no command's: that is bad usage.
+// helpCommand replaces cobra's. It also knows the topics, and treats an unknown name as bad usage.
 func helpCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "help [COMMAND]",
-		Short: "Help about any command",
+		Use:   "help [COMMAND | TOPIC]",
+		Short: "Show the help of a command or a topic",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			for _, t := range topics() {
+				if slices.Equal(args, []string{t.name}) {
+					_, err := io.WriteString(cmd.OutOrStdout(), t.page(cmd.Root()))
+					return err
+				}
+			}
 			about, rest, err := cmd.Root().Find(args)
 			if err != nil || len(rest) > 0 {
 				return exit.Usage("there is no command %q; conch help lists them", strings.Join(args, " "))
@@ -100,6 +120,11 @@ func helpCommand() *cobra.Command {
 					if c.IsAvailableCommand() {
 						names = append(names, c.Name()+"\t"+c.Short)
 					}
+				}
+			}
+			if len(args) == 0 {
+				for _, t := range topics() {
+					names = append(names, t.name+"\t"+t.short)
 				}
 			}
 			return names, cobra.ShellCompDirectiveNoFileComp

@@ -27,27 +27,29 @@ func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "conch",
 		Short: "A mutex for programs on different machines, without a lock server",
-		Long: "Conch is a mutex for programs on different machines, without a lock server. The peers\n" +
-			"agree among themselves, over gRPC, which of them may enter the critical section.",
+		Long: "Conch is a lock for programs on different machines, without a lock server. Each machine\n" +
+			"runs a peer, and the peers agree among themselves who holds a lock.",
 	}
-	root.AddGroup(
-		&cobra.Group{ID: "see", Title: "See it work:"},
-		&cobra.Group{ID: "run", Title: "Run it:"},
-		&cobra.Group{ID: "steer", Title: "See and steer a running cluster:"},
-		&cobra.Group{ID: "judge", Title: "Understand what happened:"},
-	)
-	add := func(group string, commands ...*cobra.Command) {
+	// The help lists groups and commands in this order.
+	add := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
 		for _, cmd := range commands {
-			cmd.GroupID = group
+			cmd.GroupID = title
 		}
 		root.AddCommand(commands...)
 	}
-	add("see", playground.Play(ask.UI()), study.Demo(), study.Sim(), study.Compare())
-	add("run", peer.Command(), ask.Lock(), ask.Lead(), peer.ConfigCommand(), secure.TLS(), secure.Rules(), secure.Keyring())
-	add("steer", ask.Status(), ask.Locks(), ask.Why(), ask.Leader(), ask.Peers(), ask.Ask(), ask.Unlock(), ask.UI())
-	add("steer", ask.Jobs(), ask.Note(), ask.Backup(), ask.Restore(), ask.Voters())
-	add("judge", study.Check(), study.Explain(), study.Diagram(), study.Report(), study.Trace())
-	add("", versionCommand(), manualCommand())
+	add("Start here",
+		ask.Lock(), ask.Status(), ask.Jobs())
+	add("Use locks",
+		ask.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
+	add("Manage the cluster",
+		ask.Peers(), ask.Voters(), ask.Backup(), ask.Restore())
+	add("Set up peers by hand",
+		peer.Command(), peer.ConfigCommand(), secure.TLS(), secure.Rules(), secure.Keyring())
+	add("Study the algorithms",
+		study.Demo(), playground.Play(ask.UI()), study.Sim(), study.Compare(),
+		study.Check(), study.Explain(), study.Diagram(), study.Report(), study.Trace())
+	root.AddCommand(versionCommand(), manualCommand())
 	setHelp(root)
 	root.Version = version()
 	root.SetVersionTemplate("conch {{.Version}}\n")

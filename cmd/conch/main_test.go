@@ -32,7 +32,7 @@ func TestBadUsage(t *testing.T) {
 		{"fly", exit.Misused, `unknown command "fly"`},
 		{"help fly", exit.Misused, `there is no command "fly"`},
 		{"demo --fly", exit.Misused, "unknown flag: --fly"},
-		{"demo now", exit.Misused, "unknown command"},
+		{"demo now", exit.Misused, `unexpected argument "now"`},
 		{"demo --peers 0", exit.Misused, "--peers 0: use 1 to 31"},
 		{"demo --peers many", exit.Misused, "--peers"},
 		{"demo --entries 0", exit.Misused, "--entries 0"},
@@ -46,7 +46,7 @@ func TestBadUsage(t *testing.T) {
 		{"demo --guests 1 --discovery serf --algorithm raymond", exit.Misused, "--guests: raymond needs every peer"},
 		{"demo --ttl 1ms", exit.Misused, "--ttl 1ms: the minimum is 100ms"},
 		{"demo --dir " + dir, exit.Misused, "is not empty"},
-		{"sim now", exit.Misused, "unknown command"},
+		{"sim now", exit.Misused, `unexpected argument "now"`},
 		{"sim --algorithm luck", exit.Misused, `no algorithm is called "luck"`},
 		{"sim --peers 0", exit.Misused, "--peers 0: use 1 to 31"},
 		{"sim --peers 32", exit.Misused, "--peers 32: use 1 to 31"},
@@ -61,9 +61,9 @@ func TestBadUsage(t *testing.T) {
 		{"sim --delay 2s..1s", exit.Misused, "--delay"},
 		{"sim --ttl 1ns", exit.Misused, "the minimum is 100ms"},
 		{"sim --duration -1s", exit.Misused, "time does not go back"},
-		{"check", exit.Misused, "accepts 1 arg(s)"},
+		{"check", exit.Misused, "name the directory of a run: conch "},
 		{"check nowhere", exit.Unknown, "nowhere"},
-		{"explain", exit.Misused, "accepts 1 arg(s)"},
+		{"explain", exit.Misused, "name the directory of a run: conch "},
 		{"explain nowhere --entry 0", exit.Misused, "--entry 0"},
 		{"explain nowhere", exit.False, "nowhere"},
 	}
@@ -78,7 +78,7 @@ func TestHelp(t *testing.T) {
 	if code != exit.OK {
 		t.Fatalf("exit %d", code)
 	}
-	for _, want := range []string{"See it work:", "Run it:", "Understand what happened:", "demo", "peer", "check", "explain", "completion"} {
+	for _, want := range []string{"Start here:", "Use locks:", "conch help embedded", "demo", "peer", "check", "explain", "completion"} {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("help does not say %q:\n%s", want, stdout)
 		}

@@ -19,7 +19,7 @@ func manualCommand() *cobra.Command {
 		Use:    "manual DIR",
 		Short:  "Write the manual pages into a directory, dated $SOURCE_DATE_EPOCH if that is set",
 		Hidden: true,
-		Args:   cobra.ExactArgs(1),
+		Args:   exit.Args("a directory"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err

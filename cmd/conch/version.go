@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
 )
 
 func versionCommand() *cobra.Command {
@@ -15,7 +17,7 @@ func versionCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of conch and of Go",
-		Args:  cobra.NoArgs,
+		Args:  exit.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if asJSON {
 				release, _, _ := strings.Cut(version(), ",")

@@ -15,7 +15,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -131,24 +130,11 @@ func New(every, zone string, at time.Duration) (Schedule, error) {
 	if isUnit(every) {
 		return Calendar(every, zone, at)
 	}
-	length, err := parseLength(every)
+	length, err := ParseDuration(every)
 	if err != nil {
-		return Schedule{}, err
+		return Schedule{}, errors.New("write day, week, month, or a duration such as 24h, 90m or 7d")
 	}
 	return Zoned(length, zone, at)
-}
-
-func parseLength(text string) (time.Duration, error) {
-	if n, ok := strings.CutSuffix(text, "d"); ok {
-		if n, err := strconv.ParseUint(n, 10, 12); err == nil {
-			return time.Duration(n) * day, nil
-		}
-	}
-	length, err := time.ParseDuration(text)
-	if err != nil {
-		return 0, errors.New("write day, week, month, or a time such as 24h, 90m or 7d")
-	}
-	return length, nil
 }
 
 // IsCron reports whether s follows a cron expression.

@@ -31,7 +31,7 @@ type backupOptions struct {
 func (o *backupOptions) add(cmd *cobra.Command, run func(context.Context, *cobra.Command, *client.Client) error) {
 	o.local.add(cmd)
 	o.addAuthor(cmd)
-	cmd.Args = cobra.MatchAll(cobra.ExactArgs(1), o.checkAuthor, func(_ *cobra.Command, args []string) error {
+	cmd.Args = cobra.MatchAll(exit.Args("a file"), o.checkAuthor, func(_ *cobra.Command, args []string) error {
 		if o.file = args[0]; o.file == "" {
 			return errors.New("the name of the file is empty")
 		}

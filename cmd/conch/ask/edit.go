@@ -59,8 +59,8 @@ type editOptions struct {
 
 func (o *editOptions) add(cmd *cobra.Command) {
 	o.local.add(cmd)
-	o.wait, o.changes = 30*time.Second, true
-	cmd.Flags().VarP((*patience)(&o.wait), "wait", "w", "wait this long for the lock and the voters, such as 10m, or 600 for seconds")
+	o.changes = true
+	cmd.Flags().DurationVarP(&o.wait, "wait", "w", 30*time.Second, "wait this long for the lock and the voters, such as 10m, or 600 for seconds")
 	cmd.ValidArgsFunction = completeLocks
 }
 

@@ -45,7 +45,7 @@ func Jobs() *cobra.Command {
 			"no job begins with PREFIX. The exit code is 2 if the list may be incomplete, because too\n" +
 			"few voters answer. It is 69 if no peer answers.",
 		Example: "  conch jobs\n  conch jobs billing/ --json\n  conch jobs --check",
-		Args: cobra.MatchAll(cobra.MaximumNArgs(1), func(_ *cobra.Command, args []string) error {
+		Args: cobra.MatchAll(exit.ArgsUpTo(1), func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				o.lock = args[0]
 			}
@@ -145,7 +145,7 @@ func forgetCommand() *cobra.Command {
 			"room at the voters is free. The lock's note stays.\n\n" + editHelp +
 			"It is 1 if there was nothing to forget.",
 		Example: "  conch jobs forget invoices 2026-12 --reason 'the prices were wrong'",
-		Args: cobra.MatchAll(cobra.RangeArgs(1, 2), o.check, func(_ *cobra.Command, args []string) error {
+		Args: cobra.MatchAll(exit.ArgsUpTo(2, "a lock"), o.check, func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return nil
 			}

@@ -42,7 +42,7 @@ func Lead() *cobra.Command {
 			"If no peer answers at the start, conch lead waits " + peerStartTime.String() + " for one, and then exits with 69.",
 		Example: "  conch lead scheduler -- ./scheduler\n" +
 			"  conch leader scheduler",
-		Args: cobra.MinimumNArgs(1),
+		Args: exit.ArgsUpTo(exit.Many, "a lock"),
 		RunE: func(cmd *cobra.Command, args []string) error { return runLead(cmd, &o, note, args) },
 	}
 	o.addJob(cmd)

@@ -109,7 +109,7 @@ func (f *localFlags) asking(run func(*cobra.Command, *client.Client) error) func
 
 // oneLock returns the Args of a command that takes the name of a lock, and puts that in name.
 func oneLock(name *string) cobra.PositionalArgs {
-	return cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) (err error) {
+	return cobra.MatchAll(exit.Args("a lock"), func(_ *cobra.Command, args []string) (err error) {
 		*name, err = algo.LockName(args[0])
 		return err
 	})

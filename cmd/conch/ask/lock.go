@@ -89,20 +89,18 @@ func Lock() *cobra.Command {
 			"  conch lock nightly-report --every day --zone Europe/Berlin -- ./report.sh\n" +
 			"  conch lock migration --try -- ./migrate up\n" +
 			"  conch lock deploy --wait 10m --shell -- 'git pull && make deploy'",
-		Args: cobra.MinimumNArgs(1),
+		Args: exit.ArgsUpTo(exit.Many, "a lock"),
 		RunE: func(cmd *cobra.Command, args []string) error { return runLock(cmd, &o, args) },
 	}
 	o.addJob(cmd)
 	f := cmd.Flags()
-	f.VarP((*patience)(&o.wait), "wait", "w", "wait this long for a peer and the lock, such as 10m, or 600 for seconds (default: wait forever for the lock; 0 is the same as --try)")
+	f.DurationVarP(&o.wait, "wait", "w", 0, "wait this long for a peer and the lock, such as 10m, or 600 for seconds (default: wait forever for the lock; 0 is the same as --try)")
 	f.BoolVarP(&o.try, "try", "n", false, "run the command only if the lock is free now")
-	f.Var((*patience)(&o.maxTime), "max-time", "end the command and its children when it has run this long, such as 2h, and exit with 124; a job counts as failed (default: no limit)")
+	f.DurationVar(&o.maxTime, "max-time", 0, "end the command and its children when it has run this long, such as 2h, and exit with 124; a job counts as failed (default: no limit)")
 	f.IntVar(&o.codeNotAcquired, "code-not-acquired", exit.NotAcquired, "exit code if the lock was not acquired")
 	f.IntVar(&o.codeLost, "code-lost", exit.Lost, "exit code if the lock was lost")
 	o.once.add(cmd)
 	o.share.add(cmd)
-	f.Lookup("wait").DefValue = "0" // The help omits a default of 0.
-	f.Lookup("max-time").DefValue = "0"
 	cmd.Annotations = map[string]string{exit.Everyday: "wait try schedule every zone once max-time shell label command-only code-not-acquired"}
 	return cmd
 }

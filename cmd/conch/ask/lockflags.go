@@ -2,26 +2,10 @@ package ask
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 )
-
-// patience is a duration that may be in seconds without a unit, as flock has it.
-type patience time.Duration
-
-func (p *patience) String() string { return time.Duration(*p).String() }
-func (p *patience) Type() string   { return "duration" }
-
-func (p *patience) Set(text string) error {
-	if text != "" && strings.Trim(text, "0123456789.") == "" {
-		text += "s"
-	}
-	d, err := time.ParseDuration(text)
-	*p = patience(d)
-	return err
-}
 
 // completeTime is how long somebody who has pressed the tabulator waits for names.
 const completeTime = time.Second

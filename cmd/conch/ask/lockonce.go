@@ -43,8 +43,7 @@ type onceFlags struct {
 func (o *onceFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&o.schedule, "schedule", "", "run the command only if it has not succeeded yet for the last time that this cron `expression` names, on any machine; such as '0 3 * * 1-5' or @daily")
-	o.grace = conch.DefaultGrace
-	f.Var((*patience)(&o.grace), "grace", "with --schedule: how long after its scheduled time the job is reported as overdue, unless it has succeeded or is running")
+	f.DurationVar(&o.grace, "grace", conch.DefaultGrace, "with --schedule: how long after its scheduled time the job is reported as overdue, unless it has succeeded or is running")
 	f.StringVar(&o.every, "every", "", "run the command only if it has not succeeded yet in this `period`, on any machine: day, week, month, or a time such as 90m or 7d")
 	f.StringVar(&o.zone, "zone", "", "with --schedule or --every: the time `zone` that cron follows, such as Europe/Berlin (default: UTC)")
 	f.Var(&o.at, "at", "with --every: when the periods begin, in UTC or in --zone; weeks begin on Mondays")
@@ -79,11 +78,11 @@ func (o *onceFlags) check(cmd *cobra.Command) error {
 func (o *onceFlags) checkCombination(f *pflag.FlagSet) error {
 	schedule, every, once := f.Changed("schedule"), f.Changed("every"), f.Changed("once")
 	switch {
-	case once && isFlag(f, o.once):
+	case once && exit.IsFlag(f, o.once):
 		return exit.Usage("--once needs a key before %s, as in: --once 2026-12 -- CMD ARGS", o.once)
-	case schedule && isFlag(f, o.schedule):
+	case schedule && exit.IsFlag(f, o.schedule):
 		return exit.Usage("--schedule needs a cron expression before %s, as in: --schedule '0 3 * * 1-5' -- CMD ARGS", o.schedule)
-	case f.Changed("program") && (isFlag(f, o.program) || strings.TrimSpace(o.program) == ""):
+	case f.Changed("program") && (exit.IsFlag(f, o.program) || strings.TrimSpace(o.program) == ""):
 		return exit.Usage("--program needs a name, as in: --program backup -- CMD ARGS")
 	case f.Changed("zone") && strings.TrimSpace(o.zone) == "":
 		return exit.Usage("--zone is empty: name one, such as Europe/Berlin")
@@ -131,15 +130,6 @@ func (o *onceFlags) useEvery(now time.Time) error {
 	}
 	o.key, o.run = s.At(now).Key(), []conch.Option{every, conch.WithStart(now)}
 	return nil
-}
-
-// isFlag reports whether a flag's value is really the next flag, as after an empty variable.
-func isFlag(f *pflag.FlagSet, value string) bool {
-	if name, long := strings.CutPrefix(value, "--"); long {
-		name, _, _ = strings.Cut(name, "=")
-		return name == "" || f.Lookup(name) != nil
-	}
-	return len(value) == 2 && value[0] == '-' && f.ShorthandLookup(value[1:]) != nil
 }
 
 // programOf names a command in the record of its run. Many jobs differ only in their arguments, but

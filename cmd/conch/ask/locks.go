@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/view"
 )
@@ -40,7 +41,7 @@ func Locks() *cobra.Command {
 		Long: "Print the locks that are held or waited for anywhere in the cluster. The command asks\n" +
 			"the peer on this machine, which asks the others. With --watch, print them again whenever\n" +
 			"something changes, until interrupted. The exit code is 69 if no peer answers.",
-		Args: cobra.NoArgs,
+		Args: exit.Args(),
 		RunE: o.local.asking(o.runView),
 	}
 	o.add(cmd)

@@ -25,7 +25,7 @@ func Note() *cobra.Command {
 		Long: fmt.Sprintf("A lock keeps a note of up to %d bytes from one holder to the next, such as how far a\n"+
 			"job has got. A majority of the voters stores it.", conch.MaxNote),
 		Example: "  conch lock import -c -- './import --after \"$(conch note get import)\" | conch note set import'",
-		Args:    cobra.NoArgs,
+		Args:    exit.Args(),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(noteGet(), noteSet(), noteRemove())
@@ -63,7 +63,7 @@ func noteGet() *cobra.Command {
 			"The exit code is 1 if the lock has no note, and 2 if that is not known because too few\n" +
 			"voters answer. It is 69 if no peer answers, 74 if the hold around the command has ended,\n" +
 			"and 77 if the rules do not allow it.",
-		Args: cobra.MatchAll(cobra.ExactArgs(1), o.check),
+		Args: cobra.MatchAll(exit.Args("a lock"), o.check),
 		RunE: o.running(func(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
 			note, err := c.Note(ctx, o.lock, o.token)
 			switch out := cmd.OutOrStdout(); {
@@ -102,7 +102,7 @@ func noteSet() *cobra.Command {
 		Long: "Replace the note of a lock by TEXT or, without it, by the standard input. When the command\n" +
 			"has succeeded, no later holder sees an older note.\n\n" + strings.TrimSpace(editHelp),
 		Example: "  conch note set import 2026-12-18",
-		Args:    cobra.MatchAll(cobra.RangeArgs(1, 2), o.check),
+		Args:    cobra.MatchAll(exit.ArgsUpTo(2, "a lock"), o.check),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if note, err = readNote(cmd, args[1:]); err != nil {
 				return err
@@ -150,7 +150,7 @@ func noteRemove() *cobra.Command {
 		Use:   "rm NAME",
 		Short: "Remove the note of a lock",
 		Long:  "Remove the note of a lock, if it has one. What it remembers about runs stays.\n\n" + strings.TrimSpace(editHelp),
-		Args:  cobra.MatchAll(cobra.ExactArgs(1), o.check),
+		Args:  cobra.MatchAll(exit.Args("a lock"), o.check),
 		RunE: o.running(func(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
 			return o.setNote(ctx, cmd, c, nil)
 		}),

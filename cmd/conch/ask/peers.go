@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 )
 
@@ -23,7 +24,7 @@ func Peers() *cobra.Command {
 			"dead, and why. A peer without a vote lists other such peers as unlinked, unless they\n" +
 			"contend for a lock. With --watch, print them again whenever something changes, until\n" +
 			"interrupted. The exit code is 69 if no peer answers.",
-		Args: cobra.NoArgs,
+		Args: exit.Args(),
 		RunE: o.local.asking(o.runPeers),
 	}
 	o.add(cmd)

@@ -33,7 +33,7 @@ func initCommand() *cobra.Command {
 			"Never run it from a start script, or for a voter that has lost its directory. That voter\n" +
 			"could vote twice, and a lock could have two holders. Use conch voters replace for it.",
 		Example: "  conch voters init a /var/lib/conch",
-		Args: cobra.MatchAll(cobra.ExactArgs(2), noneEmpty, func(_ *cobra.Command, args []string) error {
+		Args: cobra.MatchAll(exit.Args("the peer", "its state directory"), noneEmpty, func(_ *cobra.Command, args []string) error {
 			return algo.PeerName(args[0]).Check()
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -76,7 +76,7 @@ func recoverCommand() *cobra.Command {
 			"The command says what is at risk, and asks before it acts. The exit code is 1 if nothing\n" +
 			"was changed, except with --dry-run.",
 		Example: "  conch voters recover /var/lib/conch /tmp/copy-of-b",
-		Args: cobra.MatchAll(cobra.MinimumNArgs(1), noneEmpty, o.checkAuthor, func(*cobra.Command, []string) error {
+		Args: cobra.MatchAll(exit.ArgsUpTo(exit.Many, "a state directory"), noneEmpty, o.checkAuthor, func(*cobra.Command, []string) error {
 			if o.floor >= uint64(algo.MaxTime)/2 {
 				return fmt.Errorf("--floor %d: no token is that large", o.floor)
 			}

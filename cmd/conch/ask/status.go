@@ -21,7 +21,7 @@ func Status() *cobra.Command {
 			"survives, the other peers, and the locks of the whole cluster. Warnings name the voters\n" +
 			"that have lost their vote, and those that cannot keep notes and jobs, or soon will not.\n" +
 			"The exit code is 0 if the peer is ready, 1 if not, and 69 if no peer answers.",
-		Args: cobra.NoArgs,
+		Args: exit.Args(),
 		RunE: o.local.asking(o.runStatus),
 	}
 	o.local.add(cmd)

@@ -3,6 +3,7 @@ package ask
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/playground"
 	"github.com/conchlock/conch/internal/page/live"
 )
@@ -23,7 +24,7 @@ func UI() *cobra.Command {
 			"command asks the peer on this machine, which asks the others about locks. With --also,\n" +
 			"the page also shows how these peers see their links. The exit code is 69 if the peer on\n" +
 			"this machine does not answer at the start.",
-		Args: cobra.MaximumNArgs(1),
+		Args: exit.ArgsUpTo(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			local.warnTLS(cmd, also...)
 			c, err := local.dial()

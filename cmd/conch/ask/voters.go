@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/period"
 	"github.com/conchlock/conch/view"
 )
 
@@ -28,7 +29,7 @@ func Voters() *cobra.Command {
 			"failures it survives. If the voters run with managed = true, the commands below change\n" +
 			"the configuration while locks are held.\n\n" +
 			"The exit code is 1 if the majority is missing, and 69 if no peer answers.",
-		Args: cobra.NoArgs,
+		Args: exit.Args(),
 		RunE: o.local.asking(o.runVoters),
 	}
 	o.local.add(cmd)
@@ -65,7 +66,7 @@ const changeHelp = "\n\nLocks stay held. Steps are a TTL apart, and the peer rec
 func changeCommands() []*cobra.Command {
 	return []*cobra.Command{
 		changeCommand(&cobra.Command{
-			Use: "add NAME[=HOST:PORT]", Short: "Give a peer a vote", Args: cobra.ExactArgs(1),
+			Use: "add NAME[=HOST:PORT]", Short: "Give a peer a vote", Args: exit.Args("a peer"),
 			Long: "Give a peer a vote. Start it with managed = true and an empty directory. It first joins\n" +
 				"without a vote and has to answer, so a wrong address does no harm. With gossip, or if the\n" +
 				"peer is a member already, give no address.",
@@ -75,7 +76,7 @@ func changeCommands() []*cobra.Command {
 			return err
 		}),
 		changeCommand(&cobra.Command{
-			Use: "remove NAME", Short: "Take a peer's vote away", Args: cobra.ExactArgs(1),
+			Use: "remove NAME", Short: "Take a peer's vote away", Args: exit.Args("a voter"),
 			Long: "Take a peer's vote away. While it runs, it goes on serving its programs. If it is down, it\n" +
 				"also leaves the list of peers.",
 			Example: "  conch voters remove c",
@@ -84,7 +85,7 @@ func changeCommands() []*cobra.Command {
 			return nil
 		}),
 		changeCommand(&cobra.Command{
-			Use: "replace OLD NEW[=HOST:PORT]", Short: "Let a peer take the place of a voter", Args: cobra.ExactArgs(2),
+			Use: "replace OLD NEW[=HOST:PORT]", Short: "Let a peer take the place of a voter", Args: exit.Args("the old voter", "the new voter"),
 			Long: "Add NEW and remove OLD, in the order that is safe: a voter that is down goes first. If a\n" +
 				"voter has lost its directory, give its name twice.",
 			Example: "  conch voters replace c d=10.0.0.4:7400\n  conch voters replace b b",
@@ -94,7 +95,7 @@ func changeCommands() []*cobra.Command {
 			return err
 		}),
 		changeCommand(&cobra.Command{
-			Use: "address NAME=HOST:PORT", Short: "Tell all peers the new address of a member", Args: cobra.ExactArgs(1),
+			Use: "address NAME=HOST:PORT", Short: "Tell all peers the new address of a member", Args: exit.Args("a peer with its new address"),
 			Long: "Tell all peers the new address of a member that keeps its directory. Stop or move it\n" +
 				"first: the command refuses while it answers at the old address. Gossip needs none of this.",
 			Example: "  conch voters address b=10.0.1.2:7400",
@@ -105,12 +106,12 @@ func changeCommands() []*cobra.Command {
 			return err
 		}),
 		changeCommand(&cobra.Command{
-			Use: "ttl DURATION", Short: "Change the TTL of the cluster", Args: cobra.ExactArgs(1),
+			Use: "ttl DURATION", Short: "Change the TTL of the cluster", Args: exit.Args("the new TTL"),
 			Long:    "Change the TTL of the cluster. Leases that were granted keep their length.",
 			Example: "  conch voters ttl 20s",
 		}, func(c *conch.Change, args []string) (err error) {
-			if c.TTL, err = time.ParseDuration(args[0]); err != nil || c.TTL == 0 {
-				return fmt.Errorf("%q: write a positive time with its unit, as in 20s", args[0])
+			if c.TTL, err = period.ParseDuration(args[0]); err != nil || c.TTL == 0 {
+				return fmt.Errorf("%q: write a positive duration, such as 20s", args[0])
 			}
 			return nil
 		}),
@@ -135,7 +136,7 @@ type changeOptions struct {
 
 // changeCommand completes a command with a function that reads its arguments.
 func changeCommand(cmd *cobra.Command, read func(*conch.Change, []string) error) *cobra.Command {
-	o := changeOptions{change: conch.Change{Wait: time.Minute}}
+	var o changeOptions
 	cmd.Long += changeHelp
 	cmd.Args = cobra.MatchAll(cmd.Args, noneEmpty, o.checkAuthor, func(_ *cobra.Command, args []string) error {
 		if o.change.Wait <= 0 {
@@ -146,7 +147,7 @@ func changeCommand(cmd *cobra.Command, read func(*conch.Change, []string) error)
 	cmd.RunE = o.local.asking(o.run)
 	o.local.add(cmd)
 	o.addAuthor(cmd)
-	cmd.Flags().VarP((*patience)(&o.change.Wait), "wait", "w", "how long each step may wait for peers, beyond the TTL")
+	cmd.Flags().DurationVarP(&o.change.Wait, "wait", "w", time.Minute, "how long each step may wait for peers, beyond the TTL")
 	cmd.Flags().BoolVar(&o.change.DryRun, "dry-run", false, "print the steps, and take none")
 	cmd.Flags().BoolVar(&o.json, "json", false, "print the steps and the new configuration as JSON")
 	return cmd

@@ -1,5 +1,5 @@
-// Package exit says how the commands of conch end: with which code or by which signal, and
-// with what said about it.
+// Package exit runs the commands of conch. It reads their flags and arguments in one way, prints
+// their warnings and errors, and ends them with an exit code or by a signal.
 package exit
 
 import (
@@ -66,9 +66,12 @@ func Main(root *cobra.Command) {
 // Run runs a command line. It returns the exit code, and the signal by which the process
 // is to end instead, or zero.
 func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer) (int, syscall.Signal) {
-	markFailures(root)
+	prepare(root)
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return warnRepeated(cmd, args) }
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		warnValues(cmd)
+		return warnRepeated(cmd, args)
+	}
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)
@@ -76,7 +79,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	cmd, err := root.ExecuteContextC(ctx)
 	exit, ok := errors.AsType[Error](err)
 	if err != nil && !ok { // cobra has found it, before the command began its work
-		exit = Error{Code: Misused, Err: err}
+		exit = Error{Code: Misused, Err: explainFlag(cmd, err)}
 	}
 	if events(cmd) {
 		last := show.Event{Kind: "exit", Code: &exit.Code}
@@ -95,10 +98,21 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	return exit.Code, exit.Signal
 }
 
-// markFailures gives a code to each error from the work of a command, and of those below it.
-func markFailures(cmd *cobra.Command) {
+// prepare makes a command and those below it read their flags in the common way, and gives an exit
+// code to each error from their work.
+func prepare(cmd *cobra.Command) {
 	for _, below := range cmd.Commands() {
-		markFailures(below)
+		prepare(below)
+	}
+	cmd.Flags().VisitAll(addReader)
+	before := cmd.PreRunE // It may set flags from a configuration file.
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if before != nil {
+			if err := before(cmd, args); err != nil {
+				return err
+			}
+		}
+		return checkMarks(cmd)
 	}
 	inner := cmd.RunE
 	if inner == nil {

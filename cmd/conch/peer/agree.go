@@ -26,7 +26,8 @@ import (
 //
 // Status asks the peer at an address. It is not called if no such flag is given.
 func (o *Options) Agree(cmd *cobra.Command, addr string, status func(addr string) (conch.Status, error)) error {
-	flags := peerFlags(cmd)
+	flags := slices.DeleteFunc(EmbeddedFlags(), func(name string) bool { return !cmd.Flags().Changed(name) })
+	slices.Sort(flags)
 	if len(flags) == 0 {
 		return nil
 	}
@@ -52,16 +53,17 @@ func (o *Options) Agree(cmd *cobra.Command, addr string, status func(addr string
 	return nil
 }
 
-// peerFlags lists the given flags of AddCluster, except those that a client uses, too.
-func peerFlags(cmd *cobra.Command) (given []string) {
+// EmbeddedFlags returns the names of the flags of AddCluster, except those that a client uses, too.
+func EmbeddedFlags() (names []string) {
 	var all cobra.Command
+	all.Flags().SortFlags = false
 	new(Options).AddCluster(&all)
 	all.Flags().VisitAll(func(f *pflag.Flag) {
-		if cmd.Flags().Changed(f.Name) && !slices.Contains(append(TLSFlags(), "ttl"), f.Name) {
-			given = append(given, f.Name)
+		if !slices.Contains(append(TLSFlags(), "ttl"), f.Name) {
+			names = append(names, f.Name)
 		}
 	})
-	return given
+	return names
 }
 
 // compare compares one flag with a running peer. The error is a contradiction, and the warning
@@ -69,7 +71,7 @@ func peerFlags(cmd *cobra.Command) (given []string) {
 func (o *Options) compare(ctx context.Context, flag string, r *running) (warning string, err error) {
 	switch {
 	case flag == "name":
-		return "is empty, so the running peer is used", nil
+		return "", nil // It is empty, and there has been a warning.
 	case flag == "cluster" && o.Cluster != "":
 		return "", differs(o.Cluster, r.Cluster)
 	case flag == "algorithm" && o.Algorithm != "":

@@ -42,8 +42,8 @@ func (o *Options) addConfig(cmd *cobra.Command) {
 	}
 }
 
-// missing says which flags neither the file nor the command line has, and which of
-// them exclude each other.
+// missing says which flags neither the file nor the command line has, and which keys of the
+// file contradict another setting.
 func (c *config) missing(cmd *cobra.Command) error {
 	switch given := cmd.Flags().Changed; {
 	case !given("name"):
@@ -51,13 +51,11 @@ func (c *config) missing(cmd *cobra.Command) error {
 	case !slices.ContainsFunc([]string{"peers-file", "peer", "join", "serf-addr"}, given):
 		return exit.Usage(`%s: the peers are missing: write [peers] and then one peer per line, as in a = "10.0.0.1:7400"; or peers-file, peer, join or serf-addr`, c.path)
 	}
-	if err := cmd.ValidateFlagGroups(); err != nil {
-		for _, key := range strings.FieldsFunc(err.Error(), func(r rune) bool { return strings.ContainsRune(" []", r) }) {
-			if line := c.lines[key]; line > 0 {
-				return exit.Usage("%s:%d: %s: %w", c.path, line, key, err)
-			}
+	conflict := exit.Conflict(cmd)
+	for _, key := range conflict {
+		if line := c.lines[key]; line > 0 {
+			return exit.Usage("%s:%d: %s contradict each other: use only one", c.path, line, strings.Join(conflict, " and "))
 		}
-		return exit.Usage("%s: %w", c.path, err)
 	}
 	return nil
 }

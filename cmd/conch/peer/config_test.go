@@ -157,14 +157,14 @@ func TestConfigCheck(t *testing.T) {
 				"F:2: whatever-this-is: there is no such key; conch config print shows all\n" +
 				"F:3: config: it can only be given on the command line"},
 		{"values", "ttl = \"soon\"\nseed = -1\nlisten = \"here\"\nlog-level = \"loud\"\nsocket-mode = \"0777\"\nkeyring = \"k\"\n" + right, "",
-			"F:1: ttl: \"soon\": write a time with its unit, in quotes, as in \"5s\"\n" +
+			"F:1: ttl: \"soon\": write a duration in quotes, such as \"5s\", or a number of seconds\n" +
 				"F:2: seed: \"-1\": write a whole number that is not negative, without quotes\n" +
 				"F:3: listen \"here\": write HOST:PORT\n" +
 				"F:4: log-level \"loud\": use info, warn, error, or off\n" +
 				"F:5: socket-mode: \"0777\": use 0600, 0660 or 0666\n" +
 				"F:6: keyring goes with --join or --serf-addr"},
 		{"peers exclude each other", "peers-file = \"x\"\n" + right, "",
-			"F:1: peers-file: if any flags in the group [peers-file peer join] are set none of the others can be; [peer peers-file] were all set\n" +
+			"F:1: peers-file and peer contradict each other: use only one\n" +
 				"F:1: peers-file: peers file: stat x: no such file or directory"},
 		{"peers twice", "peer = [\"a=127.0.0.1:1\"]\n" + right, "", "F:3: peers: peer in line 1 gives peers, too: remove one of them"},
 		{"peers by flag", right, "--peer a=127.0.0.1:7 --peer c=127.0.0.1:8 --voters c", "F is correct: peer a of cluster conch"},
@@ -238,7 +238,7 @@ func TestConfigOfPeer(t *testing.T) {
 		{"", "--name a", exit.Misused, "F: the peers are missing: "},
 		{"dir = \"/dev/null\"\n" + peers, "", exit.False, "F:1: dir: directory for the peer's state: "},
 		{peers, "--dir /dev/null", exit.False, "conch: --dir: directory for the peer's state: "},
-		{peers, "--join 127.0.0.1:1 --voters a", exit.Misused, "F:2: peer: if any flags in the group [peers-file peer join]"},
+		{peers, "--join 127.0.0.1:1 --voters a", exit.Misused, "F:2: peer and join contradict each other"},
 	} {
 		path := writeConfig(t, tt.text)
 		code, stdout, stderr := runConch(t, append([]string{"peer", "--config", path}, strings.Fields(tt.args)...)...)
@@ -254,10 +254,10 @@ func TestConfigOfPeer(t *testing.T) {
 		{"peer --config " + large, exit.Misused, "is it the right file?"},
 		{"config", exit.Misused, "conch config check FILE"},
 		{"config fly", exit.Misused, "unknown command"},
-		{"config check", exit.Misused, "accepts 1 arg(s)"},
+		{"config check", exit.Misused, "name the configuration file: conch config check FILE"},
 		{"config check nowhere.toml", exit.Misused, "nowhere.toml: no such file"},
 		{"config check x --config y", exit.Misused, "--config: give only the file"},
-		{"config print x", exit.Misused, "unknown command"},
+		{"config print x", exit.Misused, "unexpected argument"},
 	})
 }
 

@@ -22,7 +22,7 @@ func ConfigCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config",
 		Short: "Check a configuration file for conch peer, or print a template",
-		Args:  cobra.NoArgs,
+		Args:  exit.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return exit.Usage("use conch config check FILE or conch config print")
 		},
@@ -31,7 +31,7 @@ func ConfigCommand() *cobra.Command {
 		Use:     "print",
 		Short:   "Print a configuration file with every key, its meaning, and its default",
 		Example: "  conch config print > conch.toml",
-		Args:    cobra.NoArgs,
+		Args:    exit.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			flags := command(new(Options)).Flags()
 			if exit.JSON(cmd) {
@@ -57,7 +57,7 @@ func configCheckCommand() *cobra.Command {
 		"otherwise 64. It also warns of names in the rules that this peer cannot verify."
 	cmd.Example = "  conch config check /etc/conch/conch.toml\n" +
 		"  conch config check cluster.toml --name a"
-	cmd.Args = cobra.ExactArgs(1)
+	cmd.Args = exit.Args("the configuration file")
 	cmd.Flags().Lookup("config").Hidden = true
 	exit.AddJSON(cmd, "file, correct, errors and, for a correct file, peer and cluster")
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {

@@ -132,7 +132,9 @@ func setFlag(flag *pflag.Flag, value any) error {
 	case bool:
 		right = flag.Value.Type() == "bool"
 	case int64:
-		right = strings.Contains(flag.Value.Type(), "int")
+		right = strings.Contains(flag.Value.Type(), "int") || flag.Value.Type() == "duration"
+	case float64:
+		right = flag.Value.Type() == "duration"
 	}
 	if !right {
 		return fmt.Errorf("write %s", wanted(flag))
@@ -152,7 +154,7 @@ func wanted(flag *pflag.Flag) string {
 	case "bool":
 		return "true or false, without quotes"
 	case "duration":
-		return `a time with its unit, in quotes, as in "5s"`
+		return `a duration in quotes, such as "5s", or a number of seconds`
 	case "string":
 		return "a text in quotes"
 	case "uint64":

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/cmd/conch/exit"
@@ -12,7 +13,7 @@ import (
 )
 
 // warnIgnored warns about the flags and configuration keys that other settings leave without
-// effect.
+// effect, and about keys with doubtful values.
 func (o *Options) warnIgnored(cmd *cobra.Command) {
 	if cmd.Name() == jobsPeerCommand { // The job that started this peer has warned already.
 		return
@@ -30,15 +31,24 @@ func (o *Options) warnIgnored(cmd *cobra.Command) {
 		{"admin-locks", o.admin.addr == "", "without --admin"},
 		{"trace", !o.trace && o.TraceDir != "", "with --trace-dir, which turns the trace on"},
 	} {
-		if !c.ignored || !cmd.Flags().Changed(c.flag) {
-			continue
+		if c.ignored && cmd.Flags().Changed(c.flag) {
+			o.warn(cmd, c.flag, "has no effect "+c.reason)
 		}
-		warning := o.config.locate(wrongFlag(c.flag, " has no effect %s", c.reason))
-		if o.logFormat == "json" {
-			slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil)).Warn(warning.Error(), "peer", o.Name)
-		} else {
-			exit.Warn(cmd, "%v", warning)
+	}
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { // Package exit has checked the command line.
+		if doubt := exit.Doubt(f); doubt != "" && o.config.lines[f.Name] > 0 {
+			o.warn(cmd, f.Name, doubt)
 		}
+	})
+}
+
+// warn prints a warning that begins with the name of a flag, or with the place of its key.
+func (o *Options) warn(cmd *cobra.Command, flag, text string) {
+	warning := o.config.locate(wrongFlag(flag, " %s", text))
+	if o.logFormat == "json" {
+		slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil)).Warn(warning.Error(), "peer", o.Name)
+	} else {
+		exit.Warn(cmd, "%v", warning)
 	}
 }
 

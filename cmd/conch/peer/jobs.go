@@ -105,7 +105,7 @@ func jobsPeerMain(args []string) int {
 		err = startJobsPeer(os.Stdout, os.Stderr, args[1:]).Start()
 	} else {
 		var o Options
-		cmd := &cobra.Command{Use: jobsPeerCommand + " PLACE", Args: cobra.ExactArgs(1), SilenceErrors: true, SilenceUsage: true}
+		cmd := &cobra.Command{Use: jobsPeerCommand + " PLACE", Args: exit.Args("a place"), SilenceErrors: true, SilenceUsage: true}
 		cmd.RunE = func(cmd *cobra.Command, args []string) error { return o.serveJobs(cmd, args[0]) }
 		o.AddCluster(cmd)
 		cmd.SetArgs(args)

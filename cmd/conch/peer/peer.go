@@ -43,7 +43,7 @@ func command(o *Options) *cobra.Command {
 			"  conch peer --name a --peer a=127.0.0.1:7401 --peer b=127.0.0.1:7402\n" +
 			"  conch peer --name d --join 10.0.0.1:7946 --voters a,b,c\n" +
 			"  conch peer --config /etc/conch/conch.toml",
-		Args: cobra.NoArgs,
+		Args: exit.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runPeer(cmd, o) },
 	}
 	o.AddCluster(cmd)

@@ -28,7 +28,7 @@ func Play(ui *cobra.Command) *cobra.Command {
 			"such as maekawa-circle, or a whole run.\n\n" +
 			"With --site, write the page into a directory instead, for any web server. That needs Go and\n" +
 			"a clone of the repository.",
-		Args: cobra.MaximumNArgs(1),
+		Args: exit.ArgsUpTo(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.site != "" {
 				exit.Ignored(cmd, "with --site, which only writes files", "addr", "listen", "no-browser")

@@ -39,7 +39,7 @@ func issueCommand() *cobra.Command {
 		Example: "  conch tls issue a b c\n" +
 			"  conch tls issue billing --program\n" +
 			"  conch tls issue a b c --renew      # before they expire; running peers notice the new files",
-		Args: cobra.MinimumNArgs(1),
+		Args: exit.ArgsUpTo(exit.Many, "a peer or a client"),
 		RunE: func(cmd *cobra.Command, names []string) error { return runIssue(cmd, &o, names) },
 	}
 	addDir(cmd, &o.dir)

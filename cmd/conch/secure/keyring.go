@@ -24,7 +24,7 @@ func Keyring() *cobra.Command {
 			"other. Every peer gets the same file (conch peer --keyring FILE), and notices when it\n" +
 			"changes. The first key encrypts; the others only decrypt.",
 		Example: "  conch keyring init gossip.keys",
-		Args:    cobra.NoArgs,
+		Args:    exit.Args(),
 		RunE: func(*cobra.Command, []string) error {
 			return exit.Usage("use conch keyring init FILE or conch keyring rotate FILE")
 		},
@@ -32,7 +32,7 @@ func Keyring() *cobra.Command {
 	first := &cobra.Command{
 		Use:   "init FILE",
 		Short: "Make a file with a new key",
-		Args:  cobra.ExactArgs(1),
+		Args:  exit.Args("the keyring file"),
 		RunE:  func(cmd *cobra.Command, args []string) error { return initKeyring(cmd, args[0]) },
 	}
 	rotation := &cobra.Command{
@@ -44,7 +44,7 @@ func Keyring() *cobra.Command {
 			"  3. the old key is removed\n\n" +
 			"After each step, copy the file to every peer and wait for 10 seconds before you take the\n" +
 			"next one. Comments in the file say which step comes next.",
-		Args: cobra.ExactArgs(1),
+		Args: exit.Args("the keyring file"),
 		RunE: func(cmd *cobra.Command, args []string) error { return rotateKeyring(cmd, args[0]) },
 	}
 	exit.AddJSON(first, "file")

@@ -37,7 +37,7 @@ text or a list of texts:
 What no rule allows is refused, and no rule forbids anything, so their order does not matter.
 Every other word includes see. A program can always release what it holds.`,
 		Example: rulesExamples,
-		Args:    cobra.NoArgs,
+		Args:    exit.Args(),
 		RunE: func(*cobra.Command, []string) error {
 			return exit.Usage("use conch rules check FILE")
 		},
@@ -86,7 +86,7 @@ func checkRules() *cobra.Command {
 			"exit code is 0 if the file is correct, and otherwise 64.",
 		Example: "  conch rules check rules.toml\n" +
 			"  conch rules check rules.toml --who user:backup --lock nightly-report",
-		Args: cobra.ExactArgs(1),
+		Args: exit.Args("the rules file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (who == "") != (lock == "") {
 				return exit.Usage("--who and --lock go together, as in --who user:backup --lock nightly-report")

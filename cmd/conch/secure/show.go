@@ -33,7 +33,7 @@ func showCommand() *cobra.Command {
 		Example: "  conch tls show a.pem\n" +
 			"  conch tls show /etc/conch/*.pem\n" +
 			"  conch tls show tls.crt --names '{peer}.example.org'",
-		Args: cobra.MinimumNArgs(1),
+		Args: exit.ArgsUpTo(exit.Many, "a certificate file"),
 		RunE: func(cmd *cobra.Command, paths []string) error { return runShow(cmd, s, paths, asJSON) },
 	}
 	f := cmd.Flags()

@@ -35,7 +35,7 @@ func TLS() *cobra.Command {
 		Example: "  conch tls init\n" +
 			"  conch tls issue a b c\n" +
 			"  conch peer --name a --tls-cert a.pem --peers-file peers.txt    # likewise b and c",
-		Args: cobra.NoArgs,
+		Args: exit.Args(),
 		RunE: func(*cobra.Command, []string) error {
 			return exit.Usage("use conch tls init, conch tls issue NAME or conch tls show FILE")
 		},
@@ -54,7 +54,7 @@ func initCommand() *cobra.Command {
 		Long: "Make an authority that issues certificates: its certificate ca.pem, which every machine\n" +
 			"needs, and its key ca-key.pem. Whoever has that key can become any peer and any program,\n" +
 			"so keep it where you issue certificates, and on no other machine.",
-		Args: cobra.NoArgs,
+		Args: exit.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if days < 1 || days > maxDays {
 				return exit.Usage("--days %d: use 1 to %d", days, maxDays)

@@ -17,7 +17,7 @@ func Check() *cobra.Command {
 			"shared, no more than it has room for? Did the fencing tokens grow, was every request\n" +
 			"answered, and did the links keep their promises? The exit code is 0 if the run was\n" +
 			"sound, 1 if it was not, and 2 if this cannot be determined.",
-		Args: cobra.ExactArgs(1),
+		Args: exit.Args("the directory of a run"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			verdict, err := check.Dir(args[0])
 			if err != nil {

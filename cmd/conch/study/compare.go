@@ -56,7 +56,7 @@ func Compare() *cobra.Command {
 		Example: "  conch compare\n" +
 			"  conch compare --algorithms maekawa,ricart-agrawala --peers 3..31 --load heavy --chart messages.svg\n" +
 			"  conch compare --real --peers 3,5",
-		Args: cobra.NoArgs,
+		Args: exit.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runCompare(cmd, &o) },
 	}
 	f := cmd.Flags()

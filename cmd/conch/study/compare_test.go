@@ -64,7 +64,7 @@ func TestCompareBadUsage(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for _, c := range []struct{ args, want string }{
-		{"compare now", "unknown command"},
+		{"compare now", "unexpected argument"},
 		{"compare --algorithms luck", `--algorithms: no algorithm is called "luck"; there are: relay, `},
 		{"compare --algorithms relay,lamprot", "did you mean lamport?"},
 		{"compare --algorithms relay,relay", "relay is named twice"},

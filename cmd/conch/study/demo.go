@@ -53,7 +53,7 @@ func Demo() *cobra.Command {
 			"inside is killed and later started again; with --kill, other peers are. With --explain,\n" +
 			"explain message by message how the first peers entered. The exit code is 0 if the run was\n" +
 			"sound, 1 if it was not, and 2 if this cannot be determined.",
-		Args: cobra.NoArgs,
+		Args: exit.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runDemo(cmd, &o) },
 	}
 	f := cmd.Flags()

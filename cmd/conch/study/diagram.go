@@ -3,6 +3,7 @@ package study
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/report"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/lab/report/spacetime"
+	"github.com/conchlock/conch/internal/period"
 )
 
 // diagramOptions are the flags of conch diagram.
@@ -43,7 +45,7 @@ func Diagram() *cobra.Command {
 			"downwards, step by step. The output is an SVG file; point at anything in it for details.\n" +
 			"With --entry, it shows the time from a request to the end of its hold, and highlights\n" +
 			"what led to the entry.",
-		Args: cobra.ExactArgs(1),
+		Args: exit.Args("the directory of a run"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.check(cmd); err != nil {
 				return err
@@ -167,10 +169,10 @@ func (m *moment) String() string { return time.Duration(*m).String() }
 func (m *moment) Type() string   { return "ms" }
 
 func (m *moment) Set(text string) error {
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		d, err = time.ParseDuration(text + "ms")
+	if strings.Trim(text, "+-0123456789.") == "" {
+		text += "ms"
 	}
+	d, err := period.ParseDuration(text)
 	if err != nil {
 		return fmt.Errorf("write milliseconds, as 1500, or a time with its unit, as 1.5s")
 	}

@@ -99,7 +99,7 @@ func TestBadDiagram(t *testing.T) {
 		code int
 		want string
 	}{
-		{"diagram", exit.Misused, "accepts 1 arg(s)"},
+		{"diagram", exit.Misused, "name the directory of a run"},
 		{"diagram nowhere", exit.Misused, "-o: name the file to write"},
 		{"diagram " + one + " -o x.png", exit.Misused, "-o x.png: the output is an SVG"},
 		{"diagram nowhere -o " + svg, exit.False, "nowhere"},
@@ -119,7 +119,7 @@ func TestBadDiagram(t *testing.T) {
 		{"diagram " + two + " --lock third -o " + svg, exit.False, `the traces know of no lock "third"`},
 		{"trace", exit.Misused, "name a format: shiviz or perfetto"},
 		{"trace xml " + one, exit.Misused, `unknown format "xml"`},
-		{"trace shiviz", exit.Misused, "accepts 1 arg(s)"},
+		{"trace shiviz", exit.Misused, "name the directory of a run"},
 		{"trace shiviz nowhere", exit.False, "nowhere"},
 		{"trace perfetto " + out, exit.False, "there is no trace here"},
 		{"trace perfetto nowhere -o " + out, exit.Misused, "is a directory; name a file"},

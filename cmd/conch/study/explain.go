@@ -32,7 +32,7 @@ func Explain() *cobra.Command {
 			"why, and events with event, line, message); parts (kind, from_ns, took_ns, peer, other,\n" +
 			"token, message, id, why, begin, end, text, largest, skewed), which add up to waited_ns;\n" +
 			"and story, the lines of the text.",
-		Args: cobra.ExactArgs(1),
+		Args: exit.Args("the directory of a run"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if entry < 1 {
 				return exit.Usage("--entry %d: entries are counted from 1", entry)

@@ -43,7 +43,7 @@ func Report() *cobra.Command {
 			"why the algorithm is safe and live. It takes its examples from at most two of the runs.\n\n" +
 			"Equal traces give equal files. If a run has several locks, the report shows the one with\n" +
 			"the most entries, unless --lock names another.",
-		Args: cobra.MinimumNArgs(1),
+		Args: exit.ArgsUpTo(exit.Many, "the directory of a run"),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
 			if o.pdf == "" && o.html == "" {
 				return exit.Usage("-o: name the file to write, as in -o report.pdf or -o report.html")

@@ -56,7 +56,7 @@ func Sim() *cobra.Command {
 			"The same flags always give the same output; real times are only printed to stderr. The\n" +
 			"simulation stops at the first run that fails, shortens it as far as it can, and prints\n" +
 			"it as a scenario. The exit code is 0 if every run was sound, and 1 if one was not.",
-		Args: cobra.NoArgs,
+		Args: exit.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runSim(cmd, &o) },
 	}
 	f := cmd.Flags()

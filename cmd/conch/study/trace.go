@@ -52,7 +52,7 @@ func exportCommand(format, short, long string, write func(w io.Writer, dir strin
 		Use:   format + " DIR",
 		Short: short,
 		Long:  long,
-		Args:  cobra.ExactArgs(1),
+		Args:  exit.Args("the directory of a run"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if asJSON {
 				if output == "" {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/period"
 )
 
 // Calm is a second act that takes time: whatever state a network is in, from now
@@ -168,11 +169,11 @@ func ParseSpan(s string) (Span, error) {
 	if !ranged {
 		most = least
 	}
-	l, err := time.ParseDuration(least)
+	l, err := period.ParseDuration(least)
 	if err != nil {
 		return Span{}, err
 	}
-	m, err := time.ParseDuration(most)
+	m, err := period.ParseDuration(most)
 	if err != nil {
 		return Span{}, err
 	}

@@ -1,0 +1,163 @@
+package exit
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/conchlock/conch/internal/period"
+)
+
+// value is the value of a flag with a reader in front of it. All commands get the same readers, so
+// a value means the same in every flag, environment variable and configuration key.
+type value struct {
+	pflag.Value
+	read    reader
+	warning string // about the text that was set last
+}
+
+// A reader translates what a user has written into what pflag parses. It returns a warning if the
+// user may have meant something else. The warning continues after the name of the flag.
+type reader func(text string) (translated, warning string, err error)
+
+func (v *value) Set(text string) (err error) {
+	if text, v.warning, err = v.read(text); err != nil {
+		return err
+	}
+	return v.Value.Set(text)
+}
+
+// addReader gives a flag the reader for its type.
+func addReader(f *pflag.Flag) {
+	if _, done := f.Value.(*value); done {
+		return
+	}
+	var read reader
+	switch f.Value.Type() {
+	case "duration":
+		read = readDuration
+		if f.DefValue == "0s" {
+			f.DefValue = "0" // The help omits this default.
+		}
+	case "int", "int64", "uint", "uint64":
+		read = readNumber
+	case "string":
+		if read = readText; isPath(f.Name) {
+			read = readPath
+		}
+	default:
+		return
+	}
+	f.Value = &value{Value: f.Value, read: read}
+}
+
+// isPath reports whether the flags with this name take a file or a directory.
+func isPath(flag string) bool {
+	return strings.HasSuffix(flag, "dir") || strings.HasSuffix(flag, "file") || slices.Contains([]string{
+		"ca", "chart", "config", "critical-section", "html", "key", "keyring", "output", "rules", "site", "socket", "tls-ca", "tls-cert", "tls-key",
+	}, flag)
+}
+
+func readDuration(text string) (string, string, error) {
+	d, err := period.ParseDuration(text)
+	return d.String(), "", err
+}
+
+// readNumber warns about a leading zero. The number stays octal, because machines that share a lock
+// must agree on numbers such as --slots, whichever release they run.
+func readNumber(text string) (string, string, error) {
+	octal, err := strconv.ParseInt(text, 0, 64)
+	if decimal, notDecimal := strconv.ParseInt(text, 10, 64); err == nil && notDecimal == nil && octal != decimal {
+		return text, fmt.Sprintf("%s means %d, because a leading zero makes a number octal; write %d or %d", text, octal, decimal, octal), nil
+	}
+	return text, "", nil
+}
+
+const emptyWarning = "is empty, so the setting is off or has its default; give a value, or leave it out"
+
+func readText(text string) (string, string, error) {
+	if text == "" {
+		return text, emptyWarning, nil
+	}
+	return text, "", nil
+}
+
+// unexpanded matches a path with something that only a shell would replace.
+var unexpanded = regexp.MustCompile(`^~|(^|/)\$[{A-Za-z_]`)
+
+// readPath replaces a leading ~ by the home directory. It keeps the path if it exists as written,
+// because a peer must not lose the state that it has stored there.
+func readPath(text string) (string, string, error) {
+	if rest, ok := strings.CutPrefix(text, "~"); ok && (rest == "" || os.IsPathSeparator(rest[0])) {
+		if _, err := os.Lstat(text); err == nil {
+			return text, fmt.Sprintf("%s is taken literally, because the working directory has a folder named ~ that contains it; write the full path", text), nil
+		}
+		if home, err := os.UserHomeDir(); err == nil {
+			return filepath.Join(home, rest), "", nil
+		}
+	}
+	if unexpanded.MatchString(text) {
+		return text, fmt.Sprintf("%s is taken literally, because no shell has expanded it; write the full path", text), nil
+	}
+	return readText(text)
+}
+
+// Doubt returns a warning if the value that a flag was given may not be what the user meant, and
+// otherwise "". The warning continues after the name of the flag.
+func Doubt(f *pflag.Flag) string {
+	if v, ok := f.Value.(*value); ok {
+		return v.warning
+	}
+	return ""
+}
+
+// warnValues warns about doubtful values on the command line and in the environment. Most come from
+// a shell variable that is not set.
+func warnValues(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.VisitAll(func(f *pflag.Flag) {
+		env := "CONCH_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
+		text, inEnv := os.LookupEnv(env)
+		list, isList := f.Value.(pflag.SliceValue)
+		switch {
+		case !f.Changed:
+			// The help of a flag names the variable that stands in for it.
+			if inEnv && text == "" && strings.Contains(f.Usage, "$"+env) {
+				Warn(cmd, "$%s %s", env, emptyWarning)
+			}
+		case Doubt(f) != "":
+			Warn(cmd, "--%s %s", f.Name, Doubt(f))
+		case isList && (len(list.GetSlice()) == 0 || slices.Contains(list.GetSlice(), "")):
+			Warn(cmd, "--%s has an empty value; give a value, or leave it out", f.Name)
+		case isList:
+			for _, element := range list.GetSlice() {
+				warnSwallowed(cmd, f, element)
+			}
+		default:
+			warnSwallowed(cmd, f, f.Value.String())
+		}
+	})
+}
+
+// warnSwallowed warns if a flag has taken the next flag as its value.
+func warnSwallowed(cmd *cobra.Command, f *pflag.Flag, text string) {
+	if IsFlag(cmd.Flags(), text) {
+		Warn(cmd, "--%s has taken %s as its value; is its own value missing?", f.Name, text)
+	}
+}
+
+// IsFlag reports whether a flag's value is really the next flag, as after an empty variable.
+func IsFlag(flags *pflag.FlagSet, text string) bool {
+	if name, long := strings.CutPrefix(text, "--"); long {
+		name, _, _ = strings.Cut(name, "=")
+		return name == "" || flags.Lookup(name) != nil
+	}
+	return len(text) == 2 && text[0] == '-' && flags.ShorthandLookup(text[1:]) != nil
+}

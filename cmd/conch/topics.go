@@ -1,0 +1,77 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/conchlock/conch/cmd/conch/peer"
+)
+
+// topic is a page of conch help that is about no single command. It describes flags that few
+// people need, and the help of a client command refers to it instead of listing them.
+type topic struct {
+	name, short, text string
+	flags             []string
+}
+
+func topics() []topic {
+	return []topic{{
+		name: "certificates", short: "Flags for connecting to a peer over TLS",
+		text: "A command needs no certificate to use the Unix socket of the peer on its machine. To\n" +
+			"connect to a peer at HOST:PORT, it needs a client certificate. See conch tls to make one.\n\n" +
+			"Every command that has --addr accepts these flags.",
+		flags: peer.TLSFlags(),
+	}, {
+		name: "embedded", short: "Flags for taking a lock without a running peer",
+		text: "With --name, conch lock, conch hold and conch lead start a peer of their own, which runs\n" +
+			"for as long as they do. Commands that run at the same time share it. The flags are those\n" +
+			"of conch peer, and --ttl then is the TTL of the cluster:\n\n" +
+			"  conch lock report --name a --peers-file peers.txt -- ./report.sh\n\n" +
+			"Without --name, the commands use the running peer, and refuse flags that describe another\n" +
+			"cluster.",
+		flags: peer.EmbeddedFlags(),
+	}, {
+		name: "values", short: "How to write durations and paths",
+		text: "A duration is a number of seconds, or has units: 500ms, 30s, 10m, 2h, 7d, 1h30m. A day has\n" +
+			"24 hours. Only conch diagram reads a plain number as milliseconds.\n\n" +
+			"In a path, a leading ~/ is the home directory. Conch does not expand variables.\n\n" +
+			"An empty value turns a setting off or selects its default. Conch warns about it, because\n" +
+			"the usual cause is a shell variable that is not set.\n\n" +
+			"The same rules apply to the keys of a configuration file.",
+	}}
+}
+
+// covers reports whether the help of a command leaves a flag to this topic.
+func (t topic) covers(cmd *cobra.Command, f *pflag.Flag) bool {
+	return cmd.Flag("addr") != nil && cmd.Flag("tls-cert") != nil && slices.Contains(t.flags, f.Name)
+}
+
+// page returns the whole text of the topic, with the flags as conch lock has them.
+func (t topic) page(root *cobra.Command) string {
+	text := fit(t.text, helpWidth()) + "\n"
+	lock, _, err := root.Find([]string{"lock"})
+	if err != nil || len(t.flags) == 0 {
+		return text
+	}
+	return text + "\nFlags:\n" + pick(lock, t.flags).FlagUsagesWrapped(helpWidth())
+}
+
+// topicList lists the topics that belong to a command. The root has all of them.
+func topicList(cmd *cobra.Command) string {
+	var list strings.Builder
+	for _, t := range topics() {
+		belongs := !cmd.HasParent()
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) { belongs = belongs || t.covers(cmd, f) })
+		if belongs {
+			fmt.Fprintf(&list, "\n  conch help %-13s %s", t.name, t.short)
+		}
+	}
+	if list.Len() == 0 {
+		return ""
+	}
+	return "\n\nMore help:" + list.String()
+}

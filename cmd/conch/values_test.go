@@ -1,0 +1,132 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/exit"
+)
+
+// parse reads the flags of a command, and does not run it. It returns the value of one flag.
+func parse(t *testing.T, path []string, flag string, args ...string) (value, stderr string) {
+	t.Helper()
+	root := rootCommand()
+	cmd, _, err := root.Find(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd.Args, cmd.PreRunE = cobra.ArbitraryArgs, nil
+	cmd.RunE = func(*cobra.Command, []string) error { return nil }
+	_, _, stderr = conchtest.Run(t, root, slices.Concat(path, args)...)
+	return cmd.Flag(flag).Value.String(), stderr
+}
+
+// Every flag of every command reads its value like all others of its type.
+func TestEveryFlagReadsAlike(t *testing.T) {
+	t.Parallel()
+	walk(rootCommand(), func(cmd *cobra.Command) {
+		path := strings.Fields(cmd.CommandPath())[1:]
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			try := func(text, wantValue, wantMessage string) {
+				value, stderr := parse(t, path, f.Name, "--"+f.Name, text)
+				if wantValue != "" && value != wantValue || !strings.Contains(stderr, wantMessage) {
+					t.Errorf("%s --%s %q is %q, want %q and %q in:\n%s", cmd.CommandPath(), f.Name, text, value, wantValue, wantMessage, stderr)
+				}
+			}
+			switch f.Value.Type() {
+			case "duration":
+				try("10", "10s", "")
+				try("1d", "24h0m0s", "")
+				try("soon", "", `--`+f.Name+` "soon": write a duration`)
+			case "int", "int64", "uint64":
+				try("010", "8", "warning: --"+f.Name+" 010 means 8")
+				try("many", "", `--`+f.Name+` "many": write a whole number`)
+			case "string":
+				try("", "", "warning: --"+f.Name+" is empty")
+			case "stringArray", "stringSlice":
+				try("", "", "warning: --"+f.Name+" has an empty value")
+			}
+		})
+	})
+}
+
+func TestDoubtfulValues(t *testing.T) {
+	home, work := t.TempDir(), t.TempDir()
+	t.Setenv("HOME", home)
+	t.Setenv("USERPROFILE", home)
+	t.Setenv("CONCH_ADDR", "")
+	t.Chdir(work)
+	if err := os.MkdirAll(filepath.Join("~", "old"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct{ flag, text, value, warning string }{
+		{"dir", "~/new", filepath.Join(home, "new"), ""},
+		{"dir", "~/old", "~/old", "--dir ~/old is taken literally"},
+		{"dir", "~anna/x", "~anna/x", "--dir ~anna/x is taken literally"},
+		{"dir", "$HOME/x", "$HOME/x", "--dir $HOME/x is taken literally"},
+		{"once", "~/new", "~/new", ""},
+		{"slots", "007", "7", ""},
+		{"label", "--try", "--try", "--label has taken --try as its value"},
+	} {
+		value, stderr := parse(t, []string{"lock"}, tt.flag, "--addr=unix:x", "--"+tt.flag, tt.text)
+		if value != tt.value || !strings.Contains(stderr, tt.warning) || (stderr == "") != (tt.warning == "") {
+			t.Errorf("--%s %s is %q, with the warning %q; want %q, %q", tt.flag, tt.text, value, stderr, tt.value, tt.warning)
+		}
+	}
+	if _, stderr := parse(t, []string{"lock"}, "addr"); !strings.Contains(stderr, "warning: $CONCH_ADDR is empty") {
+		t.Errorf("an empty variable: %q", stderr)
+	}
+
+	// The keys of a configuration file are read in the same way.
+	text := "name = 'a'\ndir = '~/file'\nrules = ''\nttl = 10\nlinger = '2'\npeer = ['a=127.0.0.1:1']\n"
+	for name, content := range map[string]string{"a.toml": text, filepath.Join(home, "file"): ""} {
+		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, _, stderr := runConch(t, "config", "check", "a.toml")
+	want := "conch: warning: a.toml:3: rules is empty, so the setting is off or has its default; give a value, or leave it out\n" +
+		"conch: a.toml:2: dir: " + filepath.Join(home, "file") + " is not a directory\n"
+	if !strings.HasPrefix(stderr, want) {
+		t.Errorf("conch config check says:\n%swant:\n%s", stderr, want)
+	}
+}
+
+// No command shows the wording of cobra or of Go for wrong arguments.
+func TestArgumentErrors(t *testing.T) {
+	t.Parallel()
+	foreign := regexp.MustCompile(`arg\(s\)|unknown command .* for |flag\(s\)|in the group|strconv`)
+	root := rootCommand()
+	conchtest.Run(t, root, "version")
+	walk(root, func(cmd *cobra.Command) {
+		if cmd.Args == nil || strings.Contains(cmd.CommandPath(), "completion") {
+			return
+		}
+		for _, args := range [][]string{nil, strings.Fields("a b c d e")} {
+			if err := cmd.Args(cmd, args); err != nil && foreign.MatchString(err.Error()) {
+				t.Errorf("%s %v: %v; use exit.Args", cmd.CommandPath(), args, err)
+			}
+		}
+	})
+	for line, want := range map[string]string{
+		"why":                  "name a lock: conch why NAME\n",
+		"why a b":              `unexpected argument "b"; the usage is: conch why NAME`,
+		"voters replace a":     "name the new voter: conch voters replace OLD NEW",
+		"note fly":             `unknown command "fly": conch note has get, rm and set`,
+		"lock x --wait":        "--wait needs a value",
+		"locks --wach":         "unknown flag: --wach; did you mean --watch?",
+		"locks -json":          "unknown flag: -json; did you mean --json?",
+		"locks --json=yes":     `--json "yes": give the flag without a value`,
+		"compare --json --csv": "--json and --csv contradict each other",
+	} {
+		conchtest.Refuses(t, rootCommand(), line, exit.Misused, want)
+	}
+}
