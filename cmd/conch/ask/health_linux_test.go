@@ -57,7 +57,7 @@ func (e *estate) wipe(names string) {
 func TestCommandsTellOfLostVotes(t *testing.T) {
 	longtest.Skip(t)
 	e := newEstate(t, time.Second, false)
-	e.tells("a", exit.OK, "3 of 3 voters can vote, and the cluster survives 1 failure", "status")
+	e.tells("a", exit.OK, "3 voters, not encrypted, survives 1 failure", "status")
 	e.wipe("b")
 	e.tells("b", exit.False, "NOT READY: b has no vote: .*conch voters replace b b", "status")
 	e.tells("a", exit.OK, `(?s)survives no failure\nWARNING: voter b does not vote.*\nb +wiped`, "status")

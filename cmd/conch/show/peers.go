@@ -18,7 +18,7 @@ import (
 // Status writes the health of a peer, who is there, and all locks.
 func Status(out io.Writer, s *conch.Status, v *view.View) error {
 	fmt.Fprintf(out, "peer %s of cluster %s, %s, for %s\n", s.Name, s.Cluster, s.Algorithm, Age(v.At.Sub(s.Since)))
-	health(out, s.Name, s.Health)
+	health(out, s)
 	for _, w := range v.Warnings {
 		fmt.Fprintf(out, "WARNING: %s\n", w)
 	}
@@ -31,20 +31,54 @@ func Status(out io.Writer, s *conch.Status, v *view.View) error {
 	return nil
 }
 
-// health writes whether a peer is ready, and warns of the voters that are connected but do not vote.
-func health(out io.Writer, self string, h view.Health) {
+// health writes whether a peer is ready, and warns of the voters that do not vote.
+func health(out io.Writer, s *conch.Status) {
+	h := s.Health
 	if !h.Ready {
 		fmt.Fprintf(out, "NOT READY: %s\n", h.Reason)
 	}
 	if !h.Ready && !h.Majority { // The reason names all voters that are missing.
 		return
 	}
-	fmt.Fprintf(out, "locks can be acquired: %s\n", h.Summary())
+	fmt.Fprintf(out, "locks can be acquired: %s\n", summary(s))
 	for _, v := range h.Voters {
-		if !v.Votes && v.State != view.MemberDown && v.Name != self {
+		switch {
+		case v.Votes || v.Name == s.Name:
+		case v.State == view.MemberDown:
+			fmt.Fprintf(out, "WARNING: voter %s is down: %s\n", v.Name, cmp.Or(v.Reason, "it is not connected"))
+		default:
 			fmt.Fprintf(out, "WARNING: voter %s does not vote: %s\n", v.Name, v.Reason)
 		}
 	}
+}
+
+// summary describes a cluster that has a majority, as in "3 voters, encrypted, survives 1 failure".
+func summary(s *conch.Status) string {
+	h := s.Health
+	if len(h.Voters) == 0 {
+		return h.Summary()
+	}
+	voters := counted(len(h.Voters), "voter")
+	if voting := slices.DeleteFunc(slices.Clone(h.Voters), func(v view.Voter) bool { return !v.Votes }); len(voting) < len(h.Voters) {
+		voters += fmt.Sprintf(" (%d can vote)", len(voting))
+	}
+	encryption := "encrypted"
+	if s.CertificateEnds.IsZero() {
+		encryption = "not encrypted"
+	} else if slices.ContainsFunc(s.Peers, func(p conch.PeerStatus) bool { return p.Up && p.CertificateEnds.IsZero() }) {
+		encryption = "partly encrypted"
+	}
+	return fmt.Sprintf("%s, %s, survives %s", voters, encryption, counted(h.Survives, "failure"))
+}
+
+func counted(n int, noun string) string {
+	switch n {
+	case 0:
+		return "no " + noun
+	case 1:
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // unlinkedRemark explains the state of a peer without a vote at another such peer.
