@@ -21,7 +21,7 @@ func TestVotersRefusesBadUsage(t *testing.T) {
 		"voters add d=10.0.0.4":            "HOST:PORT",
 		"voters remove D":                  `"D"`,
 		"voters address b":                 "write NAME=HOST:PORT",
-		"voters ttl 2x":                    "with its unit",
+		"voters ttl 2x":                    "write a positive duration",
 		"voters ttl 1ms":                   "use 100ms to 24h",
 		"voters ttl 1s --wait 0":           "must be positive",
 		"voters recover x --yes --dry-run": "contradict each other",
