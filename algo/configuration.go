@@ -21,9 +21,10 @@ type Member struct {
 
 	// The rest is set only if the cluster pins keys. No algorithm reads it.
 
-	Key      Key
-	NoVote   bool // It gets no vote automatically.
-	Rejoined bool // It has lost a vote with its disk, and no member has got that vote yet.
+	Key        Key
+	ClientAddr string // where it serves clients, HOST:PORT; may be empty
+	NoVote     bool   // It gets no vote automatically.
+	Rejoined   bool   // It has lost a vote with its disk, and no member has got that vote yet.
 }
 
 // Configuration says who belongs to a cluster, who votes, and how long leases last. Each version

@@ -123,8 +123,11 @@ func Check(c algo.Configuration) error {
 			return fmt.Errorf("%s is named twice, or out of order", m.Name)
 		case m.ID == Nobody:
 			return fmt.Errorf("%s has no valid ID", m.Name)
-		case len(m.Addr) > MaxAddr || strings.ContainsFunc(m.Addr, func(r rune) bool { return r <= ' ' || r > '~' }):
-			return fmt.Errorf("the address of %s, %.80q, is not HOST:PORT", m.Name, m.Addr)
+		}
+		for _, addr := range []string{m.Addr, m.ClientAddr} {
+			if len(addr) > MaxAddr || strings.ContainsFunc(addr, func(r rune) bool { return r <= ' ' || r > '~' }) {
+				return fmt.Errorf("the address of %s, %.80q, is not HOST:PORT", m.Name, addr)
+			}
 		}
 	}
 	return checkPolicy(c)

@@ -19,7 +19,10 @@ const (
 func checkPolicy(c algo.Configuration) error {
 	switch {
 	case !c.PinsKeys():
-		if !c.Policy.Equal(algo.Policy{}) || slices.ContainsFunc(c.Members, func(m algo.Member) bool { return m.Key != algo.Key{} || m.NoVote || m.Rejoined }) {
+		pinned := func(m algo.Member) bool {
+			return m != algo.Member{Name: m.Name, Addr: m.Addr, Votes: m.Votes, ID: m.ID}
+		}
+		if !c.Policy.Equal(algo.Policy{}) || slices.ContainsFunc(c.Members, pinned) {
 			return errors.New("it has no CA, but settings that need one")
 		}
 		return nil

@@ -22,7 +22,7 @@ var keyFormer = []byte("former")
 
 const managedMark = " (managed, which needs a later version of Conch)"
 
-// The directory of a cluster that pins keys is format version 5. Its record has the keys, which
+// The directory of a cluster that pins keys is format version 6. Its record has the keys, which
 // earlier versions would drop, so it has pinnedMark in place of managedMark.
 const pinnedMark = " (joined by invitation, which needs a later version of Conch)"
 
@@ -80,9 +80,10 @@ type member struct {
 	Votes bool          `json:"votes"`
 	ID    algo.MemberID `json:"id"`
 
-	Key      algo.Key `json:"key,omitzero"`
-	NoVote   bool     `json:"no_vote,omitempty"`
-	Rejoined bool     `json:"rejoined,omitempty"`
+	Key        algo.Key `json:"key,omitzero"`
+	ClientAddr string   `json:"client_addr,omitempty"`
+	NoVote     bool     `json:"no_vote,omitempty"`
+	Rejoined   bool     `json:"rejoined,omitempty"`
 }
 
 func newConfiguration(c algo.Configuration) configuration {

@@ -85,9 +85,38 @@ func encodeConfiguration(c algo.Configuration) *wire.Configuration {
 	}
 	w := &wire.Configuration{Version: c.Version, TtlNs: int64(c.TTL), BeforeNs: int64(c.Before), Floor: uint64(c.Floor), Cluster: c.Cluster, Recovered: c.Recovered}
 	for _, m := range c.Members {
-		w.Members = append(w.Members, &wire.ConfigurationMember{Name: string(m.Name), Addr: m.Addr, Votes: m.Votes, Id: uint64(m.ID)})
+		w.Members = append(w.Members, &wire.ConfigurationMember{
+			Name: string(m.Name), Addr: m.Addr, Votes: m.Votes, Id: uint64(m.ID),
+			Key: encodeKey(m.Key), ClientAddr: m.ClientAddr, NoVote: m.NoVote, Rejoined: m.Rejoined,
+		})
+	}
+	if !c.PinsKeys() {
+		return w
+	}
+	w.Policy = &wire.Policy{Ca: encodeKey(c.CA), WantVoters: c.WantVoters, ReplaceAfterNs: int64(c.ReplaceAfter)}
+	for _, i := range c.Invitations {
+		w.Policy.Invitations = append(w.Policy.Invitations,
+			&wire.PolicyInvitation{Key: encodeKey(i.Key), Created: i.Created, Expires: i.Expires, Uses: i.Uses, Reusable: i.Reusable})
+	}
+	for _, client := range c.Clients {
+		w.Policy.Clients = append(w.Policy.Clients, &wire.PolicyClient{Name: client.Name, Key: encodeKey(client.Key), Created: client.Created})
 	}
 	return w
+}
+
+func encodeKey(k algo.Key) []byte {
+	if k == (algo.Key{}) {
+		return nil
+	}
+	return k[:]
+}
+
+// decodeKey returns no key for bytes of the wrong length, so that membership.Check refuses them.
+func decodeKey(b []byte) (k algo.Key) {
+	if len(b) == len(k) {
+		copy(k[:], b)
+	}
+	return k
 }
 
 func decodeConfiguration(w *wire.Configuration) algo.Configuration {
@@ -96,7 +125,22 @@ func decodeConfiguration(w *wire.Configuration) algo.Configuration {
 		Floor: algo.Token(w.GetFloor()), Cluster: w.GetCluster(), Recovered: w.GetRecovered(),
 	}
 	for _, m := range w.GetMembers() {
-		c.Members = append(c.Members, algo.Member{Name: algo.PeerName(m.GetName()), Addr: m.GetAddr(), Votes: m.GetVotes(), ID: algo.MemberID(m.GetId())})
+		c.Members = append(c.Members, algo.Member{
+			Name: algo.PeerName(m.GetName()), Addr: m.GetAddr(), Votes: m.GetVotes(), ID: algo.MemberID(m.GetId()),
+			Key: decodeKey(m.GetKey()), ClientAddr: m.GetClientAddr(), NoVote: m.GetNoVote(), Rejoined: m.GetRejoined(),
+		})
+	}
+	p := w.GetPolicy()
+	if c.CA = decodeKey(p.GetCa()); !c.PinsKeys() {
+		return c
+	}
+	c.WantVoters, c.ReplaceAfter = p.GetWantVoters(), algo.Duration(p.GetReplaceAfterNs())
+	for _, i := range p.GetInvitations() {
+		c.Invitations = append(c.Invitations,
+			algo.Invitation{Key: decodeKey(i.GetKey()), Created: i.GetCreated(), Expires: i.GetExpires(), Uses: i.GetUses(), Reusable: i.GetReusable()})
+	}
+	for _, client := range p.GetClients() {
+		c.Clients = append(c.Clients, algo.Client{Name: client.GetName(), Key: decodeKey(client.GetKey()), Created: client.GetCreated()})
 	}
 	return c
 }

@@ -18,8 +18,13 @@ func hellos() []*link.Hello {
 		Identity: link.Identity{
 			Cluster: "c", Algorithm: "relay", Open: true, Members: []link.Member{{Name: "a", Votes: 1}, {Name: "b"}}, TTL: 5, Drift: 7,
 			Follows: true, Configuration: algo.Configuration{
-				Version: 23, Members: []algo.Member{{Name: "a", Addr: "x:1", Votes: true, ID: 29}, {Name: "b"}},
+				Version: 23, Members: []algo.Member{{Name: "a", Addr: "x:1", Votes: true, ID: 29, Key: algo.Key{1}, ClientAddr: "x:2", NoVote: true, Rejoined: true}, {Name: "b"}},
 				TTL: 31, Before: 37, Floor: 41, Cluster: 43, Recovered: true,
+				Policy: algo.Policy{
+					CA: algo.Key{2}, WantVoters: 5, ReplaceAfter: 47,
+					Invitations: []algo.Invitation{{Key: algo.Key{3}, Created: 53, Expires: 59, Uses: 2, Reusable: true}},
+					Clients:     []algo.Client{{Name: "billing", Key: algo.Key{4}, Created: 61}},
+				},
 			},
 		},
 		From: "a", To: "b", Incarnation: 9, Clock: 11, Known: 13, Process: 1<<64 - 1, KnownProcess: 17, KnewEarlier: true, Floor: 19, Abstains: 23,

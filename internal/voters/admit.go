@@ -33,6 +33,7 @@ var ErrNextBatch = errors.New("another voter rejoins first")
 type Joiner struct {
 	Name       algo.PeerName
 	Addr       string
+	ClientAddr string
 	Key        algo.Key
 	NoVote     bool
 	Invitation algo.Key
@@ -67,6 +68,9 @@ func admit(c algo.Configuration, j Joiner, now time.Time) (algo.Configuration, e
 	if err := errors.Join(j.Name.Check(), discovery.CheckAddr(j.Addr)); err != nil {
 		return c, err
 	}
+	if err := discovery.CheckAddr(j.ClientAddr); err != nil && j.ClientAddr != "" {
+		return c, fmt.Errorf("the address for clients: %w", err)
+	}
 	m, known := c.Member(j.Name)
 	if !c.Pins(algo.MemberKey, string(j.Name), j.Key) {
 		var err error
@@ -81,10 +85,10 @@ func admit(c algo.Configuration, j Joiner, now time.Time) (algo.Configuration, e
 	case other >= 0:
 		return c, fmt.Errorf("%s is the address of the member %s: join with --name %[2]s, or run conch remove %[2]s", j.Addr, c.Members[other].Name)
 	case known && m.Key == j.Key:
-		m.Addr = j.Addr
+		m.Addr, m.ClientAddr = j.Addr, j.ClientAddr
 	default:
 		noVote := j.NoVote || m.NoVote
-		m = algo.Member{Name: j.Name, Addr: j.Addr, Key: j.Key, NoVote: noVote, Rejoined: (m.Votes || m.Rejoined) && !noVote}
+		m = algo.Member{Name: j.Name, Addr: j.Addr, ClientAddr: j.ClientAddr, Key: j.Key, NoVote: noVote, Rejoined: (m.Votes || m.Rejoined) && !noVote}
 	}
 	c = with(c, m)
 	return c, membership.Check(c)

@@ -1,6 +1,9 @@
 package codec
 
 import (
+	"cmp"
+	"fmt"
+
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/conchlock/conch/algo"
@@ -64,6 +67,9 @@ func configuration(c *Coder, m algo.Configuration) algo.Configuration {
 	integer(c, 5, &m.Floor)
 	integer(c, 6, &m.Cluster)
 	boolean(c, 7, &m.Recovered)
+	if c.decodes && c.has(8) || m.PinsKeys() {
+		required(c, 8, "policy", &m.Policy, policy)
+	}
 	if m.Version == 0 { // The machine checks the rest.
 		c.refuse("version 0 is never sent")
 	}
@@ -75,7 +81,62 @@ func member(c *Coder, m algo.Member) algo.Member {
 	optional(c, 2, "addr", &m.Addr, text)
 	boolean(c, 3, &m.Votes)
 	integer(c, 4, &m.ID)
+	optional(c, 5, "key", &m.Key, key)
+	optional(c, 6, "client_addr", &m.ClientAddr, text)
+	boolean(c, 7, &m.NoVote)
+	boolean(c, 8, &m.Rejoined)
 	return m
+}
+
+func policy(c *Coder, m algo.Policy) algo.Policy {
+	required(c, 1, "ca", &m.CA, key)
+	repeated(c, 2, "invitations", &m.Invitations, membership.MaxInvitations, invitation)
+	repeated(c, 3, "clients", &m.Clients, membership.MaxClients, client)
+	integer(c, 4, &m.WantVoters)
+	integer(c, 5, &m.ReplaceAfter)
+	return m
+}
+
+func invitation(c *Coder, m algo.Invitation) algo.Invitation {
+	required(c, 1, "key", &m.Key, key)
+	integer(c, 2, &m.Created)
+	integer(c, 3, &m.Expires)
+	integer(c, 4, &m.Uses)
+	boolean(c, 5, &m.Reusable)
+	return m
+}
+
+func client(c *Coder, m algo.Client) algo.Client {
+	required(c, 1, "name", &m.Name, text)
+	required(c, 2, "key", &m.Key, key)
+	integer(c, 3, &m.Created)
+	return m
+}
+
+func key(c *Coder, k algo.Key) algo.Key {
+	if !c.decodes {
+		c.out = append(c.out, k[:]...)
+	} else if copy(k[:], c.in.bytes); len(c.in.bytes) != len(k) || k == (algo.Key{}) {
+		c.refuse("it is not %d bytes long, or all of them are 0", len(k))
+	}
+	return k
+}
+
+// EncodeConfiguration returns a configuration of version 1 or later as a wire.Configuration.
+func EncodeConfiguration(m algo.Configuration) []byte {
+	var c Coder
+	configuration(&c, m)
+	return c.out
+}
+
+// DecodeConfiguration reads what EncodeConfiguration returns. The result has passed membership.Check.
+func DecodeConfiguration(b []byte) (algo.Configuration, error) {
+	c := Coder{decodes: true, in: new(input)}
+	m := get(&c, "", b, configuration)
+	if err := cmp.Or(c.err, membership.Check(m)); err != nil {
+		return algo.Configuration{}, fmt.Errorf("the configuration is not valid: %w", err)
+	}
+	return m, nil
 }
 
 // configurationSize bounds the bytes of the configuration in a message, if it has one.
@@ -94,6 +155,16 @@ func configurationSize(m membership.Message) int {
 	n := 7 * numberSize
 	for _, m := range c.Members {
 		n += stampSize + protowire.SizeBytes(len(m.Addr))
+	}
+	if c.PinsKeys() {
+		const entrySize = 2*len(algo.Key{}) + numberSize // a key, and the numbers and tags beside it
+		n += (1 + len(c.Members) + len(c.Invitations) + len(c.Clients)) * entrySize
+		for _, m := range c.Members {
+			n += len(m.ClientAddr)
+		}
+		for _, client := range c.Clients {
+			n += len(client.Name)
+		}
 	}
 	return n
 }

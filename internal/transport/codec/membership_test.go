@@ -1,7 +1,11 @@
 package codec
 
 import (
+	"fmt"
+	"reflect"
+	"slices"
 	"strings"
+	"testing"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
@@ -17,6 +21,14 @@ func membershipSamples() (packets []node.Packet) {
 		Version: most, Members: []algo.Member{{Name: "a"}, largest, largest, largest},
 		TTL: membership.MaxTTL, Before: membership.MaxTTL, Floor: algo.Token(most), Cluster: 1<<64 - 1, Recovered: true,
 	}
+	pinned := c
+	largest.Key, largest.ClientAddr, largest.NoVote, largest.Rejoined = algo.Key{1}, largest.Addr, true, true
+	pinned.Members = slices.Repeat([]algo.Member{largest}, 3)
+	pinned.Policy = algo.Policy{
+		CA: algo.Key{2}, WantVoters: 1<<32 - 1, ReplaceAfter: -1,
+		Invitations: slices.Repeat([]algo.Invitation{{Key: algo.Key{3}, Created: -1, Expires: -2, Uses: 1<<32 - 1, Reusable: true}}, 20),
+		Clients:     slices.Repeat([]algo.Client{{Name: string(name), Key: algo.Key{4}, Created: -3}}, 20),
+	}
 	for _, m := range []membership.Message{
 		membership.Report{},
 		membership.Report{Configuration: c, ID: membership.Nobody, Managed: true, Settled: true, Undecided: true},
@@ -24,10 +36,40 @@ func membershipSamples() (packets []node.Packet) {
 		membership.Promise{Version: 1, Ballot: ballot},
 		membership.Promise{Version: most, Ballot: ballot, Highest: algo.Token(most), Accepted: ballot, Value: &c},
 		membership.Accept{Ballot: ballot, Value: c},
+		membership.Accept{Ballot: ballot, Value: pinned},
 		membership.Accepted{Version: most, Ballot: ballot},
 		membership.Reject{Version: most, Ballot: ballot},
 	} {
 		packets = append(packets, node.Packet{Number: 1<<64 - 1, Time: algo.MaxTime, Message: m, Upkeep: true})
 	}
 	return packets
+}
+
+// The largest configuration that is valid takes a quarter of a packet.
+func TestLargestConfiguration(t *testing.T) {
+	c := algo.Configuration{Version: 1, TTL: membership.MaxTTL, Before: membership.MaxTTL, Cluster: 1, Policy: algo.Policy{CA: algo.Key{1}, WantVoters: 3}}
+	addr := strings.Repeat("y", membership.MaxAddr)
+	keyOf := func(kind byte, i int) algo.Key { return algo.Key{kind, byte(i), byte(i >> 8)} }
+	for i := range membership.MaxMembers {
+		c.Members = append(c.Members, algo.Member{Name: algo.PeerName(fmt.Sprintf("%063d", i)), Addr: addr, ClientAddr: addr, Votes: true, Key: keyOf(2, i)})
+	}
+	for i := range membership.MaxClients {
+		c.Clients = append(c.Clients, algo.Client{Name: fmt.Sprintf("%063d", i), Key: keyOf(3, i), Created: 1 << 40})
+	}
+	for i := range membership.MaxInvitations {
+		c.Invitations = append(c.Invitations, algo.Invitation{Key: keyOf(4, i), Created: 1 << 40, Expires: 1 << 40, Uses: 4})
+	}
+	bytes := EncodeConfiguration(c)
+	if bound := Bound(membership.Report{Configuration: c}); len(bytes) > bound || bound > 1<<20 {
+		t.Errorf("it takes %d bytes, and its bound is %d", len(bytes), bound)
+	}
+	if got, err := DecodeConfiguration(bytes); err != nil || !reflect.DeepEqual(got, c) {
+		t.Errorf("it came back changed: %v", err)
+	}
+	c.Clients[1].Key = c.Members[0].Key
+	for _, wrong := range [][]byte{nil, bytes[:len(bytes)-1], EncodeConfiguration(c)} {
+		if _, err := DecodeConfiguration(wrong); err == nil {
+			t.Errorf("%d wrong bytes are accepted", len(wrong))
+		}
+	}
 }

@@ -56,7 +56,7 @@ func fill(m protoreflect.Message, n *uint32) {
 		case string:
 			return protoreflect.ValueOf(fmt.Sprintf("n%03d", *n))
 		case []byte:
-			return protoreflect.ValueOf(fmt.Appendf(nil, "\xff%d", *n))
+			return protoreflect.ValueOf(fmt.Appendf(nil, "\xff%031d", *n)) // as long as a key
 		case bool:
 			return protoreflect.ValueOf(*n%2 == 0)
 		case protoreflect.EnumNumber:
@@ -81,7 +81,7 @@ func compare(t *testing.T, path string, want protoreflect.Value, got reflect.Val
 	switch got = reflect.Indirect(got); want := want.Interface().(type) {
 	case protoreflect.Message:
 		for f, v := range want.Range {
-			name := strings.NewReplacer("_ns", "", "memos", "list").Replace(string(f.Name()))
+			name := strings.NewReplacer("_ns", "", "_", "", "memos", "list").Replace(string(f.Name()))
 			named := func(s string) bool { return strings.EqualFold(s, name) }
 			field := got.FieldByNameFunc(named)
 			if !field.IsValid() {

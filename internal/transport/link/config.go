@@ -12,7 +12,7 @@ import (
 // Version is the version of the protocol; VersionMin is the oldest that is
 // still spoken.
 const (
-	Version    = 5
+	Version    = 6
 	VersionMin = 1
 	// versionMemos is the first version whose peers keep memos.
 	versionMemos = 2
@@ -22,6 +22,8 @@ const (
 	versionDrops = 4
 	// versionLegacy is the last version whose peers are legacy peers (see algo.Extended).
 	versionLegacy = 4
+	// versionPins is the first version whose peers keep the keys in a configuration.
+	versionPins = 6
 )
 
 const (

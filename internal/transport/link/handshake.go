@@ -23,6 +23,9 @@ func (t *Transport) hello(to algo.PeerName, floor uint64) *Hello {
 	if h.Configuration.Version > 0 {
 		h.VersionMin = versionLegacy + 1
 	}
+	if h.Configuration.PinsKeys() {
+		h.VersionMin = versionPins
+	}
 	return h
 }
 
@@ -36,6 +39,9 @@ func (t *Transport) check(h *Hello) *Refusal {
 	}
 	if v := own.Configuration.Version; v > 0 && h.Version <= versionLegacy {
 		return refuse(CauseVersion, "the cluster is in version %d of its configuration, and %q runs a release of Conch that knows no versions: upgrade it", v, short(h.From))
+	}
+	if own.Configuration.PinsKeys() && h.Version < versionPins {
+		return refuse(CauseVersion, "machines join this cluster by invitation, and %q runs a release of Conch that knows no invitations: upgrade it", short(h.From))
 	}
 	if h.VersionMin > Version || h.Version < VersionMin {
 		return refuse(CauseVersion, "%s speaks versions %d to %d of the protocol, %q %d to %d: update the older one (neighbouring versions understand each other)",

@@ -97,7 +97,7 @@ func (x Refused_Cause) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Refused_Cause.Descriptor instead.
 func (Refused_Cause) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{12, 0}
+	return file_peers_proto_rawDescGZIP(), []int{15, 0}
 }
 
 type RelayChecked_Verdict int32
@@ -155,7 +155,7 @@ func (x RelayChecked_Verdict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayChecked_Verdict.Descriptor instead.
 func (RelayChecked_Verdict) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{60, 0}
+	return file_peers_proto_rawDescGZIP(), []int{63, 0}
 }
 
 type RelayRecall_Kind int32
@@ -216,7 +216,7 @@ func (x RelayRecall_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayRecall_Kind.Descriptor instead.
 func (RelayRecall_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{61, 0}
+	return file_peers_proto_rawDescGZIP(), []int{64, 0}
 }
 
 // Frame is what the caller sends: one hello, then the others.
@@ -666,6 +666,7 @@ type Configuration struct {
 	Floor         uint64                 `protobuf:"varint,5,opt,name=floor,proto3" json:"floor,omitempty"`                       // Later tokens are above it.
 	Cluster       uint64                 `protobuf:"varint,6,opt,name=cluster,proto3" json:"cluster,omitempty"`                   // chosen at random
 	Recovered     bool                   `protobuf:"varint,7,opt,name=recovered,proto3" json:"recovered,omitempty"`               // The cluster has no founders.
+	Policy        *Policy                `protobuf:"bytes,8,opt,name=policy,proto3" json:"policy,omitempty"`                      // only if the cluster pins keys, which needs version 6 of the protocol
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -749,19 +750,245 @@ func (x *Configuration) GetRecovered() bool {
 	return false
 }
 
-type ConfigurationMember struct {
+func (x *Configuration) GetPolicy() *Policy {
+	if x != nil {
+		return x.Policy
+	}
+	return nil
+}
+
+// Policy says who may connect. Each key is the SHA-256 hash of a SubjectPublicKeyInfo, and each time
+// is in seconds since 1970.
+type Policy struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Ca             []byte                 `protobuf:"bytes,1,opt,name=ca,proto3" json:"ca,omitempty"`
+	Invitations    []*PolicyInvitation    `protobuf:"bytes,2,rep,name=invitations,proto3" json:"invitations,omitempty"`
+	Clients        []*PolicyClient        `protobuf:"bytes,3,rep,name=clients,proto3" json:"clients,omitempty"`
+	WantVoters     uint32                 `protobuf:"varint,4,opt,name=want_voters,json=wantVoters,proto3" json:"want_voters,omitempty"`
+	ReplaceAfterNs int64                  `protobuf:"varint,5,opt,name=replace_after_ns,json=replaceAfterNs,proto3" json:"replace_after_ns,omitempty"` // 0 for never
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *Policy) Reset() {
+	*x = Policy{}
+	mi := &file_peers_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Policy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Policy) ProtoMessage() {}
+
+func (x *Policy) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Policy.ProtoReflect.Descriptor instead.
+func (*Policy) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Policy) GetCa() []byte {
+	if x != nil {
+		return x.Ca
+	}
+	return nil
+}
+
+func (x *Policy) GetInvitations() []*PolicyInvitation {
+	if x != nil {
+		return x.Invitations
+	}
+	return nil
+}
+
+func (x *Policy) GetClients() []*PolicyClient {
+	if x != nil {
+		return x.Clients
+	}
+	return nil
+}
+
+func (x *Policy) GetWantVoters() uint32 {
+	if x != nil {
+		return x.WantVoters
+	}
+	return 0
+}
+
+func (x *Policy) GetReplaceAfterNs() int64 {
+	if x != nil {
+		return x.ReplaceAfterNs
+	}
+	return 0
+}
+
+type PolicyInvitation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Created       int64                  `protobuf:"varint,2,opt,name=created,proto3" json:"created,omitempty"`
+	Expires       int64                  `protobuf:"varint,3,opt,name=expires,proto3" json:"expires,omitempty"`
+	Uses          uint32                 `protobuf:"varint,4,opt,name=uses,proto3" json:"uses,omitempty"` // that are left
+	Reusable      bool                   `protobuf:"varint,5,opt,name=reusable,proto3" json:"reusable,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PolicyInvitation) Reset() {
+	*x = PolicyInvitation{}
+	mi := &file_peers_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PolicyInvitation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PolicyInvitation) ProtoMessage() {}
+
+func (x *PolicyInvitation) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PolicyInvitation.ProtoReflect.Descriptor instead.
+func (*PolicyInvitation) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *PolicyInvitation) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *PolicyInvitation) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+func (x *PolicyInvitation) GetExpires() int64 {
+	if x != nil {
+		return x.Expires
+	}
+	return 0
+}
+
+func (x *PolicyInvitation) GetUses() uint32 {
+	if x != nil {
+		return x.Uses
+	}
+	return 0
+}
+
+func (x *PolicyInvitation) GetReusable() bool {
+	if x != nil {
+		return x.Reusable
+	}
+	return false
+}
+
+type PolicyClient struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Addr          string                 `protobuf:"bytes,2,opt,name=addr,proto3" json:"addr,omitempty"`
-	Votes         bool                   `protobuf:"varint,3,opt,name=votes,proto3" json:"votes,omitempty"`
-	Id            uint64                 `protobuf:"varint,4,opt,name=id,proto3" json:"id,omitempty"` // of the directory that has the vote; 0 for a founder
+	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Created       int64                  `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PolicyClient) Reset() {
+	*x = PolicyClient{}
+	mi := &file_peers_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PolicyClient) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PolicyClient) ProtoMessage() {}
+
+func (x *PolicyClient) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PolicyClient.ProtoReflect.Descriptor instead.
+func (*PolicyClient) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *PolicyClient) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *PolicyClient) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *PolicyClient) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+type ConfigurationMember struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Addr  string                 `protobuf:"bytes,2,opt,name=addr,proto3" json:"addr,omitempty"`
+	Votes bool                   `protobuf:"varint,3,opt,name=votes,proto3" json:"votes,omitempty"`
+	Id    uint64                 `protobuf:"varint,4,opt,name=id,proto3" json:"id,omitempty"` // of the directory that has the vote; 0 for a founder
+	// The rest is set only with a policy.
+	Key           []byte `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
+	ClientAddr    string `protobuf:"bytes,6,opt,name=client_addr,json=clientAddr,proto3" json:"client_addr,omitempty"`
+	NoVote        bool   `protobuf:"varint,7,opt,name=no_vote,json=noVote,proto3" json:"no_vote,omitempty"` // It gets no vote automatically.
+	Rejoined      bool   `protobuf:"varint,8,opt,name=rejoined,proto3" json:"rejoined,omitempty"`           // It has lost a vote with its disk, and no member has got that vote yet.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ConfigurationMember) Reset() {
 	*x = ConfigurationMember{}
-	mi := &file_peers_proto_msgTypes[4]
+	mi := &file_peers_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -773,7 +1000,7 @@ func (x *ConfigurationMember) String() string {
 func (*ConfigurationMember) ProtoMessage() {}
 
 func (x *ConfigurationMember) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[4]
+	mi := &file_peers_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -786,7 +1013,7 @@ func (x *ConfigurationMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigurationMember.ProtoReflect.Descriptor instead.
 func (*ConfigurationMember) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{4}
+	return file_peers_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ConfigurationMember) GetName() string {
@@ -817,6 +1044,34 @@ func (x *ConfigurationMember) GetId() uint64 {
 	return 0
 }
 
+func (x *ConfigurationMember) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ConfigurationMember) GetClientAddr() string {
+	if x != nil {
+		return x.ClientAddr
+	}
+	return ""
+}
+
+func (x *ConfigurationMember) GetNoVote() bool {
+	if x != nil {
+		return x.NoVote
+	}
+	return false
+}
+
+func (x *ConfigurationMember) GetRejoined() bool {
+	if x != nil {
+		return x.Rejoined
+	}
+	return false
+}
+
 type MembershipReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Configuration *Configuration         `protobuf:"bytes,1,opt,name=configuration,proto3" json:"configuration,omitempty"` // missing in version 0
@@ -830,7 +1085,7 @@ type MembershipReport struct {
 
 func (x *MembershipReport) Reset() {
 	*x = MembershipReport{}
-	mi := &file_peers_proto_msgTypes[5]
+	mi := &file_peers_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -842,7 +1097,7 @@ func (x *MembershipReport) String() string {
 func (*MembershipReport) ProtoMessage() {}
 
 func (x *MembershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[5]
+	mi := &file_peers_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -855,7 +1110,7 @@ func (x *MembershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipReport.ProtoReflect.Descriptor instead.
 func (*MembershipReport) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{5}
+	return file_peers_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *MembershipReport) GetConfiguration() *Configuration {
@@ -903,7 +1158,7 @@ type MembershipPrepare struct {
 
 func (x *MembershipPrepare) Reset() {
 	*x = MembershipPrepare{}
-	mi := &file_peers_proto_msgTypes[6]
+	mi := &file_peers_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +1170,7 @@ func (x *MembershipPrepare) String() string {
 func (*MembershipPrepare) ProtoMessage() {}
 
 func (x *MembershipPrepare) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[6]
+	mi := &file_peers_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1183,7 @@ func (x *MembershipPrepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipPrepare.ProtoReflect.Descriptor instead.
 func (*MembershipPrepare) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{6}
+	return file_peers_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *MembershipPrepare) GetVersion() uint64 {
@@ -958,7 +1213,7 @@ type MembershipPromise struct {
 
 func (x *MembershipPromise) Reset() {
 	*x = MembershipPromise{}
-	mi := &file_peers_proto_msgTypes[7]
+	mi := &file_peers_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -970,7 +1225,7 @@ func (x *MembershipPromise) String() string {
 func (*MembershipPromise) ProtoMessage() {}
 
 func (x *MembershipPromise) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[7]
+	mi := &file_peers_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -983,7 +1238,7 @@ func (x *MembershipPromise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipPromise.ProtoReflect.Descriptor instead.
 func (*MembershipPromise) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{7}
+	return file_peers_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *MembershipPromise) GetVersion() uint64 {
@@ -1031,7 +1286,7 @@ type MembershipAccept struct {
 
 func (x *MembershipAccept) Reset() {
 	*x = MembershipAccept{}
-	mi := &file_peers_proto_msgTypes[8]
+	mi := &file_peers_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1043,7 +1298,7 @@ func (x *MembershipAccept) String() string {
 func (*MembershipAccept) ProtoMessage() {}
 
 func (x *MembershipAccept) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[8]
+	mi := &file_peers_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1056,7 +1311,7 @@ func (x *MembershipAccept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipAccept.ProtoReflect.Descriptor instead.
 func (*MembershipAccept) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{8}
+	return file_peers_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MembershipAccept) GetBallot() *Stamp {
@@ -1083,7 +1338,7 @@ type MembershipAccepted struct {
 
 func (x *MembershipAccepted) Reset() {
 	*x = MembershipAccepted{}
-	mi := &file_peers_proto_msgTypes[9]
+	mi := &file_peers_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1095,7 +1350,7 @@ func (x *MembershipAccepted) String() string {
 func (*MembershipAccepted) ProtoMessage() {}
 
 func (x *MembershipAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[9]
+	mi := &file_peers_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1108,7 +1363,7 @@ func (x *MembershipAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipAccepted.ProtoReflect.Descriptor instead.
 func (*MembershipAccepted) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{9}
+	return file_peers_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MembershipAccepted) GetVersion() uint64 {
@@ -1135,7 +1390,7 @@ type MembershipReject struct {
 
 func (x *MembershipReject) Reset() {
 	*x = MembershipReject{}
-	mi := &file_peers_proto_msgTypes[10]
+	mi := &file_peers_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1147,7 +1402,7 @@ func (x *MembershipReject) String() string {
 func (*MembershipReject) ProtoMessage() {}
 
 func (x *MembershipReject) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[10]
+	mi := &file_peers_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1160,7 +1415,7 @@ func (x *MembershipReject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipReject.ProtoReflect.Descriptor instead.
 func (*MembershipReject) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{10}
+	return file_peers_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MembershipReject) GetVersion() uint64 {
@@ -1187,7 +1442,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_peers_proto_msgTypes[11]
+	mi := &file_peers_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1199,7 +1454,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[11]
+	mi := &file_peers_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1212,7 +1467,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{11}
+	return file_peers_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Member) GetName() string {
@@ -1240,7 +1495,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_peers_proto_msgTypes[12]
+	mi := &file_peers_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1252,7 +1507,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[12]
+	mi := &file_peers_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1265,7 +1520,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{12}
+	return file_peers_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Refused) GetCause() Refused_Cause {
@@ -1294,7 +1549,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_peers_proto_msgTypes[13]
+	mi := &file_peers_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1306,7 +1561,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[13]
+	mi := &file_peers_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1319,7 +1574,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{13}
+	return file_peers_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Ready) GetSession() uint64 {
@@ -1346,7 +1601,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_peers_proto_msgTypes[14]
+	mi := &file_peers_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1358,7 +1613,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[14]
+	mi := &file_peers_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1371,7 +1626,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{14}
+	return file_peers_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Ack) GetReceived() uint64 {
@@ -1394,7 +1649,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_peers_proto_msgTypes[15]
+	mi := &file_peers_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1406,7 +1661,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[15]
+	mi := &file_peers_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1419,7 +1674,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{15}
+	return file_peers_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Beat) GetAsk() bool {
@@ -1459,7 +1714,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_peers_proto_msgTypes[16]
+	mi := &file_peers_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1471,7 +1726,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[16]
+	mi := &file_peers_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1484,7 +1739,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{16}
+	return file_peers_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Batch) GetPackets() []*Packet {
@@ -1567,7 +1822,7 @@ type Packet struct {
 
 func (x *Packet) Reset() {
 	*x = Packet{}
-	mi := &file_peers_proto_msgTypes[17]
+	mi := &file_peers_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1579,7 +1834,7 @@ func (x *Packet) String() string {
 func (*Packet) ProtoMessage() {}
 
 func (x *Packet) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[17]
+	mi := &file_peers_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1592,7 +1847,7 @@ func (x *Packet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Packet.ProtoReflect.Descriptor instead.
 func (*Packet) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{17}
+	return file_peers_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Packet) GetNumber() uint64 {
@@ -2516,7 +2771,7 @@ type Stamp struct {
 
 func (x *Stamp) Reset() {
 	*x = Stamp{}
-	mi := &file_peers_proto_msgTypes[18]
+	mi := &file_peers_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2528,7 +2783,7 @@ func (x *Stamp) String() string {
 func (*Stamp) ProtoMessage() {}
 
 func (x *Stamp) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[18]
+	mi := &file_peers_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2541,7 +2796,7 @@ func (x *Stamp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stamp.ProtoReflect.Descriptor instead.
 func (*Stamp) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{18}
+	return file_peers_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Stamp) GetTime() uint64 {
@@ -2575,7 +2830,7 @@ type EpochJoin struct {
 
 func (x *EpochJoin) Reset() {
 	*x = EpochJoin{}
-	mi := &file_peers_proto_msgTypes[19]
+	mi := &file_peers_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2587,7 +2842,7 @@ func (x *EpochJoin) String() string {
 func (*EpochJoin) ProtoMessage() {}
 
 func (x *EpochJoin) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[19]
+	mi := &file_peers_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2600,7 +2855,7 @@ func (x *EpochJoin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochJoin.ProtoReflect.Descriptor instead.
 func (*EpochJoin) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{19}
+	return file_peers_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *EpochJoin) GetEpoch() []*EpochMember {
@@ -2628,7 +2883,7 @@ type EpochMember struct {
 
 func (x *EpochMember) Reset() {
 	*x = EpochMember{}
-	mi := &file_peers_proto_msgTypes[20]
+	mi := &file_peers_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2640,7 +2895,7 @@ func (x *EpochMember) String() string {
 func (*EpochMember) ProtoMessage() {}
 
 func (x *EpochMember) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[20]
+	mi := &file_peers_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2653,7 +2908,7 @@ func (x *EpochMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochMember.ProtoReflect.Descriptor instead.
 func (*EpochMember) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{20}
+	return file_peers_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *EpochMember) GetPeer() string {
@@ -2685,7 +2940,7 @@ type EpochLeft struct {
 
 func (x *EpochLeft) Reset() {
 	*x = EpochLeft{}
-	mi := &file_peers_proto_msgTypes[21]
+	mi := &file_peers_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2697,7 +2952,7 @@ func (x *EpochLeft) String() string {
 func (*EpochLeft) ProtoMessage() {}
 
 func (x *EpochLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[21]
+	mi := &file_peers_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2710,7 +2965,7 @@ func (x *EpochLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochLeft.ProtoReflect.Descriptor instead.
 func (*EpochLeft) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{21}
+	return file_peers_proto_rawDescGZIP(), []int{24}
 }
 
 type RicartAgrawalaRequest struct {
@@ -2722,7 +2977,7 @@ type RicartAgrawalaRequest struct {
 
 func (x *RicartAgrawalaRequest) Reset() {
 	*x = RicartAgrawalaRequest{}
-	mi := &file_peers_proto_msgTypes[22]
+	mi := &file_peers_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2734,7 +2989,7 @@ func (x *RicartAgrawalaRequest) String() string {
 func (*RicartAgrawalaRequest) ProtoMessage() {}
 
 func (x *RicartAgrawalaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[22]
+	mi := &file_peers_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2747,7 +3002,7 @@ func (x *RicartAgrawalaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RicartAgrawalaRequest.ProtoReflect.Descriptor instead.
 func (*RicartAgrawalaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{22}
+	return file_peers_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RicartAgrawalaRequest) GetStamp() *Stamp {
@@ -2766,7 +3021,7 @@ type RicartAgrawalaReply struct {
 
 func (x *RicartAgrawalaReply) Reset() {
 	*x = RicartAgrawalaReply{}
-	mi := &file_peers_proto_msgTypes[23]
+	mi := &file_peers_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2778,7 +3033,7 @@ func (x *RicartAgrawalaReply) String() string {
 func (*RicartAgrawalaReply) ProtoMessage() {}
 
 func (x *RicartAgrawalaReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[23]
+	mi := &file_peers_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2791,7 +3046,7 @@ func (x *RicartAgrawalaReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RicartAgrawalaReply.ProtoReflect.Descriptor instead.
 func (*RicartAgrawalaReply) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{23}
+	return file_peers_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RicartAgrawalaReply) GetStamp() *Stamp {
@@ -2809,7 +3064,7 @@ type RingWant struct {
 
 func (x *RingWant) Reset() {
 	*x = RingWant{}
-	mi := &file_peers_proto_msgTypes[24]
+	mi := &file_peers_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2821,7 +3076,7 @@ func (x *RingWant) String() string {
 func (*RingWant) ProtoMessage() {}
 
 func (x *RingWant) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[24]
+	mi := &file_peers_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2834,7 +3089,7 @@ func (x *RingWant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingWant.ProtoReflect.Descriptor instead.
 func (*RingWant) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{24}
+	return file_peers_proto_rawDescGZIP(), []int{27}
 }
 
 type RingToken struct {
@@ -2845,7 +3100,7 @@ type RingToken struct {
 
 func (x *RingToken) Reset() {
 	*x = RingToken{}
-	mi := &file_peers_proto_msgTypes[25]
+	mi := &file_peers_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2857,7 +3112,7 @@ func (x *RingToken) String() string {
 func (*RingToken) ProtoMessage() {}
 
 func (x *RingToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[25]
+	mi := &file_peers_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2870,7 +3125,7 @@ func (x *RingToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingToken.ProtoReflect.Descriptor instead.
 func (*RingToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{25}
+	return file_peers_proto_rawDescGZIP(), []int{28}
 }
 
 type LamportRequest struct {
@@ -2882,7 +3137,7 @@ type LamportRequest struct {
 
 func (x *LamportRequest) Reset() {
 	*x = LamportRequest{}
-	mi := &file_peers_proto_msgTypes[26]
+	mi := &file_peers_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +3149,7 @@ func (x *LamportRequest) String() string {
 func (*LamportRequest) ProtoMessage() {}
 
 func (x *LamportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[26]
+	mi := &file_peers_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +3162,7 @@ func (x *LamportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LamportRequest.ProtoReflect.Descriptor instead.
 func (*LamportRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{26}
+	return file_peers_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LamportRequest) GetStamp() *Stamp {
@@ -2926,7 +3181,7 @@ type LamportAck struct {
 
 func (x *LamportAck) Reset() {
 	*x = LamportAck{}
-	mi := &file_peers_proto_msgTypes[27]
+	mi := &file_peers_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2938,7 +3193,7 @@ func (x *LamportAck) String() string {
 func (*LamportAck) ProtoMessage() {}
 
 func (x *LamportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[27]
+	mi := &file_peers_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2951,7 +3206,7 @@ func (x *LamportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LamportAck.ProtoReflect.Descriptor instead.
 func (*LamportAck) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{27}
+	return file_peers_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LamportAck) GetTime() uint64 {
@@ -2970,7 +3225,7 @@ type LamportRelease struct {
 
 func (x *LamportRelease) Reset() {
 	*x = LamportRelease{}
-	mi := &file_peers_proto_msgTypes[28]
+	mi := &file_peers_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2982,7 +3237,7 @@ func (x *LamportRelease) String() string {
 func (*LamportRelease) ProtoMessage() {}
 
 func (x *LamportRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[28]
+	mi := &file_peers_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2995,7 +3250,7 @@ func (x *LamportRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LamportRelease.ProtoReflect.Descriptor instead.
 func (*LamportRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{28}
+	return file_peers_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LamportRelease) GetTime() uint64 {
@@ -3014,7 +3269,7 @@ type SuzukiKasamiRequest struct {
 
 func (x *SuzukiKasamiRequest) Reset() {
 	*x = SuzukiKasamiRequest{}
-	mi := &file_peers_proto_msgTypes[29]
+	mi := &file_peers_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3026,7 +3281,7 @@ func (x *SuzukiKasamiRequest) String() string {
 func (*SuzukiKasamiRequest) ProtoMessage() {}
 
 func (x *SuzukiKasamiRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[29]
+	mi := &file_peers_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3039,7 +3294,7 @@ func (x *SuzukiKasamiRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuzukiKasamiRequest.ProtoReflect.Descriptor instead.
 func (*SuzukiKasamiRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{29}
+	return file_peers_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SuzukiKasamiRequest) GetNumber() uint64 {
@@ -3059,7 +3314,7 @@ type SuzukiKasamiToken struct {
 
 func (x *SuzukiKasamiToken) Reset() {
 	*x = SuzukiKasamiToken{}
-	mi := &file_peers_proto_msgTypes[30]
+	mi := &file_peers_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3071,7 +3326,7 @@ func (x *SuzukiKasamiToken) String() string {
 func (*SuzukiKasamiToken) ProtoMessage() {}
 
 func (x *SuzukiKasamiToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[30]
+	mi := &file_peers_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3084,7 +3339,7 @@ func (x *SuzukiKasamiToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuzukiKasamiToken.ProtoReflect.Descriptor instead.
 func (*SuzukiKasamiToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{30}
+	return file_peers_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SuzukiKasamiToken) GetServed() []*SuzukiKasamiServed {
@@ -3111,7 +3366,7 @@ type SuzukiKasamiServed struct {
 
 func (x *SuzukiKasamiServed) Reset() {
 	*x = SuzukiKasamiServed{}
-	mi := &file_peers_proto_msgTypes[31]
+	mi := &file_peers_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3123,7 +3378,7 @@ func (x *SuzukiKasamiServed) String() string {
 func (*SuzukiKasamiServed) ProtoMessage() {}
 
 func (x *SuzukiKasamiServed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[31]
+	mi := &file_peers_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3136,7 +3391,7 @@ func (x *SuzukiKasamiServed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuzukiKasamiServed.ProtoReflect.Descriptor instead.
 func (*SuzukiKasamiServed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{31}
+	return file_peers_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SuzukiKasamiServed) GetPeer() string {
@@ -3164,7 +3419,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_peers_proto_msgTypes[32]
+	mi := &file_peers_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3176,7 +3431,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[32]
+	mi := &file_peers_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3189,7 +3444,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{32}
+	return file_peers_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Lease) GetAskedNs() int64 {
@@ -3215,7 +3470,7 @@ type RelayNewborn struct {
 
 func (x *RelayNewborn) Reset() {
 	*x = RelayNewborn{}
-	mi := &file_peers_proto_msgTypes[33]
+	mi := &file_peers_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3227,7 +3482,7 @@ func (x *RelayNewborn) String() string {
 func (*RelayNewborn) ProtoMessage() {}
 
 func (x *RelayNewborn) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[33]
+	mi := &file_peers_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3240,7 +3495,7 @@ func (x *RelayNewborn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayNewborn.ProtoReflect.Descriptor instead.
 func (*RelayNewborn) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{33}
+	return file_peers_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RelayNewborn) GetTo() []*RelayLife {
@@ -3260,7 +3515,7 @@ type RelayLife struct {
 
 func (x *RelayLife) Reset() {
 	*x = RelayLife{}
-	mi := &file_peers_proto_msgTypes[34]
+	mi := &file_peers_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3272,7 +3527,7 @@ func (x *RelayLife) String() string {
 func (*RelayLife) ProtoMessage() {}
 
 func (x *RelayLife) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[34]
+	mi := &file_peers_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3285,7 +3540,7 @@ func (x *RelayLife) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayLife.ProtoReflect.Descriptor instead.
 func (*RelayLife) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{34}
+	return file_peers_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RelayLife) GetPeer() string {
@@ -3313,7 +3568,7 @@ type RelayRequest struct {
 
 func (x *RelayRequest) Reset() {
 	*x = RelayRequest{}
-	mi := &file_peers_proto_msgTypes[35]
+	mi := &file_peers_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3325,7 +3580,7 @@ func (x *RelayRequest) String() string {
 func (*RelayRequest) ProtoMessage() {}
 
 func (x *RelayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[35]
+	mi := &file_peers_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3338,7 +3593,7 @@ func (x *RelayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRequest.ProtoReflect.Descriptor instead.
 func (*RelayRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{35}
+	return file_peers_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RelayRequest) GetStamp() *Stamp {
@@ -3371,7 +3626,7 @@ type RelayCancel struct {
 
 func (x *RelayCancel) Reset() {
 	*x = RelayCancel{}
-	mi := &file_peers_proto_msgTypes[36]
+	mi := &file_peers_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3383,7 +3638,7 @@ func (x *RelayCancel) String() string {
 func (*RelayCancel) ProtoMessage() {}
 
 func (x *RelayCancel) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[36]
+	mi := &file_peers_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3396,7 +3651,7 @@ func (x *RelayCancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCancel.ProtoReflect.Descriptor instead.
 func (*RelayCancel) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{36}
+	return file_peers_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RelayCancel) GetStamp() *Stamp {
@@ -3421,7 +3676,7 @@ type RelayVote struct {
 
 func (x *RelayVote) Reset() {
 	*x = RelayVote{}
-	mi := &file_peers_proto_msgTypes[37]
+	mi := &file_peers_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3433,7 +3688,7 @@ func (x *RelayVote) String() string {
 func (*RelayVote) ProtoMessage() {}
 
 func (x *RelayVote) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[37]
+	mi := &file_peers_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3446,7 +3701,7 @@ func (x *RelayVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayVote.ProtoReflect.Descriptor instead.
 func (*RelayVote) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{37}
+	return file_peers_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RelayVote) GetTerm() *Stamp {
@@ -3508,7 +3763,7 @@ type RelayInquire struct {
 
 func (x *RelayInquire) Reset() {
 	*x = RelayInquire{}
-	mi := &file_peers_proto_msgTypes[38]
+	mi := &file_peers_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3520,7 +3775,7 @@ func (x *RelayInquire) String() string {
 func (*RelayInquire) ProtoMessage() {}
 
 func (x *RelayInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[38]
+	mi := &file_peers_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3533,7 +3788,7 @@ func (x *RelayInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayInquire.ProtoReflect.Descriptor instead.
 func (*RelayInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{38}
+	return file_peers_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RelayInquire) GetTerm() *Stamp {
@@ -3560,7 +3815,7 @@ type RelayYield struct {
 
 func (x *RelayYield) Reset() {
 	*x = RelayYield{}
-	mi := &file_peers_proto_msgTypes[39]
+	mi := &file_peers_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3572,7 +3827,7 @@ func (x *RelayYield) String() string {
 func (*RelayYield) ProtoMessage() {}
 
 func (x *RelayYield) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[39]
+	mi := &file_peers_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3585,7 +3840,7 @@ func (x *RelayYield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayYield.ProtoReflect.Descriptor instead.
 func (*RelayYield) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{39}
+	return file_peers_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RelayYield) GetTerm() *Stamp {
@@ -3616,7 +3871,7 @@ type RelayRenew struct {
 
 func (x *RelayRenew) Reset() {
 	*x = RelayRenew{}
-	mi := &file_peers_proto_msgTypes[40]
+	mi := &file_peers_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3628,7 +3883,7 @@ func (x *RelayRenew) String() string {
 func (*RelayRenew) ProtoMessage() {}
 
 func (x *RelayRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[40]
+	mi := &file_peers_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3641,7 +3896,7 @@ func (x *RelayRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenew.ProtoReflect.Descriptor instead.
 func (*RelayRenew) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{40}
+	return file_peers_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RelayRenew) GetTerm() *Stamp {
@@ -3701,7 +3956,7 @@ type RelayRenewed struct {
 
 func (x *RelayRenewed) Reset() {
 	*x = RelayRenewed{}
-	mi := &file_peers_proto_msgTypes[41]
+	mi := &file_peers_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3713,7 +3968,7 @@ func (x *RelayRenewed) String() string {
 func (*RelayRenewed) ProtoMessage() {}
 
 func (x *RelayRenewed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[41]
+	mi := &file_peers_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3726,7 +3981,7 @@ func (x *RelayRenewed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewed.ProtoReflect.Descriptor instead.
 func (*RelayRenewed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{41}
+	return file_peers_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RelayRenewed) GetTerm() *Stamp {
@@ -3792,7 +4047,7 @@ type RelayRelease struct {
 
 func (x *RelayRelease) Reset() {
 	*x = RelayRelease{}
-	mi := &file_peers_proto_msgTypes[42]
+	mi := &file_peers_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3804,7 +4059,7 @@ func (x *RelayRelease) String() string {
 func (*RelayRelease) ProtoMessage() {}
 
 func (x *RelayRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[42]
+	mi := &file_peers_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3817,7 +4072,7 @@ func (x *RelayRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRelease.ProtoReflect.Descriptor instead.
 func (*RelayRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{42}
+	return file_peers_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RelayRelease) GetTerm() *Stamp {
@@ -3878,7 +4133,7 @@ type RelayToken struct {
 
 func (x *RelayToken) Reset() {
 	*x = RelayToken{}
-	mi := &file_peers_proto_msgTypes[43]
+	mi := &file_peers_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3890,7 +4145,7 @@ func (x *RelayToken) String() string {
 func (*RelayToken) ProtoMessage() {}
 
 func (x *RelayToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[43]
+	mi := &file_peers_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3903,7 +4158,7 @@ func (x *RelayToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayToken.ProtoReflect.Descriptor instead.
 func (*RelayToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{43}
+	return file_peers_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RelayToken) GetTerm() *Stamp {
@@ -3973,7 +4228,7 @@ type RelayShare struct {
 
 func (x *RelayShare) Reset() {
 	*x = RelayShare{}
-	mi := &file_peers_proto_msgTypes[44]
+	mi := &file_peers_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3985,7 +4240,7 @@ func (x *RelayShare) String() string {
 func (*RelayShare) ProtoMessage() {}
 
 func (x *RelayShare) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[44]
+	mi := &file_peers_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3998,7 +4253,7 @@ func (x *RelayShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayShare.ProtoReflect.Descriptor instead.
 func (*RelayShare) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{44}
+	return file_peers_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RelayShare) GetTake() uint32 {
@@ -4028,7 +4283,7 @@ type RelaySharer struct {
 
 func (x *RelaySharer) Reset() {
 	*x = RelaySharer{}
-	mi := &file_peers_proto_msgTypes[45]
+	mi := &file_peers_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4040,7 +4295,7 @@ func (x *RelaySharer) String() string {
 func (*RelaySharer) ProtoMessage() {}
 
 func (x *RelaySharer) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[45]
+	mi := &file_peers_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4053,7 +4308,7 @@ func (x *RelaySharer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelaySharer.ProtoReflect.Descriptor instead.
 func (*RelaySharer) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{45}
+	return file_peers_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RelaySharer) GetNumber() uint64 {
@@ -4104,7 +4359,7 @@ type RelayStay struct {
 
 func (x *RelayStay) Reset() {
 	*x = RelayStay{}
-	mi := &file_peers_proto_msgTypes[46]
+	mi := &file_peers_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4116,7 +4371,7 @@ func (x *RelayStay) String() string {
 func (*RelayStay) ProtoMessage() {}
 
 func (x *RelayStay) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[46]
+	mi := &file_peers_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4129,7 +4384,7 @@ func (x *RelayStay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayStay.ProtoReflect.Descriptor instead.
 func (*RelayStay) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{46}
+	return file_peers_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RelayStay) GetTerm() *Stamp {
@@ -4177,7 +4432,7 @@ type RelayStayed struct {
 
 func (x *RelayStayed) Reset() {
 	*x = RelayStayed{}
-	mi := &file_peers_proto_msgTypes[47]
+	mi := &file_peers_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4189,7 +4444,7 @@ func (x *RelayStayed) String() string {
 func (*RelayStayed) ProtoMessage() {}
 
 func (x *RelayStayed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[47]
+	mi := &file_peers_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4202,7 +4457,7 @@ func (x *RelayStayed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayStayed.ProtoReflect.Descriptor instead.
 func (*RelayStayed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{47}
+	return file_peers_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RelayStayed) GetNumber() uint64 {
@@ -4231,7 +4486,7 @@ type RelayWait struct {
 
 func (x *RelayWait) Reset() {
 	*x = RelayWait{}
-	mi := &file_peers_proto_msgTypes[48]
+	mi := &file_peers_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4243,7 +4498,7 @@ func (x *RelayWait) String() string {
 func (*RelayWait) ProtoMessage() {}
 
 func (x *RelayWait) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[48]
+	mi := &file_peers_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4256,7 +4511,7 @@ func (x *RelayWait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayWait.ProtoReflect.Descriptor instead.
 func (*RelayWait) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{48}
+	return file_peers_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RelayWait) GetNumber() uint64 {
@@ -4298,7 +4553,7 @@ type RelayCall struct {
 
 func (x *RelayCall) Reset() {
 	*x = RelayCall{}
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4310,7 +4565,7 @@ func (x *RelayCall) String() string {
 func (*RelayCall) ProtoMessage() {}
 
 func (x *RelayCall) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4323,7 +4578,7 @@ func (x *RelayCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCall.ProtoReflect.Descriptor instead.
 func (*RelayCall) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{49}
+	return file_peers_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RelayCall) GetPeer() string {
@@ -4351,7 +4606,7 @@ type RelayNext struct {
 
 func (x *RelayNext) Reset() {
 	*x = RelayNext{}
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4363,7 +4618,7 @@ func (x *RelayNext) String() string {
 func (*RelayNext) ProtoMessage() {}
 
 func (x *RelayNext) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4376,7 +4631,7 @@ func (x *RelayNext) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayNext.ProtoReflect.Descriptor instead.
 func (*RelayNext) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{50}
+	return file_peers_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RelayNext) GetRequest() *RelayRequest {
@@ -4403,7 +4658,7 @@ type RelayBehind struct {
 
 func (x *RelayBehind) Reset() {
 	*x = RelayBehind{}
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4415,7 +4670,7 @@ func (x *RelayBehind) String() string {
 func (*RelayBehind) ProtoMessage() {}
 
 func (x *RelayBehind) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4428,7 +4683,7 @@ func (x *RelayBehind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayBehind.ProtoReflect.Descriptor instead.
 func (*RelayBehind) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{51}
+	return file_peers_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RelayBehind) GetStamp() *Stamp {
@@ -4450,7 +4705,7 @@ type RelayTook struct {
 
 func (x *RelayTook) Reset() {
 	*x = RelayTook{}
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4462,7 +4717,7 @@ func (x *RelayTook) String() string {
 func (*RelayTook) ProtoMessage() {}
 
 func (x *RelayTook) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4475,7 +4730,7 @@ func (x *RelayTook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTook.ProtoReflect.Descriptor instead.
 func (*RelayTook) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{52}
+	return file_peers_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RelayTook) GetTerm() *Stamp {
@@ -4508,7 +4763,7 @@ type RelayLeft struct {
 
 func (x *RelayLeft) Reset() {
 	*x = RelayLeft{}
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4520,7 +4775,7 @@ func (x *RelayLeft) String() string {
 func (*RelayLeft) ProtoMessage() {}
 
 func (x *RelayLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4533,7 +4788,7 @@ func (x *RelayLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayLeft.ProtoReflect.Descriptor instead.
 func (*RelayLeft) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{53}
+	return file_peers_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RelayLeft) GetNumber() uint64 {
@@ -4554,7 +4809,7 @@ type RelayStays struct {
 
 func (x *RelayStays) Reset() {
 	*x = RelayStays{}
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4566,7 +4821,7 @@ func (x *RelayStays) String() string {
 func (*RelayStays) ProtoMessage() {}
 
 func (x *RelayStays) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4579,7 +4834,7 @@ func (x *RelayStays) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayStays.ProtoReflect.Descriptor instead.
 func (*RelayStays) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{54}
+	return file_peers_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RelayStays) GetNumber() uint64 {
@@ -4613,7 +4868,7 @@ type RelayFarewell struct {
 
 func (x *RelayFarewell) Reset() {
 	*x = RelayFarewell{}
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4625,7 +4880,7 @@ func (x *RelayFarewell) String() string {
 func (*RelayFarewell) ProtoMessage() {}
 
 func (x *RelayFarewell) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4638,7 +4893,7 @@ func (x *RelayFarewell) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayFarewell.ProtoReflect.Descriptor instead.
 func (*RelayFarewell) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{55}
+	return file_peers_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RelayFarewell) GetDoubt() uint64 {
@@ -4661,7 +4916,7 @@ type RelayTry struct {
 
 func (x *RelayTry) Reset() {
 	*x = RelayTry{}
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4673,7 +4928,7 @@ func (x *RelayTry) String() string {
 func (*RelayTry) ProtoMessage() {}
 
 func (x *RelayTry) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4686,7 +4941,7 @@ func (x *RelayTry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTry.ProtoReflect.Descriptor instead.
 func (*RelayTry) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{56}
+	return file_peers_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RelayTry) GetStamp() *Stamp {
@@ -4727,7 +4982,7 @@ type RelayTaken struct {
 
 func (x *RelayTaken) Reset() {
 	*x = RelayTaken{}
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4739,7 +4994,7 @@ func (x *RelayTaken) String() string {
 func (*RelayTaken) ProtoMessage() {}
 
 func (x *RelayTaken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4752,7 +5007,7 @@ func (x *RelayTaken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTaken.ProtoReflect.Descriptor instead.
 func (*RelayTaken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{57}
+	return file_peers_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RelayTaken) GetStamp() *Stamp {
@@ -4783,7 +5038,7 @@ type RelayTicket struct {
 
 func (x *RelayTicket) Reset() {
 	*x = RelayTicket{}
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4795,7 +5050,7 @@ func (x *RelayTicket) String() string {
 func (*RelayTicket) ProtoMessage() {}
 
 func (x *RelayTicket) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4808,7 +5063,7 @@ func (x *RelayTicket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTicket.ProtoReflect.Descriptor instead.
 func (*RelayTicket) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{58}
+	return file_peers_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RelayTicket) GetTerm() *Stamp {
@@ -4859,7 +5114,7 @@ type RelayCheck struct {
 
 func (x *RelayCheck) Reset() {
 	*x = RelayCheck{}
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4871,7 +5126,7 @@ func (x *RelayCheck) String() string {
 func (*RelayCheck) ProtoMessage() {}
 
 func (x *RelayCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4884,7 +5139,7 @@ func (x *RelayCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCheck.ProtoReflect.Descriptor instead.
 func (*RelayCheck) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{59}
+	return file_peers_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RelayCheck) GetTicket() *RelayTicket {
@@ -4927,7 +5182,7 @@ type RelayChecked struct {
 
 func (x *RelayChecked) Reset() {
 	*x = RelayChecked{}
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4939,7 +5194,7 @@ func (x *RelayChecked) String() string {
 func (*RelayChecked) ProtoMessage() {}
 
 func (x *RelayChecked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4952,7 +5207,7 @@ func (x *RelayChecked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayChecked.ProtoReflect.Descriptor instead.
 func (*RelayChecked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{60}
+	return file_peers_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RelayChecked) GetTicket() *RelayTicket {
@@ -4995,7 +5250,7 @@ type RelayRecall struct {
 
 func (x *RelayRecall) Reset() {
 	*x = RelayRecall{}
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5007,7 +5262,7 @@ func (x *RelayRecall) String() string {
 func (*RelayRecall) ProtoMessage() {}
 
 func (x *RelayRecall) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5020,7 +5275,7 @@ func (x *RelayRecall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRecall.ProtoReflect.Descriptor instead.
 func (*RelayRecall) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{61}
+	return file_peers_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RelayRecall) GetKind() RelayRecall_Kind {
@@ -5053,7 +5308,7 @@ type RelayFetch struct {
 
 func (x *RelayFetch) Reset() {
 	*x = RelayFetch{}
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5065,7 +5320,7 @@ func (x *RelayFetch) String() string {
 func (*RelayFetch) ProtoMessage() {}
 
 func (x *RelayFetch) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5078,7 +5333,7 @@ func (x *RelayFetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayFetch.ProtoReflect.Descriptor instead.
 func (*RelayFetch) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{62}
+	return file_peers_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RelayFetch) GetAfter() string {
@@ -5100,7 +5355,7 @@ type RelayMemos struct {
 
 func (x *RelayMemos) Reset() {
 	*x = RelayMemos{}
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5112,7 +5367,7 @@ func (x *RelayMemos) String() string {
 func (*RelayMemos) ProtoMessage() {}
 
 func (x *RelayMemos) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5125,7 +5380,7 @@ func (x *RelayMemos) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemos.ProtoReflect.Descriptor instead.
 func (*RelayMemos) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{63}
+	return file_peers_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RelayMemos) GetMemos() []*RelayMemo {
@@ -5166,7 +5421,7 @@ type RelayDrop struct {
 
 func (x *RelayDrop) Reset() {
 	*x = RelayDrop{}
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5178,7 +5433,7 @@ func (x *RelayDrop) String() string {
 func (*RelayDrop) ProtoMessage() {}
 
 func (x *RelayDrop) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5191,7 +5446,7 @@ func (x *RelayDrop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayDrop.ProtoReflect.Descriptor instead.
 func (*RelayDrop) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{64}
+	return file_peers_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RelayDrop) GetNumber() uint64 {
@@ -5211,7 +5466,7 @@ type RelayProbe struct {
 
 func (x *RelayProbe) Reset() {
 	*x = RelayProbe{}
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5223,7 +5478,7 @@ func (x *RelayProbe) String() string {
 func (*RelayProbe) ProtoMessage() {}
 
 func (x *RelayProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5236,7 +5491,7 @@ func (x *RelayProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayProbe.ProtoReflect.Descriptor instead.
 func (*RelayProbe) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{65}
+	return file_peers_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RelayProbe) GetRound() uint64 {
@@ -5269,7 +5524,7 @@ type RelayRenewAll struct {
 
 func (x *RelayRenewAll) Reset() {
 	*x = RelayRenewAll{}
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5281,7 +5536,7 @@ func (x *RelayRenewAll) String() string {
 func (*RelayRenewAll) ProtoMessage() {}
 
 func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5294,7 +5549,7 @@ func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{66}
+	return file_peers_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RelayRenewAll) GetBundle() uint64 {
@@ -5353,7 +5608,7 @@ type RelayMember struct {
 
 func (x *RelayMember) Reset() {
 	*x = RelayMember{}
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5365,7 +5620,7 @@ func (x *RelayMember) String() string {
 func (*RelayMember) ProtoMessage() {}
 
 func (x *RelayMember) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5378,7 +5633,7 @@ func (x *RelayMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMember.ProtoReflect.Descriptor instead.
 func (*RelayMember) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{67}
+	return file_peers_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RelayMember) GetSerial() uint64 {
@@ -5436,7 +5691,7 @@ type RelayRenewedAll struct {
 
 func (x *RelayRenewedAll) Reset() {
 	*x = RelayRenewedAll{}
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5448,7 +5703,7 @@ func (x *RelayRenewedAll) String() string {
 func (*RelayRenewedAll) ProtoMessage() {}
 
 func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5461,7 +5716,7 @@ func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewedAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewedAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{68}
+	return file_peers_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RelayRenewedAll) GetBundle() uint64 {
@@ -5510,7 +5765,7 @@ type RelayAdopted struct {
 
 func (x *RelayAdopted) Reset() {
 	*x = RelayAdopted{}
-	mi := &file_peers_proto_msgTypes[69]
+	mi := &file_peers_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5522,7 +5777,7 @@ func (x *RelayAdopted) String() string {
 func (*RelayAdopted) ProtoMessage() {}
 
 func (x *RelayAdopted) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[69]
+	mi := &file_peers_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5535,7 +5790,7 @@ func (x *RelayAdopted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayAdopted.ProtoReflect.Descriptor instead.
 func (*RelayAdopted) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{69}
+	return file_peers_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RelayAdopted) GetVersion() uint64 {
@@ -5563,7 +5818,7 @@ type RelayMemo struct {
 
 func (x *RelayMemo) Reset() {
 	*x = RelayMemo{}
-	mi := &file_peers_proto_msgTypes[70]
+	mi := &file_peers_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5575,7 +5830,7 @@ func (x *RelayMemo) String() string {
 func (*RelayMemo) ProtoMessage() {}
 
 func (x *RelayMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[70]
+	mi := &file_peers_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5588,7 +5843,7 @@ func (x *RelayMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemo.ProtoReflect.Descriptor instead.
 func (*RelayMemo) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{70}
+	return file_peers_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RelayMemo) GetLock() string {
@@ -5620,7 +5875,7 @@ type RaymondRequest struct {
 
 func (x *RaymondRequest) Reset() {
 	*x = RaymondRequest{}
-	mi := &file_peers_proto_msgTypes[71]
+	mi := &file_peers_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5632,7 +5887,7 @@ func (x *RaymondRequest) String() string {
 func (*RaymondRequest) ProtoMessage() {}
 
 func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[71]
+	mi := &file_peers_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5645,7 +5900,7 @@ func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondRequest.ProtoReflect.Descriptor instead.
 func (*RaymondRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{71}
+	return file_peers_proto_rawDescGZIP(), []int{74}
 }
 
 type RaymondPrivilege struct {
@@ -5656,7 +5911,7 @@ type RaymondPrivilege struct {
 
 func (x *RaymondPrivilege) Reset() {
 	*x = RaymondPrivilege{}
-	mi := &file_peers_proto_msgTypes[72]
+	mi := &file_peers_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5668,7 +5923,7 @@ func (x *RaymondPrivilege) String() string {
 func (*RaymondPrivilege) ProtoMessage() {}
 
 func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[72]
+	mi := &file_peers_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5681,7 +5936,7 @@ func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondPrivilege.ProtoReflect.Descriptor instead.
 func (*RaymondPrivilege) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{72}
+	return file_peers_proto_rawDescGZIP(), []int{75}
 }
 
 type NaimiTrehelRequest struct {
@@ -5693,7 +5948,7 @@ type NaimiTrehelRequest struct {
 
 func (x *NaimiTrehelRequest) Reset() {
 	*x = NaimiTrehelRequest{}
-	mi := &file_peers_proto_msgTypes[73]
+	mi := &file_peers_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5705,7 +5960,7 @@ func (x *NaimiTrehelRequest) String() string {
 func (*NaimiTrehelRequest) ProtoMessage() {}
 
 func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[73]
+	mi := &file_peers_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5718,7 +5973,7 @@ func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelRequest.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{73}
+	return file_peers_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *NaimiTrehelRequest) GetPeer() string {
@@ -5736,7 +5991,7 @@ type NaimiTrehelToken struct {
 
 func (x *NaimiTrehelToken) Reset() {
 	*x = NaimiTrehelToken{}
-	mi := &file_peers_proto_msgTypes[74]
+	mi := &file_peers_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5748,7 +6003,7 @@ func (x *NaimiTrehelToken) String() string {
 func (*NaimiTrehelToken) ProtoMessage() {}
 
 func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[74]
+	mi := &file_peers_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5761,7 +6016,7 @@ func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelToken.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{74}
+	return file_peers_proto_rawDescGZIP(), []int{77}
 }
 
 type MaekawaRequest struct {
@@ -5773,7 +6028,7 @@ type MaekawaRequest struct {
 
 func (x *MaekawaRequest) Reset() {
 	*x = MaekawaRequest{}
-	mi := &file_peers_proto_msgTypes[75]
+	mi := &file_peers_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5785,7 +6040,7 @@ func (x *MaekawaRequest) String() string {
 func (*MaekawaRequest) ProtoMessage() {}
 
 func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[75]
+	mi := &file_peers_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5798,7 +6053,7 @@ func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRequest.ProtoReflect.Descriptor instead.
 func (*MaekawaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{75}
+	return file_peers_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *MaekawaRequest) GetStamp() *Stamp {
@@ -5817,7 +6072,7 @@ type MaekawaLocked struct {
 
 func (x *MaekawaLocked) Reset() {
 	*x = MaekawaLocked{}
-	mi := &file_peers_proto_msgTypes[76]
+	mi := &file_peers_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5829,7 +6084,7 @@ func (x *MaekawaLocked) String() string {
 func (*MaekawaLocked) ProtoMessage() {}
 
 func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[76]
+	mi := &file_peers_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5842,7 +6097,7 @@ func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaLocked.ProtoReflect.Descriptor instead.
 func (*MaekawaLocked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{76}
+	return file_peers_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *MaekawaLocked) GetStamp() *Stamp {
@@ -5861,7 +6116,7 @@ type MaekawaInquire struct {
 
 func (x *MaekawaInquire) Reset() {
 	*x = MaekawaInquire{}
-	mi := &file_peers_proto_msgTypes[77]
+	mi := &file_peers_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5873,7 +6128,7 @@ func (x *MaekawaInquire) String() string {
 func (*MaekawaInquire) ProtoMessage() {}
 
 func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[77]
+	mi := &file_peers_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5886,7 +6141,7 @@ func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaInquire.ProtoReflect.Descriptor instead.
 func (*MaekawaInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{77}
+	return file_peers_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *MaekawaInquire) GetStamp() *Stamp {
@@ -5905,7 +6160,7 @@ type MaekawaFailed struct {
 
 func (x *MaekawaFailed) Reset() {
 	*x = MaekawaFailed{}
-	mi := &file_peers_proto_msgTypes[78]
+	mi := &file_peers_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5917,7 +6172,7 @@ func (x *MaekawaFailed) String() string {
 func (*MaekawaFailed) ProtoMessage() {}
 
 func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[78]
+	mi := &file_peers_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5930,7 +6185,7 @@ func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaFailed.ProtoReflect.Descriptor instead.
 func (*MaekawaFailed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{78}
+	return file_peers_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *MaekawaFailed) GetStamp() *Stamp {
@@ -5949,7 +6204,7 @@ type MaekawaRelinquish struct {
 
 func (x *MaekawaRelinquish) Reset() {
 	*x = MaekawaRelinquish{}
-	mi := &file_peers_proto_msgTypes[79]
+	mi := &file_peers_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5961,7 +6216,7 @@ func (x *MaekawaRelinquish) String() string {
 func (*MaekawaRelinquish) ProtoMessage() {}
 
 func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[79]
+	mi := &file_peers_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5974,7 +6229,7 @@ func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelinquish.ProtoReflect.Descriptor instead.
 func (*MaekawaRelinquish) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{79}
+	return file_peers_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *MaekawaRelinquish) GetStamp() *Stamp {
@@ -5993,7 +6248,7 @@ type MaekawaRelease struct {
 
 func (x *MaekawaRelease) Reset() {
 	*x = MaekawaRelease{}
-	mi := &file_peers_proto_msgTypes[80]
+	mi := &file_peers_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6005,7 +6260,7 @@ func (x *MaekawaRelease) String() string {
 func (*MaekawaRelease) ProtoMessage() {}
 
 func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[80]
+	mi := &file_peers_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6018,7 +6273,7 @@ func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelease.ProtoReflect.Descriptor instead.
 func (*MaekawaRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{80}
+	return file_peers_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *MaekawaRelease) GetStamp() *Stamp {
@@ -6070,7 +6325,7 @@ const file_peers_proto_rawDesc = "" +
 	"\afollows\x18. \x01(\bR\afollows\x12\x1f\n" +
 	"\vabstains_ns\x18\x12 \x01(\x03R\n" +
 	"abstainsNs\x12\x16\n" +
-	"\x06former\x18\x13 \x03(\tR\x06former\"\xea\x01\n" +
+	"\x06former\x18\x13 \x03(\tR\x06former\"\x9a\x02\n" +
 	"\rConfiguration\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12=\n" +
 	"\amembers\x18\x02 \x03(\v2#.conch.peers.v1.ConfigurationMemberR\amembers\x12\x15\n" +
@@ -6078,12 +6333,35 @@ const file_peers_proto_rawDesc = "" +
 	"\tbefore_ns\x18\x04 \x01(\x03R\bbeforeNs\x12\x14\n" +
 	"\x05floor\x18\x05 \x01(\x04R\x05floor\x12\x18\n" +
 	"\acluster\x18\x06 \x01(\x04R\acluster\x12\x1c\n" +
-	"\trecovered\x18\a \x01(\bR\trecovered\"c\n" +
+	"\trecovered\x18\a \x01(\bR\trecovered\x12.\n" +
+	"\x06policy\x18\b \x01(\v2\x16.conch.peers.v1.PolicyR\x06policy\"\xdf\x01\n" +
+	"\x06Policy\x12\x0e\n" +
+	"\x02ca\x18\x01 \x01(\fR\x02ca\x12B\n" +
+	"\vinvitations\x18\x02 \x03(\v2 .conch.peers.v1.PolicyInvitationR\vinvitations\x126\n" +
+	"\aclients\x18\x03 \x03(\v2\x1c.conch.peers.v1.PolicyClientR\aclients\x12\x1f\n" +
+	"\vwant_voters\x18\x04 \x01(\rR\n" +
+	"wantVoters\x12(\n" +
+	"\x10replace_after_ns\x18\x05 \x01(\x03R\x0ereplaceAfterNs\"\x88\x01\n" +
+	"\x10PolicyInvitation\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x18\n" +
+	"\acreated\x18\x02 \x01(\x03R\acreated\x12\x18\n" +
+	"\aexpires\x18\x03 \x01(\x03R\aexpires\x12\x12\n" +
+	"\x04uses\x18\x04 \x01(\rR\x04uses\x12\x1a\n" +
+	"\breusable\x18\x05 \x01(\bR\breusable\"N\n" +
+	"\fPolicyClient\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12\x18\n" +
+	"\acreated\x18\x03 \x01(\x03R\acreated\"\xcb\x01\n" +
 	"\x13ConfigurationMember\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x14\n" +
 	"\x05votes\x18\x03 \x01(\bR\x05votes\x12\x0e\n" +
-	"\x02id\x18\x04 \x01(\x04R\x02id\"\xb9\x01\n" +
+	"\x02id\x18\x04 \x01(\x04R\x02id\x12\x10\n" +
+	"\x03key\x18\x05 \x01(\fR\x03key\x12\x1f\n" +
+	"\vclient_addr\x18\x06 \x01(\tR\n" +
+	"clientAddr\x12\x17\n" +
+	"\ano_vote\x18\a \x01(\bR\x06noVote\x12\x1a\n" +
+	"\brejoined\x18\b \x01(\bR\brejoined\"\xb9\x01\n" +
 	"\x10MembershipReport\x12C\n" +
 	"\rconfiguration\x18\x01 \x01(\v2\x1d.conch.peers.v1.ConfigurationR\rconfiguration\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x18\n" +
@@ -6490,7 +6768,7 @@ func file_peers_proto_rawDescGZIP() []byte {
 }
 
 var file_peers_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 81)
+var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 84)
 var file_peers_proto_goTypes = []any{
 	(Refused_Cause)(0),            // 0: conch.peers.v1.Refused.Cause
 	(RelayChecked_Verdict)(0),     // 1: conch.peers.v1.RelayChecked.Verdict
@@ -6499,238 +6777,244 @@ var file_peers_proto_goTypes = []any{
 	(*Answer)(nil),                // 4: conch.peers.v1.Answer
 	(*Hello)(nil),                 // 5: conch.peers.v1.Hello
 	(*Configuration)(nil),         // 6: conch.peers.v1.Configuration
-	(*ConfigurationMember)(nil),   // 7: conch.peers.v1.ConfigurationMember
-	(*MembershipReport)(nil),      // 8: conch.peers.v1.MembershipReport
-	(*MembershipPrepare)(nil),     // 9: conch.peers.v1.MembershipPrepare
-	(*MembershipPromise)(nil),     // 10: conch.peers.v1.MembershipPromise
-	(*MembershipAccept)(nil),      // 11: conch.peers.v1.MembershipAccept
-	(*MembershipAccepted)(nil),    // 12: conch.peers.v1.MembershipAccepted
-	(*MembershipReject)(nil),      // 13: conch.peers.v1.MembershipReject
-	(*Member)(nil),                // 14: conch.peers.v1.Member
-	(*Refused)(nil),               // 15: conch.peers.v1.Refused
-	(*Ready)(nil),                 // 16: conch.peers.v1.Ready
-	(*Ack)(nil),                   // 17: conch.peers.v1.Ack
-	(*Beat)(nil),                  // 18: conch.peers.v1.Beat
-	(*Batch)(nil),                 // 19: conch.peers.v1.Batch
-	(*Packet)(nil),                // 20: conch.peers.v1.Packet
-	(*Stamp)(nil),                 // 21: conch.peers.v1.Stamp
-	(*EpochJoin)(nil),             // 22: conch.peers.v1.EpochJoin
-	(*EpochMember)(nil),           // 23: conch.peers.v1.EpochMember
-	(*EpochLeft)(nil),             // 24: conch.peers.v1.EpochLeft
-	(*RicartAgrawalaRequest)(nil), // 25: conch.peers.v1.RicartAgrawalaRequest
-	(*RicartAgrawalaReply)(nil),   // 26: conch.peers.v1.RicartAgrawalaReply
-	(*RingWant)(nil),              // 27: conch.peers.v1.RingWant
-	(*RingToken)(nil),             // 28: conch.peers.v1.RingToken
-	(*LamportRequest)(nil),        // 29: conch.peers.v1.LamportRequest
-	(*LamportAck)(nil),            // 30: conch.peers.v1.LamportAck
-	(*LamportRelease)(nil),        // 31: conch.peers.v1.LamportRelease
-	(*SuzukiKasamiRequest)(nil),   // 32: conch.peers.v1.SuzukiKasamiRequest
-	(*SuzukiKasamiToken)(nil),     // 33: conch.peers.v1.SuzukiKasamiToken
-	(*SuzukiKasamiServed)(nil),    // 34: conch.peers.v1.SuzukiKasamiServed
-	(*Lease)(nil),                 // 35: conch.peers.v1.Lease
-	(*RelayNewborn)(nil),          // 36: conch.peers.v1.RelayNewborn
-	(*RelayLife)(nil),             // 37: conch.peers.v1.RelayLife
-	(*RelayRequest)(nil),          // 38: conch.peers.v1.RelayRequest
-	(*RelayCancel)(nil),           // 39: conch.peers.v1.RelayCancel
-	(*RelayVote)(nil),             // 40: conch.peers.v1.RelayVote
-	(*RelayInquire)(nil),          // 41: conch.peers.v1.RelayInquire
-	(*RelayYield)(nil),            // 42: conch.peers.v1.RelayYield
-	(*RelayRenew)(nil),            // 43: conch.peers.v1.RelayRenew
-	(*RelayRenewed)(nil),          // 44: conch.peers.v1.RelayRenewed
-	(*RelayRelease)(nil),          // 45: conch.peers.v1.RelayRelease
-	(*RelayToken)(nil),            // 46: conch.peers.v1.RelayToken
-	(*RelayShare)(nil),            // 47: conch.peers.v1.RelayShare
-	(*RelaySharer)(nil),           // 48: conch.peers.v1.RelaySharer
-	(*RelayStay)(nil),             // 49: conch.peers.v1.RelayStay
-	(*RelayStayed)(nil),           // 50: conch.peers.v1.RelayStayed
-	(*RelayWait)(nil),             // 51: conch.peers.v1.RelayWait
-	(*RelayCall)(nil),             // 52: conch.peers.v1.RelayCall
-	(*RelayNext)(nil),             // 53: conch.peers.v1.RelayNext
-	(*RelayBehind)(nil),           // 54: conch.peers.v1.RelayBehind
-	(*RelayTook)(nil),             // 55: conch.peers.v1.RelayTook
-	(*RelayLeft)(nil),             // 56: conch.peers.v1.RelayLeft
-	(*RelayStays)(nil),            // 57: conch.peers.v1.RelayStays
-	(*RelayFarewell)(nil),         // 58: conch.peers.v1.RelayFarewell
-	(*RelayTry)(nil),              // 59: conch.peers.v1.RelayTry
-	(*RelayTaken)(nil),            // 60: conch.peers.v1.RelayTaken
-	(*RelayTicket)(nil),           // 61: conch.peers.v1.RelayTicket
-	(*RelayCheck)(nil),            // 62: conch.peers.v1.RelayCheck
-	(*RelayChecked)(nil),          // 63: conch.peers.v1.RelayChecked
-	(*RelayRecall)(nil),           // 64: conch.peers.v1.RelayRecall
-	(*RelayFetch)(nil),            // 65: conch.peers.v1.RelayFetch
-	(*RelayMemos)(nil),            // 66: conch.peers.v1.RelayMemos
-	(*RelayDrop)(nil),             // 67: conch.peers.v1.RelayDrop
-	(*RelayProbe)(nil),            // 68: conch.peers.v1.RelayProbe
-	(*RelayRenewAll)(nil),         // 69: conch.peers.v1.RelayRenewAll
-	(*RelayMember)(nil),           // 70: conch.peers.v1.RelayMember
-	(*RelayRenewedAll)(nil),       // 71: conch.peers.v1.RelayRenewedAll
-	(*RelayAdopted)(nil),          // 72: conch.peers.v1.RelayAdopted
-	(*RelayMemo)(nil),             // 73: conch.peers.v1.RelayMemo
-	(*RaymondRequest)(nil),        // 74: conch.peers.v1.RaymondRequest
-	(*RaymondPrivilege)(nil),      // 75: conch.peers.v1.RaymondPrivilege
-	(*NaimiTrehelRequest)(nil),    // 76: conch.peers.v1.NaimiTrehelRequest
-	(*NaimiTrehelToken)(nil),      // 77: conch.peers.v1.NaimiTrehelToken
-	(*MaekawaRequest)(nil),        // 78: conch.peers.v1.MaekawaRequest
-	(*MaekawaLocked)(nil),         // 79: conch.peers.v1.MaekawaLocked
-	(*MaekawaInquire)(nil),        // 80: conch.peers.v1.MaekawaInquire
-	(*MaekawaFailed)(nil),         // 81: conch.peers.v1.MaekawaFailed
-	(*MaekawaRelinquish)(nil),     // 82: conch.peers.v1.MaekawaRelinquish
-	(*MaekawaRelease)(nil),        // 83: conch.peers.v1.MaekawaRelease
+	(*Policy)(nil),                // 7: conch.peers.v1.Policy
+	(*PolicyInvitation)(nil),      // 8: conch.peers.v1.PolicyInvitation
+	(*PolicyClient)(nil),          // 9: conch.peers.v1.PolicyClient
+	(*ConfigurationMember)(nil),   // 10: conch.peers.v1.ConfigurationMember
+	(*MembershipReport)(nil),      // 11: conch.peers.v1.MembershipReport
+	(*MembershipPrepare)(nil),     // 12: conch.peers.v1.MembershipPrepare
+	(*MembershipPromise)(nil),     // 13: conch.peers.v1.MembershipPromise
+	(*MembershipAccept)(nil),      // 14: conch.peers.v1.MembershipAccept
+	(*MembershipAccepted)(nil),    // 15: conch.peers.v1.MembershipAccepted
+	(*MembershipReject)(nil),      // 16: conch.peers.v1.MembershipReject
+	(*Member)(nil),                // 17: conch.peers.v1.Member
+	(*Refused)(nil),               // 18: conch.peers.v1.Refused
+	(*Ready)(nil),                 // 19: conch.peers.v1.Ready
+	(*Ack)(nil),                   // 20: conch.peers.v1.Ack
+	(*Beat)(nil),                  // 21: conch.peers.v1.Beat
+	(*Batch)(nil),                 // 22: conch.peers.v1.Batch
+	(*Packet)(nil),                // 23: conch.peers.v1.Packet
+	(*Stamp)(nil),                 // 24: conch.peers.v1.Stamp
+	(*EpochJoin)(nil),             // 25: conch.peers.v1.EpochJoin
+	(*EpochMember)(nil),           // 26: conch.peers.v1.EpochMember
+	(*EpochLeft)(nil),             // 27: conch.peers.v1.EpochLeft
+	(*RicartAgrawalaRequest)(nil), // 28: conch.peers.v1.RicartAgrawalaRequest
+	(*RicartAgrawalaReply)(nil),   // 29: conch.peers.v1.RicartAgrawalaReply
+	(*RingWant)(nil),              // 30: conch.peers.v1.RingWant
+	(*RingToken)(nil),             // 31: conch.peers.v1.RingToken
+	(*LamportRequest)(nil),        // 32: conch.peers.v1.LamportRequest
+	(*LamportAck)(nil),            // 33: conch.peers.v1.LamportAck
+	(*LamportRelease)(nil),        // 34: conch.peers.v1.LamportRelease
+	(*SuzukiKasamiRequest)(nil),   // 35: conch.peers.v1.SuzukiKasamiRequest
+	(*SuzukiKasamiToken)(nil),     // 36: conch.peers.v1.SuzukiKasamiToken
+	(*SuzukiKasamiServed)(nil),    // 37: conch.peers.v1.SuzukiKasamiServed
+	(*Lease)(nil),                 // 38: conch.peers.v1.Lease
+	(*RelayNewborn)(nil),          // 39: conch.peers.v1.RelayNewborn
+	(*RelayLife)(nil),             // 40: conch.peers.v1.RelayLife
+	(*RelayRequest)(nil),          // 41: conch.peers.v1.RelayRequest
+	(*RelayCancel)(nil),           // 42: conch.peers.v1.RelayCancel
+	(*RelayVote)(nil),             // 43: conch.peers.v1.RelayVote
+	(*RelayInquire)(nil),          // 44: conch.peers.v1.RelayInquire
+	(*RelayYield)(nil),            // 45: conch.peers.v1.RelayYield
+	(*RelayRenew)(nil),            // 46: conch.peers.v1.RelayRenew
+	(*RelayRenewed)(nil),          // 47: conch.peers.v1.RelayRenewed
+	(*RelayRelease)(nil),          // 48: conch.peers.v1.RelayRelease
+	(*RelayToken)(nil),            // 49: conch.peers.v1.RelayToken
+	(*RelayShare)(nil),            // 50: conch.peers.v1.RelayShare
+	(*RelaySharer)(nil),           // 51: conch.peers.v1.RelaySharer
+	(*RelayStay)(nil),             // 52: conch.peers.v1.RelayStay
+	(*RelayStayed)(nil),           // 53: conch.peers.v1.RelayStayed
+	(*RelayWait)(nil),             // 54: conch.peers.v1.RelayWait
+	(*RelayCall)(nil),             // 55: conch.peers.v1.RelayCall
+	(*RelayNext)(nil),             // 56: conch.peers.v1.RelayNext
+	(*RelayBehind)(nil),           // 57: conch.peers.v1.RelayBehind
+	(*RelayTook)(nil),             // 58: conch.peers.v1.RelayTook
+	(*RelayLeft)(nil),             // 59: conch.peers.v1.RelayLeft
+	(*RelayStays)(nil),            // 60: conch.peers.v1.RelayStays
+	(*RelayFarewell)(nil),         // 61: conch.peers.v1.RelayFarewell
+	(*RelayTry)(nil),              // 62: conch.peers.v1.RelayTry
+	(*RelayTaken)(nil),            // 63: conch.peers.v1.RelayTaken
+	(*RelayTicket)(nil),           // 64: conch.peers.v1.RelayTicket
+	(*RelayCheck)(nil),            // 65: conch.peers.v1.RelayCheck
+	(*RelayChecked)(nil),          // 66: conch.peers.v1.RelayChecked
+	(*RelayRecall)(nil),           // 67: conch.peers.v1.RelayRecall
+	(*RelayFetch)(nil),            // 68: conch.peers.v1.RelayFetch
+	(*RelayMemos)(nil),            // 69: conch.peers.v1.RelayMemos
+	(*RelayDrop)(nil),             // 70: conch.peers.v1.RelayDrop
+	(*RelayProbe)(nil),            // 71: conch.peers.v1.RelayProbe
+	(*RelayRenewAll)(nil),         // 72: conch.peers.v1.RelayRenewAll
+	(*RelayMember)(nil),           // 73: conch.peers.v1.RelayMember
+	(*RelayRenewedAll)(nil),       // 74: conch.peers.v1.RelayRenewedAll
+	(*RelayAdopted)(nil),          // 75: conch.peers.v1.RelayAdopted
+	(*RelayMemo)(nil),             // 76: conch.peers.v1.RelayMemo
+	(*RaymondRequest)(nil),        // 77: conch.peers.v1.RaymondRequest
+	(*RaymondPrivilege)(nil),      // 78: conch.peers.v1.RaymondPrivilege
+	(*NaimiTrehelRequest)(nil),    // 79: conch.peers.v1.NaimiTrehelRequest
+	(*NaimiTrehelToken)(nil),      // 80: conch.peers.v1.NaimiTrehelToken
+	(*MaekawaRequest)(nil),        // 81: conch.peers.v1.MaekawaRequest
+	(*MaekawaLocked)(nil),         // 82: conch.peers.v1.MaekawaLocked
+	(*MaekawaInquire)(nil),        // 83: conch.peers.v1.MaekawaInquire
+	(*MaekawaFailed)(nil),         // 84: conch.peers.v1.MaekawaFailed
+	(*MaekawaRelinquish)(nil),     // 85: conch.peers.v1.MaekawaRelinquish
+	(*MaekawaRelease)(nil),        // 86: conch.peers.v1.MaekawaRelease
 }
 var file_peers_proto_depIdxs = []int32{
 	5,   // 0: conch.peers.v1.Frame.hello:type_name -> conch.peers.v1.Hello
-	19,  // 1: conch.peers.v1.Frame.batch:type_name -> conch.peers.v1.Batch
-	18,  // 2: conch.peers.v1.Frame.beat:type_name -> conch.peers.v1.Beat
+	22,  // 1: conch.peers.v1.Frame.batch:type_name -> conch.peers.v1.Batch
+	21,  // 2: conch.peers.v1.Frame.beat:type_name -> conch.peers.v1.Beat
 	5,   // 3: conch.peers.v1.Answer.welcome:type_name -> conch.peers.v1.Hello
-	15,  // 4: conch.peers.v1.Answer.refused:type_name -> conch.peers.v1.Refused
-	16,  // 5: conch.peers.v1.Answer.ready:type_name -> conch.peers.v1.Ready
-	17,  // 6: conch.peers.v1.Answer.ack:type_name -> conch.peers.v1.Ack
-	14,  // 7: conch.peers.v1.Hello.members:type_name -> conch.peers.v1.Member
+	18,  // 4: conch.peers.v1.Answer.refused:type_name -> conch.peers.v1.Refused
+	19,  // 5: conch.peers.v1.Answer.ready:type_name -> conch.peers.v1.Ready
+	20,  // 6: conch.peers.v1.Answer.ack:type_name -> conch.peers.v1.Ack
+	17,  // 7: conch.peers.v1.Hello.members:type_name -> conch.peers.v1.Member
 	6,   // 8: conch.peers.v1.Hello.configuration:type_name -> conch.peers.v1.Configuration
-	7,   // 9: conch.peers.v1.Configuration.members:type_name -> conch.peers.v1.ConfigurationMember
-	6,   // 10: conch.peers.v1.MembershipReport.configuration:type_name -> conch.peers.v1.Configuration
-	21,  // 11: conch.peers.v1.MembershipPrepare.ballot:type_name -> conch.peers.v1.Stamp
-	21,  // 12: conch.peers.v1.MembershipPromise.ballot:type_name -> conch.peers.v1.Stamp
-	21,  // 13: conch.peers.v1.MembershipPromise.accepted:type_name -> conch.peers.v1.Stamp
-	6,   // 14: conch.peers.v1.MembershipPromise.value:type_name -> conch.peers.v1.Configuration
-	21,  // 15: conch.peers.v1.MembershipAccept.ballot:type_name -> conch.peers.v1.Stamp
-	6,   // 16: conch.peers.v1.MembershipAccept.value:type_name -> conch.peers.v1.Configuration
-	21,  // 17: conch.peers.v1.MembershipAccepted.ballot:type_name -> conch.peers.v1.Stamp
-	21,  // 18: conch.peers.v1.MembershipReject.ballot:type_name -> conch.peers.v1.Stamp
-	0,   // 19: conch.peers.v1.Refused.cause:type_name -> conch.peers.v1.Refused.Cause
-	20,  // 20: conch.peers.v1.Batch.packets:type_name -> conch.peers.v1.Packet
-	22,  // 21: conch.peers.v1.Packet.epoch_join:type_name -> conch.peers.v1.EpochJoin
-	24,  // 22: conch.peers.v1.Packet.epoch_left:type_name -> conch.peers.v1.EpochLeft
-	25,  // 23: conch.peers.v1.Packet.ricart_agrawala_request:type_name -> conch.peers.v1.RicartAgrawalaRequest
-	26,  // 24: conch.peers.v1.Packet.ricart_agrawala_reply:type_name -> conch.peers.v1.RicartAgrawalaReply
-	27,  // 25: conch.peers.v1.Packet.ring_want:type_name -> conch.peers.v1.RingWant
-	28,  // 26: conch.peers.v1.Packet.ring_token:type_name -> conch.peers.v1.RingToken
-	38,  // 27: conch.peers.v1.Packet.relay_request:type_name -> conch.peers.v1.RelayRequest
-	39,  // 28: conch.peers.v1.Packet.relay_cancel:type_name -> conch.peers.v1.RelayCancel
-	40,  // 29: conch.peers.v1.Packet.relay_vote:type_name -> conch.peers.v1.RelayVote
-	41,  // 30: conch.peers.v1.Packet.relay_inquire:type_name -> conch.peers.v1.RelayInquire
-	42,  // 31: conch.peers.v1.Packet.relay_yield:type_name -> conch.peers.v1.RelayYield
-	43,  // 32: conch.peers.v1.Packet.relay_renew:type_name -> conch.peers.v1.RelayRenew
-	44,  // 33: conch.peers.v1.Packet.relay_renewed:type_name -> conch.peers.v1.RelayRenewed
-	45,  // 34: conch.peers.v1.Packet.relay_release:type_name -> conch.peers.v1.RelayRelease
-	46,  // 35: conch.peers.v1.Packet.relay_token:type_name -> conch.peers.v1.RelayToken
-	36,  // 36: conch.peers.v1.Packet.relay_newborn:type_name -> conch.peers.v1.RelayNewborn
-	65,  // 37: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
-	66,  // 38: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
-	49,  // 39: conch.peers.v1.Packet.relay_stay:type_name -> conch.peers.v1.RelayStay
-	50,  // 40: conch.peers.v1.Packet.relay_stayed:type_name -> conch.peers.v1.RelayStayed
-	51,  // 41: conch.peers.v1.Packet.relay_wait:type_name -> conch.peers.v1.RelayWait
-	56,  // 42: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
-	57,  // 43: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
-	62,  // 44: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
-	63,  // 45: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
-	67,  // 46: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
-	68,  // 47: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
-	53,  // 48: conch.peers.v1.Packet.relay_next:type_name -> conch.peers.v1.RelayNext
-	54,  // 49: conch.peers.v1.Packet.relay_behind:type_name -> conch.peers.v1.RelayBehind
-	55,  // 50: conch.peers.v1.Packet.relay_took:type_name -> conch.peers.v1.RelayTook
-	52,  // 51: conch.peers.v1.Packet.relay_call:type_name -> conch.peers.v1.RelayCall
-	69,  // 52: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
-	71,  // 53: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
-	72,  // 54: conch.peers.v1.Packet.relay_adopted:type_name -> conch.peers.v1.RelayAdopted
-	8,   // 55: conch.peers.v1.Packet.membership_report:type_name -> conch.peers.v1.MembershipReport
-	9,   // 56: conch.peers.v1.Packet.membership_prepare:type_name -> conch.peers.v1.MembershipPrepare
-	10,  // 57: conch.peers.v1.Packet.membership_promise:type_name -> conch.peers.v1.MembershipPromise
-	11,  // 58: conch.peers.v1.Packet.membership_accept:type_name -> conch.peers.v1.MembershipAccept
-	12,  // 59: conch.peers.v1.Packet.membership_accepted:type_name -> conch.peers.v1.MembershipAccepted
-	13,  // 60: conch.peers.v1.Packet.membership_reject:type_name -> conch.peers.v1.MembershipReject
-	59,  // 61: conch.peers.v1.Packet.relay_try:type_name -> conch.peers.v1.RelayTry
-	60,  // 62: conch.peers.v1.Packet.relay_taken:type_name -> conch.peers.v1.RelayTaken
-	58,  // 63: conch.peers.v1.Packet.relay_farewell:type_name -> conch.peers.v1.RelayFarewell
-	29,  // 64: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
-	30,  // 65: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
-	31,  // 66: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
-	32,  // 67: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
-	33,  // 68: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
-	74,  // 69: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
-	75,  // 70: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
-	76,  // 71: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
-	77,  // 72: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
-	78,  // 73: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
-	79,  // 74: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
-	80,  // 75: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
-	81,  // 76: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
-	82,  // 77: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
-	83,  // 78: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
-	23,  // 79: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
-	21,  // 80: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 81: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 82: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
-	34,  // 83: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
-	37,  // 84: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
-	21,  // 85: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
-	47,  // 86: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
-	21,  // 87: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 88: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
-	35,  // 89: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
-	64,  // 90: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
-	48,  // 91: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
-	21,  // 92: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
-	21,  // 93: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
-	21,  // 94: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
-	64,  // 95: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
-	61,  // 96: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
-	21,  // 97: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
-	35,  // 98: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
-	21,  // 99: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
-	64,  // 100: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
-	48,  // 101: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
-	21,  // 102: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
-	21,  // 103: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
-	61,  // 104: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
-	48,  // 105: conch.peers.v1.RelayRelease.inside:type_name -> conch.peers.v1.RelaySharer
-	37,  // 106: conch.peers.v1.RelayRelease.unreached:type_name -> conch.peers.v1.RelayLife
-	21,  // 107: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
-	35,  // 108: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
-	21,  // 109: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
-	64,  // 110: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
-	48,  // 111: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
-	38,  // 112: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
-	47,  // 113: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
-	21,  // 114: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
-	47,  // 115: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
-	61,  // 116: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
-	35,  // 117: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
-	47,  // 118: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
-	51,  // 119: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
-	38,  // 120: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
-	21,  // 121: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 122: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
-	21,  // 123: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
-	47,  // 124: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
-	21,  // 125: conch.peers.v1.RelayTry.stamp:type_name -> conch.peers.v1.Stamp
-	47,  // 126: conch.peers.v1.RelayTry.share:type_name -> conch.peers.v1.RelayShare
-	21,  // 127: conch.peers.v1.RelayTaken.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 128: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
-	47,  // 129: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
-	61,  // 130: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
-	61,  // 131: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
-	1,   // 132: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
-	2,   // 133: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
-	73,  // 134: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
-	70,  // 135: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
-	21,  // 136: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
-	47,  // 137: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
-	61,  // 138: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
-	35,  // 139: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
-	21,  // 140: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 141: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 142: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 143: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 144: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
-	21,  // 145: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
-	3,   // 146: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
-	4,   // 147: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
-	147, // [147:148] is the sub-list for method output_type
-	146, // [146:147] is the sub-list for method input_type
-	146, // [146:146] is the sub-list for extension type_name
-	146, // [146:146] is the sub-list for extension extendee
-	0,   // [0:146] is the sub-list for field type_name
+	10,  // 9: conch.peers.v1.Configuration.members:type_name -> conch.peers.v1.ConfigurationMember
+	7,   // 10: conch.peers.v1.Configuration.policy:type_name -> conch.peers.v1.Policy
+	8,   // 11: conch.peers.v1.Policy.invitations:type_name -> conch.peers.v1.PolicyInvitation
+	9,   // 12: conch.peers.v1.Policy.clients:type_name -> conch.peers.v1.PolicyClient
+	6,   // 13: conch.peers.v1.MembershipReport.configuration:type_name -> conch.peers.v1.Configuration
+	24,  // 14: conch.peers.v1.MembershipPrepare.ballot:type_name -> conch.peers.v1.Stamp
+	24,  // 15: conch.peers.v1.MembershipPromise.ballot:type_name -> conch.peers.v1.Stamp
+	24,  // 16: conch.peers.v1.MembershipPromise.accepted:type_name -> conch.peers.v1.Stamp
+	6,   // 17: conch.peers.v1.MembershipPromise.value:type_name -> conch.peers.v1.Configuration
+	24,  // 18: conch.peers.v1.MembershipAccept.ballot:type_name -> conch.peers.v1.Stamp
+	6,   // 19: conch.peers.v1.MembershipAccept.value:type_name -> conch.peers.v1.Configuration
+	24,  // 20: conch.peers.v1.MembershipAccepted.ballot:type_name -> conch.peers.v1.Stamp
+	24,  // 21: conch.peers.v1.MembershipReject.ballot:type_name -> conch.peers.v1.Stamp
+	0,   // 22: conch.peers.v1.Refused.cause:type_name -> conch.peers.v1.Refused.Cause
+	23,  // 23: conch.peers.v1.Batch.packets:type_name -> conch.peers.v1.Packet
+	25,  // 24: conch.peers.v1.Packet.epoch_join:type_name -> conch.peers.v1.EpochJoin
+	27,  // 25: conch.peers.v1.Packet.epoch_left:type_name -> conch.peers.v1.EpochLeft
+	28,  // 26: conch.peers.v1.Packet.ricart_agrawala_request:type_name -> conch.peers.v1.RicartAgrawalaRequest
+	29,  // 27: conch.peers.v1.Packet.ricart_agrawala_reply:type_name -> conch.peers.v1.RicartAgrawalaReply
+	30,  // 28: conch.peers.v1.Packet.ring_want:type_name -> conch.peers.v1.RingWant
+	31,  // 29: conch.peers.v1.Packet.ring_token:type_name -> conch.peers.v1.RingToken
+	41,  // 30: conch.peers.v1.Packet.relay_request:type_name -> conch.peers.v1.RelayRequest
+	42,  // 31: conch.peers.v1.Packet.relay_cancel:type_name -> conch.peers.v1.RelayCancel
+	43,  // 32: conch.peers.v1.Packet.relay_vote:type_name -> conch.peers.v1.RelayVote
+	44,  // 33: conch.peers.v1.Packet.relay_inquire:type_name -> conch.peers.v1.RelayInquire
+	45,  // 34: conch.peers.v1.Packet.relay_yield:type_name -> conch.peers.v1.RelayYield
+	46,  // 35: conch.peers.v1.Packet.relay_renew:type_name -> conch.peers.v1.RelayRenew
+	47,  // 36: conch.peers.v1.Packet.relay_renewed:type_name -> conch.peers.v1.RelayRenewed
+	48,  // 37: conch.peers.v1.Packet.relay_release:type_name -> conch.peers.v1.RelayRelease
+	49,  // 38: conch.peers.v1.Packet.relay_token:type_name -> conch.peers.v1.RelayToken
+	39,  // 39: conch.peers.v1.Packet.relay_newborn:type_name -> conch.peers.v1.RelayNewborn
+	68,  // 40: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
+	69,  // 41: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
+	52,  // 42: conch.peers.v1.Packet.relay_stay:type_name -> conch.peers.v1.RelayStay
+	53,  // 43: conch.peers.v1.Packet.relay_stayed:type_name -> conch.peers.v1.RelayStayed
+	54,  // 44: conch.peers.v1.Packet.relay_wait:type_name -> conch.peers.v1.RelayWait
+	59,  // 45: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
+	60,  // 46: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
+	65,  // 47: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
+	66,  // 48: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
+	70,  // 49: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
+	71,  // 50: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
+	56,  // 51: conch.peers.v1.Packet.relay_next:type_name -> conch.peers.v1.RelayNext
+	57,  // 52: conch.peers.v1.Packet.relay_behind:type_name -> conch.peers.v1.RelayBehind
+	58,  // 53: conch.peers.v1.Packet.relay_took:type_name -> conch.peers.v1.RelayTook
+	55,  // 54: conch.peers.v1.Packet.relay_call:type_name -> conch.peers.v1.RelayCall
+	72,  // 55: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
+	74,  // 56: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
+	75,  // 57: conch.peers.v1.Packet.relay_adopted:type_name -> conch.peers.v1.RelayAdopted
+	11,  // 58: conch.peers.v1.Packet.membership_report:type_name -> conch.peers.v1.MembershipReport
+	12,  // 59: conch.peers.v1.Packet.membership_prepare:type_name -> conch.peers.v1.MembershipPrepare
+	13,  // 60: conch.peers.v1.Packet.membership_promise:type_name -> conch.peers.v1.MembershipPromise
+	14,  // 61: conch.peers.v1.Packet.membership_accept:type_name -> conch.peers.v1.MembershipAccept
+	15,  // 62: conch.peers.v1.Packet.membership_accepted:type_name -> conch.peers.v1.MembershipAccepted
+	16,  // 63: conch.peers.v1.Packet.membership_reject:type_name -> conch.peers.v1.MembershipReject
+	62,  // 64: conch.peers.v1.Packet.relay_try:type_name -> conch.peers.v1.RelayTry
+	63,  // 65: conch.peers.v1.Packet.relay_taken:type_name -> conch.peers.v1.RelayTaken
+	61,  // 66: conch.peers.v1.Packet.relay_farewell:type_name -> conch.peers.v1.RelayFarewell
+	32,  // 67: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
+	33,  // 68: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
+	34,  // 69: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
+	35,  // 70: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
+	36,  // 71: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
+	77,  // 72: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
+	78,  // 73: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
+	79,  // 74: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
+	80,  // 75: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
+	81,  // 76: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
+	82,  // 77: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
+	83,  // 78: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
+	84,  // 79: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
+	85,  // 80: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
+	86,  // 81: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
+	26,  // 82: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
+	24,  // 83: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 84: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 85: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
+	37,  // 86: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
+	40,  // 87: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
+	24,  // 88: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
+	50,  // 89: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
+	24,  // 90: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 91: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
+	38,  // 92: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
+	67,  // 93: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
+	51,  // 94: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
+	24,  // 95: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
+	24,  // 96: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
+	24,  // 97: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
+	67,  // 98: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
+	64,  // 99: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
+	24,  // 100: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
+	38,  // 101: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
+	24,  // 102: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
+	67,  // 103: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
+	51,  // 104: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
+	24,  // 105: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
+	24,  // 106: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
+	64,  // 107: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
+	51,  // 108: conch.peers.v1.RelayRelease.inside:type_name -> conch.peers.v1.RelaySharer
+	40,  // 109: conch.peers.v1.RelayRelease.unreached:type_name -> conch.peers.v1.RelayLife
+	24,  // 110: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
+	38,  // 111: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
+	24,  // 112: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
+	67,  // 113: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
+	51,  // 114: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
+	41,  // 115: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
+	50,  // 116: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
+	24,  // 117: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
+	50,  // 118: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
+	64,  // 119: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
+	38,  // 120: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
+	50,  // 121: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
+	54,  // 122: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
+	41,  // 123: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
+	24,  // 124: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 125: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
+	24,  // 126: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
+	50,  // 127: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
+	24,  // 128: conch.peers.v1.RelayTry.stamp:type_name -> conch.peers.v1.Stamp
+	50,  // 129: conch.peers.v1.RelayTry.share:type_name -> conch.peers.v1.RelayShare
+	24,  // 130: conch.peers.v1.RelayTaken.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 131: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
+	50,  // 132: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
+	64,  // 133: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
+	64,  // 134: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
+	1,   // 135: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
+	2,   // 136: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
+	76,  // 137: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
+	73,  // 138: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
+	24,  // 139: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
+	50,  // 140: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
+	64,  // 141: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
+	38,  // 142: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
+	24,  // 143: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 144: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 145: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 146: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 147: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 148: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
+	3,   // 149: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
+	4,   // 150: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
+	150, // [150:151] is the sub-list for method output_type
+	149, // [149:150] is the sub-list for method input_type
+	149, // [149:149] is the sub-list for extension type_name
+	149, // [149:149] is the sub-list for extension extendee
+	0,   // [0:149] is the sub-list for field type_name
 }
 
 func init() { file_peers_proto_init() }
@@ -6749,7 +7033,7 @@ func file_peers_proto_init() {
 		(*Answer_Ready)(nil),
 		(*Answer_Ack)(nil),
 	}
-	file_peers_proto_msgTypes[17].OneofWrappers = []any{
+	file_peers_proto_msgTypes[20].OneofWrappers = []any{
 		(*Packet_EpochJoin)(nil),
 		(*Packet_EpochLeft)(nil),
 		(*Packet_RicartAgrawalaRequest)(nil),
@@ -6815,7 +7099,7 @@ func file_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peers_proto_rawDesc), len(file_peers_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   81,
+			NumMessages:   84,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
