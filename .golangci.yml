@@ -158,6 +158,7 @@ linters:
             - github.com/conchlock/conch/internal/invite
             - github.com/conchlock/conch/internal/join
             - github.com/conchlock/conch/internal/lab/
+            - github.com/conchlock/conch/internal/label
             - github.com/conchlock/conch/internal/local
             - github.com/conchlock/conch/internal/outfile
             - github.com/conchlock/conch/internal/page

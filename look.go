@@ -36,9 +36,10 @@ func (p *Peer) Look(ctx context.Context, lock string) (view.View, error) {
 	}
 	v, err := p.board.Look(ctx, lock)
 	if err != nil {
-		err = fmt.Errorf("conch: %w", err)
+		return view.View{}, fmt.Errorf("conch: %w", err)
 	}
-	return v, err
+	v.Blocked = p.voters.Survey().Blocked()
+	return v, nil
 }
 
 // Watch calls tell with the result of Look, and again whenever it changes, at most 20
@@ -51,7 +52,10 @@ func (p *Peer) Watch(ctx context.Context, lock string, tell func(view.View) erro
 	if err != nil {
 		return err
 	}
-	return p.board.Watch(ctx, lock, tell)
+	return p.board.Watch(ctx, lock, func(v view.View) error {
+		v.Blocked = p.voters.Survey().Blocked()
+		return tell(v)
+	})
 }
 
 // lookName is algo.LockName, and takes the empty name that stands for all locks.

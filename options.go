@@ -31,7 +31,8 @@ type settings struct {
 }
 
 // WithLabel describes the caller and its purpose to anyone who asks who holds the lock.
-// The text is printable UTF-8 of at most MaxLabel bytes.
+// The text is printable UTF-8 of at most MaxLabel bytes. The default names the user, host, process
+// and program, as in "deploy@web1 (process 4711, worker)".
 func WithLabel(text string) Option {
 	return func(o *settings) { o.Label = text }
 }
@@ -46,7 +47,7 @@ func WithTrace(traceparent string) Option {
 
 // WithProgress makes Lock report what the caller is waiting for. It calls f with the
 // caller's place in the queue, counted from 1, or 0 if it is not known, and with what
-// is known about the lock.
+// is known about the lock. view.Lock.Explain turns that into a sentence.
 //
 // The first call comes after a short wait. Further calls follow whenever something
 // changes, at most 20 times a second. They come one at a time, from another goroutine.

@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/label"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/trace"
@@ -46,6 +47,7 @@ type Peer struct {
 	records     *records.Cluster
 	voters      *voters.Cluster
 	managed     bool
+	label       string           // for callers in this process that give none
 	search      discovery.Search // nil if all peers are known beforehand
 	incarnation algo.Incarnation
 	since       time.Time      // when it started
@@ -120,7 +122,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		return errors.Join(err, links.Close())
 	}
 	p.watching.Go(func() { p.watch(outdated) })
-	p.audit = audit.New(cfg.Name, cfg.Dir, logger)
+	p.audit, p.label = audit.New(cfg.Name, cfg.Dir, logger), label.Default()
 	seen := local{p.node, p.audit}
 	p.openVoters(cfg)
 	p.board = board.New(p.name, seen, links.Views(seen), p.voters.Unseen)

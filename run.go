@@ -1,7 +1,6 @@
 package conch
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/label"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/view"
 )
@@ -41,7 +41,9 @@ func newRun(lock string, o *settings) *run {
 	if o.grace != nil {
 		r.Grace = *o.grace
 	}
-	r.By = cmp.Or(r.By, processName())
+	if r.By == "" {
+		r.By = label.Default()
+	}
 	if r.Program == "" && len(os.Args) > 0 {
 		r.Program = strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
 	}
@@ -49,15 +51,6 @@ func newRun(lock string, o *settings) *run {
 		r.warn = func(text string) { slog.Warn("conch: "+text, "lock", lock) }
 	}
 	return r
-}
-
-// processName says who this is if the program does not.
-func processName() string {
-	host, err := os.Hostname()
-	if err != nil {
-		host = "unknown host"
-	}
-	return fmt.Sprintf("%s, process %d", host, os.Getpid())
 }
 
 // acquireForRun acquires a lock for a run that is still to be done.

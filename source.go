@@ -17,6 +17,7 @@ type own Peer
 
 // Acquire implements locker.Source.
 func (o *own) Acquire(ctx context.Context, lock string, r locker.Request) (locker.Hold, error) {
+	r.Label = cmp.Or(r.Label, o.label)
 	if tell := r.Progress; tell != nil {
 		id := cmp.Or(r.ID, locker.NewID())
 		r.ID = id

@@ -76,7 +76,7 @@ type LockStatus struct {
 	Name     string    `json:"name"`
 	Held     bool      `json:"held"`              // by a caller at this peer
 	Token    Token     `json:"token"`             // if held
-	Label    string    `json:"label,omitempty"`   // if held: the text given to WithLabel
+	Label    string    `json:"label,omitempty"`   // if held: see WithLabel
 	Since    time.Time `json:"since"`             // when it was acquired or, if it is not held, requested
 	Deadline time.Time `json:"deadline,omitzero"` // if held: see Hold.Deadline
 	Waiters  int       `json:"waiters"`

@@ -45,6 +45,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/failover"
+	"github.com/conchlock/conch/internal/label"
 	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/local"
 )
@@ -92,7 +93,8 @@ type Config struct {
 	// goes on. If this program dies, others may wait less; see Alone.
 	TTL time.Duration
 	// Label describes this program to people who ask who holds a lock. conch.WithLabel
-	// sets the label of a single hold. It has at most conch.MaxLabel bytes.
+	// sets the label of a single hold. It has at most conch.MaxLabel bytes. The default names
+	// the user, host, process and program, as in "deploy@web1 (process 4711, worker)".
 	Label string
 	// Alone promises that nothing this program does under a lock outlives its process:
 	// no child process and no request that it has sent. If the program then dies
@@ -173,6 +175,9 @@ func New(cfg Config) (*Client, error) {
 	var err error
 	if cfg.Addr, err = local.Addr(cfg.Addr); err != nil {
 		return nil, fmt.Errorf("client: %w", err)
+	}
+	if cfg.Label == "" {
+		cfg.Label = label.Default()
 	}
 	c := &Client{
 		cfg: cfg, clock: on.Clock, expired: make(chan struct{}, 1), machine: failover.New(), armed: failover.Never,

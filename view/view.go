@@ -24,6 +24,9 @@ type View struct {
 	// without a holder may be held or free. It is empty if enough voters answer, which can be so
 	// although some peers are silent.
 	Incomplete string `json:"incomplete,omitempty"`
+	// Blocked says why Peer cannot acquire any lock now, such as "no majority: b and c are down".
+	// It is empty if Peer has a majority, or runs a release that does not report this.
+	Blocked string `json:"blocked,omitempty"`
 	// Warnings says what is wrong with the stores of the voters that answer, sorted by peer.
 	// It is only set in a view of all locks.
 	Warnings []Warning `json:"warnings,omitempty"`
@@ -49,6 +52,8 @@ type Lock struct {
 	// package conch. Both are only set in a view of this lock alone.
 	Note string `json:"note,omitempty"`
 	Runs []Run  `json:"runs,omitempty"`
+	// Blocked is the Blocked of the view. View.Lock sets it, for Explain.
+	Blocked string `json:"-"`
 }
 
 // Run describes a job that has succeeded and is not to be done again.
@@ -109,15 +114,17 @@ type Silent struct {
 }
 
 // Lock returns what is known about the named lock. If the view does not include it, the
-// result has only the name.
+// result has only Name and Blocked.
 func (v *View) Lock(name string) Lock {
-	name = lockname.Normal(name)
+	l := Lock{Name: lockname.Normal(name)}
 	for i := range v.Locks {
-		if v.Locks[i].Name == name {
-			return v.Locks[i]
+		if v.Locks[i].Name == l.Name {
+			l = v.Locks[i]
+			break
 		}
 	}
-	return Lock{Name: name}
+	l.Blocked = v.Blocked
+	return l
 }
 
 // Place returns the place in the queue of the given waiter of a peer, counted from 1,

@@ -1762,6 +1762,9 @@ components:
         incomplete:
           description: "Why locks may be held that this view does not show. If it is set, a lock without a holder may\nbe held or free. It is empty if enough voters answer."
           type: string
+        blocked:
+          description: "Why the peer that was asked cannot acquire any lock now, such as \"no majority: b and c are\ndown\". It is empty if the peer has a majority."
+          type: string
     Warning:
       type: object
       description: "Warning says why a voter cannot keep notes and runs, or soon will not."

@@ -13,7 +13,7 @@ import (
 
 // Encode returns the message that says what v says.
 func Encode(v *view.View) *conchv1.View {
-	to := &conchv1.View{Peer: v.Peer, At: EncodeTime(v.At), More: uint32(v.More), Incomplete: v.Incomplete}
+	to := &conchv1.View{Peer: v.Peer, At: EncodeTime(v.At), More: uint32(v.More), Incomplete: v.Incomplete, Blocked: v.Blocked}
 	for i := range v.Locks {
 		to.Locks = append(to.Locks, encodeLock(&v.Locks[i]))
 	}
@@ -67,7 +67,7 @@ func EncodeHolder(h *view.Holder) *conchv1.Holder {
 func Decode(v *conchv1.View) view.View {
 	// Lists are never nil: in JSON they are [].
 	to := view.View{Peer: v.GetPeer(), At: DecodeTime(v.GetAt()), More: int(v.GetMore()), Locks: []view.Lock{}, Silent: decodeSilent(v.GetSilent())}
-	to.Incomplete = v.GetIncomplete()
+	to.Incomplete, to.Blocked = v.GetIncomplete(), v.GetBlocked()
 	for _, l := range v.GetLocks() {
 		to.Locks = append(to.Locks, decodeLock(l))
 	}

@@ -1,4 +1,5 @@
-// Package words breaks text into lines, and finds the word that a misspelled one stands for.
+// Package words writes text for people: it breaks lines, formats lists and durations, and finds the
+// word that a misspelled one stands for.
 package words
 
 import "strings"

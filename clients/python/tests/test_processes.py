@@ -30,6 +30,25 @@ with client.lock(sys.argv[2]) as hold:
     assert lines == ["child: 0.0 True", "no note", "its own lock", "status: 0", "held"]
 
 
+def test_the_default_label_names_the_process(cluster, name):
+    code = """
+import conch, getpass, os, socket, sys
+client, name = conch.Conch(sys.argv[1]), sys.argv[2]
+sys.argv[0] = "/srv/billing\\n" + "ü" * 200
+def show():
+    with client.lock(name, wait=30):
+        start = f"{getpass.getuser()}@{socket.gethostname()} (process {os.getpid()}, billing?ü"
+        label = client.leader(name).label
+        print(label.startswith(start) or label, flush=True)
+show()
+if os.fork() == 0:
+    show()
+    os._exit(0)
+os.wait()
+"""
+    assert output(code, cluster.addr["a"], name).splitlines() == ["True", "True"]
+
+
 def test_an_interrupted_wait_is_cancelled(cluster, other, name):
     code = """
 import conch, signal, sys

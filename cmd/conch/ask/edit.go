@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/label"
 )
 
 // heldAtEnv tells the command of conch lock the address of the peer that it got the lock from.
@@ -39,7 +40,7 @@ func (f *authorFlags) addAuthor(cmd *cobra.Command) {
 
 func (f *authorFlags) checkAuthor(*cobra.Command, []string) error {
 	if f.request.By == "" {
-		f.request.By = userAtHost()
+		f.request.By = label.UserAtHost()
 	}
 	return cmp.Or(algo.CheckText("--by", f.request.By), algo.CheckText("--reason", f.request.Reason))
 }

@@ -63,7 +63,7 @@ func TestCommandsTellOfLostVotes(t *testing.T) {
 	e.tells("a", exit.OK, `(?s)survives no failure\nWARNING: voter b does not vote.*\nb +wiped`, "status")
 	e.tells("a", exit.OK, `"majority": true,\s+"survives": 0,`, "status", "--json")
 	e.wipe("ac")
-	e.tells("a", exit.NotAcquired, "0 of 3 voters can vote.*conch voters init", "lock", "x", "--wait", "1s", "--", "true")
+	e.tells("a", exit.NotAcquired, "no majority: a, b and c have new state directories and cannot vote.*conch voters init", "lock", "x", "--wait", "1s", "--", "true")
 	e.halt("bc")
 	e.tells("a", exit.Unknown, "may be held or free: no answer from b, c", "leader", "x")
 }

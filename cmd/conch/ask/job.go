@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/label"
 )
 
 // keeperCommand is how conch lock starts itself again, to end its command if conch lock
@@ -83,9 +84,9 @@ func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, err
 	} else if err != nil {
 		return nil, err
 	}
-	o.once.program = cmp.Or(printable(o.once.program), programOf(words, o.shell))
+	o.once.program = cmp.Or(label.Printable(o.once.program), programOf(words, o.shell))
 	if o.label == "" {
-		o.label = ownLabel(j.program.Name())
+		o.label = label.For(j.program.Name())
 	}
 	if o.trace = os.Getenv(traceEnv); o.trace != "" && !isTraceparent(o.trace) {
 		o.say(fmt.Sprintf("%s %.60q is ignored: it must have the form of W3C Trace Context, 00-TRACE-SPAN-FLAGS in lower-case hexadecimal digits", traceEnv, o.trace))

@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/peer"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/label"
 )
 
 // Names of what the command finds in its environment.
@@ -137,7 +138,7 @@ func (o *lockOptions) check(cmd *cobra.Command, args []string) (name string, wor
 	if name, err = algo.LockName(args[0]); err != nil {
 		return "", nil, exit.Usage("%w", err)
 	}
-	o.label = printable(o.label)
+	o.label = label.Printable(o.label)
 	if err = algo.CheckText("--label", o.label); err != nil {
 		return "", nil, exit.Usage("%w", err)
 	}

@@ -109,7 +109,7 @@ func TestLockNotAcquired(t *testing.T) {
 		if len(flags) == 4 {
 			want = 5
 		}
-		if code := r.Wait(); code != want || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "not acquired") || !strings.Contains(r.Err.String(), "; held at a for ") || !strings.Contains(r.Err.String(), "process") {
+		if code := r.Wait(); code != want || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "not acquired") || !strings.Contains(r.Err.String(), ") at peer a for ") || !strings.Contains(r.Err.String(), "process") {
 			t.Errorf("%v: exit %d, stdout %q, stderr %q", flags, code, r.Out.String(), r.Err.String())
 		}
 	}

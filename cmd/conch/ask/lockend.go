@@ -81,12 +81,12 @@ func (o *lockOptions) inTheWay(ctx context.Context, name string) string {
 	if heldAround(&l).keepsOut(o.share.of(l.Name)) {
 		return "; " + errItself.Error()
 	}
-	if l.Holder == nil && len(v.Silent) == 0 { // Nobody is in the way, so the voters may be unable to vote.
+	if l.Holder == nil && v.Blocked == "" { // A released peer tells of a lost majority only in its health.
 		if h, err := c.Health(ctx); err == nil && !h.Ready && !h.Majority {
 			return "; " + h.Reason
 		}
 	}
-	return "; " + whoHolds(&v, name)
+	return "; " + l.Explain(v.At)
 }
 
 // end turns what became of the command into the exit code.

@@ -43,7 +43,7 @@ func TestLockJobsOverlap(t *testing.T) {
 	file.Close()
 	second := startJob(t, "y", flags)
 	r := startLock(t, "", append(append([]string{"x", "--try"}, flags...), "--", "true")...)
-	if code := r.Wait(); code != exit.NotAcquired || !strings.Contains(r.Err.String(), "held at d for") {
+	if code := r.Wait(); code != exit.NotAcquired || !strings.Contains(r.Err.String(), "at peer d for") {
 		t.Errorf("--try: exit %d, %s", code, r.Err.String())
 	}
 	first.Finish()

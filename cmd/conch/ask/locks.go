@@ -57,7 +57,7 @@ func Why() *cobra.Command {
 		Short:             "Show who holds a lock, and who is waiting for it and why",
 		Long: "Print who holds a lock, since when, with which token, and when its lease ends. Then\n" +
 			"print who is waiting, in the order in which they will get the lock, as far as it is\n" +
-			"known, and the peers that each of them needs a message from. Peers that do not answer\n" +
+			"known. If no majority of the voters is connected, say so. Peers that do not answer\n" +
 			"are listed, too. With --watch, print this again whenever something changes, until\n" +
 			"interrupted. The exit code is 69 if no peer answers.",
 		Args: oneLock(&o.lock),

@@ -63,24 +63,27 @@ no answer from d, for 3m: connection refused
 func TestWriteWhy(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
-		"held": `held is held at peer b, for 1m, with token 7
-  by     root@b: ./job
+		"held": `held is held by root@b: ./job at peer b for 1m
+  token  7
   lease  another 4.1s, renewed while its peer reaches enough others
 waiting, in this order as far as is known:
-  1  at a  for 1m    for a message of b               first
-  2  at b  for 1h0m  for the holder, at its own peer  second
-  3  at a  for 0s    for those before it              third
+  1  at a  for 1m    first
+  2  at b  for 1h0m  second
+  3  at a  for 0s    third
   and 5 more
 `,
 		"free": `free is held by nobody, as far as is known
+no holder is known; peer c is waiting for an answer from a and b
 waiting, in this order as far as is known:
-  1  at c  for 1s  for a message of a, b  
+  1  at c  for 1s  
 `,
-		"lent": "lent may be held at peer d, which does not answer: others get the lock in 3s at the latest, unless it still reaches them\n",
-		"old": `old is held at peer d, for 0s, with token 8
-  lease  none: the lock stays with the holder until it leaves, and the peers wait for it; its peer no longer answers
+		"lent": "lent is possibly held at peer d, which does not answer (its lease ends in 3s unless it is renewed)\n",
+		"old": `old is held at peer d for 0s; d does not answer
+  token  8
+  lease  none: the lock stays with the holder until it leaves, and the peers wait for it
 `,
-		"told": `told is held at peer a, for 0s, with token 9
+		"told": `told is held at peer a for 0s; that hold has ended, but is not released yet
+  token  9
   lease  another 1s, and is not renewed
   ended  the hold is lost: me has ended it: why
 `,
@@ -118,40 +121,33 @@ func TestIncompleteView(t *testing.T) {
 
 func TestWaitingFor(t *testing.T) {
 	t.Parallel()
-	v := seen()
-	for name, want := range map[string]string{
-		"held": "waiting for held: held at b for 1m; number 2 of 8 in the queue; by root@b: ./job",
-		"free": "waiting for free: who holds it is not known yet: no answer from a, b; number 2 of 1 in the queue",
-		"lent": "waiting for lent: d may hold it and does not answer, for another 3s at most; number 2 of 0 in the queue",
-		"old":  "waiting for old: held at d for 0s, which does not answer; number 2 of 0 in the queue",
+	l := seen().Lock("held")
+	for place, want := range map[int]string{
+		0: "waiting for held: held by root@b: ./job at peer b for 1m",
+		2: "waiting for held (number 2 of 8): held by root@b: ./job at peer b for 1m",
 	} {
-		l := v.Lock(name)
-		if got := waitingFor(name, 2, &l, noon); got != want {
+		if got := waitingFor("held", place, &l, noon); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
-	}
-	l := v.Lock("held")
-	if got, want := waitingFor("held", 0, &l, noon), "waiting for held: held at b for 1m; 8 in the queue; by root@b: ./job"; got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
 
-// Whoever did not get a lock is told who holds it, and not that nobody does if somebody may.
-func TestWhoHolds(t *testing.T) {
+// conch why and a waiting conch lock give the same reason, whatever the state of the lock.
+func TestOneSentenceForEveryWait(t *testing.T) {
 	t.Parallel()
 	v := seen()
-	for name, want := range map[string]string{
-		"held":  "held at b for 1m; root@b: ./job; no answer from d",
-		"lent":  "d may hold it and does not answer, for another 3s at most; no answer from d",
-		"other": "who holds it cannot be known: no answer from d",
-	} {
-		if got := whoHolds(v, name); got != want {
-			t.Errorf("got  %s\nwant %s", got, want)
+	holder := *v.Lock("held").Holder
+	v.Locks = append(v.Locks, view.Lock{Name: "shared", Holder: &holder, Sharers: []view.Holder{holder, holder}})
+	for _, v.Blocked = range []string{"", "no majority: c and d are down"} {
+		for _, listed := range v.Locks {
+			var why strings.Builder
+			show.Why(&why, v, listed.Name)
+			l := v.Lock(listed.Name)
+			_, reason, _ := strings.Cut(waitingFor(l.Name, 0, &l, noon), ": ")
+			if !strings.Contains(why.String(), reason+"\n") || !strings.Contains(reason, v.Blocked) {
+				t.Errorf("conch lock says %q, and conch why says\n%s", reason, &why)
+			}
 		}
-	}
-	v.Silent = nil
-	if got, want := whoHolds(v, "other"), "no holder is known"; got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
 
@@ -164,7 +160,7 @@ func TestWaitLine(t *testing.T) {
 	v := seen()
 	l.tell(1, v.Lock("held"))
 	l.end()
-	if got, want := out.String(), "\r\x1b[Kwaiting for held: …\r\x1b[K"; got != want {
+	if got, want := out.String(), "\r\x1b[Kwaiting for held (…\r\x1b[K"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	out.Reset()

@@ -45,7 +45,7 @@ func (s *screen) show(key, text string) {
 // still is a view without what changes while holders and queues stay the same.
 func still(v *view.View) *view.View {
 	then := time.Unix(0, 0)
-	s := view.View{At: then, More: v.More, Incomplete: v.Incomplete}
+	s := view.View{At: then, More: v.More, Incomplete: v.Incomplete, Blocked: v.Blocked}
 	for _, l := range v.Locks {
 		if l.Holder != nil {
 			h := *l.Holder

@@ -29,7 +29,7 @@ func TestScreen(t *testing.T) {
 			show.Why(&text, v, "x")
 			s.show(key.String(), text.String())
 		}
-		if n := strings.Count(out.String(), "with token"); !terminal && n != 2 || terminal && (n != 3 || strings.Count(out.String(), "\x1b[H") != 3) {
+		if n := strings.Count(out.String(), "  token  "); !terminal && n != 2 || terminal && (n != 3 || strings.Count(out.String(), "\x1b[H") != 3) {
 			t.Errorf("terminal: %v; it shows\n%s", terminal, out.String())
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/label"
 	"github.com/conchlock/conch/view"
 )
 
@@ -80,7 +81,7 @@ func Unlock() *cobra.Command {
 // check finds what is wrong with the flags, and fills in who wants it.
 func (o *steerOptions) check(*cobra.Command, []string) error {
 	if o.request.By == "" {
-		o.request.By = userAtHost()
+		o.request.By = label.UserAtHost()
 	}
 	return cmp.Or(algo.CheckText("--by", o.request.By), algo.CheckText("--reason", o.request.Reason))
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"strings"
 	"sync"
 	"time"
 
@@ -77,58 +76,13 @@ func (l *waitLine) write(now time.Time) {
 	fmt.Fprintf(l.out, "\r\x1b[K%s", string(text))
 }
 
-// waitingFor says in a line what a wish waits for.
+// waitingFor says in one line why a request is waiting, and where it is in the queue.
 func waitingFor(lock string, place int, l *view.Lock, now time.Time) string {
 	if isOurs(l) {
 		return "waiting to hear whether it is done: " + lock
 	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "waiting for %s: %s", lock, heldBy(l, now))
-	if place > 0 {
-		fmt.Fprintf(&b, "; number %d of %d in the queue", place, len(l.Waiters)+l.More)
-	} else {
-		fmt.Fprintf(&b, "; %d in the queue", len(l.Waiters)+l.More)
+	if queue := len(l.Waiters) + l.More; place > 0 && queue > 1 {
+		lock += fmt.Sprintf(" (number %d of %d)", place, queue)
 	}
-	if l.Holder != nil && l.Holder.Label != "" {
-		b.WriteString("; by " + l.Holder.Label)
-	}
-	return b.String()
-}
-
-// heldBy says in a few words who has a lock. It never says that nobody does, since its
-// caller has had to wait for something.
-func heldBy(l *view.Lock, now time.Time, silent ...string) string {
-	switch h := l.Holder; {
-	case len(l.Sharers) > 1:
-		return fmt.Sprintf("shared by %d, the first at %s for %s", len(l.Sharers), h.Peer, show.Age(now.Sub(h.Since)))
-	case h != nil && h.Silent:
-		return fmt.Sprintf("held at %s for %s, which does not answer", h.Peer, show.Age(now.Sub(h.Since)))
-	case h != nil:
-		return fmt.Sprintf("held at %s for %s", h.Peer, show.Age(now.Sub(h.Since)))
-	case l.Lent != nil:
-		return fmt.Sprintf("%s may hold it and does not answer, for another %s at most", l.Lent.Peer, show.Age(l.Lent.Until.Sub(now)))
-	case len(silent) > 0:
-		return "who holds it cannot be known: no answer from " + strings.Join(silent, ", ")
-	case len(l.Waiters) > 0 && len(l.Waiters[0].WaitsFor) > 0:
-		return "who holds it is not known yet: no answer from " + strings.Join(l.Waiters[0].WaitsFor, ", ")
-	}
-	return "no holder is known"
-}
-
-// whoHolds says who has a lock and what for, and who does not answer, for whoever did not
-// get it.
-func whoHolds(v *view.View, lock string) string {
-	var silent []string
-	for _, s := range v.Silent {
-		silent = append(silent, s.Peer)
-	}
-	l := v.Lock(lock)
-	text := heldBy(&l, v.At, silent...)
-	if l.Holder != nil && l.Holder.Label != "" {
-		text += "; " + l.Holder.Label
-	}
-	if len(silent) > 0 && (l.Holder != nil || l.Lent != nil) {
-		text += "; no answer from " + strings.Join(silent, ", ")
-	}
-	return text
+	return fmt.Sprintf("waiting for %s: %s", lock, l.Explain(now))
 }

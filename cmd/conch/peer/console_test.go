@@ -39,7 +39,7 @@ func TestConsole(t *testing.T) {
 		{"lock x", "x: entered after"},
 		{"lock x", "x: you already hold it or wait for it"},
 		{"status", "HELD AT"},
-		{"why x", "x is held at peer a"},
+		{"why x", ") at peer a for "},
 		{"unlock x", "x: left"},
 		{"lock x y", "x y: entered after"},
 		{"lock z\u00fc", "z\u00fc: entered after"},

@@ -3,7 +3,6 @@ package show
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -109,26 +108,27 @@ func Why(out io.Writer, v *view.View, name string) {
 	case len(l.Sharers) > 0:
 		whyShared(out, v, &l)
 	case h != nil:
-		fmt.Fprintf(out, "%s is held at peer %s, for %s, with token %d\n", name, h.Peer, Age(v.At.Sub(h.Since)), h.Token)
-		if h.Label != "" {
-			fmt.Fprintf(out, "  by     %s\n", h.Label)
-		}
+		fmt.Fprintf(out, "%s is %s\n", name, l.Explain(v.At))
+		fmt.Fprintf(out, "  token  %d\n", h.Token)
 		fmt.Fprintf(out, "  lease  %s\n", leaseText(h, v.At))
 		if h.Ended != "" {
 			fmt.Fprintf(out, "  ended  %s\n", h.Ended)
 		}
 	case l.Lent != nil:
-		fmt.Fprintf(out, "%s may be held at peer %s, which does not answer: others get the lock in %s at the latest, unless it still reaches them\n", name, l.Lent.Peer, Precise(l.Lent.Until.Sub(v.At)))
+		fmt.Fprintf(out, "%s is %s\n", name, l.Explain(v.At))
 	case v.Incomplete != "":
 		fmt.Fprintf(out, "cannot tell whether %s is held: %s\n", name, v.Incomplete)
 	default:
 		fmt.Fprintf(out, "%s is held by nobody%s\n", name, asFar(v))
 	}
+	if l.Holder == nil && l.Lent == nil && (len(l.Waiters) > 0 || l.Blocked != "") {
+		fmt.Fprintln(out, l.Explain(v.At))
+	}
 	if len(l.Waiters) > 0 {
 		fmt.Fprintln(out, "waiting, in this order as far as is known:")
 		w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 		for i, waiter := range l.Waiters {
-			fmt.Fprintf(w, "  %d\tat %s\tfor %s\t%s\t%s\n", i+1, waiter.Peer, Age(v.At.Sub(waiter.Since)), waitText(&l, i), withShare(waiter.Label, waiter.Share))
+			fmt.Fprintf(w, "  %d\tat %s\tfor %s\t%s\n", i+1, waiter.Peer, Age(v.At.Sub(waiter.Since)), withShare(waiter.Label, waiter.Share))
 		}
 		w.Flush()
 	}
@@ -141,7 +141,7 @@ func Why(out io.Writer, v *view.View, name string) {
 
 // whyShared writes who shares a lock.
 func whyShared(out io.Writer, v *view.View, l *view.Lock) {
-	fmt.Fprintf(out, "%s is shared by %d:\n", l.Name, len(l.Sharers))
+	fmt.Fprintf(out, "%s is %s\n", l.Name, l.Explain(v.At))
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for i := range l.Sharers {
 		h := &l.Sharers[i]
@@ -158,26 +158,13 @@ func leaseText(h *view.Holder, at time.Time) string {
 	}
 	switch {
 	case h.Silent:
-		return left + "; its peer no longer answers"
+		return left
 	case h.Ended != "":
 		return left + ", and is not renewed"
 	case !h.Deadline.IsZero():
 		return left + ", renewed while its peer reaches enough others"
 	}
 	return left
-}
-
-// waitText says for what a waiter waits.
-func waitText(l *view.Lock, i int) string {
-	w := l.Waiters[i]
-	if len(w.WaitsFor) > 0 {
-		return "for a message of " + strings.Join(w.WaitsFor, ", ")
-	}
-	first := !slices.ContainsFunc(l.Waiters[:i], func(before view.Waiter) bool { return before.Peer == w.Peer })
-	if first && l.Holder != nil && l.Holder.Peer == w.Peer && len(l.Sharers) == 0 {
-		return "for the holder, at its own peer"
-	}
-	return "for those before it"
 }
 
 // Silent names the peers that do not answer.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -170,14 +171,4 @@ func role(voter bool) string {
 }
 
 // Age says for how long something has been so, roughly.
-func Age(d time.Duration) string {
-	switch d = max(d, 0); {
-	case d < time.Minute:
-		return d.Round(time.Second).String()
-	case d < time.Hour:
-		return fmt.Sprintf("%dm", int(d.Minutes()))
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%dh%dm", int(d.Hours()), int(d.Minutes())%60)
-	}
-	return fmt.Sprintf("%dd", int(d.Hours())/24)
-}
+func Age(d time.Duration) string { return words.Age(d) }

@@ -237,7 +237,10 @@ type View struct {
 	Warnings []*Warning             `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"` // only in a view of all locks; sorted by peer
 	// Why locks may be held that this view does not show. If it is set, a lock without a holder may
 	// be held or free. It is empty if enough voters answer.
-	Incomplete    string `protobuf:"bytes,7,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	Incomplete string `protobuf:"bytes,7,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	// Why the peer that was asked cannot acquire any lock now, such as "no majority: b and c are
+	// down". It is empty if the peer has a majority.
+	Blocked       string `protobuf:"bytes,8,opt,name=blocked,proto3" json:"blocked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -317,6 +320,13 @@ func (x *View) GetWarnings() []*Warning {
 func (x *View) GetIncomplete() string {
 	if x != nil {
 		return x.Incomplete
+	}
+	return ""
+}
+
+func (x *View) GetBlocked() string {
+	if x != nil {
+		return x.Blocked
 	}
 	return ""
 }
@@ -1029,7 +1039,7 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"request_id\x18\x03 \x01(\tR\trequestId\"M\n" +
 	"\x11WatchViewResponse\x12\"\n" +
 	"\x04view\x18\x01 \x01(\v2\x0e.conch.v1.ViewR\x04view\x12\x14\n" +
-	"\x05place\x18\x02 \x01(\rR\x05place\"\xf9\x01\n" +
+	"\x05place\x18\x02 \x01(\rR\x05place\"\x93\x02\n" +
 	"\x04View\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12$\n" +
@@ -1039,7 +1049,8 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"\bwarnings\x18\x06 \x03(\v2\x11.conch.v1.WarningR\bwarnings\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\a \x01(\tR\n" +
-	"incomplete\"1\n" +
+	"incomplete\x12\x18\n" +
+	"\ablocked\x18\b \x01(\tR\ablocked\"1\n" +
 	"\aWarning\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\"\xf8\x01\n" +

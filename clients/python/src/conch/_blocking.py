@@ -35,7 +35,8 @@ class Conch(BaseConch):
         ttl: The seconds for which the peer keeps this program's holds and requests without
             hearing from it: 1 to 3600, and 15 by default. If it is set below the TTL of the
             peers, holds move only when their peer is stopped in good order, or with eager.
-        label: Describes this program to people who ask who holds a lock.
+        label: Describes this program to people who ask who holds a lock. The default stands for
+            the user, host, process and script, as in "deploy@web1 (process 4711, job.py)".
         tls: The certificate for HOST:PORT. For another machine, the default is in the
             environment; see `TLS.from_environment`.
         alone: Promises that nothing this program does under a lock outlives its process. If it

@@ -18,6 +18,7 @@ from ._events import NEVER, Action, Event
 from ._failover import Machine
 from ._http import Target
 from ._lease import end_of
+from ._label import label_or_default
 from ._link import Link, Message
 from ._loop import spawn, urgently
 from ._session import CLOSE_TIME, Session
@@ -49,6 +50,7 @@ class Client:
 
     def __init__(self, settings: Settings):
         self.settings = settings
+        self._label = label_or_default(settings.label)
         self.pid = os.getpid()
         self.changes = Changes()
         self.current: Session | None = None
@@ -251,7 +253,7 @@ class Client:
             "Locks/Open",
             None,
             ttl=format_duration(DEFAULT_TTL if settings.ttl is None else settings.ttl),
-            label=settings.label,
+            label=self._label,
             process=process(),
             alone=settings.alone,
             punctual=True,

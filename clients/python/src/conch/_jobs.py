@@ -7,11 +7,11 @@ import datetime
 import logging
 import os
 import re
-import socket
 import sys
 
 from ._clock import format_duration, now
 from ._errors import ConchError, Done
+from ._label import default_label
 from ._link import Message
 from ._memo import Memo
 
@@ -50,7 +50,7 @@ def run_of(
         every = format_duration(every.total_seconds())
     run = {
         "key": once,
-        "by": _cut(label or f"{socket.gethostname()}, process {os.getpid()}", 80),
+        "by": _cut(label or default_label(), 80),
         "program": _cut(os.path.basename(sys.argv[0]) if sys.argv else "", 48),
         # A caller that waits into the next period must not repeat what was done in its own.
         "at": datetime.datetime.now(datetime.timezone.utc).isoformat(),

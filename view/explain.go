@@ -1,0 +1,67 @@
+package view
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/conchlock/conch/internal/words"
+)
+
+// Explain says in one line why a request for the lock has to wait, such as "held by the importer at
+// peer web2 for 4m" or "no majority: b and c are down". The commands and the live page show this
+// text. It is meant for people, and its wording may change.
+//
+// Call it on the result of View.Lock, or on the Lock that conch.WithProgress reports. It never says
+// that the lock is free, because a Lock alone cannot prove that.
+func (l *Lock) Explain(now time.Time) string {
+	held := l.held(now)
+	switch {
+	case held != "" && l.Blocked != "":
+		return held + "; " + l.Blocked
+	case held != "":
+		return held
+	case l.Blocked != "":
+		return l.Blocked
+	case len(l.Waiters) > 0 && len(l.Waiters[0].WaitsFor) > 0:
+		first := l.Waiters[0]
+		return fmt.Sprintf("no holder is known; peer %s is waiting for an answer from %s", first.Peer, words.List(first.WaitsFor))
+	}
+	return "no holder is known"
+}
+
+// held says who holds the lock, or may hold it. It returns "" if no such peer is known.
+func (l *Lock) held(now time.Time) string {
+	h := l.Holder
+	if h == nil && l.Lent != nil {
+		return fmt.Sprintf("possibly held at peer %s, which does not answer%s", l.Lent.Peer, expiry(l.Lent.Until, now))
+	}
+	if h == nil {
+		return ""
+	}
+	text := "held"
+	if h.Label != "" {
+		text += " by " + h.Label
+	}
+	text += fmt.Sprintf(" at peer %s for %s", h.Peer, words.Age(now.Sub(h.Since)))
+	switch others := len(l.Sharers) - 1; {
+	case others == 1:
+		text += ", and by 1 other holder"
+	case others > 1:
+		text += fmt.Sprintf(", and by %d other holders", others)
+	}
+	switch {
+	case h.Silent:
+		text += fmt.Sprintf("; %s does not answer%s", h.Peer, expiry(h.Deadline, now))
+	case h.Ended != "":
+		text += "; that hold has ended, but is not released yet"
+	}
+	return text
+}
+
+// expiry says when the lease of a peer that does not answer ends. That peer may still reach others.
+func expiry(deadline, now time.Time) string {
+	if deadline.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf(" (its lease ends in %s unless it is renewed)", words.Age(deadline.Sub(now)))
+}

@@ -1,0 +1,40 @@
+package view
+
+import (
+	"testing"
+	"time"
+)
+
+func TestExplain(t *testing.T) {
+	now := time.Date(2026, 11, 28, 12, 0, 0, 0, time.UTC)
+	since, soon := now.Add(-4*time.Minute), now.Add(3*time.Second)
+	holder := Holder{Peer: "web2", Label: "deploy", Since: since, Deadline: soon}
+	waiters := []Waiter{{Peer: "web4", WaitsFor: []string{"web1", "web2", "web3"}}}
+	const blocked = "no majority: b and c are down"
+	for _, c := range []struct {
+		lock          Lock
+		blocked, want string
+	}{
+		{Lock{Holder: &holder, Waiters: waiters}, "", "held by deploy at peer web2 for 4m"},
+		{Lock{Holder: &holder}, blocked, "held by deploy at peer web2 for 4m; " + blocked},
+		{Lock{Holder: &holder, Sharers: []Holder{holder, {}}}, "", "held by deploy at peer web2 for 4m, and by 1 other holder"},
+		{Lock{Holder: &holder, Sharers: []Holder{holder, {}, {}}}, "", "held by deploy at peer web2 for 4m, and by 2 other holders"},
+		{Lock{Holder: &Holder{Peer: "b", Since: since, Ended: "why"}}, "", "held at peer b for 4m; that hold has ended, but is not released yet"},
+		{Lock{Holder: &Holder{Peer: "b", Since: since, Silent: true}}, "", "held at peer b for 4m; b does not answer"},
+		{Lock{Holder: &Holder{Peer: "b", Since: since, Silent: true, Deadline: soon}}, "", "held at peer b for 4m; b does not answer (its lease ends in 3s unless it is renewed)"},
+		{Lock{Lent: &Lent{Peer: "b", Until: soon}}, "", "possibly held at peer b, which does not answer (its lease ends in 3s unless it is renewed)"},
+		{Lock{Waiters: waiters}, blocked, blocked},
+		{Lock{Waiters: waiters}, "", "no holder is known; peer web4 is waiting for an answer from web1, web2 and web3"},
+		{Lock{}, "", "no holder is known"},
+	} {
+		v := View{Locks: []Lock{c.lock}, Blocked: c.blocked}
+		l := v.Lock("")
+		if got := l.Explain(now); got != c.want {
+			t.Errorf("got  %s\nwant %s", got, c.want)
+		}
+	}
+	v := View{Blocked: blocked}
+	if l := v.Lock("not listed"); l.Explain(now) != blocked {
+		t.Errorf("a lock that is not listed: %s", l.Explain(now))
+	}
+}
