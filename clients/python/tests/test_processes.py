@@ -33,8 +33,8 @@ with client.lock(sys.argv[2]) as hold:
 def test_the_default_label_names_the_process(cluster, name):
     code = """
 import conch, getpass, os, socket, sys
-client, name = conch.Conch(sys.argv[1]), sys.argv[2]
 sys.argv[0] = "/srv/billing\\n" + "ü" * 200
+client, name = conch.Conch(sys.argv[1]), sys.argv[2]
 def show():
     with client.lock(name, wait=30):
         start = f"{getpass.getuser()}@{socket.gethostname()} (process {os.getpid()}, billing?ü"

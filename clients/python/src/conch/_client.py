@@ -17,8 +17,8 @@ from ._errors import Closed, ConchError, Denied, NoPeer, OtherCluster, has_ended
 from ._events import NEVER, Action, Event
 from ._failover import Machine
 from ._http import Target
-from ._lease import end_of
 from ._label import label_or_default
+from ._lease import end_of
 from ._link import Link, Message
 from ._loop import spawn, urgently
 from ._session import CLOSE_TIME, Session
