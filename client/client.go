@@ -54,7 +54,8 @@ import (
 // other operations, the error says whether they may have had one.
 var ErrNoPeer = local.ErrNoPeer
 
-// ErrDenied means that the rules of the peer do not allow an operation: it had no effect.
+// ErrDenied means that the rules of the peer do not allow an operation, or that the credential is
+// revoked or of another cluster. The operation had no effect.
 var ErrDenied = local.ErrDenied
 
 // ErrOtherCluster means that Config.Addr leads to peers of different clusters. The error names
@@ -76,6 +77,14 @@ type Config struct {
 	// cluster. The client uses the first peer that is ready, and stays there until that
 	// fails or loses the majority.
 	Addr string
+	// Credential is the secret that conch invite --client prints. It replaces TLS, and it has the
+	// addresses of the peers. Unless Addr is set, the client uses these, and learns later ones
+	// from the peers.
+	//
+	// The default is $CONCH_CREDENTIAL, or the file that $CONCH_CREDENTIAL_FILE names. $CONCH_ADDR
+	// overrides the addresses of such a credential only with HOST:PORT. The default does not
+	// apply if Addr is set to a socket, or together with TLS.
+	Credential string
 	// TLS is the certificate by which this program proves its name at HOST:PORT, and the
 	// authorities that it trusts. The program accepts every peer that they have issued a
 	// certificate for. At a Unix socket, TLS is not used.
@@ -166,19 +175,20 @@ func (c *Client) locks() locks { return env.Open(new(conch.Mutex)).Locks(c) }
 // New returns a client without contacting the peer, which need not be running yet. The
 // client contacts it when a method needs it. The first call of Lock opens a session,
 // and waits for the peer to appear as it waits for the lock. The error says what is
-// wrong with Config.Addr.
+// wrong with Config.Addr or the credential.
 func New(cfg Config) (*Client, error) {
 	on := env.RealClient()
 	if sealed := env.Open(&cfg.sealedEnv); sealed != nil {
 		on = *sealed
 	}
-	var err error
-	if cfg.Addr, err = local.Addr(cfg.Addr); err != nil {
+	a, err := cfg.access()
+	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
 	if cfg.Label == "" {
 		cfg.Label = label.Default()
 	}
+	cfg.Addr, cfg.Credential = a.addr, "" // A client that is printed must not show the secret.
 	c := &Client{
 		cfg: cfg, clock: on.Clock, expired: make(chan struct{}, 1), machine: failover.New(), armed: failover.Never,
 		calls: make(map[int]*call), sessions: make(map[int]*session), holds: make(map[int]*hold), failures: make(map[target]error),
@@ -187,7 +197,7 @@ func New(cfg Config) (*Client, error) {
 	c.timer.Stop()
 	c.guard = lease.NewGuard(c.clock, c.expired)
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
-	if c.peers, err = newDirectory(c.ctx, cfg, on); err != nil {
+	if c.peers, err = newDirectory(c.ctx, a, on); err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
 	return c, nil

@@ -20,9 +20,11 @@ type directory struct {
 	ctx   context.Context // It ends with the client.
 	on    env.Client
 	certs *certs.Source
-	addrs []string
+
+	invited, learns bool // See access.
 
 	mu         sync.Mutex
+	addrs      []string            // The slice is replaced, never changed.
 	ips        map[string][]string // These are the latest results for the addresses with a host name.
 	lookedUp   chan struct{}       // It is closed when the current lookup ends, and nil without one.
 	known      *member             // Other peers must be of its cluster.
@@ -33,14 +35,16 @@ type directory struct {
 	shared     map[target]*link    // These serve the calls that need no session.
 }
 
-func newDirectory(ctx context.Context, cfg Config, on env.Client) (*directory, error) {
-	addrs, err := local.Split(cfg.Addr)
+func newDirectory(ctx context.Context, a access, on env.Client) (*directory, error) {
+	addrs, err := local.Split(a.addr)
 	if err != nil {
 		return nil, err
 	}
 	d := &directory{ctx: ctx, on: on, addrs: addrs, ips: make(map[string][]string), shared: make(map[target]*link)}
-	if cfg.TLS != (conch.TLS{}) && slices.ContainsFunc(addrs, local.IsTCP) {
-		if d.certs, err = certs.Open(certs.Settings(cfg.TLS), nil); err != nil {
+	d.invited, d.learns = a.invited, a.learns
+	d.surveyed = a.invited // The CA of a credential is that of one cluster.
+	if a.tls != (conch.TLS{}) && slices.ContainsFunc(addrs, local.IsTCP) {
+		if d.certs, err = certs.Open(certs.Settings(a.tls), nil); err != nil {
 			return nil, fmt.Errorf("TLS: %w", err)
 		}
 	}
@@ -95,7 +99,7 @@ func (d *directory) resolve() {
 	d.mu.Lock()
 	if d.lookedUp == nil {
 		d.lookedUp = make(chan struct{})
-		go d.lookUp()
+		go d.lookUp(d.addrs)
 	}
 	done, limit := d.lookedUp, nextLookupTime
 	if len(d.ips) == 0 && d.known == nil {
@@ -109,9 +113,9 @@ func (d *directory) resolve() {
 	}
 }
 
-func (d *directory) lookUp() {
+func (d *directory) lookUp(addrs []string) {
 	var all sync.WaitGroup
-	for _, addr := range d.addrs {
+	for _, addr := range addrs {
 		host, _, _ := net.SplitHostPort(addr)
 		if _, err := netip.ParseAddr(host); err == nil || host == "localhost" || !local.IsTCP(addr) {
 			continue

@@ -62,6 +62,7 @@ func (s *session) report(ctx context.Context, l *link, wait time.Duration) (*rep
 	c.peers.identify(answer.GetClusterId())
 	if !answer.GetNoMajority() {
 		c.peers.confirm(s.link())
+		c.learn(answer.GetClientAddrs())
 	}
 	return &reply{answer, expand(answer, listed)}, nil
 }

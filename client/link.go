@@ -49,6 +49,7 @@ type link struct {
 	peers   conchv1connect.PeersClient
 	records conchv1connect.RecordsClient
 	voters  conchv1connect.VotersClient
+	members conchv1connect.MembersClient
 }
 
 // newLink returns a link with connections of its own. The first one is only used if admit returns
@@ -67,9 +68,10 @@ func (d *directory) newLink(t target, admit func() bool) *link {
 		return conn, err
 	}
 	l.wire, _ = local.DialWith(dial, t.addr, d.certs) // local.Split has checked the address.
+	l.wire.Invited = d.invited
 	calls := connect.NewClient(l.wire)
 	l.calls, l.views, l.peers = conchv1connect.NewLocksClient(calls), conchv1connect.NewViewsClient(calls), conchv1connect.NewPeersClient(calls)
-	l.records, l.voters = conchv1connect.NewRecordsClient(calls), conchv1connect.NewVotersClient(calls)
+	l.records, l.voters, l.members = conchv1connect.NewRecordsClient(calls), conchv1connect.NewVotersClient(calls), conchv1connect.NewMembersClient(calls)
 	return l
 }
 

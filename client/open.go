@@ -48,14 +48,17 @@ func (c *Client) dial(ctx context.Context, a failover.Action, named *session) {
 	})
 	var opened *session
 	var answer *reply
-	var err error
-	if named != nil {
+	err := c.spare()
+	spared := err != nil
+	if named != nil && !spared {
 		answer, err = named.lookFor(ctx, l)
 	}
 	e := failover.Event{Kind: failover.Failed, Call: a.Call}
-	if a.Open && (named == nil || connect.CodeOf(err) == connect.CodeNotFound) {
+	switch {
+	case spared:
+	case a.Open && (named == nil || connect.CodeOf(err) == connect.CodeNotFound):
 		opened, e, err = c.open(ctx, l, a.Call)
-	} else {
+	default:
 		err = l.wire.Explain(err)
 	}
 
@@ -119,6 +122,9 @@ func (c *Client) open(ctx context.Context, l *link, number int) (*session, failo
 	if err != nil {
 		return s, failed, err
 	}
+	if !answer.GetNoMajority() {
+		c.learn(roll.GetClientAddrs())
+	}
 	return s, failover.Event{
 		Kind: failover.Opened, Call: number, TTL: s.ttl, Term: s.term(), Grace: answer.GetGrace().AsDuration(), Moves: s.moves,
 		// A peer that is too old to report its health is ready whenever it has a majority.
@@ -154,7 +160,8 @@ func (c *Client) unreachable() {
 			}
 		}
 	}
-	if s := c.session; s != nil && errors.Is(c.failure, ErrOtherCluster) && c.failures[s.link().target] != errNoBetter {
+	final := errors.Is(c.failure, ErrOtherCluster) || refusesCredential(c.failure)
+	if s := c.session; s != nil && final && c.failures[s.link().target] != errNoBetter {
 		c.work.Go(func() { s.tellMachine(failover.Stopping) }) // So its waiters learn of the error, too.
 	}
 	c.rounds++

@@ -55,7 +55,7 @@ func (d *directory) choose() (*link, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(targets) == 1 {
+	if len(targets) == 1 && !d.learns {
 		return d.link(targets[0]), nil
 	}
 	d.mu.Lock()
@@ -74,6 +74,7 @@ func (d *directory) choose() (*link, error) {
 		case err != nil:
 			errs[m.at] = err
 		case m.ready() && admitted(m):
+			d.learn(m.roll.GetClientAddrs())
 			return d.link(m.at), nil
 		case !m.ready() && unready == nil: // The others still get their turns.
 			unready = &m

@@ -124,6 +124,9 @@ func (s *Source) Explain(err error) error {
 // ErrPlain says that the other end does not speak TLS.
 var ErrPlain = errors.New("it answers without TLS")
 
+// ErrRefused says that the other end has refused this side's certificate without giving a reason.
+var ErrRefused = errors.New("it refuses")
+
 // Alerts of TLS, which crypto/tls does not name.
 const (
 	alertBadCertificate     = tls.AlertError(42)
@@ -148,7 +151,7 @@ func (s *Source) refused(alert error) error {
 	case alertUnknownAuthority.Error():
 		return fmt.Errorf("it does not trust %.100q, which has issued %s: add that authority there", leaf.Issuer.CommonName, called(leaf))
 	case alertBadCertificate.Error():
-		return fmt.Errorf("it refuses %s, and its log says why", called(leaf))
+		return fmt.Errorf("%w %s, and its log says why", ErrRefused, called(leaf))
 	}
 	return fmt.Errorf("it refuses the connection: %w", alert)
 }

@@ -23,6 +23,8 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
+
+	"github.com/conchlock/conch/algo"
 )
 
 const (
@@ -39,6 +41,26 @@ type Credential struct {
 	CA    []byte   // It is the certificate of the cluster's CA.
 	Cert  []byte
 	Key   []byte
+}
+
+// maxAddrs bounds the addresses in a credential, and in each answer to a keep-alive.
+const maxAddrs = 16
+
+// Addrs returns where the members of a cluster serve clients. The voters come first, because other
+// members come and go more often.
+func Addrs(c algo.Configuration) []string {
+	var voters, others []string
+	for _, m := range c.Members {
+		switch {
+		case m.ClientAddr == "":
+		case m.Votes:
+			voters = append(voters, m.ClientAddr)
+		default:
+			others = append(others, m.ClientAddr)
+		}
+	}
+	all := slices.Concat(voters, others)
+	return all[:min(len(all), maxAddrs)]
 }
 
 // Format keeps the key out of logs and errors.
@@ -86,7 +108,7 @@ func Parse(text string) (Credential, error) {
 			return Credential{}, errDamaged
 		}
 	}
-	return Credential{Addrs: strings.Split(string(fields[0]), ","), CA: fields[1], Cert: fields[2], Key: fields[3]}, nil
+	return Credential{Addrs: strings.FieldsFunc(string(fields[0]), func(r rune) bool { return r == ',' }), CA: fields[1], Cert: fields[2], Key: fields[3]}, nil
 }
 
 // PEM returns the certificate, the key and the CA's certificate, for tools such as Prometheus and

@@ -3,12 +3,14 @@
 package local
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/credential"
 )
 
 const (
@@ -24,6 +26,9 @@ func IsTCP(addr string) bool { return !strings.HasPrefix(addr, UnixPrefix) }
 // Split returns the addresses in a list, or what is wrong with one of them. A comma in the path
 // of a socket separates nothing, unless another address follows it and no file has that path.
 func Split(list string) (addrs []string, err error) {
+	if credential.In(list) {
+		return nil, errors.New("a credential is given in place of an address; put it into " + credential.Env)
+	}
 	for parts := strings.Split(list, ","); len(parts) > 0; {
 		parts[0] = strings.TrimLeft(parts[0], " ")
 		n := 1

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	addrEnv = "CONCH_ADDR"
+	// AddrEnv is the environment variable with the default address.
+	AddrEnv = "CONCH_ADDR"
 
 	// AddrFile has the default address for all users who may read it. The Debian package lets
 	// the group conch do so.
@@ -26,7 +27,7 @@ const (
 // the socket of the user's own peer. The choice never depends on which peers answer, because they
 // may be of different clusters.
 func Addr(addr string) (string, error) {
-	if addr = cmp.Or(addr, os.Getenv(addrEnv)); addr != "" {
+	if addr = cmp.Or(addr, os.Getenv(AddrEnv)); addr != "" {
 		return addr, nil
 	}
 	return defaultAddr(AddrFile, userPlaces())
@@ -52,7 +53,7 @@ func defaultAddr(file string, user places) (string, error) {
 	}
 	for _, socket := range user.peers() {
 		if info, ok := ownSocket(socket); ok && !leadsTo(list, info) {
-			return "", fmt.Errorf("two peers could be meant: %s has %s, and your own peer has %s. Set %s to one of them, or stop your own peer and remove its socket", file, addr, UnixPrefix+socket, addrEnv)
+			return "", fmt.Errorf("two peers could be meant: %s has %s, and your own peer has %s. Set %s to one of them, or stop your own peer and remove its socket", file, addr, UnixPrefix+socket, AddrEnv)
 		}
 	}
 	return addr, nil
@@ -68,8 +69,8 @@ func leadsTo(addrs []string, socket os.FileInfo) bool {
 
 // advice says what to do if nobody serves at an address.
 func advice(addr string) string {
-	const start = "start one with conch peer, or give the socket of a running one, which is unix:DIR/" + SocketName + " for a peer with --dir DIR (--addr, $" + addrEnv + ")"
-	if os.Getenv(addrEnv) != "" {
+	const start = "start one with conch peer, or give the socket of a running one, which is unix:DIR/" + SocketName + " for a peer with --dir DIR (--addr, $" + AddrEnv + ")"
+	if os.Getenv(AddrEnv) != "" {
 		return start
 	}
 	text, err := os.ReadFile(AddrFile)
@@ -100,7 +101,7 @@ func elsewhere(place string) string {
 		userPlaces().home,
 	} {
 		if info, err := os.Stat(path); path != place && err == nil && info.Mode().Type() == os.ModeSocket {
-			fmt.Fprintf(&found, "; there is a socket at %s, which may be another cluster's: to use it, export %s=%s%s", path, addrEnv, UnixPrefix, path)
+			fmt.Fprintf(&found, "; there is a socket at %s, which may be another cluster's: to use it, export %s=%s%s", path, AddrEnv, UnixPrefix, path)
 		}
 	}
 	return found.String()

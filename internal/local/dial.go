@@ -19,11 +19,15 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/credential"
 )
 
 // Wire is the way to a peer: a connect.Transport. It connects when it is used. The
 // unary calls of Locks go the short way if the peer knows it, all others over HTTP/2.
 type Wire struct {
+	// Invited says that the certificate is that of a credential. Set it before the first call.
+	Invited bool
+
 	addr    string
 	certs   *certs.Source         // nil: without TLS
 	refused atomic.Pointer[error] // why the last connection was of no use; nil if it was
@@ -66,6 +70,9 @@ func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, er
 		secure := tls.Client(conn, source.ClientAt(addr, "", protocol))
 		if err := secure.HandshakeContext(ctx); err != nil {
 			conn.Close()
+			if errors.Is(err, credential.ErrForeign) {
+				w.refused.Store(&err)
+			}
 			return nil, source.Explain(err)
 		}
 		return &first{Conn: secure, wire: w}, nil
@@ -115,7 +122,7 @@ func (w *Wire) dialHTTP2(ctx context.Context, _, _ string) (net.Conn, error) {
 	return owned{conn, context.AfterFunc(w.open, func() { _ = conn.Close() })}, nil
 }
 
-// owned is a connection that is closed with its wire.
+// owned is a connection that is also closed when a context ends.
 type owned struct {
 	net.Conn
 	disown func() bool
@@ -196,7 +203,7 @@ type answered struct {
 	is error
 }
 
-func (a answered) Is(target error) bool { return target == a.is }
+func (a answered) Is(target error) bool { return target == a.is || errors.Is(a.error, target) }
 
 // UnknownCall is how the answer of a peer begins that does not know a call.
 const UnknownCall = "this peer does not know the call "
@@ -232,7 +239,19 @@ func (w *Wire) Explain(err error) error {
 		if why := w.refused.Load(); why != nil && *why != nil && *why != io.EOF {
 			err = *why
 		}
-		return fmt.Errorf("%w at %s: %w", ErrNoPeer, w.addr, err)
+		return w.unusable(err)
 	}
 	return err
+}
+
+// unusable explains why no connection could be used. A credential that does not fit never will, so
+// that is a refusal, and callers do not wait for a peer.
+func (w *Wire) unusable(why error) error {
+	switch {
+	case errors.Is(why, credential.ErrForeign):
+		return answered{fmt.Errorf("the peer at %s %w", w.addr, credential.ErrForeign), ErrDenied}
+	case w.Invited && errors.Is(why, certs.ErrRefused):
+		return answered{fmt.Errorf("the peer at %s %w", w.addr, credential.ErrRevoked), ErrDenied}
+	}
+	return fmt.Errorf("%w at %s: %w", ErrNoPeer, w.addr, why)
 }

@@ -91,7 +91,7 @@ func (p places) addr() (string, error) {
 	switch {
 	case p.settled && inSession:
 		return "", fmt.Errorf("two peers could be meant: one has its state in %s, and another has the socket %s. Set %s to %s or %s, or stop the second peer and remove its socket",
-			filepath.Dir(p.home), p.session, addrEnv, UnixPrefix+p.home, UnixPrefix+p.session)
+			filepath.Dir(p.home), p.session, AddrEnv, UnixPrefix+p.home, UnixPrefix+p.session)
 	case p.settled:
 		return UnixPrefix + p.home, nil
 	case inSession || p.reserved || p.home == "" || noHome != nil:

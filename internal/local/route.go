@@ -174,5 +174,5 @@ const wrongHost = "the request asks for host "
 
 var (
 	errHost     = errors.New("it refuses the host that the request names")
-	errNeedsTLS = errors.New("it insists on TLS: give this side a certificate, too (--tls-cert, $CONCH_TLS_CERT, or client.Config.TLS)")
+	errNeedsTLS = errors.New("it insists on TLS: give this side a certificate, too (--tls-cert, $CONCH_TLS_CERT, or client.Config.TLS) or, if conch init has made the cluster, a credential ($CONCH_CREDENTIAL)")
 )

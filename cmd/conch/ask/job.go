@@ -109,7 +109,8 @@ func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, u
 	}
 	defer close(over)
 	j.options.acquired(hold)
-	result = j.program.Run(ctx, hold, append(environment(hold), heldAtEnv+"="+j.options.local.addr)...)
+	env := append(environment(hold), heldAtEnv+"="+j.options.local.addr)
+	result = j.program.Run(ctx, hold, append(env, j.options.local.credential.environment()...)...)
 	exit.LendSignals(ctx, false)
 	result.Ours = result.Ours || exit.SentToUs(ctx, result.Signal)
 	failed := j.options.once.record(hold, result, j.options.say)

@@ -23,8 +23,9 @@ import (
 
 // localFlags are the flags of commands that ask a running peer.
 type localFlags struct {
-	addr string
-	all  *pflag.FlagSet // of the command, with those of peer.AddTLS
+	addr       string
+	credential credentialFlag
+	all        *pflag.FlagSet // of the command, with those of peer.AddTLS
 }
 
 func (f *localFlags) add(cmd *cobra.Command) {
@@ -32,6 +33,7 @@ func (f *localFlags) add(cmd *cobra.Command) {
 	if f.all.Lookup("tls-cert") == nil { // else the command can be a peer itself
 		peer.AddTLS(f.all, new(conch.TLS))
 	}
+	f.credential.add(f.all)
 	cmd.Flags().StringVar(&f.addr, "addr", "", "address of the peer to ask, unix:PATH or HOST:PORT, or several of one cluster with commas between them (default: $CONCH_ADDR, or else the address in "+local.AddrFile+" if you may read it, or else "+local.UnixPrefix+local.DefaultSocket()+")")
 }
 
@@ -44,27 +46,43 @@ const quietGap = time.Second
 
 // dialAt returns a client of the peer at the address that a flag gives.
 func (f *localFlags) dialAt(flag, addr string) (*client.Client, error) {
-	if err := peer.CompleteTLS(f.all); err != nil {
+	cfg, err := f.config(addr)
+	if err != nil {
 		return nil, err
 	}
-	addr, err := local.Addr(addr)
-	if err != nil {
-		return nil, exit.Usage("%w", err)
-	}
-	c, err := client.New(client.Config{Addr: addr, TLS: f.tls(), TTL: quietGap})
-	if err != nil {
+	cfg.TTL = quietGap
+	c, err := client.New(cfg)
+	if err != nil && f.credential.given() {
+		return nil, exit.Usage("%w", errors.Unwrap(err))
+	} else if err != nil {
 		return nil, exit.Usage("%s: %w", flag, errors.Unwrap(err))
 	}
 	return c, nil
 }
 
-// tls returns the certificate by which a command proves who it is at HOST:PORT, after dial.
-func (f *localFlags) tls() conch.TLS { return peer.TLSOf(f.all) }
+// config returns where a client finds the peer, and how it proves who it is there.
+func (f *localFlags) config(addr string) (cfg client.Config, err error) {
+	if err := peer.CompleteTLS(f.all); err != nil {
+		return cfg, err
+	}
+	cfg.Addr, cfg.TLS = addr, peer.TLSOf(f.all)
+	if f.credential.given() { // It has addresses of its own.
+		cfg.Credential, err = f.credential.read()
+		return cfg, err
+	}
+	if cfg.Addr, err = local.Addr(addr); err != nil {
+		return cfg, exit.Usage("%w", err)
+	}
+	return cfg, nil
+}
 
 // warnTLS warns about TLS flags if the peer and all others are at Unix sockets. It must be
 // called before dial, which adds the defaults from the environment to the flags.
 func (f *localFlags) warnTLS(cmd *cobra.Command, others ...string) {
 	for _, addr := range append([]string{f.addr}, others...) {
+		if addr == "" && f.credential.given() {
+			return
+		}
 		addr, err := local.Addr(addr)
 		if err != nil {
 			return
@@ -73,7 +91,7 @@ func (f *localFlags) warnTLS(cmd *cobra.Command, others ...string) {
 			return
 		}
 	}
-	exit.Ignored(cmd, "at a Unix socket, where the peer goes by the user of the process", peer.TLSFlags()...)
+	exit.Ignored(cmd, "at a Unix socket, where the peer goes by the user of the process", append(peer.TLSFlags(), "credential-file")...)
 }
 
 // status asks the peer at an address for its status.

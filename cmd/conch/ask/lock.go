@@ -149,8 +149,8 @@ func (o *lockOptions) check(cmd *cobra.Command, args []string) (name string, wor
 	}
 	o.share.warnTwice(cmd, name)
 	if o.peer.Name != "" {
-		exit.Ignored(cmd, "with --name: the command takes part in the cluster itself", "addr")
-		o.local.addr = ""
+		exit.Ignored(cmd, "with --name: the command takes part in the cluster itself", "addr", "credential-file")
+		o.local.addr, o.local.credential.file = "", ""
 	} else {
 		o.local.warnTLS(cmd)
 	}
@@ -233,7 +233,11 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 	if err != nil {
 		return nil, err
 	}
-	cfg := client.Config{Addr: unused.Addr(), TLS: o.local.tls(), TTL: ttl, Label: o.label}
+	cfg, err := o.local.config(o.local.addr)
+	if err != nil {
+		return nil, err
+	}
+	cfg.TTL, cfg.Label = ttl, o.label
 	cfg.Eager = o.peer.TTL == 0 || o.peer.Name != "" // It would override a short --ttl.
 	patience := o.wait
 	if o.service {
@@ -253,7 +257,7 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 			break
 		}
 		if first && o.service {
-			o.say(fmt.Sprintf("no peer answers at %s yet; waiting up to %s for one", cfg.Addr, patience))
+			o.say(fmt.Sprintf("no peer answers at %s yet; waiting up to %s for one", unused.Addr(), patience))
 		}
 		if !retry.Wait(ctx) {
 			break
@@ -262,7 +266,7 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 	if cmd.Context().Err() != nil {
 		return nil, exit.Interrupted(cmd.Context(), errors.New("interrupted"))
 	}
-	return nil, noAnswer(unused, cmp.Or(failure, fmt.Errorf("the peer at %s: %w", cfg.Addr, context.Cause(ctx))))
+	return nil, noAnswer(unused, cmp.Or(failure, fmt.Errorf("the peer at %s: %w", unused.Addr(), context.Cause(ctx))))
 }
 
 // acquire waits for the lock and for those of --and, for as long as the flags say.

@@ -16,7 +16,7 @@ func completeLocks(cmd *cobra.Command, args []string, _ string) (names []string,
 		return nil, cobra.ShellCompDirectiveDefault
 	}
 	addr, _ := cmd.Flags().GetString("addr")
-	c, err := (&localFlags{addr, cmd.Flags()}).dial()
+	c, err := (&localFlags{addr: addr, all: cmd.Flags()}).dial()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

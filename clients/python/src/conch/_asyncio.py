@@ -40,8 +40,9 @@ class AsyncConch(BaseConch):
         tls: TLS | ssl.SSLContext | None = None,
         alone: bool = False,
         eager: bool = False,
+        credential: str | None = None,
     ):
-        super().__init__(addr, ttl, label, tls, alone, eager)
+        super().__init__(addr, ttl, label, tls, alone, eager, credential)
 
     def lock(
         self,

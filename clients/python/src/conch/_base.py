@@ -10,7 +10,7 @@ import threading
 import weakref
 from collections.abc import Awaitable, Callable, Sequence
 
-from . import _address, _loop
+from . import _address, _credential, _loop
 from ._acquiring import acquire
 from ._client import DEFAULT_TTL, Client, Settings
 from ._clock import now
@@ -24,6 +24,33 @@ from ._tls import TLS, Credentials
 UNFINISHED = "the lock was released before the run was completed"
 
 
+def _access(
+    addr: str | Sequence[str] | None, tls: TLS | ssl.SSLContext | None, credential: str | None
+) -> tuple[list[str], bool, Credentials | None]:
+    """Return the addresses, whether the peers tell later ones, and the certificate for them."""
+    if _credential.is_in(str(addr or os.environ.get("CONCH_ADDR"))):
+        raise ConchError(f"a credential is given as an address; put it into {_credential.ENV}")
+    addrs = _address.split(addr) if addr else []
+    if credential:
+        found = _credential.parse(credential)
+    elif not _credential.in_environment() or addrs and (tls or not _credential.has_tcp(addrs)):
+        addrs = addrs or _address.split(_address.default_addr())
+        if tls is None and any(map(_address.is_remote, addrs)):
+            tls = TLS.from_environment()
+        return addrs, False, Credentials(tls) if tls and _credential.has_tcp(addrs) else None
+    else:
+        found = _credential.from_environment()
+        # Container images set the address of a socket for all their programs.
+        other = "" if addrs else os.environ.get("CONCH_ADDR")
+        if other and _credential.has_tcp(_address.split(other)):
+            addrs = _address.split(other)
+    if tls:
+        raise ConchError("both a credential and tls are given; use only one of them")
+    if not addrs and not found.addrs:
+        raise ConchError("the credential has no address, so give one: no member had a client port")
+    return addrs or found.addrs, not addrs, Credentials(found.context, invited=True)
+
+
 class BaseConch:
     """The settings of a client, and its life in this process and in forked ones."""
 
@@ -35,17 +62,14 @@ class BaseConch:
         tls: TLS | ssl.SSLContext | None,
         alone: bool,
         eager: bool,
+        credential: str | None,
     ):
-        addrs = _address.split(addr or _address.default_addr())
-        if tls is None and any(map(_address.is_remote, addrs)):
-            tls = TLS.from_environment()
-        over_tcp = any(not one.startswith(_address.UNIX) for one in addrs)
-        credentials = Credentials(tls) if tls and over_tcp else None
+        addrs, learns, credentials = _access(addr, tls, credential)
         self.addr = ",".join(addrs)
         self.ttl = DEFAULT_TTL if ttl is None else ttl
         self.label = label
         self.closed = False
-        self._settings = Settings(addrs, credentials, ttl, label, alone, eager)
+        self._settings = Settings(addrs, credentials, ttl, label, alone, eager, learns)
         self._clients: dict[int, Client] = {}
         self._closer: int | None = None  # It is the thread that has called close.
         # Every hold refers to its client, so a client is only collected when it holds nothing.

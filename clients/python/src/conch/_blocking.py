@@ -43,6 +43,9 @@ class Conch(BaseConch):
             dies, a peer on the same Linux machine then frees its locks at once.
         eager: Makes `lock` return only when the hold can outlive its peer, which it otherwise
             can after 50 ms.
+        credential: The secret that `conch invite --client` prints. It replaces tls, and has the
+            addresses of the peers. The default is $CONCH_CREDENTIAL, or the file that
+            $CONCH_CREDENTIAL_FILE names.
     """
 
     def __init__(
@@ -54,8 +57,9 @@ class Conch(BaseConch):
         tls: TLS | ssl.SSLContext | None = None,
         alone: bool = False,
         eager: bool = False,
+        credential: str | None = None,
     ):
-        super().__init__(addr, ttl, label, tls, alone, eager)
+        super().__init__(addr, ttl, label, tls, alone, eager, credential)
         try:
             _loop.run(self._client.session)
         except BaseException:

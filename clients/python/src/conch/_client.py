@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from ._address import UNIX, process
 from ._clock import format_duration, now, now_ns, parse_duration, to_ns
 from ._cluster import Cluster, Member
+from ._credential import Refused
 from ._errors import Closed, ConchError, Denied, NoPeer, OtherCluster, has_ended_session
 from ._events import NEVER, Action, Event
 from ._failover import Machine
@@ -43,6 +44,7 @@ class Settings:
     label: str
     alone: bool
     eager: bool
+    learns: bool = False  # The addresses are those of a credential, and peers tell later ones.
 
 
 class Client:
@@ -56,7 +58,7 @@ class Client:
         self.current: Session | None = None
         self.closing = False  # No hold begins any more.
         self._stopped = False  # The machine takes no more steps.
-        self._cluster = Cluster(settings.addrs, settings.credentials)
+        self._cluster = Cluster(settings.addrs, settings.credentials, settings.learns)
         self._machine = Machine()
         self._events: collections.deque[Event] = collections.deque()
         self._stepping = False
@@ -210,6 +212,9 @@ class Client:
 
         link, session = self._cluster.link(Target.of(action.addr), connected), None
         try:
+            # Otherwise an idle program would cost the peers a handshake every second.
+            if isinstance(self._failure, Refused) and not self._callers and not self._holds:
+                raise copy.copy(self._failure)
             answer = await self._look_for(named, link, action.open) if named else None
             if named and answer is not None:
                 event = self._read(action.call, named, answer)
@@ -270,6 +275,8 @@ class Client:
             roll = (await session.link.call("Peers/Get", None)).get("roll", {})
         if roll:
             self._cluster.admit(Member(session.link.target.addr, roll))
+        if not opened.get("noMajority"):
+            self._learn(roll)
         return Event(
             "opened",
             session.number,
@@ -282,6 +289,10 @@ class Client:
             # A ticket could keep others waiting for longer than the TTL that the program chose.
             brief=not settings.eager and (settings.ttl or math.inf) < session.peers_ttl,
         )
+
+    def _learn(self, answer: Message) -> None:
+        if self._cluster.learn(answer.get("clientAddrs", [])):
+            spawn(self._resolve())
 
     def _conclude(self, event: Event) -> None:
         """Report the result of a call, unless the machine has aborted it."""
@@ -297,6 +308,7 @@ class Client:
             session.link.close()  # The calls that wait on it fail, and are repeated.
         session.link, session.broken, link.adopted = link, False, True
         self._failures.clear()
+        self._failure = NoPeer()
         self.changes.announce()
         for hold in self._holds.values():
             hold.changes.announce()
@@ -311,7 +323,8 @@ class Client:
             if hold.ticket and isinstance(failure, (Denied, OtherCluster)):
                 hold.obstacle = f"it cannot move: {failure}"
             hold.miss_peers()
-        if self.current and isinstance(failure, OtherCluster) and _NO_BETTER not in texts:
+        is_final = isinstance(failure, (OtherCluster, Refused))
+        if self.current and is_final and _NO_BETTER not in texts:
             self._step(Event("stopping", session=self.current.number))  # So its waiters learn it.
         self._rounds += 1
         self.changes.announce()
@@ -372,6 +385,7 @@ class Client:
         self._cluster.identify(int(answer.get("clusterId", 0)))
         if not answer.get("noMajority"):
             self._cluster.confirm(session.link)
+            self._learn(answer)
         if answer.get("stopping"):
             self._step(Event("stopping", session=session.number))
         self.changes.announce()

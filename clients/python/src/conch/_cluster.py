@@ -91,18 +91,30 @@ class Member:
 class Cluster:
     """The addresses of a client, and what it has learned about them."""
 
-    def __init__(self, addrs: list[str], credentials: Credentials | None):
-        self._addrs, self._credentials = addrs, credentials
+    def __init__(self, addrs: list[str], credentials: Credentials | None, learns: bool = False):
+        self._addrs, self._credentials, self._learns = addrs, credentials, learns
         self._ips: dict[str, list[str]] = {}
         self._lookups: dict[str, asyncio.Future[list[str]]] = {}
         self._known: Member | None = None
-        self._surveyed = False
+        self._surveyed = bool(credentials and credentials.invited)  # Its CA is of one cluster.
         self._confirming: asyncio.Task[None] | None = None
         self.has_choice = False  # There is more than one target.
 
     def link(self, target: Target, connected: Callable[[], None] | None = None) -> Link:
         """Return a link with connections of its own. The caller must close it."""
         return Link(target, self._credentials, connected)
+
+    def learn(self, addrs: list[str]) -> bool:
+        """Replace the addresses of a credential with later ones. Report whether they differ."""
+        if not self._learns or not addrs or addrs == self._addrs:
+            return False
+        try:
+            for addr in addrs:
+                host_and_port(addr)
+        except ConchError:
+            return False
+        self._addrs = addrs
+        return True
 
     async def targets(self) -> list[Target]:
         """List the places to try. A host name stands for all its IP addresses."""

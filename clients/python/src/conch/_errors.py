@@ -24,7 +24,10 @@ class OtherCluster(ConchError):
 
 
 class Denied(ConchError):
-    """The rules of the peer do not allow the call. It had no effect."""
+    """The rules of the peer do not allow the call, or the credential is refused.
+
+    The call had no effect.
+    """
 
     code = "permission_denied"
 

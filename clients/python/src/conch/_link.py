@@ -8,6 +8,7 @@ import struct
 from collections.abc import Callable
 from typing import Any
 
+from . import _credential
 from ._errors import ConchError, NoPeer, refusal
 from ._http import BROKEN, Connection, Target
 from ._tls import Credentials
@@ -143,7 +144,10 @@ class Link:
         while self._idle:
             self._idle.pop().close()
 
-    def _no_peer(self, why: object) -> NoPeer:
+    def _no_peer(self, why: object) -> ConchError:
+        invited = self._credentials and self._credentials.invited
+        if invited and (refused := _credential.refusal(self.target.addr, why)):
+            return refused
         if isinstance(why, (FileNotFoundError, ConnectionRefusedError)):
             why = "start one with conch peer, or give the address of a running one (CONCH_ADDR)"
         elif isinstance(why, EOFError):

@@ -47,7 +47,8 @@ class TLS:
 class Credentials:
     """Makes the context for each handshake, and judges who has answered."""
 
-    def __init__(self, tls: TLS | ssl.SSLContext):
+    def __init__(self, tls: TLS | ssl.SSLContext, invited: bool = False):
+        self.invited = invited  # The context is that of a credential.
         self._files: tuple[Path, ...] = ()
         self._contents: list[bytes] = []
         self._names = Names()

@@ -1,0 +1,102 @@
+package client
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/local"
+)
+
+// access is where a client finds its cluster, and how it proves who it is there.
+type access struct {
+	addr    string
+	tls     conch.TLS
+	invited bool // The certificate is that of a credential.
+	learns  bool // So are the addresses, and the peers tell later ones.
+}
+
+// access applies the environment and the defaults to Addr, TLS and Credential.
+func (cfg *Config) access() (a access, err error) {
+	var c credential.Credential
+	hasTLS := cfg.TLS != conch.TLS{}
+	switch a.addr = cfg.Addr; {
+	case cfg.Credential != "":
+		c, err = credential.Parse(cfg.Credential)
+	case !credential.InEnvironment() || a.addr != "" && (hasTLS || !hasTCP(a.addr)):
+		a.tls = cfg.TLS
+		a.addr, err = local.Addr(a.addr)
+		return a, err
+	default:
+		c, err = credential.FromEnvironment()
+		// Container images set the address of a socket for all their programs.
+		if addr := os.Getenv(local.AddrEnv); a.addr == "" && hasTCP(addr) {
+			a.addr = addr
+		}
+	}
+	if err == nil && hasTLS {
+		err = errors.New("both a credential and a certificate are given; a credential contains its certificate, so use only one of them")
+	}
+	if err != nil {
+		return a, err
+	}
+	if a.addr == "" && len(c.Addrs) == 0 {
+		return a, errors.New("the credential has no address, because no member serves remote clients; give one with --addr or Config.Addr")
+	}
+	a.invited, a.learns, a.addr = true, a.addr == "", cmp.Or(a.addr, strings.Join(c.Addrs, ","))
+	a.tls.Config, err = c.TLS()
+	return a, err
+}
+
+// hasTCP reports whether a list has anything but the addresses of sockets.
+func hasTCP(list string) bool {
+	addrs, err := local.Split(list)
+	return list != "" && (err != nil || slices.ContainsFunc(addrs, local.IsTCP))
+}
+
+// learn replaces the addresses of a credential with those that a peer with a majority has told. It
+// reports whether they have changed.
+func (d *directory) learn(addrs []string) bool {
+	if !d.learns || len(addrs) == 0 {
+		return false
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if slices.Equal(addrs, d.addrs) || slices.ContainsFunc(addrs, func(addr string) bool { return local.CheckTCP(addr, true) != nil || !local.IsTCP(addr) }) {
+		return false
+	}
+	d.addrs = addrs
+	return true
+}
+
+// learn is directory.learn, and tells the machine.
+func (c *Client) learn(addrs []string) {
+	if !c.peers.learn(addrs) {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ctx.Err() == nil {
+		c.work.Go(c.resolve)
+	}
+}
+
+// refusesCredential reports whether a peer and the client's credential do not fit.
+func refusesCredential(err error) bool {
+	return errors.Is(err, credential.ErrRevoked) || errors.Is(err, credential.ErrForeign)
+}
+
+// spare returns an error if the credential was refused and nothing depends on another try. Otherwise
+// an idle program would cost the peers a handshake every second, for as long as it runs.
+func (c *Client) spare() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if refusesCredential(c.failure) && c.callers == 0 && len(c.holds) == 0 {
+		return c.failure
+	}
+	return nil
+}

@@ -1,0 +1,149 @@
+"""The one string with which a remote client finds a cluster and proves who it is.
+
+The Go package internal/credential describes the format. No error contains a part of the string.
+"""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import os
+import ssl
+import tempfile
+import zlib
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from ._address import UNIX, read_text, split
+from ._errors import ConchError, Denied
+
+ENV, FILE_ENV = "CONCH_CREDENTIAL", "CONCH_CREDENTIAL_FILE"
+
+_FAMILY = "conch-client-"
+_PREFIX = _FAMILY + "1"
+_MAKE_ONE = "conch invite --client NAME"
+_DAMAGED = (
+    f"the credential is damaged; copy it again, without quotes, or get a new one with {_MAKE_ONE}"
+)
+_NOT_YET_VALID, _EXPIRED = 9, 10  # These are OpenSSL's codes for a certificate.
+
+
+@dataclass(frozen=True)
+class Credential:
+    """The decoded string, with its certificates and its key loaded for TLS."""
+
+    addrs: list[str]
+    context: ssl.SSLContext = field(repr=False)
+
+
+def is_in(text: str) -> bool:
+    """Report whether a text seems to contain a credential, so that it must not be shown."""
+    return _PREFIX + "." in text and len(text) > 255
+
+
+def in_environment() -> bool:
+    """Report whether the environment has a credential, or names a file with one."""
+    return bool(os.environ.get(ENV) or os.environ.get(FILE_ENV))
+
+
+def from_environment() -> Credential:
+    """Return the credential of which `in_environment` has reported."""
+    text, path = os.environ.get(ENV, ""), os.environ.get(FILE_ENV, "")
+    if text and path:
+        raise ConchError(f"both {ENV} and {FILE_ENV} are set; unset one of them")
+    if is_in(path):
+        raise ConchError(f"{FILE_ENV} takes the name of a file; the credential goes into {ENV}")
+    try:
+        return parse(read_text(Path(path)) if path else text)
+    except (OSError, ConchError) as error:
+        raise ConchError(f"{FILE_ENV if path else ENV}: {error}") from None
+
+
+def parse(text: str) -> Credential:
+    """Decode a credential. White space is ignored."""
+    parts = "".join(text.split()).split(".")
+    if not parts[0].startswith(_FAMILY):
+        raise ConchError(
+            f"it is not a client credential, which begins with {_FAMILY}; get one with {_MAKE_ONE}"
+        )
+    if len(parts) > 1 and parts[0] != _PREFIX:
+        raise ConchError("the credential is from a later release of Conch; upgrade this package")
+    if len(parts) < 6 or len(parts[5]) < 8:
+        raise ConchError(
+            "the credential is truncated; copy all of it again or, where long values are cut off, "
+            f"as in a crontab, put it in a file and set {FILE_ENV}"
+        )
+    checksum = zlib.crc32(".".join(parts[:5]).encode(errors="replace"))
+    if parts[5:] != [f"{checksum:08x}"]:
+        raise ConchError(_DAMAGED)
+    try:
+        addrs, ca, cert, key = (base64.urlsafe_b64decode(part + "==") for part in parts[1:5])
+        return Credential(split(addrs.decode() or []), _load(ca, cert, key))
+    except (ValueError, ssl.SSLError):
+        raise ConchError(_DAMAGED) from None
+    except OSError as error:
+        raise ConchError(f"the credential needs a temporary file; set TMPDIR: {error}") from None
+
+
+def _load(ca: bytes, cert: bytes, key: bytes) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.minimum_version = ssl.TLSVersion.TLSv1_3
+    context.check_hostname = False  # A certificate is for a peer's name, at any address.
+    context.set_alpn_protocols(["http/1.1"])
+    context.load_verify_locations(cadata=ca)
+    with _private_file(_pem(b"CERTIFICATE", cert) + _pem(b"PRIVATE KEY", key)) as path:
+        context.load_cert_chain(path)
+    return context
+
+
+def _pem(kind: bytes, der: bytes) -> bytes:
+    return b"-----BEGIN %s-----\n%s-----END %s-----\n" % (kind, base64.encodebytes(der), kind)
+
+
+@contextlib.contextmanager
+def _private_file(data: bytes) -> Iterator[str]:
+    """Yield the path of a file that only this user can read, since ssl takes keys only from files.
+
+    On Linux the file is in memory, so the key never reaches a disk.
+    """
+    descriptor, create = None, getattr(os, "memfd_create", None)
+    if create and os.path.isdir("/proc/self/fd"):
+        with contextlib.suppress(OSError):  # A sandbox may forbid it.
+            descriptor = create("conch")
+    if descriptor is not None:
+        with open(descriptor, "wb", buffering=0) as file:
+            file.write(data)
+            yield f"/proc/self/fd/{descriptor}"
+        return
+    with tempfile.TemporaryDirectory(prefix="conch-") as directory:  # Its mode is 0700.
+        path = Path(directory, "client.pem")
+        path.write_bytes(data)
+        yield str(path)
+
+
+def has_tcp(addrs: list[str]) -> bool:
+    """Report whether there is anything but the addresses of sockets."""
+    return any(not addr.startswith(UNIX) for addr in addrs)
+
+
+class Refused(Denied):
+    """A peer and the credential do not fit, and never will."""
+
+
+def refusal(addr: str, error: object) -> Refused | None:
+    """Return the exception for a connection that has failed because of the credential."""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        if error.verify_code in (_NOT_YET_VALID, _EXPIRED):
+            return None
+        return Refused(
+            f"the peer at {addr} is not of the cluster that issued this credential, or that "
+            "cluster has replaced its CA; check the address, or get a new credential with "
+            + _MAKE_ONE
+        )
+    if isinstance(error, ssl.SSLError) and "ALERT_BAD_CERTIFICATE" in str(error):
+        return Refused(
+            f"the peer at {addr} refuses this credential: it was revoked, unless it is so new that "
+            f"the peer has not heard of it; get a new one with {_MAKE_ONE}"
+        )
+    return None
