@@ -26,7 +26,8 @@ var (
 	ErrUndecided = fault.ErrUndecided
 )
 
-// Change is a change of the cluster's configuration. Set Add, Remove, both of these, Move, or TTL.
+// Change is a change of the cluster's configuration. Set Add, Remove, both of these, Move, TTL,
+// or ReplaceAfter.
 //
 // With both, Add replaces Remove. If they are the same name, a voter that has lost its directory
 // gets its vote back.
@@ -34,7 +35,8 @@ type Change struct {
 	// Add is the peer that gets a vote. It first becomes a member without one, and has to answer.
 	Add string
 	// Remove is the peer that loses its vote. While it runs, it goes on serving its programs. A peer
-	// that is down also leaves the list of peers.
+	// that is down also leaves the list of peers. If machines join the cluster by invitation, the peer
+	// stays a member in any case, and gets no vote automatically until it is added again.
 	Remove string
 	// Move is the member that gets another address. If it is up, that has to be the address at
 	// which it answers.
@@ -44,6 +46,9 @@ type Change struct {
 	Addr string
 	// TTL is the new TTL, from MinTTL to MaxTTL.
 	TTL time.Duration
+	// ReplaceAfter is how long a voter may be down before a spare gets its vote: at least a second,
+	// or negative for never. Only a cluster that machines join by invitation has this setting.
+	ReplaceAfter time.Duration
 
 	// Wait is how long each step waits for peers, beyond the TTL that has to pass between two steps.
 	// The default is one minute.
@@ -66,6 +71,9 @@ func (p *Peer) openVoters(cfg Config) {
 	}}
 	if !p.leases {
 		p.voters.Classic = cfg.Algorithm
+	}
+	if p.identity.Configuration.PinsKeys() {
+		p.watching.Go(p.voters.Autopilot)
 	}
 }
 

@@ -51,7 +51,7 @@ func (c *Client) ChangeVoters(ctx context.Context, change conch.Change, r conch.
 		return view.Voters{}, err
 	}
 	stream, err := l.voters.Change(ctx, &conchv1.ChangeVotersRequest{
-		Add: change.Add, Remove: change.Remove, Move: change.Move, Addr: change.Addr,
+		Add: change.Add, Remove: change.Remove, Move: change.Move, Addr: change.Addr, ReplaceAfter: durationpb.New(change.ReplaceAfter),
 		Ttl: durationpb.New(change.TTL), Wait: durationpb.New(change.Wait), DryRun: change.DryRun, Author: authorOf(by),
 	})
 	for err == nil {

@@ -21,6 +21,9 @@ type Health struct {
 	// Voters has all voters, sorted by name. It is empty if the peer runs an earlier release, and
 	// then only Ready and Reason are known.
 	Voters []Voter `json:"voters"`
+	// Warnings says which automatic changes of the voters are coming, and which ones lack a spare.
+	// Each is a sentence without a full stop.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Voter says whether a voter can vote.

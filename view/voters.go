@@ -20,6 +20,12 @@ type Voters struct {
 	// Fixed says why the configuration cannot be changed, and what to do about it. It is empty if
 	// the cluster is managed.
 	Fixed string `json:"fixed,omitempty"`
+	// WantVoters is the number of voters that the cluster keeps automatically. It is 0 unless
+	// machines join the cluster by invitation.
+	WantVoters int `json:"want_voters,omitempty"`
+	// ReplaceAfter is how long a voter may be down before a spare gets its vote, in nanoseconds. It
+	// is 0 if that never happens.
+	ReplaceAfter time.Duration `json:"replace_after,omitempty"`
 }
 
 // Summary says in one line how many voters are up, and how many more may fail.
@@ -48,6 +54,8 @@ type Member struct {
 	// ConfiguredAddr is the address in the cluster's configuration, if the member answers at another
 	// one. New members are only told this one, until it is corrected.
 	ConfiguredAddr string `json:"configured_addr,omitempty"`
+	// NoVote means that the member gets no vote automatically.
+	NoVote bool `json:"no_vote,omitempty"`
 }
 
 // MemberState says whether a member can do its part.
@@ -86,6 +94,8 @@ const (
 	StepAddress StepAction = "address" // A member gets another address.
 	StepTTL     StepAction = "ttl"     // The TTL changes.
 	StepFinish  StepAction = "finish"  // An undecided step is completed or dropped.
+
+	StepReplaceAfter StepAction = "replace-after" // The setting of that name changes.
 )
 
 // StepState says how far a step has come.

@@ -34,7 +34,7 @@ const (
 	viewCommands = "locks|why x|peers|leader x"
 	editCommands = "jobs forget z|note set z text|note rm z"
 	// changeCommands need a managed cluster, which the fixture is not.
-	changeCommands = "voters add d|voters remove a|voters replace a d|voters address a=$FREE|voters ttl 1m"
+	changeCommands = "voters add d|voters remove a|voters replace a d|voters address a=$FREE|voters ttl 1m|voters replace-after 1m"
 )
 
 // alwaysUsed lists the flags that take effect whatever else a valid command line has.

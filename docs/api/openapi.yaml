@@ -1018,6 +1018,11 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/Voter"
+        warnings:
+          description: "which automatic changes of the voters are coming, and which lack a spare"
+          type: array
+          items:
+            type: string
     Voter:
       type: object
       description: "Voter says whether a voter can vote."
@@ -2263,6 +2268,16 @@ components:
         undecided:
           description: "a step was proposed, and may still come into force"
           type: boolean
+        wantVoters:
+          description: "how many voters it keeps automatically; 0 unless machines join by invitation"
+          type: integer
+          format: int32
+        replaceAfter:
+          description: "until a spare gets the vote of a voter that is down; absent for never"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
     Member:
       type: object
       description: "Member is a peer that the configuration names."
@@ -2289,9 +2304,12 @@ components:
         configuredAddr:
           description: "the address in the configuration, if the member answers at another one"
           type: string
+        noVote:
+          description: "it gets no vote automatically"
+          type: boolean
     ChangeVotersRequest:
       type: object
-      description: "ChangeVotersRequest sets add, remove, both of these, move or ttl."
+      description: "ChangeVotersRequest sets add, remove, both of these, move, ttl or replace_after."
       properties:
         add:
           description: "the peer that gets a vote"
@@ -2317,6 +2335,12 @@ components:
           $ref: "#/components/schemas/Author"
         wait:
           description: "for peers, in each step and beyond the TTL; a minute if absent"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        replaceAfter:
+          description: "negative for never"
           type: string
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'

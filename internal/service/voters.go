@@ -33,7 +33,7 @@ func (o *operator) Change(ctx context.Context, r *conchv1.ChangeVotersRequest, s
 	by := authorOf(ctx, r.GetAuthor())
 	change := voters.Change{
 		Add: r.GetAdd(), Remove: r.GetRemove(), Move: r.GetMove(), Addr: r.GetAddr(),
-		TTL: r.GetTtl().AsDuration(), Wait: r.GetWait().AsDuration(), DryRun: r.GetDryRun(),
+		TTL: r.GetTtl().AsDuration(), ReplaceAfter: r.GetReplaceAfter().AsDuration(), Wait: r.GetWait().AsDuration(), DryRun: r.GetDryRun(),
 	}
 	if err := cmp.Or(change.Check(), by.Check()); err != nil {
 		return invalid("%v", err)

@@ -10,10 +10,13 @@ import (
 // EncodeVoters returns a configuration as the service sends it.
 func EncodeVoters(v view.Voters) *conchv1.Configuration {
 	c := &conchv1.Configuration{Peer: v.Peer, Version: v.Version, Ttl: durationpb.New(v.TTL), Survives: int32(v.Survives), Fixed: v.Fixed, Undecided: v.Undecided}
+	if c.WantVoters = int32(v.WantVoters); v.ReplaceAfter != 0 {
+		c.ReplaceAfter = durationpb.New(v.ReplaceAfter)
+	}
 	for _, m := range v.Members {
 		c.Members = append(c.Members, &conchv1.Member{
 			Name: m.Name, Addr: m.Addr, Voter: m.Voter, State: string(m.State), Reason: m.Reason, Managed: m.Managed, Version: m.Version,
-			ConfiguredAddr: m.ConfiguredAddr,
+			ConfiguredAddr: m.ConfiguredAddr, NoVote: m.NoVote,
 		})
 	}
 	return c
@@ -22,10 +25,11 @@ func EncodeVoters(v view.Voters) *conchv1.Configuration {
 // DecodeVoters is the inverse of EncodeVoters.
 func DecodeVoters(c *conchv1.Configuration) view.Voters {
 	v := view.Voters{Peer: c.GetPeer(), Version: c.GetVersion(), TTL: c.GetTtl().AsDuration(), Survives: int(c.GetSurvives()), Fixed: c.GetFixed(), Undecided: c.GetUndecided()}
+	v.WantVoters, v.ReplaceAfter = int(c.GetWantVoters()), c.GetReplaceAfter().AsDuration()
 	for _, m := range c.GetMembers() {
 		v.Members = append(v.Members, view.Member{
 			Name: m.GetName(), Addr: m.GetAddr(), Voter: m.GetVoter(), State: view.MemberState(m.GetState()), Reason: m.GetReason(),
-			Managed: m.GetManaged(), Version: m.GetVersion(), ConfiguredAddr: m.GetConfiguredAddr(),
+			Managed: m.GetManaged(), Version: m.GetVersion(), ConfiguredAddr: m.GetConfiguredAddr(), NoVote: m.GetNoVote(),
 		})
 	}
 	return v

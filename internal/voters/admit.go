@@ -20,6 +20,9 @@ const (
 	DefaultReplaceAfter = 10 * time.Minute
 )
 
+// MinReplaceAfter is the shortest replace-after.
+const MinReplaceAfter = time.Second
+
 // keepExpired is how long an invitation stays listed after it has expired, so that a machine that
 // shows it can be told why it is refused.
 const keepExpired = 24 * time.Hour

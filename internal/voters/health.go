@@ -14,7 +14,7 @@ import (
 // Health decides whether the peer is ready, and how many failures the cluster survives. It is a pure
 // function, and everything that reports on health shows its result.
 func (s *Survey) Health() view.Health {
-	h := view.Health{Survives: s.survives(s.Configuration)}
+	h := view.Health{Survives: s.survives(s.Configuration), Warnings: s.warnings()}
 	var own view.Voter
 	for _, m := range s.deciders(s.Configuration) {
 		v := view.Voter{Name: string(m.Name), State: s.state(m), Reason: s.trouble(m)}
@@ -32,6 +32,8 @@ func (s *Survey) Health() view.Health {
 	switch _, member := s.Member(s.Self); {
 	case s.Stopped != nil:
 		h.Votes, h.Reason = false, s.Stopped.Error()
+	case !member && s.PinsKeys():
+		h.Reason = fmt.Sprintf("%s was removed from the cluster: it needs a new invitation to join again", s.Self)
 	case !member && !s.Open:
 		h.Reason = fmt.Sprintf("%s is no member in version %d of the configuration: stop it, or add it with conch voters add at one of the voters", s.Self, s.Version)
 	case s.majorityWiped():
@@ -40,6 +42,8 @@ func (s *Survey) Health() view.Health {
 		h.Reason = s.shortage()
 	case own.State == view.MemberWiped:
 		h.Reason = fmt.Sprintf("%s has no vote: %s", s.Self, own.Reason)
+	case s.rejoined(s.Self) && len(h.Voters)%2 == 0: // Whoever restarts one machine at a time has to wait for that.
+		h.Reason = fmt.Sprintf("%s has lost its vote with its disk, and neither it nor a spare has that vote yet", s.Self)
 	case own.State == view.MemberUp && !own.Votes:
 		h.Reason = fmt.Sprintf("%s %s", s.Self, own.Reason)
 	case !h.Majority:

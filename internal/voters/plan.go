@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"time"
 
@@ -20,7 +21,7 @@ const minTTL, maxTTL = time.Duration(membership.MinTTL), time.Duration(membershi
 // Change is conch.Change, which has the description.
 type Change struct {
 	Add, Remove, Move, Addr string
-	TTL                     time.Duration
+	TTL, ReplaceAfter       time.Duration
 	Wait                    time.Duration
 	DryRun                  bool
 }
@@ -28,16 +29,18 @@ type Change struct {
 // Check returns what is wrong with a change in any cluster, or nil.
 func (c Change) Check() error {
 	kinds := 0
-	for _, set := range []bool{c.Add != "" || c.Remove != "", c.Move != "", c.TTL != 0} {
+	for _, set := range []bool{c.Add != "" || c.Remove != "", c.Move != "", c.TTL != 0, c.ReplaceAfter != 0} {
 		if set {
 			kinds++
 		}
 	}
 	switch {
 	case kinds != 1:
-		return errors.New("a change adds, removes or replaces a voter, moves a member, or sets the TTL: give exactly one of these")
+		return errors.New("a change adds, removes or replaces a voter, moves a member, or sets the TTL or replace-after: give exactly one of these")
 	case c.TTL != 0 && (c.TTL < minTTL || c.TTL > maxTTL):
 		return fmt.Errorf("a TTL of %s: use %s to %s", c.TTL, minTTL, maxTTL)
+	case c.ReplaceAfter > 0 && c.ReplaceAfter < MinReplaceAfter:
+		return fmt.Errorf("a replace-after of %s: use at least %s", c.ReplaceAfter, MinReplaceAfter)
 	case c.Wait < 0:
 		return errors.New("wait cannot be negative")
 	case c.Addr != "" && c.Add == "" && c.Move == "":
@@ -74,6 +77,8 @@ func Plan(s Survey, c Change) ([]Step, error) {
 	switch {
 	case c.TTL != 0:
 		p.setTTL(algo.Duration(c.TTL))
+	case c.ReplaceAfter != 0:
+		p.setReplaceAfter(max(0, c.ReplaceAfter))
 	case c.Move != "":
 		p.move(algo.PeerName(c.Move), c.Addr)
 	case add == "":
@@ -83,8 +88,8 @@ func Plan(s Survey, c Change) ([]Step, error) {
 	default:
 		p.replace(remove, add, c.Addr)
 	}
-	if len(p.steps) == 0 && s.undecided() { // Any proposal ends that, even one that changes nothing.
-		p.step(view.StepFinish, "", s.Configuration, "an undecided step is completed or dropped")
+	if len(p.steps) == 0 && s.undecided() {
+		p.finish()
 	}
 	if p.err != nil {
 		return nil, p.err
@@ -158,6 +163,22 @@ func promote(c algo.Configuration, name algo.PeerName, id algo.MemberID) algo.Co
 	return c
 }
 
+// finish ends an undecided step. Any proposal does, even one that changes nothing.
+func (p *planner) finish() {
+	p.step(view.StepFinish, "", p.Configuration, "an undecided step is completed or dropped")
+}
+
+func (p *planner) setReplaceAfter(d time.Duration) {
+	next, text := p.Configuration, "replace-after is turned off"
+	if d > 0 {
+		text = fmt.Sprintf("replace-after changes to %s", d)
+	}
+	if p.err = p.needsPins(); next.ReplaceAfter != algo.Duration(d) {
+		next.ReplaceAfter = algo.Duration(d)
+		p.step(view.StepReplaceAfter, "", next, text)
+	}
+}
+
 func (p *planner) setTTL(ttl algo.Duration) {
 	if next := p.Configuration; next.TTL != ttl {
 		next.TTL = ttl
@@ -180,7 +201,10 @@ func (p *planner) move(name algo.PeerName, addr string) {
 // have the same one.
 func (p *planner) place(m algo.Member, addr string, leaving algo.PeerName) algo.Member {
 	other := slices.IndexFunc(p.Members, func(o algo.Member) bool { return o.Addr == addr && o.Name != m.Name && o.Name != leaving })
+	before := m
 	switch {
+	case p.PinsKeys() && m.Key == algo.Key{}:
+		p.refuse("%s is not a member: machines join this cluster with conch invite and conch join", m.Name)
 	case p.Open && addr != "":
 		p.refuse("gossip finds the peers of this cluster, and follows them when they move: give no address")
 	case p.Open:
@@ -196,17 +220,36 @@ func (p *planner) place(m algo.Member, addr string, leaving algo.PeerName) algo.
 	default:
 		m.Addr = addr
 	}
+	m.ClientAddr = movedAlong(before, m.Addr)
+	return m
+}
+
+// movedAlong returns where a member serves clients once it has moved to addr.
+func movedAlong(m algo.Member, addr string) string {
+	from, _, _ := net.SplitHostPort(m.Addr)
+	to, _, _ := net.SplitHostPort(addr)
+	if host, port, err := net.SplitHostPort(m.ClientAddr); err == nil && host == from {
+		return net.JoinHostPort(to, port)
+	}
+	return m.ClientAddr
+}
+
+// demoted returns a member whose vote the operator has taken. It gets none automatically.
+func (p *planner) demoted(m algo.Member) algo.Member {
+	m.Votes, m.ID, m.NoVote, m.Rejoined = false, 0, p.PinsKeys(), false
 	return m
 }
 
 // remove takes the vote of a member. A peer that runs stays in a fixed list, because its programs
-// would lose their holds.
+// would lose their holds. If keys are pinned, any peer stays, because it could not come back.
 func (p *planner) remove(name algo.PeerName) {
 	switch m, known := p.Member(name); {
 	case !known:
-	case p.Peers[name].Up && !p.Open:
+	case p.Peers[name].Up && !p.Open, p.PinsKeys():
 		if m.Votes {
-			p.step(view.StepRemove, name, with(p.Configuration, algo.Member{Name: name, Addr: m.Addr}), fmt.Sprintf("%s loses its vote", name))
+			p.step(view.StepRemove, name, with(p.Configuration, p.demoted(m)), fmt.Sprintf("%s loses its vote", name))
+		} else if p.demoted(m).NoVote != m.NoVote {
+			p.step(view.StepRemove, name, with(p.Configuration, p.demoted(m)), fmt.Sprintf("%s is no longer a spare", name))
 		}
 	case p.Peers[name].Up:
 		p.step(view.StepRemove, name, without(p.Configuration, name), fmt.Sprintf("%s loses its vote", name))
@@ -242,15 +285,16 @@ func (p *planner) replace(old, name algo.PeerName, addr string) {
 	case !leaving.Votes || p.state(leaving) == view.MemberUp:
 		p.join(name, addr)
 	case old == name:
-		p.step(view.StepRemove, old, with(p.Configuration, p.place(algo.Member{Name: name, Addr: m.Addr}, addr, "")),
+		p.step(view.StepRemove, old, with(p.Configuration, p.place(p.demoted(m), addr, "")),
 			fmt.Sprintf("%s, which is %s, loses its vote", old, p.state(leaving)))
 	default:
 		next, text := without(p.Configuration, old), fmt.Sprintf("%s, which is %s, is removed", old, p.state(leaving))
-		if p.Peers[old].Up && !p.Open {
-			next, text = with(next, algo.Member{Name: old, Addr: leaving.Addr}), fmt.Sprintf("%s, which is wiped, loses its vote", old)
+		gone := absent(p.Survey, old)
+		if p.Peers[old].Up && !p.Open || p.PinsKeys() {
+			next, text, gone = with(next, p.demoted(leaving)), fmt.Sprintf("%s, which is %s, loses its vote", old, p.state(leaving)), ""
 		}
 		m.Name = name
-		if placed := p.place(m, addr, absent(p.Survey, old)); placed != m || !begun {
+		if placed := p.place(m, addr, gone); placed != m || !begun {
 			next, text = with(next, placed), text+", and "+joins(placed)
 		}
 		p.step(view.StepRemove, old, next, text)

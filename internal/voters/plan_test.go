@@ -14,7 +14,8 @@ import (
 )
 
 // surveyOf reads members such as "a b- c* d?". A - is down, a * is wiped, a ? has no vote, and a ! is
-// not managed. The word gossip makes the cluster open.
+// not managed. The word gossip makes the cluster open. The word pinned makes it pin keys, and then
+// a ^ has opted out of votes, and a + has rejoined.
 func surveyOf(members string) Survey {
 	s := Survey{Self: "a", Peers: map[algo.PeerName]Peer{}}
 	s.TTL = algo.Duration(5 * time.Second)
@@ -23,10 +24,19 @@ func surveyOf(members string) Survey {
 			s.Open = true
 			continue
 		}
+		if word == "pinned" {
+			s.Version, s.Cluster, s.Before = 1, 1, s.TTL
+			s.Policy = algo.Policy{CA: keyOf("CA"), WantVoters: DefaultVoters, ReplaceAfter: algo.Duration(DefaultReplaceAfter)}
+			continue
+		}
 		name, has := algo.PeerName(word[:1]), func(mark string) bool { return strings.Contains(word, mark) }
 		peer, m := Peer{Up: !has("-"), Follows: true, Managed: !has("!")}, algo.Member{Name: name, Votes: !has("?")}
 		if has("*") {
 			peer.ID = 7
+		}
+		if s.PinsKeys() {
+			m.Key, m.ClientAddr, m.NoVote, m.Rejoined = keyOf(word[:1]), word[:1]+":2", has("^"), has("+")
+			peer.Version, peer.Settled = s.Version, peer.Up
 		}
 		if s.Peers[name] = peer; !s.Open {
 			m.Addr = word[:1] + ":1"
@@ -36,6 +46,26 @@ func surveyOf(members string) Survey {
 		}
 	}
 	return s
+}
+
+func keyOf(text string) (k algo.Key) {
+	copy(k[:], text)
+	return k
+}
+
+// marks is the inverse of surveyOf, for a configuration.
+func marks(c algo.Configuration) string {
+	var words []string
+	for _, m := range c.Members {
+		word := string(m.Name)
+		for i, set := range []bool{!m.Votes, m.NoVote, m.Rejoined} {
+			if set {
+				word += "?^+"[i : i+1]
+			}
+		}
+		words = append(words, word)
+	}
+	return strings.Join(words, " ")
 }
 
 func TestPlan(t *testing.T) {

@@ -5,6 +5,9 @@
 // change that was interrupted goes on when it is repeated. The safety of locks rests on the
 // agreement alone. This package keeps a change from costing the majority.
 //
+// A cluster that pins keys also changes its members and keys through Cluster.Amend and
+// Cluster.Remove, and moves its votes by itself: see Cluster.Autopilot.
+//
 // Survey.Health judges the same state for operators: whether a peer is ready, and how many more
 // failures the cluster survives.
 package voters
@@ -91,16 +94,20 @@ func (s *Survey) fixed() string {
 	return ""
 }
 
+// settled reports whether a peer is ready for the version after the present one.
+func (s *Survey) settled(name algo.PeerName) bool {
+	return s.Peers[name].Settled && s.Peers[name].Version == s.Version
+}
+
 // unsettled says what has to happen before a step can be proposed, or returns "".
 func (s *Survey) unsettled(step Step) string {
-	settled := func(name algo.PeerName) bool { return s.Peers[name].Settled && s.Peers[name].Version == s.Version }
 	ready := 0
 	for _, m := range s.Members {
-		if m.Votes && s.state(m) == view.MemberUp && settled(m.Name) {
+		if m.Votes && s.state(m) == view.MemberUp && s.settled(m.Name) {
 			ready++
 		}
 	}
-	if ready > len(s.Voters())/2 && (step.Action != view.StepVote || settled(algo.PeerName(step.Peer))) {
+	if ready > len(s.Voters())/2 && (step.Action != view.StepVote || s.settled(algo.PeerName(step.Peer))) {
 		return ""
 	}
 	if s.Version == 0 {
@@ -152,11 +159,12 @@ func (s *Survey) spread() bool {
 // View returns the survey as programs see it.
 func (s *Survey) View() view.Voters {
 	v := view.Voters{Peer: string(s.Self), Version: s.Version, TTL: time.Duration(s.TTL), Survives: s.Health().Survives, Fixed: s.fixed()}
-	v.Undecided = s.undecided()
+	v.Undecided, v.WantVoters, v.ReplaceAfter = s.undecided(), int(s.WantVoters), time.Duration(s.ReplaceAfter)
 	for _, m := range s.Members {
 		p := s.Peers[m.Name]
 		member := view.Member{
 			Name: string(m.Name), Addr: cmp.Or(p.Addr, m.Addr), Voter: m.Votes, State: s.state(m), Reason: s.trouble(m), Managed: p.Managed, Version: p.Version,
+			NoVote: m.NoVote,
 		}
 		if !s.Open && member.Addr != m.Addr {
 			member.ConfiguredAddr = m.Addr

@@ -116,6 +116,9 @@ func (o *recoverOptions) run(cmd *cobra.Command, dirs []string) error {
 	if err != nil {
 		return err
 	}
+	if err := checkSurvivor(left); err != nil {
+		return err
+	}
 	r := planRecovery(left, algo.Token(max(o.floor, uint64(time.Now().UnixMicro()))))
 	if o.dryRun {
 		return exit.Result(cmd, r, "%s", r.risks())
@@ -135,7 +138,11 @@ func (o *recoverOptions) run(cmd *cobra.Command, dirs []string) error {
 		return err
 	}
 	r.Done = true
-	return exit.Result(cmd, r, "%s is the only voter. Start it. Then empty the directories of the other peers, start them, and use conch voters add.\n", r.Peer)
+	then := "start them, and use conch voters add"
+	if r.merged.Configuration.PinsKeys() {
+		then = "and let them join again with conch invite and conch join"
+	}
+	return exit.Result(cmd, r, "%s is the only voter. Start it. Then empty the directories of the other peers, %s.\n", r.Peer, then)
 }
 
 // apply records a recovery in the audit log of a directory, and carries it out.
@@ -173,6 +180,24 @@ func inspectAll(dirs []string) (left []state.Contents, err error) {
 		left = append(left, c)
 	}
 	return left, nil
+}
+
+// checkSurvivor refuses a first directory whose key or CA a later version has withdrawn.
+func checkSurvivor(left []state.Contents) error {
+	own := left[0].Record.Configuration
+	self, _ := own.Member(left[0].Name)
+	if own.PinsKeys() && self.Name == "" {
+		return fmt.Errorf("%s was removed from the cluster: give the directory of a member first", left[0].Name)
+	}
+	for _, c := range left {
+		switch later := c.Record.Configuration; {
+		case later.PinsKeys() != own.PinsKeys():
+			return fmt.Errorf("the directories of %s and %s belong to different clusters", left[0].Name, c.Name)
+		case own.PinsKeys() && later.Version > own.Version && (later.CA != own.CA || !later.Pins(algo.MemberKey, string(self.Name), self.Key)):
+			return fmt.Errorf("%s has missed version %d, in which its key or its CA is no longer valid: recover at %s instead", self.Name, later.Version, c.Name)
+		}
+	}
+	return nil
 }
 
 // planRecovery merges directories into the first one. Later tokens are above floor.
@@ -216,8 +241,10 @@ func planRecovery(left []state.Contents, floor algo.Token) *recovery {
 	}
 	now, _ := latest.Member(self.Name)
 	before, _ := self.Record.Configuration.Member(self.Name)
-	only := algo.Member{Name: self.Name, Addr: cmp.Or(now.Addr, before.Addr), Votes: true}
-	r.merged.Configuration = algo.Configuration{Version: latest.Version + 1, Members: []algo.Member{only}, TTL: latest.TTL}
+	only := algo.Member{Name: self.Name, Addr: cmp.Or(now.Addr, before.Addr), Votes: true, Key: now.Key, ClientAddr: now.ClientAddr}
+	// The lost voters may have seen the other invitations used.
+	latest.Invitations = slices.DeleteFunc(slices.Clone(latest.Invitations), func(i algo.Invitation) bool { return !i.Reusable })
+	r.merged.Configuration = algo.Configuration{Version: latest.Version + 1, Members: []algo.Member{only}, TTL: latest.TTL, Policy: latest.Policy}
 	r.merged.Floor, r.merged.Bound, r.Floor, r.Abstains = floor, bound, floor, time.Duration(bound)
 	return r
 }
@@ -242,6 +269,9 @@ func (r *recovery) risks() string {
 		"- It can also have two if these directories have missed a rise of the TTL. If they may have, wait for the longest TTL that was ever set before you start the peer.\n"+
 		"- Notes and job records that only the lost voters had are gone, so a job may run again.\n"+
 		"- Tokens go on above %d. If a resource has seen a higher one, because a clock was wrong, give that as --floor.\n", r.Floor)
+	if r.merged.Configuration.PinsKeys() {
+		text.WriteString("- Clients and reusable invitations stay valid, even if only the lost voters knew that they were revoked. Check them with conch invite --list.\n")
+	}
 	for _, sentence := range r.damaged {
 		fmt.Fprintf(&text, "- %s\n", sentence)
 	}

@@ -78,7 +78,8 @@ func changeCommands() []*cobra.Command {
 		changeCommand(&cobra.Command{
 			Use: "remove NAME", Short: "Take a peer's vote away", Args: exit.Args("a voter"),
 			Long: "Take a peer's vote away. While it runs, it goes on serving its programs. If it is down, it\n" +
-				"also leaves the list of peers.",
+				"also leaves the list of peers. In a cluster made by conch init it stays a member, and gets no\n" +
+				"vote automatically until conch voters add.",
 			Example: "  conch voters remove c",
 		}, func(c *conch.Change, args []string) error {
 			c.Remove = args[0]
@@ -112,6 +113,19 @@ func changeCommands() []*cobra.Command {
 		}, func(c *conch.Change, args []string) (err error) {
 			if c.TTL, err = period.ParseDuration(args[0]); err != nil || c.TTL == 0 {
 				return fmt.Errorf("%q: write a positive duration, such as 20s", args[0])
+			}
+			return nil
+		}),
+		changeCommand(&cobra.Command{
+			Use: "replace-after DURATION|off", Short: "Set how long a voter may be down before a spare gets its vote", Args: exit.Args("a duration, or off"),
+			Long: "Set how long a voter may be down before a spare, a member without a vote, gets its vote. With\n" +
+				"off, no member loses its vote automatically. Only a cluster made by conch init has this setting.",
+			Example: "  conch voters replace-after 30m\n  conch voters replace-after off",
+		}, func(c *conch.Change, args []string) (err error) {
+			if args[0] == "off" {
+				c.ReplaceAfter = -1
+			} else if c.ReplaceAfter, err = period.ParseDuration(args[0]); err != nil || c.ReplaceAfter <= 0 {
+				return fmt.Errorf("%q: write a positive duration, such as 30m, or off", args[0])
 			}
 			return nil
 		}),
@@ -217,7 +231,11 @@ func (o *changeOptions) conclude(out io.Writer, v *view.Voters, steps int) error
 	}
 	fmt.Fprintln(out)
 	err := show.Voters(out, v)
-	if stays && err == nil {
+	switch {
+	case !stays || err != nil:
+	case v.WantVoters > 0:
+		_, err = fmt.Fprintf(out, "\n%s is still a member. To lock it out, run conch remove %[1]s.\n", o.change.Remove)
+	default:
 		_, err = fmt.Fprintf(out, "\n%s still serves its programs. To take it off the list, stop it and run conch voters remove %[1]s.\n", o.change.Remove)
 	}
 	return err

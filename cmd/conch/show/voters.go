@@ -18,6 +18,12 @@ func Voters(out io.Writer, v *view.Voters) error {
 	for _, m := range v.Members {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", m.Name, role(m.Voter), m.State, cmp.Or(m.Addr, "-"), strings.Join(remarks(v, m), "; "))
 	}
+	switch {
+	case v.ReplaceAfter > 0:
+		fmt.Fprintf(w, "\nThe cluster keeps %d voters if it can. A spare replaces one that is down for %s.\n", v.WantVoters, v.ReplaceAfter)
+	case v.WantVoters > 0:
+		fmt.Fprintf(w, "\nThe cluster keeps %d voters if it can. It replaces none, because replace-after is off.\n", v.WantVoters)
+	}
 	if v.Undecided {
 		fmt.Fprintf(w, "\nVersion %d was proposed, and may still come into force. If its command has ended, repeat it.\n", v.Version+1)
 	}
@@ -30,6 +36,9 @@ func Voters(out io.Writer, v *view.Voters) error {
 func remarks(v *view.Voters, m view.Member) (list []string) {
 	if m.Name == v.Peer {
 		list = append(list, "this peer")
+	}
+	if m.NoVote {
+		list = append(list, "gets no vote automatically")
 	}
 	switch {
 	case m.State == view.MemberUnlinked:

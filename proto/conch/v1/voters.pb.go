@@ -110,10 +110,12 @@ type Configuration struct {
 	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`        // which was asked
 	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // 0 until the first change
 	Ttl           *durationpb.Duration   `protobuf:"bytes,3,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	Members       []*Member              `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`      // sorted by name
-	Survives      int32                  `protobuf:"varint,5,opt,name=survives,proto3" json:"survives,omitempty"`   // how many more voters may fail; negative without a majority
-	Fixed         string                 `protobuf:"bytes,6,opt,name=fixed,proto3" json:"fixed,omitempty"`          // why the configuration cannot be changed; empty if it can
-	Undecided     bool                   `protobuf:"varint,7,opt,name=undecided,proto3" json:"undecided,omitempty"` // a step was proposed, and may still come into force
+	Members       []*Member              `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`                               // sorted by name
+	Survives      int32                  `protobuf:"varint,5,opt,name=survives,proto3" json:"survives,omitempty"`                            // how many more voters may fail; negative without a majority
+	Fixed         string                 `protobuf:"bytes,6,opt,name=fixed,proto3" json:"fixed,omitempty"`                                   // why the configuration cannot be changed; empty if it can
+	Undecided     bool                   `protobuf:"varint,7,opt,name=undecided,proto3" json:"undecided,omitempty"`                          // a step was proposed, and may still come into force
+	WantVoters    int32                  `protobuf:"varint,8,opt,name=want_voters,json=wantVoters,proto3" json:"want_voters,omitempty"`      // how many voters it keeps automatically; 0 unless machines join by invitation
+	ReplaceAfter  *durationpb.Duration   `protobuf:"bytes,9,opt,name=replace_after,json=replaceAfter,proto3" json:"replace_after,omitempty"` // until a spare gets the vote of a voter that is down; absent for never
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -197,6 +199,20 @@ func (x *Configuration) GetUndecided() bool {
 	return false
 }
 
+func (x *Configuration) GetWantVoters() int32 {
+	if x != nil {
+		return x.WantVoters
+	}
+	return 0
+}
+
+func (x *Configuration) GetReplaceAfter() *durationpb.Duration {
+	if x != nil {
+		return x.ReplaceAfter
+	}
+	return nil
+}
+
 // Member is a peer that the configuration names.
 type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -210,6 +226,7 @@ type Member struct {
 	Managed        bool   `protobuf:"varint,6,opt,name=managed,proto3" json:"managed,omitempty"`                                    // it is up, and runs with the setting managed
 	Version        uint64 `protobuf:"varint,7,opt,name=version,proto3" json:"version,omitempty"`                                    // that it has adopted, if it is up
 	ConfiguredAddr string `protobuf:"bytes,8,opt,name=configured_addr,json=configuredAddr,proto3" json:"configured_addr,omitempty"` // the address in the configuration, if the member answers at another one
+	NoVote         bool   `protobuf:"varint,9,opt,name=no_vote,json=noVote,proto3" json:"no_vote,omitempty"`                        // it gets no vote automatically
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -300,7 +317,14 @@ func (x *Member) GetConfiguredAddr() string {
 	return ""
 }
 
-// ChangeVotersRequest sets add, remove, both of these, move or ttl.
+func (x *Member) GetNoVote() bool {
+	if x != nil {
+		return x.NoVote
+	}
+	return false
+}
+
+// ChangeVotersRequest sets add, remove, both of these, move, ttl or replace_after.
 type ChangeVotersRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Add           string                 `protobuf:"bytes,1,opt,name=add,proto3" json:"add,omitempty"`       // the peer that gets a vote
@@ -310,7 +334,8 @@ type ChangeVotersRequest struct {
 	Ttl           *durationpb.Duration   `protobuf:"bytes,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	DryRun        bool                   `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"` // only report the steps
 	Author        *Author                `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"`
-	Wait          *durationpb.Duration   `protobuf:"bytes,8,opt,name=wait,proto3" json:"wait,omitempty"` // for peers, in each step and beyond the TTL; a minute if absent
+	Wait          *durationpb.Duration   `protobuf:"bytes,8,opt,name=wait,proto3" json:"wait,omitempty"`                                     // for peers, in each step and beyond the TTL; a minute if absent
+	ReplaceAfter  *durationpb.Duration   `protobuf:"bytes,9,opt,name=replace_after,json=replaceAfter,proto3" json:"replace_after,omitempty"` // negative for never
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -397,6 +422,13 @@ func (x *ChangeVotersRequest) GetAuthor() *Author {
 func (x *ChangeVotersRequest) GetWait() *durationpb.Duration {
 	if x != nil {
 		return x.Wait
+	}
+	return nil
+}
+
+func (x *ChangeVotersRequest) GetReplaceAfter() *durationpb.Duration {
+	if x != nil {
+		return x.ReplaceAfter
 	}
 	return nil
 }
@@ -546,7 +578,7 @@ const file_conch_v1_voters_proto_rawDesc = "" +
 	"\x15conch/v1/voters.proto\x12\bconch.v1\x1a\x16conch/v1/records.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
 	"\x10GetVotersRequest\"D\n" +
 	"\x11GetVotersResponse\x12/\n" +
-	"\x06voters\x18\x01 \x01(\v2\x17.conch.v1.ConfigurationR\x06voters\"\xe6\x01\n" +
+	"\x06voters\x18\x01 \x01(\v2\x17.conch.v1.ConfigurationR\x06voters\"\xc7\x02\n" +
 	"\rConfiguration\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12+\n" +
@@ -554,7 +586,10 @@ const file_conch_v1_voters_proto_rawDesc = "" +
 	"\amembers\x18\x04 \x03(\v2\x10.conch.v1.MemberR\amembers\x12\x1a\n" +
 	"\bsurvives\x18\x05 \x01(\x05R\bsurvives\x12\x14\n" +
 	"\x05fixed\x18\x06 \x01(\tR\x05fixed\x12\x1c\n" +
-	"\tundecided\x18\a \x01(\bR\tundecided\"\xd1\x01\n" +
+	"\tundecided\x18\a \x01(\bR\tundecided\x12\x1f\n" +
+	"\vwant_voters\x18\b \x01(\x05R\n" +
+	"wantVoters\x12>\n" +
+	"\rreplace_after\x18\t \x01(\v2\x19.google.protobuf.DurationR\freplaceAfter\"\xea\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x14\n" +
@@ -563,7 +598,8 @@ const file_conch_v1_voters_proto_rawDesc = "" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x18\n" +
 	"\amanaged\x18\x06 \x01(\bR\amanaged\x12\x18\n" +
 	"\aversion\x18\a \x01(\x04R\aversion\x12'\n" +
-	"\x0fconfigured_addr\x18\b \x01(\tR\x0econfiguredAddr\"\x86\x02\n" +
+	"\x0fconfigured_addr\x18\b \x01(\tR\x0econfiguredAddr\x12\x17\n" +
+	"\ano_vote\x18\t \x01(\bR\x06noVote\"\xc6\x02\n" +
 	"\x13ChangeVotersRequest\x12\x10\n" +
 	"\x03add\x18\x01 \x01(\tR\x03add\x12\x16\n" +
 	"\x06remove\x18\x02 \x01(\tR\x06remove\x12\x12\n" +
@@ -572,7 +608,8 @@ const file_conch_v1_voters_proto_rawDesc = "" +
 	"\x03ttl\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x17\n" +
 	"\adry_run\x18\x06 \x01(\bR\x06dryRun\x12(\n" +
 	"\x06author\x18\a \x01(\v2\x10.conch.v1.AuthorR\x06author\x12-\n" +
-	"\x04wait\x18\b \x01(\v2\x19.google.protobuf.DurationR\x04wait\"k\n" +
+	"\x04wait\x18\b \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12>\n" +
+	"\rreplace_after\x18\t \x01(\v2\x19.google.protobuf.DurationR\freplaceAfter\"k\n" +
 	"\x14ChangeVotersResponse\x12\"\n" +
 	"\x04step\x18\x01 \x01(\v2\x0e.conch.v1.StepR\x04step\x12/\n" +
 	"\x06voters\x18\x02 \x01(\v2\x17.conch.v1.ConfigurationR\x06voters\"\x93\x01\n" +
@@ -615,20 +652,22 @@ var file_conch_v1_voters_proto_depIdxs = []int32{
 	2,  // 0: conch.v1.GetVotersResponse.voters:type_name -> conch.v1.Configuration
 	7,  // 1: conch.v1.Configuration.ttl:type_name -> google.protobuf.Duration
 	3,  // 2: conch.v1.Configuration.members:type_name -> conch.v1.Member
-	7,  // 3: conch.v1.ChangeVotersRequest.ttl:type_name -> google.protobuf.Duration
-	8,  // 4: conch.v1.ChangeVotersRequest.author:type_name -> conch.v1.Author
-	7,  // 5: conch.v1.ChangeVotersRequest.wait:type_name -> google.protobuf.Duration
-	6,  // 6: conch.v1.ChangeVotersResponse.step:type_name -> conch.v1.Step
-	2,  // 7: conch.v1.ChangeVotersResponse.voters:type_name -> conch.v1.Configuration
-	0,  // 8: conch.v1.Voters.Get:input_type -> conch.v1.GetVotersRequest
-	4,  // 9: conch.v1.Voters.Change:input_type -> conch.v1.ChangeVotersRequest
-	1,  // 10: conch.v1.Voters.Get:output_type -> conch.v1.GetVotersResponse
-	5,  // 11: conch.v1.Voters.Change:output_type -> conch.v1.ChangeVotersResponse
-	10, // [10:12] is the sub-list for method output_type
-	8,  // [8:10] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	7,  // 3: conch.v1.Configuration.replace_after:type_name -> google.protobuf.Duration
+	7,  // 4: conch.v1.ChangeVotersRequest.ttl:type_name -> google.protobuf.Duration
+	8,  // 5: conch.v1.ChangeVotersRequest.author:type_name -> conch.v1.Author
+	7,  // 6: conch.v1.ChangeVotersRequest.wait:type_name -> google.protobuf.Duration
+	7,  // 7: conch.v1.ChangeVotersRequest.replace_after:type_name -> google.protobuf.Duration
+	6,  // 8: conch.v1.ChangeVotersResponse.step:type_name -> conch.v1.Step
+	2,  // 9: conch.v1.ChangeVotersResponse.voters:type_name -> conch.v1.Configuration
+	0,  // 10: conch.v1.Voters.Get:input_type -> conch.v1.GetVotersRequest
+	4,  // 11: conch.v1.Voters.Change:input_type -> conch.v1.ChangeVotersRequest
+	1,  // 12: conch.v1.Voters.Get:output_type -> conch.v1.GetVotersResponse
+	5,  // 13: conch.v1.Voters.Change:output_type -> conch.v1.ChangeVotersResponse
+	12, // [12:14] is the sub-list for method output_type
+	10, // [10:12] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_voters_proto_init() }
