@@ -13,13 +13,24 @@ import (
 	"github.com/conchlock/conch/cmd/conch/playground"
 	"github.com/conchlock/conch/cmd/conch/secure"
 	"github.com/conchlock/conch/cmd/conch/study"
+	"github.com/conchlock/conch/internal/command"
 )
 
 func main() {
 	ask.KeepJob(os.Args[1:])
 	peer.UseOneCore(os.Args[1:])
 	peer.ServeJobs(os.Args[1:])
-	exit.Main(rootCommand())
+	root := rootCommand()
+	if os.Getpid() == 1 && runsJob(root, os.Args[1:]) {
+		command.BecomeInit()
+	}
+	exit.Main(root)
+}
+
+// runsJob reports whether the arguments name a command that runs another program under a lock.
+func runsJob(root *cobra.Command, args []string) bool {
+	cmd, _, err := root.Find(args)
+	return err == nil && (cmd.Name() == "lock" || cmd.Name() == "lead")
 }
 
 // rootCommand puts the commands together, grouped by what one wants to do.

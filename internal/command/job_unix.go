@@ -16,16 +16,21 @@ import (
 // listen has signals sent to us instead of ending us. One that our caller ignores
 // stays so, also for the command: nohup, and what a shell starts in its background.
 func (r *runner) listen() {
+	notifyOfJobSignals(r.signals)
+	signal.Notify(r.children, unix.SIGCHLD)
+}
+
+// notifyOfJobSignals relays the signals that concern a job to c, unless they are ignored.
+func notifyOfJobSignals(c chan<- os.Signal) {
 	for _, s := range []os.Signal{
 		unix.SIGINT, unix.SIGTERM, unix.SIGHUP, unix.SIGQUIT, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH,
 		unix.SIGTSTP, unix.SIGCONT,
 		unix.SIGPIPE, // so that a word to a closed stderr does not end us, and the command with us
 	} {
 		if !signal.Ignored(s) {
-			signal.Notify(r.signals, s)
+			signal.Notify(c, s)
 		}
 	}
-	signal.Notify(r.children, unix.SIGCHLD)
 }
 
 // ignore ignores signals until the command is run again, which would inherit that.
