@@ -150,6 +150,9 @@ func checkPod(t *testing.T, pod corev1.PodTemplateSpec, claims ...corev1.Persist
 				t.Errorf("container %s mounts %s, which is no volume", c.Name, m.Name)
 			}
 		}
+		if c.Resources.Requests.Cpu().IsZero() {
+			t.Errorf("container %s requests no CPU, so it can lose its lock on a busy node", c.Name)
+		}
 		if s := c.SecurityContext; *s.AllowPrivilegeEscalation || !slices.Contains(s.Capabilities.Drop, "ALL") {
 			t.Errorf("container %s may do too much: %v", c.Name, s)
 		}

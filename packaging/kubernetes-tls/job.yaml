@@ -24,6 +24,9 @@ spec:
           env:
             - {name: CONCH_ADDR, value: "conch:7420"}
             - {name: CONCH_TLS_CERT, value: /etc/conch-tls/nightly-report.pem}
+          # Without a request, a job that computes on a busy node gets too little CPU time to renew its lock.
+          resources:
+            requests: {cpu: 100m, memory: 64Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -55,6 +55,9 @@ spec:
           command: ["conch", "lock", "nightly-report", "--wait", "10m", "--", "sh", "-c", "echo inside, with token $CONCH_TOKEN"]
           env:
             - {name: CONCH_ADDR, value: "unix:/run/conch/conch.sock"}
+          # Without a request, a job that computes on a busy node gets too little CPU time to renew its lock.
+          resources:
+            requests: {cpu: 100m, memory: 64Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
