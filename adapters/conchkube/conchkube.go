@@ -10,7 +10,7 @@
 //		Callbacks:       callbacks,
 //	})
 //
-// With controller-runtime, it is manager.Options.LeaderElectionResourceLockInterface.
+// With controller-runtime, use [github.com/conchlock/conch/adapters/conchkube/conchctrl.WithLeaderElection].
 //
 // As with a Lease of Kubernetes, LeaseDuration counts in whole seconds, and must exceed the sum of
 // RenewDeadline and RetryPeriod. The defaults of client-go work with any TTL of the cluster.

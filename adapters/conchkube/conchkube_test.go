@@ -16,6 +16,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/adapters/conchkube"
+	"github.com/conchlock/conch/adapters/conchkube/conchctrl"
 	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/view"
 )
@@ -71,11 +72,8 @@ func TestElectors(t *testing.T) {
 func TestManager(t *testing.T) {
 	t.Parallel()
 	a, _ := join(t, time.Minute)
-	manager, err := ctrl.NewManager(&rest.Config{Host: "http://127.0.0.1:0"}, ctrl.Options{
-		LeaderElection:                      true,
-		LeaderElectionResourceLockInterface: conchkube.New(a, "manager", "the manager"),
-		Metrics:                             server.Options{BindAddress: "0"},
-	})
+	options := conchctrl.WithLeaderElection(ctrl.Options{Metrics: server.Options{BindAddress: "0"}}, a, "manager", "the manager")
+	manager, err := ctrl.NewManager(&rest.Config{Host: "http://127.0.0.1:0"}, options)
 	if err != nil {
 		t.Fatal(err)
 	}
