@@ -65,16 +65,37 @@ import (
 	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/discovery"
-	"github.com/conchlock/conch/internal/env"
 )
 
 // Peers maps the name of each peer of a cluster to its address, HOST:PORT.
 type Peers = discovery.Peers
 
-// Config describes a peer and the cluster it belongs to. Name is required, and so is
-// either Peers or Discovery. The zero value of every other field is a good default.
+// Config describes a peer and the cluster it belongs to. To join by invitation, set
+// Invitation and Dir. For a cluster that you set up by hand, set Name and either Peers or
+// Discovery. The zero value of every other field is a good default.
 type Config struct {
 	sealedEnv
+
+	// Invitation is a secret from Init, Peer.Invite or conch invite. Join uses it if Dir is not a
+	// member's yet, so it is safe to pass at every start. Once it has joined, a peer needs only Dir.
+	//
+	// Such a peer is managed and encrypted. It takes Cluster, TTL and Tuning.Drift from the cluster,
+	// and Peers, Discovery, Voters and TLS must be unset. Name defaults to the host name, Advertise
+	// to the local address that leads to the cluster, and their port to 7400. Listen defaults to
+	// Advertise, or to all addresses if Advertise has a host name.
+	Invitation string `json:"-"`
+
+	// ClientAddr is where this machine serves remote clients, HOST:PORT or :PORT. The cluster writes
+	// it into credentials; the peer itself does not listen there. NoVote keeps the cluster from giving
+	// this peer a vote. Both apply only to a cluster that machines join by invitation.
+	ClientAddr string
+	NoVote     bool
+
+	// VoterCount is how many voters a new cluster keeps: 3, the default, or 5. ReplaceAfter is how
+	// long one may be down before a spare gets its vote: ten minutes by default, and for ever if it
+	// is negative. Only the machine that founds the cluster uses them.
+	VoterCount   int
+	ReplaceAfter time.Duration
 
 	// Name is this peer's name. It must match [a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])? and
 	// be among the peers. No two processes may use the same name.
@@ -232,24 +253,27 @@ const (
 // The classic algorithms have no leases. With them, Join waits for one TTL after a
 // crash before it returns; see Config.Crashed.
 //
-// If a field of cfg is invalid, the error wraps a *ConfigError that names it.
+// With an Invitation, Join first waits until the cluster has admitted the peer. While the cluster
+// cannot be reached, it logs the reason and keeps trying.
 //
-// The context applies only to Join itself: to that wait, and to a Discovery that needs
+// If a field of cfg is invalid, or the cluster refuses it, the error wraps a *ConfigError that names it.
+//
+// The context applies only to Join itself: to those waits, and to a Discovery that needs
 // the network. Once Join has returned, ctx has no effect on the peer.
 func Join(ctx context.Context, cfg Config) (*Peer, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	member, err := cfg.enter(ctx)
+	if err != nil {
+		return nil, prefixed(err)
+	}
 	peers, err := cfg.complete()
 	if err != nil {
 		return nil, fmt.Errorf("conch: %w", err)
 	}
-	on := env.RealPeer()
-	if sealed := env.Open(&cfg.sealedEnv); sealed != nil {
-		on = *sealed
-	}
 	p := &Peer{
-		env: on, name: algo.PeerName(cfg.Name), addrs: peers, identity: cfg.identity(peers),
+		env: cfg.environment(), member: member, name: algo.PeerName(cfg.Name), addrs: peers, identity: cfg.identity(peers),
 		leases: roster.Leases(cfg.Algorithm), observer: cfg.Observer, advertise: cfg.Advertise,
 	}
 	if err := p.start(ctx, cfg); err != nil {
@@ -289,7 +313,12 @@ func wrong(field, format string, args ...any) error {
 // Check reports the first error that Join would find in the configuration itself, as a
 // *ConfigError. It starts nothing and does not check addresses or directories. If
 // Discovery reads a file, Check reads it too, and so it does with the files of TLS.
+// It also looks whether Dir has joined a cluster by invitation.
 func (c Config) Check() error {
+	if invited, _ := c.invited(); invited { // Join reports a directory that cannot be read.
+		_, _, err := c.joining()
+		return prefixed(err)
+	}
 	if _, err := c.complete(); err != nil {
 		return fmt.Errorf("conch: %w", err)
 	}

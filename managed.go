@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/state"
 )
@@ -35,6 +36,8 @@ func (p *Peer) openAgreement(cfg Config, kept env.State, logger *slog.Logger) (a
 	votes := slices.Contains(cfg.Voters, cfg.Name)
 	a = node.Agreement{Disk: kept, Bound: max(kept.Bound(), promised(cfg))}
 	switch a.Record, a.Managed = kept.Membership(); {
+	case a.Record.Configuration.PinsKeys() != (p.member != nil):
+		return a, wrong("Dir", "its peer has joined by invitation, and %s is missing or does not fit: empty the directory, and join again", join.File)
 	case a.Managed && !cfg.Managed:
 		return a, wrong("Managed", "it is not set, but the directory is managed, and stays so: set it again")
 	case a.Record.Configuration.Version > 0:
@@ -115,7 +118,7 @@ func (p *Peer) firstConfiguration() algo.Configuration {
 
 // warnOutdated tells the operator of settings that no longer apply.
 func (p *Peer) warnOutdated(cfg Config, c algo.Configuration, logger *slog.Logger) {
-	if !slices.Equal(p.identity.Voters(), c.Voters()) || cfg.TTL != time.Duration(c.TTL) {
+	if p.member == nil && (!slices.Equal(p.identity.Voters(), c.Voters()) || cfg.TTL != time.Duration(c.TTL)) {
 		logger.Warn("the configured voters or TTL are out of date: those of the cluster apply",
 			"version", c.Version, "voters", c.Voters(), "ttl", time.Duration(c.TTL))
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/label"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/records"
@@ -46,6 +47,7 @@ type Peer struct {
 	audit       *audit.Log
 	records     *records.Cluster
 	voters      *voters.Cluster
+	member      *join.Member // nil unless the cluster pins keys
 	managed     bool
 	label       string           // for callers in this process that give none
 	search      discovery.Search // nil if all peers are known beforehand
@@ -87,21 +89,14 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		return err
 	}
 	outdated := make(chan algo.Incarnation, 1)
-	source, err := cfg.openTLS(len(p.addrs), logger)
+	if p.member != nil {
+		agreement.Disk = p.member.Attach(agreement.Disk, logger)
+	}
+	links, err := p.openPort(cfg, p.linkConfig(kept, agreement.Record.ID, outdated, logger))
 	if err != nil {
 		return err
 	}
-	links, err := p.env.Listen(transport.Config{
-		Config: p.linkConfig(kept, agreement.Record.ID, outdated, logger),
-		Listen: cfg.Listen,
-		Peers:  p.places(),
-		Certs:  source,
-	})
-	if err != nil {
-		return &ConfigError{"Listen", err}
-	}
 	p.links, p.listen, agreement.Links = links, links.Addr(), links
-	cfg.warnPlainText(p.listen, logger)
 	p.incarnation, p.since = kept.Incarnation(), time.Now()
 	p.node, err = node.Start(node.Config{
 		Setup:     p.setup(cfg, kept, agreement.Record),
@@ -127,6 +122,9 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	p.openVoters(cfg)
 	p.board = board.New(p.name, seen, links.Views(seen), p.voters.Unseen)
 	p.openRecords()
+	if p.member != nil {
+		p.member.Start(p.voters)
+	}
 	if finder := cfg.finder(); finder != nil {
 		if err := p.find(ctx, cfg, finder, logger); err != nil {
 			p.board.Close()
@@ -136,6 +134,26 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		}
 	}
 	return nil
+}
+
+// openPort listens for the other peers.
+func (p *Peer) openPort(cfg Config, links link.Config) (env.Network, error) {
+	source, err := cfg.openTLS(len(p.addrs), links.Logger)
+	if err != nil {
+		return nil, err
+	}
+	c := transport.Config{Config: links, Listen: cfg.Listen, Peers: p.places(), Certs: source}
+	if p.member != nil {
+		c.Certs, c.Pins = p.member.Certs(), p.member
+	}
+	network, err := p.env.Listen(c)
+	if err != nil {
+		return nil, p.listenError(err)
+	}
+	if p.member == nil {
+		cfg.warnPlainText(network.Addr(), links.Logger)
+	}
+	return network, nil
 }
 
 // linkConfig describes this incarnation to the links.
@@ -289,6 +307,7 @@ func (p *Peer) Addr() string { return p.listen }
 // you call Close.
 func (p *Peer) Close() error {
 	p.closing.Do(func() {
+		p.member.Close()
 		p.board.Close()
 		errs := []error{p.node.Close()}
 		p.watching.Wait()

@@ -17,7 +17,7 @@ type (
 // seal gives the service access to the parts of a peer that has started.
 func (p *Peer) seal() {
 	env.Seal(&p.sealedParts, &env.Parts[Status]{
-		Env: p.env, Node: p.node, Queue: (*own)(p), Board: p.holders().from, Records: p.records, Voters: p.voters,
+		Env: p.env, Node: p.node, Queue: (*own)(p), Board: p.holders().from, Records: p.records, Voters: p.voters, Member: p.member,
 		Standing: func() Status { return p.status(p.node.Standing()) },
 	})
 }

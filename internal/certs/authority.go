@@ -3,9 +3,7 @@ package certs
 import (
 	"cmp"
 	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -33,22 +31,19 @@ type Files struct{ Cert, Key []byte }
 // NewAuthority makes an authority that is valid until a time. Its name has a part of its own,
 // so that messages can tell two authorities apart.
 func NewAuthority(now, until time.Time) (Files, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return Files{}, err
-	}
-	public, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
-	if err != nil {
-		return Files{}, err
-	}
-	cert := &x509.Certificate{
-		Subject:               pkix.Name{CommonName: fmt.Sprintf("Conch authority %x", sha256.Sum256(public))[:len("Conch authority ")+8]},
+	key := NewKey()
+	cert := authorityTemplate(key)
+	return sign(cert, cert, key, key, now, until)
+}
+
+func authorityTemplate(key *ecdsa.PrivateKey) *x509.Certificate {
+	return &x509.Certificate{
+		Subject:               pkix.Name{CommonName: fmt.Sprintf("Conch authority %.4x", Fingerprint(key.Public()))},
 		URIs:                  []*url.URL{{Scheme: scheme, Host: domain}},
 		BasicConstraintsValid: true,
 		IsCA:                  true,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
-	return sign(cert, cert, key, key, now, until)
 }
 
 // ReadAuthority reads what NewAuthority has made.
@@ -88,7 +83,7 @@ func (a *Authority) Until() time.Time { return a.cert.NotAfter }
 // Issue makes a certificate with a key of its own. Hosts are names and IP addresses for curl
 // and browsers.
 func (a *Authority) Issue(id Identity, hosts []string, now, until time.Time) (Files, error) {
-	return a.issue(id, id.URI(), hosts, now, until)
+	return a.issue(NewKey(), id, id.URI(), hosts, now, until)
 }
 
 // Renew is like Issue, but keeps the SPIFFE ID of an earlier certificate, with its trust domain.
@@ -97,7 +92,7 @@ func (a *Authority) Renew(old *x509.Certificate, hosts []string, now, until time
 	if err != nil {
 		return Files{}, err
 	}
-	return a.issue(id, spiffeIDs(old)[0], hosts, now, until)
+	return a.issue(NewKey(), id, spiffeIDs(old)[0], hosts, now, until)
 }
 
 // Check returns an error if a certificate that a has issued cannot do its job at a time. The
@@ -111,16 +106,12 @@ func (a *Authority) Check(f Files, now time.Time) error {
 	return cmp.Or(Timely(a.cert, now), r.Trust, r.Usage)
 }
 
-func (a *Authority) issue(id Identity, uri *url.URL, hosts []string, now, until time.Time) (Files, error) {
+func (a *Authority) issue(key *ecdsa.PrivateKey, id Identity, uri *url.URL, hosts []string, now, until time.Time) (Files, error) {
 	if err := id.Check(); err != nil {
 		return Files{}, err
 	}
 	if until.After(a.cert.NotAfter) {
 		until = a.cert.NotAfter
-	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return Files{}, err
 	}
 	cert := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: id.Name},

@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/resolve"
@@ -34,6 +35,8 @@ type Peer struct {
 	State func(state.Moment) State
 	// Volatile is set if that State inherits nothing from the previous incarnation.
 	Volatile bool
+	// Host is what founding and joining need. Its Disk serves a peer that has no directory.
+	Host join.Host
 }
 
 // Client is what a client runs on.
@@ -92,6 +95,7 @@ func RealPeer() Peer {
 		State:  func(at state.Moment) State { return state.WallClock(at.Wall) },
 
 		Volatile: true,
+		Host:     join.Machine(),
 	}
 }
 

@@ -2,6 +2,7 @@ package env
 
 import (
 	"github.com/conchlock/conch/internal/board"
+	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/records"
@@ -45,6 +46,7 @@ type Parts[Status any] struct {
 	Board   board.Source
 	Records *records.Cluster
 	Voters  *voters.Cluster
+	Member  *join.Member // nil unless the cluster pins keys
 	// Standing returns the status of the peer without its locks, which may be many.
 	Standing func() Status
 }

@@ -38,6 +38,7 @@ var (
 	ErrUnmanaged     = errors.New("the voters are fixed")
 	ErrRefusedChange = errors.New("the change is refused")
 	ErrUndecided     = errors.New("the step is undecided, and may still come into force: repeat the change")
+	ErrRemoved       = errors.New("the peer is no longer a member of its cluster")
 )
 
 // Only the service has these kinds.

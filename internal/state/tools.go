@@ -59,6 +59,9 @@ func Found(dir string, name algo.PeerName, wall time.Time) error {
 	})
 }
 
+// ErrUnused means that a directory has a database, but no peer's state in it.
+var ErrUnused = errors.New("no peer has run with it")
+
 // Contents is what a directory holds.
 type Contents struct {
 	Name    algo.PeerName
@@ -91,7 +94,7 @@ func Inspect(dir string) (c Contents, err error) {
 func contents(tx *bbolt.Tx) (Contents, error) {
 	b := tx.Bucket(bucket)
 	if b == nil {
-		return Contents{}, errors.New("no peer has run with it")
+		return Contents{}, ErrUnused
 	}
 	var s State
 	name, _ := ownerOf(b)

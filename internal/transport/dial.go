@@ -127,6 +127,9 @@ func (t *Transport) reach(ctx context.Context, to place, turn int) (*outbound, e
 	if err != nil {
 		return nil, err
 	}
+	if t.pins != nil {
+		socket = t.listener.remember(socket)
+	}
 	return &outbound{Conn: socket, socket: socket}, nil
 }
 
@@ -141,7 +144,7 @@ func (t *Transport) encrypt(ctx context.Context, conn *outbound, to place) error
 		return t.certs.Explain(err)
 	}
 	conn.Conn, conn.proof = secure, &proof{edition: edition, cert: t.certs.FirstToEnd(secure.ConnectionState().PeerCertificates)}
-	return nil
+	return t.pin(conn.socket, secure)
 }
 
 // outbound is a connection that this peer has dialed. It remembers why reading has failed: a client

@@ -1,8 +1,10 @@
 package transport
 
 import (
+	"crypto/x509"
 	"net"
 	"sync"
+	"sync/atomic"
 )
 
 // listener remembers the connections that it has accepted, so that Close can
@@ -20,6 +22,7 @@ type listener struct {
 type conn struct {
 	net.Conn
 	listener *listener
+	leaf     atomic.Pointer[x509.Certificate] // of the other side, if its key is pinned
 }
 
 func newListener(l net.Listener) *listener {
@@ -32,7 +35,12 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &conn{tcp, l}
+	return l.remember(tcp), nil
+}
+
+// remember adds a connection to those that hangUp closes.
+func (l *listener) remember(tcp net.Conn) *conn {
+	c := &conn{Conn: tcp, listener: l}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
@@ -40,7 +48,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	} else {
 		l.conns[c] = struct{}{}
 	}
-	return c, nil
+	return c
 }
 
 // Close implements net.Conn.

@@ -76,10 +76,14 @@ func (d *door) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, e
 		_, _ = io.CopyN(io.Discard, conn, lastBytes)
 		return nil, nil, err
 	}
-	return secure, certified{credentials.TLSInfo{
-		State:          secure.ConnectionState(),
+	return secure, newCertified(secure, d.certs), nil
+}
+
+func newCertified(conn *tls.Conn, by *certs.Source) certified {
+	return certified{credentials.TLSInfo{
+		State:          conn.ConnectionState(),
 		CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity},
-	}, d.certs}, nil
+	}, by}
 }
 
 // certified is a caller with a certificate, and the source that reads its name.

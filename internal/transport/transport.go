@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
@@ -49,6 +50,7 @@ type Config struct {
 	Listen      string                   // address to listen on, HOST:PORT
 	Peers       map[algo.PeerName]string // where each peer is reached, as far as that is known (Self may be left out); read from Start on
 	Certs       *certs.Source            // nil: connections are not encrypted
+	Pins        Pins                     // nil unless the cluster pins keys; it needs Certs
 }
 
 // Transport is a node.Transport over gRPC.
@@ -62,6 +64,7 @@ type Transport struct {
 	views    *Views
 	dialer   dialer
 	certs    *certs.Source // nil: connections are not encrypted
+	pins     Pins          // nil unless the cluster pins keys
 	renewal  *renewal
 	reached  sync.Map      // from a peer's name to the place where it was last reached
 	serving  chan struct{} // closed when server.Serve has returned; nil before Start
@@ -71,7 +74,7 @@ var _ node.Transport = (*Transport)(nil)
 
 // New binds the listener and returns a transport that is not yet started.
 func New(cfg Config) (*Transport, error) {
-	t := &Transport{self: cfg.Self, peers: cfg.Peers, listen: cfg.Listen, certs: cfg.Certs, dialer: dialer{new(net.Dialer).DialContext, resolve.NewCache(resolve.Host)}}
+	t := &Transport{self: cfg.Self, peers: cfg.Peers, listen: cfg.Listen, certs: cfg.Certs, pins: cfg.Pins, dialer: dialer{new(net.Dialer).DialContext, resolve.NewCache(resolve.Host)}}
 	links, err := link.New(linkConfig(cfg), t)
 	if err != nil {
 		return nil, err
@@ -82,7 +85,11 @@ func New(cfg Config) (*Transport, error) {
 		return nil, fmt.Errorf("cannot listen on %s: %w", cfg.Listen, cause(err))
 	}
 	t.listener = newListener(tcp)
-	t.server = newServer(cfg.TTL, secure(cfg.Certs, cfg.Logger)...)
+	options := secure(cfg.Certs, cfg.Logger)
+	if cfg.Pins != nil {
+		options = []grpc.ServerOption{grpc.Creds(pinnedDoor{insecure.NewCredentials(), t})}
+	}
+	t.server = newServer(cfg.TTL, options...)
 	wire.RegisterPeersServer(t.server, &server{links: links})
 	t.views = newViews(cfg.Self, cfg.Cluster, t.place, t.connect)
 	wire.RegisterViewsServer(t.server, viewsServer{Views: t.views})
@@ -171,7 +178,10 @@ func (t *Transport) Remove(peer algo.PeerName) {
 }
 
 // Adopt implements node.Links.
-func (t *Transport) Adopt(c algo.Configuration) { t.links.Adopt(c) }
+func (t *Transport) Adopt(c algo.Configuration) {
+	t.closeUnpinned()
+	t.links.Adopt(c)
+}
 
 // Expel implements node.Links.
 func (t *Transport) Expel(peer algo.PeerName) {

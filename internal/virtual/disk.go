@@ -21,7 +21,8 @@ type disk struct {
 	blank  bool
 	record *membership.Record // nil unless it is managed
 	former []algo.PeerName
-	full   bool // It takes no memo and no record.
+	keys   []byte // of package join
+	full   bool   // It takes no memo and no record.
 }
 
 // record is what a disk holds besides memos.
@@ -51,7 +52,7 @@ func (d *disk) open(at state.Moment) env.State {
 func (d *disk) clone() *disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return &disk{saved: d.saved, memos: maps.Clone(d.memos), blank: d.blank, record: d.record, former: d.former}
+	return &disk{saved: d.saved, memos: maps.Clone(d.memos), blank: d.blank, record: d.record, former: d.former, keys: d.keys}
 }
 
 func (d *disk) Raise(t algo.Time) (algo.Time, error) {

@@ -23,8 +23,9 @@ var (
 // endpoint is one peer's env.Network and its board.Carrier.
 type endpoint struct {
 	*memory.Transport
-	world *World
-	self  algo.PeerName
+	world  *World
+	self   algo.PeerName
+	unbind func() // closes the port for joiners
 }
 
 func (w *World) listen(cfg transport.Config) (env.Network, error) {
@@ -33,7 +34,13 @@ func (w *World) listen(cfg transport.Config) (env.Network, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &endpoint{t, w, cfg.Self}, nil
+	e := &endpoint{t, w, cfg.Self, func() {}}
+	if cfg.Pins != nil {
+		if e.unbind, err = w.servePins(string(cfg.Self), cfg.Listen, cfg.Pins); err != nil {
+			return nil, err
+		}
+	}
+	return e, nil
 }
 
 func (e *endpoint) Addr() string                          { return Addr(string(e.self)) }
@@ -61,6 +68,7 @@ func (w *World) SkewClock(peer string, ahead time.Duration) {
 
 func (e *endpoint) Close() error {
 	defer e.world.remove(e.self)
+	defer e.unbind()
 	return e.Transport.Close()
 }
 

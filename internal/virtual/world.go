@@ -28,6 +28,7 @@ type World struct {
 	disks   map[string]*disk
 	boards  map[algo.PeerName]board.Local   // of the peers that run
 	stores  map[algo.PeerName]records.Store // likewise
+	ports   map[string]*port                // by address
 	cuts    map[route]bool
 	watches map[*watch]bool
 	ahead   map[algo.PeerName]time.Duration // See SkewClock.
@@ -44,6 +45,7 @@ func NewWorld() *World {
 		disks:   make(map[string]*disk),
 		stores:  make(map[algo.PeerName]records.Store),
 		boards:  make(map[algo.PeerName]board.Local),
+		ports:   make(map[string]*port),
 		cuts:    make(map[route]bool),
 		watches: make(map[*watch]bool),
 		ahead:   make(map[algo.PeerName]time.Duration),
@@ -69,12 +71,17 @@ func (w *World) Now() algo.Instant { return algo.Instant(time.Since(w.epoch)) }
 // Join starts a peer, as conch.Join does. An earlier peer of the same name must have been
 // closed. The new one inherits its state, even without a Config.Dir.
 func (w *World) Join(ctx context.Context, cfg conch.Config) (*conch.Peer, error) {
-	return conch.Join(ctx, env.On(cfg, env.Peer{
+	return conch.Join(ctx, w.on(cfg))
+}
+
+func (w *World) on(cfg conch.Config) conch.Config {
+	return env.On(cfg, env.Peer{
 		Clock:  w.Now,
 		Boot:   "virtual " + w.epoch.Format(time.RFC3339Nano),
 		Listen: w.listen,
 		State:  w.disk(cfg.Name).open,
-	}))
+		Host:   w.host(cfg.Name),
+	})
 }
 
 func (w *World) disk(name string) *disk {
@@ -107,11 +114,7 @@ func (w *World) Reboot(name string) {
 func (w *World) Wipe(name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	now := time.Now().UnixMicro()
-	w.disks[name] = &disk{
-		saved: record{incarnation: algo.Incarnation(now), ceiling: algo.Time(now), floor: algo.Token(now)},
-		memos: make(map[string]algo.LockMemo), blank: true,
-	}
+	w.disks[name] = &disk{saved: fromWallClock(), memos: make(map[string]algo.LockMemo), blank: true}
 }
 
 // Snapshot copies the disk of a peer, which may be running. The function that it returns puts the

@@ -1,0 +1,143 @@
+package join
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/voters"
+)
+
+// queue has the machines that wait for the next version. Each version takes a TTL, so it admits all of them.
+type queue struct {
+	mu      sync.Mutex
+	waiting []*applicant
+	filled  chan struct{} // has an element if somebody may be waiting
+}
+
+type applicant struct {
+	voters.Joiner
+	result chan reply
+}
+
+// add reports false if the queue is full.
+func (q *queue) add(a *applicant) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.waiting) >= membership.MaxMembers {
+		return false
+	}
+	q.waiting = append(q.waiting, a)
+	select {
+	case q.filled <- struct{}{}:
+	default:
+	}
+	return true
+}
+
+func (q *queue) all() []*applicant {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.Clone(q.waiting)
+}
+
+func (q *queue) finish(a *applicant, r reply) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.waiting = slices.DeleteFunc(q.waiting, func(other *applicant) bool { return other == a })
+	a.result <- r
+}
+
+// admit answers a request to join, whose caller has proven to have the key of an invitation.
+func (m *Member) admit(s *stranger, invitation algo.Key, a application) reply {
+	cluster, c, now := m.cluster.Load(), m.Configuration(), time.Now()
+	if cluster == nil {
+		return reply{Later: "it has only just started"}
+	}
+	if err := voters.CheckInvitation(c, invitation, now); err != nil {
+		if !m.current() { // It may not have heard of the invitation yet.
+			return reply{Later: "it is not connected to a majority of the voters"}
+		}
+		return reply{Refusal: refuse("Invitation", "%v", err)}
+	}
+	s.trust()
+	joiner := voters.Joiner{Name: a.Name, Addr: a.Addr, ClientAddr: a.ClientAddr, Key: a.Key, NoVote: a.NoVote, Invitation: invitation}
+	if _, refused := voters.Admit(c, []voters.Joiner{joiner}, now); refused[0] != nil && m.current() {
+		return reply{Refusal: refuse("Name", "%v", refused[0])}
+	}
+	if err := m.connectBack(a); err != nil {
+		return reply{Refusal: refuse("Advertise", "the cluster cannot reach this machine at %v. Open that port in the firewall, or give another address with --advertise", err)}
+	}
+	waits := &applicant{joiner, make(chan reply, 1)}
+	if !m.queue.add(waits) {
+		return reply{Later: "too many machines are joining"}
+	}
+	select {
+	case r := <-waits.result:
+		return r
+	case <-m.ctx.Done():
+	case <-cluster.Node.Done():
+	}
+	return reply{Later: "it is stopping"}
+}
+
+// connectBack checks that a machine answers at its address, and that it has the key that it names.
+func (m *Member) connectBack(a application) error {
+	cert, err := m.certificate()
+	if err != nil {
+		return err
+	}
+	r, err := m.host.exchange(m.ctx, a.Addr, cert, hasKey(a.Key), request{})
+	if err == nil && !r.Empty {
+		return errors.New(a.Addr + ": a member answers there")
+	}
+	return err
+}
+
+// admitAll serves the queue.
+func (m *Member) admitAll() {
+	for {
+		select {
+		case <-m.ctx.Done():
+			return
+		case <-m.queue.filled:
+		}
+		for len(m.queue.all()) > 0 {
+			m.admitBatch()
+		}
+	}
+}
+
+// admitBatch proposes one version for all who wait when the voters are ready for it. Invitations are
+// checked against the version on which that proposal rests, so a member that has missed a
+// revocation cannot honour the invitation.
+func (m *Member) admitBatch() {
+	batch := m.queue.all()
+	var refused []error
+	next, err := m.cluster.Load().Amend(m.ctx, records.Author{By: "conch join"}, func(c algo.Configuration) (next algo.Configuration, _ error) {
+		batch = m.queue.all()
+		joiners := make([]voters.Joiner, len(batch))
+		for i, a := range batch {
+			joiners[i] = a.Joiner
+		}
+		next, refused = voters.Admit(c, joiners, time.Now())
+		return next, nil
+	})
+	for i, a := range batch {
+		switch {
+		case err != nil:
+			m.queue.finish(a, reply{Later: err.Error()})
+		case refused[i] == nil:
+			m.queue.finish(a, reply{})
+		case errors.Is(refused[i], voters.ErrNextBatch):
+		case voters.CheckInvitation(next, a.Invitation, time.Now()) != nil:
+			m.queue.finish(a, reply{Refusal: refuse("Invitation", "%v", refused[i])})
+		default:
+			m.queue.finish(a, reply{Refusal: refuse("Name", "%v", refused[i])})
+		}
+	}
+}

@@ -1,0 +1,187 @@
+package join
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/backoff"
+	"github.com/conchlock/conch/internal/records"
+)
+
+// A member that the others refuse, or that lacks the CA's key, cannot learn why over a link. So it
+// asks them in exchanges.
+
+const (
+	askEvery = 2 * time.Second
+	askMany  = 3 // members at a time
+	// lingerTime is how long a member that was removed still runs, so that its last replies get out.
+	lingerTime = time.Second
+)
+
+// current reports whether the member has links to a majority of the voters, and so hears of new versions.
+func (m *Member) current() bool {
+	s := m.cluster.Load().Survey()
+	voters := s.Voters()
+	down := slices.DeleteFunc(slices.Clone(voters), func(name algo.PeerName) bool { return s.Peers[name].Up })
+	return 2*len(down) < len(voters)
+}
+
+// run keeps the member's keys up to date, and stops the peer if it was removed.
+func (m *Member) run() {
+	node := m.cluster.Load().Node
+	inVain := 0 // members that were asked since one had a later version
+	for turn := 0; ; turn += askMany {
+		c, k := m.Configuration(), m.ownKeys()
+		removed := !k.listedIn(c)
+		m.noteVersion(c)
+		if _, hasCA := k.authority(c.CA); !removed && (!hasCA || turn > 0 && !m.current()) {
+			replies := m.askSome(c, turn)
+			if inVain += askMany; slices.ContainsFunc(replies, func(r reply) bool { return r.Version > c.Version }) {
+				inVain = 0
+			} else if inVain >= len(c.Members) {
+				replies = append(replies, m.askGuide(c)...)
+			}
+			removed = m.learn(c, replies)
+		} else if turn > 0 {
+			m.dropGuide()
+		}
+		if removed {
+			m.retire()
+			return
+		}
+		select {
+		case <-m.changed:
+		case <-time.After(askEvery):
+		case <-node.Done():
+			return
+		case <-m.ctx.Done():
+			return
+		}
+	}
+}
+
+// noteVersion records the CA that is in use, for the next start and for Inspect.
+func (m *Member) noteVersion(c algo.Configuration) {
+	k := m.ownKeys()
+	if _, hasCA := k.authority(c.CA); hasCA && k.CA != c.CA {
+		m.save(func(k *keys) { k.CA = c.CA })
+	}
+}
+
+// save is update for a change that is made again if it fails.
+func (m *Member) save(edit func(*keys)) {
+	if err := m.update(edit); err != nil {
+		m.logger.Warn("the state directory cannot be written", "error", err)
+	}
+}
+
+// ask makes an exchange with a server that verify accepts. It reports false if there is no reply
+// from this cluster.
+func (m *Member) ask(ctx context.Context, addr string, verify verifier) (reply, bool) {
+	cert, err := m.certificate()
+	if err != nil {
+		return reply{}, false
+	}
+	c := m.Configuration()
+	r, err := m.host.exchange(ctx, addr, cert, verify, request{Version: c.Version, CA: m.ownKeys().CA})
+	return r, err == nil && r.Cluster == c.Cluster
+}
+
+// others returns the other members.
+func (m *Member) others(c algo.Configuration) []algo.Member {
+	self := algo.PeerName(m.ownKeys().Name)
+	return slices.DeleteFunc(slices.Clone(c.Members), func(o algo.Member) bool { return o.Name == self })
+}
+
+// askSome asks the members whose turn it is.
+func (m *Member) askSome(c algo.Configuration, turn int) []reply {
+	others := m.others(c)
+	replies := make([]reply, min(askMany, len(others)))
+	var calls sync.WaitGroup
+	for i := range replies {
+		other := others[(turn+i)%len(others)]
+		calls.Go(func() {
+			if r, ok := m.ask(m.ctx, other.Addr, hasKey(other.Key)); ok {
+				replies[i] = r
+			}
+		})
+	}
+	calls.Wait()
+	return slices.DeleteFunc(replies, func(r reply) bool { return r.Version == 0 })
+}
+
+// askGuide asks the members that a new invitation names, for a member that reaches none of those it
+// knows. It can recognize them only by the CA, as a joiner does, so each invitation serves once.
+func (m *Member) askGuide(c algo.Configuration) []reply {
+	if m.guide == nil || m.guide.CA != c.CA {
+		return nil
+	}
+	for _, addr := range m.guide.Addrs {
+		if r, ok := m.ask(m.ctx, addr, issuedBy(c.CA)); ok && r.Version > c.Version {
+			m.dropGuide()
+			return []reply{r}
+		}
+	}
+	return nil
+}
+
+func (m *Member) dropGuide() {
+	if guide := m.guide; guide != nil {
+		m.guide = nil
+		m.save(func(k *keys) { k.Invitation = guide.ID() })
+	}
+}
+
+// learn takes what is new in the replies. It reports whether a later version than c lacks this
+// member's key, which is never listed again.
+func (m *Member) learn(c algo.Configuration, replies []reply) (removed bool) {
+	for _, r := range replies {
+		if r.Configuration != nil {
+			m.cluster.Load().Node.Learn(algo.Configuration(*r.Configuration))
+		}
+		if r.Authority != nil && r.Authority.fingerprint() == m.Configuration().CA {
+			m.save(func(k *keys) {
+				k.addAuthority(*r.Authority)
+				k.CA = r.Authority.fingerprint()
+			})
+		}
+		removed = removed || !r.Listed && r.Version > c.Version
+	}
+	return removed
+}
+
+// retire stops the peer of a member that was removed.
+func (m *Member) retire() {
+	m.save(func(k *keys) { k.State = Removed })
+	for m.leaving.Load() > 0 && sleep(m.ctx, lingerTime/10) {
+	}
+	if sleep(m.ctx, lingerTime) {
+		m.cluster.Load().Node.Fail(errRemoved(m.ownKeys().Name))
+	}
+}
+
+// announce brings the address of the client port up to date in the configuration.
+func (m *Member) announce() {
+	k, cluster := m.ownKeys(), m.cluster.Load()
+	own, _ := m.Configuration().Member(algo.PeerName(k.Name))
+	if own.ClientAddr == k.ClientAddr {
+		return
+	}
+	m.save(func(*keys) {})
+	pauses := backoff.Backoff{Min: askEvery, Max: time.Minute}
+	for pauses.Wait(m.ctx) && cluster.Node.Err() == nil {
+		_, err := cluster.Amend(m.ctx, records.Author{By: k.Name, Reason: "its client port has moved"}, func(c algo.Configuration) (algo.Configuration, error) {
+			c.Members = slices.Clone(c.Members)
+			if i := slices.IndexFunc(c.Members, func(o algo.Member) bool { return o.Key == own.Key }); i >= 0 {
+				c.Members[i].ClientAddr = k.ClientAddr
+			}
+			return c, nil
+		})
+		if err == nil {
+			return
+		}
+	}
+}

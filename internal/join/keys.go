@@ -1,0 +1,220 @@
+package join
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/outfile"
+	"github.com/conchlock/conch/internal/state"
+)
+
+// File is the file in a state directory that has the member's key and that of the CA.
+const File = "member.json"
+
+const keysFormat = 1
+
+// State says how far a directory has come.
+type State string
+
+// The states of a directory.
+const (
+	Empty   State = ""
+	Joining State = "joining" // It has a key, which the cluster may have admitted.
+	Joined  State = "joined"
+	Removed State = "removed"
+)
+
+// Info is the part of File that is no secret.
+type Info struct {
+	State      State    `json:"state"`
+	Name       string   `json:"name"`
+	Addr       string   `json:"addr"`
+	Listen     string   `json:"listen,omitempty"` // empty if it follows from Addr
+	ClientAddr string   `json:"client_addr,omitempty"`
+	CA         algo.Key `json:"ca,omitzero"` // the latest one whose key it has
+}
+
+// keys is the content of File.
+type keys struct {
+	Format int `json:"format"`
+	Info
+	Settings
+	Invitation string     `json:"invitation,omitempty"` // the ID of the last one that was used
+	Key        privateKey `json:"key"`
+	// Authorities has the keys of the present CA, of earlier ones, and of those that this member has proposed.
+	Authorities []privateKey `json:"authorities,omitempty"`
+}
+
+// privateKey is a key on P-256. Its JSON form is the scalar in base64.
+type privateKey struct{ *ecdsa.PrivateKey }
+
+func (k privateKey) fingerprint() algo.Key { return certs.Fingerprint(k.Public()) }
+
+// MarshalJSON implements json.Marshaler.
+func (k privateKey) MarshalJSON() ([]byte, error) {
+	scalar, err := k.Bytes()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(scalar)
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (k *privateKey) UnmarshalJSON(text []byte) (err error) {
+	var scalar []byte
+	if err = json.Unmarshal(text, &scalar); err == nil {
+		k.PrivateKey, err = ecdsa.ParseRawPrivateKey(elliptic.P256(), scalar)
+	}
+	return err
+}
+
+// authority returns the key of a CA, if it is there.
+func (k *keys) authority(ca algo.Key) (privateKey, bool) {
+	i := slices.IndexFunc(k.Authorities, func(key privateKey) bool { return key.fingerprint() == ca })
+	if i < 0 {
+		return privateKey{}, false
+	}
+	return k.Authorities[i], true
+}
+
+func (k *keys) addAuthority(key privateKey) {
+	if _, known := k.authority(key.fingerprint()); !known {
+		k.Authorities = append(slices.Clip(k.Authorities), key)
+	}
+}
+
+// listedIn reports whether a configuration has this member's name and key.
+func (k *keys) listedIn(c algo.Configuration) bool {
+	return k.State != Empty && c.Pins(algo.MemberKey, k.Name, k.Key.fingerprint())
+}
+
+const startAgain = "empty the directory, and join again with an invitation"
+
+// readKeys returns the zero value if there are none. Its errors never quote the file.
+func readKeys(disk Disk) (k keys, err error) {
+	data, err := disk.ReadKeys()
+	if err != nil {
+		return k, refuse("Dir", "%v", err)
+	}
+	if data == nil {
+		return k, nil
+	}
+	err = json.Unmarshal(data, &k)
+	_, hasCA := k.authority(k.CA)
+	switch {
+	case k.Format > keysFormat:
+		return keys{}, refuse("Dir", "%s is from a later release of Conch: upgrade this machine", File)
+	case err != nil || k.Key.PrivateKey == nil || !slices.Contains([]State{Joining, Joined, Removed}, k.State) || k.State == Joined && !hasCA:
+		return keys{}, refuse("Dir", "%s is damaged: %s", File, startAgain)
+	}
+	return k, nil
+}
+
+func (k keys) write(disk Disk) error {
+	k.Format = keysFormat
+	data, err := json.MarshalIndent(k, "", "  ")
+	if err == nil {
+		err = disk.WriteKeys(append(data, '\n'))
+	}
+	if err != nil {
+		return refuse("Dir", "cannot store the keys: %v", err)
+	}
+	return nil
+}
+
+// Directory is the Disk at a path.
+type Directory string
+
+// ReadKeys implements Disk.
+func (d Directory) ReadKeys() ([]byte, error) {
+	path := filepath.Join(string(d), File)
+	if !exists(path) {
+		return nil, nil
+	}
+	return os.ReadFile(path)
+}
+
+// exists reports false only if there is certainly no such file.
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	if dir, dirErr := os.Stat(filepath.Dir(path)); dirErr == nil && !dir.IsDir() {
+		return false
+	}
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// WriteKeys implements Disk.
+func (d Directory) WriteKeys(data []byte) error {
+	path := filepath.Join(string(d), File)
+	if data == nil {
+		return os.Remove(path)
+	}
+	if err := os.MkdirAll(string(d), 0o755); err != nil { // Other users may need the socket in it.
+		return err
+	}
+	f, err := outfile.Create(path, 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Discard()
+	if _, err := f.Write(data); err != nil {
+		return err
+	}
+	return f.Commit()
+}
+
+// Record implements Disk.
+func (d Directory) Record() (r membership.Record, used bool, err error) {
+	if !exists(filepath.Join(string(d), state.File)) {
+		return r, false, nil
+	}
+	c, err := state.Inspect(string(d))
+	if errors.Is(err, state.ErrUnused) {
+		return r, false, nil
+	}
+	return c.Record, true, err
+}
+
+// Enter implements Disk.
+func (d Directory) Enter(name algo.PeerName, r membership.Record) error {
+	return state.Enter(string(d), name, r, time.Now())
+}
+
+// Inspect says what a directory is, also while its peer runs. One that has lost its state file has
+// to join again, and counts as Joining.
+func Inspect(dir string) (Info, error) {
+	k, err := readKeys(Directory(dir))
+	if k.State == Joined && !exists(filepath.Join(dir, state.File)) {
+		k.State = Joining
+	}
+	return k.Info, err
+}
+
+// Clear deletes the keys and the state of a member that was removed, so that the directory can join
+// a cluster again. Other files, such as the audit log, stay.
+func Clear(dir string) error {
+	switch info, err := Inspect(dir); {
+	case err != nil:
+		return err
+	case info.State != Removed:
+		return fmt.Errorf("%s is not the directory of a member that was removed", dir)
+	}
+	if _, used, err := Directory(dir).Record(); used && err != nil { // Its peer may still run.
+		return err
+	}
+	if err := os.Remove(filepath.Join(dir, state.File)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return Directory(dir).WriteKeys(nil)
+}

@@ -1,0 +1,183 @@
+package virtual
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/transport"
+)
+
+// Founding and joining run over real TLS, on connections in memory. Links do not, so they check no keys.
+
+// Init founds a cluster, as conch.Init does. It needs Config.Name, and so does a Join with an invitation.
+func (w *World) Init(ctx context.Context, cfg conch.Config) (invitation string, err error) {
+	if cfg.Advertise == "" {
+		cfg.Advertise = Addr(cfg.Name)
+	}
+	return conch.Init(ctx, w.on(cfg))
+}
+
+// host returns the machine of a peer, whose only address is Addr(name).
+func (w *World) host(name string) join.Host {
+	return join.Host{
+		Dial: func(ctx context.Context, addr string) (net.Conn, error) { return w.Dial(ctx, name, addr) },
+		Bind: func(addr string) (net.Listener, error) { return w.bind(name, addr) },
+		Disk: w.disk(name),
+	}
+}
+
+// address is a net.Addr.
+type address string
+
+func (address) Network() string  { return "tcp" }
+func (a address) String() string { return string(a) }
+
+// port is the listener at the address of a peer.
+type port struct {
+	*Listener
+	world *World
+	name  string
+}
+
+func (w *World) bind(name, addr string) (net.Listener, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case !strings.HasSuffix(Addr(name), addr):
+		return nil, errors.New("cannot assign requested address")
+	case w.ports[Addr(name)] != nil:
+		return nil, errors.New("address already in use")
+	}
+	w.ports[Addr(name)] = &port{NewListener(), w, name}
+	return w.ports[Addr(name)], nil
+}
+
+// Addr implements net.Listener.
+func (p *port) Addr() net.Addr { return address(Addr(p.name)) }
+
+// Close implements net.Listener.
+func (p *port) Close() error {
+	p.world.mu.Lock()
+	defer p.world.mu.Unlock()
+	if p.world.ports[Addr(p.name)] == p {
+		delete(p.world.ports, Addr(p.name))
+	}
+	return p.Listener.Close()
+}
+
+// Dial connects from the machine of a peer to the port of one that is joining or has joined.
+func (w *World) Dial(ctx context.Context, from, addr string) (net.Conn, error) {
+	w.mu.Lock()
+	p := w.ports[addr]
+	cut := p != nil && w.cuts[route{algo.PeerName(from), algo.PeerName(p.name)}]
+	w.mu.Unlock()
+	if p == nil || cut {
+		return nil, errRefused
+	}
+	near, far := bufferedPipe(address(Addr(from)), address(addr))
+	err := errRefused
+	select {
+	case p.conns <- far:
+		return near, nil
+	case <-p.closed:
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	return nil, errors.Join(err, near.Close(), far.Close())
+}
+
+// socket is an end of a pipe with addresses.
+type socket struct {
+	net.Conn
+	local, remote address
+}
+
+func (s socket) LocalAddr() net.Addr  { return s.local }
+func (s socket) RemoteAddr() net.Addr { return s.remote }
+
+// bufferedPipe returns a pipe at which both ends can write at once, as TLS does when it refuses.
+func bufferedPipe(from, to address) (near, far net.Conn) {
+	near, a := net.Pipe()
+	far, b := net.Pipe()
+	relay := func(dst, src net.Conn) {
+		_, _ = io.Copy(dst, src) // An error ends the connection, like its end.
+		_ = dst.Close()
+	}
+	go relay(a, b)
+	go relay(b, a)
+	return socket{near, from, to}, socket{far, to, from}
+}
+
+// servePins answers at the port of a member until stop is called.
+func (w *World) servePins(name, addr string, pins transport.Pins) (stop func(), err error) {
+	l, err := w.bind(name, addr)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var work sync.WaitGroup
+	work.Go(func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			work.Go(func() {
+				defer conn.Close()
+				defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+				pins.Accept(conn)
+			})
+		}
+	})
+	return func() {
+		cancel()
+		_ = l.Close()
+		work.Wait()
+	}, nil
+}
+
+// ReadKeys implements join.Disk.
+func (d *disk) ReadKeys() ([]byte, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.keys, nil
+}
+
+// WriteKeys implements join.Disk.
+func (d *disk) WriteKeys(data []byte) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.full {
+		return errFull
+	}
+	d.keys = data
+	return nil
+}
+
+// Record implements join.Disk.
+func (d *disk) Record() (r membership.Record, used bool, err error) {
+	r, used = d.Membership()
+	return r, used, nil
+}
+
+// Enter implements join.Disk.
+func (d *disk) Enter(name algo.PeerName, r membership.Record) error {
+	if err := d.KeepMembership(r); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved, d.blank = fromWallClock(), !r.Configuration.HasVote(name, r.ID)
+	return nil
+}
+
+// fromWallClock returns the numbers of a directory that has just been made.
+func fromWallClock() record {
+	now := time.Now().UnixMicro()
+	return record{incarnation: algo.Incarnation(now), ceiling: algo.Time(now), floor: algo.Token(now)}
+}

@@ -1,0 +1,81 @@
+package conch
+
+import (
+	"context"
+
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/view"
+)
+
+// ErrRemoved means that the peer has left its cluster, or was removed from it. Peer.Err wraps it,
+// and so does every later Join with the same directory.
+var ErrRemoved = fault.ErrRemoved
+
+// Invite describes an invitation. The zero value admits one machine within an hour.
+type Invite struct {
+	// Reusable admits any number of machines, until the invitation is revoked.
+	Reusable bool
+	// Uses is how many machines it admits otherwise. The default is 1.
+	Uses int
+}
+
+// Removal names a member that is to be removed.
+type Removal struct {
+	Name string
+	// Compromised also replaces the cluster's CA, and revokes all invitations and credentials.
+	Compromised bool
+}
+
+// Invite returns an invitation, for Config.Invitation or conch join. Keep it secret: a machine that
+// joins with it has full control of the cluster.
+//
+// Invite, InviteClient, Revoke, Remove and Leave change the cluster's configuration. They need a
+// majority of the voters, may wait for a TTL, and fail as ChangeVoters does. If the cluster was not
+// founded with Init or conch init, the error is ErrUnmanaged. This peer records each change in its
+// audit log, and needs r.By for that.
+func (p *Peer) Invite(ctx context.Context, i Invite, r Request) (string, error) {
+	return authored(r, func(by records.Author) (string, error) { return p.member.Invite(ctx, join.Invite(i), by) })
+}
+
+// InviteClient returns a secret credential, with which a client on another machine connects under a
+// name. It is valid until it is revoked.
+func (p *Peer) InviteClient(ctx context.Context, name string, r Request) (string, error) {
+	return authored(r, func(by records.Author) (string, error) { return p.member.InviteClient(ctx, name, by) })
+}
+
+// Invitations lists the invitations and credentials that are valid, as far as this peer knows.
+func (p *Peer) Invitations(context.Context) ([]view.Invitation, error) {
+	list, err := p.member.Invitations()
+	return list, prefixed(err)
+}
+
+// Revoke withdraws the invitation or credential with an ID, or all credentials of the client with
+// a name. Machines that have joined with an invitation stay members.
+func (p *Peer) Revoke(ctx context.Context, idOrName string, r Request) error {
+	_, err := authored(r, func(by records.Author) (any, error) { return nil, p.member.Revoke(ctx, idOrName, by) })
+	return err
+}
+
+// Remove takes a machine out of the cluster, which refuses it from then on. If it is a voter, a
+// spare gets its vote.
+func (p *Peer) Remove(ctx context.Context, removal Removal, r Request) (view.Removed, error) {
+	return authored(r, func(by records.Author) (view.Removed, error) {
+		return p.member.Remove(ctx, removal.Name, removal.Compromised, by)
+	})
+}
+
+// Leave removes this peer from the cluster. The peer stops a moment later, with ErrRemoved, and must
+// still be closed. Release its locks first.
+func (p *Peer) Leave(ctx context.Context, r Request) (view.Removed, error) {
+	return authored(r, func(by records.Author) (view.Removed, error) { return p.member.Leave(ctx, by) })
+}
+
+// authored makes a change if the request says who wants it.
+func authored[T any](r Request, change func(records.Author) (T, error)) (result T, err error) {
+	if err = records.Author(r).Check(); err == nil {
+		result, err = change(records.Author(r))
+	}
+	return result, prefixed(err)
+}

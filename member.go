@@ -1,0 +1,177 @@
+package conch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/voters"
+)
+
+// This file makes a peer a member of a cluster that machines join by invitation.
+
+// Init founds a new cluster in cfg.Dir, with this machine as its only member, and returns an
+// invitation for the other voters. It starts no peer: call Join with the same directory next. The
+// cluster is encrypted, and looks after its voters and certificates by itself.
+//
+// Init first listens for five seconds, and fails if the peers of an earlier cluster call this
+// address. If the directory is a member's already, Init changes nothing and returns "".
+func Init(ctx context.Context, cfg Config) (invitation string, err error) {
+	if cfg.Invitation != "" {
+		return "", prefixed(wrong("Invitation", "Init founds a new cluster; to use an invitation, call Join"))
+	}
+	host, o, err := cfg.joining()
+	if err == nil {
+		invitation, err = join.Found(ctx, host, o, onlyHost)
+	}
+	return invitation, prefixed(asConfigError(err))
+}
+
+// onlyHost returns this machine's address, if it has exactly one.
+func onlyHost() (string, error) {
+	hosts, err := ownHosts()
+	switch {
+	case err != nil:
+		return "", err
+	case len(hosts) == 0:
+		return "", wrong("Advertise", "this machine has no network address: for a trial on one machine, give 127.0.0.1")
+	case len(hosts) > 1:
+		return "", wrong("Advertise", "this machine has several addresses (%s): give the one at which the other machines reach it", strings.Join(hosts, ", "))
+	}
+	return hosts[0], nil
+}
+
+// environment returns what the peer runs on.
+func (c *Config) environment() env.Peer {
+	if sealed := env.Open(&c.sealedEnv); sealed != nil {
+		return *sealed
+	}
+	return env.RealPeer()
+}
+
+// host returns the peer's network and disk. The disk is nil if there is none.
+func (c *Config) host() join.Host {
+	host := c.environment().Host
+	if c.Dir != "" {
+		host.Disk = join.Directory(c.Dir)
+	}
+	return host
+}
+
+// invited reports whether the peer has an invitation, or a directory that has used one. A join that
+// was given up does not keep a directory from being used with a list of peers.
+func (c *Config) invited() (bool, error) {
+	disk := c.host().Disk
+	if c.Invitation != "" || disk == nil {
+		return c.Invitation != "", nil
+	}
+	state, err := join.StateOf(disk)
+	listed := len(c.Peers) > 0 || c.Discovery != nil
+	return state != join.Empty && (state != join.Joining || !listed), asConfigError(err)
+}
+
+// enter joins the cluster if that is still to be done, and fills in c as a list of peers would. It
+// returns nil for a peer that is set up by hand.
+func (c *Config) enter(ctx context.Context) (*join.Member, error) {
+	if invited, err := c.invited(); err != nil || !invited {
+		return nil, err
+	}
+	host, o, err := c.joining()
+	if err != nil {
+		return nil, err
+	}
+	member, err := join.Enter(ctx, host, o)
+	if err != nil {
+		return nil, asConfigError(err)
+	}
+	info, settings := member.Info(), member.Settings()
+	c.Name, c.Listen, c.Advertise, c.Peers, c.Managed = info.Name, info.Listen, info.Addr, Peers{info.Name: info.Addr}, true
+	c.Cluster, c.Tuning.Drift, c.TTL = settings.Cluster, settings.Drift, time.Duration(member.Configuration().TTL)
+	return member, nil
+}
+
+// joining checks the configuration of a peer that founds or joins a cluster, or has done so.
+func (c Config) joining() (host join.Host, o join.Options, err error) {
+	if host = c.host(); host.Disk == nil {
+		return host, o, wrong("Dir", "a member needs a directory for its keys")
+	}
+	if err := c.checkInvited(); err != nil {
+		return host, o, err
+	}
+	o = join.Options{
+		Name: c.Name, Listen: c.Listen, Advertise: c.Advertise, ClientAddr: c.ClientAddr, NoVote: c.NoVote, Invitation: c.Invitation,
+		Logger: cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
+		Policy: algo.Policy{
+			WantVoters:   uint32(cmp.Or(c.VoterCount, voters.DefaultVoters)),
+			ReplaceAfter: algo.Duration(max(0, cmp.Or(c.ReplaceAfter, voters.DefaultReplaceAfter))),
+		},
+	}
+	// The rest is checked as for a cluster of one. A joiner does not know the TTL that bounds Linger yet.
+	c.Name, c.Advertise, c.Tuning.Linger = cmp.Or(c.Name, "any"), "", 0
+	c.Peers = Peers{c.Name: net.JoinHostPort("localhost", defaultPort)}
+	_, err = c.complete()
+	o.TTL, o.Settings = c.TTL, join.Settings{Cluster: c.Cluster, Drift: c.Tuning.Drift}
+	return host, o, err
+}
+
+// checkInvited refuses what does not fit a cluster that machines join by invitation.
+func (c *Config) checkInvited() error {
+	const cluster = "a cluster that machines join by invitation"
+	switch {
+	case len(c.Peers) > 0:
+		return wrong("Peers", "%s knows its members: give no list", cluster)
+	case c.Discovery != nil:
+		return wrong("Discovery", "%s knows its members: give no list, and no gossip", cluster)
+	case len(c.Voters) > 0:
+		return wrong("Voters", "%s chooses its voters: name none, and change them with conch voters", cluster)
+	case c.TLS != (TLS{}):
+		return wrong("TLS", "%s makes its own certificates, and always requires them: give no TLS settings", cluster)
+	case c.Algorithm != "" && c.Algorithm != roster.Default:
+		return wrong("Algorithm", "%s uses %s", cluster, roster.Default)
+	case c.VoterCount != 0 && c.VoterCount != 3 && c.VoterCount != 5:
+		return wrong("VoterCount", "a cluster keeps 3 or 5 voters, not %d", c.VoterCount)
+	case invite.Looks(c.Name):
+		return wrong("Name", "it is an invitation, not a name")
+	case invite.Looks(c.Advertise + c.Listen + c.ClientAddr):
+		return wrong("Advertise", "an invitation was given in place of an address")
+	}
+	if _, err := invite.Parse(c.Invitation); err != nil && c.Invitation != "" {
+		return &ConfigError{"Invitation", err}
+	}
+	addr := c.ClientAddr
+	if strings.HasPrefix(addr, ":") {
+		addr = "localhost" + addr
+	}
+	if err := discovery.CheckAddr(addr); err != nil && addr != "" {
+		return &ConfigError{"ClientAddr", err}
+	}
+	return nil
+}
+
+// asConfigError turns a refusal into the error of the field that has caused it.
+func asConfigError(err error) error {
+	if r, ok := errors.AsType[*join.Refusal](err); ok {
+		return &ConfigError{r.Field, errors.New(r.Text)}
+	}
+	return err
+}
+
+// listenError explains why the peers' port cannot be opened.
+func (p *Peer) listenError(err error) error {
+	if p.member != nil {
+		err = fmt.Errorf("%w. A member keeps the address with which it joined. If this machine is a copy of another, empty the directory and join again. "+
+			"If its address has changed, start it with the new one, and run conch voters move", err)
+	}
+	return &ConfigError{"Listen", err}
+}
