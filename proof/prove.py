@@ -20,6 +20,7 @@ SETS: dict[str, tuple[str, ...]] = {
     "exclusion": (),
     "tokens": ("exclusion",),
     "sharers": ("exclusion", "tokens"),
+    "room": ("exclusion", "tokens", "sharers"),
     "memos": ("exclusion", "tokens"),
 }
 

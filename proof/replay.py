@@ -19,6 +19,7 @@ MAKES = {
     "renew": {"r": "Renew"},
     "enter": {"h": "Hold"},
     "enter_shared": {"h": "Hold"},
+    "admit": {"h": "Hold"},
     "issue": {"c": "Carrier"},
     "move": {"c": "Carrier"},
     "renew_carried": {"b": "Ballot"},

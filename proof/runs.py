@@ -7,6 +7,7 @@ a, b and c if its steps name them, as in `vote:a`.
 ENTER = "win confirm enter"
 WRITER = f"vote {ENTER}"
 READER = "vote win confirm enter_shared"
+ADMIT = "vote win confirm admit"
 EXPIRE = "time_passes expire"
 YIELD = "inquire receive_inquire receive_yield"
 RENEW = "renew receive_renew extend"
@@ -113,6 +114,7 @@ COUNTEREXAMPLES = {
     # Sharers.
     "rule 28: the whole lock has no room beside a sharer": f"{READER} enter",
     "rule 28: there is no room beside the whole lock": f"{WRITER} enter_shared",
+    "rule 28: a sharer needs free parts": f"{READER} admit",
     "rule 28: a sharer adds itself to the list": f"{READER} enter",
     "rule 28: TOKEN names sharers without time, too": (
         f"{READER} {STAY} {RENEW} time_passes {PASS} enter"
@@ -165,9 +167,25 @@ COUNTEREXAMPLES = {
         f"{READER} let_go send_wait send_left owner_hears_left enter"
     ),
     "rule 34: the time of a sharer does not end early": f"{READER} {PASS} {RELEASE} {WRITER}",
+    "rule 36: all sharers give the same limit": f"{READER} enter_shared",
     "rule 38: a downgraded hold goes on the list": f"{WRITER} downgrade enter",
     "rule 54: RELEASE names the sharers that have time": f"{READER} {RELEASE} {WRITER}",
     "rule 54: a voter takes over those sharers": f"{READER} {RELEASE} {WRITER}",
+    # Sharers that are admitted.
+    "rule 61: ADMIT gives no more time than the term has": f"{ADMIT} {EXPIRE} {WRITER}",
+    "rule 61: an owner lists the sharer that it admits": f"{ADMIT} receive_admit enter",
+    "rule 61: the list shows the time in ADMIT": f"{ADMIT} receive_admit {RELEASE} {WRITER}",
+    "rule 62: a peer enters only with time left": f"{ADMIT} {EXPIRE} {WRITER} receive_admit",
+    "rule 62: only callers that waited when the request was made enter": (
+        f"{ADMIT} enter_shared receive_admit"
+    ),
+    "rule 63: a peer enters with no number for which it has sent LEFT": (
+        f"{ADMIT} send_wait send_left owner_hears_left enter receive_admit"
+    ),
+    "rule 63: a peer enters with no number below one that it has let go": (
+        f"{ADMIT} enter_shared let_go receive_admit leave_stay owner_hears_left "
+        "say_farewell owner_hears_left enter"
+    ),
     # Holds that move.
     "rule 41: a ticket for the whole lock destroys the token": (
         f"{TICKET} leave enter release_unlocked receive_carried_release {WRITER}"
@@ -257,6 +275,7 @@ EXAMPLES = {
     "a reader whose term is released": f"{READER} {RELEASE} {READER} leave_stay say_farewell",
     "a reader that outlives a voter": f"{READER} crash record_stay",
     "a reader that is let go": f"{READER} let_go doubt_more",
+    "readers that are admitted": f"{READER} let_go admit admit admit receive_admit decline",
     "a reader that is denied": f"{READER} time_passes {RENEW} hear_of_time time_passes {RENEW}",
     "a reader that is called out": (
         f"{READER} time_passes {RENEW} time_passes {RENEW} call_out enter"

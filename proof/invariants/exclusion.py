@@ -155,6 +155,13 @@ def i3_only_sharers_stay(p: Peer, h: Hold) -> None:
 
 
 @claim
+def i3_an_admitted_sharer_has_no_other_peer(h: Hold, p: Peer, c: Carrier) -> None:
+    if h.offered:
+        assert h.shares and not h.whole and not p.stays[h] and not (c.made and c.hold == h)
+        assert p.named[h] == (p == h.peer) and (h.barred or not h.ended)
+
+
+@claim
 def i3_entries_have_an_order(h: Hold, other: Hold) -> None:
     assert (h.follows[other] or other.follows[h]) == (h.begun and other.begun and h != other)
 

@@ -18,6 +18,10 @@ def open_question(r: Renew, k: Token, h: Hold) -> bool:
     return same_term(r, k) and r.gone[h] and k.lists[h] and k.until[h] <= r.asked
 
 
+def was_let_go(p: Peer, h: Hold) -> bool:
+    return p.named[h] and not h.ended and not h.offered and not p.stays[h]
+
+
 def ends_by_release(v: Voter) -> bool:
     return v.votes and firm(v) and v.term.released and not v.term.carried
 
@@ -52,8 +56,14 @@ def i6_left_is_true(p: Peer, h: Hold) -> None:
         assert h.shares
     if h.left:
         assert h.ended
-    if p.named[h] and not h.ended and not p.stays[h]:
+    if was_let_go(p, h):
         assert h.number <= p.doubt
+
+
+@claim
+def i6_admit_lowers_no_doubt_that_is_needed(h: Hold, other: Hold) -> None:
+    if h.offered and not h.barred and was_let_go(h.peer, other):
+        assert other.number < h.number
 
 
 @claim

@@ -1,4 +1,4 @@
-"""I4: fencing tokens grow with real time. This builds on exclusion.py."""
+"""I4: numbers are taken in growing order. This builds on exclusion.py."""
 
 from model.state import Carrier, Hold, Renew, Term, Token, Vote, Voter, World
 from notation import claim
@@ -27,6 +27,7 @@ def remembers(v: Voter, t: Term, ceiling: int, lasts: bool) -> None:
 
 @claim
 def theorem_tokens_grow(h: Hold, earlier: Hold) -> None:
+    """A hold whose call had returned before that of h was made has begun before h."""
     if h.follows[earlier]:
         assert h.number > earlier.number
 

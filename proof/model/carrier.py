@@ -72,7 +72,7 @@ def move(old: Carrier, c: Carrier, p: Peer) -> None:
 @step
 def move_shared(h: Hold, p: Peer) -> None:
     """Rules 43 and 48. Any peer may begin to carry any past sharer, without a CHECK."""
-    require(h.shares)
+    require(h.shares and not h.offered)
     h.move = h.move + 1
     adopt(p, h)
 

@@ -185,6 +185,7 @@ def begin_hold(k: Token, h: Hold) -> None:
     k.entered = True
     for other in every(Hold):
         h.follows[other] = other.begun
+        h.arrived[other] = other.begun
     h.begun = True
     h.term = k.term
     h.origin = k.term

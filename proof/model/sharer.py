@@ -1,4 +1,4 @@
-"""Rules 28 to 34 and 38: shared locks.
+"""Rules 28 to 34, 36, 38 and 54: shared locks.
 
 What VOTE, TOKEN and RENEW say about sharers is part of the steps that send them.
 """
@@ -6,15 +6,14 @@ What VOTE, TOKEN and RENEW say about sharers is part of the steps that send them
 from notation import every, obeys, require, step
 
 from .owner import begin_hold
-from .state import Hold, Majority, Peer, Renew, Term, Token, Voter, World, meet
+from .state import Hold, Majority, Part, Peer, Renew, Term, Token, Voter, World, meet
 from .voter import knows
 
 
 @step
 def enter_shared(k: Token, h: Hold) -> None:
-    """Rule 28. Parts are not counted: a sharer may enter beside any others."""
-    begin_hold(k, h)
-    h.whole = False
+    """Rule 28."""
+    take_parts(k, h)
     begin_stay(k, h)
     k.lists[h] = obeys("rule 28: a sharer adds itself to the list")
 
@@ -43,6 +42,8 @@ def let_go(p: Peer, h: Hold) -> None:
     require(p.stays[h])
     p.stays[h] = False
     p.doubt = max(p.doubt, h.number)
+    if obeys("rule 63: a peer enters with no number below one that it has let go"):
+        bar(p, h.number)
     if not obeys("rule 47: a carrier that lets go sends no LEFT"):
         h.left = True
 
@@ -158,6 +159,30 @@ def vouch(p: Peer, h: Hold) -> None:
     require(p.named[h], "rule 33: a peer vouches only for holds of its own incarnation")
     require(h.number > p.doubt, "rule 33: a peer does not vouch for a hold that it let go")
     h.left = True
+    if h.offered:
+        h.ended = True
+    if obeys("rule 63: a peer enters with no number for which it has sent LEFT"):
+        bar(p, h.number)
+
+
+def bar(p: Peer, number: int) -> None:
+    for other in every(Hold):
+        if other.offered and other.peer == p and other.number <= number:
+            other.barred = True
+
+
+def take_parts(k: Token, h: Hold) -> None:
+    """The code adds up how many parts the listed sharers take, and does not name them.
+
+    If that sum and the new share are within the limit, then so many parts are free.
+    """
+    for other in every(Hold):
+        if k.lists[other]:
+            require(other.limit == h.limit, "rule 36: all sharers give the same limit")
+            for x in every(Part):
+                require(not (other.parts[x] and h.parts[x]), "rule 28: a sharer needs free parts")
+    begin_hold(k, h)
+    h.whole = False
 
 
 def begin_stay(k: Token, h: Hold) -> None:

@@ -137,6 +137,10 @@ class Renew:
     lease: dict[Voter, float] = each(0.0)
 
 
+class Part:
+    """One part of a lock, such as a slot of a semaphore. A limit of n allows n of them."""
+
+
 class Hold:
     """An entry, as its program sees it. The program may outlive its peer."""
 
@@ -147,11 +151,17 @@ class Hold:
     term: Term  # It entered in this term, or this term has extended it last.
     number: int
     lease: float
+    limit: int  # As a sharer, it divides the lock into so many parts,
+    parts: dict[Part, bool]  # and takes these.
+    offered: bool = False  # ADMIT is on its way,
+    peer: Peer  # to this peer.
+    barred: bool = False  # That peer will not enter with it.
     called: bool = False  # WAIT was sent.
     left: bool = False  # LEFT was sent.
 
     # The rest are ghosts.
-    follows: dict[Hold, bool] = each(False)  # These holds began before it.
+    follows: dict[Hold, bool] = each(False)  # These began before it, or before its call.
+    arrived: dict[Hold, bool] = each(False)  # These began before its program entered.
     whole: bool  # It entered with the whole lock.
     origin: Term  # It entered in this term.
     stayed: bool = False  # Its lease rests on voters that know it, not on its term.
