@@ -42,9 +42,9 @@
 // A holder that falls silent loses the lock after a TTL. If its process is running, the
 // context of the hold ends before that. A process that was paused finds out only when
 // it runs again. For this case, every hold has a fencing token that is larger than
-// those of all earlier holds of the lock. A resource that refuses a token smaller than
-// the largest it has seen is safe even from a program that wrongly believes it still
-// holds the lock. Package fence implements this check.
+// those of all earlier holds that exclude it; see [Token]. A resource that refuses a token
+// smaller than the largest it has seen is safe even from a program that wrongly believes it
+// still holds the lock. Package fence implements this check.
 //
 // The page docs/guarantees.md states the assumptions. The classic algorithms (see
 // Config.Algorithm) need every peer, and their holds have no leases.

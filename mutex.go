@@ -35,10 +35,14 @@ var (
 	ErrUnlocked = errors.New("the hold was already unlocked")
 )
 
-// Token is a fencing token. It is larger than the tokens of all earlier holds of the
-// same lock, including those before a restart, and less than 2^53. Pass it to the
-// resource that the lock protects, and let the resource refuse every token smaller than
-// the largest it has seen. Package fence implements this check.
+// Token is a fencing token. A hold's token is larger than the tokens of all holds of the
+// same lock whose Lock had returned before its own was called, and of all earlier holds
+// that exclude it. That includes holds before a restart. So only callers that share the
+// lock, and wait at the same time, may enter in another order than that of their tokens.
+//
+// A token is less than 2^53. Pass it to the resource that the lock protects, and let the
+// resource refuse every token smaller than the largest it has seen. Package fence
+// implements this check.
 type Token = fence.Token
 
 // Mutex is a named lock of the cluster. All mutexes with the same name are the same

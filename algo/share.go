@@ -24,6 +24,11 @@ func (s Share) Whole() bool { return s.Take >= s.Of }
 // number of parts.
 func (s Share) Agrees(t Share) bool { return s.Of == 0 || t.Of == 0 || s.Of == t.Of }
 
+// Excludes reports whether two holds with these shares can never be inside together.
+func (s Share) Excludes(t Share) bool {
+	return s.Whole() || s.Of != t.Of || uint64(s.Take)+uint64(t.Take) > uint64(s.Of)
+}
+
 // String returns "2/3" for two of three parts, and "1" for one of any number.
 func (s Share) String() string {
 	take := strconv.FormatUint(uint64(s.Take), 10)

@@ -4,7 +4,8 @@
 //
 // No lock service can stop a holder that was paused. When it wakes up, it believes that
 // it still holds the lock, and writes. But every hold of a Conch lock has a token
-// larger than those of all earlier holds, so the resource can detect such a write.
+// larger than those of all earlier holds that exclude it, so the resource can detect such
+// a write.
 //
 // Several holders can share a lock, such as readers. They are inside together, each with
 // its own token. So each hold also has a lowest token: that of the earliest hold that may

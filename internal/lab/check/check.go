@@ -87,6 +87,7 @@ type checker struct {
 	crowds  []crowd
 
 	strangers []pending // who share a lock, and did not know of each other when they entered
+	overtaken []pending // sharers of which the second entered later, and with the lower token
 	totals    Totals    // those that no lock keeps for itself
 	last      *lock
 	first     time.Time
@@ -253,6 +254,9 @@ func (c *checker) finish(section *section) {
 	}
 	for _, p := range c.strangers {
 		c.stranger(p.lock, p.pair.a, p.pair.b)
+	}
+	for _, p := range c.overtaken {
+		c.growth(p.lock, p.pair.a, p.pair.b)
 	}
 	for i := range c.crowds {
 		c.crowd(&c.crowds[i])

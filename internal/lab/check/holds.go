@@ -19,12 +19,14 @@ type hold struct {
 	token  algo.Token
 	lowest algo.Token // since the entry, resources refuse what is below
 	share  algo.Share
+	took   algo.Share  // at its entry
 	entry  history.Pos // the enter event
 	enter  history.Pos // the event with which it began: the same, or an extend
 	index  uint64      // of that event
 	blind  bool        // what happened before is not wholly recorded
 	at     time.Time
 	since  time.Time // of the enter event
+	called time.Time // when it was asked for; zero if that is not recorded
 
 	leased   bool
 	deadline time.Time // when the lease runs out, by the peer's clock
@@ -64,6 +66,7 @@ type entry struct {
 	index uint64 // of the enter event
 	at    int64  // nanoseconds of the wall clock
 	pos   history.Pos
+	took  algo.Share // at its beginning
 	share algo.Share // at its end
 	clean bool       // ended with an exit, and its caller knew of it
 	gone  bool       // ended with its peer
@@ -71,7 +74,7 @@ type entry struct {
 }
 
 func newHold(e *history.Merged) *hold {
-	h := &hold{who: e.Who, endWho: e.Who, peer: e.Peer, token: e.Token, lowest: cmp.Or(e.Lowest, e.Token), share: e.Share,
+	h := &hold{who: e.Who, endWho: e.Who, peer: e.Peer, token: e.Token, lowest: cmp.Or(e.Lowest, e.Token), share: e.Share, took: e.Share,
 		entry: e.Pos, enter: e.Pos, index: e.Index, blind: e.Past.Blind, at: e.At, since: e.At}
 	if e.Lease > 0 {
 		h.lease(e)
@@ -179,25 +182,6 @@ const (
 	frontierMax = 64
 	sharersMax  = 4096
 )
-
-// token keeps h's token and compares it with those that came before. The
-// frontier does not suffice for that: a hold that the clocks have put behind
-// another may be the one that h knew of.
-func (c *checker) token(l *lock, h *hold, past history.Past) {
-	at, found := l.search(h.token)
-	if found {
-		c.violation(tokens, l.name, []history.Pos{l.entries[at].pos, h.enter},
-			"token %d was given twice, to %s and to %s", h.token, c.names[l.entries[at].who], h.peer)
-	}
-	for i := len(l.entries) - 1; i >= at && !found; i-- {
-		if x := &l.entries[i]; past.Has(x.who, x.index) {
-			c.violation(tokens, l.name, []history.Pos{x.pos, h.enter},
-				"%s enters with token %d after %s did with token %d: tokens must grow", h.peer, h.token, c.names[x.who], x.token)
-			break
-		}
-	}
-	l.entries = slices.Insert(l.entries, at, entry{token: h.token, who: h.who, index: h.index, pos: h.enter, at: h.at.UnixNano()})
-}
 
 // lease takes what an event says of how long the hold may last.
 func (h *hold) lease(e *history.Merged) {

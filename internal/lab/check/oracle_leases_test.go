@@ -126,7 +126,7 @@ func (g *graph) compareLeased(a, b stayed, clocks *offsets, set func(rule, Verdi
 	} else if !clocks.after(a, b, g.nodes[b.enter].At) {
 		return Unknown
 	}
-	if b.token < a.token {
+	if b.token < a.token && g.excludes(a, b) {
 		set(tokens, Unknown)
 	}
 	return ""

@@ -88,7 +88,24 @@ func (g *graph) compareSharers(a, b stayed, clocks *offsets, set func(rule, Verd
 		x.over = g.nodes[x.entry].At
 		return !g.before[x.entry][y.entry] && !g.before[y.entry][x.entry] && clocks.after(x, y, g.nodes[y.entry].At)
 	}
-	if first(a, b) && b.token < a.token || first(b, a) && a.token < b.token {
+	if g.excludes(a, b) && (first(a, b) && b.token < a.token || first(b, a) && a.token < b.token) {
 		set(tokens, Unknown)
 	}
+}
+
+// excludes says that two holds, as they entered, had no room beside each other.
+func (g *graph) excludes(a, b stayed) bool {
+	x, y := g.nodes[a.entry].Share, g.nodes[b.entry].Share
+	return x.Whole() || y.Whole() || x.Of != y.Of || x.Take > x.Of-y.Take
+}
+
+// precedes says that messages show that y needs a higher token than x.
+func (g *graph) precedes(x, y stayed) bool {
+	return g.before[x.entry][y.entry] && (g.excludes(x, y) || g.before[x.entry][y.request])
+}
+
+// askedAfter says that by the clocks y was asked for after x had entered.
+func (g *graph) askedAfter(x, y stayed, clocks *offsets) bool {
+	x.over = g.nodes[x.entry].At
+	return clocks.after(x, y, y.called.Add(-1))
 }

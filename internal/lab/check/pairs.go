@@ -133,16 +133,6 @@ func (c *checker) overBefore(a, b *hold) bool {
 	return !a.over.IsZero() && c.clocks.before(a.endWho, a.over, b.who, b.at)
 }
 
-// growth compares the tokens of two holds that only the clocks have put in
-// order.
-func (c *checker) growth(l *lock, first, second *hold) {
-	if second.token < first.token {
-		c.doubt(tokens, l.name, []history.Pos{first.enter, second.enter},
-			"by the clocks of the traces %s entered with token %d after %s had with token %d: tokens must grow",
-			second.peer, second.token, first.peer, first.token)
-	}
-}
-
 // overlap notes that two holds overlapped, or what prevents to say so.
 func (c *checker) overlap(l *lock, p *pair) {
 	a, b := p.a, p.b

@@ -50,19 +50,9 @@ func (c *checker) downgrade(l *lock, t *turn, h *hold, e *history.Merged) *hold 
 	c.end(l, t, h, exited, e)
 	rest := newHold(e)
 	rest.lowest, rest.entry, rest.since, rest.deadline = h.lowest, h.entry, h.since, h.deadline
+	rest.took = h.took
 	c.enter(l, t, rest, e.Past)
 	return rest
-}
-
-// stranger compares the tokens of two that share a lock, where only the clocks can say who
-// entered first.
-func (c *checker) stranger(l *lock, a, b *hold) {
-	switch {
-	case c.clocks.before(a.who, a.since, b.who, b.since):
-		c.growth(l, a, b)
-	case c.clocks.before(b.who, b.since, a.who, a.since):
-		c.growth(l, b, a)
-	}
 }
 
 // crowd is a hold and those that it fits with, which may all have been inside at once. They

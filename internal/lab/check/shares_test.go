@@ -39,6 +39,17 @@ func (s *scene) leave(tokens ...algo.Token) {
 	}
 }
 
+// overtake lets b ask, then a enter with token 2 and leave, and then b enter with token 1.
+func (s *scene) overtake(a, b algo.Share) {
+	s.event("b", trace.Event{Kind: trace.Request, Share: b})
+	s.meet()
+	s.share("a", 2, 1, a)
+	s.exit("a", 2)
+	s.meet()
+	s.event("b", trace.Event{Kind: trace.Enter, Token: 1, Lowest: 1, Share: b, Lease: lease})
+	s.exit("b", 1)
+}
+
 // shareCases are runs in which several take a part of the lock.
 var shareCases = []struct {
 	name string
@@ -54,6 +65,47 @@ var shareCases = []struct {
 		s.leave(1, 2)
 		s.exit("a", 3)
 	}, True, "No lock had more holders than it has room for"},
+	{"readers that waited together enter in any order", func(s *scene) {
+		s.overtake(reader, reader)
+	}, True, ""},
+	{"a reader that asks after another has entered, and gets a lower token", func(s *scene) {
+		s.share("a", 2, 1, reader)
+		s.meet()
+		s.share("b", 1, 1, reader)
+		s.leave(2, 1)
+	}, False, "b enters with token 1 after a did with token 2"},
+	{"the same, if only the clocks show it", func(s *scene) {
+		s.meet()
+		s.share("a", 2, 1, reader)
+		s.wait(100 * time.Millisecond)
+		s.share("b", 1, 1, reader)
+		s.leave(2, 1)
+	}, Unknown, "b entered with token 1 after a had with token 2"},
+	{"the same, for a caller that joins an older request", func(s *scene) {
+		s.event("b", trace.Event{Kind: trace.Request, Share: reader})
+		s.share("a", 3, 1, reader)
+		s.meet()
+		s.wait(100 * time.Millisecond)
+		s.event("b", trace.Event{Kind: trace.Enter, Token: 1, Lowest: 1, Share: reader, Lease: lease})
+		s.clock["b"]-- // It is recorded in the same step.
+		s.event("b", trace.Event{Kind: trace.Request, Share: reader, Waited: time.Millisecond})
+		s.clock["b"]--
+		s.event("b", trace.Event{Kind: trace.Enter, Token: 2, Lowest: 1, Share: reader, Lease: lease})
+		s.leave(3, 1)
+		s.exit("b", 2)
+	}, Unknown, "b entered with token 2 after a had with token 3"},
+	{"a reader with a lower token than the writer before it", func(s *scene) {
+		s.overtake(algo.Share{}, reader)
+	}, False, "b enters with token 1 after a did with token 2"},
+	{"a writer with a lower token than the reader before it", func(s *scene) {
+		s.overtake(reader, algo.Share{})
+	}, False, "b enters with token 1 after a did with token 2"},
+	{"a lower token than a sharer that left no room", func(s *scene) {
+		s.overtake(algo.Share{Take: 2, Of: 3}, algo.Share{Take: 2, Of: 3})
+	}, False, "b enters with token 1 after a did with token 2"},
+	{"a lower token than a sharer with another limit", func(s *scene) {
+		s.overtake(third, fifth)
+	}, False, "b enters with token 1 after a did with token 2"},
 	{"a writer beside a reader", func(s *scene) {
 		s.share("a", 1, 1, reader)
 		s.enter("b", 2)

@@ -52,7 +52,9 @@ type turn struct {
 	request   history.Pos
 	stamp     algo.Stamp
 	at        time.Time
-	overtaken int // entries with a younger stamp while asking
+	asked     *history.Past // what happened before the request, if that is for a share
+	entered   algo.Time     // the Lamport time of its latest entry
+	overtaken int           // entries with a younger stamp while asking
 
 	entries  int
 	requests int
@@ -92,13 +94,14 @@ func (c *checker) turn(e *history.Merged) {
 		l.handOff(t, e)
 		if t.asking {
 			l.wait(t, e)
+			h.called = t.at
 		}
-		t.asking = false
+		t.asking, t.entered = false, e.Clock
 		t.entries++
 		if !h.share.Whole() {
 			c.totals.Shared++
 		}
-		c.token(l, h, e.Past)
+		c.token(l, h, e.Past, t.asked)
 		c.enter(l, t, h, e.Past)
 	case trace.Extend:
 		c.extend(l, t, e)
@@ -119,6 +122,10 @@ func (c *checker) request(l *lock, t *turn, e *history.Merged) {
 	}
 	t.asking, t.request, t.at, t.overtaken = true, e.Pos, e.At.Add(-e.Waited), 0
 	t.stamp = e.Stamp()
+	// A caller that has joined another one's request is recorded in the step in which that one enters.
+	if !e.Share.Whole() && e.Clock != t.entered {
+		t.asked = new(e.Past.Clone())
+	}
 	t.requests++
 }
 

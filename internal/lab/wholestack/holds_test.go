@@ -3,6 +3,7 @@ package wholestack
 import (
 	"slices"
 	"sync"
+	"testing"
 
 	"github.com/conchlock/conch"
 )
@@ -50,19 +51,53 @@ func (s *holds) enter(h *hold, before conch.Token) {
 	lock, token := h.Lock(), h.Token()
 	s.count("hold")
 	s.logf("%s enters %s with token %d, shared %v", h.who, lock, token, h.shared)
-	if h.Context().Err() == nil { // A hold that was lost on its way may arrive after later ones.
+	alive := h.Context().Err() == nil
+	if alive {
 		s.exclude(h)
-		if before = max(before, s.whole[lock]); !h.shared {
-			before = s.latest[lock]
-		}
 	}
-	if token <= before && !s.rolledBack {
-		s.failf("%s gets token %d of %s after token %d", h.who, token, lock, before)
-	}
-	if s.latest[lock] = max(s.latest[lock], token); !h.shared {
-		s.whole[lock] = max(s.whole[lock], token)
+	if least := s.order(lock, token, before, h.shared, alive); token <= least && !s.rolledBack {
+		s.failf("%s gets token %d of %s after token %d", h.who, token, lock, least)
 	}
 	s.inside[lock] = append(s.inside[lock], h)
+}
+
+// order notes a token, and returns the one that it must exceed: that of every hold that was returned
+// before its call, and of every earlier hold that excludes it. A hold that was lost on its way may arrive
+// after later ones.
+func (s *holds) order(lock string, token, before conch.Token, shared, alive bool) conch.Token {
+	switch {
+	case alive && shared:
+		before = max(before, s.whole[lock])
+	case alive:
+		before = s.latest[lock]
+	}
+	if s.latest[lock] = max(s.latest[lock], token); !shared {
+		s.whole[lock] = max(s.whole[lock], token)
+	}
+	return before
+}
+
+// In each case a hold is returned after one with token 5.
+func TestOrderOfTokens(t *testing.T) {
+	for name, x := range map[string]struct {
+		firstShares, shares, calledLater bool
+		want                             conch.Token
+	}{
+		"readers that waited together":  {true, true, false, 0},
+		"a reader that is called later": {true, true, true, 5},
+		"a reader after a writer":       {false, true, false, 5},
+		"a writer after a reader":       {true, false, false, 5},
+		"a writer after a writer":       {false, false, false, 5},
+	} {
+		s := newHolds(nil)
+		before := s.highest("x")
+		if s.order("x", 5, before, x.firstShares, true); x.calledLater {
+			before = s.highest("x")
+		}
+		if got := s.order("x", 4, before, x.shares, true); got != x.want {
+			t.Errorf("%s: its token must exceed %d, want %d", name, got, x.want)
+		}
+	}
 }
 
 // exclude checks that the holds inside leave room for a new one.

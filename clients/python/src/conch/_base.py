@@ -139,7 +139,8 @@ class BaseHold:
 
     Attributes:
         lock: The name of the lock.
-        token: The fencing token. It is larger than that of every earlier hold of the lock.
+        token: The fencing token. It is larger than that of every hold that was returned before
+            this one was requested, and of every earlier hold that excludes this one.
         lowest: The lowest token of the holds that may share the lock with this one. A resource
             that several use at a time refuses only tokens below it.
     """
