@@ -209,6 +209,7 @@ type Input struct {
 	Ticket      *Ticket     // Issue, Resume
 	Memo        *Memo       // Write, without a number; Stored
 	Share       Share       // Acquire, Downgrade, Join
+	Others      uint32      // Acquire: so many more callers with the same Share wait already, and Join next
 	Token       Token       // of a hold that shares the lock or is carried; may be 0 for any other
 
 	Configuration *Configuration // Adopt

@@ -29,7 +29,7 @@ type edit struct{ in, old, new string }
 
 // everyMistake lists them all, relay's last.
 func everyMistake() []mistake {
-	return slices.Concat(mistakes, classicsMistakes, maekawaMistakes, treeMistakes, relayMistakes, memoMistakes, shareMistakes, swarmMistakes, moveMistakes, votersMistakes, bundleMistakes, starMistakes, tryMistakes)
+	return slices.Concat(mistakes, classicsMistakes, maekawaMistakes, treeMistakes, relayMistakes, memoMistakes, shareMistakes, swarmMistakes, moveMistakes, votersMistakes, bundleMistakes, starMistakes, tryMistakes, admitMistakes)
 }
 
 // TestMistakes checks that every mistake still applies. At the deep level it makes each one, and
@@ -82,6 +82,7 @@ func (m mistake) checks() map[string]overlay.Tests {
 		"memos":    in(".", suite+"^memos$"),
 		"removed":  in(".", suite+"^memos$/^removed$"),
 		"shares":   in(".", suite+"^shares$"),
+		"admit":    in(".", suite+"^shares$/^admit$"),
 		"tries":    in(".", suite+"^tries$"),
 		"swarm":    in(".", suite+"^swarm$"),
 		"moves":    in(".", suite+"^moves$"),

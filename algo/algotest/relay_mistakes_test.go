@@ -171,7 +171,7 @@ var relayMistakes = []mistake{
 	},
 	{
 		what: "m22 CANCEL of a request that won",
-		in:   "relay/internal/holder/candidate.cancel",
+		in:   "relay/internal/holder/candidate.withdraw",
 		old:  "if own == c.won {",
 		new:  "if false {",
 		by:   "random",

@@ -17,6 +17,9 @@ const (
 	unlockAtE = "program 1 unlock; program 1 arrive e; run;"
 )
 
+// twoWait has the voter a inside, while the guests d and e wait for a share.
+const twoWait = "request a; run; request d 1/3; run; request e 1/3; run;"
+
 // scripts are scenarios of relay that are too long to be recorded word for word. The voters
 // are a, b and c. "+ text" demands that the command before it has told the text, and
 // "- text" that it has not.
@@ -55,6 +58,18 @@ var scripts = map[string]string{
 	"a peer stops after a crash": "request a 1/2; run; request b 1/2; run; restart a; run; request a 1/2; cancel a; run; replace a;" +
 		"deliver all; run; release b; request b; run; - enters",
 
+	"sharers are admitted together": twoWait + "release a; + admits; - hands the token; run; + d receives admit; + e receives admit",
+	"a guest lets a voter admit them": "request e; run; request d 1/3; run; request b 1/3; run; release e; + hands the token to a voter;" +
+		"run; + d receives admit",
+	"no sharer is admitted past a writer": twoWait + "request b; run; request c 1/3; run; release a; run; - c receives admit;" +
+		"release d; release e; run; + enters; status; + b is inside; - c is inside",
+	"the token waits for the answer to ADMIT": twoWait + "request b; run; late a-d; release a; run; - hands the token; late; run; + hands the token",
+	"a WAIT overtakes ADMIT": twoWait + "request b; run; late a-d; release a; run; release e; run 4s; + enters;" +
+		"late; run; + does not use the number; release b; run; status; + d is inside",
+	"an admitted sharer sees the memo": twoWait + "write a; run; release a; run; read d; + sees 1",
+	"an admitted sharer moves": twoWait + "release a; run; program 1 issue d; run; + issues the ticket; release e;" + moveToE +
+		"run; + carries hold; request b; run 30s; - enters;" + unlockAtE + "+ enters",
+
 	"an owner uses the numbers of a lost disk": "late d-c; request d; run; wipe b; late d-a d-b d-c a-e e-d;" +
 		strings.Repeat("release d; request d;", 100) + "run 13s; request e; run; + enters",
 	"a second sharer waits for the memo": "request a; run; write a; release a; request a 1/2; run; release a; request a; run 20s;" +
@@ -68,6 +83,10 @@ func TestScripts(t *testing.T) {
 	for name, script := range scripts {
 		t.Run(name, func(t *testing.T) { playScript(t, cluster+script) })
 	}
+	t.Run("a later caller takes over an admitted request", func(t *testing.T) {
+		playScript(t, "algorithm relay; ttl 12s; locks x x+; peers a b c; run; request a x; run; request b x 1/3; request c x 1/3; run;"+
+			"late a-b; release a x; run; request b x+ 1/3; cancel b x+; late; run; + does not use the number; status; + x: b is inside")
+	})
 }
 
 // playScript plays commands that are separated by semicolons.

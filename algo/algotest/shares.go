@@ -15,6 +15,7 @@ func (s Suite) shares(t *testing.T) {
 			s.play(t, "shares", sim.Random{Seed: seed, Shares: true, Open: seed%4 == 3})
 		}
 	})
+	t.Run("admit", s.admissions)
 	t.Run("timed", func(t *testing.T) {
 		for seed := range [...]uint64{Quick: 2, Brief: 60, Usual: 300, Deep: 30_000}[s.Effort] {
 			if _, f := s.timedShares(seed).Run(); f != nil {
@@ -25,6 +26,38 @@ func (s Suite) shares(t *testing.T) {
 	t.Run("explore", func(t *testing.T) {
 		explore(t, "shares", s.shareExplorers())
 	})
+}
+
+// admissions plays and explores locks with room for many, whose waiting sharers enter together. It
+// fails if none does.
+func (s Suite) admissions(t *testing.T) {
+	var admitted int
+	for seed := range [...]uint64{Quick: 20, Brief: 600, Usual: 1000, Deep: 100_000}[s.Effort] {
+		s.play(t, "admit", sim.Random{Seed: seed, Shares: true, Roomy: true, Tries: seed%3 == 2, Open: seed%4 == 3, Admitted: &admitted})
+	}
+	if t.Logf("%d sharers were admitted", admitted); admitted == 0 {
+		t.Error("no random run has admitted a sharer")
+	}
+	// In each of these, a leaves while b and c wait for a share.
+	const waiting = "request a\nrun\nrequest b 1/3\nrequest c 1/3\nrun\n"
+	for _, x := range []struct {
+		peers  int
+		prefix string
+		sim.Explorer
+	}{
+		{3, "release a", sim.Explorer{Requests: 1, Askers: 1, Cancels: 1, Passes: 2}},
+		{3, "release a", sim.Explorer{Restarts: 1, Losses: 1, Passes: 2}},
+		{3, "release a\nrequest a", sim.Explorer{Replaces: 1, Passes: 3}},
+		{4, "release a\nrequest d", sim.Explorer{Passes: 2}},
+	} {
+		e := x.Explorer
+		e.Config = s.timedConfig(x.peers, 4)
+		e.Prefix, e.Met, e.Parts, e.Voters, e.Admitted = waiting+x.prefix, true, 3, e.Peers[:3], new(0)
+		e.MaxStates = [...]int{Quick: 50, Brief: 8_000, Usual: 60_000, Deep: 3_000_000}[s.Effort]
+		if explore(t, "admit", []sim.Explorer{e}); *e.Admitted == 0 {
+			t.Errorf("%v: no sharer was admitted", e)
+		}
+	}
 }
 
 // tries plays runs in which callers ask whether locks are taken, shared ones too.

@@ -84,7 +84,7 @@ func (p *Process) receiveAdopted(from int, m msg.Adopted) {
 // rest on no majority, and are not repeated.
 func crosses(m algo.Message) bool {
 	switch m := m.(type) {
-	case msg.Adopted, msg.Cancel, msg.Inquire, msg.Yield, msg.Release, msg.Token, msg.Wait, msg.Left, msg.Stays, msg.Probe, msg.Farewell:
+	case msg.Adopted, msg.Cancel, msg.Inquire, msg.Yield, msg.Release, msg.Token, msg.Admit, msg.Wait, msg.Left, msg.Stays, msg.Probe, msg.Farewell:
 		return true
 	case msg.Check:
 		return m.Revoke && !m.Forced

@@ -191,6 +191,10 @@ func (s *snapshot) checkGrant(f *algo.InFlight) error {
 		if v, p := s.at(f.From), s.at(f.To); s.token(m.Term) != nil && !v.bound(m.Term, p.worth(m.Lease)) {
 			return fmt.Errorf("I1: a RENEWED for %v is on its way to %s, and does not bind %s", m.Term, p.site.Self, v.site.Self)
 		}
+	case msg.Admit:
+		if p := s.at(f.To); p.asks(m.Stamp) && p.lock.holder.View().Accepts(m.Number) {
+			return s.checkStay(p, holder.Stay{Number: m.Number, Term: m.Term, Deadline: p.site.DeadlineOf(m.Lease)})
+		}
 	case msg.Stayed:
 		if v, p := s.at(f.From), s.at(f.To); p.stays(m.Number) && !v.lists(m.Number, p.worth(m.Lease)) {
 			return fmt.Errorf("I6: a STAYED for %d is on its way, and %s does not name that sharer", m.Number, v.site.Self)

@@ -14,6 +14,7 @@ type (
 	Release    = msg.Release
 	Token      = msg.Token
 	Newborn    = msg.Newborn
+	Admit      = msg.Admit
 	Stay       = msg.Stay
 	Stayed     = msg.Stayed
 	Wait       = msg.Wait

@@ -164,7 +164,7 @@ func (n *Node) openNext(l *lock) bool {
 	l.told = l.requested
 	l.stamp = n.clock.Now() + 1 // the step's
 	share := l.waiters[0].hold.about.Share
-	n.step(algo.Input{Kind: algo.Acquire, Lock: l.name, Share: share}, trace.Event{Kind: trace.Request, Share: share})
+	n.step(algo.Input{Kind: algo.Acquire, Lock: l.name, Share: share, Others: l.alike()}, trace.Event{Kind: trace.Request, Share: share})
 	n.together(l)
 	n.try(l)
 	return true

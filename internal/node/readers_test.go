@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -47,49 +48,91 @@ func (c *cluster) readAll(names []algo.PeerName, callers int, from time.Time) (s
 	}
 }
 
-// The token visits the machines that read one after the other. A visit takes half a round trip, or a
-// whole one between guests that cannot reach each other. A caller waits for one round of the token,
-// or for two if it has just missed its peer's turn (rule 40).
+// However many machines read, a reader waits for at most three round trips, and a writer gets its turn.
 func TestManyMachinesRead(t *testing.T) {
-	many, three := longtest.Pick(12, 12, 33), []algo.PeerName{"a", "b", "c"}
+	const machines = 33
+	many, three := longtest.Pick(12, 12, machines), []algo.PeerName{"a", "b", "c"}
 	for _, x := range []struct {
 		name              string
 		voters            []algo.PeerName
 		machines, callers int
-		visit             float64
+		unlinked          bool
 	}{
-		{"voters", nil, many, 1, 0.5},
-		{"guests", three, many, 1, 0.5},
-		{"unlinked guests", three, many, 1, 1},
-		{"several callers", three, many, 4, 1},
-		{"few peers", nil, 3, many / 3, 0.5},
+		{"three vote", three, machines, 1, false},
+		{"all vote", nil, many, 1, false},
+		{"unlinked guests", three, many, 1, true},
+		{"several callers", three, many, 4, false},
+		{"few peers", nil, 3, many / 3, false},
 	} {
-		apart(t, x.name, len(x.voters)+x.machines+1, x.voters, func(t *testing.T, c *cluster) {
-			users := c.names[len(x.voters):]
-			var linking time.Duration
-			if x.visit == 1 {
-				c.separate(users)
-			} else if x.voters != nil {
-				linking = 10 * time.Second // New links are rationed (rule 56).
+		apart(t, x.name, x.machines+1, x.voters, func(t *testing.T, c *cluster) {
+			if x.unlinked {
+				c.separate(c.names[len(x.voters):])
 			}
-			stop := c.readAll(users[1:], x.callers, time.Now().Add(linking))
-			wait(linking + 5*time.Second) // The term has to be renewed meanwhile.
-			began := time.Now()
-			h := c.share(users[0], "x", whole)
-			writer := trips(began)
-			c.release(h)
-			wait(10 * roundTrip)
+			// The first entries wait for an election. The term is renewed during the later ones.
+			stop := c.readAll(c.names[:x.machines], x.callers, time.Now().Add(5*roundTrip))
+			wait(3 * time.Second)
 			waits := stop()
 			median, longest := waits[len(waits)/2], waits[len(waits)-1]
+
+			stop = c.readAll(c.names[:x.machines], x.callers, time.Now())
+			wait(10 * roundTrip)
+			began := time.Now()
+			h := c.share(c.names[x.machines], "x", whole)
+			writer := trips(began)
+			c.release(h)
+			stop()
 			t.Logf("round trips: median %v and at most %v for %d readers, %v for the writer", median, longest, len(waits), writer)
-			round, slowest, rounds := x.visit*float64(x.machines), float64(x.machines+5), float64(min(x.callers, 2))
-			// Now and then a visit waits for a renewal, or two guests change places and lack a link.
-			if median > rounds*(1.25*round+2) || longest > rounds*slowest || writer > slowest {
+			// A caller that has just missed its peer's request waits for that one and for the next.
+			requests := float64(min(x.callers, 2))
+			if median > requests || longest > 3*requests || writer > 7 {
 				t.Error("that is too long")
 			}
-			if writer < round-3 {
-				t.Error("the writer has overtaken readers that had asked long before it")
+		})
+	}
+}
+
+// The readers that wait for a writer enter together, and see its note. They keep the next writer out.
+func TestReadersAfterWriter(t *testing.T) {
+	const readers = 16
+	for _, x := range []struct {
+		name   string
+		voters []algo.PeerName
+		writer int
+		want   float64
+	}{
+		{"all vote", nil, 0, 0.5},
+		{"the writer votes", []algo.PeerName{"a", "b", "c"}, 0, 0.5},
+		{"the writer has no vote", []algo.PeerName{"a", "b", "c"}, 3, 1},
+	} {
+		apart(t, x.name, 4+readers, x.voters, func(t *testing.T, c *cluster) {
+			writer := c.share(c.names[x.writer], "x", whole)
+			if err := setNote(writer, "hello"); err != nil {
+				t.Fatal(err)
 			}
+			var calls []*call
+			for _, name := range c.names[4:] {
+				calls = append(calls, c.call(t.Context(), name, "x", reader))
+			}
+			wait(5 * roundTrip)
+			began := time.Now()
+			c.release(writer)
+			var holds []*node.Hold
+			for _, call := range calls {
+				holds = append(holds, call.in(t))
+			}
+			if took := trips(began); took > x.want {
+				t.Errorf("the last reader is inside after %v round trips, want %v", took, x.want)
+			}
+			next := c.call(t.Context(), "b", "x", whole)
+			wait(6 * time.Second) // Their first leases end meanwhile.
+			for _, h := range holds {
+				c.wantNote(h, "hello")
+				if wait(roundTrip); !next.waits() {
+					t.Fatal("a writer is inside beside a reader")
+				}
+				c.release(h)
+			}
+			next.in(t)
 		})
 	}
 }

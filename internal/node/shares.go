@@ -62,6 +62,18 @@ func (n *Node) together(l *lock) {
 	}
 }
 
+// alike counts the sharers right behind the first waiter that want as much as it does.
+func (l *lock) alike() (count uint32) {
+	share := l.waiters[0].hold.about.Share
+	for _, w := range l.waiters[1:] {
+		if share.Whole() || w.hold.about.Share != share || count == maxJoined {
+			break
+		}
+		count++
+	}
+	return count
+}
+
 // holds lists the holds of a lock here.
 func (l *lock) holds() []*Hold {
 	if l.hold != nil {

@@ -5,6 +5,10 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/lab/history"
+	"github.com/conchlock/conch/internal/trace"
 )
 
 // halls are the locks that several clients hold at a time, and how much room each has.
@@ -99,5 +103,26 @@ func (a *arena) judgeHalls() {
 			a.t.Errorf("%s: %d holds lasted, %d of them alone and at most %d together: this proves nothing", name, good, alone, most)
 		}
 		a.t.Logf("%s: %d holds lasted until they were unlocked, %d of them alone; the others took up to %d parts at a time", name, good, alone, most)
+	}
+}
+
+// judgeAdmissions demands that sharers have entered on an ADMIT, so that the other verdicts cover it.
+func (a *arena) judgeAdmissions() {
+	events, err := history.MergeDir(a.traces, true)
+	if err != nil {
+		a.t.Error(err)
+		return
+	}
+	received := make(map[algo.PeerName]algo.Time) // the step of each peer's latest ADMIT
+	admitted := make(map[string]int)
+	for e := range events.Events() {
+		if e.Kind == trace.Receive && e.Message.Kind == "admit" {
+			received[e.Peer] = e.Clock
+		} else if e.Kind == trace.Enter && e.Clock == received[e.Peer] {
+			admitted[e.Lock]++
+		}
+	}
+	if a.t.Logf("sharers that entered on an ADMIT, by lock: %v", admitted); len(admitted) == 0 {
+		a.t.Error("no sharer was admitted: this proves nothing about ADMIT")
 	}
 }

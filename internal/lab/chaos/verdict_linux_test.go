@@ -24,6 +24,7 @@ func (a *arena) judge() {
 	a.judgeLogs()
 	a.judgeWrites()
 	a.judgeHalls()
+	a.judgeAdmissions()
 	a.judgeTravelers()
 	a.judgeOrders()
 	a.judgePeriods()

@@ -121,7 +121,7 @@ func (n *Network) stray(s Step) (Event, error) {
 	r.out = slices.DeleteFunc(r.out, func(o algo.Output) bool { return o.Kind == algo.Send })
 	for _, o := range r.out {
 		if o.Kind == algo.Enter && r.err == nil {
-			r.err = n.enter(f.alive, slices.Index(n.locks, o.Lock), o)
+			r.err = n.enter(f.alive, slices.Index(n.locks, o.Lock), o, n.tokens[s.Lock])
 		}
 	}
 	return Event{Step: s, Input: r.input, Outputs: r.out}, r.err

@@ -155,7 +155,7 @@ func (p *local) call(locks []string, s Step) algo.Input {
 	case s.Op == Request && len(locks) > 1 && p.waiting(locks, int(s.Lock)) > 0:
 		in.Kind, in.Share = algo.Join, s.Share
 	case s.Op == Request:
-		in.Kind, in.Share = algo.Acquire, s.Share
+		in.Kind, in.Share, in.Others = algo.Acquire, s.Share, others(in.Lock)
 	case s.Op == Cancel && p.after[s.Lock] > 0:
 		in.Kind = algo.Disband
 	case s.Op == Cancel:

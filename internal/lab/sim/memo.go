@@ -184,6 +184,11 @@ func (n *Network) appendState(b []byte) []byte {
 	for l := range n.locks {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(n.tokens[l])), uint64(n.lowest[l]))
 		b = binary.AppendUvarint(binary.AppendUvarint(b, n.memos[l].last), n.memos[l].least)
+		for i, p := range n.peers {
+			if p.waitsToShare(l) {
+				b = binary.AppendUvarint(b, uint64(n.above[i][l]))
+			}
+		}
 	}
 	b = append(b, byte(len(n.formers)))
 	for _, f := range n.formers {
@@ -228,6 +233,11 @@ func (n *Network) setState(b []byte) []byte {
 	for l := range n.locks {
 		n.tokens[l], n.lowest[l] = algo.Token(number()), algo.Token(number())
 		n.memos[l] = register{last: number(), least: number()}
+		for i, p := range n.peers {
+			if p.waitsToShare(l) {
+				n.above[i][l] = algo.Token(number())
+			}
+		}
 	}
 	n.formers = n.formers[:0]
 	for range byteOf() {

@@ -68,6 +68,8 @@ type Config struct {
 	Managed bool
 	// Invariant, if not nil, is checked after every step.
 	Invariant algo.Invariant
+	// Admitted, if not nil, counts the sharers that enter on relay's ADMIT.
+	Admitted *int
 }
 
 // Network is a cluster in which nothing happens by itself.
@@ -87,9 +89,10 @@ type Network struct {
 	peers    []*local
 	formers  []former
 	programs []*program
-	pairs    []pair               // what each peer has of each other, at from*len(peers)+to
-	tokens   [maxLocks]algo.Token // the largest of each lock so far
-	lowest   [maxLocks]algo.Token // the highest of what resources were told to refuse below
+	pairs    []pair                         // what each peer has of each other, at from*len(peers)+to
+	tokens   [maxLocks]algo.Token           // the largest of each lock so far
+	above    [maxPeers][maxLocks]algo.Token // what the token of each caller that waits for a share has to exceed
+	lowest   [maxLocks]algo.Token           // the highest of what resources were told to refuse below
 	memos    [maxLocks]register
 	rivalled [maxPeers][maxLocks]bool // the lock has had a holder since that peer asked; only with Tries
 	calm     bool                     // who waits for a memo does not leave

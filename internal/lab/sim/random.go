@@ -20,14 +20,17 @@ type Random struct {
 	Open      bool          // peers without a vote come and go; only with a TTL
 	TTL       algo.Duration // 0: no time passes
 	Shares    bool          // callers share locks, and stay for long; only with a TTL
+	Roomy     bool          // with Shares: a lock has many parts, and few callers take all of them
 	Tries     bool          // callers ask whether locks are taken; only with a TTL
 	Invariant algo.Invariant
+	Admitted  *int // as in Config
 }
 
 // plan is what a seed decides before the first step.
 type plan struct {
 	config  Config
 	met     bool                     // all first contacts are made at once
+	roomy   bool                     // as in Random
 	entries int                      // requests of each peer for each lock
 	steps   int                      // of the first act, at most
 	slow    [maxPeers][maxPeers]bool // links on which messages are late, for now
@@ -84,7 +87,10 @@ func (r Random) plan(rng *rand.Rand) plan {
 // share plans long stays in one lock, by several callers of each peer.
 func (r Random) share(p *plan, rng *rand.Rand) {
 	c := &p.config
-	c.Parts = 2 + uint32(rng.IntN(2))
+	c.Parts, c.Admitted = 2+uint32(rng.IntN(2)), r.Admitted
+	if r.Roomy {
+		c.Parts, p.roomy = 3*c.Parts, true
+	}
 	c.Locks = []string{"x", "x+", "x++"}[:1+rng.IntN(3)]
 	if rng.IntN(4) == 0 {
 		return
@@ -214,6 +220,8 @@ func (p *plan) choose(rng *rand.Rand, enabled []Step) (Step, bool) {
 			return 0
 		case (s.Op == Restart || s.Op == Lose || s.Op == Wipe || s.Op == Replace || s.Op == Down || s.Op == Leave) && p.spare[s.Op] == 0:
 			return 0
+		case s.Op == Request && p.roomy && !s.Share.Whole():
+			return 8 * p.weight[Request] * p.usual
 		case s.Op == Try:
 			return p.usual
 		case s.Op == Deliver && p.slow[s.Peer][s.Other]:

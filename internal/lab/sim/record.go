@@ -32,6 +32,7 @@ type recorded struct {
 	events []trace.Event
 	number uint64 // of the last message sent
 	tokens [maxLocks]algo.Token
+	opened [maxLocks]algo.Instant // when a caller has opened its request
 	shares [maxLocks]algo.Share   // of the latest request of each caller
 	joined [maxLocks]algo.Instant // since when its caller has waited with another one's request, or Never
 	killed bool
@@ -110,9 +111,11 @@ func (r *Record) see(e Event) {
 		r.add(i, trace.Event{Kind: trace.Leave, Other: r.net.names[s.Other]})
 	case Request:
 		r.peers[i].shares[s.Lock], r.peers[i].joined[s.Lock] = s.Share, e.Input.Now
-		if e.Input.Kind != algo.Join {
-			r.peers[i].joined[s.Lock] = algo.Never
+		if p := r.net.peers[i]; e.Input.Kind != algo.Join {
+			r.peers[i].joined[s.Lock], r.peers[i].opened[s.Lock] = algo.Never, e.Input.Now
 			r.add(i, trace.Event{Kind: trace.Request, Lock: r.lock(int(s.Lock)), Share: s.Share})
+		} else if first := p.asksWith(r.net.locks, int(s.Lock), s.Share, p.after[s.Lock]); first >= 0 {
+			r.peers[i].joined[s.Lock] = r.peers[i].opened[first]
 		}
 	case Cancel:
 		if e.Input.Kind != algo.Disband {

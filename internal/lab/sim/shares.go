@@ -102,25 +102,21 @@ func (p *local) disband(locks []string, place int) {
 // disbandAll does so where that request has ended.
 func (p *local) disbandAll(locks []string) {
 	for place := range locks {
-		open := false
-		for l := range places(locks, place) {
-			open = open || p.phase[l] == waiting && p.after[l] == 0
-		}
-		if !open {
+		if p.opener(locks, place) < 0 {
 			p.disband(locks, place)
 		}
 	}
 }
 
 // enter checks an entry: there is room beside all whose leases still run by their own
-// clocks, and beside programs that have outlived their peers. The token is above all earlier
-// ones, and a resource refuses nobody who is inside.
-func (n *Network) enter(p *local, place int, o algo.Output) error {
-	if o.Token <= n.tokens[place] {
-		return fmt.Errorf("%s enters with token %d after token %d", p.name, o.Token, n.tokens[place])
+// clocks, and beside programs that have outlived their peers. The token passes judgeToken,
+// and a resource refuses nobody who is inside.
+func (n *Network) enter(p *local, place int, o algo.Output, above algo.Token) error {
+	if err := n.judgeToken(p, place, o.Token, above); err != nil {
+		return err
 	}
 	for l := range places(n.locks, place) {
-		n.tokens[l], n.lowest[l] = o.Token, max(n.lowest[l], o.Lowest)
+		n.lowest[l] = max(n.lowest[l], o.Lowest)
 	}
 	own := p.share[place]
 	var taken uint64
@@ -195,4 +191,11 @@ func parseShare(args []string) (algo.Share, []string, error) {
 	}
 	s, err := algo.ParseShare(args[len(args)-1])
 	return s, args[:len(args)-1], err
+}
+
+// countEntry counts an entry for Config.Admitted, if its cause is an ADMIT.
+func (n *Network) countEntry(cause algo.Message) {
+	if n.Admitted != nil && cause != nil && cause.Kind() == "admit" {
+		*n.Admitted++
+	}
 }

@@ -387,6 +387,7 @@ func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) 
 	r := &n.result
 	in.Now = n.now(i)
 	n.spent++
+	n.noteCall(i, int(s.Lock), &in)
 	if n.memo == nil {
 		var twin algo.Process
 		if n.Twins {
@@ -420,7 +421,9 @@ func (n *Network) step(s Step, i int, in algo.Input, k *packet, sent algo.Time) 
 		case o.Kind == algo.Taken:
 			err = n.checkTaken(i, slices.Index(n.locks, o.Lock))
 		case o.Kind == algo.Enter:
-			err = n.enter(n.peers[i], slices.Index(n.locks, o.Lock), o)
+			place := slices.Index(n.locks, o.Lock)
+			err = n.enter(n.peers[i], place, o, n.above[i][place])
+			n.countEntry(in.Message)
 		case o.Kind == algo.Written || o.Kind == algo.Shown:
 			err = n.answer(i, slices.Index(n.locks, o.Lock), o)
 		}

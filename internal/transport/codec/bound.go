@@ -44,6 +44,8 @@ func Bound(m algo.Message) int {
 		}
 	case relay.RenewedAll:
 		n += len(m.Except) * numberSize
+	case relay.Admit:
+		n += stampSize + numberSize + recallSize(m.Memo)
 	case relay.Taken:
 		n += stampSize
 	case relay.Newborn:

@@ -51,6 +51,7 @@ func relayKinds() []*kind {
 		message(53, "relay", try),
 		message(54, "relay", taken),
 		lockless(message(55, "relay", farewell)),
+		message(56, "relay", admit),
 	}
 }
 
@@ -58,6 +59,9 @@ func request(c *Coder, m relay.Request) relay.Request {
 	required(c, 1, "stamp", &m.Stamp, stamp)
 	instant(c, 2, "now", &m.Now)
 	optional(c, 3, "share", &m.Share, share)
+	if integer(c, 4, &m.Callers); m.Callers > algo.MaxSharers {
+		c.refuse("%d callers are more than can share a lock", m.Callers)
+	}
 	return m
 }
 
@@ -254,6 +258,19 @@ func wait(c *Coder, m relay.Wait) relay.Wait {
 	integer(c, 2, &m.Incarnation)
 	optional(c, 3, "share", &m.Share, share)
 	number(c, 4, "roll", &m.Roll)
+	return m
+}
+
+func admit(c *Coder, m relay.Admit) relay.Admit {
+	required(c, 1, "stamp", &m.Stamp, stamp)
+	required(c, 2, "term", &m.Term, stamp)
+	number(c, 3, "number", &m.Number)
+	if integer(c, 4, &m.Callers); m.Callers == 0 || m.Callers > algo.MaxSharers {
+		c.refuse("%d callers cannot be admitted", m.Callers)
+	}
+	number(c, 5, "lowest", &m.Lowest)
+	required(c, 6, "lease", &m.Lease, lease)
+	optional(c, 7, "memo", &m.Memo, recall)
 	return m
 }
 

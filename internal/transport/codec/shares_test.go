@@ -36,6 +36,8 @@ func shareSamples() []node.Packet {
 		relay.Stays{Number: most, Share: share, Roll: algo.MaxTime}, relay.Wait{Number: most, Roll: algo.MaxTime},
 		relay.Try{Stamp: stamp, Now: maxInstant, Share: share, Again: true}, relay.Try{Stamp: stamp},
 		relay.Release{Term: stamp, Number: most, Inside: inside, Unreached: []relay.Life{{Peer: stamp.Peer, Incarnation: stamp.Incarnation}}},
+		relay.Request{Stamp: stamp, Now: maxInstant, Share: share, Callers: algo.MaxSharers},
+		relay.Admit{Stamp: stamp, Term: stamp, Number: most, Callers: algo.MaxSharers, Lowest: most, Lease: lease},
 		relay.Taken{Stamp: stamp, Holder: stamp.Peer},
 	} {
 		packets = append(packets, node.Packet{Number: 1<<64 - 1, Time: algo.MaxTime, Lock: strings.Repeat("é", 100), Message: m, Upkeep: true})
@@ -59,6 +61,7 @@ func TestRefusesSharers(t *testing.T) {
 		"relay's vote: inside: the list is not sorted":           vote(&wire.RelaySharer{Number: 2}, &wire.RelaySharer{Number: 1}),
 		"relay's vote: inside: more than 8192":                   vote(make([]*wire.RelaySharer, maxSharers+1)...),
 		"relay's stay: share: 4 of 3 parts are no share":         {Lock: "x", Message: &wire.Packet_RelayStay{RelayStay: &wire.RelayStay{Term: stamp, Share: &wire.RelayShare{Take: 4, Of: 3}}}},
+		"relay's admit: 0 callers cannot be admitted":            {Lock: "x", Message: &wire.Packet_RelayAdmit{RelayAdmit: &wire.RelayAdmit{Stamp: stamp, Term: stamp, Lease: lease}}},
 		"relay's left is about a lock":                           {Message: &wire.Packet_RelayLeft{RelayLeft: &wire.RelayLeft{}}},
 	} {
 		p.Number = 1

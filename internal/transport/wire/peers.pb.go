@@ -155,7 +155,7 @@ func (x RelayChecked_Verdict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayChecked_Verdict.Descriptor instead.
 func (RelayChecked_Verdict) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{63, 0}
+	return file_peers_proto_rawDescGZIP(), []int{64, 0}
 }
 
 type RelayRecall_Kind int32
@@ -216,7 +216,7 @@ func (x RelayRecall_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayRecall_Kind.Descriptor instead.
 func (RelayRecall_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{64, 0}
+	return file_peers_proto_rawDescGZIP(), []int{65, 0}
 }
 
 // Frame is what the caller sends: one hello, then the others.
@@ -1800,6 +1800,7 @@ type Packet struct {
 	//	*Packet_RelayTry
 	//	*Packet_RelayTaken
 	//	*Packet_RelayFarewell
+	//	*Packet_RelayAdmit
 	//	*Packet_LamportRequest
 	//	*Packet_LamportAck
 	//	*Packet_LamportRelease
@@ -2272,6 +2273,15 @@ func (x *Packet) GetRelayFarewell() *RelayFarewell {
 	return nil
 }
 
+func (x *Packet) GetRelayAdmit() *RelayAdmit {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_RelayAdmit); ok {
+			return x.RelayAdmit
+		}
+	}
+	return nil
+}
+
 func (x *Packet) GetLamportRequest() *LamportRequest {
 	if x != nil {
 		if x, ok := x.Message.(*Packet_LamportRequest); ok {
@@ -2583,6 +2593,10 @@ type Packet_RelayFarewell struct {
 	RelayFarewell *RelayFarewell `protobuf:"bytes,55,opt,name=relay_farewell,json=relayFarewell,proto3,oneof"`
 }
 
+type Packet_RelayAdmit struct {
+	RelayAdmit *RelayAdmit `protobuf:"bytes,56,opt,name=relay_admit,json=relayAdmit,proto3,oneof"`
+}
+
 type Packet_LamportRequest struct {
 	LamportRequest *LamportRequest `protobuf:"bytes,30,opt,name=lamport_request,json=lamportRequest,proto3,oneof"`
 }
@@ -2728,6 +2742,8 @@ func (*Packet_RelayTry) isPacket_Message() {}
 func (*Packet_RelayTaken) isPacket_Message() {}
 
 func (*Packet_RelayFarewell) isPacket_Message() {}
+
+func (*Packet_RelayAdmit) isPacket_Message() {}
 
 func (*Packet_LamportRequest) isPacket_Message() {}
 
@@ -3562,6 +3578,7 @@ type RelayRequest struct {
 	Stamp         *Stamp                 `protobuf:"bytes,1,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	NowNs         int64                  `protobuf:"varint,2,opt,name=now_ns,json=nowNs,proto3" json:"now_ns,omitempty"` // the sender's clock
 	Share         *RelayShare            `protobuf:"bytes,3,opt,name=share,proto3" json:"share,omitempty"`
+	Callers       uint32                 `protobuf:"varint,4,opt,name=callers,proto3" json:"callers,omitempty"` // how many a RelayAdmit may let in; 0: the sender needs the token
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3615,6 +3632,13 @@ func (x *RelayRequest) GetShare() *RelayShare {
 		return x.Share
 	}
 	return nil
+}
+
+func (x *RelayRequest) GetCallers() uint32 {
+	if x != nil {
+		return x.Callers
+	}
+	return 0
 }
 
 type RelayCancel struct {
@@ -4858,6 +4882,99 @@ func (x *RelayStays) GetRoll() uint64 {
 	return 0
 }
 
+// RelayAdmit only answers a RelayRequest with callers, so its receiver knows this message.
+type RelayAdmit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stamp         *Stamp                 `protobuf:"bytes,1,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	Term          *Stamp                 `protobuf:"bytes,2,opt,name=term,proto3" json:"term,omitempty"`
+	Number        uint64                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"` // of the first caller
+	Callers       uint32                 `protobuf:"varint,4,opt,name=callers,proto3" json:"callers,omitempty"`
+	Lowest        uint64                 `protobuf:"varint,5,opt,name=lowest,proto3" json:"lowest,omitempty"`
+	Lease         *Lease                 `protobuf:"bytes,6,opt,name=lease,proto3" json:"lease,omitempty"`
+	Memo          *RelayRecall           `protobuf:"bytes,7,opt,name=memo,proto3" json:"memo,omitempty"` // left out if there is none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayAdmit) Reset() {
+	*x = RelayAdmit{}
+	mi := &file_peers_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayAdmit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayAdmit) ProtoMessage() {}
+
+func (x *RelayAdmit) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayAdmit.ProtoReflect.Descriptor instead.
+func (*RelayAdmit) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *RelayAdmit) GetStamp() *Stamp {
+	if x != nil {
+		return x.Stamp
+	}
+	return nil
+}
+
+func (x *RelayAdmit) GetTerm() *Stamp {
+	if x != nil {
+		return x.Term
+	}
+	return nil
+}
+
+func (x *RelayAdmit) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *RelayAdmit) GetCallers() uint32 {
+	if x != nil {
+		return x.Callers
+	}
+	return 0
+}
+
+func (x *RelayAdmit) GetLowest() uint64 {
+	if x != nil {
+		return x.Lowest
+	}
+	return 0
+}
+
+func (x *RelayAdmit) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+func (x *RelayAdmit) GetMemo() *RelayRecall {
+	if x != nil {
+		return x.Memo
+	}
+	return nil
+}
+
 // RelayFarewell goes only to peers that speak version 5 or later.
 type RelayFarewell struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4868,7 +4985,7 @@ type RelayFarewell struct {
 
 func (x *RelayFarewell) Reset() {
 	*x = RelayFarewell{}
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4880,7 +4997,7 @@ func (x *RelayFarewell) String() string {
 func (*RelayFarewell) ProtoMessage() {}
 
 func (x *RelayFarewell) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4893,7 +5010,7 @@ func (x *RelayFarewell) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayFarewell.ProtoReflect.Descriptor instead.
 func (*RelayFarewell) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{58}
+	return file_peers_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RelayFarewell) GetDoubt() uint64 {
@@ -4916,7 +5033,7 @@ type RelayTry struct {
 
 func (x *RelayTry) Reset() {
 	*x = RelayTry{}
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4928,7 +5045,7 @@ func (x *RelayTry) String() string {
 func (*RelayTry) ProtoMessage() {}
 
 func (x *RelayTry) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4941,7 +5058,7 @@ func (x *RelayTry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTry.ProtoReflect.Descriptor instead.
 func (*RelayTry) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{59}
+	return file_peers_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RelayTry) GetStamp() *Stamp {
@@ -4982,7 +5099,7 @@ type RelayTaken struct {
 
 func (x *RelayTaken) Reset() {
 	*x = RelayTaken{}
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4994,7 +5111,7 @@ func (x *RelayTaken) String() string {
 func (*RelayTaken) ProtoMessage() {}
 
 func (x *RelayTaken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5007,7 +5124,7 @@ func (x *RelayTaken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTaken.ProtoReflect.Descriptor instead.
 func (*RelayTaken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{60}
+	return file_peers_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RelayTaken) GetStamp() *Stamp {
@@ -5038,7 +5155,7 @@ type RelayTicket struct {
 
 func (x *RelayTicket) Reset() {
 	*x = RelayTicket{}
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5050,7 +5167,7 @@ func (x *RelayTicket) String() string {
 func (*RelayTicket) ProtoMessage() {}
 
 func (x *RelayTicket) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5063,7 +5180,7 @@ func (x *RelayTicket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTicket.ProtoReflect.Descriptor instead.
 func (*RelayTicket) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{61}
+	return file_peers_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RelayTicket) GetTerm() *Stamp {
@@ -5114,7 +5231,7 @@ type RelayCheck struct {
 
 func (x *RelayCheck) Reset() {
 	*x = RelayCheck{}
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5126,7 +5243,7 @@ func (x *RelayCheck) String() string {
 func (*RelayCheck) ProtoMessage() {}
 
 func (x *RelayCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5139,7 +5256,7 @@ func (x *RelayCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCheck.ProtoReflect.Descriptor instead.
 func (*RelayCheck) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{62}
+	return file_peers_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RelayCheck) GetTicket() *RelayTicket {
@@ -5182,7 +5299,7 @@ type RelayChecked struct {
 
 func (x *RelayChecked) Reset() {
 	*x = RelayChecked{}
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5194,7 +5311,7 @@ func (x *RelayChecked) String() string {
 func (*RelayChecked) ProtoMessage() {}
 
 func (x *RelayChecked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5207,7 +5324,7 @@ func (x *RelayChecked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayChecked.ProtoReflect.Descriptor instead.
 func (*RelayChecked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{63}
+	return file_peers_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RelayChecked) GetTicket() *RelayTicket {
@@ -5250,7 +5367,7 @@ type RelayRecall struct {
 
 func (x *RelayRecall) Reset() {
 	*x = RelayRecall{}
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5262,7 +5379,7 @@ func (x *RelayRecall) String() string {
 func (*RelayRecall) ProtoMessage() {}
 
 func (x *RelayRecall) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5275,7 +5392,7 @@ func (x *RelayRecall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRecall.ProtoReflect.Descriptor instead.
 func (*RelayRecall) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{64}
+	return file_peers_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RelayRecall) GetKind() RelayRecall_Kind {
@@ -5308,7 +5425,7 @@ type RelayFetch struct {
 
 func (x *RelayFetch) Reset() {
 	*x = RelayFetch{}
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5320,7 +5437,7 @@ func (x *RelayFetch) String() string {
 func (*RelayFetch) ProtoMessage() {}
 
 func (x *RelayFetch) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5333,7 +5450,7 @@ func (x *RelayFetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayFetch.ProtoReflect.Descriptor instead.
 func (*RelayFetch) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{65}
+	return file_peers_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RelayFetch) GetAfter() string {
@@ -5355,7 +5472,7 @@ type RelayMemos struct {
 
 func (x *RelayMemos) Reset() {
 	*x = RelayMemos{}
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5367,7 +5484,7 @@ func (x *RelayMemos) String() string {
 func (*RelayMemos) ProtoMessage() {}
 
 func (x *RelayMemos) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5380,7 +5497,7 @@ func (x *RelayMemos) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemos.ProtoReflect.Descriptor instead.
 func (*RelayMemos) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{66}
+	return file_peers_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RelayMemos) GetMemos() []*RelayMemo {
@@ -5421,7 +5538,7 @@ type RelayDrop struct {
 
 func (x *RelayDrop) Reset() {
 	*x = RelayDrop{}
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5433,7 +5550,7 @@ func (x *RelayDrop) String() string {
 func (*RelayDrop) ProtoMessage() {}
 
 func (x *RelayDrop) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5446,7 +5563,7 @@ func (x *RelayDrop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayDrop.ProtoReflect.Descriptor instead.
 func (*RelayDrop) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{67}
+	return file_peers_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RelayDrop) GetNumber() uint64 {
@@ -5466,7 +5583,7 @@ type RelayProbe struct {
 
 func (x *RelayProbe) Reset() {
 	*x = RelayProbe{}
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5478,7 +5595,7 @@ func (x *RelayProbe) String() string {
 func (*RelayProbe) ProtoMessage() {}
 
 func (x *RelayProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5491,7 +5608,7 @@ func (x *RelayProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayProbe.ProtoReflect.Descriptor instead.
 func (*RelayProbe) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{68}
+	return file_peers_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RelayProbe) GetRound() uint64 {
@@ -5524,7 +5641,7 @@ type RelayRenewAll struct {
 
 func (x *RelayRenewAll) Reset() {
 	*x = RelayRenewAll{}
-	mi := &file_peers_proto_msgTypes[69]
+	mi := &file_peers_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5536,7 +5653,7 @@ func (x *RelayRenewAll) String() string {
 func (*RelayRenewAll) ProtoMessage() {}
 
 func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[69]
+	mi := &file_peers_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5549,7 +5666,7 @@ func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{69}
+	return file_peers_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RelayRenewAll) GetBundle() uint64 {
@@ -5608,7 +5725,7 @@ type RelayMember struct {
 
 func (x *RelayMember) Reset() {
 	*x = RelayMember{}
-	mi := &file_peers_proto_msgTypes[70]
+	mi := &file_peers_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5620,7 +5737,7 @@ func (x *RelayMember) String() string {
 func (*RelayMember) ProtoMessage() {}
 
 func (x *RelayMember) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[70]
+	mi := &file_peers_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5633,7 +5750,7 @@ func (x *RelayMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMember.ProtoReflect.Descriptor instead.
 func (*RelayMember) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{70}
+	return file_peers_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RelayMember) GetSerial() uint64 {
@@ -5691,7 +5808,7 @@ type RelayRenewedAll struct {
 
 func (x *RelayRenewedAll) Reset() {
 	*x = RelayRenewedAll{}
-	mi := &file_peers_proto_msgTypes[71]
+	mi := &file_peers_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5703,7 +5820,7 @@ func (x *RelayRenewedAll) String() string {
 func (*RelayRenewedAll) ProtoMessage() {}
 
 func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[71]
+	mi := &file_peers_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5716,7 +5833,7 @@ func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewedAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewedAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{71}
+	return file_peers_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RelayRenewedAll) GetBundle() uint64 {
@@ -5765,7 +5882,7 @@ type RelayAdopted struct {
 
 func (x *RelayAdopted) Reset() {
 	*x = RelayAdopted{}
-	mi := &file_peers_proto_msgTypes[72]
+	mi := &file_peers_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5777,7 +5894,7 @@ func (x *RelayAdopted) String() string {
 func (*RelayAdopted) ProtoMessage() {}
 
 func (x *RelayAdopted) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[72]
+	mi := &file_peers_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5790,7 +5907,7 @@ func (x *RelayAdopted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayAdopted.ProtoReflect.Descriptor instead.
 func (*RelayAdopted) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{72}
+	return file_peers_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RelayAdopted) GetVersion() uint64 {
@@ -5818,7 +5935,7 @@ type RelayMemo struct {
 
 func (x *RelayMemo) Reset() {
 	*x = RelayMemo{}
-	mi := &file_peers_proto_msgTypes[73]
+	mi := &file_peers_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5830,7 +5947,7 @@ func (x *RelayMemo) String() string {
 func (*RelayMemo) ProtoMessage() {}
 
 func (x *RelayMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[73]
+	mi := &file_peers_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5843,7 +5960,7 @@ func (x *RelayMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemo.ProtoReflect.Descriptor instead.
 func (*RelayMemo) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{73}
+	return file_peers_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RelayMemo) GetLock() string {
@@ -5875,7 +5992,7 @@ type RaymondRequest struct {
 
 func (x *RaymondRequest) Reset() {
 	*x = RaymondRequest{}
-	mi := &file_peers_proto_msgTypes[74]
+	mi := &file_peers_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5887,7 +6004,7 @@ func (x *RaymondRequest) String() string {
 func (*RaymondRequest) ProtoMessage() {}
 
 func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[74]
+	mi := &file_peers_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5900,7 +6017,7 @@ func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondRequest.ProtoReflect.Descriptor instead.
 func (*RaymondRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{74}
+	return file_peers_proto_rawDescGZIP(), []int{75}
 }
 
 type RaymondPrivilege struct {
@@ -5911,7 +6028,7 @@ type RaymondPrivilege struct {
 
 func (x *RaymondPrivilege) Reset() {
 	*x = RaymondPrivilege{}
-	mi := &file_peers_proto_msgTypes[75]
+	mi := &file_peers_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5923,7 +6040,7 @@ func (x *RaymondPrivilege) String() string {
 func (*RaymondPrivilege) ProtoMessage() {}
 
 func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[75]
+	mi := &file_peers_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5936,7 +6053,7 @@ func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondPrivilege.ProtoReflect.Descriptor instead.
 func (*RaymondPrivilege) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{75}
+	return file_peers_proto_rawDescGZIP(), []int{76}
 }
 
 type NaimiTrehelRequest struct {
@@ -5948,7 +6065,7 @@ type NaimiTrehelRequest struct {
 
 func (x *NaimiTrehelRequest) Reset() {
 	*x = NaimiTrehelRequest{}
-	mi := &file_peers_proto_msgTypes[76]
+	mi := &file_peers_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5960,7 +6077,7 @@ func (x *NaimiTrehelRequest) String() string {
 func (*NaimiTrehelRequest) ProtoMessage() {}
 
 func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[76]
+	mi := &file_peers_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5973,7 +6090,7 @@ func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelRequest.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{76}
+	return file_peers_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *NaimiTrehelRequest) GetPeer() string {
@@ -5991,7 +6108,7 @@ type NaimiTrehelToken struct {
 
 func (x *NaimiTrehelToken) Reset() {
 	*x = NaimiTrehelToken{}
-	mi := &file_peers_proto_msgTypes[77]
+	mi := &file_peers_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6003,7 +6120,7 @@ func (x *NaimiTrehelToken) String() string {
 func (*NaimiTrehelToken) ProtoMessage() {}
 
 func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[77]
+	mi := &file_peers_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6016,7 +6133,7 @@ func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelToken.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{77}
+	return file_peers_proto_rawDescGZIP(), []int{78}
 }
 
 type MaekawaRequest struct {
@@ -6028,7 +6145,7 @@ type MaekawaRequest struct {
 
 func (x *MaekawaRequest) Reset() {
 	*x = MaekawaRequest{}
-	mi := &file_peers_proto_msgTypes[78]
+	mi := &file_peers_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6040,7 +6157,7 @@ func (x *MaekawaRequest) String() string {
 func (*MaekawaRequest) ProtoMessage() {}
 
 func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[78]
+	mi := &file_peers_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6053,7 +6170,7 @@ func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRequest.ProtoReflect.Descriptor instead.
 func (*MaekawaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{78}
+	return file_peers_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *MaekawaRequest) GetStamp() *Stamp {
@@ -6072,7 +6189,7 @@ type MaekawaLocked struct {
 
 func (x *MaekawaLocked) Reset() {
 	*x = MaekawaLocked{}
-	mi := &file_peers_proto_msgTypes[79]
+	mi := &file_peers_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6084,7 +6201,7 @@ func (x *MaekawaLocked) String() string {
 func (*MaekawaLocked) ProtoMessage() {}
 
 func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[79]
+	mi := &file_peers_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6097,7 +6214,7 @@ func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaLocked.ProtoReflect.Descriptor instead.
 func (*MaekawaLocked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{79}
+	return file_peers_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *MaekawaLocked) GetStamp() *Stamp {
@@ -6116,7 +6233,7 @@ type MaekawaInquire struct {
 
 func (x *MaekawaInquire) Reset() {
 	*x = MaekawaInquire{}
-	mi := &file_peers_proto_msgTypes[80]
+	mi := &file_peers_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6128,7 +6245,7 @@ func (x *MaekawaInquire) String() string {
 func (*MaekawaInquire) ProtoMessage() {}
 
 func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[80]
+	mi := &file_peers_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6141,7 +6258,7 @@ func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaInquire.ProtoReflect.Descriptor instead.
 func (*MaekawaInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{80}
+	return file_peers_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *MaekawaInquire) GetStamp() *Stamp {
@@ -6160,7 +6277,7 @@ type MaekawaFailed struct {
 
 func (x *MaekawaFailed) Reset() {
 	*x = MaekawaFailed{}
-	mi := &file_peers_proto_msgTypes[81]
+	mi := &file_peers_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6172,7 +6289,7 @@ func (x *MaekawaFailed) String() string {
 func (*MaekawaFailed) ProtoMessage() {}
 
 func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[81]
+	mi := &file_peers_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6185,7 +6302,7 @@ func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaFailed.ProtoReflect.Descriptor instead.
 func (*MaekawaFailed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{81}
+	return file_peers_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *MaekawaFailed) GetStamp() *Stamp {
@@ -6204,7 +6321,7 @@ type MaekawaRelinquish struct {
 
 func (x *MaekawaRelinquish) Reset() {
 	*x = MaekawaRelinquish{}
-	mi := &file_peers_proto_msgTypes[82]
+	mi := &file_peers_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6216,7 +6333,7 @@ func (x *MaekawaRelinquish) String() string {
 func (*MaekawaRelinquish) ProtoMessage() {}
 
 func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[82]
+	mi := &file_peers_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6229,7 +6346,7 @@ func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelinquish.ProtoReflect.Descriptor instead.
 func (*MaekawaRelinquish) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{82}
+	return file_peers_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *MaekawaRelinquish) GetStamp() *Stamp {
@@ -6248,7 +6365,7 @@ type MaekawaRelease struct {
 
 func (x *MaekawaRelease) Reset() {
 	*x = MaekawaRelease{}
-	mi := &file_peers_proto_msgTypes[83]
+	mi := &file_peers_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6260,7 +6377,7 @@ func (x *MaekawaRelease) String() string {
 func (*MaekawaRelease) ProtoMessage() {}
 
 func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[83]
+	mi := &file_peers_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6273,7 +6390,7 @@ func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelease.ProtoReflect.Descriptor instead.
 func (*MaekawaRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{83}
+	return file_peers_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *MaekawaRelease) GetStamp() *Stamp {
@@ -6419,7 +6536,7 @@ const file_peers_proto_rawDesc = "" +
 	"\brenewing\x18\x03 \x01(\bR\brenewing\x12\x12\n" +
 	"\x04idle\x18: \x01(\bR\x04idle\"9\n" +
 	"\x05Batch\x120\n" +
-	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xef \n" +
+	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xae!\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x12\n" +
@@ -6488,7 +6605,9 @@ const file_peers_proto_rawDesc = "" +
 	"\trelay_try\x185 \x01(\v2\x18.conch.peers.v1.RelayTryH\x00R\brelayTry\x12=\n" +
 	"\vrelay_taken\x186 \x01(\v2\x1a.conch.peers.v1.RelayTakenH\x00R\n" +
 	"relayTaken\x12F\n" +
-	"\x0erelay_farewell\x187 \x01(\v2\x1d.conch.peers.v1.RelayFarewellH\x00R\rrelayFarewell\x12I\n" +
+	"\x0erelay_farewell\x187 \x01(\v2\x1d.conch.peers.v1.RelayFarewellH\x00R\rrelayFarewell\x12=\n" +
+	"\vrelay_admit\x188 \x01(\v2\x1a.conch.peers.v1.RelayAdmitH\x00R\n" +
+	"relayAdmit\x12I\n" +
 	"\x0flamport_request\x18\x1e \x01(\v2\x1e.conch.peers.v1.LamportRequestH\x00R\x0elamportRequest\x12=\n" +
 	"\vlamport_ack\x18\x1f \x01(\v2\x1a.conch.peers.v1.LamportAckH\x00R\n" +
 	"lamportAck\x12I\n" +
@@ -6547,11 +6666,12 @@ const file_peers_proto_rawDesc = "" +
 	"\x02to\x18\x01 \x03(\v2\x19.conch.peers.v1.RelayLifeR\x02to\"A\n" +
 	"\tRelayLife\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12 \n" +
-	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\"\x84\x01\n" +
+	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\"\x9e\x01\n" +
 	"\fRelayRequest\x12+\n" +
 	"\x05stamp\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x05stamp\x12\x15\n" +
 	"\x06now_ns\x18\x02 \x01(\x03R\x05nowNs\x120\n" +
-	"\x05share\x18\x03 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\":\n" +
+	"\x05share\x18\x03 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\x12\x18\n" +
+	"\acallers\x18\x04 \x01(\rR\acallers\":\n" +
 	"\vRelayCancel\x12+\n" +
 	"\x05stamp\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x05stamp\"\x91\x02\n" +
 	"\tRelayVote\x12)\n" +
@@ -6644,7 +6764,16 @@ const file_peers_proto_rawDesc = "" +
 	"RelayStays\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\x05share\x18\x02 \x01(\v2\x1a.conch.peers.v1.RelayShareR\x05share\x12\x12\n" +
-	"\x04roll\x18\x03 \x01(\x04R\x04roll\"%\n" +
+	"\x04roll\x18\x03 \x01(\x04R\x04roll\"\x8c\x02\n" +
+	"\n" +
+	"RelayAdmit\x12+\n" +
+	"\x05stamp\x18\x01 \x01(\v2\x15.conch.peers.v1.StampR\x05stamp\x12)\n" +
+	"\x04term\x18\x02 \x01(\v2\x15.conch.peers.v1.StampR\x04term\x12\x16\n" +
+	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x18\n" +
+	"\acallers\x18\x04 \x01(\rR\acallers\x12\x16\n" +
+	"\x06lowest\x18\x05 \x01(\x04R\x06lowest\x12+\n" +
+	"\x05lease\x18\x06 \x01(\v2\x15.conch.peers.v1.LeaseR\x05lease\x12/\n" +
+	"\x04memo\x18\a \x01(\v2\x1b.conch.peers.v1.RelayRecallR\x04memo\"%\n" +
 	"\rRelayFarewell\x12\x14\n" +
 	"\x05doubt\x18\x01 \x01(\x04R\x05doubt\"\x96\x01\n" +
 	"\bRelayTry\x12+\n" +
@@ -6768,7 +6897,7 @@ func file_peers_proto_rawDescGZIP() []byte {
 }
 
 var file_peers_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 84)
+var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 85)
 var file_peers_proto_goTypes = []any{
 	(Refused_Cause)(0),            // 0: conch.peers.v1.Refused.Cause
 	(RelayChecked_Verdict)(0),     // 1: conch.peers.v1.RelayChecked.Verdict
@@ -6831,32 +6960,33 @@ var file_peers_proto_goTypes = []any{
 	(*RelayTook)(nil),             // 58: conch.peers.v1.RelayTook
 	(*RelayLeft)(nil),             // 59: conch.peers.v1.RelayLeft
 	(*RelayStays)(nil),            // 60: conch.peers.v1.RelayStays
-	(*RelayFarewell)(nil),         // 61: conch.peers.v1.RelayFarewell
-	(*RelayTry)(nil),              // 62: conch.peers.v1.RelayTry
-	(*RelayTaken)(nil),            // 63: conch.peers.v1.RelayTaken
-	(*RelayTicket)(nil),           // 64: conch.peers.v1.RelayTicket
-	(*RelayCheck)(nil),            // 65: conch.peers.v1.RelayCheck
-	(*RelayChecked)(nil),          // 66: conch.peers.v1.RelayChecked
-	(*RelayRecall)(nil),           // 67: conch.peers.v1.RelayRecall
-	(*RelayFetch)(nil),            // 68: conch.peers.v1.RelayFetch
-	(*RelayMemos)(nil),            // 69: conch.peers.v1.RelayMemos
-	(*RelayDrop)(nil),             // 70: conch.peers.v1.RelayDrop
-	(*RelayProbe)(nil),            // 71: conch.peers.v1.RelayProbe
-	(*RelayRenewAll)(nil),         // 72: conch.peers.v1.RelayRenewAll
-	(*RelayMember)(nil),           // 73: conch.peers.v1.RelayMember
-	(*RelayRenewedAll)(nil),       // 74: conch.peers.v1.RelayRenewedAll
-	(*RelayAdopted)(nil),          // 75: conch.peers.v1.RelayAdopted
-	(*RelayMemo)(nil),             // 76: conch.peers.v1.RelayMemo
-	(*RaymondRequest)(nil),        // 77: conch.peers.v1.RaymondRequest
-	(*RaymondPrivilege)(nil),      // 78: conch.peers.v1.RaymondPrivilege
-	(*NaimiTrehelRequest)(nil),    // 79: conch.peers.v1.NaimiTrehelRequest
-	(*NaimiTrehelToken)(nil),      // 80: conch.peers.v1.NaimiTrehelToken
-	(*MaekawaRequest)(nil),        // 81: conch.peers.v1.MaekawaRequest
-	(*MaekawaLocked)(nil),         // 82: conch.peers.v1.MaekawaLocked
-	(*MaekawaInquire)(nil),        // 83: conch.peers.v1.MaekawaInquire
-	(*MaekawaFailed)(nil),         // 84: conch.peers.v1.MaekawaFailed
-	(*MaekawaRelinquish)(nil),     // 85: conch.peers.v1.MaekawaRelinquish
-	(*MaekawaRelease)(nil),        // 86: conch.peers.v1.MaekawaRelease
+	(*RelayAdmit)(nil),            // 61: conch.peers.v1.RelayAdmit
+	(*RelayFarewell)(nil),         // 62: conch.peers.v1.RelayFarewell
+	(*RelayTry)(nil),              // 63: conch.peers.v1.RelayTry
+	(*RelayTaken)(nil),            // 64: conch.peers.v1.RelayTaken
+	(*RelayTicket)(nil),           // 65: conch.peers.v1.RelayTicket
+	(*RelayCheck)(nil),            // 66: conch.peers.v1.RelayCheck
+	(*RelayChecked)(nil),          // 67: conch.peers.v1.RelayChecked
+	(*RelayRecall)(nil),           // 68: conch.peers.v1.RelayRecall
+	(*RelayFetch)(nil),            // 69: conch.peers.v1.RelayFetch
+	(*RelayMemos)(nil),            // 70: conch.peers.v1.RelayMemos
+	(*RelayDrop)(nil),             // 71: conch.peers.v1.RelayDrop
+	(*RelayProbe)(nil),            // 72: conch.peers.v1.RelayProbe
+	(*RelayRenewAll)(nil),         // 73: conch.peers.v1.RelayRenewAll
+	(*RelayMember)(nil),           // 74: conch.peers.v1.RelayMember
+	(*RelayRenewedAll)(nil),       // 75: conch.peers.v1.RelayRenewedAll
+	(*RelayAdopted)(nil),          // 76: conch.peers.v1.RelayAdopted
+	(*RelayMemo)(nil),             // 77: conch.peers.v1.RelayMemo
+	(*RaymondRequest)(nil),        // 78: conch.peers.v1.RaymondRequest
+	(*RaymondPrivilege)(nil),      // 79: conch.peers.v1.RaymondPrivilege
+	(*NaimiTrehelRequest)(nil),    // 80: conch.peers.v1.NaimiTrehelRequest
+	(*NaimiTrehelToken)(nil),      // 81: conch.peers.v1.NaimiTrehelToken
+	(*MaekawaRequest)(nil),        // 82: conch.peers.v1.MaekawaRequest
+	(*MaekawaLocked)(nil),         // 83: conch.peers.v1.MaekawaLocked
+	(*MaekawaInquire)(nil),        // 84: conch.peers.v1.MaekawaInquire
+	(*MaekawaFailed)(nil),         // 85: conch.peers.v1.MaekawaFailed
+	(*MaekawaRelinquish)(nil),     // 86: conch.peers.v1.MaekawaRelinquish
+	(*MaekawaRelease)(nil),        // 87: conch.peers.v1.MaekawaRelease
 }
 var file_peers_proto_depIdxs = []int32{
 	5,   // 0: conch.peers.v1.Frame.hello:type_name -> conch.peers.v1.Hello
@@ -6899,122 +7029,127 @@ var file_peers_proto_depIdxs = []int32{
 	48,  // 37: conch.peers.v1.Packet.relay_release:type_name -> conch.peers.v1.RelayRelease
 	49,  // 38: conch.peers.v1.Packet.relay_token:type_name -> conch.peers.v1.RelayToken
 	39,  // 39: conch.peers.v1.Packet.relay_newborn:type_name -> conch.peers.v1.RelayNewborn
-	68,  // 40: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
-	69,  // 41: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
+	69,  // 40: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
+	70,  // 41: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
 	52,  // 42: conch.peers.v1.Packet.relay_stay:type_name -> conch.peers.v1.RelayStay
 	53,  // 43: conch.peers.v1.Packet.relay_stayed:type_name -> conch.peers.v1.RelayStayed
 	54,  // 44: conch.peers.v1.Packet.relay_wait:type_name -> conch.peers.v1.RelayWait
 	59,  // 45: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
 	60,  // 46: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
-	65,  // 47: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
-	66,  // 48: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
-	70,  // 49: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
-	71,  // 50: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
+	66,  // 47: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
+	67,  // 48: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
+	71,  // 49: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
+	72,  // 50: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
 	56,  // 51: conch.peers.v1.Packet.relay_next:type_name -> conch.peers.v1.RelayNext
 	57,  // 52: conch.peers.v1.Packet.relay_behind:type_name -> conch.peers.v1.RelayBehind
 	58,  // 53: conch.peers.v1.Packet.relay_took:type_name -> conch.peers.v1.RelayTook
 	55,  // 54: conch.peers.v1.Packet.relay_call:type_name -> conch.peers.v1.RelayCall
-	72,  // 55: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
-	74,  // 56: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
-	75,  // 57: conch.peers.v1.Packet.relay_adopted:type_name -> conch.peers.v1.RelayAdopted
+	73,  // 55: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
+	75,  // 56: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
+	76,  // 57: conch.peers.v1.Packet.relay_adopted:type_name -> conch.peers.v1.RelayAdopted
 	11,  // 58: conch.peers.v1.Packet.membership_report:type_name -> conch.peers.v1.MembershipReport
 	12,  // 59: conch.peers.v1.Packet.membership_prepare:type_name -> conch.peers.v1.MembershipPrepare
 	13,  // 60: conch.peers.v1.Packet.membership_promise:type_name -> conch.peers.v1.MembershipPromise
 	14,  // 61: conch.peers.v1.Packet.membership_accept:type_name -> conch.peers.v1.MembershipAccept
 	15,  // 62: conch.peers.v1.Packet.membership_accepted:type_name -> conch.peers.v1.MembershipAccepted
 	16,  // 63: conch.peers.v1.Packet.membership_reject:type_name -> conch.peers.v1.MembershipReject
-	62,  // 64: conch.peers.v1.Packet.relay_try:type_name -> conch.peers.v1.RelayTry
-	63,  // 65: conch.peers.v1.Packet.relay_taken:type_name -> conch.peers.v1.RelayTaken
-	61,  // 66: conch.peers.v1.Packet.relay_farewell:type_name -> conch.peers.v1.RelayFarewell
-	32,  // 67: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
-	33,  // 68: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
-	34,  // 69: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
-	35,  // 70: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
-	36,  // 71: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
-	77,  // 72: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
-	78,  // 73: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
-	79,  // 74: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
-	80,  // 75: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
-	81,  // 76: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
-	82,  // 77: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
-	83,  // 78: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
-	84,  // 79: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
-	85,  // 80: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
-	86,  // 81: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
-	26,  // 82: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
-	24,  // 83: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 84: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 85: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
-	37,  // 86: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
-	40,  // 87: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
-	24,  // 88: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
-	50,  // 89: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
-	24,  // 90: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 91: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
-	38,  // 92: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
-	67,  // 93: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
-	51,  // 94: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
-	24,  // 95: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
-	24,  // 96: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
-	24,  // 97: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
-	67,  // 98: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
-	64,  // 99: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
-	24,  // 100: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
-	38,  // 101: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
-	24,  // 102: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
-	67,  // 103: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
-	51,  // 104: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
-	24,  // 105: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
-	24,  // 106: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
-	64,  // 107: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
-	51,  // 108: conch.peers.v1.RelayRelease.inside:type_name -> conch.peers.v1.RelaySharer
-	40,  // 109: conch.peers.v1.RelayRelease.unreached:type_name -> conch.peers.v1.RelayLife
-	24,  // 110: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
-	38,  // 111: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
-	24,  // 112: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
-	67,  // 113: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
-	51,  // 114: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
-	41,  // 115: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
-	50,  // 116: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
-	24,  // 117: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
-	50,  // 118: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
-	64,  // 119: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
-	38,  // 120: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
-	50,  // 121: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
-	54,  // 122: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
-	41,  // 123: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
-	24,  // 124: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 125: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
-	24,  // 126: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
-	50,  // 127: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
-	24,  // 128: conch.peers.v1.RelayTry.stamp:type_name -> conch.peers.v1.Stamp
-	50,  // 129: conch.peers.v1.RelayTry.share:type_name -> conch.peers.v1.RelayShare
-	24,  // 130: conch.peers.v1.RelayTaken.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 131: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
-	50,  // 132: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
-	64,  // 133: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
-	64,  // 134: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
-	1,   // 135: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
-	2,   // 136: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
-	76,  // 137: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
-	73,  // 138: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
-	24,  // 139: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
-	50,  // 140: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
-	64,  // 141: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
-	38,  // 142: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
-	24,  // 143: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 144: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 145: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 146: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 147: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 148: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
-	3,   // 149: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
-	4,   // 150: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
-	150, // [150:151] is the sub-list for method output_type
-	149, // [149:150] is the sub-list for method input_type
-	149, // [149:149] is the sub-list for extension type_name
-	149, // [149:149] is the sub-list for extension extendee
-	0,   // [0:149] is the sub-list for field type_name
+	63,  // 64: conch.peers.v1.Packet.relay_try:type_name -> conch.peers.v1.RelayTry
+	64,  // 65: conch.peers.v1.Packet.relay_taken:type_name -> conch.peers.v1.RelayTaken
+	62,  // 66: conch.peers.v1.Packet.relay_farewell:type_name -> conch.peers.v1.RelayFarewell
+	61,  // 67: conch.peers.v1.Packet.relay_admit:type_name -> conch.peers.v1.RelayAdmit
+	32,  // 68: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
+	33,  // 69: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
+	34,  // 70: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
+	35,  // 71: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
+	36,  // 72: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
+	78,  // 73: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
+	79,  // 74: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
+	80,  // 75: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
+	81,  // 76: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
+	82,  // 77: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
+	83,  // 78: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
+	84,  // 79: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
+	85,  // 80: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
+	86,  // 81: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
+	87,  // 82: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
+	26,  // 83: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
+	24,  // 84: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 85: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 86: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
+	37,  // 87: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
+	40,  // 88: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
+	24,  // 89: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
+	50,  // 90: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
+	24,  // 91: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 92: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
+	38,  // 93: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
+	68,  // 94: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
+	51,  // 95: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
+	24,  // 96: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
+	24,  // 97: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
+	24,  // 98: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
+	68,  // 99: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
+	65,  // 100: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
+	24,  // 101: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
+	38,  // 102: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
+	24,  // 103: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
+	68,  // 104: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
+	51,  // 105: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
+	24,  // 106: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
+	24,  // 107: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
+	65,  // 108: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
+	51,  // 109: conch.peers.v1.RelayRelease.inside:type_name -> conch.peers.v1.RelaySharer
+	40,  // 110: conch.peers.v1.RelayRelease.unreached:type_name -> conch.peers.v1.RelayLife
+	24,  // 111: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
+	38,  // 112: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
+	24,  // 113: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
+	68,  // 114: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
+	51,  // 115: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
+	41,  // 116: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
+	50,  // 117: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
+	24,  // 118: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
+	50,  // 119: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
+	65,  // 120: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
+	38,  // 121: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
+	50,  // 122: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
+	54,  // 123: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
+	41,  // 124: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
+	24,  // 125: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 126: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
+	24,  // 127: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
+	50,  // 128: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
+	24,  // 129: conch.peers.v1.RelayAdmit.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 130: conch.peers.v1.RelayAdmit.term:type_name -> conch.peers.v1.Stamp
+	38,  // 131: conch.peers.v1.RelayAdmit.lease:type_name -> conch.peers.v1.Lease
+	68,  // 132: conch.peers.v1.RelayAdmit.memo:type_name -> conch.peers.v1.RelayRecall
+	24,  // 133: conch.peers.v1.RelayTry.stamp:type_name -> conch.peers.v1.Stamp
+	50,  // 134: conch.peers.v1.RelayTry.share:type_name -> conch.peers.v1.RelayShare
+	24,  // 135: conch.peers.v1.RelayTaken.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 136: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
+	50,  // 137: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
+	65,  // 138: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
+	65,  // 139: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
+	1,   // 140: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
+	2,   // 141: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
+	77,  // 142: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
+	74,  // 143: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
+	24,  // 144: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
+	50,  // 145: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
+	65,  // 146: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
+	38,  // 147: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
+	24,  // 148: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 149: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 150: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 151: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 152: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
+	24,  // 153: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
+	3,   // 154: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
+	4,   // 155: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
+	155, // [155:156] is the sub-list for method output_type
+	154, // [154:155] is the sub-list for method input_type
+	154, // [154:154] is the sub-list for extension type_name
+	154, // [154:154] is the sub-list for extension extendee
+	0,   // [0:154] is the sub-list for field type_name
 }
 
 func init() { file_peers_proto_init() }
@@ -7077,6 +7212,7 @@ func file_peers_proto_init() {
 		(*Packet_RelayTry)(nil),
 		(*Packet_RelayTaken)(nil),
 		(*Packet_RelayFarewell)(nil),
+		(*Packet_RelayAdmit)(nil),
 		(*Packet_LamportRequest)(nil),
 		(*Packet_LamportAck)(nil),
 		(*Packet_LamportRelease)(nil),
@@ -7099,7 +7235,7 @@ func file_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peers_proto_rawDesc), len(file_peers_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   84,
+			NumMessages:   85,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -14,6 +14,8 @@ type candidate struct {
 	own     algo.Stamp   // its open request; zero: none
 	wants   algo.Share   // how much own takes
 	joined  []joined     // the callers that wait with own
+	callers uint32       // how many callers of own an ADMIT may let in (rule 62)
+	barred  algo.Token   // no ADMIT lets own in with a number up to this one (rule 63)
 	ballots []ballot     // for own, by peer; nil if none has come
 	sharers site.Sharers // those that the votes for own have named
 	refresh algo.Instant // when to send own again
@@ -53,7 +55,7 @@ func (c *candidate) stamp() algo.Stamp {
 
 // request returns the REQUEST for the open request.
 func (c *candidate) request() msg.Request {
-	return msg.Request{Stamp: c.own, Now: c.site.Now, Share: c.wants}
+	return msg.Request{Stamp: c.own, Now: c.site.Now, Share: c.wants, Callers: c.callers}
 }
 
 // tells reports whether peer i is told of this peer's requests (rule 55). The peer to which it has
@@ -74,6 +76,10 @@ func (c *candidate) join(share algo.Share) {
 		c.joined = append(c.joined, joined{share, c.stamp()})
 	}
 }
+
+// disband sends the callers away that have joined. A caller that came later may also have taken the
+// place of the first one, so the request no longer accepts ADMIT (rule 62).
+func (c *candidate) disband() { c.joined, c.callers = nil, 0 }
 
 // tellAll sends the open request to all that are told of it, itself included. A candidate that
 // cannot win sends nothing, since it would only take votes from those that can (rule 18).
@@ -198,7 +204,10 @@ func (c *candidate) entered() {
 
 // cancel gives the open request up (rule 10). If it has won, the token goes on
 // from here as from an owner that just left.
-func (c *candidate) cancel() {
+func (c *candidate) cancel() { c.withdraw(whyCancel) }
+
+// withdraw ends the open request, and tells the peers that know of it.
+func (c *candidate) withdraw(why algo.Reason) {
 	own := c.own
 	if !c.waits() {
 		panic(fmt.Sprintf("relay: %s cancels %q, which it has not asked for", c.site.Self, c.site.Name))
@@ -209,7 +218,7 @@ func (c *candidate) cancel() {
 	}
 	for i := range c.site.Names {
 		if c.tells(i) {
-			c.site.Send(i, msg.Cancel{Stamp: own}, whyCancel)
+			c.site.Send(i, msg.Cancel{Stamp: own}, why)
 		}
 	}
 }
@@ -233,6 +242,7 @@ func (c *candidate) close() {
 func (c *candidate) tidy() {
 	if !c.waits() {
 		c.sharers, c.joined, c.wants = nil, nil, algo.Share{}
+		c.callers, c.barred = 0, 0
 	}
 }
 

@@ -23,6 +23,7 @@
 //   - Support is what one voter has promised to a term: a deadline and a ceiling.
 //   - A deadline, a number or a memo is confirmed when a majority of the voters stands for it.
 //   - A stay is a hold of this peer that shares the lock.
+//   - An owner admits a sharer when it takes a number for a caller at another peer.
 //   - A carried hold has a ticket. A move takes it from one carrier to the next.
 //   - To let a hold go is to stop renewing it and to tell nobody, since it may go on elsewhere.
 //   - A peer vouches for a sharer when it says that this hold of its own has ended.
@@ -34,8 +35,9 @@
 // A term has one token. The winner makes it once, a peer that sends it away no longer has it, and a
 // token that is lost is not made again.
 //
-// A peer enters only with the token, before a confirmed deadline, and with the next number, which is
-// confirmed too. Whoever is inside with the whole lock is alone.
+// Only the owner of the token begins a hold: before a confirmed deadline, and with the next number,
+// which is confirmed too. Whoever is inside with the whole lock is alone. A peer that is admitted enters
+// with no number for which it has vouched.
 //
 // The owner knows every sharer that may be inside. It strikes one out only when that has left, or
 // when a majority of the voters refuses it more time.

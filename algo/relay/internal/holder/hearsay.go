@@ -19,12 +19,13 @@ type hearsay struct {
 // rumor is a request that a voter has passed on. The clock readings of the waiter and of the voter
 // were both taken before it arrived here, so a lease can count from either.
 type rumor struct {
-	stamp  algo.Stamp
-	share  algo.Share
-	direct site.Receipt // for a lease to the waiter
-	voter  int
-	via    site.Receipt // for a lease to the voter
-	fresh  bool         // it has come in this step
+	stamp   algo.Stamp
+	share   algo.Share
+	callers uint32
+	direct  site.Receipt // for a lease to the waiter
+	voter   int
+	via     site.Receipt // for a lease to the voter
+	fresh   bool         // it has come in this step
 }
 
 // add notes a request that a voter has passed on.
@@ -37,7 +38,7 @@ func (h *hearsay) add(from int, m msg.Next) {
 		return e.stamp.Peer == r.Stamp.Peer && (e.voter == from || site.Later(r.Stamp, e.stamp))
 	})
 	h.list = append(h.list, rumor{
-		stamp: r.Stamp, share: r.Share, direct: site.Receipt{Asked: r.Now, Got: h.site.Now},
+		stamp: r.Stamp, share: r.Share, callers: r.Callers, direct: site.Receipt{Asked: r.Now, Got: h.site.Now},
 		voter: from, via: site.Receipt{Asked: m.Now, Got: h.site.Now}, fresh: true,
 	})
 }
@@ -143,6 +144,9 @@ func (o *owner) successor() *rumor {
 // that request.
 func (o *owner) passAlong(e rumor) bool {
 	to, r := o.hearsay.route(&e)
+	if o.site.Reaches(e.voter) && o.findRoomFor(e.share, e.callers) {
+		to, r = e.voter, e.via // More sharers may wait, and only a voter can admit them (rule 61).
+	}
 	if !o.mayPass(to) {
 		return o.prepare(to)
 	}

@@ -42,7 +42,7 @@ func (h *Holder) connect(l *site.Lock, common *Common, v *voter.Voter) {
 	h.site, h.common, h.voter = l, common, v
 	h.candidate.site, o.room.site, o.memo.site = l, l, l
 	o.site, o.common, o.voter, o.candidate, o.stays, o.hearsay, o.bundling = l, common, v, &h.candidate, s, &h.hearsay, b
-	s.site, s.owner, s.carrier, s.bundling = l, o, c, b
+	s.site, s.candidate, s.owner, s.carrier, s.bundling = l, &h.candidate, o, c, b
 	c.site, c.common, c.owner, c.stays, c.bundling = l, common, o, s, b
 	b.site, b.common, b.voter = l, common, v
 	h.hearsay.site, h.hearsay.common = l, common
@@ -90,7 +90,7 @@ func (h *Holder) ExpireRequests() {
 func (h *Holder) Handle(in *algo.Input) {
 	switch in.Kind {
 	case algo.Acquire:
-		h.acquire(in.Share)
+		h.acquire(in.Share, in.Others)
 	case algo.Cancel:
 		h.candidate.cancel()
 	case algo.Try:
@@ -106,7 +106,7 @@ func (h *Holder) Handle(in *algo.Input) {
 	case algo.Join:
 		h.candidate.join(in.Share)
 	case algo.Disband:
-		h.candidate.joined = nil
+		h.candidate.disband()
 	case algo.Downgrade:
 		h.owner.downgrade(in.Share)
 	case algo.Issue:
@@ -128,11 +128,13 @@ func (h *Holder) Handle(in *algo.Input) {
 }
 
 // acquire opens a request, or enters at once with a token that rests here (rule 14).
-func (h *Holder) acquire(share algo.Share) {
+func (h *Holder) acquire(share algo.Share, others uint32) {
 	if h.owner.inside || h.candidate.waits() {
 		panic(fmt.Sprintf("relay: %s acquires %q twice", h.site.Self, h.site.Name))
 	}
-	h.candidate.wants = share
+	if h.candidate.wants = share; !share.Whole() {
+		h.candidate.callers = min(1+others, site.MaxInside)
+	}
 	if !h.owner.enterAgain() {
 		h.owner.room.callAgain("")
 		h.candidate.ask(false)
@@ -157,6 +159,8 @@ func (h *Holder) Receive(from int, m algo.Message) {
 		h.owner.receiveRenewed(from, m)
 	case msg.Token:
 		h.owner.receiveToken(from, m)
+	case msg.Admit:
+		h.receiveAdmit(from, m)
 	case msg.Stayed:
 		h.stays.receiveStayed(from, m)
 	case msg.Wait:

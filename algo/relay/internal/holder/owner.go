@@ -42,6 +42,7 @@ type tenure struct {
 	rest     algo.Instant // while nobody waits: when to give the token up; 0: not yet known
 	asked    algo.Instant // when it last asked for a renewal
 	patience algo.Instant // until when it keeps the token for sharers that lack the memo; 0: none has
+	answerBy algo.Instant // until when it waits for the answers to its ADMITs
 	member   *msg.Member  // in a bundle, or nil
 	longAt   algo.Instant // when the latest hold has lasted long enough for a bundle, or 0
 }
@@ -142,6 +143,10 @@ func (o *owner) act() bool {
 		// A holder renews before it runs short of time, or of numbers for its memos (rule 12).
 		return o.deadline.Sub(o.site.Now) < o.site.TTL/2 && o.prolong() || o.ceiling-o.number < msg.Block/2 && o.renew()
 	case o.awaitsMemo() && (o.next() != o.site.Me || o.starves()):
+		return false
+	case o.admits(o.next()):
+		return o.admit(o.next())
+	case o.awaitsAdmitted() && (o.next() != o.site.Me || o.starves()):
 		return false
 	case o.successor() != nil: // A voter has passed on the request that goes first.
 		return o.passAlong(*o.successor())
@@ -294,6 +299,7 @@ func (o *owner) setAlarm(a *site.Alarm) {
 	a.SetLease(o.deadline)
 	a.Set(o.asked.Add(o.site.Retry()))
 	a.Set(o.rest)
+	a.Set(o.answerBy)
 	if o.inside {
 		a.Set(o.longAt)
 	}

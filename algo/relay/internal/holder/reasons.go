@@ -13,6 +13,8 @@ var (
 	whyRested      = algo.Reason{Text: "still has the token, and nobody is waiting"}
 	whyTurn        = algo.Reason{Text: "has the token and a lease from a majority"}
 	whyTogether    = algo.Reason{Text: "waited with a request of its peer that has just entered, and there is room"}
+	whyAdmitted    = algo.Reason{Text: "the owner of the token has admitted it as a sharer"}
+	whyDeclines    = algo.Reason{Text: "does not use the number with which it was admitted"}
 	whyRenew       = algo.Reason{Text: "has the token and asks for a longer lease"}
 	whyRenewAgain  = algo.Reason{Text: "has the token, and asks whether its term still lasts: there is a new link"}
 	whyExtend      = algo.Reason{Text: "a majority has renewed its lease"}
@@ -47,6 +49,7 @@ var (
 
 // In these reasons, % stands for the stamp of a request.
 const (
-	whyPass  = "hands the token on: % has waited longest"
-	whyTurns = "hands the token to a voter that hears %, which has waited longest"
+	whyPass   = "hands the token on: % has waited longest"
+	whyAdmits = "admits % as a sharer, and keeps the token"
+	whyTurns  = "hands the token to a voter that hears %, which has waited longest"
 )

@@ -120,10 +120,11 @@ func (o *owner) starves() bool {
 }
 
 // knowsElder reports whether another voter has named a waiter that goes before all that the
-// owner knows.
+// owner knows. A request that the owner has just admitted waits no more.
 func (o *owner) knowsElder(voter int) bool {
 	e := o.support[voter].eldest
-	return voter != o.site.Me && !e.IsZero() && !o.site.Queue.IsServed(e) && !o.site.IsOutdated(e) && o.site.Queue.Precedes(e, o.site.Queue.Lowest())
+	return voter != o.site.Me && !e.IsZero() && !o.site.Queue.IsServed(e) && !o.site.IsOutdated(e) && o.site.Queue.Precedes(e, o.site.Queue.Lowest()) &&
+		!(o.site.Now < o.answerBy && o.room.hasAdmitted(func(s algo.Stamp) bool { return s == e }))
 }
 
 // closest returns the voter within reach that has named the eldest, or -1.

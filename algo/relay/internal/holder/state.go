@@ -69,6 +69,7 @@ func (c *candidate) append(e *site.Encoder) {
 		e.Numbers(-1)
 	}
 	e.Numbers(int64(c.refresh), int64(c.wants.Take), int64(c.wants.Of), int64(len(c.ballots)), int64(len(c.joined)))
+	e.Numbers(int64(c.callers), int64(c.barred))
 	for _, b := range c.ballots {
 		e.Numbers(int64(b.offer), int64(b.ceiling), int64(b.deadline))
 		if b.memo != nil {
@@ -91,7 +92,7 @@ func (o *owner) append(e *site.Encoder) {
 		return
 	}
 	e.Stamp(o.term)
-	e.Numbers(int64(o.number), int64(o.ceiling), int64(o.deadline), int64(o.rest), int64(o.asked), int64(o.patience))
+	e.Numbers(int64(o.number), int64(o.ceiling), int64(o.deadline), int64(o.rest), int64(o.asked), int64(o.patience), int64(o.answerBy))
 	for _, s := range o.support {
 		e.Numbers(int64(s.ceiling), int64(s.deadline), int64(s.Asked), int64(s.Got), int64(s.kept), int64(s.vouched))
 		e.Stamp(s.eldest)
@@ -151,7 +152,7 @@ func (h *hearsay) append(e *site.Encoder) {
 	e.Numbers(int64(len(h.list)))
 	for _, w := range h.list {
 		e.Stamp(w.stamp)
-		e.Numbers(int64(w.share.Take), int64(w.share.Of), int64(w.direct.Asked), int64(w.voter), int64(w.via.Asked), int64(w.via.Got))
+		e.Numbers(int64(w.share.Take), int64(w.share.Of), int64(w.callers), int64(w.direct.Asked), int64(w.voter), int64(w.via.Asked), int64(w.via.Got))
 	}
 }
 

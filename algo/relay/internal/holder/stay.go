@@ -10,12 +10,13 @@ import (
 
 // stays are this peer's holds that share the lock. They do not need the token (rule 30).
 type stays struct {
-	site     *site.Lock
-	owner    *owner
-	carrier  *carrier
-	bundling *bundling
-	list     []stay
-	doubt    algo.Token // this peer vouches for no sharer up to this number
+	site      *site.Lock
+	candidate *candidate
+	owner     *owner
+	carrier   *carrier
+	bundling  *bundling
+	list      []stay
+	doubt     algo.Token // this peer vouches for no sharer up to this number
 }
 
 // stay is one of these holds.
@@ -84,6 +85,13 @@ func (h *stays) leave(number algo.Token) {
 func (h *stays) letGo(number algo.Token) {
 	h.remove(number)
 	h.doubt = max(h.doubt, number)
+	h.candidate.bar(number) // A stay with a lower number would lower the doubt.
+}
+
+// sayLeft vouches for a number. An ADMIT with that number may still be on its way (rule 63).
+func (h *stays) sayLeft(to int, number algo.Token, why algo.Reason) {
+	h.candidate.bar(number)
+	h.site.Send(to, msg.Left{Number: number}, why)
 }
 
 func (h *stays) remove(number algo.Token) {
@@ -154,7 +162,7 @@ func (h *stays) receiveWait(from int, m msg.Wait) {
 		}
 		answerWait(h.site, from, m, s.share)
 	case h.hasLeft(m.Number, m.Incarnation):
-		h.site.Send(from, msg.Left{Number: m.Number}, whyLeft)
+		h.sayLeft(from, m.Number, whyLeft)
 	}
 }
 

@@ -25,6 +25,9 @@ func (v View) Asks(term msg.Term) bool {
 	return v.of.candidate.own == term && v.of.candidate.won != term
 }
 
+// Accepts reports whether an ADMIT with that number could let the open request in.
+func (v View) Accepts(number algo.Token) bool { return v.of.mayAccept(number) }
+
 // VoteUntil returns until when the open request counts the vote of a voter, or 0.
 func (v View) VoteUntil(voter int) algo.Instant {
 	if v.of.candidate.ballots == nil {

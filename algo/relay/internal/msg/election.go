@@ -19,6 +19,9 @@ type Request struct {
 	Stamp algo.Stamp
 	Now   algo.Instant // the sender's clock
 	Share algo.Share   // how much of the lock it wants
+	// Callers is how many callers, each with that share, an ADMIT may let in. If it is 0, the sender
+	// needs the token. Releases without ADMIT neither set this field nor pass it on.
+	Callers uint32
 }
 
 // Kind implements algo.Message.
@@ -26,6 +29,12 @@ func (Request) Kind() string { return "request" }
 
 // AppendFields implements algo.Message.
 func (m Request) AppendFields(dst []algo.Field) []algo.Field { return stamp(dst, "stamp", m.Stamp) }
+
+// Legacy implements algo.Extended.
+func (m Request) Legacy() algo.Message {
+	m.Callers = 0
+	return m
+}
 
 // Cancel says that the request has ended, and won no term.
 type Cancel struct{ Stamp algo.Stamp }

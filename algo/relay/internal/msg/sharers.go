@@ -13,6 +13,29 @@ type Sharer struct {
 	Left algo.Duration
 }
 
+// Admit lets the callers of a request share the lock. Its sender has the token, and keeps it.
+type Admit struct {
+	Stamp   algo.Stamp // of the request
+	Term    Term
+	Number  algo.Token // of the first caller; the others get the next ones
+	Callers uint32
+	Lowest  algo.Token // of all that may be inside (rule 35)
+	Lease   Lease
+	Memo    *Recall // It is confirmed, or nil if the lock has none.
+}
+
+// Kind implements algo.Message.
+func (Admit) Kind() string { return "admit" }
+
+// AppendFields implements algo.Message.
+func (m Admit) AppendFields(dst []algo.Field) []algo.Field {
+	dst = number(stamp(stamp(dst, "stamp", m.Stamp), "term", m.Term), "number", uint64(m.Number))
+	return recall(number(dst, "callers", uint64(m.Callers)), m.Memo)
+}
+
+// Legacy implements algo.Extended.
+func (Admit) Legacy() algo.Message { return nil }
+
 // Stay asks a voter to let a sharer stay for longer.
 type Stay struct {
 	Term   Term // in which it entered

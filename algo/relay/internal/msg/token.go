@@ -22,6 +22,12 @@ func (m Token) AppendFields(dst []algo.Field) []algo.Field {
 	return sharers(recall(number(stamp(dst, "term", m.Term), "number", uint64(m.Number)), m.Memo), m.Inside)
 }
 
+// Legacy implements algo.Extended.
+func (m Token) Legacy() algo.Message {
+	m.Next.Callers = 0
+	return m
+}
+
 // Served names each peer's latest request that has ended, sorted by peer. It is never changed in
 // place.
 type Served []algo.Stamp

@@ -19,9 +19,10 @@ type Queue struct {
 
 // Waiter is a REQUEST as it arrived.
 type Waiter struct {
-	Peer  int
-	Stamp algo.Stamp // zero if there is none
-	Share algo.Share
+	Peer    int
+	Stamp   algo.Stamp // zero if there is none
+	Share   algo.Share
+	Callers uint32 // how many an ADMIT may let in
 	Receipt
 
 	// A voter needs these to tell guests who is next in line.
@@ -32,7 +33,7 @@ type Waiter struct {
 
 // Message returns the request as it came.
 func (w Waiter) Message() msg.Request {
-	return msg.Request{Stamp: w.Stamp, Now: w.Asked, Share: w.Share}
+	return msg.Request{Stamp: w.Stamp, Now: w.Asked, Share: w.Share, Callers: w.Callers}
 }
 
 // Find returns the position of a peer's request in Waiting, or -1.
@@ -66,7 +67,7 @@ func (q *Queue) Add(from int, m msg.Request) bool {
 	q.Remove(from)
 	k, _ := slices.BinarySearchFunc(q.Waiting, m.Stamp, func(w Waiter, s algo.Stamp) int { return w.Stamp.Compare(s) })
 	q.Waiting = slices.Insert(q.Waiting, k, Waiter{
-		Peer: from, Stamp: m.Stamp, Share: m.Share, Receipt: Receipt{Asked: m.Now, Got: q.site.Now}, Since: since,
+		Peer: from, Stamp: m.Stamp, Share: m.Share, Callers: m.Callers, Receipt: Receipt{Asked: m.Now, Got: q.site.Now}, Since: since,
 	})
 	return true
 }
@@ -194,7 +195,7 @@ func (q *Queue) Append(e *Encoder) {
 	e.Numbers(int64(len(q.Waiting)))
 	for _, w := range q.Waiting {
 		e.Stamp(w.Stamp)
-		e.Numbers(int64(w.Asked), int64(w.Got), int64(w.Share.Take), int64(w.Share.Of))
+		e.Numbers(int64(w.Asked), int64(w.Got), int64(w.Share.Take), int64(w.Share.Of), int64(w.Callers))
 		if q.site.Votes && q.site.HasGuests() {
 			e.Numbers(int64(w.Since), int64(w.Told))
 			e.Flags(w.Early)

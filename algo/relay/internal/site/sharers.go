@@ -20,7 +20,8 @@ type Sharer struct {
 	algo.Sharer
 
 	// Only an owner sets these.
-	Called bool // It was asked to say when it leaves.
+	Admitted algo.Stamp // the request for which this owner has sent ADMIT, if any
+	Called   bool       // It was asked to say when it leaves.
 	// Denied says for each voter until when it refuses to let the sharer stay, if it was asked after
 	// Until and has said that the sharer is out. It is never changed, but replaced.
 	Denied []algo.Instant
@@ -101,6 +102,7 @@ func (l Sharers) Append(e *Encoder) {
 		s := &l[i]
 		e.Numbers(int64(s.Number), int64(s.Incarnation), int64(s.Share.Take), int64(s.Share.Of), int64(s.Until), int64(len(s.Denied)))
 		e.Text(string(s.Peer))
+		e.Stamp(s.Admitted)
 		e.Flags(s.Called)
 		for _, until := range s.Denied {
 			e.Numbers(int64(until))
