@@ -61,7 +61,7 @@ func enrollClients(b *testing.B, n int, task programsTask) (programs crew) {
 // reach another voter before their leases end. The voters and the clients share the cores.
 func BenchmarkScaleCrash(b *testing.B) {
 	eachSize(b, "cores", []int{1, 2}, func(b *testing.B, cores int) {
-		eachSize(b, "clients", []int{500, 2000}[:min(cores, 2)], func(b *testing.B, clients int) {
+		eachSize(b, "clients", []int{500, 1000, 2000}[:min(2*cores-1, 3)], func(b *testing.B, clients int) {
 			var s site
 			var programs crew
 			confine(b, 1, cores, func() {

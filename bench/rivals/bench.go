@@ -34,8 +34,8 @@ func distances() []*distance {
 			repeated: []scenario{(*bench).first, (*bench).again, (*bench).brief, (*bench).rested, (*bench).contended, (*bench).spread},
 			last:     []scenario{(*bench).crash},
 		},
-		{trip: time.Millisecond, repeated: apart, last: []scenario{(*bench).upkeep}},
-		{trip: 40 * time.Millisecond, repeated: apart, last: []scenario{(*bench).readers}},
+		{trip: time.Millisecond, repeated: apart, last: []scenario{large(upkeepHeld, (*bench).upkeep)}},
+		{trip: 40 * time.Millisecond, repeated: apart, last: []scenario{large(readerWait, (*bench).readers)}},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -18,6 +19,7 @@ type cluster struct {
 	at      []string
 	workers workers
 	figures map[string][]float64 // Each has one value for each round. Times are in nanoseconds.
+	failed  []string             // the figures that could not be measured
 }
 
 // start starts the servers and the clients. The cluster has to be stopped even after an error.
@@ -40,6 +42,14 @@ func (c *cluster) stop() {
 }
 
 func (c *cluster) add(figure string, x float64) { c.figures[figure] = append(c.figures[figure], x) }
+
+// cell returns a figure as the table shows it, in a unit.
+func (c *cluster) cell(figure string, unit float64) string {
+	if slices.Contains(c.failed, figure) {
+		return failed
+	}
+	return spread(c.figures[figure], unit)
+}
 
 // connect replaces the processes of clients by new ones, with so many clients in each.
 func (c *cluster) connect(each int, ttl time.Duration) error {

@@ -75,6 +75,28 @@ func TestMetric(t *testing.T) {
 	}
 }
 
+// A large benchmark that fails costs only its own rows.
+func TestFailedRowsAreMarked(t *testing.T) {
+	runs := map[string]int{}
+	table := scale(func(benchmark string) string {
+		runs[benchmark]++
+		if benchmark == "FreeLock" {
+			return "BenchmarkScaleFreeLock-2 1 9 messages/lock\n"
+		}
+		return "--- FAIL: BenchmarkScale" + benchmark
+	})
+	if !strings.Contains(table, "for a free lock | 9 |") || strings.Count(table, "| failed |") != len(scaleMetrics)-1 || runs["Peers"] != 1 {
+		t.Errorf("after the runs %v:\n%s", runs, table)
+	}
+
+	c := &cluster{system: system{name: "slow"}, figures: map[string][]float64{firstLock: {2}}}
+	err := large(readerWait, func(*bench, *cluster, int) error { return io.EOF })(nil, c, 0)
+	table = (&distance{floor: []float64{1}, clusters: []*cluster{c}}).table()
+	if err != nil || !strings.Contains(table, readerWait+", in round trips | failed |") || !strings.Contains(table, firstLock+", in round trips | 2 |") {
+		t.Errorf("got %v and\n%s", err, table)
+	}
+}
+
 // Only another site goes through the proxy, which passes on and counts the bytes of both directions.
 func TestNetwork(t *testing.T) {
 	n := newNetwork(time.Millisecond)

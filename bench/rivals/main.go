@@ -4,7 +4,8 @@
 //	cd bench/rivals && go run .
 //
 // Servers and clients are processes of their own, on loopback, where proxies add round trips of
-// 1 ms and 40 ms. A service that is not installed (redis-server, Debian's zookeeper) is left out.
+// 1 ms and 40 ms. A service that is not installed (PostgreSQL, redis-server, Debian's zookeeper) is
+// left out. If a large benchmark fails, as it can on a slow machine, its rows say so.
 package main
 
 import (
@@ -77,11 +78,7 @@ func run(args []string) error {
 	if *only != "" || *apart >= 0 {
 		return nil
 	}
-	large, err := scale()
-	if err != nil {
-		return err
-	}
-	return rewrite(*page, tables.String()+large+"\n"+b.notes(all[0].clusters))
+	return rewrite(*page, tables.String()+scale(runScale)+"\n"+b.notes(all[0].clusters))
 }
 
 // numbers parses arguments that are numbers.

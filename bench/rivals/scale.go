@@ -18,6 +18,18 @@ const (
 	machines  = 33
 )
 
+// large wraps a scenario that a slow machine may not manage. If it fails, its figure is marked,
+// and the run goes on.
+func large(figure string, s scenario) scenario {
+	return func(b *bench, c *cluster, round int) error {
+		if err := s(b, c, round); err != nil {
+			fmt.Fprintf(os.Stderr, "%s: %s: %v\n", c.name, figure, err)
+			c.failed = append(c.failed, figure)
+		}
+		return nil
+	}
+}
+
 // upkeep counts the bytes between the sites while one of them holds many locks.
 func (b *bench) upkeep(c *cluster, _ int) error {
 	if c.noRenewals {
@@ -119,6 +131,7 @@ var scaleMetrics = []metric{
 	{"3,000 remote programs over TLS, with a lock each: bytes of a program at its peer", "Sessions/tls=3000", "B/program"},
 	{"500 programs over TLS, with a lock each, whose peer is killed: lost", "Crash/cores=2/clients=500", "lost"},
 	{"the same, all on one core: lost", "Crash/cores=1/clients=500", "lost"},
+	{"the same with 1,000 on two cores: lost", "Crash/cores=2/clients=1000", "lost"},
 	{"the same with 2,000 on two cores: lost", "Crash/cores=2/clients=2000", "lost"},
 	{"twice as many programs as their peer can carry: lost", "Overload/percent=200", "lost"},
 	{"the same: µs until a new request is refused, median", "Overload/percent=200", "refusal-p50-us"},
@@ -126,24 +139,38 @@ var scaleMetrics = []metric{
 	{"the same: holds that the busy ones lose", "Busy/clients=5000", "lost-busy"},
 }
 
-// scale runs the benchmarks of large clusters, and returns their table.
-func scale() (string, error) {
-	run := exec.Command("go", "test", "./bench", "-run", "^$", "-bench", "^BenchmarkScale", "-benchtime", "1x", "-timeout", "30m")
-	run.Dir, run.Stderr = "../..", os.Stderr
-	out, err := run.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", run, err, out)
-	}
+// runScale runs one benchmark of package bench in a process of its own, so that a failure spoils
+// no other, and returns its output. That of a failed benchmark lacks the metrics.
+func runScale(benchmark string) string {
+	pattern := "^BenchmarkScale" + strings.ReplaceAll(benchmark, "/", "$/^") + "$"
+	run := exec.Command("go", "test", "./bench", "-run", "^$", "-bench", pattern, "-benchtime", "1x", "-timeout", "5m")
+	run.Dir = "../.."
+	out, err := run.CombinedOutput()
 	fmt.Fprintf(os.Stderr, "%s", out)
-	table := "| large clusters, on loopback | Conch |\n|---|---|\n"
-	for _, m := range scaleMetrics {
-		value, err := m.find(string(out))
-		if err != nil {
-			return "", err
-		}
-		table += fmt.Sprintf("| %s | %s |\n", m.label, number(value))
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "%s: %v\n", run, err)
 	}
-	return table, nil
+	return string(out)
+}
+
+// scale runs each benchmark of large clusters once, and returns their table.
+func scale(run func(benchmark string) string) string {
+	outputs := map[string]string{}
+	var table strings.Builder
+	table.WriteString("| large clusters, on loopback | Conch |\n|---|---|\n")
+	for _, m := range scaleMetrics {
+		if _, ran := outputs[m.benchmark]; !ran {
+			outputs[m.benchmark] = run(m.benchmark)
+		}
+		cell := failed
+		if value, err := m.find(outputs[m.benchmark]); err == nil {
+			cell = number(value)
+		} else {
+			fmt.Fprintln(os.Stderr, err)
+		}
+		fmt.Fprintf(&table, "| %s | %s |\n", m.label, cell)
+	}
+	return table.String()
 }
 
 // find reads the metric from the output of go test.
@@ -154,5 +181,5 @@ func (m metric) find(output string) (float64, error) {
 			return strconv.ParseFloat(fields[at-1], 64)
 		}
 	}
-	return 0, fmt.Errorf("BenchmarkScale%s has not reported %s:\n%s", m.benchmark, m.unit, output)
+	return 0, fmt.Errorf("BenchmarkScale%s has not reported %s", m.benchmark, m.unit)
 }

@@ -13,7 +13,7 @@ type system struct {
 	warm       time.Duration // for how long it is used first, since its servers compile as they run
 	oneSite    bool          // Its servers tell the clients their own addresses, which bypasses the proxies.
 	noTry      bool          // Its lockers are not triers.
-	noRenewals bool          // Its locks end by themselves, so holding them takes no messages.
+	noRenewals bool          // Holding its locks takes no messages.
 	// serve starts the servers, with their files in a directory, and returns what join needs.
 	// Without servers it returns addresses for the clients' processes.
 	serve func(dir string, n *network) (servers, []string, error)
@@ -43,7 +43,7 @@ var errFree = errors.New("a lock that another client holds was granted")
 var errMissing = errors.New("it is not installed")
 
 func systems() []system {
-	return []system{conchEmbedded(), conchServed(), etcd(), redisServers(), olricMembers(), zookeeper()}
+	return []system{conchEmbedded(), conchServed(), etcd(), postgres(), redisServers(), olricMembers(), zookeeper()}
 }
 
 // find returns a system by its name.

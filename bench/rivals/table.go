@@ -28,6 +28,9 @@ const (
 	upkeepIdle  = "the same without locks"
 )
 
+// failed stands in the place of a figure whose benchmark has failed.
+const failed = "failed"
+
 var (
 	// times are the figures that the tables give in round trips.
 	times  = []string{firstLock, lockAgain, handBrief, handRested, tryTaken, readerWait}
@@ -62,10 +65,10 @@ func (d *distance) table() string {
 	line(fmt.Sprintf("%s: a round trip takes %s µs", title, spread(d.floor, float64(time.Microsecond))), func(c *cluster) string { return c.name })
 	fmt.Fprintf(&t, "|---|%s\n", strings.Repeat("---|", len(d.clusters)))
 	for _, figure := range times {
-		line(figure+", in round trips", func(c *cluster) string { return spread(c.figures[figure], median(d.floor)) })
+		line(figure+", in round trips", func(c *cluster) string { return c.cell(figure, median(d.floor)) })
 	}
 	for _, figure := range others {
-		line(figure, func(c *cluster) string { return spread(c.figures[figure], 1) })
+		line(figure, func(c *cluster) string { return c.cell(figure, 1) })
 	}
 	line("**times as fast at a handoff as the best case of any other service**", func(c *cluster) string { return d.lead(c, handBrief, handRested) })
 	return t.String()
