@@ -55,6 +55,7 @@ type reply struct {
 // read of it already is in r.
 func NewClient(conn net.Conn, r *bufio.Reader) *Client {
 	c := &Client{
+		// The program's own code runs after a read, so reading must not use package sockio.
 		in: reader{in: resume(r, conn), max: headSize + maxAnswer}, out: newWriter(conn, patience), waits: make(map[uint64]chan reply),
 		turn: make(chan struct{}, 1), busy: make(chan struct{}, 1), done: make(chan struct{}),
 	}

@@ -10,6 +10,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/conchlock/conch/internal/sockio"
 )
 
 // Limits bound what a client can cost a server.
@@ -73,7 +75,7 @@ type Call struct {
 // closed when the connection has ended.
 func (s *Server) Serve(ctx context.Context, conn net.Conn, r *bufio.Reader) <-chan struct{} {
 	ended := make(chan struct{})
-	c := &served{server: s, ctx: ctx, in: reader{in: resume(r, conn), max: headSize + 1 + 255 + s.limits.Request}, out: newWriter(conn, s.limits.Silence), calls: make(map[uint64]*Call)}
+	c := &served{server: s, ctx: ctx, in: reader{in: resume(r, sockio.Wrap(conn)), max: headSize + 1 + 255 + s.limits.Request}, out: newWriter(conn, s.limits.Silence), calls: make(map[uint64]*Call)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {

@@ -3,8 +3,9 @@ package mux
 import (
 	"net"
 	"sync"
-	"syscall"
 	"time"
+
+	"github.com/conchlock/conch/internal/sockio"
 )
 
 // writer writes frames. There is no goroutine for it while the other side reads:
@@ -13,8 +14,7 @@ import (
 // connection that cannot be asked to take what it can: one with TLS is broken by a Write that
 // runs out of time.
 type writer struct {
-	conn     net.Conn
-	socket   syscall.RawConn // nil unless conn is a plain socket
+	conn     *sockio.Conn
 	patience time.Duration
 
 	mu      sync.Mutex
@@ -26,10 +26,7 @@ type writer struct {
 }
 
 func newWriter(conn net.Conn, patience time.Duration) *writer {
-	w := &writer{conn: conn, patience: patience}
-	if socket, ok := conn.(syscall.Conn); ok {
-		w.socket, _ = socket.SyscallConn()
-	}
+	w := &writer{conn: sockio.Wrap(conn), patience: patience}
 	w.changed.L = &w.mu
 	return w
 }
@@ -68,10 +65,8 @@ func (w *writer) drain(brief bool, rest []byte) []byte {
 		}
 		send := w.conn.Write
 		switch {
-		case brief && w.socket == nil:
-			return rest
 		case brief:
-			send = func(b []byte) (int, error) { return tryWrite(w.socket, b), nil }
+			send = func(b []byte) (int, error) { return w.conn.TryWrite(b), nil }
 		default:
 			w.conn.SetWriteDeadline(time.Now().Add(w.patience)) // if it fails, so does Write
 		}

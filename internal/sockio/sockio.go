@@ -1,0 +1,83 @@
+// Package sockio reads and writes sockets with less work than package net.
+//
+// The Go runtime treats every system call as one that may block, and wakes its monitor thread to
+// watch it. A process that sleeps between small messages pays for that with several context
+// switches per message. Calls on a non-blocking socket never wait, so they need no monitor.
+//
+// The monitor also preempts goroutines, and may now sleep until the next timer. So Read is only for
+// a process that does nothing but run a peer, where no goroutine computes for long.
+package sockio
+
+import (
+	"io"
+	"net"
+	"os"
+	"syscall"
+)
+
+// Conn is a connection whose Read and Write give the same results as those of the connection
+// that it wraps. Unlike that one, it allows only one Write at a time.
+type Conn struct {
+	net.Conn
+	raw syscall.RawConn // It is nil if the connection is not a plain socket.
+}
+
+// Wrap returns a Conn that uses conn.
+func Wrap(conn net.Conn) *Conn {
+	c := &Conn{Conn: conn}
+	if socket, ok := conn.(syscall.Conn); ok && supported {
+		c.raw, _ = socket.SyscallConn() // Without it, conn does all the work.
+	}
+	return c
+}
+
+// Read implements net.Conn.
+func (c *Conn) Read(b []byte) (int, error) {
+	if c.raw == nil || len(b) == 0 {
+		return c.Conn.Read(b)
+	}
+	var n int
+	var failure error
+	err := c.raw.Read(func(fd uintptr) (done bool) {
+		n, failure = read(fd, b)
+		for failure == syscall.EINTR {
+			n, failure = read(fd, b)
+		}
+		return failure != syscall.EAGAIN
+	})
+	switch {
+	case err != nil: // The deadline has passed, or the connection is closed. Package net words that.
+		return c.Conn.Read(b)
+	case failure != nil:
+		local := c.LocalAddr()
+		return 0, &net.OpError{Op: "read", Net: local.Network(), Source: local, Addr: c.RemoteAddr(), Err: os.NewSyscallError("read", failure)}
+	case n == 0:
+		return 0, io.EOF
+	}
+	return n, nil
+}
+
+// Write implements net.Conn.
+func (c *Conn) Write(b []byte) (int, error) {
+	n := c.TryWrite(b)
+	if n == len(b) {
+		return n, nil
+	}
+	rest, err := c.Conn.Write(b[n:])
+	return n + rest, err
+}
+
+// TryWrite writes what the socket takes without waiting, and returns how much that was. It leaves
+// errors to the Write that follows. It writes nothing to a connection that is not a plain socket.
+func (c *Conn) TryWrite(b []byte) (n int) {
+	if c.raw == nil || len(b) == 0 {
+		return 0
+	}
+	_ = c.raw.Write(func(fd uintptr) (done bool) {
+		if written, err := write(fd, b); err == nil {
+			n = written
+		}
+		return true
+	})
+	return n
+}
