@@ -81,6 +81,9 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err := p.checkDamage(kept, logger); err != nil {
 		return err
 	}
+	if err := p.checkFounder(ctx, cfg, kept, logger); err != nil {
+		return err
+	}
 	if err := p.holdBack(ctx, cfg, kept, logger); err != nil {
 		return err
 	}

@@ -20,6 +20,9 @@ var keyMembership = []byte("membership")
 // keyFormer has the names of former members, separated by line ends. It may be missing.
 var keyFormer = []byte("former")
 
+// keyUnchecked is there from Found until Checked, and has the number that Unchecked returns.
+var keyUnchecked = []byte("unchecked")
+
 const managedMark = " (managed, which needs a later version of Conch)"
 
 // The directory of a cluster that pins keys is format version 6. Its record has the keys, which
@@ -126,6 +129,17 @@ func (s *State) KeepMembership(r membership.Record) error {
 	return s.file.update(func(tx *bbolt.Tx) error { return putRecord(tx.Bucket(bucket), r) })
 }
 
+// Unchecked reports whether Found has made this a founder's directory, and Checked has not been
+// called since. Incarnations up to before have had other directories.
+func (s *State) Unchecked() (before algo.Incarnation, unchecked bool) {
+	return s.foundedAfter, s.unchecked
+}
+
+// Checked records that no other peer was found to know an earlier founder of this name.
+func (s *State) Checked() error {
+	return s.file.update(func(tx *bbolt.Tx) error { return tx.Bucket(bucket).Delete(keyUnchecked) })
+}
+
 // Former returns the names that KeepFormer has kept before this incarnation.
 func (s *State) Former() []algo.PeerName { return s.former }
 
@@ -184,6 +198,9 @@ func (s *State) readMembership(b *bbolt.Bucket) error {
 		return nil
 	}
 	s.former = readFormer(b)
+	if before, err := get(b, keyUnchecked); err == nil {
+		s.foundedAfter, s.unchecked = algo.Incarnation(before), true
+	}
 	var w record
 	err := json.Unmarshal(b.Get(keyMembership), &w)
 	s.record = membership.Record{ID: w.ID, Configuration: w.Configuration.read(), Promised: algo.Stamp(w.Promised), Accepted: algo.Stamp(w.Accepted)}

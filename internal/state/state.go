@@ -43,6 +43,10 @@ type State struct {
 	managed     bool
 	record      membership.Record
 	former      []algo.PeerName
+
+	unchecked    bool // See Unchecked.
+	foundedAfter algo.Incarnation
+
 	// stop is what the last incarnation has kept, as long as this one has taken no
 	// step; nil if there was nothing.
 	stop *stop

@@ -33,14 +33,15 @@ func NewID() algo.MemberID { return algo.MemberID(membership.RandomID(rand.Uint6
 var ErrFounded = errors.New("it is that of a founder already")
 
 // Found makes the managed directory of a voter of a new cluster. The directory has to be new, or
-// that of a managed peer that has never been part of a cluster.
+// that of a managed peer that has never been part of a cluster. It is Unchecked afterwards.
 func Found(dir string, name algo.PeerName, wall time.Time) error {
 	return change(dir, func(tx *bbolt.Tx) error {
 		if tx.Bucket(bucket) == nil {
 			if err := initialize(tx, name, uint64(wall.UnixMicro())); err != nil {
 				return err
 			}
-			return putRecord(tx.Bucket(bucket), membership.Record{ID: algo.Founder})
+			b := tx.Bucket(bucket)
+			return errors.Join(put(b, keyUnchecked, uint64(wall.UnixMicro())), putRecord(b, membership.Record{ID: algo.Founder}))
 		}
 		switch c, err := contents(tx); {
 		case err != nil:
@@ -55,7 +56,7 @@ func Found(dir string, name algo.PeerName, wall time.Time) error {
 			return ErrFounded
 		}
 		b := tx.Bucket(bucket)
-		return errors.Join(b.Delete(keyBlank), putRecord(b, membership.Record{ID: algo.Founder}))
+		return errors.Join(b.Delete(keyBlank), put(b, keyUnchecked, 0), putRecord(b, membership.Record{ID: algo.Founder}))
 	})
 }
 

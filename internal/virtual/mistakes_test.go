@@ -13,6 +13,8 @@ func TestMistakes(t *testing.T) {
 		{"A5: a voter answers although its disk is full", "FullDisk", "../node/Node.keep", "return err == nil", "return true"},
 		{"A6: an empty directory is a founder's", "WipedVoterMeetsOneThatWasAway", "../../optIn", "blank || !votes", "blank && !votes"},
 		{"A6: a peer without the setting is a founder", "PeerWithoutTheSettingFollows", "../../Peer.openAgreement", "= membership.Nobody", "= algo.Founder"},
+		{"A6: a second founder starts beside a cluster that has grown", "SecondInit", "../../Peer.hearCalls", "alone || c.HasVote(p.name, algo.Founder)", "false"},
+		{"A6: a second founder starts in version 0", "SecondInit", "../../Peer.hearCalls", "0 < h.Known", "false"},
 		{"A9: a managed directory starts without the setting", "VoterWithoutTheSetting", "../../Peer.openAgreement", "case a.Managed && !cfg.Managed:", "case false:"},
 		{"A10: the bound is not raised", "CrashAfterNewTTL", "../node/Node.keep", "&& bound > a.bound", "&& false"},
 		{"A10: the bound is lowered too soon", "CrashAfterNewTTL", "../node/Node.shortenBound", " || n.now < a.lapses || a.config.Version > 0 && n.now < n.settles()", ""},

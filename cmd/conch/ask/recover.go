@@ -31,7 +31,9 @@ func initCommand() *cobra.Command {
 			"it once for each voter, as the peer's user. A cluster that has run without managed = true\n" +
 			"does not need it.\n\n" +
 			"Never run it from a start script, or for a voter that has lost its directory. That voter\n" +
-			"could vote twice, and a lock could have two holders. Use conch voters replace for it.",
+			"could vote twice, and a lock could have two holders. Use conch voters replace for it.\n\n" +
+			"As a guard, the peer listens for up to five seconds at its first start, and stops if the\n" +
+			"peers of an earlier directory call. That does not help if they cannot reach it.",
 		Example: "  conch voters init a /var/lib/conch",
 		Args: cobra.MatchAll(exit.Args("the peer", "its state directory"), noneEmpty, func(_ *cobra.Command, args []string) error {
 			return algo.PeerName(args[0]).Check()

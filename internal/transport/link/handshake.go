@@ -60,6 +60,10 @@ func (t *Transport) check(h *Hello) *Refusal {
 	if h.From == self {
 		return refuse(CauseTwins, "incarnations %d and %d both run under the name %s: stop one of the two processes", t.cfg.Incarnation, h.Incarnation, self)
 	}
+	if t.cfg.Probe != nil {
+		t.cfg.Probe(*h)
+		return refuse(CauseUnknown, "%s is starting for the first time", self)
+	}
 	if h.Open != t.cfg.Open {
 		fixed, finds := self, h.From
 		if t.cfg.Open {

@@ -1,0 +1,102 @@
+package conch
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/transport"
+	"github.com/conchlock/conch/internal/transport/link"
+)
+
+// founderWait is how long a new founder listens for the peers of an earlier directory. It is more
+// than twice the longest pause between their calls.
+const founderWait = 5 * time.Second
+
+// checkFounder guards the first start after conch voters init. If that command was run for a voter
+// that has lost its directory, this peer would be a second founder of that name. So it first only
+// listens, until all other voters have called or founderWait has passed, and fails if a caller has
+// known another directory.
+func (p *Peer) checkFounder(ctx context.Context, cfg Config, kept env.State, logger *slog.Logger) error {
+	dir, ok := kept.(*state.State)
+	if !ok || p.identity.Configuration.Version > 0 {
+		return nil
+	}
+	before, unchecked := dir.Unchecked()
+	if !unchecked {
+		return nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	calls := make(chan link.Hello)
+	c := transport.Config{Config: p.linkConfig(kept, algo.Founder, nil, nil), Listen: cfg.Listen, Peers: p.places()}
+	c.Probe = func(h link.Hello) {
+		select {
+		case calls <- h:
+		case <-ctx.Done():
+		}
+	}
+	var err error
+	if c.Certs, err = cfg.openTLS(len(p.addrs), nil); err != nil {
+		return err
+	}
+	links, err := p.env.Listen(c)
+	if err != nil {
+		return &ConfigError{"Listen", err}
+	}
+	logger.Info("this is the first start after conch voters init: listening for the peers of an earlier directory", "wait", founderWait)
+	if err = links.Start(unlinked{}); err == nil {
+		err = p.hearCalls(ctx, calls, before)
+	}
+	cancel()
+	_ = links.Close() // It had no link, so nothing is lost.
+	if err != nil {
+		return err
+	}
+	if err := dir.Checked(); err != nil {
+		return &ConfigError{"Dir", err}
+	}
+	return nil
+}
+
+// hearCalls judges the callers for checkFounder. Incarnations up to before belong to other directories.
+func (p *Peer) hearCalls(ctx context.Context, calls <-chan link.Hello, before algo.Incarnation) error {
+	const lost = "Empty the directory, start the peer with a list of the voters, and run conch voters replace %[1]s %[1]s at another one"
+	silent := slices.DeleteFunc(p.identity.Voters(), func(name algo.PeerName) bool { return name == p.name })
+	alone := len(silent) == 0
+	for timeout := time.After(founderWait); alone || len(silent) > 0; {
+		select {
+		case <-timeout:
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case h := <-calls:
+			switch c := h.Configuration; {
+			case c.Version > 0 && (alone || c.HasVote(p.name, algo.Founder)):
+				return wrong("Dir", "conch voters init has prepared it for a new cluster, but %s calls from one that is in version %d, so a lock could get two holders. %s",
+					h.From, c.Version, fmt.Sprintf(lost, p.name))
+			case c.Version == 0 && h.Follows && h.Votes(h.From) > 0 && 0 < h.Known && h.Known <= before:
+				return wrong("Dir", "conch voters init has prepared it for a new cluster, but %s has known %s with another directory, so a lock could get two holders. %s. "+
+					"Only if the cluster has never granted a lock, stop all voters and start them again", h.From, p.name, fmt.Sprintf(lost, p.name))
+			}
+			silent = slices.DeleteFunc(silent, func(name algo.PeerName) bool { return name == h.From })
+		}
+	}
+	return nil
+}
+
+// unlinked is the node.Handler of a transport that makes no links.
+type unlinked struct{}
+
+func (unlinked) Contact(node.Contact)                            {}
+func (unlinked) Receive(algo.PeerName, node.Link, []node.Packet) {}
+func (unlinked) Up(algo.PeerName)                                {}
+func (unlinked) Down(algo.PeerName, string)                      {}
+func (unlinked) Dropped(algo.PeerName, []node.Packet)            {}
+func (unlinked) BeforeSend()                                     {}

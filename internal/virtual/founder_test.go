@@ -1,0 +1,85 @@
+package virtual_test
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/virtual"
+)
+
+// founded gives a peer a new directory, as conch voters init does.
+func founded(t *testing.T) func(*conch.Config) {
+	return func(cfg *conch.Config) {
+		cfg.Dir = t.TempDir()
+		if err := state.Found(cfg.Dir, algo.PeerName(cfg.Name), time.Now()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestSecondInitIsRefused(t *testing.T) {
+	for what, tc := range map[string]struct {
+		changes []string
+		lists   string
+	}{
+		"in version 0":                {nil, "abc"},
+		"after a change":              {[]string{"abcD"}, "abc"},
+		"once it was the only voter":  {[]string{"abcD"}, "a"},
+		"even if its vote has passed": {[]string{"Abc"}, "a"},
+	} {
+		t.Run(what, func(t *testing.T) {
+			run(t, func(c *cluster) {
+				c.become("a", tc.changes...)
+				hold := c.hold("b")
+				c.crash("a")
+				pass(time.Minute)
+				c.configure("a", tc.lists, founded(c.t))
+				for range 2 { // A service manager starts it again.
+					peer, err := c.Join(c.t.Context(), c.configs["a"])
+					if err == nil {
+						_ = peer.Close()
+					}
+					if wrong, ok := errors.AsType[*conch.ConfigError](err); !ok || wrong.Field != "Dir" || !strings.Contains(err.Error(), "conch voters replace a a") {
+						c.t.Fatalf("got %v", err)
+					}
+				}
+				c.install("a", "abc")
+				pass(3 * ttl)
+				must(c.peers["b"].ChangeVoters(c.t.Context(), conch.Change{Remove: "a", Add: "a"}, byOperator, nil))
+				if err := hold.Unlock(); err != nil || !c.enter(c.peers["a"]) {
+					c.t.Errorf("after the repair: %v, %v", err, c.peers["a"].Ready())
+				}
+			})
+		})
+	}
+}
+
+func TestFoundersWaitOnlyForEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, began := virtual.NewWorld(), time.Now()
+		var peers [3]*conch.Peer
+		var configs [3]conch.Config
+		var starts sync.WaitGroup
+		for i := range peers {
+			configs[i] = conch.Config{Name: "abc"[i : i+1], Peers: virtual.Peers(3), Managed: true}
+			founded(t)(&configs[i])
+			starts.Go(func() { peers[i] = must(w.Join(t.Context(), configs[i])) })
+		}
+		starts.Wait()
+		must(peers[0].Mutex("x").Lock(t.Context()))
+		for _, peer := range peers {
+			_ = peer.Close()
+		}
+		defer must(w.Join(t.Context(), configs[0])).Close()
+		if took := time.Since(began); took > 3*time.Second {
+			t.Errorf("the first lock and a restart took %s", took)
+		}
+	})
+}
