@@ -153,3 +153,39 @@ func TestBelongs(t *testing.T) {
 		}
 	}
 }
+
+func pinned() algo.Configuration {
+	c := version(3, 7, "a")
+	c.Members[0].Key, c.Policy = algo.Key{1}, algo.Policy{CA: algo.Key{2}, WantVoters: 3}
+	return c
+}
+
+func TestBadPolicies(t *testing.T) {
+	for want, edit := range map[string]func(*membership.Change){
+		"no successor":    func(c *membership.Change) { c.Policy, c.Members[0].Key = algo.Policy{}, algo.Key{} },
+		"it has no CA":    func(c *membership.Change) { c.Policy = algo.Policy{} },
+		"is empty":        func(c *membership.Change) { c.Members = append(c.Members, algo.Member{Name: "b"}) },
+		"listed twice":    func(c *membership.Change) { c.Policy.Clients = []algo.Client{{Name: "x", Key: algo.Key{1}}} },
+		"client: ":        func(c *membership.Change) { c.Policy.Clients = []algo.Client{{Name: "X", Key: algo.Key{3}}} },
+		"must be odd":     func(c *membership.Change) { c.Policy.WantVoters = 4 },
+		"257 invitations": func(c *membership.Change) { c.Policy.Invitations = make([]algo.Invitation, 257) },
+	} {
+		change := membership.Change{Base: 3, Members: pinned().Members, TTL: ttl, Policy: pinned().Policy}
+		edit(&change)
+		out := machine(pinned()).Step(membership.Input{Kind: membership.Propose, Change: change, Random: 1})
+		if len(out) != 1 || !strings.Contains(fmt.Sprint(out[0].Err), want) {
+			t.Errorf("got %+v, want %q", out, want)
+		}
+	}
+}
+
+// Otherwise a revocation would be reported as done when another change has come first.
+func TestAnotherPolicyIsAnotherChange(t *testing.T) {
+	m, other := machine(pinned()), pinned()
+	m.Step(membership.Input{Kind: membership.Propose, Change: membership.Change{Base: 3, Members: other.Members, TTL: ttl, Policy: other.Policy}, Random: 1})
+	other.Version, other.Clients = 4, []algo.Client{{Name: "x", Key: algo.Key{3}}}
+	out := m.Step(membership.Input{Kind: membership.Learn, Configuration: other})
+	if err := out[len(out)-1].Err; !errors.Is(err, membership.ErrSuperseded) {
+		t.Errorf("got %v", err)
+	}
+}

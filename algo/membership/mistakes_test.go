@@ -25,6 +25,7 @@ func TestMistakes(t *testing.T) {
 		{"A6: a wiped voter answers", "RandomRuns", "Machine.answers", " || !c.HasVote(m.self, m.record.ID)", ""},
 		{"A7: a version of another cluster is adopted", "LearnsOnlyOfItsCluster", "Machine.learn", " || Belongs(m.self, m.record.ID, true, own, c) != nil", ""},
 		{"A8: a founder joins a recovered cluster", "Belongs", "Belongs", "id == algo.Founder && other.Recovered", "false"},
+		{"a change of the policy alone is no change", "AnotherPolicyIsAnotherChange", "sameChange", " && a.Policy.Equal(b.Policy)", ""},
 		{"an undecided change is called refused", "RandomRuns", "proposal.failure", "if p.offered {", "if false {"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "5m")

@@ -23,6 +23,8 @@ func TestVotersRefusesBadUsage(t *testing.T) {
 		"voters address b":                 "write NAME=HOST:PORT",
 		"voters ttl 2x":                    "write a positive duration",
 		"voters ttl 1ms":                   "use 100ms to 24h",
+		"voters replace-after 0":           "or off",
+		"voters replace-after 1ms":         "at least 1s",
 		"voters ttl 1s --wait 0":           "must be positive",
 		"voters recover x --yes --dry-run": "contradict each other",
 	} {

@@ -37,3 +37,23 @@ func TestHandshakeOfVersions(t *testing.T) {
 		}
 	}
 }
+
+// Earlier releases would drop the keys of a configuration, so both sides refuse such a link.
+func TestPinnedKeysNeedTheirProtocol(t *testing.T) {
+	c := algo.Configuration{
+		Version: 2, Members: []algo.Member{{Name: "a", Votes: true, Key: algo.Key{1}}, {Name: "b", Key: algo.Key{2}}}, TTL: 5e9, Before: 5e9, Cluster: 7,
+		Policy: algo.Policy{CA: algo.Key{3}, WantVoters: 3},
+	}
+	a, err := New(Config{Identity: Identity{Cluster: "x", Algorithm: "relay", Follows: true}.In(c), Self: "a", Incarnation: 1}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := a.hello("a", 0)
+	if h.From = "b"; a.check(h) != nil || h.VersionMin != versionPins {
+		t.Errorf("%+v: %v", h, a.check(h))
+	}
+	h.Version, h.VersionMin = versionPins-1, VersionMin
+	if r := a.check(h); r == nil || r.Cause != CauseVersion {
+		t.Errorf("an earlier release gets %v", r)
+	}
+}
