@@ -22,6 +22,9 @@ func (s *Session) Acquire(want Request, limit time.Duration, answer func(Lease, 
 		answer(Lease{}, err)
 		return func(error) {}
 	}
+	if want.Options.Try && !r.Options.Try { // The request would not end by itself.
+		limit = time.Nanosecond
+	}
 	c := &call{s: s, r: r, answer: answer}
 	c.await(limit)
 	return c.leave

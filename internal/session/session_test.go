@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/internal/virtual"
 )
@@ -331,6 +332,31 @@ func TestEndedRequestsDoNotCount(t *testing.T) {
 		s.Close()
 		if all.work.Wait(); all.waiting != 0 {
 			t.Errorf("%d requests wait, and all have ended", all.waiting)
+		}
+	})
+}
+
+// A call without time to wait ends even if it repeats a request that began with more.
+func TestRepeatedCallWithoutWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peer := join(t)
+		if _, err := peer.Mutex("x").Lock(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		all := newTable(peer)
+		defer all.Close()
+		s, answers := open(t, all, time.Minute), make(chan error, 2)
+		answer := func(_ Lease, err error) { answers <- err }
+		s.Acquire(Request{ID: "1", Lock: "x"}, 0, answer)(context.Canceled)
+		<-answers
+		s.Acquire(Request{ID: "1", Lock: "x", Options: locker.Request{Try: true}}, 0, answer)
+		select {
+		case err := <-answers:
+			if !errors.Is(err, fault.ErrNotAcquired) || s.ViewID("1") != 0 {
+				t.Errorf("got %v, and the request has the number %d", err, s.ViewID("1"))
+			}
+		case <-time.After(time.Second):
+			t.Error("the call waits")
 		}
 	})
 }
