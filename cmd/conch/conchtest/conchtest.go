@@ -20,17 +20,17 @@ import (
 	"github.com/conchlock/conch/internal/testkit/pulse"
 )
 
-// asConch makes a test binary behave as conch.
-const asConch = "CONCH_TEST_RUN_AS_CONCH"
+// AsConch is the environment variable that makes a test binary behave as conch.
+const AsConch = "CONCH_TEST_RUN_AS_CONCH"
 
 // Main runs the tests of a package, and ends the process. What they start from their own
 // binary behaves as conch, whose main function is given: so commands that start
 // themselves again can be tested as they are.
 func Main(m *testing.M, conch func()) {
-	if os.Getenv(asConch) != "" && !slices.Contains(os.Args, "-test.fuzzworker") { // which go test starts
+	if os.Getenv(AsConch) != "" && !slices.Contains(os.Args, "-test.fuzzworker") { // which go test starts
 		conch()
 	}
-	os.Setenv(asConch, "1")
+	os.Setenv(AsConch, "1")
 	dir, err := os.MkdirTemp("", "conch") // for the sockets of peers that name none
 	if err != nil {
 		panic(err)
