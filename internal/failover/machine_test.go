@@ -11,7 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
-var update = flag.Bool("update", false, "record the runs in testdata again")
+var rewrite = flag.Bool("rewrite", false, "record the runs in testdata again")
 
 func TestSimulation(t *testing.T) {
 	for seed := range longtest.Pick[uint64](100, 1000, 20000) {
@@ -23,13 +23,13 @@ func TestSimulation(t *testing.T) {
 func TestRecordedRuns(t *testing.T) {
 	for seed := range uint64(20) {
 		path, got := fmt.Sprintf("testdata/seed-%02d.jsonl", seed), simulate(t, seed)
-		if *update {
+		if *rewrite {
 			if err := os.WriteFile(path, got, 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if want, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s is out of date (%v): run this test with -update, and change the other clients, too", path, err)
+			t.Errorf("%s is out of date (%v): run this test with -rewrite, and change the other clients, too", path, err)
 		}
 	}
 }

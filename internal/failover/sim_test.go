@@ -33,8 +33,9 @@ const (
 
 type simPeer struct {
 	condition
-	epoch int // A connection from an earlier epoch is dead.
-	grace Time
+	epoch  int // A connection from an earlier epoch is dead.
+	grace  Time
+	denies bool // Its rules let no hold move to it.
 }
 
 type simSession struct {
@@ -282,6 +283,10 @@ func (s *sim) resume(a Action, h *simHold) {
 	h.move, h.session = a.Move, a.Session
 	failure := Event{Kind: LetGo, Hold: a.Hold, Move: a.Move}
 	s.call(a.Session, failure, func(at *simSession) {
+		if at.peer.denies {
+			s.step(Event{Kind: Refused, Hold: a.Hold, Move: a.Move})
+			return
+		}
 		if at.peer.condition != healthy {
 			s.after(s.term/2, func() { s.step(failure) })
 			return
@@ -356,6 +361,7 @@ func simulate(t *testing.T, seed uint64) []byte {
 	if seed%2 == 0 {
 		peers[0].grace = s.term / 5
 	}
+	peers[1].denies = seed%6 == 0 // The client then knows three peers, so a hold has another choice.
 	s.step(Event{Kind: Want})
 	for range 24 {
 		s.run(Time(random.IntN(int(s.term/time.Millisecond)/3)) * time.Millisecond)
