@@ -62,7 +62,7 @@ func (a *autopilot) next(s *Survey, now time.Time) (step *Step, reason string, t
 	}
 	ttl := time.Duration(s.TTL)
 	if a.due.IsZero() { // An operator's next step comes first, and then the voters by name.
-		a.due = now.Add(ttl/4 + time.Duration(slices.Index(s.working(), s.Self))*ttl)
+		a.due = now.Add(ttl/4 + time.Duration(slices.Index(s.Voters(), s.Self))*ttl)
 	}
 	if now.Before(a.due) {
 		return nil, "", true
