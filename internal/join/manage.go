@@ -113,21 +113,9 @@ func (m *Member) credential(c algo.Configuration, name string, key privateKey) (
 	if err != nil {
 		return made, err
 	}
-	made = credential.Credential{Addrs: clientAddrs(c), Cert: cert.Certificate[0], CA: cert.Certificate[1]}
+	made = credential.Credential{Addrs: credential.Addrs(c), Cert: cert.Certificate[0], CA: cert.Certificate[1]}
 	made.Key, err = x509.MarshalPKCS8PrivateKey(key.PrivateKey)
 	return made, err
-}
-
-// clientAddrs returns where members serve clients, voters first.
-func clientAddrs(c algo.Configuration) (addrs []string) {
-	for _, votes := range []bool{true, false} {
-		for _, m := range c.Members {
-			if m.Votes == votes && m.ClientAddr != "" && len(addrs) < invite.MaxAddrs {
-				addrs = append(addrs, m.ClientAddr)
-			}
-		}
-	}
-	return addrs
 }
 
 // Invitations lists the invitations that still admit machines, and then the clients.

@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -41,6 +42,10 @@ type Door struct {
 	Plain  bool         // also connections without TLS
 	Anyone bool         // also clients that show no certificate
 	Logger *slog.Logger // is told whom it refuses, and must not block
+
+	// Listed is set if the cluster pins keys. A connection is closed when the context for its
+	// certificate ends.
+	Listed func(*x509.Certificate) context.Context
 }
 
 // secured is a listener whose connections have proven who they are: each is a *tls.Conn after
@@ -173,7 +178,11 @@ func (s *secured) handshake(socket net.Conn) (net.Conn, error) {
 		return nil, io.EOF
 	}
 	if isTLS {
-		secure, err := s.inTurn(conn, socket)
+		below := &owned{conn, func() bool { return false }}
+		secure, err := s.inTurn(below, socket)
+		if chain := secure.ConnectionState().PeerCertificates; err == nil && s.door.Listed != nil && len(chain) > 0 {
+			below.disown = context.AfterFunc(s.door.Listed(chain[0]), func() { _ = socket.Close() })
+		}
 		return secure, s.door.Certs.Explain(err)
 	}
 	if s.door.Plain {

@@ -24,7 +24,8 @@ func CheckTCP(addr string, secure bool) error {
 }
 
 // ListenTCP listens for programs. With the certificates of a door that can be at any address,
-// and programs prove who they are; only at a loopback address they may also come without TLS.
+// and programs prove who they are; only at a loopback address they may also come without TLS,
+// unless the cluster pins keys.
 // Without certificates it is a loopback address. Unlike a unix socket, that is open to every
 // user of this machine.
 func ListenTCP(addr string, door Door) (net.Listener, error) {
@@ -39,7 +40,7 @@ func ListenTCP(addr string, door Door) (net.Listener, error) {
 	loopback := ok && tcp.IP.IsLoopback() // localhost is what /etc/hosts says
 	switch {
 	case door.Certs != nil:
-		door.Plain = door.Plain || loopback
+		door.Plain = door.Plain || loopback && door.Listed == nil
 		// A client that speaks TLS could not read the reason for a refusal.
 		return Secure(limit(l, "", func(text string) { door.Logger.Warn(text) }), door), nil
 	case !loopback:

@@ -16,12 +16,13 @@ import (
 type access struct {
 	rules func() *rules.Set   // nil: there are none, and everybody may do everything
 	keep  func(audit.Refusal) // what was refused
+	pins  *pins               // nil unless the cluster pins keys
 }
 
 // Obey has the server allow only what the rules do that are in force at each call. Keep is
 // told what was refused; it must not block. Obey is called before the first Serve.
 func (s *Server) Obey(inForce func() *rules.Set, keep func(audit.Refusal)) {
-	s.access = access{inForce, keep}
+	s.access.rules, s.access.keep = inForce, keep
 }
 
 // who returns the identity of the program that makes a call. Without rules nobody asks.

@@ -87,7 +87,8 @@ func lasting(r *http.Request) bool {
 		conchv1connect.LocksSetNoteProcedure, conchv1connect.LocksCompleteProcedure, conchv1connect.LocksRememberProcedure:
 		return true
 	}
-	return strings.HasSuffix(r.URL.Path, "/Watch") || strings.HasPrefix(r.URL.Path, "/"+conchv1connect.RecordsName+"/") || endless(r)
+	return strings.HasSuffix(r.URL.Path, "/Watch") || strings.HasPrefix(r.URL.Path, "/"+conchv1connect.RecordsName+"/") ||
+		strings.HasPrefix(r.URL.Path, "/"+conchv1connect.MembersName+"/") || endless(r)
 }
 
 // endless says that a client may go on sending for as long as it likes: tools that

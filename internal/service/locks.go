@@ -108,10 +108,13 @@ func (l *locks) Open(ctx context.Context, r *conchv1.OpenRequest) (*conchv1.Open
 	}
 	if process := local.CallerOf(conn.Conn, r.GetProcess()); process != nil {
 		s.Bind(process, r.GetAlone())
+	} else {
+		l.access.pins.bind(s, conn)
 	}
 	answer := &conchv1.OpenResponse{Session: s.ID(), Ttl: durationpb.New(ttl), Grace: encodeGrace(s.Grace()), NoMajority: l.majority.missing(l.peer)}
 	if r.GetMoves() {
 		answer.Roll = shortRoll(l.peer)
+		answer.Roll.ClientAddrs = l.access.pins.clientAddrs(ctx)
 	}
 	return answer, nil
 }
@@ -124,7 +127,7 @@ func (l *locks) KeepAlive(ctx context.Context, r *conchv1.KeepAliveRequest) (*co
 	}
 	answer := encodeReport(s.KeepAlive(ctx, r.GetWait().AsDuration(), r.GetListing()))
 	answer.ClusterId, answer.Grace = env.Open(l.peer).Node.ClusterID(), encodeGrace(s.Grace())
-	answer.NoMajority = l.majority.missing(l.peer)
+	answer.NoMajority, answer.ClientAddrs = l.majority.missing(l.peer), l.access.pins.clientAddrs(ctx)
 	return answer, nil
 }
 

@@ -30,6 +30,7 @@ func (p *peers) Get(ctx context.Context, r *conchv1.GetPeersRequest) (*conchv1.G
 	}
 	s := p.peer.Status()
 	answer := &conchv1.GetPeersResponse{Roll: roll(&s)}
+	answer.Roll.ClientAddrs = p.access.pins.clientAddrs(ctx)
 	if r.GetLocks() {
 		who := p.access.who(ctx)
 		answer.Locks = slices.DeleteFunc(inUse(&s), func(l *conchv1.LockStatus) bool { return !p.access.allows(who, rules.See, l.GetName()) })

@@ -91,6 +91,7 @@ func newServer(peer *conch.Peer, adjust func(*session.Config)) *Server {
 	}
 	adjust(&cfg)
 	s.sessions = session.New(cfg)
+	s.access.pins = followPins(peer)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	calls := connect.NewServer()
 	conchv1connect.RegisterPeersHandler(calls, &peers{peer: peer, access: &s.access, ctx: s.ctx})
@@ -99,6 +100,7 @@ func newServer(peer *conch.Peer, adjust func(*session.Config)) *Server {
 	conchv1connect.RegisterViewsHandler(calls, &views{peer: peer, sessions: s.sessions, access: &s.access, ctx: s.ctx})
 	conchv1connect.RegisterRecordsHandler(calls, &editor{cluster: env.Open(peer).Records, access: &s.access, ctx: s.ctx})
 	conchv1connect.RegisterVotersHandler(calls, &operator{cluster: env.Open(peer).Voters, access: &s.access, ctx: s.ctx})
+	conchv1connect.RegisterMembersHandler(calls, &members{member: env.Open(peer).Member, access: &s.access, ctx: s.ctx})
 	(&health{peer: peer.Done(), done: s.ctx.Done()}).register(calls)
 	grpcreflect.Register(calls)
 	s.direct = newDirect(locks)
@@ -171,6 +173,7 @@ func (s *Server) Close() error {
 	}
 	s.direct.Close()
 	s.sessions.Close()
+	s.access.pins.close()
 	s.serves.Wait()
 	return errors.Join(err, s.failed)
 }

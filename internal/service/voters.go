@@ -3,6 +3,10 @@ package service
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"fmt"
+
+	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/internal/viewcodec"
@@ -28,6 +32,16 @@ func (o *operator) Get(ctx context.Context, _ *conchv1.GetVotersRequest) (*conch
 	return &conchv1.GetVotersResponse{Voters: viewcodec.EncodeVoters(v)}, refuse(err)
 }
 
+// checkVoters returns an error unless the caller may change the voters. Without rules everybody may,
+// except for the clients that were invited.
+func (a *access) checkVoters(ctx context.Context) error {
+	if _, remote := connOf(ctx).Conn.(*tls.Conn); remote && a.pins != nil && a.rules == nil {
+		name := IdentityOf(ctx).String()
+		return connect.NewError(connect.CodePermissionDenied, fmt.Sprintf("%s may not change the voters: run the command on a member, or give it the right \"voters\" in the rules", called(name)))
+	}
+	return a.checkAll(ctx, rules.Voters)
+}
+
 // Change implements conchv1connect.VotersHandler.
 func (o *operator) Change(ctx context.Context, r *conchv1.ChangeVotersRequest, stream conchv1connect.VotersChangeServerStream) error {
 	by := authorOf(ctx, r.GetAuthor())
@@ -38,7 +52,7 @@ func (o *operator) Change(ctx context.Context, r *conchv1.ChangeVotersRequest, s
 	if err := cmp.Or(change.Check(), by.Check()); err != nil {
 		return invalid("%v", err)
 	}
-	ctx, cancel, err := o.access.begin(ctx, o.ctx, func(ctx context.Context) error { return o.access.checkAll(ctx, rules.Voters) })
+	ctx, cancel, err := o.access.begin(ctx, o.ctx, o.access.checkVoters)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,104 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"connectrpc.com/connect/v2"
+
+	"github.com/conchlock/conch/internal/audit"
+	joining "github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/viewcodec"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+)
+
+// members invites, revokes and removes. It implements conchv1connect.MembersHandler.
+type members struct {
+	member *joining.Member // It is nil unless the cluster pins keys, and its methods then say so.
+	access *access
+	ctx    context.Context // It ends when the server does.
+}
+
+// checkOwner returns an error unless the caller is root or the peer's user, at the socket. Those can
+// read the peer's keys anyway. No rule gives this right, because an invitation grants full control.
+func (a *access) checkOwner(ctx context.Context) error {
+	c := connOf(ctx)
+	if uid, _, ok := local.UserOf(c.Conn); ok && owns(uid, os.Geteuid()) {
+		return nil
+	}
+	name := c.identity().String()
+	if a.keep != nil {
+		a.keep(audit.Refusal{Who: name, What: "invite", Lock: "*"})
+	}
+	return connect.NewError(connect.CodePermissionDenied,
+		fmt.Sprintf("only root and the peer's own user may invite, revoke or remove, at the peer's socket, but not %s: run the command on a member, with sudo", called(name)))
+}
+
+// owns reports whether a user is root or the user of the peer.
+func owns(uid uint32, peer int) bool { return uid == 0 || int64(uid) == int64(peer) }
+
+// asOwner carries out a change for a caller that passes checkOwner.
+func asOwner[T any](ctx context.Context, m *members, author *conchv1.Author, change func(context.Context, records.Author) (T, error)) (result T, err error) {
+	if err := m.access.checkOwner(ctx); err != nil {
+		return result, err
+	}
+	by := authorOf(ctx, author)
+	if err := by.Check(); err != nil {
+		return result, invalid("%v", err)
+	}
+	ctx, cancel := untilClosed(ctx, m.ctx)
+	defer cancel()
+	result, err = change(ctx, by)
+	return result, refuse(err)
+}
+
+// Invite implements conchv1connect.MembersHandler.
+func (m *members) Invite(ctx context.Context, r *conchv1.InviteRequest) (*conchv1.InviteResponse, error) {
+	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.InviteResponse, error) {
+		text, err := m.member.Invite(ctx, joining.Invite{Reusable: r.GetReusable(), Uses: int(r.GetUses())}, by)
+		return &conchv1.InviteResponse{Invitation: text}, err
+	})
+}
+
+// InviteClient implements conchv1connect.MembersHandler.
+func (m *members) InviteClient(ctx context.Context, r *conchv1.InviteClientRequest) (*conchv1.InviteClientResponse, error) {
+	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.InviteClientResponse, error) {
+		text, err := m.member.InviteClient(ctx, r.GetName(), by)
+		return &conchv1.InviteClientResponse{Credential: text}, err
+	})
+}
+
+// List implements conchv1connect.MembersHandler.
+func (m *members) List(ctx context.Context, _ *conchv1.ListInvitationsRequest) (*conchv1.ListInvitationsResponse, error) {
+	if err := m.access.checkOwner(ctx); err != nil {
+		return nil, err
+	}
+	list, err := m.member.Invitations()
+	return &conchv1.ListInvitationsResponse{Invitations: viewcodec.EncodeInvitations(list)}, refuse(err)
+}
+
+// Revoke implements conchv1connect.MembersHandler.
+func (m *members) Revoke(ctx context.Context, r *conchv1.RevokeRequest) (*conchv1.RevokeResponse, error) {
+	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.RevokeResponse, error) {
+		return new(conchv1.RevokeResponse), m.member.Revoke(ctx, r.GetId(), by)
+	})
+}
+
+// Remove implements conchv1connect.MembersHandler.
+func (m *members) Remove(ctx context.Context, r *conchv1.RemoveRequest) (*conchv1.RemoveResponse, error) {
+	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.RemoveResponse, error) {
+		removed, err := m.member.Remove(ctx, r.GetName(), r.GetCompromised(), by)
+		return &conchv1.RemoveResponse{Removed: viewcodec.EncodeRemoved(removed)}, err
+	})
+}
+
+// Leave implements conchv1connect.MembersHandler.
+func (m *members) Leave(ctx context.Context, r *conchv1.LeaveRequest) (*conchv1.LeaveResponse, error) {
+	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.LeaveResponse, error) {
+		removed, err := m.member.Leave(ctx, by)
+		return &conchv1.LeaveResponse{Removed: viewcodec.EncodeRemoved(removed)}, err
+	})
+}

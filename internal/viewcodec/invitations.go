@@ -1,0 +1,37 @@
+package viewcodec
+
+import (
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/view"
+)
+
+// EncodeInvitations returns invitations as the service sends them.
+func EncodeInvitations(list []view.Invitation) (sent []*conchv1.Invitation) {
+	for _, i := range list {
+		sent = append(sent, &conchv1.Invitation{
+			Id: i.ID, Client: i.Client, Created: EncodeTime(i.Created), Expires: EncodeTime(i.Expires), Uses: uint32(i.Uses), Reusable: i.Reusable,
+		})
+	}
+	return sent
+}
+
+// DecodeInvitations is the inverse of EncodeInvitations.
+func DecodeInvitations(sent []*conchv1.Invitation) (list []view.Invitation) {
+	for _, i := range sent {
+		list = append(list, view.Invitation{
+			ID: i.GetId(), Client: i.GetClient(), Created: DecodeTime(i.GetCreated()), Expires: DecodeTime(i.GetExpires()),
+			Uses: int(i.GetUses()), Reusable: i.GetReusable(),
+		})
+	}
+	return list
+}
+
+// EncodeRemoved returns the result of a removal as the service sends it.
+func EncodeRemoved(r view.Removed) *conchv1.Removed {
+	return &conchv1.Removed{Name: r.Name, Version: r.Version, Unaware: r.Unaware, Reusable: r.Reusable, NewCa: r.NewCA}
+}
+
+// DecodeRemoved is the inverse of EncodeRemoved.
+func DecodeRemoved(r *conchv1.Removed) view.Removed {
+	return view.Removed{Name: r.GetName(), Version: r.GetVersion(), Unaware: r.GetUnaware(), Reusable: r.GetReusable(), NewCA: r.GetNewCa()}
+}
