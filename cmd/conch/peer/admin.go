@@ -68,6 +68,7 @@ type admin struct {
 	server   *http.Server // nil before serve
 	page     bool         // it serves the page, which shows all locks with their labels
 	secure   bool         // it has certificates
+	pinned   bool         // the cluster pins keys
 	names    []string     // of this machine
 	exposed  bool         // other machines can reach it without TLS
 	rules    *ruleKeeper
@@ -112,6 +113,14 @@ func (o *adminOptions) listen(cfg *conch.Config, door local.Door) (*admin, error
 	}
 	a.registry.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return a, nil
+}
+
+// pin lets only listed keys in, if the cluster pins keys. The health probes need none, and no TLS.
+func (a *admin) pin(programs *service.Server, logger *slog.Logger) {
+	if door, ok := programs.Door(logger); ok && a != nil {
+		door.Anyone, door.Plain = true, true
+		a.listener, a.secure, a.pinned, a.exposed = local.Secure(a.listener, door), true, true, false
+	}
 }
 
 // serve answers until Close, and says where. Logger must not block.

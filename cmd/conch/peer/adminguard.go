@@ -68,6 +68,9 @@ func (a *admin) checkHost(r *http.Request) error {
 // check returns an error if a client may not do that with all locks.
 func (a *admin) check(r *http.Request, do rules.Action) error {
 	who := service.IdentityOf(r.Context())
+	if a.pinned && len(who) == 0 {
+		return fmt.Errorf("%s needs https and a client certificate: get one with conch invite --client NAME --pem", r.URL.Path)
+	}
 	if err := service.CheckMember(a.peer, who, a.rules.inForce()); err != nil {
 		return err
 	}

@@ -159,6 +159,7 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 	}
 	out := &lines{w: cmd.OutOrStdout(), json: exit.JSON(cmd)}
 	out.tell(show.Event{Kind: "listening", Peer: peer.Name(), Addr: peer.Addr()}, "%s listens on %s; type help for the commands", peer.Name(), peer.Addr())
+	admin.pin(local, notices.Logger())
 	admin.serve(peer, rules, notices.Logger(), out)
 
 	console := &console{peer: peer, out: out, quit: cancel, locks: make(map[string]*typedLock)}

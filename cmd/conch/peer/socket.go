@@ -3,7 +3,6 @@ package peer
 import (
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -73,12 +72,15 @@ func (o *Options) door(logger *slog.Logger) (local.Door, error) {
 // serveLocal serves the programs on this machine. Where the socket is nobody's
 // choice, a peer does without one that is taken. What people should know meanwhile is
 // logged; logger must not block.
-func serveLocal(peer *conch.Peer, o *Options, door local.Door, rules *ruleKeeper, logger *slog.Logger) (io.Closer, error) {
+func serveLocal(peer *conch.Peer, o *Options, door local.Door, rules *ruleKeeper, logger *slog.Logger) (*service.Server, error) {
 	warn := func(text string) { logger.Warn(text, "peer", peer.Name()) }
 	server := service.New(peer)
 	server.Log(logger)
 	server.Warn(warn)
 	rules.govern(server)
+	if pinned, ok := server.Door(logger); ok {
+		door = pinned
+	}
 	if o.serve != "" {
 		l, err := local.ListenTCP(o.serve, door)
 		if err != nil {
