@@ -54,7 +54,7 @@ func rootCommand() *cobra.Command {
 	add("Use locks",
 		ask.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
 	add("Manage the cluster",
-		ask.Peers(), ask.Voters(), ask.Backup(), ask.Restore())
+		ask.Invite(), ask.Remove(), ask.Leave(), ask.Peers(), ask.Voters(), ask.Backup(), ask.Restore())
 	add("Set up peers by hand",
 		peer.Command(), peer.ConfigCommand(), secure.TLS(), secure.Rules(), secure.Keyring())
 	add("Study the algorithms",

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 func program() *cobra.Command {
 	root := &cobra.Command{Use: "conch"}
 	root.AddCommand(peer.Command(), peer.ConfigCommand(), Lock(), Lead(), Leader(), Status(), Locks(), Why(), Peers(), Ask(), Unlock(), UI())
-	root.AddCommand(Jobs(), Note(), Backup(), Restore(), Voters())
+	root.AddCommand(Jobs(), Note(), Backup(), Restore(), Voters(), Invite(), Remove(), Leave())
 	return root
 }
 

@@ -1,0 +1,175 @@
+package ask
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/view"
+)
+
+// inviteOptions are the flags of conch invite.
+type inviteOptions struct {
+	ownerOptions
+	reusable, list, pem, newCluster bool
+	client, revoke                  string
+}
+
+// Invite returns conch invite.
+func Invite() *cobra.Command {
+	var o inviteOptions
+	cmd := &cobra.Command{
+		Use:   "invite [--reusable | --client NAME | --list | --revoke ID | --new-cluster HOST...]",
+		Short: "Let another machine or a remote client in",
+		Long: "Print an invitation for conch join, and nothing else, on stdout. It admits one machine\n" +
+			"within an hour. Keep it secret: a member has full control of the cluster.\n\n" +
+			"With --client, print the credential of a program on a machine that is not a member. Give it\n" +
+			"to the program in " + credential.Env + ". It lasts until it is revoked.\n\n" +
+			"With --new-cluster, print a founding file for hosts that are yet to be set up. This needs no\n" +
+			"peer. Each host then runs conch peer --invitation-file FILE.\n\n" + ownerHelp,
+		Example: "  conch invite\n" +
+			"  conch invite --client billing\n" +
+			"  conch invite --client prometheus --pem >prometheus.pem\n" +
+			"  conch invite --revoke billing\n" +
+			"  conch invite --new-cluster web1 web2 web3 >cluster.invitation",
+		Args: o.check,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.newCluster {
+				return o.found(cmd, args)
+			}
+			return o.owning(o.run)(cmd, args)
+		},
+	}
+	o.add(cmd)
+	f := cmd.Flags()
+	f.BoolVar(&o.reusable, "reusable", false, "admit any number of machines, until the invitation is revoked")
+	f.StringVar(&o.client, "client", "", "print a credential for the remote client with this name; rules know it as program:NAME")
+	f.BoolVar(&o.pem, "pem", false, "with --client: print the certificate, its key and the CA's certificate as one PEM file, for Prometheus or curl")
+	f.BoolVar(&o.list, "list", false, "list the open invitations and the clients")
+	f.StringVar(&o.revoke, "revoke", "", "withdraw the invitation or credential with this ID, or all credentials of the client with this name")
+	f.BoolVar(&o.newCluster, "new-cluster", false, "print a founding file for the hosts in the arguments, each HOST or HOST:PORT")
+	cmd.MarkFlagsMutuallyExclusive("reusable", "client", "list", "revoke", "new-cluster")
+	cmd.Annotations = map[string]string{exit.Everyday: "client reusable list revoke new-cluster"}
+	return cmd
+}
+
+func (o *inviteOptions) check(cmd *cobra.Command, args []string) error {
+	// An empty name is usually an unset variable. It must not turn into an invitation for a machine.
+	for flag, value := range map[string]string{"client": o.client, "revoke": o.revoke} {
+		if cmd.Flags().Changed(flag) && value == "" {
+			return fmt.Errorf("--%s needs a value", flag)
+		}
+	}
+	if err := noSecrets(append(args, o.client)...); err != nil {
+		return err
+	}
+	switch {
+	case noSecrets(o.revoke) != nil:
+		return errors.New("--revoke takes an ID or the name of a client, not the secret itself; conch invite --list shows them")
+	case o.pem && o.client == "":
+		return errors.New("--pem goes with --client NAME")
+	case o.newCluster && len(args) == 0:
+		return errors.New("name the hosts: conch invite --new-cluster HOST1 HOST2 HOST3")
+	case !o.newCluster && len(args) > 0:
+		return fmt.Errorf("unexpected argument %q: an invitation is for any machine; for a remote client, use --client %[1]s", args[0])
+	}
+	return o.checkAuthor(cmd, args)
+}
+
+// noSecrets refuses arguments that errors and the audit log must not repeat.
+func noSecrets(args ...string) error {
+	for _, arg := range args {
+		if invite.Looks(arg) || credential.In(arg) {
+			return errors.New("an invitation or credential is given in place of a name; to use an invitation, run conch join")
+		}
+	}
+	return nil
+}
+
+func (o *inviteOptions) run(cmd *cobra.Command, c *client.Client) error {
+	ctx := cmd.Context()
+	switch {
+	case o.list:
+		exit.Ignored(cmd, "with --list", "by", "reason")
+		list, err := within(ctx, c.Invitations)
+		if err != nil {
+			return err
+		} else if o.json {
+			return o.encode(cmd.OutOrStdout(), map[string][]view.Invitation{"invitations": append([]view.Invitation{}, list...)})
+		}
+		return show.Invitations(cmd.OutOrStdout(), list)
+	case o.revoke != "":
+		if err := c.Revoke(ctx, o.revoke, o.request); err != nil {
+			return err
+		} else if o.json {
+			return o.encode(cmd.OutOrStdout(), map[string]string{"revoked": o.revoke})
+		}
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is revoked.\n", o.revoke)
+		return err
+	case o.client != "":
+		return o.inviteClient(cmd, c)
+	}
+	text, err := c.Invite(ctx, conch.Invite{Reusable: o.reusable}, o.request)
+	if err != nil {
+		return err
+	}
+	hint := "Within an hour, run this on the other machine: conch join INVITATION"
+	if o.reusable {
+		hint = "Put this invitation in a file on each machine, and run: conch join --invitation-file FILE"
+	}
+	return o.print(cmd, "invitation", text, hint)
+}
+
+func (o *inviteOptions) inviteClient(cmd *cobra.Command, c *client.Client) error {
+	text, err := c.InviteClient(cmd.Context(), o.client, o.request)
+	if err != nil {
+		return err
+	}
+	if !o.pem {
+		return o.print(cmd, "credential", text, "Give this to the client in "+credential.Env+". It cannot be shown again.")
+	}
+	parsed, err := credential.Parse(text)
+	if err != nil {
+		return err
+	}
+	return o.print(cmd, "pem", strings.TrimSpace(string(parsed.PEM())), "Use this file as the certificate, the key and the CA. The server's name is conch.")
+}
+
+// found prints a founding file.
+func (o *inviteOptions) found(cmd *cobra.Command, hosts []string) error {
+	exit.Ignored(cmd, "with --new-cluster, which asks no peer", "addr", "by", "reason")
+	file, err := invite.NewCluster(hosts, time.Now())
+	if err != nil {
+		return exit.Usage("--new-cluster: %w", err)
+	}
+	return o.print(cmd, "invitation", file.Encode(), "Put this in a file on each host, and within a day run: conch peer --invitation-file FILE")
+}
+
+// print writes a secret to stdout, and tells a person at a terminal how to use it. A file that stdout
+// is redirected to is first closed to other users.
+func (o *inviteOptions) print(cmd *cobra.Command, field, secret, hint string) error {
+	out := cmd.OutOrStdout()
+	if file, ok := out.(*os.File); ok {
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && info.Size() == 0 {
+			_ = file.Chmod(info.Mode().Perm() &^ 0o007) // The file may be another user's.
+		}
+	}
+	if o.json {
+		return o.encode(out, map[string]string{field: secret})
+	}
+	_, err := fmt.Fprintln(out, secret)
+	if show.IsTerminal(out) {
+		fmt.Fprintln(show.Fit(cmd.ErrOrStderr()), "\n"+hint)
+	}
+	return err
+}

@@ -1,0 +1,140 @@
+package ask
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/view"
+)
+
+// ownerHelp ends the help of the commands that only the owner of a peer may run.
+const ownerHelp = "Run it on a member of a cluster that conch init has made, as root or as the peer's user.\n" +
+	"A change takes up to a TTL for each step, and the peer records it in its audit log.\n\n" +
+	"The exit code is 1 if the change is refused, 2 if it is undecided, 69 if no peer answers,\n" +
+	"and 77 if you may not make it."
+
+// ownerOptions are the flags of those commands.
+type ownerOptions struct {
+	authorFlags
+	viewOptions
+}
+
+func (o *ownerOptions) add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&o.local.addr, "addr", "", "socket of the peer to ask, unix:PATH (default: $"+local.AddrEnv+", or the peer on this machine)")
+	o.addAuthor(cmd)
+	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
+}
+
+// owning returns the RunE of such a command. It uses the peer on this machine even if the
+// environment has a credential, which would never be enough.
+func (o *ownerOptions) owning(run func(*cobra.Command, *client.Client) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, _ []string) error {
+		addr, err := local.Addr(o.local.addr)
+		if err != nil {
+			return exit.Usage("%w", err)
+		}
+		list, err := local.Split(addr)
+		switch {
+		case err != nil:
+			return exit.Usage("--addr: %w", err)
+		case len(list) > 1 || local.IsTCP(list[0]):
+			return exit.Usage("%s works only at the socket of one peer, not at %s: run it on a member, without --addr and $%s", cmd.CommandPath(), addr, local.AddrEnv)
+		}
+		c, err := client.New(client.Config{Addr: addr})
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		// A change may take long, so this tells a peer that is stopped from one that is at work.
+		if _, err = within(cmd.Context(), c.Invitations); err == nil {
+			err = run(cmd, c)
+		}
+		if errors.Is(err, client.ErrNoPeer) && !errors.Is(err, conch.ErrUndecided) && credential.InEnvironment() {
+			err = fmt.Errorf("%w. A credential is not enough for %s: run it on a member", err, cmd.CommandPath())
+		}
+		if err != nil {
+			return changeFailed(cmd, c, err)
+		}
+		return nil
+	}
+}
+
+// Remove returns conch remove.
+func Remove() *cobra.Command {
+	var o ownerOptions
+	var removal conch.Removal
+	cmd := &cobra.Command{
+		Use:   "remove NAME",
+		Short: "Take a machine out of the cluster, and lock it out",
+		Long: "Take a machine out of the cluster, and lock it out. A spare takes its vote, if there is one.\n" +
+			"The command names the members that do not know yet, and the reusable invitations with which\n" +
+			"the machine could join again.\n\n" +
+			"A former member still has the key of the CA. That gives it no access, but lets it pose as the\n" +
+			"cluster to clients and to machines that join. If you do not trust it, use --compromised.\n\n" + ownerHelp,
+		Example: "  conch remove web3\n  conch remove web3 --compromised",
+		Args: cobra.MatchAll(func(_ *cobra.Command, args []string) error { return noSecrets(args...) }, exit.Args("a machine"), o.checkAuthor,
+			func(_ *cobra.Command, args []string) error {
+				removal.Name = args[0]
+				return algo.PeerName(args[0]).Check()
+			}),
+		RunE: o.owning(func(cmd *cobra.Command, c *client.Client) error {
+			removed, err := c.Remove(cmd.Context(), removal, o.request)
+			if err != nil {
+				return err
+			}
+			return o.tell(cmd, removed, "")
+		}),
+	}
+	o.add(cmd)
+	cmd.Flags().BoolVar(&removal.Compromised, "compromised", false, "also replace the CA, and revoke all invitations and client credentials; this works for a former member, too")
+	return cmd
+}
+
+// Leave returns conch leave.
+func Leave() *cobra.Command {
+	var o ownerOptions
+	cmd := &cobra.Command{
+		Use:   "leave",
+		Short: "Take this machine out of its cluster",
+		Long: "Take this machine out of its cluster. If it has a vote, a spare takes that first. The peer\n" +
+			"then stops, and does not start again until the machine joins a cluster. Jobs on this machine\n" +
+			"lose their locks, so stop them first.\n\n" + ownerHelp,
+		Args: cobra.MatchAll(func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return errors.New("conch leave takes no argument; to remove another machine, use conch remove NAME")
+			}
+			return nil
+		}, o.checkAuthor),
+		RunE: o.owning(func(cmd *cobra.Command, c *client.Client) error {
+			removed, err := c.Leave(cmd.Context(), o.request)
+			if err != nil {
+				return err
+			}
+			return o.tell(cmd, removed, "Its peer stops now. To come back, run conch join with a new invitation.\n")
+		}),
+	}
+	o.add(cmd)
+	return cmd
+}
+
+// tell prints the result of a removal, and a last line for people.
+func (o *ownerOptions) tell(cmd *cobra.Command, removed view.Removed, last string) error {
+	if o.json {
+		return o.encode(cmd.OutOrStdout(), &removed)
+	}
+	out := show.Fit(cmd.OutOrStdout())
+	if err := show.Removed(out, removed); err != nil {
+		return err
+	}
+	_, err := fmt.Fprint(out, last)
+	return err
+}
