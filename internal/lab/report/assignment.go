@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/primer"
 	"github.com/conchlock/conch/internal/lab/report/wording"
@@ -64,6 +65,7 @@ func (a *assignment) system() {
 	a.paragraph("Conch lets programs on different machines share a critical section without a central server. The ",
 		"nodes, called peers, have no common memory and no common clock. They agree by messages over gRPC which of them ",
 		"may enter. This report describes the algorithm, and checks it against the logs of real processes.")
+	a.criticalSection()
 	a.key(verdictOf(a.runs))
 	a.part("start", "1. How to start the system")
 	a.paragraph("The code: ", a.repository(), ". It needs only Go. In a clone, this command starts three peers as ",
@@ -80,6 +82,17 @@ func (a *assignment) system() {
 	}})
 	a.paragraph("Type ", mono("lock report"), " in two of the terminals. One peer enters, and the other waits until you type ",
 		mono("unlock report"), " at the first. ", mono("a.log"), " has every message with its reason. ", mono("go test ./..."), " runs the tests.")
+}
+
+// criticalSection says what the peers do while they are inside.
+func (a *assignment) criticalSection() {
+	if !slices.ContainsFunc(a.calm.verdict.Rules, func(r check.Rule) bool { return r.Name == check.SectionFile }) {
+		a.paragraph("The ", bold("critical section"), " is whatever a peer's program does while it holds the lock. The logs record each entry and exit.")
+		return
+	}
+	a.paragraph("In these runs, the ", bold("critical section"), " is the use of a file that all peers share, ", mono(check.SectionFile),
+		". A peer appends an ", mono("enter"), " line, waits a moment in place of real work, and appends an ", mono("exit"),
+		" line. If two peers were inside at the same time, their lines would interleave.")
 }
 
 // described returns the known algorithms of the runs that are discussed.
@@ -116,7 +129,7 @@ func (a *assignment) algorithms() {
 	a.paragraph("Every peer keeps a ", bold("Lamport clock"), ", a counter that grows with each step and moves past the time ",
 		"of each message received. A request is ", bold("stamped"), " with that time and the peer's name, as in 5.b. All peers ",
 		"order stamps in the same way, and the lower one is older. Each entry gets a ", bold("fencing number"),
-		" that is larger than those of all earlier entries.")
+		", which is larger than those of all earlier entries that exclude it. In mutual exclusion, every entry excludes all others.")
 	a.eachAlgorithm(func(x *Algorithm) {
 		a.paragraph(x.Primer.Idea)
 		a.add(ruleList(x.Primer))
@@ -171,8 +184,8 @@ func (a *assignment) otherRuns() string {
 func (a *assignment) correctness() {
 	a.part("why", "7. Why it is safe and live")
 	a.eachAlgorithm(func(x *Algorithm) {
-		a.paragraph(bold("Safety. "), x.Primer.Safe)
-		a.paragraph(bold("Liveness. "), x.Primer.Live)
+		a.paragraph(bold("Safety (R2). "), x.Primer.Safe)
+		a.paragraph(bold("Liveness (R3). "), x.Primer.Live)
 		a.paragraph(bold("Assumptions. "), x.Primer.Limits)
 	})
 	a.paragraph(bold("The evidence. "), mono("conch check"), " reads the logs of all peers and knows nothing of the algorithm. ",

@@ -126,12 +126,50 @@ func TestAssignmentChoosesItsRuns(t *testing.T) {
 	for _, want := range []string{
 		"This is entry 3 of run 2,", "So the exit happened before the entry",
 		"In run 1, peer a entered at a:", " with fencing number 1 and a lease of ",
-		"Then came the vote from c to b. Peer b entered at b:", "with fencing number 65538",
+		"Then b was elected by c and itself, which are 2 of the 3 voters. Peer b entered at b:", "with fencing number 65538",
 		"drawn: killed\n", "drawn: number 65538\n",
 		primer.Of("relay").Crash, primer.Of("ricart-agrawala").Safe,
 	} {
 		if !strings.Contains(said, want) {
 			t.Errorf("the report does not say %q:\n%s", want, said)
+		}
+	}
+}
+
+// An entry after an election comes with every vote of its majority, or its votes are not quoted.
+func TestAssignmentShowsWholeElections(t *testing.T) {
+	t.Parallel()
+	said := handIn(t, "../../../docs/report/three", "../../../docs/report/five")
+	for _, want := range []string{
+		"Run 2 has 5 voters, so a majority is 3. Peer d asked at d:18",
+		"1 of 5 | d | (its own vote needs no message)", "2 of 5 | b | b:", "3 of 5: a majority | a | a:24 | d:25",
+		"e receives vote from a", "e receives vote from b", "e receives vote from c", "e was elected by a, b and c, which are 3 of the 5 voters",
+		"the critical section is the use of a file that all peers share",
+	} {
+		if !strings.Contains(said, want) {
+			t.Errorf("the report does not say %q:\n%s", want, said)
+		}
+	}
+	if strings.Contains(said, "d receives vote from") {
+		t.Errorf("a part of the first election is quoted again:\n%s", said)
+	}
+	if said := handIn(t, recorded(t, "maekawa")); strings.Contains(said, "a majority is") {
+		t.Errorf("votes of a quorum are called a majority:\n%s", said)
+	}
+}
+
+// The lines that the report quotes from the schema are in the schema.
+func TestQuotedSchema(t *testing.T) {
+	t.Parallel()
+	file, err := os.ReadFile("../../../" + schemaFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rest := string(file)
+	for part := range strings.FieldsFuncSeq(schema, func(r rune) bool { return strings.ContainsRune("{};\n", r) }) {
+		var found bool
+		if _, rest, found = strings.Cut(rest, strings.Trim(part, " .")); !found {
+			t.Fatalf("%s lacks %q at that place", schemaFile, part)
 		}
 	}
 }

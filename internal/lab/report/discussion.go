@@ -36,11 +36,11 @@ func (a *assignment) contention() {
 	}
 	x := list[0]
 	a.paragraph(fmt.Sprintf("This is entry %d of run %d, with times counted from its request. ", x.number, r.number), "Peer ", x.story.Because)
-	a.quote(r, x)
+	a.quote(r, x, nil)
 	if text := r.causality(x); text != nil {
-		a.paragraph(bold("Safety. "), text)
+		a.paragraph(bold("Safety (R2). "), text)
 	}
-	text := say(bold("Liveness. "), "Peer ", string(x.peer), " asked at ", r.line(x.askedPos, false), " and entered ", roughly(x.waited()),
+	text := say(bold("Liveness (R3). "), "Peer ", string(x.peer), " asked at ", r.line(x.askedPos, false), " and entered ", roughly(x.waited()),
 		" later, at ", r.line(x.pos, false), ".")
 	if why := r.waitedFor(x.story); why != "" {
 		text = say(text, " Meanwhile ", why, ".")
@@ -81,8 +81,13 @@ func (r *run) firstBroken() *check.Broken {
 
 // crash discusses a hold that ended without an exit, and the entry after it.
 func (a *assignment) crash() {
-	a.part("crash", "6. A crash")
-	r := a.crashed
+	r, won := a.crashed, a.firstElection()
+	if won == nil {
+		a.part("crash", "6. A crash")
+	} else {
+		a.part("crash", "6. An election and a crash")
+		a.tally(won)
+	}
 	if r == nil {
 		a.paragraph("No peer crashed inside the critical section in these runs. ", mono("conch demo --crash"), " makes a run in which one does.")
 		return
@@ -96,7 +101,7 @@ func (a *assignment) crash() {
 	if e := r.events([]string{b.Line})[b.Line]; e != nil && e.Lease > 0 {
 		lease = " and a lease of " + roughly(time.Duration(e.Lease))
 	}
-	text := say(fmt.Sprintf("In run %d, peer %s entered at ", r.number, b.Peer), r.at(b.Line, false),
+	text := say(bold("The crash. "), fmt.Sprintf("In run %d, peer %s entered at ", r.number, b.Peer), r.at(b.Line, false),
 		fmt.Sprintf(" with fencing number %d%s", b.Token, lease), fate)
 	if x := a.Algorithms(r.algorithm()); x != nil {
 		text = say(text, x.Primer.Crash)
@@ -110,8 +115,8 @@ func (a *assignment) crash() {
 	list := r.tell(next)
 	text = say(bold("Recovery. "))
 	if len(list) > 0 {
-		a.quote(r, list[0])
-		text = say(text, r.standstill(list[0].story))
+		a.quote(r, list[0], won)
+		text = say(text, r.standstill(list[0].story, a.election(r, next)))
 	}
 	text = say(text, "Peer ", string(next.peer), " entered at ", r.line(next.pos, false), fmt.Sprintf(" with fencing number %d", next.token))
 	if b.After > 0 {
@@ -124,8 +129,8 @@ func (a *assignment) crash() {
 }
 
 // standstill says what an entry waited for longest after the last hold before it, and which
-// messages followed from that.
-func (r *run) standstill(s *story.Story) document.Text {
+// messages followed from that. The election is that of the entry, or nil.
+func (r *run) standstill(s *story.Story, won *election) document.Text {
 	var longest *story.Part
 	var messages []string
 	for i, p := range s.Parts {
@@ -142,6 +147,9 @@ func (r *run) standstill(s *story.Story) document.Text {
 		return nil
 	}
 	text := say("Nobody could enter for ", roughly(longest.Took), ", from ", r.at(longest.Begin, false), " to ", r.at(longest.End, false), ": ", longest.Text, ". ")
+	if won != nil {
+		return say(text, "Then ", won.result(), ". ")
+	}
 	if len(messages) > 0 {
 		text = say(text, "Then came ", wording.Some(messages, 4), ". ")
 	}
@@ -149,8 +157,8 @@ func (r *run) standstill(s *story.Story) document.Text {
 }
 
 // quote adds the lines of the logs that led to an entry. Of too many, it keeps the first
-// and the last ones.
-func (a *assignment) quote(r *run, x told) {
+// and the last ones. It leaves out an election that is shown in full elsewhere, if there is one.
+func (a *assignment) quote(r *run, x told, shown *election) {
 	var places []string
 	for _, row := range x.story.Rows {
 		for _, c := range row.Clauses {
@@ -158,6 +166,9 @@ func (a *assignment) quote(r *run, x told) {
 				places = append(places, e.Line)
 			}
 		}
+	}
+	if shown != nil && shown.entry != x.entry {
+		places = slices.DeleteFunc(places, func(place string) bool { return shown.lines[place] })
 	}
 	omitted := len(places) - quotedMax
 	if omitted > 0 {

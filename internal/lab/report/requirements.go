@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/wording"
@@ -13,28 +14,44 @@ func (a *assignment) requirements() {
 	row := func(what string, how, evidence document.Text) {
 		t.Rows = append(t.Rows, cells(bold(what), how, evidence))
 	}
-	row("Peers without a central server", say("All peers run the same program. None coordinates the others."),
-		say(to("algorithm", "Section 3"), "."))
-	row("Any node may ask at any time", say("In the runs, each peer asks after random pauses."),
-		a.ofRun(a.calm, a.calm.someLines("requests at ", a.calm.requests())))
-	row("Safety: at most one node is inside", say("The algorithm ensures it, and a checker confirms it from the logs."),
+	row("R1: peers, and a critical section that any node may request at any time",
+		say("All peers run the same program, and none coordinates the others. In the runs, each peer asks after random pauses."),
+		say(to("algorithm", "Section 3"), ". ", a.ofRun(a.calm, a.calm.someLines("requests at ", a.calm.requests()))))
+	row("R2: safety", say("At most one peer is inside. The algorithm ensures it, and a checker confirms it from the logs."),
 		say(to("why", "Section 7"), ". ", a.ofShown(func(r *run) document.Text { return say("verdict ", bold(verdictIn(r.verdict.Verdict))) })))
-	row("Liveness: every node that asks gets in", say("No request can be passed over forever."),
+	row("R3: liveness", say("Every peer that asks gets in. No request can be passed over forever."),
 		say(to("why", "Section 7"), ". ", a.ofShown(func(r *run) document.Text { return say(r.answered()) })))
-	row("Go and gRPC", say("Each pair of peers has one gRPC stream in each direction. The schema is ", mono("peers.proto"), " in ", mono("internal/transport/wire"), "."),
+	row("Technical 1: Go", say("The peers and the checker are written in Go."), say(to("start", "Section 1"), "."))
+	row("Technical 2: a README", say(mono("README.md"), " says how to start the system."), say(to("start", "Section 1"), " has the commands."))
+	row("Technical 3: gRPC", say("Each pair of peers has one gRPC stream in each direction. The service is shown below."),
 		a.ofRun(a.calm, a.calm.someLines("streams open at ", a.calm.contacts)))
-	row("Nodes find each other", say("Through a file (", mono("--peers-file"), "), flags (", mono("--peer"), ") or Serf (", mono("--join"), ")."),
+	row("Technical 4: discovery", say("By a file (", mono("--peers-file"), "), the command line (", mono("--peer"), ") or Serf (", mono("--join"), ")."),
 		a.discovery())
-	row("Three nodes or more", say("Each node is a process of its own."),
-		a.ofShown(func(r *run) document.Text { return say(wording.Count(len(r.peers), "peer")) }))
-	row("Logs show the messages that lead to an entry", say("Sender and receiver log each message with its Lamport time. The sender adds the reason."),
-		say(to("contention", "Section 5"), " and ", to("crash", "section 6"), "."))
-	row("A report with the logs", say("This document, made from the logs by ", mono("conch report"), "."),
-		say(to(a.runs[0].id("logs"), "The appendix"), "."))
+	row("Technical 5: a run with at least three nodes", say("Each node is a process of its own."),
+		say(to("runs", "Section 4"), ". ", a.ofShown(func(r *run) document.Text { return say(wording.Count(len(r.peers), "peer")) })))
+	row("Technical 6: messages that lead to an entry, and a discussion",
+		say("Sender and receiver log each message with its Lamport time. The sender adds the reason."),
+		say(to("contention", "Section 5"), " and ", to("crash", "section 6"), ". The logs are in ", to(a.runs[0].id("logs"), "the appendix"), "."))
 	a.part("requirements", "2. The requirements")
 	a.paragraph("The evidence cites the logs in the appendix: ", mono("a:17"), " is line 17 in the log of peer a.")
 	a.add(t)
+	a.paragraph("The peers' service is defined in ", mono(schemaFile), ". A ", mono("Frame"), " carries packets, and an ", mono("Answer"),
+		" acknowledges them. Each packet is one message of the algorithm. Shortened:")
+	a.add(document.Code{Lines: strings.Split(schema, "\n")})
 }
+
+// schema has the lines of schemaFile that a reader needs. A test compares them with the file.
+const (
+	schemaFile = "internal/transport/wire/peers.proto"
+	schema     = `service Peers {
+  rpc Link(stream Frame) returns (stream Answer);
+}
+message Packet {
+  uint64 time = 2; // the sender's Lamport clock
+  string lock = 3;
+  oneof message { RelayRequest relay_request = 14; RelayVote relay_vote = 16; ... }
+}`
+)
 
 // ofRun makes a sentence about a run.
 func (a *assignment) ofRun(r *run, text document.Text) document.Text {

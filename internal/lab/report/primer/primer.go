@@ -18,6 +18,14 @@ type Primer struct {
 	Logs   string // Logs explains what the logs show beyond the rules. It may be empty.
 	Source string // Source names the literature.
 	Code   string // Code is the directory of the implementation.
+	// Voting is nil unless a peer enters with the votes of a majority.
+	Voting *Voting
+}
+
+// Voting names the kinds of messages by which an election can be found in the logs.
+type Voting struct {
+	Vote, Yield string   // One lends a vote, and the other gives it back.
+	ByVoters    []string // Only voters send these.
 }
 
 // Rule is one rule of an algorithm.

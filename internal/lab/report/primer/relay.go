@@ -45,7 +45,9 @@ func relay() *Primer {
 		Logs: "With NEWBORN, the peers of a new cluster tell each other that none of them has voted before, so that they " +
 			"need not wait (rule 6). A waiting peer repeats its REQUEST, in case a voter has restarted.",
 		Source: "The combination is Conch's own. The token is from Suzuki and Kasami (1985), votes that can be recalled " +
-			"from Maekawa (1985), leases from Gray and Cheriton (1989), and stamps from Lamport (1978).",
-		Code: "algo/relay",
+			"from Maekawa (1985), leases from Gray and Cheriton (1989), and stamps from Lamport (1978). " +
+			"Further rules, which are left out here, let readers share a lock.",
+		Code:   "algo/relay",
+		Voting: &Voting{Vote: "vote", Yield: "yield", ByVoters: []string{"vote", "renewed", "newborn"}},
 	}
 }
