@@ -19,11 +19,11 @@ func UI() *cobra.Command {
 		Use:               "ui [LOCK]",
 		ValidArgsFunction: completeLocks,
 		Short:             "Open a page that shows the running cluster",
-		Long: "Serve a page on the loopback interface, and open it in the browser. It shows the peers and\n" +
-			"links, who holds which lock, who waits and for whom, and what happens. It only reads. The\n" +
-			"command asks the peer on this machine, which asks the others about locks. With --also,\n" +
-			"the page also shows how these peers see their links. The exit code is 69 if the peer on\n" +
-			"this machine does not answer at the start.",
+		Long: "Serve a page on the loopback interface, and open it in the browser. It shows the health of\n" +
+			"the cluster, its jobs, leaders, locks and peers, and the queue of LOCK. It changes nothing.\n" +
+			"The command asks the peer on this machine, which asks the others about locks. With --also,\n" +
+			"the page also shows which peers these other peers cannot reach. The exit code is 69 if the\n" +
+			"peer on this machine does not answer at the start.",
 		Args: exit.ArgsUpTo(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			local.warnTLS(cmd, also...)

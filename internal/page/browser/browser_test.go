@@ -135,7 +135,7 @@ func open(t *testing.T, address string, before ...chromedp.Action[chromedp.Void]
 	p := &tab{T: t, ctx: ctx}
 	p.do(before...)
 	p.do(chromedp.Navigate(address))
-	p.wait(`document.querySelectorAll("#stage .peer").length > 1`)
+	p.wait(`document.querySelectorAll("#stage .peer").length > 1 || document.querySelector(".live:not(.demo) #members tbody tr")`)
 	return p
 }
 
@@ -150,7 +150,7 @@ func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 func (p *tab) wait(expression string) {
 	p.Helper()
 	if err := chromedp.Do(p.ctx, chromedp.Poll[chromedp.Void](expression, chromedp.WithPollingTimeout(patience))); err != nil {
-		p.Fatalf("%s: %v; the page says: %s", expression, err, p.text("aside"))
+		p.Fatalf("%s: %v; the page says: %s", expression, err, p.text("main"))
 	}
 }
 

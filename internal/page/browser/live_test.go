@@ -28,7 +28,7 @@ func TestCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.click(`[data-lock="<b id=markup>x</b>"]`)
-	p.wait(phase("a", "inside") + ` && document.querySelector("#peers .inside").textContent.includes("<img id=markup")`)
+	p.wait(phase("a", "inside") + ` && document.querySelector("#why").textContent.includes("<img id=markup")`)
 	p.wait(`!document.querySelector("#markup")`)
 	p.picture("cluster.png")
 	in.Close()
@@ -76,15 +76,16 @@ func TestAdminAddress(t *testing.T) {
 	if err := lock.Start(); err != nil {
 		t.Fatal(err)
 	}
-	p.wait(phase("a", "inside"))
-	p.click(`[data-peer=a]`)
+	p.click(`[data-lock=x]`)
+	p.says("#why", ", cat) at peer a for ")
 	p.picture("admin.png")
-	if value[bool](p, `!!document.querySelector("[data-step]")`) {
-		t.Error("the page offers to stop a peer")
+	const controls = `[...document.querySelectorAll("button, select, output, svg")].filter(e => e.checkVisibility() && !e.dataset.lock).map(e => e.outerHTML).join()`
+	if shown := value[string](p, controls); shown != "" {
+		t.Errorf("the page shows parts of the playground: %s", shown)
 	}
 	in.Close()
 	if err := lock.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	p.wait(phase("a", "idle"))
+	p.says("#why", "Held by nobody.")
 }

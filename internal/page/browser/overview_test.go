@@ -3,7 +3,6 @@ package browser
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -25,6 +24,12 @@ type operated struct {
 
 func operate(t *testing.T) *operated {
 	t.Helper()
+	return operateWith(t, "")
+}
+
+// operateWith adds a suffix to the names of the peers.
+func operateWith(t *testing.T, suffix string) *operated {
+	t.Helper()
 	o := &operated{dir: t.TempDir()}
 	var peers []string
 	for _, name := range []string{"a", "b", "c"} {
@@ -32,18 +37,18 @@ func operate(t *testing.T) *operated {
 		if err != nil {
 			t.Fatal(err)
 		}
-		peers = append(peers, "--peer", name+"="+l.Addr().String())
+		peers = append(peers, "--peer", name+suffix+"="+l.Addr().String())
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	peer := func(name string) []string {
-		return append([]string{"peer", "--name", name, "--socket", filepath.Join(o.dir, name), "--admin", "127.0.0.1:0", "--log-level", "off"}, peers...)
+		return append([]string{"peer", "--name", name + suffix, "--socket", filepath.Join(o.dir, name), "--admin", "127.0.0.1:0", "--log-level", "off"}, peers...)
 	}
 	address := serve(t, peer("a")...)
 	o.tab = open(t, address+"/ui/", chromedp.EmulateViewport(1280, 900), like("light"))
 	o.b, o.c = o.background(peer("b")...), o.background(peer("c")...)
-	o.says("#health", "Locks can be acquired at a: 3 of 3 voters can vote, and the cluster survives 1 failure.")
+	o.says("#health", "Locks can be acquired at a"+suffix+": 3 of 3 voters can vote, and the cluster survives 1 failure.")
 	return o
 }
 
@@ -76,9 +81,9 @@ func (o *operated) job(lock, every string, code int) {
 }
 
 // says waits until an element has a text.
-func (o *operated) says(selector, text string) {
-	o.Helper()
-	o.wait(fmt.Sprintf("document.querySelector(%q)?.innerText.includes(%q)", selector, text))
+func (p *tab) says(selector, text string) {
+	p.Helper()
+	p.wait(fmt.Sprintf("document.querySelector(%q)?.innerText.includes(%q)", selector, text))
 }
 
 // lists waits until a table has the rows of these locks, in this order.
@@ -95,7 +100,7 @@ func (o *operated) narrow(picture string) {
 	o.picture(picture)
 }
 
-// The page shows health, jobs, leaders and all holders of a lock, above the circle of peers.
+// The page shows health, jobs, leaders and all holders of a lock.
 func TestOverview(t *testing.T) {
 	t.Parallel()
 	o := operate(t)
@@ -112,10 +117,10 @@ func TestOverview(t *testing.T) {
 	o.says("#locks", "the second")
 	o.says("#locks", "1 of 2 slots")
 	o.click(`#locks [data-lock=pool]`)
-	o.wait(phase("a", "inside") + " && " + phase("b", "inside"))
-	o.wait(`/^(a and b|b and a) hold pool.$/.test(document.querySelector("#verdict").innerText)`)
+	o.says("#why", ", and by 1 other holder.")
 	o.hold("c", "lock", "pool", "the third", "--slots", "2")
 	o.says("#locks", "1 waiter")
+	o.says("#lock ol", "the third at c")
 	o.lists("jobs", "sweep", "invoices", "backup")
 	o.lists("leaders", "scheduler")
 	o.lists("locks", "migration", "pool")
@@ -124,15 +129,13 @@ func TestOverview(t *testing.T) {
 	o.says("#jobs", " missed, the last ")
 	o.says("#jobs", "every day in UTC; next in ")
 	o.says("#health", "1 job is overdue.\n1 job is failing.")
-	o.wait(`!document.querySelector("#markup") && document.querySelector("#locks").offsetTop < document.querySelector(".scene").offsetTop`)
+	o.wait(`!document.querySelector("#markup")`)
 	o.picture("overview.png")
 
-	// All that is said of a change are whole sentences about one peer each.
 	if err := first.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	o.wait(phase("c", "inside"))
-	o.wait(`[...document.querySelectorAll("#what, #then li")].every(e => /^[abc] (has got|no longer holds) pool/.test(e.innerText))`)
+	o.says("#locks tbody tr:last-child .holders", "the third")
 
 	if err := o.c.Process.Kill(); err != nil {
 		t.Fatal(err)
@@ -144,20 +147,64 @@ func TestOverview(t *testing.T) {
 	o.says("#locks", "None matches the filter.")
 }
 
-// A peer that hears nothing from the others cannot know who holds a lock, and says so.
-func TestCutOff(t *testing.T) {
+// Peers with long names are listed with role, health and address. A peer that hears nothing from
+// the others cannot know who holds a lock, and says so.
+func TestPeersFail(t *testing.T) {
 	t.Parallel()
-	o := operate(t)
+	const suffix = "-billing-worker-eu-central-1-production-7f9c4d"
+	o := operateWith(t, suffix)
+	row := func(peer, pattern string) {
+		t.Helper()
+		o.wait(fmt.Sprintf(`[...document.querySelectorAll("#members tbody tr")].some(r => /^%s\s+voter\s+%s\s+127.0.0.1:\d+$/s.test(r.innerText))`, peer+suffix, pattern))
+	}
+	pictures := func(name string) {
+		t.Helper()
+		o.narrow(name + "-390-dark.png")
+		o.do(chromedp.EmulateViewport(1280, 900), like("light"))
+		o.picture(name + ".png")
+	}
 	o.hold("b", "lock", "billing", "the biller")
-	o.says("#verdict", "b holds billing.")
-	if err := errors.Join(o.b.Process.Kill(), o.c.Process.Kill()); err != nil {
+	o.says("#locks", "the biller")
+	o.hold("a", "lock", "billing", "")
+	o.says("#why", "Held by the biller at peer b"+suffix+" for ")
+	row("a", `up\s*for \w+\s+this peer`)
+
+	if err := o.c.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	o.says("#health", "Peer a is not ready: 1 of 3 voters can vote")
-	o.says("#verdict", "Cannot tell whether billing is held: no answer from b, c.")
+	row("c", `down\s*for .*refused`)
+	o.says("#members tbody tr", "c"+suffix) // Trouble comes first.
+	pictures("dead-voter")
+
+	if err := o.b.Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	o.says("#health", "Peer a"+suffix+" is not ready: 1 of 3 voters can vote")
+	o.says("#why", fmt.Sprintf("Cannot tell whether billing is held: no answer from b%s, c%[1]s.", suffix))
+	o.says("#why", fmt.Sprintf("No majority: b%s and c%[1]s are down.", suffix))
 	o.says("#locks", "Locks may be held that are not shown")
-	o.wait(`!/Nobody|No lock is|no longer holds|dead/.test(document.body.innerText)`)
-	o.picture("cut-off.png")
+	row("a", `up.*not ready`)
+	o.says("#members", "It may be cut off")
+	o.wait(`!/[Nn]obody|No lock is|dead/.test(document.body.innerText)`)
+	pictures("cut-off")
+}
+
+// The link that conch ui prints opens the lock, whatever its name is, and so does a typed one.
+func TestLockNamesInLinks(t *testing.T) {
+	t.Parallel()
+	o := operate(t)
+	const odd = "mail@example.org: 50%25 #1/@2"
+	o.hold("a", "lock", odd, "the mailer")
+	o.hold("a", "lock", "deploy@3", "the deployer")
+	o.follow("live/deploy@3")
+	o.says("#lock", "Lock deploy@3\n")
+	o.says("#why", "Held by the deployer at peer a")
+
+	p := open(t, serve(t, "ui", odd, "--addr", "unix:"+filepath.Join(o.dir, "b")))
+	p.says("#why", "Held by the mailer at peer a")
+	p.click(`[data-lock="deploy@3"]`)
+	p.wait(`location.hash == "#live/deploy%403"`)
+	p.says("#why", "Held by the deployer at peer a")
 }
 
 // Of 500 locks a few are shown, until somebody wants all or uses the filter.
@@ -190,7 +237,8 @@ func TestManyLocks(t *testing.T) {
 	o.do(chromedp.SendKeys(chromedp.CSS("#filter"), "importer t-49"))
 	o.says("#locks h2", "10 of 500")
 	o.click(`[data-lock=tenant-499]`)
-	o.says("#verdict", "b holds tenant-499.")
+	o.says("#lock", "Lock tenant-499\n")
+	o.says("#why", "Held by the importer at peer b for ")
 	o.narrow("many-390-dark.png")
 	call("Close", fmt.Sprintf(`{"session": %q}`, session))
 	o.says("#locks", "No lock is held or waited for.")

@@ -2,10 +2,10 @@
 package live
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -22,32 +22,16 @@ type Source interface {
 }
 
 // News is a line of the stream: what one of the sources has just said. One of its fields is
-// set beside Source.
+// set beside Source and Why.
 type News struct {
 	Source int        `json:"source"` // its number
 	View   *view.View `json:"view,omitempty"`
 	Peer   *Peer      `json:"peer,omitempty"`
 	Jobs   *view.Jobs `json:"jobs,omitempty"`
 	Gone   string     `json:"gone,omitempty"` // why it does not answer
-}
-
-// Peer is a peer, its health, and how it sees its links.
-type Peer struct {
-	Name      string `json:"name"`
-	Voter     bool   `json:"voter"`
-	Algorithm string `json:"algorithm"`
-	Links     []Link `json:"links"`
-
-	Health  view.Health `json:"health"`
-	Summary string      `json:"summary"` // of Health
-}
-
-// Link is how a peer sees its link to another one.
-type Link struct {
-	Name   string `json:"name"`
-	Voter  bool   `json:"voter"`
-	Up     bool   `json:"up"`
-	Reason string `json:"reason,omitempty"` // why it is down
+	// Why has the result of view.Lock.Explain for each lock of the latest view. It comes with
+	// the view, and again by itself when the passing time has changed it.
+	Why map[string]string `json:"why,omitempty"`
 }
 
 const (
@@ -87,18 +71,58 @@ func Handler(sources ...Source) http.Handler {
 		}
 		w.Header().Set("Content-Type", "text/event-stream")
 		w.Header().Set("Cache-Control", "no-store")
-		to := http.NewResponseController(w)
-		for {
-			select {
-			case <-ctx.Done():
+		forward(ctx, w, news, len(sources))
+	})
+}
+
+// forward writes the news until the context ends or nobody reads them.
+func forward(ctx context.Context, w http.ResponseWriter, news <-chan News, sources int) {
+	to, latest := http.NewResponseController(w), make([]explained, sources)
+	for tick := time.Tick(time.Second); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case n := <-news:
+			if n.View != nil || n.Gone != "" {
+				latest[n.Source] = explained{view: n.View, came: time.Now()}
+				n.Why = latest[n.Source].update()
+			}
+			if !write(w, to, n) {
 				return
-			case n := <-news:
-				if !write(w, to, n) {
+			}
+		case <-tick:
+			for i := range latest {
+				if why := latest[i].update(); why != nil && !write(w, to, News{Source: i, Why: why}) {
 					return
 				}
 			}
 		}
-	})
+	}
+}
+
+// explained is the latest view of a source, and the sentences that the page has for its locks.
+type explained struct {
+	view *view.View // nil while the source does not answer
+	came time.Time
+	why  map[string]string
+}
+
+// update returns the sentences for the present time, or nil if they have not changed.
+func (e *explained) update() map[string]string {
+	if e.view == nil {
+		return nil
+	}
+	now := e.view.At.Add(time.Since(e.came)) // The times in a view are by the clock of its peer.
+	why := make(map[string]string, len(e.view.Locks))
+	for _, l := range e.view.Locks {
+		l.Blocked = e.view.Blocked
+		why[l.Name] = l.Explain(now)
+	}
+	if maps.Equal(why, e.why) {
+		return nil
+	}
+	e.why = why
+	return why
 }
 
 // again asks a source until the context ends, and says when it does not answer.
@@ -161,12 +185,4 @@ func write(w http.ResponseWriter, to *http.ResponseController, n News) bool {
 	err = to.Flush()
 	_ = to.SetWriteDeadline(time.Time{}) // with HTTP/2 it would end the stream, though nothing is written
 	return err == nil
-}
-
-func peerOf(s conch.Status) *Peer {
-	p := &Peer{Name: s.Name, Voter: s.Voter, Algorithm: s.Algorithm, Links: []Link{}, Health: s.Health, Summary: s.Health.Summary()}
-	for _, o := range s.Peers {
-		p.Links = append(p.Links, Link{Name: o.Name, Voter: o.Voter, Up: o.Up, Reason: cmp.Or(o.Suspected, o.Reason)})
-	}
-	return p
 }

@@ -37,7 +37,7 @@ func (f *flaky) Watch(ctx context.Context, _ string, tell func(view.View) error)
 }
 
 func (f *flaky) WatchPeers(ctx context.Context, tell func(conch.Status) error) error {
-	if err := tell(conch.Status{Name: "a", Peers: []conch.PeerStatus{{Name: "b", Reason: "no contact yet"}}}); err != nil {
+	if err := tell(conch.Status{Name: "a", Peers: []conch.PeerStatus{{Name: "b", Addr: "b:7400", Reason: "no contact yet"}}}); err != nil {
 		return err
 	}
 	<-ctx.Done()
@@ -57,7 +57,7 @@ func TestHandler(t *testing.T) {
 		Handler(&flaky{seen: func() { synctest.Wait(); leave() }}).ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "/api/live", nil))
 		for _, want := range []string{
 			`data: {"source":0,"gone":"connection refused"}`,
-			`"peer":{"name":"a","voter":false,"algorithm":"","links":[{"name":"b","voter":false,"up":false,"reason":"no contact yet"}],"health":{`,
+			`"peer":{"name":"a","voter":false,"algorithm":"","links":[{"name":"b","voter":false,"up":false,"reason":"no contact yet","addr":"b:7400"}],"addr":"","health":{`,
 			`"incomplete":"too old for that"`,
 			`"locks":[{"name":"\u003cb\u003e"`,
 		} {
@@ -128,6 +128,34 @@ func TestStreamSurvivesATimeThatJSONCannotEncode(t *testing.T) {
 		Handler(new(farAhead)).ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "/api/live", nil))
 		if got := w.Body.String(); !strings.Contains(got, `"view"`) || !strings.Contains(got, "cannot be shown") {
 			t.Errorf("the stream has:\n%s", got)
+		}
+	})
+}
+
+// holding is a peer whose clock is an hour behind, and whose only lock stays with its holder.
+type holding struct{ quiet }
+
+func (*holding) Watch(ctx context.Context, _ string, tell func(view.View) error) error {
+	now := time.Now().Add(-time.Hour)
+	lock := view.Lock{Name: "x", Holder: &view.Holder{Peer: "a", Since: now.Add(-58 * time.Second)}}
+	if err := tell(view.View{At: now, Blocked: "no majority", Locks: []view.Lock{lock}}); err != nil {
+		return err
+	}
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// The sentence about a lock stays true while no view comes, and is sent only when it changes.
+func TestSentenceFollowsTheClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
+		defer cancel()
+		w := httptest.NewRecorder()
+		Handler(new(holding)).ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "/api/live", nil))
+		for _, age := range []string{"58s", "59s", "1m", "2m"} {
+			if n := strings.Count(w.Body.String(), `"why":{"x":"held at peer a for `+age+`; no majority"}`); n != 1 {
+				t.Errorf("%s is sent %d times:\n%s", age, n, w.Body)
+			}
 		}
 	})
 }

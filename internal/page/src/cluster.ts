@@ -16,8 +16,8 @@ export interface Waiter {
   peer: string;
   label?: string;
   since: string;
+  share?: string;
   leads?: boolean;
-  waits_for?: string[];
 }
 
 export interface Lock {
@@ -36,6 +36,7 @@ export interface View {
   more: number;
   silent: { peer: string; reason: string }[] | null;
   incomplete?: string;
+  blocked?: string;
   warnings?: { peer: string; text: string }[];
 }
 
@@ -71,15 +72,28 @@ export interface Health {
   ready: boolean;
   reason?: string;
   majority: boolean;
+  warnings?: string[];
   voters: { name: string; state: string; votes: boolean; reason?: string }[] | null; // null: an earlier release
 }
 
-export interface Status {
+export interface Member {
   name: string;
+  voter: boolean;
+  addr: string;
+  since?: string;
+}
+
+export interface Link extends Member {
+  up: boolean;
+  reason?: string;
+  unlinked?: boolean;
+}
+
+export interface Status extends Member {
   algorithm: string;
   health: Health;
   summary: string;
-  links: { name: string; up: boolean }[];
+  links: Link[];
 }
 
 export interface News {
@@ -88,6 +102,7 @@ export interface News {
   peer?: Status;
   jobs?: Jobs;
   gone?: string;
+  why?: Record<string, string>; // by the name of the lock
 }
 
 // holders lists all holders of a lock, whether they share it or not.

@@ -67,8 +67,8 @@ export class Controls {
     if (slider && e.key !== " " || e.key === " " && on.matches("button, a, input[type=checkbox]")) {
       return;
     }
-    if (this.store.source?.kind === "live" && !on.closest(".scene, .time") && !e.key.startsWith("Arrow")) {
-      return; // These keys scroll through the tables.
+    if (document.documentElement.classList.contains("live")) {
+      return; // A running cluster has no steps, and these keys scroll through its tables.
     }
     const peer = e.key.length === 1 ? e.key.charCodeAt(0) - 97 : -1;
     if (!act && peer >= 0 && peer < (this.store.frame?.peers.length ?? 0)) {

@@ -1,5 +1,6 @@
 import { Catalog } from "./catalog.js";
 import { Controls } from "./controls.js";
+import { Demo } from "./demo.js";
 import { Diagram } from "./diagram.js";
 import { get, still } from "./dom.js";
 import { type Engine, httpEngine, wasmEngine } from "./engine.js";
@@ -18,7 +19,7 @@ new Controls(store, menu);
 new Stage(store, menu);
 new Panel(store, menu);
 new Diagram(store);
-new Overview(store);
+const overview = new Overview();
 
 const algorithm = get<HTMLSelectElement>("#algorithm");
 const peers = get<HTMLSelectElement>("#count");
@@ -34,6 +35,7 @@ async function load<T>(path: string): Promise<T> {
 
 class Page {
   private engine?: Promise<Engine>;
+  private live?: Live;
   private written = "";
   private timer = 0;
 
@@ -44,7 +46,7 @@ class Page {
       this.remember();
     });
     addEventListener("hashchange", () => {
-      if (location.hash.slice(1) !== this.written) {
+      if (this.live || location.hash.slice(1) !== this.written) {
         void this.open();
       }
     });
@@ -57,15 +59,17 @@ class Page {
 
   // open shows what the address names.
   async open(): Promise<void> {
-    const [name, place] = location.hash.slice(1).split("@").map(unescaped);
-    const at = place === undefined ? undefined : Number(place) || 0;
-    if (store.source instanceof Live) {
-      store.source.close();
-    }
-    if (this.config.live && (name === "" || name.startsWith("live/"))) {
-      this.watch(name.slice(5));
+    const address = location.hash.slice(1);
+    this.live?.close();
+    this.live = undefined;
+    const isLive = this.config.live === true && (address === "" || address.startsWith("live/"));
+    document.documentElement.classList.toggle("live", isLive);
+    if (isLive) {
+      this.watch(unescaped(address.slice("live/".length))); // An @ in it is part of the lock's name.
       return;
     }
+    const [name, place] = address.split("@").map(unescaped);
+    const at = place === undefined ? undefined : Number(place) || 0;
     const moment = this.catalog.moments.find((m) => m.id === name);
     const rule = this.catalog.allRules.find((r) => r.id === name);
     try {
@@ -90,8 +94,27 @@ class Page {
 
   // watch shows the running cluster.
   private watch(lock: string): void {
-    const live = new Live(lock, this.config.steer === true, (added, dropped) => store.follow(live, added, dropped));
-    store.show(live, 0);
+    const draw = (): void => {
+      overview.show(live);
+      if (live.lock !== lock) {
+        lock = live.lock;
+        this.write();
+      }
+      if (demo) {
+        demo.refresh();
+        store.follow();
+      }
+    };
+    const live = new Live(lock, draw);
+    const demo = this.config.steer ? new Demo(live, draw) : undefined;
+    this.live = live;
+    document.title = "Conch cluster";
+    document.documentElement.classList.toggle("demo", demo !== undefined);
+    store.pause();
+    if (demo) {
+      store.show(demo, 0);
+    }
+    overview.show(live);
   }
 
   private async openRun(word: string, at?: number, story?: Story): Promise<void> {
@@ -114,11 +137,13 @@ class Page {
   // remember writes the moment into the address, but not at every step: browsers limit that.
   private remember(): void {
     clearTimeout(this.timer);
-    this.timer = setTimeout(() => this.write(), 300);
+    if (!this.live) {
+      this.timer = setTimeout(() => this.write(), 300);
+    }
   }
 
   private write(): void {
-    const address = store.source?.address(store.at);
+    const address = this.live?.address ?? store.source?.address(store.at);
     if (address !== undefined && address !== location.hash.slice(1)) {
       this.written = address;
       history.replaceState(null, "", `#${address}`);

@@ -1,10 +1,11 @@
-import { isLead, type Job, type Lock } from "./cluster.js";
+import { isLead, type Job, type Link, type Lock } from "./cluster.js";
+import { showLock } from "./detail.js";
 import { get, h, patch, still } from "./dom.js";
-import { Live } from "./live.js";
-import { type Age, jobRow, leaderRow, lockRow, urgency } from "./rows.js";
-import type { Store } from "./store.js";
+import type { Live } from "./live.js";
+import { peerRows } from "./peers.js";
+import { jobRow, leaderRow, lockRow, urgency } from "./rows.js";
 import { type Row, Table } from "./table.js";
-import { count } from "./words.js";
+import { capital, count } from "./words.js";
 
 // Banner is the first thing that the page says about a cluster.
 interface Banner {
@@ -13,49 +14,55 @@ interface Banner {
   troubles: string[];
 }
 
-// Overview shows a running cluster to its operators: health, jobs, leaders and locks.
+// Overview shows a running cluster to its operators: health, jobs, leaders, locks and peers.
 export class Overview {
   private readonly filter = get<HTMLInputElement>("#filter");
   private readonly redraw = (): void => this.update();
   private readonly jobs = new Table("jobs", "No job has run with --schedule, --every or --once.", this.redraw);
   private readonly leaders = new Table("leaders", "Nobody leads, or wants to.", this.redraw);
   private readonly locks = new Table("locks", "No lock is held or waited for.", this.redraw);
+  private readonly peers = new Table("members", "No peer has answered yet.", this.redraw);
+  private live?: Live;
 
-  constructor(private readonly store: Store) {
-    store.watch(this.redraw);
+  constructor() {
     this.filter.addEventListener("input", this.redraw);
     get("#overview").addEventListener("click", (e: Event): void => {
       const lock = (e.target as HTMLElement).dataset.lock;
-      if (lock !== undefined && store.source instanceof Live) {
-        store.source.choose(lock);
-        get(".scene").scrollIntoView({ block: "nearest", behavior: still() ? "instant" : "smooth" });
+      if (lock !== undefined) {
+        this.live?.choose(lock);
+        get("#lock").scrollIntoView({ block: "nearest", behavior: still() ? "instant" : "smooth" });
       }
     });
   }
 
+  // show draws what is known now.
+  show(live: Live): void {
+    this.live = live;
+    this.update();
+  }
+
   private update(): void {
-    const live = this.store.source;
-    document.documentElement.classList.toggle("live", live instanceof Live);
-    if (!(live instanceof Live)) {
+    const live = this.live;
+    if (!live) {
       return;
     }
-    document.title = "Conch cluster";
     get("#overview").classList.toggle("stale", live.gone !== "");
-    get("#circle small").textContent = live.lock && `and lock ${live.lock}`;
     const { tone, text, troubles } = health(live);
     const lines = troubles.map((line: string): Node => h("li", {}, line));
     patch(get("#health"), h("section", { id: "health", class: tone, role: "status" }, h("h2", {}, text), h("ul", {}, ...lines)));
 
     const words = this.filter.value.toLowerCase().split(/\s+/).filter(Boolean);
-    const age: Age = (time: string): number => live.age(time);
     const unlisted = live.view?.more ? `At least ${count(live.view.more, "more lock is", "more locks are")} in use, and not listed.` : "";
     const unknown = live.unknown && `Locks may be held that are not shown: ${live.unknown}.`;
-    const incomplete = live.jobs?.incomplete ? `Jobs or runs may be missing: ${live.jobs.incomplete}.` : "";
+    const incomplete = live.jobs?.incomplete ? `Jobs or runs may be missing: ${live.view?.blocked || live.jobs.incomplete}.` : "";
     const jobs = [...(live.jobs?.jobs ?? [])].sort((a: Job, b: Job): number => urgency(a) - urgency(b));
     const others = live.locks.filter((l: Lock): boolean => !isLead(l));
-    this.jobs.show(jobs.map((j: Job): Row => jobRow(j, age)), words, live.lock, live.jobs ? incomplete : "Loading");
-    this.leaders.show(live.locks.filter(isLead).map((l: Lock): Row => leaderRow(l, age, live.unknown !== "")), words, live.lock, live.view ? unknown || unlisted : "Loading");
-    this.locks.show(others.map((l: Lock): Row => lockRow(l, age, live.unknown !== "")), words, live.lock, live.view ? unknown || unlisted : "Loading");
+    this.jobs.show(jobs.map((j: Job): Row => jobRow(j, live)), words, live.lock, live.jobs ? incomplete : "Loading");
+    this.leaders.show(live.locks.filter(isLead).map((l: Lock): Row => leaderRow(l, live)), words, live.lock, live.view ? unknown || unlisted : "Loading");
+    this.locks.show(others.map((l: Lock): Row => lockRow(l, live)), words, live.lock, live.view ? unknown || unlisted : "Loading");
+    const alone = live.status?.links.length && live.status.links.every((l: Link): boolean => !l.up);
+    this.peers.show(peerRows(live), words, "", alone ? "This peer reaches no other peer. It may be cut off while the others go on." : "");
+    showLock(live);
   }
 }
 
@@ -63,14 +70,15 @@ function health(live: Live): Banner {
   if (live.gone || !live.status) {
     return { tone: live.gone ? "bad" : "warn", text: live.gone || "Loading", troubles: live.gone && live.view ? ["What follows is the last known state."] : [] };
   }
-  const { name, summary, health: { ready, reason, majority, voters } } = live.status;
+  const { name, summary, health: { ready, reason, majority, voters, warnings } } = live.status;
   const text = ready ? `Locks can be acquired at ${name}: ${summary}.` : `Peer ${name} is not ready: ${summary}.`;
-  const troubles: string[] = ready ? [] : [`${reason}.`];
-  for (const voter of majority ? voters ?? [] : []) { // Without a majority, the reason names them.
+  const troubles: string[] = ready ? [] : [`${live.view?.blocked ? capital(live.view.blocked) : reason}.`];
+  for (const voter of majority ? voters ?? [] : []) { // Without a majority, they are named already.
     if (!voter.votes && voter.name !== name) {
-      troubles.push(`Voter ${voter.name} ${voter.state === "down" ? "is down" : "does not vote"}: ${voter.reason}.`);
+      troubles.push(voter.state === "down" ? `Voter ${voter.name} is down.` : `Voter ${voter.name} does not vote: ${voter.reason}.`);
     }
   }
+  troubles.push(...(warnings ?? []).map((warning: string): string => `Warning: ${warning}.`));
   for (const warning of live.view?.warnings ?? []) {
     troubles.push(`Voter ${warning.peer}: ${warning.text}.`);
   }

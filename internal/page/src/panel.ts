@@ -39,7 +39,7 @@ export class Panel {
     const actor = frame.peers[frame.actor]?.name ?? "";
     this.then.replaceChildren(...(frame.then ?? []).map((line) => (source.kind === "live" ? h("li", {}, line) : h("li", {}, h("b", {}, actor), ` ${line}`))));
     this.verdict.textContent = frame.verdict.text;
-    this.verdict.className = !frame.verdict.ok ? "broken" : frame.verdict.unsure ? "warn" : "ok";
+    this.verdict.className = frame.verdict.ok ? "ok" : "broken";
     this.drawPeers(frame);
     this.cost.replaceChildren(...(source.kind === "live" ? [] : costs(frame, source.cost).map((line) => h("li", {}, line))));
   }

@@ -1,62 +1,64 @@
 import { type Holder, holders, type Job, type Lock, peersOf, type Waiter } from "./cluster.js";
 import { h } from "./dom.js";
-import type { Row } from "./table.js";
+import type { Live } from "./live.js";
+import type { Cell, Row } from "./table.js";
 import { count, duration, list } from "./words.js";
 
-// Age returns the seconds since a time of the cluster. They are negative for a time to come.
-export type Age = (time: string) => number;
-
-type Cell = (Node | string)[];
-
-// lockRow shows a lock with all its holders. Unknown means that it may have holders that it does not list.
-export function lockRow(lock: Lock, age: Age, unknown: boolean): Row {
-  return { name: lock.name, words: callers(lock), cells: (): Cell[] => [holdersCell(lock, age, unknown), waitersCell(lock, "waiter", age)] };
+// lockRow shows a lock with all its holders.
+export function lockRow(lock: Lock, live: Live): Row {
+  return { name: lock.name, isLock: true, words: callers(lock), cells: (): Cell[] => [holdersCell(lock, live), waitersCell(lock, "waiter", live)] };
 }
 
 // leaderRow shows who leads, and who would take over.
-export function leaderRow(lock: Lock, age: Age, unknown: boolean): Row {
-  return { name: lock.name, words: callers(lock), cells: (): Cell[] => [holdersCell(lock, age, unknown), waitersCell(lock, "candidate")] };
+export function leaderRow(lock: Lock, live: Live): Row {
+  return { name: lock.name, isLock: true, words: callers(lock), cells: (): Cell[] => [holdersCell(lock, live), waitersCell(lock, "candidate")] };
 }
 
 function callers(lock: Lock): string {
   return [...holders(lock), ...lock.waiters].map((c: Holder | Waiter): string => `${c.peer} ${c.label ?? ""}`).join(" ");
 }
 
-function holdersCell(lock: Lock, age: Age, unknown: boolean): Cell {
+function holdersCell(lock: Lock, live: Live): Cell {
   const all = holders(lock);
   if (all.length === 0) {
-    return [lock.lent ? badge("warn", `perhaps ${lock.lent.peer}, which does not answer`) : badge("warn", unknown ? "unknown" : "nobody")];
+    return [badge("warn", lock.lent || live.unknown ? "unknown" : "nobody"), h("small", {}, live.explain(lock.name))];
   }
-  return [h("ul", { class: "holders" }, ...all.map((holder: Holder): Node => holderLine(holder, age)))];
+  return [h("ul", { class: "holders" }, ...all.map((holder: Holder): Node => holderLine(holder, live)))];
 }
 
-function holderLine(holder: Holder, age: Age): Node {
-  const facts = [`for ${duration(age(holder.since))}`, share(holder), `token ${holder.token}`].filter(Boolean);
+function holderLine(holder: Holder, live: Live): Node {
+  const facts = [`for ${duration(live.age(holder.since))}`, share(holder), `token ${holder.token}`].filter(Boolean);
   const trouble = holder.silent ? "its peer does not answer" : holder.ended ? "told to leave" : "";
-  return h("li", {}, h("b", {}, holder.peer), ` ${holder.label ?? ""} `, ...(trouble ? [badge("warn", trouble)] : []), h("small", {}, facts.join(", ")));
+  return h("li", {}, ...who(holder), ...(trouble ? [badge("warn", trouble)] : []), h("small", {}, facts.join(", ")));
 }
 
-function share(holder: Holder): string {
+// who names a holder or waiter, and its peer.
+export function who(caller: Holder | Waiter): Cell {
+  return [`${caller.label ?? ""} at `, h("b", {}, caller.peer), " "];
+}
+
+// share says how much of a lock a holder or waiter takes, unless that is all of it.
+export function share(holder: Holder | Waiter): string {
   const [take, of] = holder.share?.split("/") ?? [];
   return of ? `${take} of ${count(Number(of), "slot")}` : take ? "shared" : "";
 }
 
-// waitersCell counts the waiters. With an age it says how long the first has waited, too.
-function waitersCell(lock: Lock, noun: string, age?: Age): Cell {
+// waitersCell counts the waiters. With live it says how long the first has waited, too.
+function waitersCell(lock: Lock, noun: string, live?: Live): Cell {
   const peers = peersOf(lock.waiters);
   if (peers.length === 0) {
     return [h("span", { class: "dim" }, "none")];
   }
   const at = `at ${list(peers.length > 5 ? [...peers.slice(0, 4), `${peers.length - 4} more peers`] : peers)}`;
-  const longest = age ? `, for up to ${duration(Math.max(...lock.waiters.map((w: Waiter): number => age(w.since))))}` : "";
+  const longest = live ? `, for up to ${duration(Math.max(...lock.waiters.map((w: Waiter): number => live.age(w.since))))}` : "";
   return [count(lock.waiters.length + lock.more, noun), h("small", {}, at + longest)];
 }
 
 // jobRow shows how a job has fared.
-export function jobRow(job: Job, age: Age): Row {
+export function jobRow(job: Job, live: Live): Row {
   const states = [job.overdue && "overdue", job.failing && "failing", job.running && "running", job.missed && "missed"].filter((s: unknown): s is string => typeof s === "string");
   const words = [...states, job.schedule, job.success?.by, job.failure?.by, job.running?.by].join(" ");
-  return { name: job.name, words, cells: (): Cell[] => [stateCell(job, states, age), successCell(job, age), failureCell(job, age)] };
+  return { name: job.name, isLock: true, words, cells: (): Cell[] => [stateCell(job, states, live), successCell(job, live), failureCell(job, live)] };
 }
 
 // urgency is smaller for the jobs that an operator should see first.
@@ -64,36 +66,37 @@ export function urgency(job: Job): number {
   return job.overdue ? 0 : job.failing ? 1 : job.missed ? 2 : job.running ? 3 : 4;
 }
 
-function stateCell(job: Job, states: string[], age: Age): Cell {
+function stateCell(job: Job, states: string[], live: Live): Cell {
   const tones: Record<string, string> = { overdue: "bad", failing: "warn", missed: "warn" };
   const facts = [
-    job.running && `for ${duration(age(job.running.at))}, by ${job.running.by}`,
+    job.running && `for ${duration(live.age(job.running.at))}, by ${job.running.by}`,
     job.schedule && (job.cron ? job.schedule : `every ${job.schedule}`),
-    job.overdue && job.due && `${duration(age(job.due))} late`,
-    job.missed && job.last_missed && `${count(job.missed, "run")} missed, the last ${duration(age(job.last_missed))} ago`,
-    job.next && `next in ${duration(-age(job.next))}`,
+    job.overdue && job.due && `${duration(live.age(job.due))} late`,
+    job.missed && job.last_missed && `${count(job.missed, "run")} missed, the last ${duration(live.age(job.last_missed))} ago`,
+    job.next && `next in ${duration(-live.age(job.next))}`,
     job.warning,
   ].filter(Boolean);
   const badges = (states.length > 0 ? states : ["ok"]).map((s: string): Node => badge(tones[s] ?? "good", s));
   return [...badges, h("small", {}, facts.join("; "))];
 }
 
-function successCell({ success }: Job, age: Age): Cell {
+function successCell({ success }: Job, live: Live): Cell {
   if (!success) {
     return [h("span", { class: "dim" }, "none")];
   }
-  return [`${duration(age(success.at))} ago, in ${duration(success.took / 1e9)}`, h("small", {}, `by ${success.by}`)];
+  return [`${duration(live.age(success.at))} ago, in ${duration(success.took / 1e9)}`, h("small", {}, `by ${success.by}`)];
 }
 
-function failureCell({ failure, failing }: Job, age: Age): Cell {
+function failureCell({ failure, failing }: Job, live: Live): Cell {
   if (!failure) {
     return [h("span", { class: "dim" }, "none")];
   }
   const how = failure.exit_code ? `exit code ${failure.exit_code}` : failure.error;
   const again = failure.count > 1 ? `, ${failure.count} in a row` : "";
-  return [h("span", { class: failing ? "" : "dim" }, `${duration(age(failure.at))} ago: ${how}${again}`), h("small", {}, `by ${failure.by}`)];
+  return [h("span", { class: failing ? "" : "dim" }, `${duration(live.age(failure.at))} ago: ${how}${again}`), h("small", {}, `by ${failure.by}`)];
 }
 
-function badge(tone: string, text: string): Node {
+// badge marks a state with a colour.
+export function badge(tone: string, text: string): Node {
   return h("span", { class: `badge ${tone}` }, text);
 }

@@ -48,14 +48,9 @@ export class Store {
     this.changed();
   }
 
-  // follow is told of frames that came by themselves, and were dropped at the start. It goes
-  // with them if the last one is looked at.
-  follow(source: Source, added: number, dropped: number): void {
-    if (source !== this.source) {
-      return;
-    }
-    const last = this.at >= this.end - added + dropped;
-    this.at = last ? this.end : Math.max(0, this.at - dropped);
+  // follow moves to the last frame of a source whose frames come by themselves.
+  follow(): void {
+    this.at = this.end;
     this.changed();
   }
 
@@ -94,9 +89,6 @@ export class Store {
   }
 
   private whyEnded(): string {
-    if (this.source?.kind === "live") {
-      return "This is now. What happens next is shown when it happens.";
-    }
     if (this.source?.kind === "recording") {
       return "The recording ends here.";
     }
@@ -138,10 +130,6 @@ export class Store {
   // play takes steps until it is told to stop, or nothing follows.
   async play(): Promise<void> {
     if (this.playing) {
-      return;
-    }
-    if (this.source?.kind === "live") {
-      this.go(this.end); // it plays by itself
       return;
     }
     this.playing = true;

@@ -1,15 +1,18 @@
 import { get, h, patch } from "./dom.js";
 
+export type Cell = (Node | string)[];
+
 // Row is a line of a table. Its cells are made only if it is shown.
 export interface Row {
-  name: string; // of its lock
+  name: string;
+  isLock: boolean; // The name is a button that shows the lock in detail.
   words: string; // The filter looks at these, and at the name.
-  cells: () => (Node | string)[][];
+  cells: () => Cell[];
 }
 
 const few = 12; // A table shows so many rows until somebody wants all.
 
-// Table is a section with a row for each of some locks. What is there stays in place while its
+// Table is a section with a row for each of some locks or peers. What is there stays in place while its
 // text changes: a button that is replaced in the middle of a click does nothing.
 export class Table {
   private readonly body: HTMLElement;
@@ -50,7 +53,7 @@ export class Table {
   private draw(rows: Row[], chosen: string): void {
     const next = new Map<string, HTMLElement>();
     for (const r of rows) {
-      const name = h("button", { type: "button", "data-lock": r.name, "aria-pressed": String(r.name === chosen) }, r.name);
+      const name = r.isLock ? h("button", { type: "button", "data-lock": r.name, "aria-pressed": String(r.name === chosen) }, r.name) : r.name;
       const cells = r.cells().map((parts: (Node | string)[], i: number): Node => h("td", { "data-column": this.columns[i + 1] }, ...parts));
       const row = h("tr", {}, h("th", { scope: "row" }, name), ...cells);
       const old = this.shown.get(r.name);

@@ -69,7 +69,6 @@ export interface Resource {
 export interface Verdict {
   ok: boolean;
   text: string;
-  unsure?: boolean; // It is not known who holds the lock.
 }
 
 export interface Cost {

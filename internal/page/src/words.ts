@@ -35,12 +35,17 @@ export function place(n: number): string {
   return ["First", "Second", "Third"][n - 1] ?? `Number ${n}`;
 }
 
-// duration writes a number of seconds roughly.
+// duration writes a number of seconds roughly, in the same form as the commands.
 export function duration(seconds: number): string {
   const s = Math.round(Math.max(0, seconds));
   const [min, hours] = [Math.floor(s / 60), Math.floor(s / 3600)];
   if (hours >= 48) {
-    return count(Math.floor(hours / 24), "day");
+    return `${Math.floor(hours / 24)}d`;
   }
-  return hours > 0 ? `${hours} h ${min % 60} min` : min > 0 ? `${min} min` : `${s} s`;
+  return hours > 0 ? `${hours}h${min % 60}m` : min > 0 ? `${min}m` : `${s}s`;
+}
+
+// capital makes a text the beginning of a sentence.
+export function capital(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
 }

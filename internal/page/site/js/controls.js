@@ -62,7 +62,7 @@ export class Controls {
         if (slider && e.key !== " " || e.key === " " && on.matches("button, a, input[type=checkbox]")) {
             return;
         }
-        if (this.store.source?.kind === "live" && !on.closest(".scene, .time") && !e.key.startsWith("Arrow")) {
+        if (document.documentElement.classList.contains("live")) {
             return;
         }
         const peer = e.key.length === 1 ? e.key.charCodeAt(0) - 97 : -1;

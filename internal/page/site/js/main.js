@@ -1,5 +1,6 @@
 import { Catalog } from "./catalog.js";
 import { Controls } from "./controls.js";
+import { Demo } from "./demo.js";
 import { Diagram } from "./diagram.js";
 import { get, still } from "./dom.js";
 import { httpEngine, wasmEngine } from "./engine.js";
@@ -16,7 +17,7 @@ new Controls(store, menu);
 new Stage(store, menu);
 new Panel(store, menu);
 new Diagram(store);
-new Overview(store);
+const overview = new Overview();
 const algorithm = get("#algorithm");
 const peers = get("#count");
 const first = "relay/5/7/";
@@ -31,6 +32,7 @@ class Page {
     config;
     catalog;
     engine;
+    live;
     written = "";
     timer = 0;
     constructor(config, catalog) {
@@ -42,7 +44,7 @@ class Page {
             this.remember();
         });
         addEventListener("hashchange", () => {
-            if (location.hash.slice(1) !== this.written) {
+            if (this.live || location.hash.slice(1) !== this.written) {
                 void this.open();
             }
         });
@@ -53,15 +55,17 @@ class Page {
         get("#share").addEventListener("click", () => void this.share());
     }
     async open() {
-        const [name, place] = location.hash.slice(1).split("@").map(unescaped);
-        const at = place === undefined ? undefined : Number(place) || 0;
-        if (store.source instanceof Live) {
-            store.source.close();
-        }
-        if (this.config.live && (name === "" || name.startsWith("live/"))) {
-            this.watch(name.slice(5));
+        const address = location.hash.slice(1);
+        this.live?.close();
+        this.live = undefined;
+        const isLive = this.config.live === true && (address === "" || address.startsWith("live/"));
+        document.documentElement.classList.toggle("live", isLive);
+        if (isLive) {
+            this.watch(unescaped(address.slice("live/".length)));
             return;
         }
+        const [name, place] = address.split("@").map(unescaped);
+        const at = place === undefined ? undefined : Number(place) || 0;
         const moment = this.catalog.moments.find((m) => m.id === name);
         const rule = this.catalog.allRules.find((r) => r.id === name);
         try {
@@ -87,8 +91,27 @@ class Page {
         }
     }
     watch(lock) {
-        const live = new Live(lock, this.config.steer === true, (added, dropped) => store.follow(live, added, dropped));
-        store.show(live, 0);
+        const draw = () => {
+            overview.show(live);
+            if (live.lock !== lock) {
+                lock = live.lock;
+                this.write();
+            }
+            if (demo) {
+                demo.refresh();
+                store.follow();
+            }
+        };
+        const live = new Live(lock, draw);
+        const demo = this.config.steer ? new Demo(live, draw) : undefined;
+        this.live = live;
+        document.title = "Conch cluster";
+        document.documentElement.classList.toggle("demo", demo !== undefined);
+        store.pause();
+        if (demo) {
+            store.show(demo, 0);
+        }
+        overview.show(live);
     }
     async openRun(word, at, story) {
         let notice = "";
@@ -109,10 +132,12 @@ class Page {
     }
     remember() {
         clearTimeout(this.timer);
-        this.timer = setTimeout(() => this.write(), 300);
+        if (!this.live) {
+            this.timer = setTimeout(() => this.write(), 300);
+        }
     }
     write() {
-        const address = store.source?.address(store.at);
+        const address = this.live?.address ?? store.source?.address(store.at);
         if (address !== undefined && address !== location.hash.slice(1)) {
             this.written = address;
             history.replaceState(null, "", `#${address}`);

@@ -30,12 +30,8 @@ export class Store {
         this.story = story;
         this.changed();
     }
-    follow(source, added, dropped) {
-        if (source !== this.source) {
-            return;
-        }
-        const last = this.at >= this.end - added + dropped;
-        this.at = last ? this.end : Math.max(0, this.at - dropped);
+    follow() {
+        this.at = this.end;
         this.changed();
     }
     go(at) {
@@ -69,9 +65,6 @@ export class Store {
         return grown;
     }
     whyEnded() {
-        if (this.source?.kind === "live") {
-            return "This is now. What happens next is shown when it happens.";
-        }
         if (this.source?.kind === "recording") {
             return "The recording ends here.";
         }
@@ -106,10 +99,6 @@ export class Store {
     }
     async play() {
         if (this.playing) {
-            return;
-        }
-        if (this.source?.kind === "live") {
-            this.go(this.end);
             return;
         }
         this.playing = true;

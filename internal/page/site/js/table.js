@@ -38,7 +38,7 @@ export class Table {
     draw(rows, chosen) {
         const next = new Map();
         for (const r of rows) {
-            const name = h("button", { type: "button", "data-lock": r.name, "aria-pressed": String(r.name === chosen) }, r.name);
+            const name = r.isLock ? h("button", { type: "button", "data-lock": r.name, "aria-pressed": String(r.name === chosen) }, r.name) : r.name;
             const cells = r.cells().map((parts, i) => h("td", { "data-column": this.columns[i + 1] }, ...parts));
             const row = h("tr", {}, h("th", { scope: "row" }, name), ...cells);
             const old = this.shown.get(r.name);

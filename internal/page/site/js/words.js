@@ -27,7 +27,10 @@ export function duration(seconds) {
     const s = Math.round(Math.max(0, seconds));
     const [min, hours] = [Math.floor(s / 60), Math.floor(s / 3600)];
     if (hours >= 48) {
-        return count(Math.floor(hours / 24), "day");
+        return `${Math.floor(hours / 24)}d`;
     }
-    return hours > 0 ? `${hours} h ${min % 60} min` : min > 0 ? `${min} min` : `${s} s`;
+    return hours > 0 ? `${hours}h${min % 60}m` : min > 0 ? `${min}m` : `${s}s`;
+}
+export function capital(text) {
+    return text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -1,0 +1,50 @@
+import { h } from "./dom.js";
+import { badge } from "./rows.js";
+import { duration, list } from "./words.js";
+export function peerRows(live) {
+    const status = live.status;
+    if (!status) {
+        return [];
+    }
+    const unreached = unreachedBy(live.statuses.filter((s) => s !== status));
+    const ranked = [];
+    for (const peer of [{ ...status, up: true }, ...status.links]) {
+        const c = condition(peer, status, unreached.get(peer.name) ?? []);
+        const role = peer.voter ? "voter" : "no vote";
+        const cells = () => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"]];
+        const rank = (c.tone === "bad" || c.tone === "warn" ? 0 : 2) + (peer.voter ? 0 : 1);
+        ranked.push({ rank, row: { name: peer.name, isLock: false, words: `${role} ${c.state} ${peer.addr}`, cells } });
+    }
+    return ranked.sort((a, b) => a.rank - b.rank || a.row.name.localeCompare(b.row.name)).map((r) => r.row);
+}
+function unreachedBy(others) {
+    const by = new Map();
+    for (const other of others) {
+        for (const link of other.links) {
+            if (!link.up && !link.unlinked) {
+                by.set(link.name, [...(by.get(link.name) ?? []), other.name]);
+            }
+        }
+    }
+    return by;
+}
+function condition(peer, status, unreached) {
+    if (peer.unlinked) {
+        return { state: "unlinked", tone: "plain", remarks: [peer.reason || "no link is needed; a voter knows whether it is up"] };
+    }
+    if (!peer.up) {
+        return { state: "down", tone: "bad", remarks: [peer.reason ?? ""] };
+    }
+    const self = peer.name === status.name;
+    const voter = status.health.voters?.find((v) => v.name === peer.name);
+    const troubles = [
+        voter && !voter.votes ? voter.reason ?? "" : "",
+        self && !status.health.ready ? "not ready" : "",
+        unreached.length > 0 ? `${list(unreached)} cannot reach it` : "",
+    ].filter(Boolean);
+    return { state: voter?.state ?? "up", tone: troubles.length > 0 ? "warn" : "good", remarks: [self ? "this peer" : "", ...troubles] };
+}
+function healthCell(peer, c, live) {
+    const since = peer.since && (c.state === "up" || c.state === "down") ? `for ${duration(live.age(peer.since))}` : "";
+    return [badge(c.tone, c.state), since, h("small", {}, c.remarks.filter(Boolean).join("; "))];
+}

@@ -1,0 +1,37 @@
+import type { Lock, Waiter } from "./cluster.js";
+import { get, h, patch } from "./dom.js";
+import type { Live } from "./live.js";
+import { share, who } from "./rows.js";
+import { capital, duration } from "./words.js";
+
+const listed = 20; // waiters
+
+// showLock draws the chosen lock with its queue, and says what conch why says about it.
+export function showLock(live: Live): void {
+  const lock = live.chosen;
+  const waiters = lock?.waiters.slice(0, listed) ?? [];
+  const more = lock ? lock.waiters.length + lock.more - waiters.length : 0;
+  patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", hidden: live.lock === "" },
+    h("h2", {}, `Lock ${live.lock}`),
+    h("div", { id: "why" }, ...sentences(live, lock).map((text: string): Node => h("p", {}, `${capital(text)}.`))),
+    h("p", { class: "note", hidden: waiters.length === 0 }, "Waiting, in this order as far as is known:"),
+    h("ol", {}, ...waiters.map((w: Waiter): Node => waiterLine(w, live))),
+    h("p", { class: "note", hidden: more === 0 }, `and ${more} more`),
+  ));
+}
+
+// sentences never call a lock free if the view may lack its holder.
+function sentences(live: Live, lock?: Lock): string[] {
+  const why = live.explain(live.lock);
+  if (lock?.holder || lock?.lent) {
+    return [why];
+  }
+  const doubt = live.unknown || (!lock && live.view?.more ? "too many locks are in use to list them all" : "");
+  const free = `held by nobody${live.view?.silent?.length ? ", as far as is known" : ""}`;
+  return [doubt ? `cannot tell whether ${live.lock} is held: ${doubt}` : free, why].filter(Boolean);
+}
+
+function waiterLine(w: Waiter, live: Live): Node {
+  const facts = [`for ${duration(live.age(w.since))}`, share(w)].filter(Boolean);
+  return h("li", {}, ...who(w), h("small", {}, facts.join(", ")));
+}

@@ -1,0 +1,68 @@
+import type { Link, Status } from "./cluster.js";
+import { h } from "./dom.js";
+import type { Live } from "./live.js";
+import { badge } from "./rows.js";
+import type { Cell, Row } from "./table.js";
+import { duration, list } from "./words.js";
+
+// Condition is the health of a peer. The states are those that conch peers prints.
+interface Condition {
+  state: string;
+  tone: "good" | "warn" | "bad" | "plain";
+  remarks: string[];
+}
+
+// peerRows lists the peer that was asked, and the others as it sees them. Those with trouble come
+// first, and then the voters, so that a shortened table has the rows that matter.
+export function peerRows(live: Live): Row[] {
+  const status = live.status;
+  if (!status) {
+    return [];
+  }
+  const unreached = unreachedBy(live.statuses.filter((s: Status): boolean => s !== status));
+  const ranked: { rank: number; row: Row }[] = [];
+  for (const peer of [{ ...status, up: true }, ...status.links]) {
+    const c = condition(peer, status, unreached.get(peer.name) ?? []);
+    const role = peer.voter ? "voter" : "no vote";
+    const cells = (): Cell[] => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"]];
+    const rank = (c.tone === "bad" || c.tone === "warn" ? 0 : 2) + (peer.voter ? 0 : 1);
+    ranked.push({ rank, row: { name: peer.name, isLock: false, words: `${role} ${c.state} ${peer.addr}`, cells } });
+  }
+  type Ranked = (typeof ranked)[number];
+  return ranked.sort((a: Ranked, b: Ranked): number => a.rank - b.rank || a.row.name.localeCompare(b.row.name)).map((r: Ranked): Row => r.row);
+}
+
+// unreachedBy returns, for each peer, which of some others have no connection to it.
+function unreachedBy(others: Status[]): Map<string, string[]> {
+  const by = new Map<string, string[]>();
+  for (const other of others) {
+    for (const link of other.links) {
+      if (!link.up && !link.unlinked) {
+        by.set(link.name, [...(by.get(link.name) ?? []), other.name]);
+      }
+    }
+  }
+  return by;
+}
+
+function condition(peer: Link, status: Status, unreached: string[]): Condition {
+  if (peer.unlinked) {
+    return { state: "unlinked", tone: "plain", remarks: [peer.reason || "no link is needed; a voter knows whether it is up"] };
+  }
+  if (!peer.up) {
+    return { state: "down", tone: "bad", remarks: [peer.reason ?? ""] };
+  }
+  const self = peer.name === status.name;
+  const voter = status.health.voters?.find((v: { name: string }): boolean => v.name === peer.name);
+  const troubles = [
+    voter && !voter.votes ? voter.reason ?? "" : "",
+    self && !status.health.ready ? "not ready" : "",
+    unreached.length > 0 ? `${list(unreached)} cannot reach it` : "",
+  ].filter(Boolean);
+  return { state: voter?.state ?? "up", tone: troubles.length > 0 ? "warn" : "good", remarks: [self ? "this peer" : "", ...troubles] };
+}
+
+function healthCell(peer: Link, c: Condition, live: Live): Cell {
+  const since = peer.since && (c.state === "up" || c.state === "down") ? `for ${duration(live.age(peer.since))}` : "";
+  return [badge(c.tone, c.state), since, h("small", {}, c.remarks.filter(Boolean).join("; "))];
+}
