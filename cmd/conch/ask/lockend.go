@@ -30,8 +30,8 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 		return exit.With(exit.OK, nil) // The user expects that another one has it.
 	case errors.Is(err, conch.ErrNotAcquired):
 		way := o.inTheWay(ctx, name)
-		if ok && len(failed.WaitsFor) > 0 && way != "" && o.once.key == "" {
-			// The view explains the wait better, unless that was for the record of a run.
+		if ok && len(failed.WaitsFor) > 0 && way != "" {
+			// The view names the cause of the wait. The error only names the peers that were asked.
 			text = fmt.Errorf("lock %q: %w", name, cmp.Or(errors.Unwrap(failed.Err), failed.Err))
 		}
 		return exit.With(o.codeNotAcquired, fmt.Errorf("%w%s", text, way))
