@@ -36,7 +36,7 @@ async function load<T>(path: string): Promise<T> {
 class Page {
   private engine?: Promise<Engine>;
   private live?: Live;
-  private written = "";
+  private written = ""; // the address that the page has opened or written last
   private timer = 0;
 
   constructor(private readonly config: Config, private readonly catalog: Catalog) {
@@ -46,7 +46,7 @@ class Page {
       this.remember();
     });
     addEventListener("hashchange", () => {
-      if (this.live || location.hash.slice(1) !== this.written) {
+      if (location.hash.slice(1) !== this.written) {
         void this.open();
       }
     });
@@ -60,6 +60,7 @@ class Page {
   // open shows what the address names.
   async open(): Promise<void> {
     const address = location.hash.slice(1);
+    this.written = address;
     this.live?.close();
     this.live = undefined;
     const isLive = this.config.live === true && (address === "" || address.startsWith("live/"));
@@ -142,9 +143,10 @@ class Page {
     }
   }
 
+  // write leaves alone an address that the user has just entered, and that is not opened yet.
   private write(): void {
     const address = this.live?.address ?? store.source?.address(store.at);
-    if (address !== undefined && address !== location.hash.slice(1)) {
+    if (address !== undefined && address !== this.written && location.hash.slice(1) === this.written) {
       this.written = address;
       history.replaceState(null, "", `#${address}`);
     }

@@ -44,7 +44,7 @@ class Page {
             this.remember();
         });
         addEventListener("hashchange", () => {
-            if (this.live || location.hash.slice(1) !== this.written) {
+            if (location.hash.slice(1) !== this.written) {
                 void this.open();
             }
         });
@@ -56,6 +56,7 @@ class Page {
     }
     async open() {
         const address = location.hash.slice(1);
+        this.written = address;
         this.live?.close();
         this.live = undefined;
         const isLive = this.config.live === true && (address === "" || address.startsWith("live/"));
@@ -138,7 +139,7 @@ class Page {
     }
     write() {
         const address = this.live?.address ?? store.source?.address(store.at);
-        if (address !== undefined && address !== location.hash.slice(1)) {
+        if (address !== undefined && address !== this.written && location.hash.slice(1) === this.written) {
             this.written = address;
             history.replaceState(null, "", `#${address}`);
         }
