@@ -217,9 +217,9 @@ type Tuning struct {
 	// The maximum is MaxDrift. All peers must use the same value.
 	Drift int64
 
-	// Dedicated has no effect.
-	//
-	// Deprecated: Leave it unset.
+	// Dedicated says that this process does little else than run the peer, as conch peer
+	// does. On Linux, each message then costs less CPU time. Do not set it in a program
+	// that computes, because the Go runtime may then preempt its goroutines late.
 	Dedicated bool
 }
 

@@ -145,7 +145,7 @@ func (p *Peer) openPort(cfg Config, links link.Config) (env.Network, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := transport.Config{Config: links, Listen: cfg.Listen, Peers: p.places(), Certs: source}
+	c := transport.Config{Config: links, Listen: cfg.Listen, Peers: p.places(), Certs: source, Dedicated: cfg.Tuning.Dedicated}
 	if p.member != nil {
 		c.Certs, c.Pins = p.member.Certs(), p.member
 	}

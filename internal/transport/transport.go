@@ -24,6 +24,7 @@ import (
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/resolve"
+	"github.com/conchlock/conch/internal/sockio"
 	"github.com/conchlock/conch/internal/transport/codec"
 	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/transport/wire"
@@ -51,6 +52,7 @@ type Config struct {
 	Peers       map[algo.PeerName]string // where each peer is reached, as far as that is known (Self may be left out); read from Start on
 	Certs       *certs.Source            // nil: connections are not encrypted
 	Pins        Pins                     // nil unless the cluster pins keys; it needs Certs
+	Dedicated   bool                     // The process only runs this peer, so it may use package sockio.
 }
 
 // Transport is a node.Transport over gRPC.
@@ -83,6 +85,9 @@ func New(cfg Config) (*Transport, error) {
 	tcp, err := resolve.Listen(cfg.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen on %s: %w", cfg.Listen, cause(err))
+	}
+	if cfg.Dedicated {
+		tcp, t.dialer.dial = sockio.Listener{Listener: tcp}, sockio.Dial
 	}
 	t.listener = newListener(tcp)
 	options := secure(cfg.Certs, cfg.Logger)

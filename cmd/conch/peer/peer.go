@@ -203,6 +203,7 @@ func UseOneCore(args []string) {
 
 // joinAlone joins in a process that does nothing else.
 func (o *Options) joinAlone(ctx context.Context) (*conch.Peer, error) {
+	o.Tuning.Dedicated = true
 	if o.Dir == "" {
 		left := o.jobsOutlived()
 		o.Crashed = o.Crashed || len(left) > 0
