@@ -1,5 +1,7 @@
 """Many holds in one session, and a peer that is overloaded."""
 
+import base64
+
 import pytest
 from peers import SOON, until
 from proxy import lose_call
@@ -8,7 +10,7 @@ import conch
 
 
 def overloaded(call):
-    failure = {"type": "conch.v1.Failure", "debug": {"name": "OVERLOADED"}}
+    failure = {"type": "conch.v1.Failure", "value": base64.b64encode(b"\n\nOVERLOADED").decode()}
     return 429, {"code": "resource_exhausted", "message": "overloaded", "details": [failure]}
 
 

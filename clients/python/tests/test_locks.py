@@ -26,6 +26,7 @@ def test_one_holder_at_a_time(cluster, connect, name, background):
     assert len(tokens) == 60 and tokens == sorted(set(tokens))
 
 
+@pytest.mark.filterwarnings("ignore:wait=-1")
 @pytest.mark.parametrize("wait", [0, 0.05, -1])
 def test_a_wait_that_is_over_leaves_no_request(cluster, one, other, name, wait):
     with one.lock(name):

@@ -8,11 +8,12 @@ import functools
 import ssl
 import sys
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator, Sequence
-from datetime import timedelta
+from datetime import date, time, tzinfo
 from types import TracebackType
 from typing import Any, TypeVar
 
 from . import _jobs, _leaders, _loop
+from ._arguments import Duration, wait_time
 from ._base import UNFINISHED, BaseConch, BaseHold, leave, request_for
 from ._errors import Lost
 from ._jobs import WAIT
@@ -34,7 +35,7 @@ class AsyncConch(BaseConch):
     def __init__(
         self,
         addr: str | Sequence[str] | None = None,
-        ttl: float | None = None,
+        ttl: Duration | None = None,
         label: str = "python",
         *,
         tls: TLS | ssl.SSLContext | None = None,
@@ -47,18 +48,18 @@ class AsyncConch(BaseConch):
     def lock(
         self,
         name: str,
-        wait: float | None = None,
+        wait: Duration | None = None,
         label: str = "",
         shared: bool = False,
         slots: int = 0,
         take: int = 1,
         *,
-        once: str | None = None,
-        every: str | timedelta | None = None,
-        at: str | timedelta | None = None,
-        zone: str | None = None,
+        once: str | date | None = None,
+        every: str | Duration | None = None,
+        at: str | time | Duration | None = None,
+        zone: str | tzinfo | None = None,
         schedule: str | None = None,
-        grace: float | timedelta | None = None,
+        grace: Duration | None = None,
     ) -> LockRequest:
         """Wait for a lock, as `Conch.lock` does. Use the result with `async with` or `await`.
 
@@ -67,7 +68,7 @@ class AsyncConch(BaseConch):
         run = _jobs.run_of(once, every, at, zone, label, schedule=schedule, grace=grace)
         return LockRequest(self._lock(request_for(name, label, shared, slots, take), wait, run))
 
-    async def _lock(self, want: Message, wait: float | None, run: _jobs.Run | None) -> AsyncHold:
+    async def _lock(self, want: Message, wait: Duration | None, run: _jobs.Run | None) -> AsyncHold:
         try:
             tenure = await _loop.run_async(self._acquiring(want, wait, run), undo=leave)
         finally:
@@ -167,19 +168,19 @@ class AsyncHold(BaseHold):
         self._cancelling = 0  # It had been cancelled so often when it entered.
         self._cancelled = False
 
-    async def wait(self, timeout: float | None = None) -> bool:
+    async def wait(self, timeout: Duration | None = None) -> bool:
         """Sleep until the hold ends, or for timeout seconds. Report whether it has ended."""
         return await _loop.run_async(self._ending(timeout))
 
-    async def note(self, wait: float = WAIT) -> bytes:
+    async def note(self, wait: Duration = WAIT) -> bytes:
         """Return the note that a holder has left last, or b"" if there is none."""
-        return await _loop.run_async(functools.partial(self._own().memo.note, wait))
+        return await _loop.run_async(functools.partial(self._own().memo.note, wait_time(wait)))
 
-    async def set_note(self, note: bytes, wait: float = WAIT) -> None:
+    async def set_note(self, note: bytes, wait: Duration = WAIT) -> None:
         """Leave up to 4096 bytes for later holders. After an error, they may see either note."""
-        await _loop.run_async(functools.partial(self._own().memo.set_note, note, wait))
+        await _loop.run_async(functools.partial(self._own().memo.set_note, note, wait_time(wait)))
 
-    async def complete(self, key: str | None = None, wait: float = WAIT) -> None:
+    async def complete(self, key: str | date | None = None, wait: Duration = WAIT) -> None:
         """Record that the run with the key has succeeded: by default, the hold's own key."""
         await _loop.run_async(self._completing(key, wait))
 

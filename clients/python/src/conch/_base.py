@@ -9,9 +9,11 @@ import ssl
 import threading
 import weakref
 from collections.abc import Awaitable, Callable, Sequence
+from datetime import date
 
-from . import _address, _credential, _loop
+from . import _address, _arguments, _credential, _loop
 from ._acquiring import acquire
+from ._arguments import Duration
 from ._client import DEFAULT_TTL, Client, Settings
 from ._clock import now
 from ._errors import ConchError, Lost
@@ -57,14 +59,21 @@ class BaseConch:
     def __init__(
         self,
         addr: str | Sequence[str] | None,
-        ttl: float | None,
+        ttl: Duration | None,
         label: str,
         tls: TLS | ssl.SSLContext | None,
         alone: bool,
         eager: bool,
         credential: str | None,
     ):
+        if addr is not None and not addr:
+            _arguments.warn("addr is empty, so the default is used; give an address, or None")
+        if credential == "":
+            _arguments.warn("credential is empty, so it is not used; give a credential, or None")
+        if addr is None and os.environ.get("CONCH_ADDR") == "":
+            _arguments.warn("$CONCH_ADDR is empty, so the default is used; set it, or unset it")
         addrs, learns, credentials = _access(addr, tls, credential)
+        ttl = None if ttl is None else _arguments.seconds("ttl", ttl)
         self.addr = ",".join(addrs)
         self.ttl = DEFAULT_TTL if ttl is None else ttl
         self.label = label
@@ -92,13 +101,13 @@ class BaseConch:
         return self._client.close
 
     def _acquiring(
-        self, want: Message, wait: float | None, run: Run | None
+        self, want: Message, wait: Duration | None, run: Run | None
     ) -> Callable[[], Awaitable[Tenure]]:
-        if wait is not None and math.isnan(wait):
-            raise ValueError("wait is not a number")
         if run and want["share"]:
-            raise ValueError("once, every and schedule need the whole lock, not a share")
-        client, end = self._client, math.inf if wait is None else now() + wait
+            raise ValueError(
+                "once, every and schedule need the whole lock: omit shared and slots"
+            )
+        client, end = self._client, math.inf if wait is None else now() + _arguments.wait_time(wait)
 
         async def take() -> Tenure:
             while True:
@@ -129,7 +138,7 @@ def request_for(
 ) -> Message:
     """Return the fields of Acquire that say what is wanted."""
     if take != 1 and not (shared or slots):
-        raise ValueError("take is a number of slots, and slots is missing")
+        raise ValueError("take needs slots, which is the total number of slots")
     share = {"take": take, "of": slots} if shared or slots else None
     return {"lock": name, "label": label, "share": share, "leads": leads}
 
@@ -188,8 +197,11 @@ class BaseHold:
             raise self._tenure.error()
         return self._tenure
 
-    def _completing(self, key: str | None, wait: float) -> Callable[[], Awaitable[None]]:
+    def _completing(
+        self, given: str | date | None, time: Duration
+    ) -> Callable[[], Awaitable[None]]:
         tenure, run = self._own(), self._tenure.run
+        key, wait = None if given is None else _arguments.key(given), _arguments.wait_time(time)
         if run and key in (None, run.key):
             return lambda: run.complete(tenure.memo, wait)
         if key is None:
@@ -200,11 +212,12 @@ class BaseHold:
         memo = self._own().memo
         return lambda: _loop.urgently(memo.downgrade({"take": take, "of": slots}))
 
-    def _ending(self, timeout: float | None) -> Callable[[], Awaitable[bool]]:
+    def _ending(self, timeout: Duration | None) -> Callable[[], Awaitable[bool]]:
         tenure = self._tenure
+        limit = None if timeout is None else _arguments.seconds("timeout", timeout)
         if tenure.has_ended():
             return lambda: asyncio.sleep(0, True)
-        return lambda: tenure.changes.until(tenure.has_ended, timeout)
+        return lambda: tenure.changes.until(tenure.has_ended, limit)
 
 
 def leave(

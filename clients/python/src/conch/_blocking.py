@@ -7,11 +7,12 @@ import functools
 import ssl
 import threading
 from collections.abc import Callable, Generator, Sequence
-from datetime import timedelta
+from datetime import date, time, tzinfo
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import _executor, _jobs, _leaders, _loop
+from . import _arguments, _executor, _jobs, _leaders, _loop
+from ._arguments import Duration, wait_time
 from ._base import UNFINISHED, BaseConch, BaseHold, leave, request_for
 from ._errors import Lost
 from ._jobs import WAIT
@@ -51,7 +52,7 @@ class Conch(BaseConch):
     def __init__(
         self,
         addr: str | Sequence[str] | None = None,
-        ttl: float | None = None,
+        ttl: Duration | None = None,
         label: str = "python",
         *,
         tls: TLS | ssl.SSLContext | None = None,
@@ -69,18 +70,18 @@ class Conch(BaseConch):
     def lock(
         self,
         name: str,
-        wait: float | None = None,
+        wait: Duration | None = None,
         label: str = "",
         shared: bool = False,
         slots: int = 0,
         take: int = 1,
         *,
-        once: str | None = None,
-        every: str | timedelta | None = None,
-        at: str | timedelta | None = None,
-        zone: str | None = None,
+        once: str | date | None = None,
+        every: str | Duration | None = None,
+        at: str | time | Duration | None = None,
+        zone: str | tzinfo | None = None,
         schedule: str | None = None,
-        grace: float | timedelta | None = None,
+        grace: Duration | None = None,
     ) -> Hold:
         """Wait for a lock, and return the hold. It lasts until it is released or lost.
 
@@ -88,31 +89,33 @@ class Conch(BaseConch):
 
         Args:
             name: The name of the lock.
-            wait: The most seconds to wait. With 0, the lock is taken only if it is free.
+            wait: How long to wait, in seconds or as a timedelta. The default is forever. With 0,
+                the lock is taken only if it is free.
             label: Describes this hold to people, in place of the client's label.
             shared: Shares the lock with any number of other readers.
-            slots: Shares the lock with others that take at most so many slots together.
+            slots: Makes the lock a semaphore with this many slots. All holders must agree on it.
             take: The number of slots that this hold takes.
             once: Takes the lock only if no run with this key has succeeded under it. A with
-                block that ends without an exception records the success.
-            every: Like once, with the present period as the key: "day", "week", "month", or a
-                length such as "90m", "7d" or a timedelta.
-            at: The time of day at which the periods begin, such as "03:00".
-            zone: The time zone of every or schedule, such as "Europe/Berlin", or else UTC.
+                block that ends without an exception records the success. A date is a key, too.
+            every: Like once, with the current period as the key: "day", "week", "month", or a
+                length such as "90m", "7d", a number of seconds or a timedelta.
+            at: The time of day at which the periods begin, such as "03:00" or a time.
+            zone: The time zone of every or schedule, as a name such as "Europe/Berlin" or a
+                ZoneInfo. The default is UTC.
             schedule: Like once, for the last time that this cron expression names, such as
                 "0 3 * * 1-5" or "@daily". Conch starts nothing: call lock from a scheduler.
             grace: How long after its scheduled time the job is reported as overdue, unless it
                 has succeeded or is running: seconds or a timedelta. The default is an hour.
 
         Raises:
-            NotAcquired: The time is over. After any exception, the lock is not held.
-            NoPeer: The time is over, and no peer answers.
+            NotAcquired: The wait has timed out. After any exception, the lock is not held.
+            NoPeer: The wait has timed out, and no peer answers.
             Done: The run has succeeded before.
         """
         run = _jobs.run_of(once, every, at, zone, label, schedule=schedule, grace=grace)
         return self._lock(request_for(name, label, shared, slots, take), wait, run)
 
-    def _lock(self, want: Message, wait: float | None, run: _jobs.Run | None) -> Hold:
+    def _lock(self, want: Message, wait: Duration | None, run: _jobs.Run | None) -> Hold:
         acquiring = self._acquiring(want, wait, run)
         tenure = None
         try:
@@ -202,23 +205,26 @@ class Hold(BaseHold):
         super().__init__(tenure)
         self.conch = conch
 
-    def wait(self, timeout: float | None = None) -> bool:
+    def wait(self, timeout: Duration | None = None) -> bool:
         """Sleep until the hold ends, or for timeout seconds. Report whether it has ended."""
         return _loop.run(self._ending(timeout))
 
-    def note(self, wait: float = WAIT) -> bytes:
+    def note(self, wait: Duration = WAIT) -> bytes:
         """Return the note that a holder has left last, or b"" if there is none."""
-        return _loop.run(functools.partial(self._own().memo.note, wait))
+        return _loop.run(functools.partial(self._own().memo.note, wait_time(wait)))
 
-    def set_note(self, note: bytes, wait: float = WAIT) -> None:
+    def set_note(self, note: bytes, wait: Duration = WAIT) -> None:
         """Leave up to 4096 bytes for later holders. After an error, they may see either note."""
-        _loop.run(functools.partial(self._own().memo.set_note, note, wait))
+        _loop.run(functools.partial(self._own().memo.set_note, note, wait_time(wait)))
 
-    def done(self, key: str, wait: float = WAIT) -> bool:
+    def done(self, key: str | date, wait: Duration = WAIT) -> bool:
         """Report whether the key is among the latest 100 successful runs. Prefer lock(once=key)."""
-        return _loop.run(functools.partial(_jobs.is_done, self._own().memo, key, wait))
+        memo = self._own().memo
+        return _loop.run(
+            functools.partial(_jobs.is_done, memo, _arguments.key(key), wait_time(wait))
+        )
 
-    def complete(self, key: str | None = None, wait: float = WAIT) -> None:
+    def complete(self, key: str | date | None = None, wait: Duration = WAIT) -> None:
         """Record that the run with the key has succeeded: by default, the hold's own key."""
         _loop.run(self._completing(key, wait))
 

@@ -265,7 +265,9 @@ class Client:
             moves=True,
         )
         if "session" not in opened or "ttl" not in opened:
-            raise NoPeer(f"no peer answers at {link.target.addr}: something else serves there")
+            raise NoPeer(
+                f"no peer answers at {link.target.addr}: another kind of server is at that address"
+            )
         return opened
 
     async def _meet(self, session: Session, opened: Message) -> Event:
@@ -321,7 +323,7 @@ class Client:
         failure = self._failure = refusals[0] if refusals else NoPeer(texts or "no peer answers")
         for hold in self._holds.values():
             if hold.ticket and isinstance(failure, (Denied, OtherCluster)):
-                hold.obstacle = f"it cannot move: {failure}"
+                hold.obstacle = f"it cannot move to another peer: {failure}"
             hold.miss_peers()
         is_final = isinstance(failure, (OtherCluster, Refused))
         if self.current and is_final and _NO_BETTER not in texts:

@@ -9,6 +9,8 @@ import os
 import re
 import sys
 
+from . import _arguments
+from ._arguments import Duration
 from ._clock import format_duration, now
 from ._errors import ConchError, Done
 from ._label import default_label
@@ -25,10 +27,10 @@ _TIME_OF_DAY = re.compile(r"([01]?[0-9]|2[0-3]):([0-5][0-9])")
 
 
 def run_of(
-    once: str | None,
-    every: str | datetime.timedelta | None,
-    at: str | datetime.timedelta | None,
-    zone: str | None,
+    once: str | datetime.date | None,
+    every: str | Duration | None,
+    at: str | datetime.time | Duration | None,
+    zone: str | datetime.tzinfo | None,
     label: str,
     *,
     schedule: str | None = None,
@@ -36,25 +38,26 @@ def run_of(
 ) -> Run | None:
     """Return the run that the arguments of lock describe, or None if they describe none."""
     if every is None and at is not None:
-        raise ValueError("at describes the periods of every, and every is missing")
+        raise ValueError("at says when periods begin, but every is missing")
     if every is None and schedule is None and zone is not None:
-        raise ValueError("zone belongs to a schedule, but schedule or every is missing")
+        raise ValueError("zone sets the time zone of a job, but schedule or every is missing")
     if schedule is None and grace is not None:
-        raise ValueError("grace says when a job with a schedule is overdue: schedule is missing")
+        raise ValueError("grace says when a scheduled job is overdue, but schedule is missing")
     given = sum(argument is not None for argument in (once, every, schedule))
     if given > 1:
         raise ValueError("once, every and schedule contradict each other: use only one")
     if given == 0:
         return None
-    if isinstance(every, datetime.timedelta):
-        every = format_duration(every.total_seconds())
+    if every is not None and not isinstance(every, str):
+        every = f"{_arguments.seconds('every', every):.6f}s"
     run = {
-        "key": once,
+        "key": None if once is None else _arguments.key(once),
         "by": _cut(label or default_label(), 80),
         "program": _cut(os.path.basename(sys.argv[0]) if sys.argv else "", 48),
         # A caller that waits into the next period must not repeat what was done in its own.
         "at": datetime.datetime.now(datetime.timezone.utc).isoformat(),
     }
+    zone = _arguments.zone_name(zone)
     request: Message = {"run": run, "every": every, "offset": _offset(at), "zone": zone}
     if schedule is not None:  # An older peer refuses fields that it does not know.
         request |= _cron_fields(schedule, grace)
@@ -72,11 +75,15 @@ def _cron_fields(schedule: str, grace: float | datetime.timedelta | None) -> Mes
     return {"schedule": schedule, "grace": f"{seconds:.6f}s"}
 
 
-def _offset(at: str | datetime.timedelta | None) -> str | None:
+def _offset(at: str | datetime.time | Duration | None) -> str | None:
     if at is None:
         return None
-    if isinstance(at, datetime.timedelta):
-        return f"{at.total_seconds():.6f}s"
+    if isinstance(at, datetime.time):
+        if at.tzinfo:
+            raise ValueError(f"at={at!r}: give the time without tzinfo, and the time zone as zone")
+        return format_duration(3600 * at.hour + 60 * at.minute + at.second)
+    if not isinstance(at, str):
+        return f"{_arguments.seconds('at', at):.6f}s"
     if not (match := _TIME_OF_DAY.fullmatch(at)):
         raise ValueError(f'at={at!r}: write a time of day, such as "03:00", or give a timedelta')
     return format_duration(3600 * int(match[1]) + 60 * int(match[2]))

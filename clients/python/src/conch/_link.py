@@ -8,7 +8,7 @@ import struct
 from collections.abc import Callable
 from typing import Any
 
-from . import _credential
+from . import _credential, _detail
 from ._errors import ConchError, NoPeer, refusal
 from ._http import BROKEN, Connection, Target
 from ._tls import Credentials
@@ -21,6 +21,7 @@ _MAX_DETOURS = 12  # So many connections may lead to other peers behind a load b
 _ENVELOPE = struct.Struct(">BI")  # Each message of a stream begins with flags and its length.
 _LAST_MESSAGE = 2
 _OLDER = "the peer runs an older version of Conch, which cannot do that; upgrade it"
+_OTHER_PORT = "it is not the client port of a peer; use the peer's socket or its --serve address"
 
 # Older peers refuse these fields, and the client works without them.
 _NEWER_FIELD = re.compile(r'unknown field "(alone|leads|lost|moves|process|punctual|sequence)"')
@@ -103,7 +104,7 @@ class Link:
                 answer = _parse(text)
                 reusable = True
                 return answer
-            error = _failure(status, text)
+            error = _failure(method, status, text)
             reusable = error.name != "OTHER_PEER" or not self.adopted
             raise error
         finally:
@@ -125,7 +126,7 @@ class Link:
                 path = "/conch.v1." + method
                 status = await connection.post(path, "application/connect+json", request)
                 if status != 200:
-                    raise _failure(status, await connection.read())
+                    raise _failure(method, status, await connection.read())
                 await _read_stream(connection, tell)
             finally:
                 self._busy.discard(connection)
@@ -178,11 +179,13 @@ def _parse(text: bytes) -> Message:
     return message
 
 
-def _failure(status: int, text: bytes) -> ConchError:
+def _failure(method: str, status: int, text: bytes) -> ConchError:
     """Return the error that a peer has sent. Raise ValueError if the answer is not a peer's."""
     try:
         return _decode(_parse(text))
     except (ValueError, KeyError):
+        if status in (404, 405) and method == "Locks/Open":  # Every release has it.
+            raise ValueError(f"it answers with HTTP status {status}, so {_OTHER_PORT}") from None
         if status == 404:
             return refusal("unimplemented", _OLDER)
         raise ValueError(f"HTTP status {status}: {text[:200].decode(errors='replace')!r}") from None
@@ -190,8 +193,12 @@ def _failure(status: int, text: bytes) -> ConchError:
 
 def _decode(error: Message) -> ConchError:
     details = [d for d in error.get("details", []) if d.get("type") == "conch.v1.Failure"]
-    failure = details[0].get("debug", {}) if details else {}
+    try:
+        failure = _detail.strings(details[0].get("value", "")) if details else {}
+    except ValueError:  # The code is enough to go on.
+        failure = {}
     message = error.get("message") or error["code"]
     if error["code"] == "unimplemented" and message.endswith("not registered"):
         message = f"{_OLDER} ({message})"
-    return refusal(error["code"], message, failure.get("name"), failure.get("outcome", ""))
+    name, outcome = failure.get(_detail.NAME), failure.get(_detail.OUTCOME, "")
+    return refusal(error["code"], message, name, outcome)

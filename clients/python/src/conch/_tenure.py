@@ -115,7 +115,7 @@ class Tenure(Grant):
                 self._refusal = error
                 self.end(str(error))
             else:  # Another peer may have room, or other rules.
-                self._why = f"it cannot move: {error}"
+                self._why = f"it cannot move to another peer: {error}"
                 self._step(
                     Event("let-go" if passes else "refused", hold=self.number, move=leg.move)
                 )

@@ -1,0 +1,94 @@
+"""Arguments in the forms in which people pass them, and errors for the wrong ones."""
+
+import base64
+import datetime
+import socket
+from datetime import timedelta
+from zoneinfo import ZoneInfo
+
+import pytest
+from peers import until
+
+import conch
+from conch import _link
+
+
+@pytest.mark.parametrize("wait", [-1, True])
+def test_a_wait_as_in_threading(one, name, wait):
+    with pytest.warns(RuntimeWarning, match=f"wait={wait} means") as caught:
+        one.lock(name, wait).release()
+    assert caught[0].filename == __file__
+
+
+def test_an_empty_address(cluster, connect, monkeypatch):
+    monkeypatch.setenv("CONCH_ADDR", cluster.addr["a"])
+    with pytest.warns(RuntimeWarning, match="addr is empty"):
+        assert connect("").addr == cluster.addr["a"]
+
+
+def test_durations(cluster, connect, name):
+    peers = connect(cluster.addr["a"], ttl=timedelta(minutes=1))
+    assert peers.ttl == 60
+    with peers.lock(name, wait=timedelta(seconds=30)) as hold:
+        assert hold.note(wait=timedelta(seconds=30)) == b""
+        assert not hold.wait(timedelta(0))
+    with pytest.raises(TypeError, match="wait='10m': give seconds or a timedelta"):
+        peers.lock(name, wait="10m")
+
+
+@pytest.mark.parametrize(
+    ("arguments", "as_text"),
+    [
+        ({"once": datetime.date(2026, 12, 24)}, {"once": "2026-12-24"}),
+        ({"every": 300 * 86400}, {"every": "300d"}),
+        (
+            {"every": "month", "zone": ZoneInfo("Asia/Tokyo"), "at": datetime.time(3, 30)},
+            {"every": "month", "zone": "Asia/Tokyo", "at": "03:30"},
+        ),
+        (
+            {"every": "month", "zone": datetime.timezone.utc, "at": 3600},
+            {"every": "month", "zone": "UTC", "at": "01:00"},
+        ),
+    ],
+)
+def test_forms_of_a_job(one, name, arguments, as_text):
+    with one.lock(name, **arguments):
+        pass
+    with pytest.raises(conch.Done):
+        one.lock(name, **as_text)
+
+
+def test_a_zone_without_a_name(one, name):
+    with pytest.raises(ValueError, match="has no name"):
+        one.lock(name, every="day", zone=datetime.timezone(timedelta(hours=1)))
+
+
+def test_the_admin_port(new_cluster):
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        address = probe.getsockname()
+    new_cluster("a", "--admin", f"127.0.0.1:{address[1]}")
+
+    def listens():
+        with socket.socket() as probe:
+            return probe.connect_ex(address) == 0
+
+    until(listens)
+    with pytest.raises(conch.NoPeer, match="not the client port") as caught:
+        conch.Conch(f"127.0.0.1:{address[1]}")
+    assert "upgrade" not in str(caught.value)
+
+
+def test_the_detail_of_an_error():
+    # It has a long reason, and fields of a later version.
+    failure = (
+        b"\x0a\x0cNOT_ACQUIRED\x1a\x80\x01" + b"x" * 128 + b"\x30\x81\x01\x3dabcd\x2a\x05TAKEN"
+    )
+
+    def decode(data):
+        value = base64.b64encode(data).decode().rstrip("=")
+        detail = {"type": "conch.v1.Failure", "value": value, "debug": {"name": "LOST"}}
+        return _link._decode({"code": "deadline_exceeded", "details": [detail]})
+
+    assert (type(decode(failure)), decode(failure).name) == (conch.Taken, "NOT_ACQUIRED")
+    assert (type(decode(failure[:-1])), decode(failure[:-1]).name) == (conch.NotAcquired, None)
