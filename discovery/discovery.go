@@ -2,6 +2,7 @@
 package discovery
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -55,10 +56,10 @@ func (f flags) Peers() (Peers, error) {
 	for _, arg := range f {
 		name, addr, ok := strings.Cut(arg, "=")
 		if !ok {
-			return nil, fmt.Errorf("--peer %q: write NAME=HOST:PORT", arg)
+			return nil, fmt.Errorf("--peer %q: %w", arg, errors.New("write NAME=HOST:PORT"))
 		}
 		if _, twice := peers[name]; twice {
-			return nil, fmt.Errorf("--peer %q: peer %s is given twice", arg, name)
+			return nil, fmt.Errorf("--peer %q: %w", arg, fmt.Errorf("peer %s is given twice", name))
 		}
 		if err := check(name, addr, used); err != nil {
 			return nil, fmt.Errorf("--peer %q: %w", arg, err)
@@ -92,12 +93,33 @@ func notInAddr(r rune) bool {
 	return !unicode.IsGraphic(r) || unicode.IsSpace(r) || unicode.Is(unicode.Quotation_Mark, r) || strings.ContainsRune("@/\\,;", r)
 }
 
+// checkBrackets returns an error for an IPv6 address without brackets. Its last group may be meant
+// as the port, and advice that guesses wrong would name another machine.
+func checkBrackets(addr string) error {
+	is6 := func(text string) bool {
+		ip, err := netip.ParseAddr(text)
+		return err == nil && ip.Is6()
+	}
+	last := strings.LastIndexByte(addr, ':')
+	host, port := addr[:max(last, 0)], addr[last+1:]
+	_, err := strconv.ParseUint(port, 10, 16)
+	switch withPort := is6(host) && err == nil; {
+	case withPort && is6(addr):
+		return fmt.Errorf("address %q needs brackets: write [%s]:%s if %[3]s is the port, and otherwise put the whole address in brackets and add a port", addr, host, port)
+	case withPort:
+		return fmt.Errorf("address %q needs brackets: write [%s]:%s", addr, host, port)
+	case is6(addr):
+		return fmt.Errorf("address %q has no port: write [%s]:7400", addr, addr)
+	}
+	return nil
+}
+
 // CheckAddr returns an error if addr does not have the form HOST:PORT or obviously
 // cannot be reached. It does not contact anyone.
 func CheckAddr(addr string) error {
 	host, port, err := net.SplitHostPort(addr)
-	if ip, isIP := netip.ParseAddr(addr); isIP == nil && ip.Is6() {
-		return fmt.Errorf("address %q has no port: write [%s]:7400", addr, addr)
+	if err := checkBrackets(addr); err != nil {
+		return err
 	}
 	if i := strings.IndexFunc(addr, notInAddr); i >= 0 {
 		r, _ := utf8.DecodeRuneInString(addr[i:])

@@ -15,6 +15,8 @@ func TestPeersFileAsPeopleWriteIt(t *testing.T) {
 		"10.0.0.1:7400 a":            "F:1: 10.0.0.1:7400 a: the name comes first, then HOST:PORT",
 		"a 10.0.0.1:7400\n; b":       "F:2: a comment begins with #",
 		"a: 10.0.0.1:7400":           "F:1: there is no colon after the name: write a HOST:PORT",
+		"a fd00:9::4:7400":           `needs brackets: write [fd00:9::4]:7400 if 7400 is the port`,
+		"a fd00:9::4:17400":          `needs brackets: write [fd00:9::4]:17400`,
 		"a 2001:db8::1":              `has no port: write [2001:db8::1]:7400`,
 		`"a" "10.0.0.1:7400"`:        `F:1: write the name and the address without quotes`,
 		"```\na 10.0.0.1:7400\n```":  "F:1: this line belongs to the page that the file was copied from: remove it",

@@ -60,7 +60,15 @@ func (b Backup) write(to io.Writer, at time.Time) error {
 // readBackup reads and checks a whole file. If that is not a backup, or not intact, the error wraps
 // fault.ErrBadBackup.
 func readBackup(from io.Reader) (Backup, error) {
-	lines := bufio.NewScanner(plain.Reader(io.LimitReader(from, maxFile)))
+	file := bufio.NewReader(io.LimitReader(from, maxFile))
+	head, err := file.Peek(4)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return Backup{}, err
+	}
+	if tool := compressor(head); tool != "" {
+		return Backup{}, fmt.Errorf("%w: it is compressed; unpack it with %s first", fault.ErrBadBackup, tool)
+	}
+	lines := bufio.NewScanner(plain.Reader(file))
 	lines.Buffer(nil, maxLine)
 	b, err := parse(lines)
 	if failed := lines.Err(); failed != nil && !errors.Is(failed, bufio.ErrTooLong) {
@@ -72,17 +80,33 @@ func readBackup(from io.Reader) (Backup, error) {
 	return b, nil
 }
 
+// compressor returns the command that unpacks a file with these first bytes, or "" if it is not
+// compressed.
+func compressor(head []byte) string {
+	for magic, tool := range map[string]string{"\x1f\x8b": "gunzip", "\x28\xb5\x2f\xfd": "unzstd", "\xfd7zX": "unxz", "BZh": "bunzip2", "PK\x03\x04": "unzip"} {
+		if bytes.HasPrefix(head, []byte(magic)) {
+			return tool
+		}
+	}
+	return ""
+}
+
 func parse(lines *bufio.Scanner) (b Backup, err error) {
 	var h header
+	first := 1 // the number of the line with the header
+	for ; lines.Scan() && len(bytes.TrimSpace(lines.Bytes())) == 0; first++ {
+	}
 	switch {
-	case !lines.Scan() || json.Unmarshal(lines.Bytes(), &h) != nil || h.Version < 1:
-		return b, errors.New("it does not begin as the files of conch backup do")
+	case len(lines.Bytes()) == 0 && lines.Err() == nil:
+		return b, errors.New("it is empty; the command that made it may have failed")
+	case json.Unmarshal(lines.Bytes(), &h) != nil || h.Version < 1:
+		return b, errors.New("its first line is not the header that conch backup writes")
 	case h.Version > fileVersion:
-		return b, fmt.Errorf("it has version %d of the format, and this program reads up to version %d: use a later one", h.Version, fileVersion)
+		return b, fmt.Errorf("it has version %d of the format, and this program reads up to version %d: upgrade Conch", h.Version, fileVersion)
 	}
 	b.Token = h.Token
 	sum := sha256.New()
-	for number := 2; ; number++ {
+	for number := first + 1; ; number++ {
 		sum.Write(lines.Bytes())
 		sum.Write([]byte{'\n'})
 		var l line
@@ -107,7 +131,7 @@ func parse(lines *bufio.Scanner) (b Backup, err error) {
 func checkEnd(lines *bufio.Scanner) error {
 	for lines.Scan() {
 		if len(bytes.TrimSpace(lines.Bytes())) > 0 {
-			return errors.New("more follows its last line: restore one backup at a time")
+			return errors.New("there is more text after the end of the backup: restore one backup at a time")
 		}
 	}
 	return lines.Err()
