@@ -154,6 +154,7 @@ linters:
             - github.com/conchlock/conch/internal/certs
             - github.com/conchlock/conch/internal/clock
             - github.com/conchlock/conch/internal/command
+            - github.com/conchlock/conch/internal/fault
             - github.com/conchlock/conch/internal/credential
             - github.com/conchlock/conch/internal/invite
             - github.com/conchlock/conch/internal/join

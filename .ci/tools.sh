@@ -83,6 +83,7 @@ need_pytest() {
 # need_test_tools provides the programs without which tests of the main module skip themselves.
 need_test_tools() {
 	need curl
+	need node nodejs
 	need python3
 	if [ "$(uname)" = Linux ]; then
 		need ip iproute2

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/lease"
@@ -106,10 +105,10 @@ func (h *hold) TTL() time.Duration {
 // NotRenewed implements lease.Hold.
 func (h *hold) NotRenewed(now algo.Instant) error {
 	if why := h.obstacle.Load(); why != nil {
-		return fmt.Errorf("%w; no peer has resumed it in time", letGo(*why))
+		return letGo(fault.Lost("%w; no peer has resumed it in time", fault.WhyLost(*why)))
 	}
 	silent := now.Sub(algo.Instant(h.heard.Load()))
-	return fmt.Errorf("%w: its lease ends, and %s", letGo(conch.ErrLost), notRenewed(silent, algo.Duration(h.term.Load())))
+	return letGo(fault.Lost("its lease ends, and %s", notRenewed(silent, algo.Duration(h.term.Load()))))
 }
 
 // ErrPeerFailed accompanies conch.ErrLost if a hold was lost because its peer stopped or was out
@@ -131,7 +130,7 @@ func notRenewed(silent, term algo.Duration) string {
 }
 
 // errLostThere is the cause of a hold that the peer has ended without giving a reason.
-var errLostThere = fmt.Errorf("%w: the peer has lost it", conch.ErrLost)
+var errLostThere = fault.Lost("the peer has lost it")
 
 // report passes on who has asked for the lock and why the hold has ended, if either happened.
 func (h *hold) report(by, reason string, cause error) {

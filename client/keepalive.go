@@ -7,7 +7,6 @@ import (
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/failover"
 	"github.com/conchlock/conch/internal/fault"
@@ -92,7 +91,7 @@ func (s *session) hear(call int, answer *reply) {
 		case end == nil:
 			h.why = errLostThere
 		case end.GetLetGo():
-			h.why = fault.Errorf(conch.ErrLost, "%s", end.GetReason())
+			h.why = fault.DecodeLoss(end.GetReason())
 			h.report(end.GetAskedBy(), end.GetAskedReason(), nil)
 		default:
 			h.ending, e.Over = end, append(e.Over, h.number)

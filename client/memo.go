@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"connectrpc.com/connect/v2"
@@ -177,7 +176,7 @@ func (h *hold) callOnce(ctx context.Context, do func(context.Context, *leg) erro
 		l.s.awaitKeepAlive(ctx) // The answer says whether the hold may move, or who has ended it.
 	}
 	if code == connect.CodeFailedPrecondition && !l.ended {
-		h.abandon(fmt.Errorf("%w: %s", conch.ErrLost, text))
+		h.abandon(fault.Lost("%s", text))
 	}
 	return l, l.ended && !h.released, err
 }

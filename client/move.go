@@ -3,11 +3,9 @@ package client
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"connectrpc.com/connect/v2"
 
-	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/failover"
 	"github.com/conchlock/conch/internal/fault"
@@ -105,7 +103,7 @@ func (h *hold) resume(ctx context.Context, l *leg) {
 		h.refusal = err
 		h.abandon(l.s.link().explain(err))
 	default: // Another peer may have room, or other rules.
-		h.why = fmt.Errorf("%w: it cannot move: %w", conch.ErrLost, l.s.link().explain(err))
+		h.why = fault.Lost("it cannot move to another peer: %w", l.s.link().explain(err))
 		e := failover.Event{Kind: failover.Refused, Hold: h.number, Move: l.move}
 		if passing {
 			e.Kind = failover.LetGo
@@ -124,7 +122,7 @@ func (h *hold) strand() {
 // lose carries out the action End. The caller holds c.mu.
 func (h *hold) lose() {
 	if e := h.ending; e != nil {
-		h.report(e.GetAskedBy(), e.GetAskedReason(), fault.Errorf(conch.ErrLost, "%s", e.GetReason()))
+		h.report(e.GetAskedBy(), e.GetAskedReason(), fault.DecodeLoss(e.GetReason()))
 	} else {
 		h.End(letGo(cmp.Or(h.why, errLostThere)))
 	}

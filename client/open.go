@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/failover"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
@@ -156,7 +154,7 @@ func (c *Client) unreachable() {
 	if errors.Is(c.failure, ErrOtherCluster) || errors.Is(c.failure, ErrDenied) {
 		for _, h := range c.holds {
 			if h.ticket != "" {
-				h.obstacle.Store(new(fmt.Errorf("%w: it cannot move: %w", conch.ErrLost, c.failure)))
+				h.obstacle.Store(new(fault.Lost("it cannot move to another peer: %w", c.failure)))
 			}
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -15,7 +14,6 @@ import (
 
 	"connectrpc.com/connect/v2"
 
-	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/failover"
 	"github.com/conchlock/conch/internal/fault"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -114,7 +112,7 @@ func (s *session) end(why error) {
 	}
 	s.stop()
 	for h := range s.holds() {
-		h.why = fmt.Errorf("%w: %w", conch.ErrLost, why)
+		h.why = fault.Lost("%w", why)
 	}
 	s.c.step(failover.Event{Kind: failover.Ended, Session: s.number})
 }

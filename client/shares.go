@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
@@ -100,7 +100,7 @@ func (h *hold) downgrade(share algo.Share) error {
 	switch {
 	case err == nil:
 	case uncertain, ctx.Err() != nil, !h.leg.share.Whole(): // A call may still arrive, and let others in beside a writer.
-		h.abandon(fmt.Errorf("%w: the peer has not confirmed its downgrade", conch.ErrLost))
+		h.abandon(fault.Lost("the peer has not confirmed its downgrade"))
 		return h.Err()
 	default:
 		h.keeps = algo.Share{}

@@ -29,7 +29,7 @@ import (
 
 // Commands that share flags are listed together, with the arguments that they need.
 const (
-	jobCommands  = "lock x|lead y"
+	jobCommands  = "lock x|hold x|lead y"
 	peerCommands = "peer --config a.toml|config check a.toml"
 	viewCommands = "locks|why x|peers|leader x"
 	editCommands = "jobs forget z|note set z text|note rm z"
@@ -39,8 +39,9 @@ const (
 
 // alwaysUsed lists the flags that take effect whatever else a valid command line has.
 var alwaysUsed = map[string]string{
-	jobCommands:  "shell command-only kill-after label on-ask ttl json",
-	"lock":       "try and code-not-acquired code-lost",
+	"lock|lead":  "shell command-only kill-after on-ask",
+	jobCommands:  "label ttl json",
+	"lock|hold":  "try and code-not-acquired code-lost",
 	"lead":       "note",
 	peerCommands: "config name voters managed listen algorithm cluster ttl drift dir tls-cert socket serve admin trace-dir log-format log-level enter-every json",
 	viewCommands: "addr watch json",
@@ -110,20 +111,21 @@ var flagCases = []flagCase{
 	{commands: "voters recover nowhere", args: "--dry-run --by me --reason r", warned: "by reason", code: exit.False},
 	{commands: "voters recover nowhere", args: "--dry-run --yes", refused: "dry-run yes"},
 	{commands: "backup -", args: "--json", warned: "json"},
-	{commands: "lock x", args: "--code-done 3", warned: "code-done"},
-	{commands: "lock x", args: "--code-done 3 --once key --and p --and q --label same --label same"},
-	{commands: "lock x", args: "-w 1m --wait 2m", warned: "wait"},
-	{commands: "lock x", args: "--shared --and x", warned: "shared"},
-	{commands: "lock x", args: "--slots 3 --take 2 --and x", warned: "slots take"},
-	{commands: "lock x", args: "--try --wait 1s", refused: "wait"},
-	{commands: "lock x", args: "--once key --every 1h", refused: "once every"},
-	{commands: "lock x", args: "--at 03:00", refused: "at"},
-	{commands: "lock x", args: "--zone Europe/Berlin", refused: "zone"},
-	{commands: "lock x", args: "--schedule @daily --once key", refused: "schedule once"},
-	{commands: "lock x", args: "--grace 5m", refused: "grace"},
-	{commands: "lock x", args: "--max-time -1s", refused: "max-time"},
-	{commands: "lock x", args: "--program report", warned: "program"},
-	{commands: "lock x", args: "--take 2", refused: "take"},
+	{commands: "lock x|hold x", args: "--code-done 3", warned: "code-done"},
+	{commands: "lock x|hold x", args: "--code-done 3 --once key --and p --and q --label same --label same"},
+	{commands: "lock x|hold x", args: "-w 1m --wait 2m", warned: "wait"},
+	{commands: "lock x|hold x", args: "--shared --and x", warned: "shared"},
+	{commands: "lock x|hold x", args: "--slots 3 --take 2 --and x", warned: "slots take"},
+	{commands: "lock x|hold x", args: "--try --wait 1s", refused: "wait"},
+	{commands: "lock x|hold x", args: "--once key --every 1h", refused: "once every"},
+	{commands: "lock x|hold x", args: "--at 03:00", refused: "at"},
+	{commands: "lock x|hold x", args: "--zone Europe/Berlin", refused: "zone"},
+	{commands: "lock x|hold x", args: "--schedule @daily --once key", refused: "schedule once"},
+	{commands: "lock x|hold x", args: "--grace 5m", refused: "grace"},
+	{commands: "lock x|hold x", args: "--max-time -1s", refused: "max-time"},
+	{commands: "lock x|hold x", args: "--program report", warned: "program"},
+	{commands: "lock x|hold x", args: "--take 2", refused: "take"},
+	{commands: "lock x|hold x", args: "--exclusive --shared", refused: "exclusive shared"},
 
 	{commands: peerCommands, args: "--linger 1s --socket-mode 0660 --rules rules.toml --trace --trace-dir ."},
 	{commands: peerCommands, args: "--advertise $FREE --algorithm lamport --linger 1s --socket none --socket-mode 0660 --rules rules.toml --trace=false --trace-dir .",

@@ -52,7 +52,7 @@ func rootCommand() *cobra.Command {
 	add("Start here",
 		ask.Lock(), ask.Status(), ask.Jobs())
 	add("Use locks",
-		ask.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
+		ask.Hold(), ask.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
 	add("Manage the cluster",
 		ask.Invite(), ask.Remove(), ask.Leave(), ask.Peers(), ask.Voters(), ask.Backup(), ask.Restore())
 	add("Set up peers by hand",

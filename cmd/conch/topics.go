@@ -20,11 +20,12 @@ type topic struct {
 
 func topics() []topic {
 	return []topic{{
-		name: "certificates", short: "Flags for connecting to a peer over TLS",
+		name: "certificates", short: "Flags for using a peer on another machine",
 		text: "A command needs no certificate to use the Unix socket of the peer on its machine. To\n" +
-			"connect to a peer at HOST:PORT, it needs a client certificate. See conch tls to make one.\n\n" +
+			"connect to a peer at HOST:PORT, it needs a credential from conch invite --client. If the\n" +
+			"peers were set up by hand, it needs a client certificate instead; see conch tls.\n\n" +
 			"Every command that has --addr accepts these flags.",
-		flags: peer.TLSFlags(),
+		flags: append([]string{"credential-file"}, peer.TLSFlags()...),
 	}, {
 		name: "embedded", short: "Flags for taking a lock without a running peer",
 		text: "With --name, conch lock, conch hold and conch lead start a peer of their own, which runs\n" +

@@ -49,6 +49,15 @@ func Decode(err error) *Error {
 	return fromText(answer.Code(), answer.Message())
 }
 
+// DecodeLoss returns the cause of a hold that a peer has ended. On the wire it is the whole text of
+// the peer's error.
+func DecodeLoss(text string) error {
+	if text == ErrLetGo.Error() { // That text is advice for the authors of clients.
+		return Lost("its peer has stopped, or cannot renew it")
+	}
+	return Lost("%s", strings.TrimPrefix(text, ErrLost.Error()+": "))
+}
+
 // fromText reads the answer of an older peer, which has no detail. It is the only place
 // that takes the kind of an error from its words.
 func fromText(code connect.Code, text string) *Error {

@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 // program is conch with the commands of this package, and those that run a peer.
 func program() *cobra.Command {
 	root := &cobra.Command{Use: "conch"}
-	root.AddCommand(peer.Command(), peer.ConfigCommand(), Lock(), Lead(), Leader(), Status(), Locks(), Why(), Peers(), Ask(), Unlock(), UI())
+	root.AddCommand(peer.Command(), peer.ConfigCommand(), Lock(), Hold(), Lead(), Leader(), Status(), Locks(), Why(), Peers(), Ask(), Unlock(), UI())
 	root.AddCommand(Jobs(), Note(), Backup(), Restore(), Voters(), Invite(), Remove(), Leave())
 	return root
 }

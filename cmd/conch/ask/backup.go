@@ -53,15 +53,16 @@ func Backup() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Save the notes and job records of the cluster to a file",
-		Long: "Save the notes and job records of a running cluster to FILE, or to the standard output if\n" +
-			"that is -. The command takes no locks. The file has all that was confirmed when it began.\n" +
-			"If too few voters answer to be sure of that, it fails and leaves FILE as it was.\n\n" +
-			"The exit code is 1 if there is no backup, 69 if no peer answers, and 77 if the rules do\n" +
+		Long: "Save the notes and job records of a running cluster to FILE, or to standard output if FILE\n" +
+			"is -. The backup has everything that was stored before the command started. If too few\n" +
+			"voters answer to be sure of that, the command fails and does not change FILE. It takes no\n" +
+			"locks.\n\n" +
+			"The exit code is 1 if the backup has failed, 69 if no peer answers, and 77 if the rules do\n" +
 			"not let you see all locks.",
 		Example: "  conch backup /var/backups/conch.backup",
 	}
 	o.add(cmd, o.runBackup)
-	exit.AddJSON(cmd, "file and locks, which is their number")
+	exit.AddJSON(cmd, "file, and the number of locks")
 	return cmd
 }
 
@@ -106,14 +107,15 @@ func Restore() *cobra.Command {
 	var o backupOptions
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
-		Short: "Bring saved notes and job records into the cluster",
-		Long: "Bring a file of conch backup, or the standard input if FILE is -, into a running cluster.\n" +
-			"All voters must be up. A damaged file changes nothing.\n\n" +
-			"All later tokens are higher than those of the saved cluster. Each lock gets the runs that\n" +
-			"it lacks, and the note if it has none. Nothing is replaced, so the command can be repeated.\n" +
-			"It does bring back what was removed or forgotten since the backup.\n\n" +
-			"The exit code is 1 if it has failed, 69 if no peer answers, 73 if some locks stayed in use\n" +
-			"for 15 s and are left to do, and 77 if the rules do not let you take all locks.",
+		Short: "Restore notes and job records from a backup",
+		Long: "Restore a file that conch backup has written, or standard input if FILE is -, into a running\n" +
+			"cluster. All voters must be up. A damaged file changes nothing.\n\n" +
+			"The command adds missing job records and notes, including those that were removed on purpose\n" +
+			"since the backup. It replaces nothing, so you can repeat it. Afterwards, all tokens are\n" +
+			"higher than those of the saved cluster.\n\n" +
+			"The exit code is 1 if the restore has failed, 69 if no peer answers, 73 if some locks were\n" +
+			"skipped because they stayed in use for 15 s, and 77 if the rules do not let you take all\n" +
+			"locks.",
 		Example: "  conch restore /var/backups/conch.backup",
 	}
 	o.add(cmd, o.runRestore)
@@ -147,9 +149,18 @@ func (o *backupOptions) runRestore(ctx context.Context, cmd *cobra.Command, c *c
 }
 
 func tellRestored(out io.Writer, r *view.Restored) {
-	fmt.Fprintf(out, "restored the records of %s; %d lacked nothing\n", countLocks(r.Changed), r.Unchanged)
+	switch {
+	case r.Changed+len(r.Busy) == 0 && r.Unchanged == 0:
+		fmt.Fprintln(out, "nothing to restore: the backup has no records")
+	case r.Changed+len(r.Busy) == 0:
+		fmt.Fprintf(out, "nothing to restore: the cluster already has the records of the backup's %s\n", countLocks(r.Unchanged))
+	case r.Unchanged == 0:
+		fmt.Fprintf(out, "restored the records of %s\n", countLocks(r.Changed))
+	default:
+		fmt.Fprintf(out, "restored the records of %s; the cluster already had those of %d more\n", countLocks(r.Changed), r.Unchanged)
+	}
 	for _, lock := range r.Kept {
-		fmt.Fprintf(out, "%s keeps its note, which is not that of the backup\n", lock)
+		fmt.Fprintf(out, "%s keeps its current note, which differs from the one in the backup\n", lock)
 	}
 	for _, lock := range r.Busy {
 		fmt.Fprintf(out, "%s is in use, and was not restored\n", lock)

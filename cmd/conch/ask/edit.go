@@ -20,21 +20,18 @@ import (
 	"github.com/conchlock/conch/internal/label"
 )
 
-// heldAtEnv tells the command of conch lock the address of the peer that it got the lock from.
-const heldAtEnv = "CONCH_HELD_AT"
-
 // editHelp describes the commands that change what a lock remembers.
-const editHelp = "The command takes the lock for a moment, and waits if somebody holds it. In a command that\n" +
-	"conch lock or conch lead runs under this lock, it acts within that hold instead. The\n" +
-	"audit log of the peer records the request.\n\n" +
-	"The exit code is 69 if no peer answers, 73 if the lock was not acquired, 74 if the hold\n" +
-	"around the command has ended, and 77 if the rules do not allow it.\n"
+const editHelp = "The command takes the lock for a moment, and waits if somebody holds it. Inside a job that\n" +
+	"holds this lock, it uses the job's hold and peer instead. The peer records the request in\n" +
+	"its audit log.\n\n" +
+	"The exit code is 69 if no peer answers, 73 if the lock was not acquired, 74 if the job's\n" +
+	"hold has ended, and 77 if the rules do not allow it.\n"
 
 // authorFlags say who wants a change, for the audit log.
 type authorFlags struct{ request conch.Request }
 
 func (f *authorFlags) addAuthor(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.request.Reason, "reason", "", "why, recorded in the audit log")
+	cmd.Flags().StringVar(&f.request.Reason, "reason", "", "the reason, recorded in the audit log")
 	cmd.Flags().StringVar(&f.request.By, "by", "", "your name, recorded in the audit log (default: user and machine)")
 }
 
@@ -61,7 +58,7 @@ type editOptions struct {
 func (o *editOptions) add(cmd *cobra.Command) {
 	o.local.add(cmd)
 	o.changes = true
-	cmd.Flags().DurationVarP(&o.wait, "wait", "w", 30*time.Second, "wait this long for the lock and the voters, such as 10m, or 600 for seconds")
+	cmd.Flags().DurationVarP(&o.wait, "wait", "w", 30*time.Second, "how long to wait for the lock and the voters")
 	cmd.ValidArgsFunction = completeLocks
 }
 
@@ -109,8 +106,8 @@ func (o *editOptions) running(call func(context.Context, *cobra.Command, *client
 		return recordsFailed(cmd, c, err, exit.False)
 	})
 	return func(cmd *cobra.Command, args []string) error {
-		if o.token != 0 {
-			o.local.addr = cmp.Or(o.local.addr, os.Getenv(heldAtEnv))
+		if err := o.local.takeOver(o.holder); err != nil {
+			return err
 		}
 		return run(cmd, args)
 	}

@@ -7,15 +7,14 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/command"
 	"github.com/conchlock/conch/internal/label"
@@ -48,17 +47,26 @@ func (o *lockOptions) addJob(cmd *cobra.Command) {
 		return err
 	})
 	f := cmd.Flags()
-	f.BoolVarP(&o.shell, "shell", "c", false, "run the command in a shell, with its words joined by spaces")
-	f.BoolVar(&o.commandOnly, "command-only", false, "release the lock when the command itself has ended, and let its background processes go on without the lock (default: wait for them, too)")
-	f.DurationVar(&o.killAfter, "kill-after", 5*time.Second, "how long the command may take to end after SIGTERM, if the lease lasts that long")
-	f.StringVar(&o.label, "label", "", "who wants the lock and what for, shown at all peers (default: user, machine, process and program, without its arguments, which may contain passwords)")
-	f.StringVar(&o.onAsk, "on-ask", "", "signal to send to the command when somebody asks it to release the lock (conch ask), such as TERM or USR1 (default: none)")
-	o.peer.AddCluster(cmd)
-	f.Lookup("ttl").Usage = fmt.Sprintf("how long the peer waits for a sign of life from this process; if it is killed or paused, others wait up to 1.5 times the cluster's TTL, or this time if it is set below that TTL; with --name, the TTL of the cluster, the same at all peers (default: %s; with --name, %s)", lockTTL, conch.DefaultTTL)
-	o.local.add(cmd)
-	o.teller = teller{cmd}
-	exit.AddEvents(cmd, "print events on stderr, one JSON object per line: acquired, asked, lost, ended, done, warning and exit")
-	cmd.ValidArgsFunction = completeLocks
+	f.BoolVarP(&o.shell, "shell", "c", false, "run the command in a shell; a single quoted argument needs no --")
+	f.BoolVar(&o.commandOnly, "command-only", false, "do not wait for the command's background processes")
+	f.DurationVar(&o.killAfter, "kill-after", 5*time.Second, "longest time between SIGTERM and SIGKILL")
+	f.StringVar(&o.onAsk, "on-ask", "", "signal for the command after conch ask, such as TERM")
+	o.addHolder(cmd)
+}
+
+// checkJob finds what is wrong with the flags and arguments, and returns the lock and the command.
+func (o *lockOptions) checkJob(cmd *cobra.Command, args []string) (name string, words []string, err error) {
+	if name, err = o.check(cmd, args[0]); err != nil {
+		return "", nil, err
+	}
+	switch dash := cmd.ArgsLenAtDash(); {
+	case dash < 0 && len(args) == 2 && o.shell: // as in flock
+	case dash < 0 && len(args) > 1:
+		return "", nil, missingDashes(cmd, args[0])
+	case dash != 1 || len(args) == dash:
+		return "", nil, exit.Usage("write the command after --, as in: conch %s %s -- CMD ARGS", cmd.Name(), args[0])
+	}
+	return name, args[1:], nil
 }
 
 // lockJob is a command that is to run while a lock is held.
@@ -84,33 +92,35 @@ func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, err
 	} else if err != nil {
 		return nil, err
 	}
-	o.once.program = cmp.Or(label.Printable(o.once.program), programOf(words, o.shell))
-	if o.label == "" {
-		o.label = label.For(j.program.Name())
-	}
+	o.describe(label.For(j.program.Name()), programOf(words, o.shell))
+	return j, nil
+}
+
+// describe completes what others see of the holder with defaults, and with the caller's span.
+func (o *lockOptions) describe(holder, program string) {
+	o.label = cmp.Or(o.label, holder)
+	o.once.program = cmp.Or(label.Printable(o.once.program), program)
 	if o.trace = os.Getenv(traceEnv); o.trace != "" && !isTraceparent(o.trace) {
 		o.say(fmt.Sprintf("%s %.60q is ignored: it must have the form of W3C Trace Context, 00-TRACE-SPAN-FLAGS in lower-case hexadecimal digits", traceEnv, o.trace))
 		o.trace = ""
 	}
-	return j, nil
 }
 
 // run runs the command, and then gives the lock back. It returns what Unlock does, too.
 func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, unlocked error) {
 	over := make(chan struct{})
-	for _, h := range hold.each {
-		go func() {
-			select {
-			case <-h.Asked():
-				j.asked(h, over)
-			case <-over:
-			}
-		}()
-	}
 	defer close(over)
+	defer j.options.watchAsks(hold, func() {
+		if j.options.askSignal != 0 {
+			select {
+			case j.asks <- j.options.askSignal:
+			case <-over: // the next command of conch lead was not asked
+			}
+		}
+	})()
 	j.options.acquired(hold)
-	env := append(environment(hold), heldAtEnv+"="+j.options.local.addr)
-	result = j.program.Run(ctx, hold, append(env, j.options.local.credential.environment()...)...)
+	env := slices.Concat(environment(hold), j.options.local.handOver(), j.options.local.credential.environment())
+	result = j.program.Run(ctx, hold, env...)
 	exit.LendSignals(ctx, false)
 	result.Ours = result.Ours || exit.SentToUs(ctx, result.Signal)
 	failed := j.options.once.record(hold, result, j.options.say)
@@ -119,25 +129,6 @@ func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, u
 	}
 	j.options.ended(hold, result, unlocked)
 	return result, unlocked
-}
-
-// asked tells the user, and the command if it still runs, that somebody asks it to give way.
-func (j *lockJob) asked(hold *conch.Hold, over <-chan struct{}) {
-	if hold.Context().Err() != nil {
-		return // it was told to leave, and that is said at the end
-	}
-	by, reason := hold.AskedBy()
-	text := fmt.Sprintf("%s asks for lock %q", by, hold.Lock())
-	if reason != "" {
-		text += ": " + reason
-	}
-	j.options.tell(show.Event{Kind: "asked", Lock: hold.Lock(), Token: uint64(hold.Token()), By: by, Reason: reason, Message: text})
-	if j.options.askSignal != 0 {
-		select {
-		case j.asks <- j.options.askSignal:
-		case <-over: // the next command of conch lead was not asked
-		}
-	}
 }
 
 // traceparents are those of the only version that there is.

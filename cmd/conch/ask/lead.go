@@ -72,7 +72,7 @@ func leadPause(pauses *backoff.Backoff, ran time.Duration) time.Duration {
 // runLead leads whenever it can, until a signal comes.
 func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) error {
 	exit.ListenAsService(cmd.Context())
-	name, words, err := o.check(cmd, args)
+	name, words, err := o.checkJob(cmd, args)
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) err
 		case resigns(cmd.Context(), result):
 			return o.end(hold, result, unlocked)
 		case result.Lost, errors.Is(unlocked, conch.ErrLost):
-			o.comment("the lead of %s was lost%s; this machine is a candidate again", name, why(hold.Hold))
+			o.comment("the lead of %s was lost: %v; this machine is a candidate again", name, why(hold.Hold))
 			continue
 		}
 		pause := leadPause(&pauses, time.Since(began))

@@ -34,7 +34,7 @@ func (f *localFlags) add(cmd *cobra.Command) {
 		peer.AddTLS(f.all, new(conch.TLS))
 	}
 	f.credential.add(f.all)
-	cmd.Flags().StringVar(&f.addr, "addr", "", "address of the peer to ask, unix:PATH or HOST:PORT, or several of one cluster with commas between them (default: $CONCH_ADDR, or else the address in "+local.AddrFile+" if you may read it, or else "+local.UnixPrefix+local.DefaultSocket()+")")
+	cmd.Flags().StringVar(&f.addr, "addr", "", "the peer to use: unix:PATH, HOST:PORT, or a list with commas (default: $CONCH_ADDR, or this machine's peer)")
 }
 
 // dial returns a client of the peer that the flags, the environment or the default say. It
@@ -91,7 +91,7 @@ func (f *localFlags) warnTLS(cmd *cobra.Command, others ...string) {
 			return
 		}
 	}
-	exit.Ignored(cmd, "at a Unix socket, where the peer goes by the user of the process", append(peer.TLSFlags(), "credential-file")...)
+	exit.Ignored(cmd, "at a Unix socket, where the peer identifies a client by its user", append(peer.TLSFlags(), "credential-file")...)
 }
 
 // status asks the peer at an address for its status.

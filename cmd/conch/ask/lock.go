@@ -35,7 +35,7 @@ const (
 // lockTTL is the session's TTL of conch lock: so long others wait if it is killed.
 const lockTTL = 10 * time.Second
 
-// lockOptions are the flags of conch lock.
+// lockOptions are the flags of conch lock, conch hold and conch lead.
 type lockOptions struct {
 	peer            peer.Options // to take part itself
 	local           localFlags
@@ -64,90 +64,89 @@ func Lock() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lock NAME [flags] -- CMD [ARGS...]",
 		Short: "Run a command while holding a lock",
-		Long: "Wait for a lock, run a command while holding it, and release it. By default, conch lock\n" +
-			"uses the peer that runs on this machine (conch peer). With --name and the flags of\n" +
-			"conch peer, it takes part in the cluster itself while the command runs. Commands that\n" +
-			"run at the same time share that peer. Without --name, flags that describe a cluster must\n" +
-			"agree with the running peer.\n\n" +
-			"If the peer is restarted or fails, the wait and the hold go on when it is back, or at\n" +
-			"another peer in --addr.\n\n" +
-			"The command uses this terminal, stdin, stdout and stderr. It receives signals, and its\n" +
-			"exit code is passed on. Its environment has " + lockEnv + " and " + tokenEnv + ": give the token to\n" +
-			"everything that the command writes to. If the lease cannot be renewed, the command and\n" +
-			"everything it has started are ended before anybody else can get the lock. A command\n" +
-			"that was stopped (Ctrl-Z) for longer than the lease lasts is ended, not continued. If\n" +
-			traceEnv + " is set, this span is shown to anyone who asks who holds the lock.\n\n" +
-			"With --schedule, --every or --once, the command runs on only one of the machines that\n" +
-			"start it, and finds its key in " + keyEnv + ". The run is done if the command exits with 0\n" +
-			"and was not told to stop. Conch starts nothing by itself: use cron or a timer.\n\n" +
-			"The exit code is that of the command, or 128+n if signal n ended it. It is 64 for bad\n" +
-			"usage, 69 if there is no peer to talk to, 73 if the lock was not acquired, 74 if it was\n" +
-			"lost, and 124 after --max-time. It is 126 or 127, as in a shell, if the command cannot\n" +
-			"be started; this is checked before the wait. A signal to conch lock, or Ctrl-C, ends it\n" +
-			"as it would end the command.",
+		Long: "Wait for a lock, run a command while holding it, and release it. The command finds the\n" +
+			"fencing token in $" + tokenEnv + ". It keeps the lock if the peer restarts. If the lock is\n" +
+			"lost, the command and its children are ended before anybody else can get the lock.\n\n" +
+			"With --schedule, --every or --once, the command runs on only one of the machines that start\n" +
+			"it, until it exits with 0. Conch starts nothing by itself: use cron or a timer.\n\n" +
+			"The exit code is that of the command. Otherwise it is 64 for bad usage, 69 if no peer\n" +
+			"answers, 73 if the lock was not acquired, 74 if it was lost, and 124 after --max-time.",
 		Example: "  conch lock nightly-report -- ./report.sh\n" +
 			"  conch lock nightly-report --schedule '0 3 * * 1-5' --zone Europe/Berlin -- ./report.sh\n" +
-			"  conch lock nightly-report --every day --zone Europe/Berlin -- ./report.sh\n" +
-			"  conch lock migration --try -- ./migrate up\n" +
-			"  conch lock deploy --wait 10m --shell -- 'git pull && make deploy'",
+			"  conch lock deploy --wait 10m -c 'git pull && make deploy'",
 		Args: exit.ArgsUpTo(exit.Many, "a lock"),
 		RunE: func(cmd *cobra.Command, args []string) error { return runLock(cmd, &o, args) },
 	}
 	o.addJob(cmd)
-	f := cmd.Flags()
-	f.DurationVarP(&o.wait, "wait", "w", 0, "wait this long for a peer and the lock, such as 10m, or 600 for seconds (default: wait forever for the lock; 0 is the same as --try)")
-	f.BoolVarP(&o.try, "try", "n", false, "run the command only if the lock is free now")
-	f.DurationVar(&o.maxTime, "max-time", 0, "end the command and its children when it has run this long, such as 2h, and exit with 124; a job counts as failed (default: no limit)")
-	f.IntVar(&o.codeNotAcquired, "code-not-acquired", exit.NotAcquired, "exit code if the lock was not acquired")
-	f.IntVar(&o.codeLost, "code-lost", exit.Lost, "exit code if the lock was lost")
-	o.once.add(cmd)
-	o.share.add(cmd)
-	cmd.Annotations = map[string]string{exit.Everyday: "wait try schedule every zone once max-time shell label command-only code-not-acquired"}
+	o.addRequest(cmd)
+	cmd.Annotations = map[string]string{exit.Everyday: "wait try shell schedule zone once max-time shared label"}
 	return cmd
 }
 
-// check finds what is wrong with the arguments, and returns the command.
-func (o *lockOptions) check(cmd *cobra.Command, args []string) (name string, words []string, err error) {
+// addHolder adds the flags of every command that holds a lock.
+func (o *lockOptions) addHolder(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&o.label, "label", "", "describe this holder to others (default: user, host and program)")
+	o.peer.AddCluster(cmd)
+	f.Lookup("ttl").Usage = fmt.Sprintf("session timeout, in case this process is killed or paused (default: %s; with --name, %s)", lockTTL, conch.DefaultTTL)
+	o.local.add(cmd)
+	o.teller = teller{cmd}
+	exit.AddEvents(cmd, "print events on stderr, one JSON object per line")
+	cmd.ValidArgsFunction = completeLocks
+}
+
+// addRequest adds the flags that say what conch lock and conch hold ask for, and for how long.
+func (o *lockOptions) addRequest(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.DurationVarP(&o.wait, "wait", "w", 0, "give up after this time, such as 10m (default: wait forever)")
+	f.BoolVarP(&o.try, "try", "n", false, "give up at once if the lock is not free, like --wait 0")
+	f.DurationVar(&o.maxTime, "max-time", 0, "end the command after this time, and exit with 124")
+	f.IntVarP(&o.codeNotAcquired, "code-not-acquired", "E", exit.NotAcquired, "exit code if the lock was not acquired")
+	f.IntVar(&o.codeLost, "code-lost", exit.Lost, "exit code if the lock was lost")
+	o.once.add(cmd)
+	o.share.add(cmd)
+}
+
+// check finds what is wrong with the flags and the name of the lock, and returns that name.
+func (o *lockOptions) check(cmd *cobra.Command, typed string) (name string, err error) {
 	if err := cmp.Or(o.once.check(cmd), o.share.check(cmd)); err != nil {
-		return "", nil, err
+		return "", err
 	}
-	dash := cmd.ArgsLenAtDash()
 	switch {
-	case dash < 0 && len(args) > 1:
-		return "", nil, missingDashes(cmd, args[0])
-	case dash != 1 || len(args) == dash:
-		return "", nil, exit.Usage("write the command after --, as in: conch %s %s -- CMD ARGS", cmd.Name(), args[0])
 	case o.wait < 0:
-		return "", nil, exit.Usage("--wait %s: it cannot be negative; omit it to wait forever", o.wait)
+		return "", exit.Usage("--wait %s: it cannot be negative; omit it to wait forever", o.wait)
 	case o.try && cmd.Flags().Changed("wait"):
-		return "", nil, exit.Usage("--try and --wait contradict each other: use only one")
+		return "", exit.Usage("--try and --wait contradict each other: use only one")
 	case o.peer.Name == "" && o.peer.TTL != 0 && (o.peer.TTL < time.Second || o.peer.TTL > time.Hour):
-		return "", nil, exit.Usage("--ttl %s: use 1s to 1h with the peer on this machine", o.peer.TTL)
+		return "", exit.Usage("--ttl %s: use 1s to 1h", o.peer.TTL)
 	case o.once.key != "" && o.share.partly():
-		return "", nil, exit.Usage("--schedule, --every and --once need the lock alone, because several commands that share it could run at a time: omit --shared and --slots")
+		return "", exit.Usage("--schedule, --every and --once need an exclusive lock: omit --shared and --slots")
 	case o.maxTime < 0:
-		return "", nil, exit.Usage("--max-time %s: it cannot be negative; omit it for no limit", o.maxTime)
+		return "", exit.Usage("--max-time %s: it cannot be negative; omit it for no limit", o.maxTime)
 	case o.killAfter < 0:
-		return "", nil, exit.Usage("--kill-after %s: it cannot be negative", o.killAfter)
+		return "", exit.Usage("--kill-after %s: it cannot be negative", o.killAfter)
 	}
 	for _, code := range []int{o.codeNotAcquired, o.codeLost, o.once.codeDone} {
 		if code < 0 || code > 255 {
-			return "", nil, exit.Usage("an exit code must be from 0 to 255, not %d", code)
+			return "", exit.Usage("an exit code must be from 0 to 255, not %d", code)
 		}
 	}
-	if name, err = algo.LockName(args[0]); err != nil {
-		return "", nil, exit.Usage("%w", err)
+	if name, err = algo.LockName(typed); err != nil {
+		return "", exit.Usage("%w", err)
 	}
 	o.label = label.Printable(o.label)
 	if err = algo.CheckText("--label", o.label); err != nil {
-		return "", nil, exit.Usage("%w", err)
+		return "", exit.Usage("%w", err)
 	}
 	if o.onAsk != "" {
 		if o.askSignal, err = command.ParseSignal(o.onAsk); err != nil {
-			return "", nil, exit.Usage("--on-ask: %w", err)
+			return "", exit.Usage("--on-ask: %w", err)
 		}
 	}
 	o.share.warnTwice(cmd, name)
+	if o.once.wrongZone != "" {
+		o.say(fmt.Sprintf("lock %q: %s", name, o.once.wrongZone))
+	}
 	if o.peer.Name != "" {
 		exit.Ignored(cmd, "with --name: the command takes part in the cluster itself", "addr", "credential-file")
 		o.local.addr, o.local.credential.file = "", ""
@@ -155,12 +154,12 @@ func (o *lockOptions) check(cmd *cobra.Command, args []string) (name string, wor
 		o.local.warnTLS(cmd)
 	}
 	o.try = o.try || cmd.Flags().Changed("wait") && o.wait == 0
-	return name, args[dash:], nil
+	return name, nil
 }
 
 // runLock waits for the lock and runs the command.
 func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
-	name, words, err := o.check(cmd, args)
+	name, words, err := o.checkJob(cmd, args)
 	if err != nil {
 		return err
 	}
@@ -168,20 +167,13 @@ func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 	if err != nil {
 		return err
 	}
-	if o.once.wrongZone != "" {
-		o.say(fmt.Sprintf("lock %q: %s", name, o.once.wrongZone))
-	}
 	from, err := o.open(cmd, name)
 	if err != nil {
 		return err
 	}
 	hold, err := o.acquire(cmd.Context(), from, name)
-	if errors.Is(err, conch.ErrDone) {
-		from.Close()
-		o.record(show.Event{Kind: "done", Lock: name, Key: o.once.key, Message: unprefixed(err).Error()})
-		return o.once.done(o.terminal(), err)
-	} else if err != nil {
-		return errors.Join(o.notAcquired(cmd.Context(), name, err), from.Close())
+	if err != nil {
+		return o.without(cmd.Context(), from, name, err)
 	}
 	result, unlocked := job.run(cmd.Context(), hold)
 	from.Close() // the lock was given back, and that is all this was about
@@ -190,6 +182,16 @@ func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 		return o.notAcquired(cmd.Context(), name, result.Err)
 	}
 	return o.end(hold, result, unlocked)
+}
+
+// without ends a command that has not got the lock, or need not run.
+func (o *lockOptions) without(ctx context.Context, from conch.Locks, name string, err error) error {
+	if !errors.Is(err, conch.ErrDone) {
+		return errors.Join(o.notAcquired(ctx, name, err), from.Close())
+	}
+	from.Close()
+	o.record(show.Event{Kind: "done", Lock: name, Key: o.once.key, Message: unprefixed(err).Error()})
+	return o.once.done(o.terminal(), err)
 }
 
 // However short --wait is, a command has openTime to reach a peer. If that has used up its time, it

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/fault"
 )
 
 // notAcquired says why the command was not run.
@@ -51,10 +51,7 @@ func unprefixed(err error) error {
 	if failed, ok := errors.AsType[*conch.LockError](err); ok {
 		return fmt.Errorf("lock %q: %w", failed.Lock, failed.Err)
 	}
-	if strings.HasPrefix(err.Error(), "conch: ") {
-		return cmp.Or(errors.Unwrap(err), err)
-	}
-	return err
+	return exit.Unprefixed(err)
 }
 
 // wayTime is how long a command that was not run may take to find out why.
@@ -93,12 +90,12 @@ func (o *lockOptions) inTheWay(ctx context.Context, name string) string {
 func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
 	var left string
 	if len(r.Left) > 0 {
-		left = fmt.Sprintf("; these could not be ended: %v", r.Left)
+		left = fmt.Sprintf("; these processes could not be ended: %v", r.Left)
 	}
 	switch {
 	case r.Lost, errors.Is(unlocked, conch.ErrLost): // perhaps before the command was started
 		lost := hold.lost()
-		return exit.With(o.codeLost, fmt.Errorf("lock %q was lost while the command ran%s%s", lost.Lock(), why(lost), left))
+		return exit.With(o.codeLost, fmt.Errorf("lock %q was lost while the command ran: %w%s", lost.Lock(), why(lost), left))
 	case r.Err != nil:
 		return exit.With(r.Code, r.Err)
 	case r.TimedOut:
@@ -113,11 +110,11 @@ func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
 	return nil
 }
 
-// why says, as the end of a sentence, why a hold has ended.
-func why(hold *conch.Hold) string {
+// why returns the reason for which a hold was lost.
+func why(hold *conch.Hold) error {
 	cause := context.Cause(hold.Context())
 	if !errors.Is(cause, conch.ErrLost) { // The command was ended before the hold was.
-		return ": its lease was not renewed in time"
+		return errors.New("its lease was not renewed in time")
 	}
-	return strings.TrimPrefix(cause.Error(), conch.ErrLost.Error())
+	return fault.WhyLost(cause)
 }

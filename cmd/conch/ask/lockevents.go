@@ -14,7 +14,7 @@ import (
 	"github.com/conchlock/conch/internal/command"
 )
 
-// teller is how conch lock and conch lead speak on stderr: in text or, with --json, in events.
+// teller is how conch lock, conch hold and conch lead speak on stderr: in text or, with --json, in events.
 type teller struct{ cmd *cobra.Command }
 
 // tell prints an event or, without --json, its message.
@@ -54,15 +54,48 @@ func (t teller) terminal() io.Writer {
 // acquired records that the command is about to start.
 func (t teller) acquired(hold *held) {
 	for _, h := range hold.each {
-		t.record(show.Event{Kind: "acquired", Lock: h.Lock(), Token: uint64(h.Token()), Key: h.Key()})
+		t.record(acquiredEvent(h))
 	}
+}
+
+func acquiredEvent(h *conch.Hold) show.Event {
+	e := show.Event{Kind: "acquired", Lock: h.Lock(), Token: uint64(h.Token()), Key: h.Key()}
+	if h.Lowest() != h.Token() {
+		e.Lowest = uint64(h.Lowest())
+	}
+	return e
+}
+
+// watchAsks tells the user when somebody asks for one of the locks, and then calls asked.
+func (t teller) watchAsks(hold *held, asked func()) (stop func()) {
+	over := make(chan struct{})
+	for _, h := range hold.each {
+		go func() {
+			select {
+			case <-h.Asked():
+			case <-over:
+				return
+			}
+			if h.Context().Err() != nil {
+				return // The hold was ended by force, which is reported as a loss.
+			}
+			by, reason := h.AskedBy()
+			text := fmt.Sprintf("%s asks for lock %q", by, h.Lock())
+			if reason != "" {
+				text += ": " + reason
+			}
+			t.tell(show.Event{Kind: "asked", Lock: h.Lock(), Token: uint64(h.Token()), By: by, Reason: reason, Message: text})
+			asked()
+		}()
+	}
+	return func() { close(over) }
 }
 
 // ended records what has become of the command, and of the hold.
 func (t teller) ended(hold *held, r command.Result, unlocked error) {
 	if r.Lost || errors.Is(unlocked, conch.ErrLost) {
 		h := hold.lost()
-		t.record(show.Event{Kind: "lost", Lock: h.Lock(), Token: uint64(h.Token()), Message: "the lock was lost" + why(h)})
+		t.record(show.Event{Kind: "lost", Lock: h.Lock(), Token: uint64(h.Token()), Message: "the lock was lost: " + why(h).Error()})
 	}
 	t.record(show.Event{Kind: "ended", Lock: hold.Lock(), Token: uint64(hold.Token()), Key: hold.Key(), Code: &r.Code, Message: howEnded(r)})
 }

@@ -42,14 +42,14 @@ type onceFlags struct {
 
 func (o *onceFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&o.schedule, "schedule", "", "run the command only if it has not succeeded yet for the last time that this cron `expression` names, on any machine; such as '0 3 * * 1-5' or @daily")
-	f.DurationVar(&o.grace, "grace", conch.DefaultGrace, "with --schedule: how long after its scheduled time the job is reported as overdue, unless it has succeeded or is running")
-	f.StringVar(&o.every, "every", "", "run the command only if it has not succeeded yet in this `period`, on any machine: day, week, month, or a time such as 90m or 7d")
-	f.StringVar(&o.zone, "zone", "", "with --schedule or --every: the time `zone` that cron follows, such as Europe/Berlin (default: UTC)")
-	f.Var(&o.at, "at", "with --every: when the periods begin, in UTC or in --zone; weeks begin on Mondays")
-	f.StringVar(&o.once, "once", "", "run the command only if it has not succeeded yet with this KEY, on any machine; the last 600 keys are remembered")
-	f.StringVar(&o.program, "program", "", "with --schedule, --every or --once: a `name` for what runs, the same on all machines; there is a warning if another program has done the run (default: the command's name and a checksum of its arguments)")
-	f.IntVar(&o.codeDone, "code-done", exit.OK, "exit code if --schedule, --every or --once finds that it has succeeded already")
+	f.StringVar(&o.schedule, "schedule", "", "run once for each time that this `cron` expression names")
+	f.DurationVar(&o.grace, "grace", conch.DefaultGrace, "with --schedule: when a late job counts as overdue")
+	f.StringVar(&o.every, "every", "", "run once in each `period`: day, week, month, or a duration")
+	f.StringVar(&o.zone, "zone", "", "time `zone` of --schedule or --every (default: UTC)")
+	f.Var(&o.at, "at", "with --every: the time of day at which periods begin")
+	f.StringVar(&o.once, "once", "", "run only if no run with this `key` has succeeded")
+	f.StringVar(&o.program, "program", "", "the job's `name`, to detect two jobs that use one lock")
+	f.IntVar(&o.codeDone, "code-done", exit.OK, "exit code if the job has already run")
 }
 
 // check finds what is wrong with the flags, and fixes the period: whoever waits until the
@@ -89,11 +89,11 @@ func (o *onceFlags) checkCombination(f *pflag.FlagSet) error {
 	case once && every, schedule && (once || every):
 		return exit.Usage("--schedule, --every and --once contradict each other: use only one")
 	case f.Changed("at") && !every:
-		return exit.Usage("--at says when the periods of --every begin, and --every is missing")
+		return exit.Usage("--at says when periods begin, but --every is missing")
 	case f.Changed("zone") && !every && !schedule:
-		return exit.Usage("--zone says which clocks a job follows, but --schedule or --every is missing")
+		return exit.Usage("--zone sets the time zone of a job, but --schedule or --every is missing")
 	case f.Changed("grace") && !schedule:
-		return exit.Usage("--grace says when a job with --schedule is overdue, and --schedule is missing")
+		return exit.Usage("--grace says when a job with --schedule is overdue, but --schedule is missing")
 	case o.grace < 0 || o.grace > period.Longest:
 		return exit.Usage("--grace %s is out of range: use 0 to 366 days, such as 30m", o.grace)
 	}

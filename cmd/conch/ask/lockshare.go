@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,10 +25,13 @@ type shareFlags struct {
 
 func (o *shareFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&o.shared, "shared", false, "share the lock with others that use --shared, as readers do; without it, a command has the lock alone")
-	f.IntVar(&o.slots, "slots", 0, "let this many commands hold the lock at the same time, up to 1000; all that use it at a time must give the same number")
-	f.IntVar(&o.take, "take", 1, "with --slots: how many slots the command takes")
-	f.StringArrayVar(&o.and, "and", nil, "hold this lock as well; can be repeated. Locks are acquired in the order of their names, so commands that need the same locks do not block each other")
+	f.BoolVarP(&o.shared, "shared", "s", false, "share the lock with others that use --shared, as readers do")
+	f.BoolP("exclusive", "x", false, "hold the lock alone, which is the default")
+	f.IntVar(&o.slots, "slots", 0, "allow this many holders at a time; all must give the same number")
+	f.IntVar(&o.take, "take", 1, "with --slots: how many slots to take")
+	f.StringArrayVar(&o.and, "and", nil, "also hold this `lock`, without risk of deadlock; may be repeated")
+	cmd.MarkFlagsMutuallyExclusive("exclusive", "shared")
+	cmd.MarkFlagsMutuallyExclusive("exclusive", "slots")
 }
 
 // check finds what is wrong with the flags.
@@ -39,13 +43,16 @@ func (o *shareFlags) check(cmd *cobra.Command) error {
 	case f.Changed("slots") && (o.slots < 1 || o.slots > 1_000_000):
 		return exit.Usage("--slots %d: use 1 to 1000000", o.slots)
 	case f.Changed("take") && !f.Changed("slots"):
-		return exit.Usage("--take says how many of --slots the command takes, and --slots is missing")
+		return exit.Usage("--take says how many slots to take, but --slots is missing")
 	case f.Changed("slots") && (o.take < 1 || o.take > o.slots):
 		return exit.Usage("--take %d: use 1 to %d, the number of --slots", o.take, o.slots)
 	}
 	for _, name := range o.and {
 		if _, err := algo.LockName(name); err != nil {
 			return exit.Usage("--and: %w", err)
+		}
+		if parts := strings.Split(name, ","); len(parts) > 1 {
+			exit.Warn(cmd, "--and %s names a single lock with a comma in its name; for several locks, write --and %s", name, strings.Join(parts, " --and "))
 		}
 	}
 	if o.slots/max(o.take, 1) > algo.MaxSharers {

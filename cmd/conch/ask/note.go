@@ -24,7 +24,7 @@ func Note() *cobra.Command {
 		Short: "Read, set or remove the note of a lock",
 		Long: fmt.Sprintf("A lock keeps a note of up to %d bytes from one holder to the next, such as how far a\n"+
 			"job has got. A majority of the voters stores it.", conch.MaxNote),
-		Example: "  conch lock import -c -- './import --after \"$(conch note get import)\" | conch note set import'",
+		Example: "  conch lock import -c './import --after \"$(conch note get import)\" | conch note set import'",
 		Args:    exit.Args(),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -58,10 +58,10 @@ func noteGet() *cobra.Command {
 		Use:   "get NAME",
 		Short: "Print the note of a lock",
 		Long: "Print the note of a lock, byte for byte. At a terminal, control characters are escaped.\n" +
-			"The command does not take the lock. In a command that conch lock or conch lead runs\n" +
-			"under this lock, it prints what that hold reads.\n\n" +
+			"The command does not take the lock. Inside a job that holds this lock, it prints the note\n" +
+			"as that job sees it.\n\n" +
 			"The exit code is 1 if the lock has no note, and 2 if that is not known because too few\n" +
-			"voters answer. It is 69 if no peer answers, 74 if the hold around the command has ended,\n" +
+			"voters answer. It is 69 if no peer answers, 74 if the job's hold has ended,\n" +
 			"and 77 if the rules do not allow it.",
 		Args: cobra.MatchAll(exit.Args("a lock"), o.check),
 		RunE: o.running(func(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
@@ -97,10 +97,10 @@ func noteSet() *cobra.Command {
 		return o.setNote(ctx, cmd, c, note)
 	})
 	cmd := &cobra.Command{
-		Use:   "set NAME [TEXT]",
+		Use:   "set NAME [TEXT | -]",
 		Short: "Replace the note of a lock",
-		Long: "Replace the note of a lock by TEXT or, without it, by the standard input. When the command\n" +
-			"has succeeded, no later holder sees an older note.\n\n" + strings.TrimSpace(editHelp),
+		Long: "Replace the note of a lock with TEXT. If TEXT is - or missing, read the note from standard\n" +
+			"input. Once the command has succeeded, no later holder sees an older note.\n\n" + strings.TrimSpace(editHelp),
 		Example: "  conch note set import 2026-12-18",
 		Args:    cobra.MatchAll(exit.ArgsUpTo(2, "a lock"), o.check),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -116,9 +116,9 @@ func noteSet() *cobra.Command {
 	return cmd
 }
 
-// readNote returns the note that an argument gives or, without one, the standard input.
+// readNote returns the note that an argument gives, or the standard input for "-" or no argument.
 func readNote(cmd *cobra.Command, args []string) (note []byte, err error) {
-	if len(args) > 0 {
+	if len(args) > 0 && args[0] != "-" {
 		note = []byte(args[0])
 	} else if note, err = io.ReadAll(io.LimitReader(input(cmd), conch.MaxNote+1)); err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func readNote(cmd *cobra.Command, args []string) (note []byte, err error) {
 	case len(note) == 0: // The program that was to produce it may have failed.
 		return nil, exit.Usage("the note is empty, so nothing was changed; to remove a note, use conch note rm")
 	case len(note) > conch.MaxNote:
-		return nil, exit.Usage("the note has more than %d bytes; keep the data elsewhere, and note where", conch.MaxNote)
+		return nil, exit.Usage("the note has more than %d bytes; store the data elsewhere, and put its location in the note", conch.MaxNote)
 	}
 	return note, nil
 }
@@ -149,7 +149,7 @@ func noteRemove() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm NAME",
 		Short: "Remove the note of a lock",
-		Long:  "Remove the note of a lock, if it has one. What it remembers about runs stays.\n\n" + strings.TrimSpace(editHelp),
+		Long:  "Remove the note of a lock, if it has one. The records of its jobs stay.\n\n" + strings.TrimSpace(editHelp),
 		Args:  cobra.MatchAll(exit.Args("a lock"), o.check),
 		RunE: o.running(func(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
 			return o.setNote(ctx, cmd, c, nil)

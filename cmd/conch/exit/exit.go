@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -49,6 +50,15 @@ func With(code int, err error) error { return Error{Code: code, Err: err} }
 
 // Usage returns an error in the arguments that cobra cannot see.
 func Usage(format string, args ...any) error { return With(Misused, fmt.Errorf(format, args...)) }
+
+// Unprefixed returns the error that the library has wrapped under its name, because commands begin
+// their messages with that name, too. It returns other errors unchanged.
+func Unprefixed(err error) error {
+	if inner := errors.Unwrap(err); inner != nil && strings.HasPrefix(err.Error(), "conch: ") {
+		return inner
+	}
+	return err
+}
 
 // Everyday is the annotation of a command with the names of the flags that its help lists first.
 const Everyday = "everyday"

@@ -49,7 +49,7 @@ func addReader(f *pflag.Flag) {
 	case "int", "int64", "uint", "uint64":
 		read = readNumber
 	case "string":
-		if read = readText; isPath(f.Name) {
+		if read = readText; IsPath(f.Name) {
 			read = readPath
 		}
 	default:
@@ -58,8 +58,8 @@ func addReader(f *pflag.Flag) {
 	f.Value = &value{Value: f.Value, read: read}
 }
 
-// isPath reports whether the flags with this name take a file or a directory.
-func isPath(flag string) bool {
+// IsPath reports whether the flags with this name take a file or a directory.
+func IsPath(flag string) bool {
 	return strings.HasSuffix(flag, "dir") || strings.HasSuffix(flag, "file") || slices.Contains([]string{
 		"ca", "chart", "config", "critical-section", "html", "key", "keyring", "output", "rules", "site", "socket", "tls-ca", "tls-cert", "tls-key",
 	}, flag)
@@ -118,19 +118,27 @@ func Doubt(f *pflag.Flag) string {
 	return ""
 }
 
+// Variable returns the environment variable that stands in for a flag, or "" if there is none. It is
+// named after the flag, and the flag's help mentions it.
+func Variable(f *pflag.Flag) string {
+	name := "CONCH_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
+	if !strings.Contains(f.Usage, "$"+name) {
+		return ""
+	}
+	return name
+}
+
 // warnValues warns about doubtful values on the command line and in the environment. Most come from
 // a shell variable that is not set.
 func warnValues(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.VisitAll(func(f *pflag.Flag) {
-		env := "CONCH_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
-		text, inEnv := os.LookupEnv(env)
+		text, inEnv := os.LookupEnv(Variable(f))
 		list, isList := f.Value.(pflag.SliceValue)
 		switch {
 		case !f.Changed:
-			// The help of a flag names the variable that stands in for it.
-			if inEnv && text == "" && strings.Contains(f.Usage, "$"+env) {
-				Warn(cmd, "$%s %s", env, emptyWarning)
+			if inEnv && text == "" {
+				Warn(cmd, "$%s %s", Variable(f), emptyWarning)
 			}
 		case Doubt(f) != "":
 			Warn(cmd, "--%s %s", f.Name, Doubt(f))

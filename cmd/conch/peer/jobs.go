@@ -116,7 +116,7 @@ func jobsPeerMain(args []string) int {
 		if errors.Is(err, syscall.EADDRINUSE) {
 			code = exit.NotAcquired
 		}
-		fmt.Printf("%d %s\n", code, strings.ReplaceAll(strings.TrimPrefix(err.Error(), "conch: "), "\n", "; "))
+		fmt.Printf("%d %s\n", code, strings.ReplaceAll(err.Error(), "\n", "; "))
 		return code
 	}
 	return exit.OK

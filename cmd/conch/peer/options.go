@@ -168,13 +168,12 @@ func (o *Options) checkPeers() error {
 		_, err := discovery.Flags(o.peers[:n]).Peers()
 		return err
 	}
-	err := check(len(o.peers))
-	if err == nil {
+	if check(len(o.peers)) == nil {
 		return nil
 	}
 	i := sort.Search(len(o.peers), func(i int) bool { return check(i+1) != nil })
 	name, _, _ := strings.Cut(o.peers[i], "=")
-	return exit.With(exit.Misused, &flagError{"peer", name, errors.New(strings.TrimPrefix(err.Error(), "--peer"))})
+	return exit.With(exit.Misused, &flagError{"peer", name, fmt.Errorf(" %q: %w", o.peers[i], errors.Unwrap(check(i+1)))})
 }
 
 // completeTrace says where the trace is.

@@ -3,7 +3,6 @@ package peer
 import (
 	"errors"
 	"net"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -44,7 +43,7 @@ func (o *Options) completeSerf() error {
 	}
 	var err error
 	if o.gossip.Network, err = serf.ParseNetwork(o.network); err != nil {
-		wrong.add("network", "%s", strings.TrimPrefix(err.Error(), "network"))
+		wrong.add("network", " %q: write lan, wan or loopback", o.network)
 	}
 	o.gossip.Dir = o.Dir
 	o.Discovery = o.gossip

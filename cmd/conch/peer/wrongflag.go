@@ -55,7 +55,7 @@ func (o *Options) Join(ctx context.Context) (*conch.Peer, error) {
 func (o *Options) ofFlag(err error) error {
 	wrong, ok := errors.AsType[*conch.ConfigError](err)
 	if !ok {
-		return errors.New(strings.TrimPrefix(err.Error(), "conch: "))
+		return errors.New(exit.Unprefixed(err).Error())
 	}
 	if flag := o.flagOf(wrong.Field); flag != "" {
 		return &flagError{flag: flag, what: fmt.Errorf(": %w", wrong.Err)}

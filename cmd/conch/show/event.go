@@ -17,6 +17,7 @@ type Event struct {
 	Addr    string     `json:"addr,omitempty"`
 	Lock    string     `json:"lock,omitempty"`
 	Token   uint64     `json:"token,omitempty"`
+	Lowest  uint64     `json:"lowest,omitempty"` // It is set if others may share the lock.
 	Key     string     `json:"key,omitempty"`
 	By      string     `json:"by,omitempty"`
 	Reason  string     `json:"reason,omitempty"`

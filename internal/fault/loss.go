@@ -1,0 +1,24 @@
+package fault
+
+import (
+	"errors"
+	"fmt"
+)
+
+// loss is an ErrLost with a reason.
+type loss struct{ why error }
+
+// Lost returns an error that wraps ErrLost, and continues its text with a reason.
+func Lost(format string, args ...any) error { return &loss{fmt.Errorf(format, args...)} }
+
+func (l *loss) Error() string   { return fmt.Sprintf("%v: %v", ErrLost, l.why) }
+func (l *loss) Unwrap() []error { return []error{ErrLost, l.why} }
+
+// WhyLost returns the reason that was given to Lost, for a sentence that already says that the hold
+// is lost. It returns any other error unchanged.
+func WhyLost(err error) error {
+	if l, ok := errors.AsType[*loss](err); ok {
+		return l.why
+	}
+	return err
+}
