@@ -46,6 +46,7 @@ func (t *tale) holds() {
 	}
 	t.stood = len(t.between) + len(sharers)
 	t.room(sharers)
+	t.overtakers()
 	slices.SortFunc(t.between, byToken)
 	slices.SortFunc(t.beside, byToken)
 }
@@ -82,15 +83,32 @@ func (t *tale) room(sharers []*node) {
 	}
 	full := taken > uint64(t.enter.Share.Of) // never of a lock that any number can share
 	for _, enter := range sharers {
-		end := t.ends[enter]
-		left := end != nil && !end.after(t.enter) && (t.enter.after(end) || end.At.Before(t.enter.At))
-		switch {
-		case !left:
+		switch end := t.ends[enter]; {
+		case t.precedes(end):
+			if full {
+				t.inTheWay(enter, end)
+			}
+		case t.precedes(enter): // An admitted sharer may enter after those with higher tokens.
 			t.beside = append(t.beside, enter)
-		case full:
-			t.inTheWay(enter, end)
 		}
 	}
+}
+
+// overtakers adds the sharers that were inside at the entry although their tokens are higher.
+func (t *tale) overtakers() {
+	for _, enter := range t.entries[t.k:] {
+		if !shares(enter, t.enter) || enter.Lowest > t.enter.Token {
+			return
+		}
+		if t.precedes(enter) && !t.precedes(t.ends[enter]) {
+			t.beside = append(t.beside, enter)
+		}
+	}
+}
+
+// precedes reports whether an event came before the entry, by messages or else by the clocks.
+func (t *tale) precedes(n *node) bool {
+	return n != nil && !n.after(t.enter) && (t.enter.after(n) || n.At.Before(t.enter.At))
 }
 
 // roomThen says why nobody was in the way at the moment of the request.
