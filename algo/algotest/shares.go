@@ -16,6 +16,7 @@ func (s Suite) shares(t *testing.T) {
 		}
 	})
 	t.Run("admit", s.admissions)
+	t.Run("admit and move", s.timedAdmissions)
 	t.Run("timed", func(t *testing.T) {
 		for seed := range [...]uint64{Quick: 2, Brief: 60, Usual: 300, Deep: 30_000}[s.Effort] {
 			if _, f := s.timedShares(seed).Run(); f != nil {
@@ -56,6 +57,22 @@ func (s Suite) admissions(t *testing.T) {
 		e.MaxStates = [...]int{Quick: 50, Brief: 8_000, Usual: 60_000, Deep: 3_000_000}[s.Effort]
 		if explore(t, "admit", []sim.Explorer{e}); *e.Admitted == 0 {
 			t.Errorf("%v: no sharer was admitted", e)
+		}
+	}
+}
+
+// timedAdmissions admits sharers in runs with tickets, and with changes of the voters.
+func (s Suite) timedAdmissions(t *testing.T) {
+	for what, draw := range map[string]func(sim.Timed) sim.Timed{"moves": sim.Timed.Moving, "voters": sim.Timed.Reconfiguring, "combined": sim.Timed.Combined} {
+		var admitted int
+		s.playTimed(t, "admit, "+what, func(r sim.Timed) sim.Timed {
+			r = draw(r)
+			r.Shares, r.Roomy, r.Admitted = true, true, &admitted
+			r.Peers, r.Load.Hot, r.Load.Idle, r.Load.Period = max(r.Peers, 4), 50, 0, 0 // so that several wait at a time
+			return r
+		}, [...]uint64{Quick: 3, Brief: 40, Usual: 100, Deep: 30_000}[s.Effort])
+		if t.Logf("%s: %d sharers were admitted", what, admitted); admitted == 0 {
+			t.Errorf("%s: no run has admitted a sharer", what)
 		}
 	}
 }

@@ -27,6 +27,7 @@ type Timed struct {
 	Memos     bool // holders write and read memos, and never see an older one than was seen; only with Leases
 	Removes   bool // as in Config
 	Shares    bool // callers share locks; only with Leases
+	Roomy     bool // with Shares: a lock has many parts
 	Managed   bool // voters, members and the TTL change; only with Leases
 	Leases    bool // holds end with their leases; else peers rely on Lamport clocks that survive a restart
 	TTL       algo.Duration
@@ -41,6 +42,7 @@ type Timed struct {
 	Drift  int64
 
 	Invariant algo.Invariant
+	Admitted  *int // as in Config
 
 	// Only Swarm, Moving, Reconfiguring and Combined set the following.
 
@@ -147,10 +149,13 @@ func (t Timed) plan(rng *rand.Rand) timedPlan {
 	c := &p.config
 	*c = Config{Algorithm: t.Algorithm, New: t.New, Peers: Names(t.Peers), TTL: t.TTL, Drift: t.Drift,
 		Linger: t.Linger, Forget: t.Leases, Wall: t.Leases, Memos: t.Memos, Removes: t.Removes, Blank: t.Memos && t.Seed%2 == 0, Invariant: t.Invariant,
-		Managed: t.Managed}
+		Managed: t.Managed, Admitted: t.Admitted}
 	c.Locks = []string{"x", "y", "z"}[:min(maxLocks, max(1, t.Locks))]
 	if t.Shares {
 		c.Parts, c.Locks = 2+uint32(t.Seed%2), []string{"x", "x+", "x++"}[:1+t.Seed/2%3]
+		if t.Roomy {
+			c.Parts *= 3
+		}
 	}
 	if t.Voters > 0 {
 		c.Voters, c.Open = c.Peers[:t.Voters], t.Open
