@@ -6,8 +6,10 @@ import (
 	"github.com/conchlock/conch/internal/lab/sim"
 )
 
-// swarm plays timed runs, each with its own subset of all features and faults.
+// swarm plays timed runs, each with its own subset of all features and faults, and runs of
+// contested elections.
 func (s Suite) swarm(t *testing.T) {
+	s.playTimed(t, "races", sim.Timed.Racing, [...]uint64{Quick: 5, Brief: 1000, Usual: 1000, Deep: 50_000}[s.Effort])
 	s.playTimed(t, "swarm", sim.Timed.Swarm, [...]uint64{Quick: 15, Brief: 2000, Usual: 2000, Deep: 100_000}[s.Effort])
 }
 

@@ -125,6 +125,11 @@ func (x *changing) rest() {
 		x.calm()
 		x.net.try(Step{Op: Pass, Time: x.net.TTL + x.net.TTL/10})
 		x.calm()
+		// A removed memo is erased within two leases. A text on a slow link must outlast that.
+		if x.net.memos[0].last%2 == 0 && x.slow != [maxPeers][maxPeers]bool{} {
+			x.net.try(Step{Op: Pass, Time: x.net.TTL})
+			x.calm()
+		}
 	}
 	for i := range x.reach {
 		x.reach[i] = x.rng.IntN(10) > 0

@@ -51,3 +51,15 @@ func (t Timed) Swarm() Timed {
 	t.uneven = rng.IntN(3) > 0
 	return t
 }
+
+// Racing returns a short run of contested elections, in which single messages stall. Callers ask
+// together, and some give up at once, so a candidate may win after it has given a vote back. The
+// others then pass the token on and renew it, while a message of the election is still on its way.
+func (t Timed) Racing() Timed {
+	t.Peers, t.Voters = 4+int(t.Seed%2), 3
+	t.Open, t.Memos, t.Shares, t.Faults = false, false, false, t.Faults&Stalls
+	t.Delay = Span{t.TTL / 160, t.TTL / 20}
+	t.Load = Load{Period: 3 * t.TTL, Work: Span{t.TTL / 4, t.TTL / 2}, Cancels: 35, Patience: Span{0, 3 * t.Delay.Most}}
+	t.Length, t.unloaded, t.uneven = 12*t.TTL, true, true
+	return t
+}
