@@ -49,7 +49,7 @@ var admitMistakes = []mistake{
 		in:   "relay/internal/holder/owner.findRoomFor",
 		old:  "callers == 0 || ",
 		new:  "",
-		by:   "admit unit",
+		by:   "admit",
 	},
 	{
 		what: "a8 resources are told to refuse the sharers that are inside",

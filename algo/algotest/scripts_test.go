@@ -63,7 +63,7 @@ var scripts = map[string]string{
 		"run; + d receives admit",
 	"no sharer is admitted past a writer": twoWait + "request b; run; request c 1/3; run; release a; run; - c receives admit;" +
 		"release d; release e; run; + enters; status; + b is inside; - c is inside",
-	"the token waits for the answer to ADMIT": twoWait + "request b; run; late a-d; release a; run; - hands the token; late; run; + hands the token",
+	"the token waits for the answer to ADMIT": twoWait + "request b; run; late a-d; release a; - hands the token; run; - hands the token; late; run; + hands the token",
 	"a WAIT overtakes ADMIT": twoWait + "request b; run; late a-d; release a; run; release e; run 4s; + enters;" +
 		"late; run; + does not use the number; release b; run; status; + d is inside",
 	"an admitted sharer sees the memo": twoWait + "write a; run; release a; run; read d; + sees 1",

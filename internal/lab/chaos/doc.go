@@ -1,12 +1,12 @@
-// Package chaos puts real peers under fire: processes that are killed, stopped,
-// cut off from each other and given full disks, and whose holds are ended by
-// order, while each of them enters critical sections all the time and writes to
-// a resource that checks fencing tokens. Some locks are shared, by readers or by as many as
-// there are places. Programs outside the peers keep further locks for long, and take them
-// from peer to peer. Afterwards it judges the run four times over: by what the resource
-// saw, by the traces, by how long it took until somebody was inside again, and
-// by whether what the clients saw is linearizable. All peers also come for a job in each
-// period, which must never run twice, or not at all, in silence.
+// Package chaos puts real peers under fire: processes that are killed, stopped, cut off from each
+// other and given full disks, and whose holds are ended by order, while each of them enters
+// critical sections all the time and writes to a resource that checks fencing tokens. Some locks
+// are shared, by readers or by as many as there are places, and a run fails unless some of these
+// were admitted together. Programs outside the peers keep further locks for long, and take them
+// from peer to peer. Afterwards it judges the run four times over: by what the resource saw, by the
+// traces, by how long it took until somebody was inside again, and by whether what the clients saw
+// is linearizable. All peers also come for a job in each period, which must never run twice, or not
+// at all, in silence.
 //
 //	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos -v              a minute, with a report
 //	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos -v -timeout 0  twenty minutes
