@@ -110,6 +110,10 @@ func (o *Options) checkConfig(cmd *cobra.Command) error {
 		wrong = append(wrong, missing)
 	}
 	readable := len(wrong) == 0 // else what is missing has been given, and was wrong
+	if o.Managed && o.Dir == "" && (len(o.Voters) == 0 || slices.Contains(o.Voters, o.Name)) {
+		exit.Warn(cmd, "%s has no dir, so this managed voter must be started with --dir, as the systemd unit does", c.path)
+		o.Dir = "." // It stands for that directory while the rest is checked.
+	}
 	unfit := o.verify(cmd)
 	if unfit == nil {
 		unfit = o.checkStart()
