@@ -141,6 +141,8 @@ func (c *Config) checkInvited() error {
 		return wrong("Algorithm", "%s uses %s", cluster, roster.Default)
 	case c.VoterCount != 0 && c.VoterCount != 3 && c.VoterCount != 5:
 		return wrong("VoterCount", "a cluster keeps 3 or 5 voters, not %d", c.VoterCount)
+	case c.ReplaceAfter > 0 && c.ReplaceAfter < voters.MinReplaceAfter:
+		return wrong("ReplaceAfter", "%s is too short, the minimum is %s", c.ReplaceAfter, voters.MinReplaceAfter)
 	case invite.Looks(c.Name):
 		return wrong("Name", "it is an invitation, not a name")
 	case invite.Looks(c.Advertise + c.Listen + c.ClientAddr):
@@ -171,7 +173,7 @@ func asConfigError(err error) error {
 func (p *Peer) listenError(err error) error {
 	if p.member != nil {
 		err = fmt.Errorf("%w. A member keeps the address with which it joined. If this machine is a copy of another, empty the directory and join again. "+
-			"If its address has changed, start it with the new one, and run conch voters move", err)
+			"If its address has changed, start it with the new one, and run conch voters address", err)
 	}
 	return &ConfigError{"Listen", err}
 }

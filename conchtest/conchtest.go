@@ -40,6 +40,7 @@ type Cluster struct {
 	t         testing.TB
 	world     *virtual.World
 	configure []func(*conch.Config)
+	invited   bool // It is from NewInvited.
 
 	mu        sync.Mutex
 	configs   map[string]conch.Config
@@ -63,6 +64,18 @@ const maxPeers = 26
 // Discovery, Listen and TLS alone. A peer needs no Dir to keep its state across Restart.
 func New(t testing.TB, n int, configure ...func(*conch.Config)) *Cluster {
 	t.Helper()
+	c := newCluster(t, n, configure)
+	addrs := virtual.Peers(n)
+	for _, name := range slices.Sorted(maps.Keys(addrs)) {
+		c.create(name, addrs)
+	}
+	c.Settle()
+	return c
+}
+
+// newCluster returns a cluster that is to have n peers, and has none yet.
+func newCluster(t testing.TB, n int, configure []func(*conch.Config)) *Cluster {
+	t.Helper()
 	if n < 1 || n > maxPeers {
 		t.Fatalf("conchtest: a cluster has 1 to %d peers, not %d", maxPeers, n)
 	}
@@ -71,17 +84,19 @@ func New(t testing.TB, n int, configure ...func(*conch.Config)) *Cluster {
 		processes: make(map[string]*process), clients: make(map[*client.Client]*connSet),
 	}
 	env.Seal(&c.sealedWorld, c.world)
-	addrs := virtual.Peers(n)
 	t.Cleanup(c.close)
-	for _, name := range slices.Sorted(maps.Keys(addrs)) {
-		c.create(name, addrs)
-	}
-	c.Settle()
 	return c
 }
 
 // create configures a peer and starts its first run.
 func (c *Cluster) create(name string, addrs conch.Peers) {
+	c.t.Helper()
+	c.prepare(name, addrs)
+	c.start(name)
+}
+
+// prepare configures a peer.
+func (c *Cluster) prepare(name string, addrs conch.Peers) conch.Config {
 	c.t.Helper()
 	cfg := conch.Config{Name: name, Peers: maps.Clone(addrs)}
 	for _, f := range c.configure {
@@ -91,14 +106,15 @@ func (c *Cluster) create(name string, addrs conch.Peers) {
 		c.t.Fatalf("conchtest: peer %s: the network is in memory, so leave Name, Peers, Discovery, Listen and TLS alone", name)
 	}
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.configs[name] = cfg
-	c.mu.Unlock()
-	c.start(name)
+	return cfg
 }
 
 // Add starts a further peer with an empty disk, as on a new machine, and returns it. It is
 // configured by the functions that were given to New, and lists all peers so far. It takes part
 // once a cluster with Config.Managed has made it a member, at the address that Peer.Addr returns.
+// In a cluster from NewInvited, it joins by invitation instead.
 func (c *Cluster) Add(name string) *conch.Peer {
 	c.t.Helper()
 	addrs := conch.Peers{name: virtual.Addr(name)}
@@ -107,6 +123,9 @@ func (c *Cluster) Add(name string) *conch.Peer {
 			c.t.Fatalf("conchtest: there is a peer %q already", name)
 		}
 		addrs[other] = virtual.Addr(other)
+	}
+	if c.invited {
+		addrs = nil
 	}
 	c.world.Wipe(name)
 	c.create(name, addrs)

@@ -24,7 +24,7 @@ func (c *Cluster) start(name string) {
 	c.mu.Lock()
 	cfg := c.configs[name]
 	c.mu.Unlock()
-	peer, err := c.world.Join(context.Background(), cfg)
+	peer, err := c.join(cfg)
 	if err != nil {
 		c.t.Fatalf("conchtest: %v", err)
 	}

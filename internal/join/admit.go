@@ -52,20 +52,22 @@ func (q *queue) finish(a *applicant, r reply) {
 	a.result <- r
 }
 
-// admit answers a request to join, whose caller has proven to have the key of an invitation.
-func (m *Member) admit(s *stranger, invitation algo.Key, a application) reply {
+// admit answers a request to join, whose caller has proven to have a key. That is an invitation's,
+// or its own if it was admitted before and now has another address.
+func (m *Member) admit(s *stranger, proven algo.Key, a application) reply {
 	cluster, c, now := m.cluster.Load(), m.Configuration(), time.Now()
 	if cluster == nil {
 		return reply{Later: "it has only just started"}
 	}
-	if err := voters.CheckInvitation(c, invitation, now); err != nil {
+	again := proven == a.Key && c.Pins(algo.MemberKey, string(a.Name), proven)
+	if err := voters.CheckInvitation(c, proven, now); err != nil && !again {
 		if !m.current() { // It may not have heard of the invitation yet.
 			return reply{Later: "it is not connected to a majority of the voters"}
 		}
 		return reply{Refusal: refuse("Invitation", "%v", err)}
 	}
 	s.trust()
-	joiner := voters.Joiner{Name: a.Name, Addr: a.Addr, ClientAddr: a.ClientAddr, Key: a.Key, NoVote: a.NoVote, Invitation: invitation}
+	joiner := voters.Joiner{Name: a.Name, Addr: a.Addr, ClientAddr: a.ClientAddr, Key: a.Key, NoVote: a.NoVote, Invitation: proven}
 	if _, refused := voters.Admit(c, []voters.Joiner{joiner}, now); refused[0] != nil && m.current() {
 		return reply{Refusal: refuse("Name", "%v", refused[0])}
 	}

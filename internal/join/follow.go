@@ -33,10 +33,12 @@ func (m *Member) current() bool {
 func (m *Member) run() {
 	node := m.cluster.Load().Node
 	inVain := 0 // members that were asked since one had a later version
-	for turn := 0; ; turn += askMany {
+	before := m.Configuration()
+	for turn := 0; ; turn += askMany { // In the first turn, no link is up yet.
 		c, k := m.Configuration(), m.ownKeys()
 		removed := !k.listedIn(c)
-		m.noteVersion(c)
+		m.noteVersion(before, c)
+		before = c
 		if _, hasCA := k.authority(c.CA); !removed && (!hasCA || turn > 0 && !m.current()) {
 			replies := m.askSome(c, turn)
 			if inVain += askMany; slices.ContainsFunc(replies, func(r reply) bool { return r.Version > c.Version }) {
@@ -63,11 +65,15 @@ func (m *Member) run() {
 	}
 }
 
-// noteVersion records the CA that is in use, for the next start and for Inspect.
-func (m *Member) noteVersion(c algo.Configuration) {
+// noteVersion records the CA that is in use and the member's new addresses, for Inspect.
+func (m *Member) noteVersion(before, c algo.Configuration) {
 	k := m.ownKeys()
 	if _, hasCA := k.authority(c.CA); hasCA && k.CA != c.CA {
 		m.save(func(k *keys) { k.CA = c.CA })
+	}
+	old, _ := before.Member(algo.PeerName(k.Name))
+	if own, _ := c.Member(old.Name); own.Key == old.Key && own.Addr != old.Addr {
+		m.save(func(k *keys) { k.Addr, k.ClientAddr = own.Addr, own.ClientAddr })
 	}
 }
 
@@ -170,7 +176,6 @@ func (m *Member) announce() {
 	if own.ClientAddr == k.ClientAddr {
 		return
 	}
-	m.save(func(*keys) {})
 	pauses := backoff.Backoff{Min: askEvery, Max: time.Minute}
 	for pauses.Wait(m.ctx) && cluster.Node.Err() == nil {
 		_, err := cluster.Amend(m.ctx, records.Author{By: k.Name, Reason: "its client port has moved"}, func(c algo.Configuration) (algo.Configuration, error) {

@@ -191,15 +191,16 @@ func (j *joiner) foundFromFile(ctx context.Context) error {
 func (j *joiner) joinAt(ctx context.Context, g greeting) error {
 	if j.keys.Addr == "" {
 		j.Advertise = g.local
-		if own, listed := g.own(j.keys.Name); listed {
-			j.Advertise = own.Addr
-		}
 		if err := j.listen(&j.invitation); err != nil {
 			return err
 		}
 	}
-	if g.Listed {
+	if j.admittedIn(g.reply) {
 		return j.accept(g)
+	}
+	proof := j.ticket
+	if g.Listed { // An interrupted join has recorded another address.
+		proof = j.own
 	}
 	if j.keys.State != Joining {
 		j.keys.State = Joining
@@ -207,13 +208,13 @@ func (j *joiner) joinAt(ctx context.Context, g greeting) error {
 			return err
 		}
 	}
-	err := j.apply(ctx, g.addr)
+	err := j.apply(ctx, g.addr, proof)
 	if err != nil && !isRefusal(err) {
 		return err
 	}
 	// Even after a refusal: an earlier request may have spent the invitation on this machine.
 	switch g = j.greet(ctx, g.addr); {
-	case g.Listed:
+	case j.admittedIn(g.reply):
 		return j.accept(g)
 	case err == nil:
 		return cmp.Or(g.err, fmt.Errorf("%s has admitted this machine, but does not list it", g.addr))
@@ -223,17 +224,19 @@ func (j *joiner) joinAt(ctx context.Context, g greeting) error {
 	return err
 }
 
-// own returns the member of a name in the reply.
-func (r reply) own(name string) (algo.Member, bool) {
+// admittedIn reports whether the reply has a configuration with this machine's name, key and address.
+func (j *joiner) admittedIn(r reply) bool {
 	if r.Configuration == nil {
-		return algo.Member{}, false
+		return false
 	}
-	return algo.Configuration(*r.Configuration).Member(algo.PeerName(name))
+	c := algo.Configuration(*r.Configuration)
+	own, _ := c.Member(algo.PeerName(j.keys.Name))
+	return j.keys.listedIn(c) && own.Addr == j.keys.Addr
 }
 
 // apply sends the request to join. It returns nil if the machine is admitted.
-func (j *joiner) apply(ctx context.Context, addr string) error {
-	r, err := j.exchange(ctx, addr, j.ticket, issuedBy(j.invitation.CA), request{Join: &application{
+func (j *joiner) apply(ctx context.Context, addr string, proof *tls.Certificate) error {
+	r, err := j.exchange(ctx, addr, proof, issuedBy(j.invitation.CA), request{Join: &application{
 		Name: algo.PeerName(j.keys.Name), Addr: j.keys.Addr, ClientAddr: j.keys.ClientAddr, Key: j.keys.Key.fingerprint(), NoVote: j.NoVote,
 	}})
 	if r.Refusal == nil {
@@ -251,12 +254,9 @@ func (j *joiner) apply(ctx context.Context, addr string) error {
 
 // accept stores what a member has told a machine that it lists.
 func (j *joiner) accept(g greeting) error {
-	if g.Configuration == nil || g.Authority == nil {
-		return fmt.Errorf("%s does not have the key of the cluster's CA yet", g.addr)
-	}
 	c := algo.Configuration(*g.Configuration)
-	if !j.keys.listedIn(c) || g.Authority.fingerprint() != c.CA {
-		return fmt.Errorf("%s has sent a configuration that does not fit", g.addr)
+	if g.Authority == nil || g.Authority.fingerprint() != c.CA {
+		return fmt.Errorf("%s does not have the key of the cluster's CA yet", g.addr)
 	}
 	return j.store(membership.Record{ID: state.NewID(), Configuration: c}, *g.Authority, g.Settings, j.invitation)
 }

@@ -111,7 +111,10 @@ func readKeys(disk Disk) (k keys, err error) {
 		return k, nil
 	}
 	err = json.Unmarshal(data, &k)
-	_, hasCA := k.authority(k.CA)
+	hasCA := false
+	if err == nil { // Otherwise a key may be half read.
+		_, hasCA = k.authority(k.CA)
+	}
 	switch {
 	case k.Format > keysFormat:
 		return keys{}, refuse("Dir", "%s is from a later release of Conch: upgrade this machine", File)

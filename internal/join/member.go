@@ -40,6 +40,8 @@ type Member struct {
 	queue   queue
 	leaving atomic.Int32 // calls that are removing this member
 
+	// moved means that the peer was started with other addresses than the stored ones.
+	moved bool
 	// guide is an invitation that was given to a machine that is a member already. Only run uses it.
 	guide *invite.Invitation
 
@@ -68,12 +70,12 @@ func (e *entrant) member(given *invite.Invitation) (*Member, error) {
 		if e.Listen != "" && !strings.HasSuffix(e.Listen, ":0") {
 			k.Listen = e.Listen
 		}
-		k.ClientAddr = cmp.Or(clientAddr(e.ClientAddr, own.Addr), k.ClientAddr)
+		k.ClientAddr = cmp.Or(clientAddr(e.ClientAddr, k.Addr), own.ClientAddr)
 	}
 	if k.Addr != own.Addr {
-		e.Logger.Warn("the other members look for this peer at another address: tell them with conch voters move", "addr", k.Addr, "recorded", own.Addr)
+		e.Logger.Warn("the other members look for this peer at another address: tell them with conch voters address", "addr", k.Addr, "recorded", own.Addr)
 	}
-	m := &Member{host: e.Host, logger: e.Logger, keys: k, changed: make(chan struct{}, 1)}
+	m := &Member{host: e.Host, logger: e.Logger, keys: k, moved: k.Info != e.keys.Info, changed: make(chan struct{}, 1)}
 	m.queue.filled = make(chan struct{}, 1)
 	m.config.Store(&e.config)
 	if err := m.consider(given); err != nil {
@@ -157,6 +159,9 @@ func (d watchedDisk) KeepMembership(r membership.Record) error {
 
 // Start lets the member admit machines and follow the cluster, until Close.
 func (m *Member) Start(cluster *voters.Cluster) {
+	if m.moved { // Only now is it certain that the addresses work.
+		m.save(func(*keys) {})
+	}
 	m.cluster.Store(cluster)
 	m.work.Go(m.run)
 	m.work.Go(m.admitAll)

@@ -36,6 +36,11 @@ func (w *World) listen(cfg transport.Config) (env.Network, error) {
 	}
 	e := &endpoint{t, w, cfg.Self, func() {}}
 	if cfg.Pins != nil {
+		leaf, err := cfg.Certs.Leaf()
+		if err != nil {
+			return nil, err
+		}
+		t.Pin(leaf, cfg.Pins.Check)
 		if e.unbind, err = w.servePins(string(cfg.Self), cfg.Listen, cfg.Pins); err != nil {
 			return nil, err
 		}

@@ -1,6 +1,7 @@
 package virtual
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -16,7 +17,7 @@ import (
 	"github.com/conchlock/conch/internal/transport"
 )
 
-// Founding and joining run over real TLS, on connections in memory. Links do not, so they check no keys.
+// Founding and joining run over real TLS, on connections in memory. Links only compare the keys.
 
 // Init founds a cluster, as conch.Init does. It needs Config.Name, and so does a Join with an invitation.
 func (w *World) Init(ctx context.Context, cfg conch.Config) (invitation string, err error) {
@@ -26,11 +27,17 @@ func (w *World) Init(ctx context.Context, cfg conch.Config) (invitation string, 
 	return conch.Init(ctx, w.on(cfg))
 }
 
-// host returns the machine of a peer, whose only address is Addr(name).
+// HasJoined reports whether the disk of a peer is, or was, that of a member by invitation.
+func (w *World) HasJoined(name string) bool {
+	r, _ := w.disk(name).Membership()
+	return r.Configuration.PinsKeys()
+}
+
+// host returns the machine of a peer, whose address is Addr(name).
 func (w *World) host(name string) join.Host {
 	return join.Host{
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) { return w.Dial(ctx, name, addr) },
-		Bind: func(addr string) (net.Listener, error) { return w.bind(name, addr) },
+		Bind: func(addr string) (net.Listener, error) { return w.Bind(name, addr) },
 		Disk: w.disk(name),
 	}
 }
@@ -48,11 +55,20 @@ type port struct {
 	name  string
 }
 
-func (w *World) bind(name, addr string) (net.Listener, error) {
+// Alias gives the machine of a peer a further address, and takes that from any other.
+func (w *World) Alias(addr, name string) {
+	w.links.Alias(addr, algo.PeerName(name))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.aliases[addr] = Addr(name)
+}
+
+// Bind opens the port of a peer's machine. The address is one of that machine's, or :PORT.
+func (w *World) Bind(name, addr string) (net.Listener, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case !strings.HasSuffix(Addr(name), addr):
+	case !strings.HasSuffix(Addr(name), addr) && w.aliases[addr] != Addr(name):
 		return nil, errors.New("cannot assign requested address")
 	case w.ports[Addr(name)] != nil:
 		return nil, errors.New("address already in use")
@@ -77,7 +93,7 @@ func (p *port) Close() error {
 // Dial connects from the machine of a peer to the port of one that is joining or has joined.
 func (w *World) Dial(ctx context.Context, from, addr string) (net.Conn, error) {
 	w.mu.Lock()
-	p := w.ports[addr]
+	p := w.ports[cmp.Or(w.aliases[addr], addr)]
 	cut := p != nil && w.cuts[route{algo.PeerName(from), algo.PeerName(p.name)}]
 	w.mu.Unlock()
 	if p == nil || cut {
@@ -119,7 +135,7 @@ func bufferedPipe(from, to address) (near, far net.Conn) {
 
 // servePins answers at the port of a member until stop is called.
 func (w *World) servePins(name, addr string, pins transport.Pins) (stop func(), err error) {
-	l, err := w.bind(name, addr)
+	l, err := w.Bind(name, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -29,6 +29,7 @@ type World struct {
 	boards  map[algo.PeerName]board.Local   // of the peers that run
 	stores  map[algo.PeerName]records.Store // likewise
 	ports   map[string]*port                // by address
+	aliases map[string]string               // See Alias.
 	cuts    map[route]bool
 	watches map[*watch]bool
 	ahead   map[algo.PeerName]time.Duration // See SkewClock.
@@ -46,6 +47,7 @@ func NewWorld() *World {
 		stores:  make(map[algo.PeerName]records.Store),
 		boards:  make(map[algo.PeerName]board.Local),
 		ports:   make(map[string]*port),
+		aliases: make(map[string]string),
 		cuts:    make(map[route]bool),
 		watches: make(map[*watch]bool),
 		ahead:   make(map[algo.PeerName]time.Duration),

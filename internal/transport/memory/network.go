@@ -7,6 +7,7 @@ package memory
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -194,8 +195,27 @@ type Transport struct {
 	self    algo.PeerName
 	addr    string
 	links   *link.Transport
-	seeds   []algo.PeerName // If there are any, it finds no other peer by its name alone.
-	crashed bool            // guarded by network.mu
+	seeds   []algo.PeerName   // If there are any, it finds no other peer by its name alone.
+	crashed bool              // guarded by network.mu
+	leaf    *x509.Certificate // nil unless keys are pinned
+	check   func(*x509.Certificate) error
+}
+
+// Pin lets the transport make streams only with those whose certificates pass check, as a handshake
+// with pinned keys would. It is called before Start, and check must not block.
+func (t *Transport) Pin(leaf *x509.Certificate, check func(*x509.Certificate) error) {
+	t.leaf, t.check = leaf, check
+}
+
+// accepts returns why the transport makes no stream with another, or nil.
+func (t *Transport) accepts(other *Transport) error {
+	switch {
+	case t.leaf == nil:
+		return nil
+	case other.leaf == nil:
+		return errRefused
+	}
+	return t.check(other.leaf)
 }
 
 // Address returns where a peer is found under its name.
@@ -291,6 +311,9 @@ func (t *Transport) Dial(ctx context.Context, to algo.PeerName, addr string, _ i
 	w := n.wayLocked(t.self, to)
 	if w.cut {
 		return nil, errRefused
+	}
+	if err := cmp.Or(t.accepts(other), other.accepts(t)); err != nil {
+		return nil, err
 	}
 	s := newStream(n, w)
 	w.streams[s] = true

@@ -1,0 +1,47 @@
+package join_test
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+func TestMistakes(t *testing.T) {
+	for _, m := range []struct{ what, test, in, old, new string }{
+		{"any key is a member's", "OnlyListedKeysGetIn", "Member.Check", "id.Kind == certs.Peer && !c.Pins(algo.MemberKey, id.Name, key)", "false"},
+		{"any key is a client's", "OnlyListedKeysGetIn", "Member.Check", "id.Kind != certs.Peer && !c.Pins(algo.ClientKey, id.Name, key)", "false"},
+		{"a client gets in on the peers' port", "OnlyListedKeysGetIn", "Member.Accept", "certs.Peer)", "certs.Peer, certs.Program)"},
+		{"a caller that is not listed gets the CA", "CompromisedRemoval", "Member.describe", "if !r.Listed {", "if false {"},
+		{"the kind does not count for the CA", "OnlyListedKeysGetIn", "Member.describe", " && id.Kind == certs.Peer", ""},
+		{"finding the CA in the chain is enough", "JoinerVerifiesTheWholeChain", "../certs/IssuedBy", " && chain[0].CheckSignatureFrom(chain[1]) == nil", ""},
+		{"any CA will do", "JoinerVerifiesTheWholeChain", "../certs/IssuedBy", " || Fingerprint(chain[1].PublicKey) != ca", ""},
+		{"a client can pose as the cluster", "JoinerVerifiesTheWholeChain", "../certs/IssuedBy", "id.Kind == Peer", `id.Kind != ""`},
+		{"a member recognizes others by the CA", "MemberTrustsNoServerForItsCA", "Member.askSome", "hasKey(other.Key)", "issuedBy(c.CA)"},
+		{"a used invitation guides a member", "MemberTrustsNoServerForItsCA", "Member.consider", " || given.ID() == m.keys.Invitation", ""},
+		{"a stranger makes the cluster connect somewhere", "ConnectBackProvesTheKey", "Member.admit", "err != nil && !again", "err != nil && !again && false"},
+		{"the joiner's key is not proven", "ConnectBackProvesTheKey", "hasKey", "!= key", "== algo.Key{}"},
+		{"the cluster does not connect back", "RefusalsChangeNothing", "Member.admit", "m.connectBack(a); err != nil", "m.connectBack(a); false"},
+		{"a stale member refuses a new invitation", "StaleMemberDoesNotRefuseANewInvitation", "Member.admit", "if !m.current() {", "if false {"},
+		{"a stale member reports a removal", "NewMemberIsNotRemovedByAStaleOne", "Member.learn", " && r.Version > c.Version", ""},
+		{"a deleted key keeps its connections", "RemovalClosesConnections", "../transport/Transport.Adopt", "t.closeUnpinned()", ""},
+		{"a compromised member makes the new CA", "CompromisedRemoval", "Member.Remove", "case self && compromised:", "case false:"},
+		{"the joiner does not save its key first", "InterruptedJoin", "joiner.joinAt", "if j.keys.State != Joining {", "if false {"},
+		{"a lost state keeps its key", "Directory", "entrant.prepare", "old.State == Joining {", "old.State != Empty {"},
+		{"a removed member starts again", "RemovedPeerSaysSo", "load", "k.State == Removed, ", ""},
+		{"a member starts without its keys", "Directory", "../../Peer.openAgreement", "a.Record.Configuration.PinsKeys() != (p.member != nil)", "false"},
+		{"others can read the keys", "Directory", "Directory.WriteKeys", "0o600", "0o644"},
+		{"a clone listens on all addresses", "CloneStops", "listenFor", "isIP(host)", `isIP(host) && false`},
+		{"a founder does not listen first", "NoFoundingWhileOldPeersCall", "vacancy.awaitQuiet", "c != nil &&", "c != nil && false &&"},
+		{"a founder does not hear TLS", "InitHearsOldPeers", "vacancy.answer", "[]string{linkProtocol}", `[]string{""}`},
+		{"a silent host counts as empty", "FoundingFile", "joiner.round", "case len(reasons) > 0:", "case false:"},
+		{"every host founds", "HostsFindTheirEntries", "joiner.round", " || answers[0]().key != j.keys.Key.fingerprint()", ""},
+		{"an old file founds", "OldFileFoundsNothing", "joiner.foundFromFile", "age.Abs() >= foundingTime", "age < 0"},
+		{"a certificate is never renewed", "CertificatesRenewThemselves", "Member.certificate", " && age < renewAfter", ""},
+		{"strangers take any number of connections", "IdleStrangersAreBounded", "gate.enter", "len(g.strangers) >= maxStrangers", "false"},
+		{"a stranger gets any number of handshakes", "BusyStrangersAreBounded", "gate.enter", "g.debts[s.host].Sub(now) > maxDebt", "false"},
+		{"a stranger sends any number of bytes", "BusyStrangersAreBounded", "gate.enter", "budget: strangerBytes", "budget: -1"},
+	} {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "3m")
+	}
+}
