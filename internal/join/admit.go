@@ -2,6 +2,7 @@ package join
 
 import (
 	"errors"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -89,6 +90,10 @@ func (m *Member) admit(s *stranger, proven algo.Key, a application) reply {
 
 // connectBack checks that a machine answers at its address, and that it has the key that it names.
 func (m *Member) connectBack(a application) error {
+	own, joiner := net.ParseIP(hostOf(m.ownKeys().Addr)), hostOf(a.Addr)
+	if own != nil && !own.IsLoopback() && (joiner == "localhost" || net.ParseIP(joiner).IsLoopback()) {
+		return errors.New(a.Addr + ": that address works only on one machine")
+	}
 	cert, err := m.certificate()
 	if err != nil {
 		return err

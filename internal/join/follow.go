@@ -93,6 +93,9 @@ func (m *Member) ask(ctx context.Context, addr string, verify verifier) (reply, 
 	}
 	c := m.Configuration()
 	r, err := m.host.exchange(ctx, addr, cert, verify, request{Version: c.Version, CA: m.ownKeys().CA})
+	if r.Cluster != 0 && r.Cluster != c.Cluster && !m.orphaned.Swap(true) {
+		m.logger.Warn("the cluster was recovered without this member: "+startAgain, "says", addr)
+	}
 	return r, err == nil && r.Cluster == c.Cluster
 }
 

@@ -50,7 +50,7 @@ func TestFoundingFile(t *testing.T) {
 		for _, pause := range []time.Duration{0, 365 * 24 * time.Hour} {
 			w.stop("a", "b", "c", "unlisted")
 			w.Wipe("a")
-			time.Sleep(pause)
+			w.pass(pause)
 			w.wantWaiting(file, "a")
 			w.start(file, "a", "b", "c")
 			w.awaitVoters("a", "[a b c]")
@@ -64,7 +64,7 @@ func TestFoundingFile(t *testing.T) {
 func TestOldFileFoundsNothing(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		file := foundingFile("a.invalid", "b.invalid")
-		time.Sleep(24 * time.Hour)
+		w.pass(24 * time.Hour)
 		w.wantWaiting(file, "a", "b")
 		if !strings.Contains(w.log.String(), "only within a day") {
 			t.Error("the log lacks the reason")
@@ -111,7 +111,7 @@ func (w *world) callLikeAPeer(name string) (stop func()) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var calls sync.WaitGroup
 	calls.Go(func() {
-		for ; ctx.Err() == nil; time.Sleep(2 * time.Second) {
+		for tick := time.Tick(2 * time.Second); ctx.Err() == nil; <-tick {
 			if conn, err := w.Dial(ctx, "old", virtual.Addr(name)); err == nil {
 				_, _ = conn.Write([]byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"))
 				_ = conn.Close()

@@ -66,7 +66,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 		w.three()
 		expired := w.invite("a", conch.Invite{})
 		w.stop("a", "b", "c")
-		time.Sleep(invite.Lifetime)
+		w.pass(invite.Lifetime)
 		w.start("", "a", "b", "c")
 		w.awaitVoters("a", "[a b c]")
 		used, revoked, good := w.invite("a", conch.Invite{}), w.invite("a", conch.Invite{Reusable: true}), w.invite("a", conch.Invite{})
@@ -213,6 +213,17 @@ func TestCloneStops(t *testing.T) {
 	})
 }
 
+func TestLoopbackAddressInARealNetwork(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.Alias("10.0.0.1:7400", "a")
+		w.Alias("127.0.0.1:7400", "b") // as if b ran on the machine of a
+		invitation := must(w.Init(t.Context(), conch.Config{Name: "a", Advertise: "10.0.0.1"}))
+		w.start("", "a")
+		_, err := w.try(conch.Config{Name: "b", Advertise: "127.0.0.1", Invitation: invitation})
+		wantRefusal(t, err, "Advertise", "only on one machine")
+	})
+}
+
 func TestMemberRefusesAForeignInvitation(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.found("a")
@@ -238,7 +249,7 @@ func TestAllKnownMembersAreGone(t *testing.T) {
 		wantRemoved(t, w.peers["a"])
 		w.stop("a")
 		w.start("", "sleeper")
-		if time.Sleep(time.Minute); w.peers["sleeper"].Ready() == nil {
+		if w.pass(time.Minute); w.peers["sleeper"].Ready() == nil {
 			t.Fatal("it is ready without knowing b")
 		}
 		w.stop("sleeper")

@@ -30,15 +30,16 @@ const (
 
 // Member has the keys of a peer whose cluster pins keys. Its methods are safe for concurrent use.
 type Member struct {
-	host    Host
-	logger  *slog.Logger
-	source  *certs.Source
-	config  atomic.Pointer[algo.Configuration] // the latest on disk
-	changed chan struct{}                      // tells run of a new version
-	cluster atomic.Pointer[voters.Cluster]     // nil until Start
-	gate    gate
-	queue   queue
-	leaving atomic.Int32 // calls that are removing this member
+	host     Host
+	logger   *slog.Logger
+	source   *certs.Source
+	config   atomic.Pointer[algo.Configuration] // the latest on disk
+	changed  chan struct{}                      // tells run of a new version
+	cluster  atomic.Pointer[voters.Cluster]     // nil until Start
+	gate     gate
+	queue    queue
+	leaving  atomic.Int32 // calls that are removing this member
+	orphaned atomic.Bool  // It has logged that the cluster was recovered without it.
 
 	// moved means that the peer was started with other addresses than the stored ones.
 	moved bool

@@ -122,7 +122,7 @@ func TestMemberTrustsNoServerForItsCA(t *testing.T) {
 		w.stop("a", "b")
 		w.impostor("a", certify(cas[0], certs.NewKey(), certs.Peer, "a"), fmt.Sprintf(`{"cluster":%d,"version":99}`, w.config("b").Cluster))
 		w.start(invitation, "b")
-		if time.Sleep(time.Minute); w.peers["b"].Err() != nil {
+		if w.pass(time.Minute); w.peers["b"].Err() != nil {
 			t.Errorf("b believes the impostor: %v", w.peers["b"].Err())
 		}
 		conn := tls.Client(must(w.Dial(t.Context(), "b", virtual.Addr("a"))), env.Open(w.peers["b"]).Member.Certs().Client("a"))
@@ -169,9 +169,9 @@ func TestCertificatesRenewThemselves(t *testing.T) {
 		w.stop("a") // Its source of certificates stays in use, and time passes quickly.
 		for range 100 {
 			check()
-			time.Sleep(7 * 24 * time.Hour)
+			w.pass(7 * 24 * time.Hour)
 		}
-		time.Sleep(10 * 365 * 24 * time.Hour)
+		w.pass(10 * 365 * 24 * time.Hour)
 		w.start("", "a")
 		check()
 	})
@@ -205,7 +205,7 @@ func TestIdleStrangersAreBounded(t *testing.T) {
 			t.Errorf("%d are open, the other host's: %v", n, isOpen(conns[0]))
 		}
 		w.start(invitation, "b")
-		if time.Sleep(12 * time.Second); open() > 0 {
+		if w.pass(12 * time.Second); open() > 0 {
 			t.Errorf("%d stay open", open())
 		}
 	})
@@ -223,7 +223,7 @@ func TestBusyStrangersAreBounded(t *testing.T) {
 			socket := must(w.Dial(t.Context(), "stranger", virtual.Addr("a")))
 			_, _ = io.WriteString(socket, "GET / HTTP/1.1\r\n")
 			_ = socket.Close()
-			time.Sleep(time.Microsecond)
+			w.pass(time.Microsecond)
 		}
 		if w.connect("a", "conch-join", as).Handshake() == nil {
 			t.Error("the host still gets handshakes")
@@ -232,7 +232,7 @@ func TestBusyStrangersAreBounded(t *testing.T) {
 			t.Errorf("%d warnings", n)
 		}
 		w.start(invitation, "b")
-		time.Sleep(time.Second)
+		w.pass(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		must(0, w.connect("a", "conch-join", as).HandshakeContext(ctx))

@@ -14,9 +14,12 @@ import (
 
 func wantRemoved(t *testing.T, p *conch.Peer) {
 	t.Helper()
-	await(t, p.Name()+" to stop", func() bool { return p.Err() != nil })
+	select {
+	case <-p.Done():
+	case <-time.After(time.Minute):
+	}
 	if !errors.Is(p.Err(), conch.ErrRemoved) {
-		t.Fatalf("%s has stopped with: %v", p.Name(), p.Err())
+		t.Fatalf("%s has not stopped as a removed peer: %v", p.Name(), p.Err())
 	}
 }
 
@@ -50,7 +53,7 @@ func TestNewMemberIsNotRemovedByAStaleOne(t *testing.T) {
 		w.start(w.invite("a", conch.Invite{}), "d")
 		w.stop("a", "b")
 		w.start("", "c")
-		if time.Sleep(time.Minute); w.peers["d"].Err() != nil {
+		if w.pass(time.Minute); w.peers["d"].Err() != nil {
 			t.Fatal(w.peers["d"].Err())
 		}
 	})

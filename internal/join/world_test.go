@@ -116,6 +116,12 @@ func (w *world) invite(at string, i conch.Invite) string {
 	return must(w.peers[at].Invite(w.t.Context(), i, by()))
 }
 
+// pass lets virtual time pass, and the peers finish what they do then.
+func (*world) pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
 func (w *world) stop(names ...string) {
 	for _, name := range names {
 		_ = w.peers[name].Close()
