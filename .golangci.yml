@@ -149,6 +149,7 @@ linters:
           allow:
             - github.com/conchlock/conch/algo/roster
             - github.com/conchlock/conch/internal/accounts
+            - github.com/conchlock/conch/internal/age
             - github.com/conchlock/conch/internal/audit
             - github.com/conchlock/conch/internal/backoff
             - github.com/conchlock/conch/internal/certs

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/conchlock/conch/internal/age"
 	"github.com/conchlock/conch/internal/words"
 )
 
@@ -42,7 +43,7 @@ func (l *Lock) held(now time.Time) string {
 	if h.Label != "" {
 		text += " by " + h.Label
 	}
-	text += fmt.Sprintf(" at peer %s for %s", h.Peer, words.Age(now.Sub(h.Since)))
+	text += fmt.Sprintf(" at peer %s for %s", h.Peer, age.Format(now.Sub(h.Since)))
 	switch others := len(l.Sharers) - 1; {
 	case others == 1:
 		text += ", and by 1 other holder"
@@ -63,5 +64,5 @@ func expiry(deadline, now time.Time) string {
 	if deadline.IsZero() {
 		return ""
 	}
-	return fmt.Sprintf(" (its lease ends in %s unless it is renewed)", words.Age(deadline.Sub(now)))
+	return fmt.Sprintf(" (its lease ends in %s unless it is renewed)", age.Format(deadline.Sub(now)))
 }

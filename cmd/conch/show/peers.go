@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/age"
 	"github.com/conchlock/conch/view"
 )
 
@@ -171,4 +171,4 @@ func role(voter bool) string {
 }
 
 // Age says for how long something has been so, roughly.
-func Age(d time.Duration) string { return words.Age(d) }
+func Age(d time.Duration) string { return age.Format(d) }
