@@ -8,6 +8,7 @@ export function tone(m: Message): string {
     join: "asks",
     token: "token",
     privilege: "token",
+    admit: "token",
     failed: "refuses",
     inquire: "refuses",
     cancel: "refuses",

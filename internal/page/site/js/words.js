@@ -5,6 +5,7 @@ export function tone(m) {
         join: "asks",
         token: "token",
         privilege: "token",
+        admit: "token",
         failed: "refuses",
         inquire: "refuses",
         cancel: "refuses",
