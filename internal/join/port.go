@@ -3,9 +3,11 @@ package join
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"io"
 	"net"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -40,6 +42,7 @@ func (m *Member) Accept(socket net.Conn) *tls.Conn {
 	}})
 	switch err := conn.Handshake(); {
 	case err == io.EOF: // A probe has only opened the port.
+	case errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET): // One side is restarting.
 	case err != nil:
 		m.warn(socket, m.source.Explain(err).Error())
 		_ = s.SetDeadline(time.Now().Add(lastWords))

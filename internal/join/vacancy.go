@@ -110,8 +110,8 @@ func (v *vacancy) answer(ctx context.Context, socket net.Conn) {
 func (v *vacancy) awaitQuiet(ctx context.Context) error {
 	for {
 		if c := v.call.Load(); c != nil && time.Since(c.at) < quietTime {
-			return refuse("Dir", "a peer at %s is calling this address, so this machine belongs to a cluster that still runs, and a second cluster would hand out the same locks. "+
-				"Join that cluster again or, to start over, stop all its peers first", c.from)
+			return refuse("Listen", "a peer at %s is calling this address, so this machine belongs to a cluster that still runs, and a second cluster would hand out the same locks. "+
+				"Join that cluster again with conch join or, to start over, stop all its peers first", c.from)
 		}
 		if time.Since(v.opened) >= quietTime {
 			return nil
