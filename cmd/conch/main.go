@@ -50,7 +50,7 @@ func rootCommand() *cobra.Command {
 		root.AddCommand(commands...)
 	}
 	add("Start here",
-		ask.Lock(), ask.Status(), ask.Jobs())
+		peer.Init(), peer.Join(), ask.Lock(), ask.Status(), ask.Jobs())
 	add("Use locks",
 		ask.Hold(), ask.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
 	add("Manage the cluster",

@@ -59,6 +59,12 @@ func defaultAddr(file string, user places) (string, error) {
 	return addr, nil
 }
 
+// IsDefault reports whether clients with this environment find a socket without being told.
+func IsDefault(socket string) bool {
+	addr, err := Addr("")
+	return err == nil && addr == UnixPrefix+socket
+}
+
 // leadsTo reports whether one of the addresses is that of a socket, by whichever path.
 func leadsTo(addrs []string, socket os.FileInfo) bool {
 	return slices.ContainsFunc(addrs, func(addr string) bool {

@@ -159,6 +159,9 @@ func removeLeft(path string) error {
 // errServed says that the socket of a living process stays.
 var errServed = errors.New("another process serves there: give this peer its own socket")
 
+// Serves reports whether a process listens at a socket.
+func Serves(path string) bool { return knock(path) == nil }
+
 // knock connects to a socket.
 func knock(path string) error {
 	conn, err := net.DialTimeout("unix", path, time.Second)

@@ -36,7 +36,7 @@ func testDebian(t *testing.T, source, dir, tarball string) {
 	}
 
 	said := dpkg("--install", "conch_1.2.3_"+runtime.GOARCH+".deb")
-	if !strings.Contains(said, "systemctl enable --now conch") {
+	if !strings.Contains(said, "conch init") {
 		t.Errorf("installing does not say how to start a peer:\n%s", said)
 	}
 	if users := read(t, root, "etc/passwd"); !strings.HasPrefix(users, "conch:") {

@@ -28,6 +28,7 @@ const (
 	NotAcquired = 73
 	Lost        = 74
 	Denied      = 77 // EX_NOPERM: the rules of the peer do not allow it
+	Removed     = 78 // EX_CONFIG: the peer is no longer a member of its cluster
 
 	TimedOut = 124 // as in timeout(1): the command has run for longer than --max-time
 

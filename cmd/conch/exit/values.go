@@ -34,6 +34,9 @@ func (v *value) Set(text string) (err error) {
 	return v.Value.Set(text)
 }
 
+// AddReaders gives their readers to flags that [Run] has not seen, because no command had them.
+func AddReaders(flags *pflag.FlagSet) { flags.VisitAll(addReader) }
+
 // addReader gives a flag the reader for its type.
 func addReader(f *pflag.Flag) {
 	if _, done := f.Value.(*value); done {

@@ -3,7 +3,6 @@ package peer
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -32,24 +31,20 @@ func (o *Options) addConfig(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.config.path, "config", "", "configuration file; its keys are the names of these flags, and flags take precedence (see conch config print)")
 	cmd.MarkFlagFilename("config", "toml")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if o.config.path == "" {
-			return nil
+		if o.config.path != "" {
+			if wrong := o.config.read(cmd.Flags()); len(wrong) > 0 {
+				return exit.Usage("%w", errors.Join(wrong...))
+			}
 		}
-		if wrong := o.config.read(cmd.Flags()); len(wrong) > 0 {
-			return exit.Usage("%w", errors.Join(wrong...))
-		}
-		return o.config.missing(cmd)
+		return o.recognize(cmd)
 	}
 }
 
-// missing says which flags neither the file nor the command line has, and which keys of the
-// file contradict another setting.
+// missing says whether a peer with a list of peers lacks its name, and which keys of the file
+// contradict another setting.
 func (c *config) missing(cmd *cobra.Command) error {
-	switch given := cmd.Flags().Changed; {
-	case !given("name"):
+	if !cmd.Flags().Changed("name") {
 		return exit.Usage(`%s: name is missing: write the name of this peer, as in name = "a"`, c.path)
-	case !slices.ContainsFunc([]string{"peers-file", "peer", "join", "serf-addr"}, given):
-		return exit.Usage(`%s: the peers are missing: write [peers] and then one peer per line, as in a = "10.0.0.1:7400"; or peers-file, peer, join or serf-addr`, c.path)
 	}
 	conflict := exit.Conflict(cmd)
 	for _, key := range conflict {

@@ -140,8 +140,9 @@ func TestConfigCheck(t *testing.T) {
 		{"a comma in a number", "drift = 1,5\n", "", "F:1: expected newline but got U+002C ','"},
 		{"twice", "name = \"a\"\n\nname = \"b\"\n", "", "F:3: key name is already defined"},
 		{"encoding", "name = \"a\xff\"\n", "", "F:1: not UTF-8 text; save the file as UTF-8"},
-		{"empty", "", "", "F: name is missing: write the name of this peer, as in name = \"a\""},
-		{"no peers", "name = \"a\"\n", "", "F: the peers are missing: write [peers] and then one peer per line, as in a = \"10.0.0.1:7400\"; or peers-file, peer, join or serf-addr"},
+		{"empty", "", "", "F: the peers are missing: run conch init or conch join first, or write [peers] and then one peer per line, as in a = \"10.0.0.1:7400\""},
+		{"no name", "peer = [\"a=127.0.0.1:1\"]\n", "", "F: name is missing: write the name of this peer, as in name = \"a\""},
+		{"no peers", "name = \"a\"\n", "", "F: the peers are missing: run conch init or conch join first, or write [peers] and then one peer per line, as in a = \"10.0.0.1:7400\""},
 		{"all at once",
 			"nmae = \"a\"\nttl = \"1ms\"\nvoters = \"a\"\ndrift = 1.5\ntrace = \"yes\"\n[peers]\na = \"127.0.0.1\"\nB = 7\n[tls]\nkey = 1\n", "--name a",
 			"F:1: nmae: there is no such key; did you mean name?\n" +

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -75,6 +76,10 @@ func configCheckCommand() *cobra.Command {
 		for _, warning := range warnings {
 			exit.Warn(cmd, "%s", warning)
 		}
+		if o.member.on {
+			v := verdict{File: args[0], Correct: true, Errors: []string{}, Peer: o.ownName()}
+			return exit.Result(cmd, v, "%s is correct for the member in %s\n", v.File, o.Dir)
+		}
 		v := verdict{File: args[0], Correct: true, Errors: []string{}, Peer: o.Name, Cluster: cmp.Or(o.Cluster, "conch")}
 		return exit.Result(cmd, v, "%s is correct: peer %s of cluster %s\n", v.File, v.Peer, v.Cluster)
 	}
@@ -105,7 +110,10 @@ func (o *Options) checkConfig(cmd *cobra.Command) error {
 	if c.lines == nil || len(wrong) > 0 && len(c.lines) == 0 {
 		return exit.Usage("%w", errors.Join(wrong...)) // there is nothing more to look at
 	}
-	missing := c.missing(cmd)
+	if path, _ := filepath.Abs(c.path); path == serviceConfig && o.Dir == "" && !listsPeers(cmd.Flags()) {
+		o.Dir = serviceDir // The service has it on its command line.
+	}
+	missing := o.recognize(cmd)
 	if missing != nil {
 		wrong = append(wrong, missing)
 	}
@@ -162,7 +170,7 @@ func printConfig(out io.Writer, flags *pflag.FlagSet) error {
 	var text strings.Builder
 	comment(&text, "Configuration of a peer, read by conch peer --config FILE.")
 	comment(&text, "Each key is the flag of that name, and a flag on the command line overrides it. "+
-		"A peer needs name, and one of peers-file, peer, [peers], join and serf-addr. Times are written with their unit, as in \"5s\".")
+		"After conch init or conch join no key is required. Other peers need name, and one of peers-file, peer, [peers], join and serf-addr. Times are written with their unit, as in \"5s\".")
 	for _, key := range configKeys(flags) {
 		text.WriteString("\n")
 		comment(&text, key.Meaning)

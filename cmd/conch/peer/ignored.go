@@ -19,15 +19,20 @@ func (o *Options) warnIgnored(cmd *cobra.Command) {
 		return
 	}
 	_, gossips := o.Discovery.(discovery.Finder)
+	joined := o.member.on && o.member.invitationFile == ""
 	for _, c := range []struct {
 		flag    string
 		ignored bool
 		reason  string
 	}{
-		{"advertise", !gossips, "on the other peers without --join or --serf-addr: they use their own lists"},
+		{"advertise", !gossips && !o.member.on, "on the other peers without --join or --serf-addr: they use their own lists"},
+		{"replace-after", joined, "on a cluster that exists: change it with conch voters replace-after"},
+		{"voters", joined, "on a cluster that exists: change them with conch voters"},
+		{"ttl", joined, "on a cluster that exists: change it with conch voters ttl"},
+		{"no-vote", joined, "on a machine that has joined: take its vote with conch voters remove"},
 		{"linger", !roster.Leases(cmp.Or(o.Algorithm, roster.Default)), "with " + o.Algorithm + ", which has no leases"},
 		{"socket-mode", o.socket == noSocket, "with --socket none"},
-		{"rules", o.socket == noSocket && o.serve == "" && o.admin.addr == "", "without a socket, --serve or --admin: rules apply to programs, not to other peers"},
+		{"rules", o.socket == noSocket && !o.member.on && o.serve == "" && o.admin.addr == "", "without a socket, --serve or --admin: rules apply to programs, not to other peers"},
 		{"admin-locks", o.admin.addr == "", "without --admin"},
 		{"trace", !o.trace && o.TraceDir != "", "with --trace-dir, which turns the trace on"},
 	} {

@@ -148,7 +148,7 @@ func (o *Options) serveJobs(cmd *cobra.Command, place string) error {
 			os.Remove(portFile(o.socket))
 		}
 	}()
-	peer, err := o.joinAlone(context.Background())
+	peer, err := o.joinAlone(context.Background(), nil)
 	if err != nil {
 		return err
 	}

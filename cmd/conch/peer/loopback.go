@@ -22,7 +22,7 @@ const lookupTime = 10 * time.Second
 // the machine's own name the address 127.0.1.1.
 func (o *Options) onLoopback(ctx context.Context, listens string, lookup lookupHost) string {
 	at, err := netip.ParseAddrPort(listens)
-	if err != nil || !at.Addr().IsLoopback() {
+	if err != nil || !at.Addr().IsLoopback() || o.member.on { // The cluster has reached a member at its address.
 		return ""
 	}
 	peers, err := o.Discovery.Peers()

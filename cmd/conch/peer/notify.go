@@ -66,6 +66,30 @@ func (n *notifier) say(format string, args ...any) bool {
 	return err == nil
 }
 
+// extendStart keeps the manager from giving up on the start, until the returned function is called.
+func (n *notifier) extendStart(status string) (stop func()) {
+	if n == nil {
+		return func() {}
+	}
+	const period = 10 * time.Second
+	stopped, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		for tick := time.Tick(period); ; {
+			select {
+			case <-stopped:
+				return
+			case <-tick:
+				n.say("EXTEND_TIMEOUT_USEC=%d\nSTATUS=%s", (3 * period).Microseconds(), status)
+			}
+		}
+	}()
+	return func() {
+		close(stopped)
+		<-done
+	}
+}
+
 // observed is what run looks at: a conch.Peer.
 type observed interface {
 	Status() conch.Status

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"sort"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/discovery/serf"
+	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/local"
 )
 
@@ -36,6 +38,7 @@ type Options struct {
 	admin     adminOptions
 	config    config
 	section   sectionOptions
+	member    memberOptions
 }
 
 // AddCluster adds the flags that say which peer this is, and of which cluster.
@@ -74,11 +77,8 @@ func (o *Options) verify(cmd *cobra.Command) error {
 	if err := o.complete(cmd); err != nil {
 		return err
 	}
-	if _, err := o.Discovery.Peers(); err != nil {
-		if o.peersFile == "" {
-			return &flagError{flag: "keyring", what: fmt.Errorf(": %w", err)} // no wrong usage: the file may come yet
-		}
-		return wrongFlag("peers-file", ": %w", err)
+	if err := o.readPeers(); err != nil {
+		return err
 	}
 	var wrong *conch.ConfigError
 	switch err := o.Config.Check(); {
@@ -91,10 +91,27 @@ func (o *Options) verify(cmd *cobra.Command) error {
 	return nil
 }
 
+// readPeers reads the files from which the peers are found.
+func (o *Options) readPeers() error {
+	if o.member.on {
+		return nil
+	}
+	switch _, err := o.Discovery.Peers(); {
+	case err == nil:
+		return nil
+	case o.peersFile == "":
+		return &flagError{flag: "keyring", what: fmt.Errorf(": %w", err)} // no wrong usage: the file may come yet
+	default:
+		return wrongFlag("peers-file", ": %w", err)
+	}
+}
+
 // check finds what is wrong with single flags, all of it.
 func (o *Options) check(cmd *cobra.Command) error {
 	wrong := o.section.check(cmd)
-	wrong.check("name", algo.PeerName(o.Name).Check())
+	if !o.member.on || cmd.Flags().Changed("name") {
+		wrong.check("name", algo.PeerName(o.Name).Check())
+	}
 	for _, name := range o.Voters {
 		wrong.check("voters", algo.PeerName(name).Check())
 	}
@@ -122,24 +139,37 @@ func (o *Options) check(cmd *cobra.Command) error {
 		wrong.add("socket-mode", ": %w", err)
 	}
 	if o.serve != "" {
-		wrong.check("serve", local.CheckTCP(o.serve, o.TLS != (conch.TLS{})))
+		wrong.check("serve", local.CheckTCP(o.serve, o.member.on || o.TLS != (conch.TLS{})))
 	}
 	if _, _, err := o.readRules(); err != nil {
 		wrong = append(wrong, wrongRules(err))
 	}
 	wrong = append(wrong, o.admin.check(cmd))
-	if o.Advertise != "" {
-		wrong.check("advertise", discovery.CheckAddr(o.Advertise))
+	if addr := o.Advertise; addr != "" {
+		if o.member.on {
+			addr = invite.WithPort(addr, invite.DefaultPort)
+		}
+		wrong.check("advertise", discovery.CheckAddr(addr))
 	}
 	return errors.Join(wrong...)
 }
 
 // complete turns flags into the configuration.
 func (o *Options) complete(cmd *cobra.Command) error {
+	if o.member.on && !cmd.Flags().Changed("log-level") {
+		o.logLevel = memberLogLevel
+		o.member.calm = !cmd.Flags().Changed("log-format") && !exit.JSON(cmd)
+	}
 	var err error
 	o.Logger, err = newLogger(cmd.ErrOrStderr(), o.logFormat, o.logLevel)
+	if o.member.calm {
+		o.Logger = slog.New(calmHandler{out: cmd.ErrOrStderr()})
+	}
+	if o.member.on {
+		return errors.Join(o.completeMember(cmd), o.check(cmd), o.completeTrace(), err)
+	}
 	unfit := o.completeTLS(cmd) // first: other flags depend on it
-	return errors.Join(o.check(cmd), o.completeDiscovery(cmd), o.completeTrace(), unfit, err)
+	return errors.Join(o.check(cmd), o.completeDiscovery(cmd), withoutInvitation(cmd), o.completeTrace(), unfit, err)
 }
 
 // completeDiscovery says how the peers are found.

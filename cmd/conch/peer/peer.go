@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -32,23 +33,30 @@ func Command() *cobra.Command {
 
 func command(o *Options) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "peer --config FILE | --name NAME (--peers-file FILE | --peer NAME=HOST:PORT ... | --join HOST:PORT ... --voters NAME,...)",
+		Use:   "peer [--invitation-file FILE | --config FILE | --name NAME (--peers-file FILE | --peer NAME=HOST:PORT ... | --join HOST:PORT ... --voters NAME,...)]",
 		Short: "Run a peer until interrupted",
-		Long: "Run a peer until interrupted. It reads commands from stdin: lock NAME, unlock NAME,\n" +
-			"status, peers, help. Their output goes to stdout. Every message that the peer sends and\n" +
-			"receives is logged to stderr.\n\n" +
+		Long: "Run a peer until interrupted. After conch init or conch join it needs no flags. With\n" +
+			"--invitation-file it first joins the cluster, unless it is a member already. The exit code\n" +
+			"is 78 if the machine has left its cluster or was removed from it.\n\n" +
+			"A peer can also be given its name and a list of peers. It then logs every message that it\n" +
+			"sends and receives to stderr.\n\n" +
+			"The peer reads commands from stdin: lock NAME, unlock NAME, status, peers, help. Their\n" +
+			"output goes to stdout.\n\n" +
 			"Rules and certificates are reloaded whenever their files change. SIGHUP ends a peer only if\n" +
 			"its terminal was closed.",
-		Example: "  conch peer --name a --peers-file peers.txt\n" +
+		Example: "  conch peer\n" +
+			"  conch peer --invitation-file /run/secrets/conch --dir /var/lib/conch\n" +
+			"  conch peer --name a --peers-file peers.txt\n" +
 			"  conch peer --name a --peer a=127.0.0.1:7401 --peer b=127.0.0.1:7402\n" +
 			"  conch peer --name d --join 10.0.0.1:7946 --voters a,b,c\n" +
 			"  conch peer --config /etc/conch/conch.toml",
-		Args: exit.Args(),
+		Args: noInvitation,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runPeer(cmd, o) },
 	}
 	o.AddCluster(cmd)
 	o.addConfig(cmd)
 	f := cmd.Flags()
+	o.addMember(f)
 	f.BoolVar(&o.Managed, "managed", false, "let conch voters change the voters, their addresses and the TTL while locks are held; all voters need it and --dir, and it cannot be undone")
 	f.StringVar(&o.socket, "socket", "", "Unix socket at which the peer serves programs on this machine, or none (default: conch.sock in --dir or, without --dir, "+local.DefaultSocket()+")")
 	f.StringVar(&o.mode, "socket-mode", privateMode, "who may use the socket and take locks: 0600 its user, 0660 also its group, 0666 everybody on this machine")
@@ -58,7 +66,7 @@ func command(o *Options) *cobra.Command {
 	f.BoolVar(&o.trace, "trace", false, "write every event to a trace, NAME.ndjson in --trace-dir")
 	f.StringVar(&o.TraceDir, "trace-dir", "", "directory for the trace; setting it turns the trace on (default: that of --dir)")
 	f.StringVar(&o.logFormat, "log-format", "text", "format of the log: text or json")
-	f.StringVar(&o.logLevel, "log-level", "info", "what to log: info (every event), warn, error, or off")
+	f.StringVar(&o.logLevel, "log-level", "info", "what to log: info (every event), warn, error, or off; after conch init or conch join the default is warn")
 	o.section.add(cmd)
 	complete := func(flag string, values ...string) {
 		cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
@@ -66,8 +74,6 @@ func command(o *Options) *cobra.Command {
 	complete("log-format", "text", "json")
 	complete("log-level", "info", "warn", "error", "off")
 	cmd.MarkFlagFilename("rules", "toml")
-	cmd.MarkFlagRequired("name")
-	cmd.MarkFlagsOneRequired("peers-file", "peer", "join", "serf-addr")
 	return cmd
 }
 
@@ -102,6 +108,9 @@ func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
 // openNotices returns the log for what people should know of a running peer and is none of its
 // events, for example that its socket is gone. It is written whatever the level of the log.
 func (o *Options) openNotices(cmd *cobra.Command) (*trace.Log, error) {
+	if o.member.calm {
+		return trace.NewLog(o.Logger), nil
+	}
 	warnings, err := newLogger(cmd.ErrOrStderr(), o.logFormat, "warn")
 	if err != nil {
 		return nil, err
@@ -146,7 +155,7 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 		return errors.Join(o.config.locate(err), admin.Close())
 	}
 	defer rules.Close()
-	peer, err := o.joinAlone(ctx)
+	peer, err := o.joinAlone(ctx, manager)
 	if err != nil && ctx.Err() != nil {
 		return admin.Close() // interrupted before it was a peer
 	}
@@ -173,6 +182,9 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 	})
 	working.Go(func() { manager.run(ctx, peer) })
 	working.Go(func() { o.config.answerReloads(ctx, hangUps, notices.Logger().With("peer", peer.Name())) })
+	if o.member.calm {
+		working.Go(func() { narrate(ctx, peer, notices.Logger()) })
+	}
 	if o.section.every > 0 {
 		working.Go(func() {
 			if err := enterRepeatedly(ctx, peer, o.section, out); err != nil {
@@ -183,7 +195,7 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 	select {
 	case <-ctx.Done():
 	case <-peer.Done():
-		err = peer.Err()
+		err = o.ended(peer.Err(), manager, out)
 	case err = <-failed:
 	}
 	cancel()
@@ -196,14 +208,17 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 // goroutines, and with more cores Go would wake a thread for each of them, which takes longer
 // than their work.
 func UseOneCore(args []string) {
-	if len(args) > 0 && (args[0] == "peer" || args[0] == jobsPeerCommand) && os.Getenv("GOMAXPROCS") == "" {
+	if len(args) > 0 && slices.Contains([]string{"peer", "init", "join", jobsPeerCommand}, args[0]) && os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1)
 	}
 }
 
 // joinAlone joins in a process that does nothing else.
-func (o *Options) joinAlone(ctx context.Context) (*conch.Peer, error) {
+func (o *Options) joinAlone(ctx context.Context, manager *notifier) (*conch.Peer, error) {
 	o.Tuning.Dedicated = true
+	if o.member.on {
+		return o.joinAsMember(ctx, manager)
+	}
 	if o.Dir == "" {
 		left := o.jobsOutlived()
 		o.Crashed = o.Crashed || len(left) > 0

@@ -27,12 +27,12 @@ func (o *Options) openRules(logger *slog.Logger) (*ruleKeeper, error) {
 	if err != nil {
 		return nil, wrongRules(err)
 	}
-	logger = logger.With("peer", o.Name)
+	logger = logger.With("peer", o.ownName())
 	for _, warning := range warnings {
 		logger.Warn(warning)
 	}
 	file.Follow(func(text string) { logger.Warn(text) })
-	return &ruleKeeper{file, audit.New(o.Name, o.Dir, logger).Refusals()}, nil
+	return &ruleKeeper{file, audit.New(o.ownName(), o.Dir, logger).Refusals()}, nil
 }
 
 // readRules reads the rules as this peer applies them. The warnings say which are of no use, and
@@ -40,11 +40,11 @@ func (o *Options) openRules(logger *slog.Logger) (*ruleKeeper, error) {
 func (o *Options) readRules() (file *rules.File, warnings []string, err error) {
 	file, warnings, err = rules.Open(o.rules, rules.OnMachine, rules.Proofs{
 		Socket:       o.socket != noSocket,
-		Certificates: o.TLS.Cert != "" && (o.serve != "" || o.admin.addr != ""),
+		Certificates: o.member.on || o.TLS.Cert != "" && (o.serve != "" || o.admin.addr != ""),
 	})
 	const bypass = "the rules can be bypassed: anyone who can reach the port for peers, including every user of this machine, can read notes and end holds there"
 	switch {
-	case file == nil:
+	case file == nil || o.member.on:
 	case o.TLS.Cert == "":
 		warnings = append(warnings, bypass+"; give all peers certificates (--tls-cert, see conch tls)")
 	case o.TLS.Optional:

@@ -75,6 +75,20 @@ func (o *Options) flagOf(field string) string {
 		}
 	case "TraceDir":
 		return "trace-dir"
+	case "Invitation":
+		return ""
+	case "Name", "Advertise": // A member has defaults for them.
+		if o.member.on && (field == "Name" && o.Name == "" || field == "Advertise" && o.Advertise == "") {
+			return ""
+		}
+	case "NoVote":
+		return "no-vote"
+	case "VoterCount":
+		return "voters"
+	case "ReplaceAfter":
+		return "replace-after"
+	case "ClientAddr":
+		return "serve"
 	case "TLS":
 		return "tls-cert"
 	}

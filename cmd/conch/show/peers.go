@@ -41,7 +41,7 @@ func health(out io.Writer, s *conch.Status) {
 	if !h.Ready && !h.Majority { // The reason names all voters that are missing.
 		return
 	}
-	fmt.Fprintf(out, "locks can be acquired: %s\n", summary(s))
+	fmt.Fprintf(out, "locks can be acquired: %s\n", Summary(s))
 	for _, v := range h.Voters {
 		switch {
 		case v.Votes || v.Name == s.Name:
@@ -51,10 +51,13 @@ func health(out io.Writer, s *conch.Status) {
 			fmt.Fprintf(out, "WARNING: voter %s does not vote: %s\n", v.Name, v.Reason)
 		}
 	}
+	for _, warning := range h.Warnings {
+		fmt.Fprintf(out, "WARNING: %s\n", warning)
+	}
 }
 
-// summary describes a cluster that has a majority, as in "3 voters, encrypted, survives 1 failure".
-func summary(s *conch.Status) string {
+// Summary describes a cluster that has a majority, as in "3 voters, encrypted, survives 1 failure".
+func Summary(s *conch.Status) string {
 	h := s.Health
 	if len(h.Voters) == 0 {
 		return h.Summary()
