@@ -73,7 +73,7 @@ func manualSteps(t *testing.T, source string) map[string]string {
 		"manual/voters":  read(t, source, "docs/voters.md"),
 	}
 	marked := regexp.MustCompile("(?s)<!-- machine: (\\w+) -->\n```\n(.*?)```")
-	for _, block := range marked.FindAllStringSubmatch(read(t, source, "docs/deploy.md")+steps["manual/voters"], -1) {
+	for _, block := range marked.FindAllStringSubmatch(read(t, source, "docs/tutorial.md")+read(t, source, "docs/deploy.md")+steps["manual/voters"], -1) {
 		steps["manual/"+block[1]] = block[2]
 	}
 	return steps

@@ -42,11 +42,70 @@ sed -i -E 's/^(passwd|group):.*/& extrausers/' /etc/nsswitch.conf
 echo 'carol:x:7001:7001::/:/bin/sh' >/var/lib/extrausers/passwd
 printf 'carol:x:7001:\nops:x:7002:carol\n' >/var/lib/extrausers/group
 
-echo '=== Install'
+echo '=== The tutorial'
+echo web1 >/proc/sys/kernel/hostname
+printf '#!/bin/sh\nexec "$@"\n' | install /dev/stdin /usr/local/bin/sudo
+useradd -m dora
+USER=dora manual package
+exits 64 'conch join conch-invite-cutshort'
+ok 'script -qec "$(cat /manual/init)" /dev/null | tee init.txt'
+said 'web1 has started a new cluster'
+ok 'systemctl is-enabled conch; systemctl is-active conch; systemctl reload conch; conch config check /etc/conch/conch.toml; cat /etc/conch/conch.toml'
+exits 1 'find /var/lib/conch ! -user conch | grep .'
+exits 1 'conch init'
+said 'nothing was changed'
+# Bob's peers stand for the other machines.
+for name in web2 web3; do
+	ok "systemd-run --quiet --unit $name --uid bob -p Type=notify -p TimeoutStartSec=2min conch join $(grep -o 'conch-invite-[[:graph:]]*' init.txt) --name $name --dir /home/bob/$name"
+done
+healthy() { soon "as dora conch status | grep '3 voters, encrypted, survives 1 failure'"; }
+healthy
+exits 1 'journalctl | grep conch-invite- | grep -v Start' # systemd logs the command lines of web2 and web3.
+exits 77 'as dora conch invite'
+as_dora() { ok "HOME=/home/dora as dora bash -e /manual/$1"; }
+as_dora script
+ok "sed 's/^0 3 /* * /; s,\$, >>/tmp/dora 2>\&1; echo exit \$? >>/tmp/dora,' /manual/nightly | crontab -u dora -"
+soon '[ "$(grep -c ^exit /tmp/dora)" -ge 2 ]'
+ok 'crontab -u dora -r; cat /tmp/dora; [ "$(grep ^exit /tmp/dora | uniq)" = "exit 0" ] && [ "$(grep -c "made on web1" /tmp/dora)" = 1 ]'
+as_dora jobs
+ok 'crontab -u dora /manual/alerts; crontab -u dora -r'
+web2='--addr unix:/home/bob/web2/conch.sock'
+manual stop
+soon "conch status $web2 | grep 'WARNING: voter web1 is down'"
+manual start
+healthy
+
+echo '=== The service leaves its cluster, and joins again'
+ok 'conch leave'
+soon '! systemctl is-active conch'
+ok 'sleep 3; journalctl -u conch -o cat | tail; [ "$(systemctl show conch -P ActiveState)/$(systemctl show conch -P NRestarts)" = inactive/0 ]'
+said 'has left its cluster'
+ok "conch invite $web2 >invitation"
+exits 1 'conch join --name web2 <invitation'
+said 'conch remove'
+ok "$(sed "s/INVITATION/$(cat invitation)/" /manual/join) --admin 127.0.0.1:7430"
+said 'web1 has joined the cluster'
+healthy
+ok 'grep ^admin /etc/conch/conch.toml; journalctl -u conch -o cat | grep 127.0.0.1:7430; conch jobs nightly-report --check'
+manual upgrade
+healthy
+ok 'systemctl stop web2 web3'
+manual purge
+
+echo "=== A peer in an ordinary user's home, and her cron job"
+ok 'dpkg-deb -x conch_1.2.3_amd64.deb /opt/c'
+ok 'systemd-run --quiet --unit own --uid dora -E XDG_RUNTIME_DIR=/tmp -p Type=notify /opt/c/usr/bin/conch init'
+ok "echo '* * * * * /opt/c/usr/bin/conch lock x -- touch /tmp/found' | crontab -u dora -"
+soon '[ -e /tmp/found ]'
+ok 'crontab -u dora -r; systemctl stop own; rm -r /opt/c'
+
+echo '=== Install, with a list of peers'
 manual install
 grep -v '^name' /etc/conch/conch.toml >others.toml
 others
 ready
+exits 64 'conch init'
+said 'set up by hand'
 manual user
 ok 'conch lock x -- echo root is inside'
 ok 'mkdir -p /run/user/0; XDG_RUNTIME_DIR=/run/user/0 conch lock x -- echo root is inside from a login session'

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+)
+
+// tutorial is the text of docs/tutorial.md.
+type tutorial struct {
+	t    *testing.T
+	text string
+}
+
+// block returns the commands that are marked with a name, as a user without the package runs them.
+func (p tutorial) block(name string) string {
+	p.t.Helper()
+	found := regexp.MustCompile("(?s)<!-- machine: " + name + " -->\n```\n(.*?)\n```").FindStringSubmatch(p.text)
+	if found == nil {
+		p.t.Fatalf("the tutorial has no block %s", name)
+	}
+	return strings.ReplaceAll(found[1], "sudo ", "")
+}
+
+// cronJobs returns the commands in a block of crontab lines.
+func (p tutorial) cronJobs(name string) (commands []string) {
+	for _, line := range regexp.MustCompile(`(?m)^(?:[\d*]+ +){5}(.*)`).FindAllStringSubmatch(p.block(name), -1) {
+		commands = append(commands, line[1])
+	}
+	return commands
+}
+
+// shows wants the first output that the tutorial shows after a block to be part of what was printed.
+func (p tutorial) shows(name, printed string) {
+	p.t.Helper()
+	found := regexp.MustCompile("(?s)<!-- machine: " + name + " -->.*?```text\n(.*?)```").FindStringSubmatch(p.text)
+	for line := range strings.Lines(strings.NewReplacer("sudo ", "", "INVITATION", "").Replace(found[1])) {
+		if !strings.Contains(printed, strings.TrimSpace(line)) {
+			p.t.Errorf("the tutorial shows %q after the block %s, but the output is:\n%s", line, name, printed)
+		}
+	}
+}
+
+// The tutorial works without the package, and prints what it says. TestMachine in packaging/release
+// follows it with the package.
+func TestTutorial(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	text, err := os.ReadFile("../../docs/tutorial.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, n := tutorial{t, string(text)}, newNetwork(t, 3)
+	web1, web2, web3 := n.web(1), n.web(2), n.web(3)
+
+	first := web1.start("exec script -qefc 'exec " + page.block("init") + "' /dev/null")
+	first.Await(" listens on ")
+	page.shows("init", first.Printed())
+	join := strings.NewReplacer("conch ", "", "INVITATION", printedInvitation(t, first)).Replace(page.block("join"))
+	page.shows("join", web2.peer(join).Printed())
+	start := time.Now()
+	third := web3.peer(join)
+	for _, m := range n.machines {
+		m.awaitStatus(healthy)
+	}
+	t.Logf("three machines were ready %s after the third command", since(start))
+	first.Await("ready: " + healthy)
+	if said := first.Printed(); strings.Contains(said, "not connected") || strings.Contains(said, "asked for") {
+		t.Errorf("the first peer is not calm:\n%s", said)
+	}
+	page.shows("status", web2.run(0, page.block("status")))
+
+	web1.run(0, page.block("script"))
+	page.shows("job", web1.run(0, page.block("job")))
+	alerts := page.cronJobs("alerts")
+	for _, line := range []string{page.block("job"), page.cronJobs("nightly")[0], alerts[0], alerts[1] + " || true"} {
+		if said := web2.run(0, line); said != "" {
+			t.Errorf("%s printed:\n%s", line, said)
+		}
+	}
+	web3.says(0, page.block("jobs"), "nightly-report")
+
+	stop(t, third)
+	web1.await(alerts[1])
+	page.shows("stop", web1.run(0, page.block("status")))
+	web1.run(1, "conch jobs forget nightly-report >/dev/null; echo 'exit 1' >>report.sh; "+page.block("job"))
+	web2.says(exit.False, alerts[0], "job nightly-report")
+	web3.peer("peer")
+	web1.awaitStatus(healthy)
+}
