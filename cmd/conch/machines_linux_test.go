@@ -106,7 +106,7 @@ func TestLifeOfAMember(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 3)
 	web1, web2, web3 := n.web(1), n.web(2), n.web(3)
-	if said := web1.peer("init --ttl 2s").Printed(); strings.Contains(said, "conch-invite") || !strings.Contains(said, "run conch invite") {
+	if said := web1.peer("init --ttl 2s --voters 5 --replace-after 1h").Printed(); strings.Contains(said, "conch-invite") || !strings.Contains(said, "run conch invite") {
 		t.Errorf("without a terminal, conch init says:\n%s", said)
 	}
 	web1.says(exit.False, "conch init", "already the member web1", "conch invite")
@@ -117,9 +117,10 @@ func TestLifeOfAMember(t *testing.T) {
 	web2.says(exit.False, "conch join --name web1 <invitation", "--name", "conch remove")
 	web2.says(exit.Misused, "conch join --advertise 10.0.0.9 <invitation", "10.0.0.9")
 
-	stop(t, web2.peer("join - --admin 127.0.0.1:7430 <invitation"))
+	stop(t, web2.peer("join - --no-vote --admin 127.0.0.1:7430 <invitation"))
 	peer := web2.peer("peer")
 	peer.Await("127.0.0.1:7430")
+	web1.says(0, "conch voters --json", `"want_voters": 5`, `"replace_after": 3600000000000`, `"no_vote": true`)
 	web2.says(0, "conch join <invitation", "already a member")
 	web3.run(0, "conch invite --new-cluster 10.0.0.3 >foreign")
 	web2.says(exit.False, "conch join <foreign", "nothing was changed", "another")

@@ -91,7 +91,7 @@ func advice(addr string) string {
 	case errors.Is(err, fs.ErrPermission):
 		return "to use the peer of this machine, join the group that may read " + AddrFile + " (gpasswd -a USER conch) and log in again; or " + start
 	default:
-		return "set this machine up with conch init or conch join; or " + start + elsewhere(strings.TrimPrefix(addr, UnixPrefix))
+		return "run conch init or conch join to set this machine up. Or " + start + elsewhere(strings.TrimPrefix(addr, UnixPrefix))
 	}
 }
 

@@ -33,7 +33,12 @@ func (h calmHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 func (h calmHandler) WithGroup(string) slog.Handler { return h }
 
 func (h calmHandler) Handle(_ context.Context, r slog.Record) error {
-	if strings.HasPrefix(r.Message, "is not connected to ") || r.Message == "a change of the voters was asked for" {
+	switch {
+	case strings.HasPrefix(r.Message, "is not connected to "):
+		return nil
+	case r.Message == "a change of the voters was asked for": // Its outcome follows.
+		return nil
+	case r.Message == "this peer can take no more steps": // The command ends with the same error.
 		return nil
 	}
 	r = r.Clone()

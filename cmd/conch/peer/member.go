@@ -275,10 +275,10 @@ func (o *Options) joinAsMember(ctx context.Context, manager *notifier) (*conch.P
 		defer manager.extendStart("joining its cluster")()
 	}
 	peer, err := conch.Join(ctx, o.Config)
-	switch wrong, _ := errors.AsType[*conch.ConfigError](err); {
+	switch {
 	case errors.Is(err, conch.ErrRemoved):
 		return nil, exit.With(exit.Removed, errors.New(o.farewell()))
-	case wrong != nil && (wrong.Field == "Invitation" || wrong.Field == "Name"): // A restart does not help.
+	case isAbout(err, "Invitation", "Name"): // A restart does not help.
 		return nil, exit.With(exit.Misused, o.ofFlag(err))
 	case err != nil:
 		return nil, o.ofFlag(err)

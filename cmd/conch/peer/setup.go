@@ -98,6 +98,7 @@ func (s *setup) addFlags(cmd *cobra.Command, usages map[string]string) {
 	usages["listen"] = "address to listen on for other peers, if it differs from --advertise, as in :7400"
 	usages["serve"] = "address to listen on for clients on other machines, HOST:PORT (default: port 7420)"
 	usages["socket"] = "Unix socket for clients on this machine (default: conch.sock in the state directory)"
+	usages["admin"] = "serve /metrics, /healthz, /readyz and the page /ui/ at this address, HOST:PORT (default: off)"
 	usages["log-level"] = "what to log: info (every event), warn, error, or off"
 	for _, name := range keptFlags() {
 		usages[name] += ""
@@ -368,7 +369,10 @@ func (s *setup) enroll(cmd *cobra.Command, enter func(context.Context) error) er
 				return err
 			}
 		}
-		if err := enter(cmd.Context()); err != nil {
+		switch err := enter(cmd.Context()); {
+		case isAbout(err, "ReplaceAfter", "TTL", "Cluster"):
+			return exit.With(exit.Misused, s.ofFlag(err))
+		case err != nil:
 			return s.ofFlag(err)
 		}
 		return s.inspect()

@@ -41,7 +41,7 @@ func TestSetupRefuses(t *testing.T) {
 		"join":                               "has no invitation",
 		"join $CUT":                          "invitation",
 		"join $ONCE $ONCE":                   "give one invitation",
-		"join $REUSABLE":                     "--invitation-file",
+		"join $REUSABLE --wait 1s":           "--invitation-file",
 		"join $FILE":                         "is a file",
 		"join $ONCE --invitation-file $FILE": "not both",
 		"join --invitation-file $ONCE":       "name of a file",
@@ -63,6 +63,26 @@ func TestSetupRefuses(t *testing.T) {
 		}
 		if _, err := os.Stat(dir); err == nil {
 			t.Fatalf("conch %s has created the state directory", line)
+		}
+	}
+}
+
+// The file of a member needs neither a name nor peers, and must not have certificates.
+func TestConfigCheckOfMember(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	invitation := filepath.Join(dir, "invitation")
+	if err := os.WriteFile(invitation, []byte(invite.New([]string{"127.0.0.1:1"}, [32]byte{1}, true, time.Now()).Encode()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]string{
+		"no-vote = true\nserve = ':7420'\n": "is correct for the member in " + dir,
+		"tls-cert = 'a.pem'\n":              ":1: tls-cert needs a list of peers",
+		"replace-after = 'soon'\n":          ":1: replace-after \"soon\"",
+	} {
+		code, stdout, stderr := runConch(t, "config", "check", writeConfig(t, text), "--dir", dir, "--name", "a", "--invitation-file", invitation)
+		if !strings.Contains(stdout+stderr, want) || (code == exit.OK) != (stderr == "") {
+			t.Errorf("%q: exit %d, want %q:\n%s%s", text, code, want, stdout, stderr)
 		}
 	}
 }

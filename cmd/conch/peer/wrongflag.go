@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/conchlock/conch"
@@ -61,6 +62,12 @@ func (o *Options) ofFlag(err error) error {
 		return &flagError{flag: flag, what: fmt.Errorf(": %w", wrong.Err)}
 	}
 	return wrong.Err
+}
+
+// isAbout reports whether an error is about one of some fields of conch.Config.
+func isAbout(err error, fields ...string) bool {
+	wrong, ok := errors.AsType[*conch.ConfigError](err)
+	return ok && slices.Contains(fields, wrong.Field)
 }
 
 // flagOf returns the flag that gives a field of conch.Config; none if the error says by

@@ -1,0 +1,20 @@
+package peer
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+// TestMistakes lets the commands expose an invitation, and demands that a test catches it:
+//
+//	CONCH_TESTS=deep go test ./cmd/conch/peer -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	for _, m := range []struct{ what, in, old, new string }{
+		{"a reusable invitation is taken as an argument", "setup.takeInvitation", "invitation.Reusable() || invitation.Founds()", "invitation.Founds()"},
+		{"an error quotes an invitation", "misplacedInvitation", "len(value) <= longestName", "len(value) > longestName"},
+	} {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "SetupRefuses", "2m", ".")
+	}
+}
