@@ -12,6 +12,10 @@
 //	readiness  a peer that is ready grants locks, and survives as many failures as it claims
 //	progress   once all faults are repaired, every peer is ready and every program gets its lock
 //
+// TestInvitedStack does the same in clusters that machines join by invitation. There machines also
+// join and rejoin, and votes move automatically. Those changes must come to rest, at the wanted
+// number of voters once all faults are repaired.
+//
 // The seed decides the cluster, the programs and the faults. It does not decide the order in which
 // goroutines run, so repeating a failure may take several runs of its seed:
 //

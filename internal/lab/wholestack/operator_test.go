@@ -21,6 +21,7 @@ type operator struct {
 	kinds      []faultKind    // Each is listed as often as it is to be drawn.
 	down       map[string]bool
 	wiped      string        // the peer whose disk this episode has erased
+	empty      string        // the machine that has yet to join or rejoin by invitation
 	change     *conch.Change // the change that this episode has begun
 	changed    error         // its result, once background is done
 	snapshot   *snapshot
@@ -62,12 +63,15 @@ func newOperator(r *run) *operator {
 // episode causes faults, judges what the peers say about them, and repairs them.
 func (o *operator) episode() {
 	o.wiped, o.change, o.snapshot = "", nil, nil
-	if !o.gentle && o.rng.IntN(4) == 0 {
+	if !o.gentle && !o.invited() && o.rng.IntN(4) == 0 {
 		o.takeSnapshot()
 	}
 	faults := 1 + o.rng.IntN(8)
 	if o.gentle {
 		faults = 1
+	}
+	if o.invited() && o.beginEpisode() {
+		faults--
 	}
 	for range faults {
 		o.fault()
@@ -98,7 +102,8 @@ func (o *operator) fault() {
 	}
 	canLoseDisk := o.wiped == "" && o.change == nil && o.snapshot == nil
 	switch kind := pick(o.rng, o.kinds); {
-	case kind == wipes && canLoseDisk:
+	case peer == o.empty:
+	case kind == wipes && canLoseDisk && !o.invited():
 		o.wipe(peer)
 	case kind == changes && canLoseDisk && o.managed:
 		o.beginChange(peer, o.drawChange(other))
@@ -219,19 +224,21 @@ func (o *operator) endHold(peer string) {
 	})
 }
 
-// voters returns the voters of the latest configuration that a running peer knows.
-func (o *operator) voters() (names []string) {
-	var version uint64
-	for _, peer := range o.cluster.Peers() {
-		v, err := peer.Voters(context.Background())
-		if err != nil || names != nil && v.Version <= version {
-			continue
+// latest returns the latest configuration that a running peer knows.
+func (r *run) latest() (latest view.Voters) {
+	for _, peer := range r.cluster.Peers() {
+		if v, err := peer.Voters(context.Background()); err == nil && (latest.Members == nil || v.Version > latest.Version) {
+			latest = v
 		}
-		names, version = nil, v.Version
-		for _, m := range v.Members {
-			if m.Voter {
-				names = append(names, m.Name)
-			}
+	}
+	return latest
+}
+
+// voters returns the voters of the latest configuration.
+func (r *run) voters() (names []string) {
+	for _, m := range r.latest().Members {
+		if m.Voter {
+			names = append(names, m.Name)
 		}
 	}
 	return names
@@ -240,6 +247,9 @@ func (o *operator) voters() (names []string) {
 // drawChange draws a change of the TTL, or of a peer's vote. At least three voters remain.
 func (o *operator) drawChange(peer string) conch.Change {
 	switch voters := o.voters(); {
+	case o.invited() && len(voters) >= 3 && !slices.Contains(voters, peer) && o.empty == "":
+		return conch.Change{Add: peer, Remove: pick(o.rng, voters)}
+	case o.invited():
 	case len(voters) > 0 && !slices.Contains(voters, peer) && o.rng.IntN(2) == 0:
 		return conch.Change{Add: peer, Addr: virtual.Addr(peer), Remove: pick(o.rng, voters)}
 	case !slices.Contains(voters, peer):
@@ -285,11 +295,17 @@ func (o *operator) repair() {
 	o.logf("* repair")
 	o.cluster.Heal()
 	for _, peer := range o.names {
-		if o.world.SetFull(peer, false); o.down[peer] || o.cluster.Peer(peer).Err() != nil {
+		if o.world.SetFull(peer, false); peer != o.empty && (o.down[peer] || o.cluster.Peer(peer).Err() != nil) {
 			o.start(peer)
 		}
 	}
 	o.background.Wait()
+	if o.empty != "" {
+		if o.awaitInviters(); o.failed() {
+			return
+		}
+		o.finishJoin()
+	}
 	if o.change != nil && o.changed != nil {
 		o.insist(*o.change)
 	}
@@ -301,7 +317,9 @@ func (o *operator) repair() {
 			o.insist(conch.Change{Add: o.change.Remove, Addr: virtual.Addr(o.change.Remove)})
 		}
 	}
-	o.wiped, o.change = "", nil
+	if o.wiped, o.change = "", nil; o.invited() {
+		o.checkVoters()
+	}
 	o.awaitReady()
 }
 

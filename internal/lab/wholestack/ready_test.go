@@ -29,7 +29,9 @@ func (o *operator) awaitReady() {
 // probe checks that every peer that says it is ready grants a lock. If mayStop is set, it then stops
 // as many voters as one of these peers claims to survive, and asks that peer for another lock.
 func (o *operator) probe(mayStop bool) {
-	o.wait(settling)
+	if o.wait(settling); o.invited() {
+		o.awaitRest()
+	}
 	var ready []string
 	for _, peer := range o.cluster.Peers() {
 		err := peer.Ready()

@@ -27,15 +27,23 @@ const (
 )
 
 func TestWholeStack(t *testing.T) {
-	seeds := uint64(longtest.Pick(4, 40, 3000))
+	playSeeds(t, longtest.Pick(4, 40, 3000), false, "rollback")
+}
+
+func TestInvitedStack(t *testing.T) {
+	playSeeds(t, longtest.Pick(1, 12, 1000), true, "join", "rejoin", "automatic replacement")
+}
+
+// playSeeds plays runs, and checks that they have judged all the usual things and some further ones.
+func playSeeds(t *testing.T, seeds int, invited bool, further ...string) {
 	var mu sync.Mutex
-	played, total := uint64(0), make(map[string]int)
+	played, total := 0, make(map[string]int)
 	t.Cleanup(func() {
 		t.Log(total)
 		if played < seeds || !longtest.Wanted() {
 			return
 		}
-		for _, what := range []string{"hold", "note", "job", "job list", "backup", "ready peer", "survival", "wipe", "rollback", "change"} {
+		for _, what := range append(further, "hold", "note", "job", "job list", "backup", "ready peer", "survival", "wipe", "change") {
 			if total[what] == 0 {
 				t.Errorf("no run has judged a %s", what)
 			}
@@ -45,7 +53,7 @@ func TestWholeStack(t *testing.T) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				r := newRun(t, seed)
+				r := newRun(t, uint64(seed), invited)
 				r.play()
 				r.journal.report(t)
 				mu.Lock()
@@ -71,10 +79,14 @@ type run struct {
 	gentle  bool // Only one peer fails at a time, so no client may lose a hold.
 	holds   *holds
 	records *records
+
+	// These are set if machines join by invitation.
+	invitation string // reusable
+	wanted     int    // voters
 }
 
-func newRun(t *testing.T, seed uint64) *run {
-	r := &run{journal: newJournal(), rng: rand.New(rand.NewPCG(seed, 1)), managed: seed%2 == 1, gentle: seed/2%4 == 1}
+func newRun(t *testing.T, seed uint64, invited bool) *run {
+	r := &run{journal: newJournal(), rng: rand.New(rand.NewPCG(seed, 1)), managed: invited || seed%2 == 1, gentle: seed/2%4 == 1}
 	r.holds, r.records = newHolds(r.journal), newRecords(r.journal)
 	peers := 3 + r.rng.IntN(3)
 	r.names = slices.Sorted(maps.Keys(virtual.Peers(peers)))
@@ -82,11 +94,15 @@ func newRun(t *testing.T, seed uint64) *run {
 	if r.rng.IntN(4) == 0 {
 		voters = r.names
 	}
-	r.cluster = conchtest.New(t, peers, func(c *conch.Config) { c.Managed, c.TTL, c.Voters = r.managed, firstTTL, voters })
+	if invited {
+		r.foundCluster(t, peers)
+	} else {
+		r.cluster = conchtest.New(t, peers, func(c *conch.Config) { c.Managed, c.TTL, c.Voters = r.managed, firstTTL, voters })
+	}
 	r.world = env.Open(r.cluster)
 	delay := 16 * time.Millisecond >> r.rng.IntN(4)
 	r.world.Delay(delay/4, delay)
-	r.logf("peers %v, voters %v, managed %v, gentle %v, delay up to %v", r.names, voters, r.managed, r.gentle, delay)
+	r.logf("peers %v, voters %v, managed %v, gentle %v, delay up to %v", r.names, r.voters(), r.managed, r.gentle, delay)
 	for i := range 2 {
 		order := slices.Clone(r.names)
 		r.rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
@@ -96,6 +112,9 @@ func newRun(t *testing.T, seed uint64) *run {
 	}
 	return r
 }
+
+// invited reports whether machines join the cluster by invitation.
+func (r *run) invited() bool { return r.wanted > 0 }
 
 // play lets the programs work while the operator breaks and repairs the cluster.
 func (r *run) play() {
