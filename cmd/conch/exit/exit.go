@@ -95,13 +95,13 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	if events(cmd) {
 		last := show.Event{Kind: "exit", Code: &exit.Code}
 		if exit.Err != nil {
-			last.Message = exit.Err.Error()
+			last.Message = redact(exit.Err.Error())
 		}
 		last.Print(stderr)
 		return exit.Code, exit.Signal
 	}
 	if exit.Err != nil {
-		fmt.Fprintf(show.Fit(stderr), "conch: %v\n", exit.Err)
+		fmt.Fprintf(show.Fit(stderr), "conch: %s\n", redact(exit.Err.Error()))
 	}
 	if exit.Code == Misused {
 		fmt.Fprintf(stderr, "Try '%s --help'.\n", cmd.CommandPath())

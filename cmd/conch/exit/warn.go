@@ -12,11 +12,12 @@ import (
 // Warn prints a warning on stderr. It is for harmless mistakes, which change neither the
 // output nor the exit code. A mistake that would give a wrong result is an error: see [Usage].
 func Warn(cmd *cobra.Command, format string, args ...any) {
+	message := redact(fmt.Sprintf(format, args...))
 	if events(cmd) {
-		show.Event{Kind: "warning", Message: fmt.Sprintf(format, args...)}.Print(cmd.ErrOrStderr())
+		show.Event{Kind: "warning", Message: message}.Print(cmd.ErrOrStderr())
 		return
 	}
-	fmt.Fprintf(show.Fit(cmd.ErrOrStderr()), "conch: warning: %s\n", fmt.Sprintf(format, args...))
+	fmt.Fprintf(show.Fit(cmd.ErrOrStderr()), "conch: warning: %s\n", message)
 }
 
 // Ignored warns about each of the flags that the user has given. The reason completes the
