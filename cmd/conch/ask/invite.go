@@ -47,6 +47,9 @@ func Invite() *cobra.Command {
 			if o.newCluster {
 				return o.found(cmd, args)
 			}
+			if o.list {
+				exit.Ignored(cmd, "with --list", "by", "reason")
+			}
 			return o.owning(o.run)(cmd, args)
 		},
 	}
@@ -100,7 +103,6 @@ func (o *inviteOptions) run(cmd *cobra.Command, c *client.Client) error {
 	ctx := cmd.Context()
 	switch {
 	case o.list:
-		exit.Ignored(cmd, "with --list", "by", "reason")
 		list, err := within(ctx, c.Invitations)
 		if err != nil {
 			return err

@@ -104,9 +104,7 @@ class BaseConch:
         self, want: Message, wait: Duration | None, run: Run | None
     ) -> Callable[[], Awaitable[Tenure]]:
         if run and want["share"]:
-            raise ValueError(
-                "once, every and schedule need the whole lock: omit shared and slots"
-            )
+            raise ValueError("once, every and schedule need the whole lock: omit shared and slots")
         client, end = self._client, math.inf if wait is None else now() + _arguments.wait_time(wait)
 
         async def take() -> Tenure:

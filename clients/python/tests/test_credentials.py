@@ -1,0 +1,139 @@
+"""Clients with a credential, in clusters that pin keys."""
+
+import contextlib
+import json
+import os
+import signal
+import subprocess
+import tempfile
+
+import pytest
+from peers import LONG, Cluster, until
+
+import conch
+
+
+class Invited(Cluster):
+    """Peers that have joined with a founding file, which names the first of them."""
+
+    def __init__(self, binary, directory, names):
+        super().__init__(binary, directory, names, ())
+        line = [binary, "invite", "--new-cluster", self.listen[names[0]]]
+        (self.dir / "founding").write_bytes(subprocess.check_output(line))
+
+    def spawn(self, *names):
+        for name in names:
+            command = [self.binary, "peer", "--name", name, "--dir", self.dir / name, "--ttl", "3s"]
+            command += ["--socket", self.dir / f"{name}.sock", "--serve", self.tcp[name]]
+            command += ["--advertise", self.listen[name]]
+            command += ["--invitation-file", self.dir / "founding"]
+            null = subprocess.DEVNULL
+            self.processes[name] = subprocess.Popen(command, stdin=null, stdout=null)
+
+    def invite(self, *args, at="a"):
+        result = self.run("invite", *args, at=at)
+        assert (result.returncode, result.stderr) == (0, "")
+        return result.stdout
+
+    def voters(self):
+        members = json.loads(self.run("voters", "--json").stdout)["members"]
+        return [member["name"] for member in members if member["voter"]]
+
+
+@contextlib.contextmanager
+def founded(binary, names):
+    with tempfile.TemporaryDirectory() as directory:
+        cluster = Invited(binary, directory, names)
+        try:
+            cluster.start(names[0])
+            yield cluster
+        finally:
+            cluster.stop()
+
+
+@pytest.fixture(scope="module")
+def single(binary):
+    with founded(binary, "a") as cluster:
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def credential(single):
+    return single.invite("--client", "billing")
+
+
+def test_the_ways_to_give_a_credential(single, credential, connect, monkeypatch, tmp_path):
+    client = connect(credential=credential)
+    client.lock("x").release()
+    assert client.addr == single.tcp["a"]
+    key = credential.split(".")[4]
+    assert key not in repr(client) + repr(vars(client))
+
+    monkeypatch.setenv("CONCH_ADDR", f"unix:{tmp_path}/none.sock")
+    monkeypatch.setenv("CONCH_CREDENTIAL", credential)
+    connect().lock("x").release()
+    assert connect(single.addr["a"]).addr == single.addr["a"]
+
+    (tmp_path / "credential").write_text(credential)
+    monkeypatch.setenv("CONCH_CREDENTIAL_FILE", str(tmp_path / "credential"))
+    with pytest.raises(conch.ConchError, match="both"):
+        connect()
+    monkeypatch.delenv("CONCH_CREDENTIAL")
+    connect().lock("x").release()
+
+
+def test_the_key_is_in_no_file_afterwards(credential, connect, monkeypatch, tmp_path):
+    monkeypatch.delattr(os, "memfd_create", raising=False)
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    connect(credential=credential).lock("x").release()
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_a_bad_credential_is_named_but_not_shown(credential, monkeypatch):
+    for arguments, cause in (
+        ({"credential": credential[:-20]}, "truncated"),
+        ({"credential": credential[:50] + "é" + credential[51:]}, "damaged"),
+        ({"credential": credential[5:]}, "not a client credential"),
+        ({"credential": credential, "tls": conch.TLS("a.pem")}, "only one"),
+        ({"addr": credential}, "as an address"),
+    ):
+        with pytest.raises(conch.ConchError, match=cause) as caught:
+            conch.Conch(**arguments)
+        assert credential[100:120] not in str(caught.value)
+    monkeypatch.setenv("CONCH_CREDENTIAL_FILE", credential)
+    with pytest.raises(conch.ConchError, match="^[^.]*name of a file[^.]*$"):
+        conch.Conch()
+
+
+def test_a_revoked_credential_ends_holds_and_waits(single, connect, background):
+    credential = single.invite("--client", "gone")
+    client, other = connect(credential=credential), connect(single.addr["a"])
+    hold, blocker = client.lock("held"), other.lock("wanted")
+    waiter = background(client.lock, "wanted")
+    single.await_waiters("wanted", 1)
+    single.invite("--revoke", "gone")
+    with pytest.raises(conch.Denied, match="revoked"):
+        waiter.result(LONG)
+    with other.lock("held", LONG), pytest.raises(conch.Lost):
+        hold.check()
+    for refused in lambda: client.lock("x"), lambda: conch.Conch(credential=credential):
+        with pytest.raises(conch.Denied, match="revoked.*conch invite --client"):
+            refused()
+    blocker.release()
+
+
+def test_a_hold_outlives_the_peers_in_its_credential(binary, credential, connect):
+    with founded(binary, "abc") as cluster:
+        with pytest.raises(conch.Denied, match="not of the cluster that issued"):
+            conch.Conch(cluster.tcp["a"], credential=credential)
+        client = connect(credential=cluster.invite("--client", "billing"), eager=True)
+        assert client.addr == cluster.tcp["a"]
+        cluster.start("b", "c")
+        until(lambda: cluster.voters() == ["a", "b", "c"])
+        hold = client.lock("x")
+        before = hold.end_ns
+        until(lambda: hold.end_ns > before + 10**8)  # That keep-alive has all addresses.
+        cluster.signal("a", signal.SIGTERM)
+        until(lambda: (client.session or "a").endswith(("b", "c")))
+        hold.set_note(b"moved")
+        hold.release()

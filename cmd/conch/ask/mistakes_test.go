@@ -1,0 +1,22 @@
+package ask
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+// TestMistakes opens the ports of a cluster that pins keys, and demands that a test notices:
+//
+//	CONCH_TESTS=deep go test ./cmd/conch/ask -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	t.Parallel()
+	for _, m := range []struct{ what, tests, in, old, new string }{
+		{"the client port takes plain text on the loopback", "TestInviteAndRevoke", "../../../internal/local/ListenTCP", " && door.Listed == nil", ""},
+		{"the admin port takes plain text", "TestInvitedPortsAndOwner", "../peer/admin.check", "a.pinned && len(who) == 0", "false"},
+		{"a job gets the secret", "TestInviteAndRevoke", "credentialFlag.environment", `credential.Env + "="}`, `"SECRET=" + c.text}`},
+	} {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")
+	}
+}
