@@ -86,17 +86,16 @@ type checker struct {
 	pending []pending
 	crowds  []crowd
 
-	strangers []pending // who share a lock, and did not know of each other when they entered
-	overtaken []pending // sharers of which the second entered later, and with the lower token
-	totals    Totals    // those that no lock keeps for itself
-	last      *lock
-	first     time.Time
-	latest    time.Time
-	open      []Open
-	disorder  bool
-	shared    bool            // there is a shared file
-	runs      map[string]bool // the algorithms that peers started with
-	byName    []*lock
+	clockWentBack bool   // at some peer, so the clocks say nothing of the order of sharers
+	totals        Totals // those that no lock keeps for itself
+	last          *lock
+	first         time.Time
+	latest        time.Time
+	open          []Open
+	disorder      bool
+	shared        bool            // there is a shared file
+	runs          map[string]bool // the algorithms that peers started with
+	byName        []*lock
 }
 
 // peer is what is known of one peer as a whole.
@@ -119,6 +118,7 @@ func (c *checker) event(e *history.Merged) {
 	c.totals.Events++
 	p := &c.peers[e.Who]
 	p.events++
+	c.clockWentBack = c.clockWentBack || e.At.Before(p.latest)
 	if c.first.IsZero() || e.At.Before(c.first) {
 		c.first = e.At
 	}
@@ -252,16 +252,11 @@ func (c *checker) finish(section *section) {
 	for _, p := range c.pending {
 		c.settle(p.lock, p.pair)
 	}
-	for _, p := range c.strangers {
-		c.stranger(p.lock, p.pair.a, p.pair.b)
-	}
-	for _, p := range c.overtaken {
-		c.growth(p.lock, p.pair.a, p.pair.b)
-	}
 	for i := range c.crowds {
 		c.crowd(&c.crowds[i])
 	}
 	for _, l := range c.sorted() {
+		c.sharedTokens(l)
 		c.listBroken(l)
 	}
 	c.finishLinks()

@@ -25,7 +25,6 @@ type hold struct {
 	index  uint64      // of that event
 	blind  bool        // what happened before is not wholly recorded
 	at     time.Time
-	since  time.Time // of the enter event
 	called time.Time // when it was asked for; zero if that is not recorded
 
 	leased   bool
@@ -61,21 +60,22 @@ const (
 
 // entry is what is kept of every entry, to find tokens that come twice.
 type entry struct {
-	token algo.Token
-	who   int
-	index uint64 // of the enter event
-	at    int64  // nanoseconds of the wall clock
-	pos   history.Pos
-	took  algo.Share // at its beginning
-	share algo.Share // at its end
-	clean bool       // ended with an exit, and its caller knew of it
-	gone  bool       // ended with its peer
-	lost  bool
+	token  algo.Token
+	who    int
+	index  uint64        // of the enter event
+	at     int64         // nanoseconds of the wall clock
+	waited time.Duration // since its call
+	pos    history.Pos
+	took   algo.Share // at its beginning
+	share  algo.Share // at its end
+	clean  bool       // ended with an exit, and its caller knew of it
+	gone   bool       // ended with its peer
+	lost   bool
 }
 
 func newHold(e *history.Merged) *hold {
 	h := &hold{who: e.Who, endWho: e.Who, peer: e.Peer, token: e.Token, lowest: cmp.Or(e.Lowest, e.Token), share: e.Share, took: e.Share,
-		entry: e.Pos, enter: e.Pos, index: e.Index, blind: e.Past.Blind, at: e.At, since: e.At}
+		entry: e.Pos, enter: e.Pos, index: e.Index, blind: e.Past.Blind, at: e.At}
 	if e.Lease > 0 {
 		h.lease(e)
 	}
@@ -123,9 +123,6 @@ func (c *checker) meet(l *lock, earlier, h *hold, beside *[]*hold) bool {
 	after := h.past.Has(earlier.who, earlier.index)
 	switch {
 	case earlier.fits(h):
-		if !after {
-			c.strangers = append(c.strangers, pending{l, &pair{a: earlier, b: h}})
-		}
 		if h.limited() {
 			*beside = append(*beside, earlier)
 		}

@@ -51,11 +51,11 @@ var mistakes = []struct{ what, in, old, new string }{
 	{"a hold that lets others in goes on as before", "checker.extend", "if e.Share != (algo.Share{}) {", "if false {"},
 	{"a hold that lets others in has always done so", "checker.downgrade", "\tc.end(l, t, h, exited, e)\n", "\tif h.share = e.Share; true {\n\t\treturn\n\t}\n"},
 	{"whom an earlier sharer has followed does not matter", "checker.meet", "range earlier.behind", "range earlier.behind[:0]"},
-	{"clocks say nothing of the tokens of sharers", "checker.finish", "c.stranger(p.lock, p.pair.a, p.pair.b)", "_ = p"},
+	{"clocks say nothing of the tokens of sharers", "checker.finish", "c.sharedTokens(l)", ""},
 	{"a sharer may have a lower token than a hold that excludes it", "checker.token", "x.took.Excludes(h.took) || ", ""},
 	{"a sharer may have a lower token than one that entered before it asked", "checker.token", " || asked != nil && asked.Has(x.who, x.index)", ""},
 	{"sharers that waited together must enter in order", "checker.token", "asked.Has(x.who, x.index)", "true"},
-	{"a caller that joins an older request counts as old as that", "checker.finish", "c.growth(p.lock, p.pair.a, p.pair.b)", "_ = p"},
+	{"by the clocks, a sharer has asked long before", "checker.precedes", "-h.waited", "-h.waited - time.Hour"},
 	{"of several holds of a peer the first one ends", "turn.hold", "return h.token == token })", "return true })"},
 	{"who shares a lock must be alone in the shared file", "checker.section", "known != nil && !known.share.Whole()", "false"},
 

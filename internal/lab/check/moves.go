@@ -148,7 +148,7 @@ func (c *checker) revive(l *lock, old *hold, e *history.Merged) *journey {
 	c.totals.Lost--
 	c.broken = slices.DeleteFunc(c.broken, func(x Broken) bool { return x.Lock == l.name && x.Token == old.token })
 	h, t := newHold(e), new(turn)
-	if h.lowest, h.entry, h.since = old.lowest, old.entry, old.since; h.share == (algo.Share{}) {
+	if h.lowest, h.entry, h.took = old.lowest, old.entry, old.took; h.share == (algo.Share{}) {
 		h.share = old.share
 	}
 	c.enter(l, t, h, e.Past)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/trace"
 )
 
 // shares says that a hold leaves room for a share, if there are parts for it.
@@ -81,18 +82,6 @@ func (g *graph) crowd(set []int, apart func(i, k int) bool) Verdict {
 	return worst
 }
 
-// compareSharers compares the tokens of two that share a lock and did not know of each other, if the
-// clocks say who entered first.
-func (g *graph) compareSharers(a, b stayed, clocks *offsets, set func(rule, Verdict)) {
-	first := func(x, y stayed) bool {
-		x.over = g.nodes[x.entry].At
-		return !g.before[x.entry][y.entry] && !g.before[y.entry][x.entry] && clocks.after(x, y, g.nodes[y.entry].At)
-	}
-	if g.excludes(a, b) && (first(a, b) && b.token < a.token || first(b, a) && a.token < b.token) {
-		set(tokens, Unknown)
-	}
-}
-
 // excludes says that two holds, as they entered, had no room beside each other.
 func (g *graph) excludes(a, b stayed) bool {
 	x, y := g.nodes[a.entry].Share, g.nodes[b.entry].Share
@@ -101,11 +90,28 @@ func (g *graph) excludes(a, b stayed) bool {
 
 // precedes says that messages show that y needs a higher token than x.
 func (g *graph) precedes(x, y stayed) bool {
-	return g.before[x.entry][y.entry] && (g.excludes(x, y) || g.before[x.entry][y.request])
+	return g.before[x.entry][y.entry] && (g.excludes(x, y) || g.before[x.entry][g.request(y, false)])
 }
 
-// askedAfter says that by the clocks y was asked for after x had entered.
-func (g *graph) askedAfter(x, y stayed, clocks *offsets) bool {
+// followsByClocks says that one of two holds is a sharer, and that by the clocks y needs a higher token.
+func (g *graph) followsByClocks(x, y stayed, clocks *offsets) bool {
+	e := &g.nodes[y.entry]
+	if !g.excludes(x, y) {
+		e = &g.nodes[g.request(y, true)]
+	}
 	x.over = g.nodes[x.entry].At
-	return clocks.after(x, y, y.called.Add(-1))
+	return (!g.nodes[x.entry].Share.Whole() || !g.nodes[y.entry].Share.Whole()) && clocks.after(x, y, e.At.Add(-e.Waited-1))
+}
+
+// request returns the request that has let a hold in, or else its peer's first event. A caller that
+// has joined another one's request records its own in the step of that one's entry.
+func (g *graph) request(h stayed, own bool) int {
+	for i := h.entry; i >= 0; i = g.nodes[i].prev {
+		e := &g.nodes[i]
+		joined := e.prev >= 0 && g.nodes[e.prev].Clock == e.Clock
+		if e.Kind == trace.Request && e.Lock == h.lock && (own || !joined) {
+			return i
+		}
+	}
+	return g.peers[h.who][0]
 }

@@ -89,8 +89,6 @@ type graph struct {
 type stayed struct {
 	lock       string
 	entry      int // the enter
-	request    int // the request that has let it in, which may be another caller's
-	called     time.Time
 	enter, end int // enter: that, or the extend that downgraded the hold; end: the exit, the loss, or the start that shows a death; -1
 	how        ending
 	who        int
@@ -152,7 +150,6 @@ func (g *graph) past(j int, before [][]bool) {
 func (g *graph) turns(set func(rule, Verdict)) {
 	for k := range len(g.peers) {
 		asking := map[string]bool{}
-		request, called, entered := map[string]int{}, map[string]time.Time{}, map[string]algo.Time{}
 		inside := map[string][]int{} // indexes into holds
 		leave := func(lock string, at, end int, how ending) {
 			h := &g.holds[at]
@@ -167,10 +164,7 @@ func (g *graph) turns(set func(rule, Verdict)) {
 				if asking[e.Lock] || len(inside[e.Lock]) > 0 && g.holds[inside[e.Lock][0]].share.Whole() {
 					set(requests, False)
 				}
-				asking[e.Lock], called[e.Lock] = true, e.At.Add(-e.Waited)
-				if e.Clock != entered[e.Lock] {
-					request[e.Lock] = i
-				}
+				asking[e.Lock] = true
 			case trace.Cancel, trace.Enter:
 				if !asking[e.Lock] {
 					set(requests, False)
@@ -183,9 +177,8 @@ func (g *graph) turns(set func(rule, Verdict)) {
 							leave(e.Lock, at, -1, unseen)
 						}
 					}
-					inside[e.Lock], entered[e.Lock] = append(inside[e.Lock], len(g.holds)), e.Clock
+					inside[e.Lock] = append(inside[e.Lock], len(g.holds))
 					g.holds = append(g.holds, stayed{
-						request: request[e.Lock], called: called[e.Lock],
 						lock: e.Lock, entry: i, enter: i, end: -1, how: unended, who: k, token: uint64(e.Token),
 						lowest: uint64(cmp.Or(e.Lowest, e.Token)), share: e.Share,
 						leased: e.Lease > 0, deadline: e.At.Add(e.Lease),
@@ -242,14 +235,13 @@ func (g *graph) compare(a, b stayed, clocks *offsets, set func(rule, Verdict)) V
 	if a.entry != b.entry && (a.token == b.token || g.precedes(a, b) && b.token < a.token || g.precedes(b, a) && a.token < b.token) {
 		set(tokens, False)
 	}
-	if !g.excludes(a, b) && (g.askedAfter(a, b, clocks) && b.token < a.token || g.askedAfter(b, a, clocks) && a.token < b.token) {
+	if g.followsByClocks(a, b, clocks) && b.token < a.token || g.followsByClocks(b, a, clocks) && a.token < b.token {
 		set(tokens, Unknown)
 	}
 	if g.ordered(a, b) || g.ordered(b, a) {
 		return ""
 	}
 	if a.fits(b) {
-		g.compareSharers(a, b, clocks, set)
 		return ""
 	}
 	if a.leased || b.leased {

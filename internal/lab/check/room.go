@@ -49,8 +49,7 @@ func parts(of uint32) string {
 func (c *checker) downgrade(l *lock, t *turn, h *hold, e *history.Merged) *hold {
 	c.end(l, t, h, exited, e)
 	rest := newHold(e)
-	rest.lowest, rest.entry, rest.since, rest.deadline = h.lowest, h.entry, h.since, h.deadline
-	rest.took = h.took
+	rest.lowest, rest.entry, rest.took, rest.deadline = h.lowest, h.entry, h.took, h.deadline
 	c.enter(l, t, rest, e.Past)
 	return rest
 }

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -22,41 +23,64 @@ func (c *checker) token(l *lock, h *hold, past history.Past, asked *history.Past
 			"token %d was given twice, to %s and to %s", h.token, c.names[l.entries[at].who], h.peer)
 	}
 	for i := len(l.entries) - 1; i >= at && !found; i-- {
-		x := &l.entries[i]
-		if !past.Has(x.who, x.index) {
-			continue
-		}
-		if x.took.Excludes(h.took) || asked != nil && asked.Has(x.who, x.index) {
+		if x := &l.entries[i]; past.Has(x.who, x.index) && (x.took.Excludes(h.took) || asked != nil && asked.Has(x.who, x.index)) {
 			c.violation(tokens, l.name, []history.Pos{x.pos, h.enter},
 				"%s enters with token %d after %s did with token %d: tokens must grow", h.peer, h.token, c.names[x.who], x.token)
 			break
 		}
-		first := &hold{who: x.who, peer: c.names[x.who], token: x.token, took: x.took, enter: x.pos, since: time.Unix(0, x.at)}
-		c.overtaken = append(c.overtaken, pending{l, &pair{a: first, b: h}})
 	}
-	l.entries = slices.Insert(l.entries, at, entry{token: h.token, took: h.took, who: h.who, index: h.index, pos: h.enter, at: h.at.UnixNano()})
+	x := entry{token: h.token, took: h.took, who: h.who, index: h.index, pos: h.enter, at: h.at.UnixNano(), waited: unknownWait}
+	if !h.called.IsZero() {
+		x.waited = h.at.Sub(h.called)
+	}
+	l.entries = slices.Insert(l.entries, at, x)
 }
 
-// stranger compares the tokens of two that share a lock, where only the clocks can say who
-// entered first.
-func (c *checker) stranger(l *lock, a, b *hold) {
-	switch {
-	case c.clocks.before(a.who, a.since, b.who, b.since):
-		c.growth(l, a, b)
-	case c.clocks.before(b.who, b.since, a.who, a.since):
-		c.growth(l, b, a)
-	}
-}
+// unknownWait is longer than any wait, and stands for one whose request is not recorded.
+const unknownWait = time.Duration(math.MaxInt64 / 2)
 
-// growth compares the tokens of two holds of which the first has entered first, where only the clocks
-// show that, or show whether the second had been asked for by then.
+// growth compares the tokens of two holds of the whole lock that only the clocks have put in order.
 func (c *checker) growth(l *lock, first, second *hold) {
-	if !first.took.Excludes(second.took) && !c.clocks.before(first.who, first.since, second.who, second.called.Add(-1)) {
+	if !first.took.Whole() || !second.took.Whole() {
 		return
 	}
 	if second.token < first.token {
-		c.doubt(tokens, l.name, []history.Pos{first.enter, second.enter},
-			"by the clocks of the traces %s entered with token %d after %s had with token %d: tokens must grow",
-			second.peer, second.token, first.peer, first.token)
+		c.outOfOrder(l, &entry{token: first.token, who: first.who, pos: first.enter}, &entry{token: second.token, who: second.who, pos: second.enter})
 	}
+}
+
+// sharedTokens compares by the clocks the tokens of every two holds of which one or both share the lock.
+// The order of sharers is not transitive, so it is not enough to compare neighbours.
+func (c *checker) sharedTokens(l *lock) {
+	if c.clockWentBack || !slices.ContainsFunc(l.entries, func(x entry) bool { return !x.took.Whole() }) {
+		return
+	}
+	var higher []*entry // for each peer and share, the earliest entry among those with higher tokens
+	for i := len(l.entries) - 1; i >= 0; i-- {
+		h := &l.entries[i]
+		if k := slices.IndexFunc(higher, func(x *entry) bool { return c.precedes(x, h) }); k >= 0 {
+			c.outOfOrder(l, higher[k], h)
+		}
+		if k := slices.IndexFunc(higher, func(x *entry) bool { return x.who == h.who && x.took == h.took }); k < 0 {
+			higher = append(higher, h)
+		} else if h.at < higher[k].at {
+			higher[k] = h
+		}
+	}
+}
+
+// precedes reports whether the clocks show that h needs a higher token than x, if one of them is a sharer.
+func (c *checker) precedes(x, h *entry) bool {
+	moment := time.Unix(0, h.at-1)
+	if !x.took.Excludes(h.took) {
+		moment = moment.Add(-h.waited)
+	}
+	return (!x.took.Whole() || !h.took.Whole()) && c.clocks.before(x.who, time.Unix(0, x.at), h.who, moment)
+}
+
+// outOfOrder notes that by the clocks the second entry came later, and has the lower token.
+func (c *checker) outOfOrder(l *lock, first, second *entry) {
+	c.doubt(tokens, l.name, []history.Pos{first.pos, second.pos},
+		"by the clocks of the traces %s entered with token %d after %s had with token %d: tokens must grow",
+		c.names[second.who], second.token, c.names[first.who], first.token)
 }

@@ -51,6 +51,7 @@ type Stay struct {
 	Peer     algo.PeerName
 	Lock     string
 	Token    algo.Token
+	Asked    time.Duration
 	From, To time.Duration
 	Share    algo.Share
 	Lowest   algo.Token // what resources let in from then on
@@ -71,14 +72,16 @@ func (l *Lived) Overlap() (longest time.Duration) {
 	return longest
 }
 
-// Grow says that the tokens of each lock grew.
+// Grow says that each token is above those of the stays that had begun before it was asked for, and of
+// the earlier ones that exclude it.
 func (l *Lived) Grow() bool {
-	last := make(map[string]algo.Token)
-	for _, s := range l.Stays {
-		if s.Token <= last[s.Lock] && !s.Rest {
-			return false
+	for i, s := range l.Stays {
+		for _, earlier := range l.Stays[:i] {
+			ordered := !earlier.Rest && (earlier.From < s.Asked || earlier.Share.Excludes(s.Share))
+			if earlier.Lock == s.Lock && !s.Rest && (s.Token == earlier.Token || ordered && s.Token < earlier.Token) {
+				return false
+			}
 		}
-		last[s.Lock] = s.Token
 	}
 	return true
 }
@@ -97,7 +100,7 @@ type Written struct {
 func PlayLeases(c Leases) *Lived {
 	v := &village{Leases: c, chance: rand.New(rand.NewPCG(c.Seed, 2)), tokens: make([]algo.Token, c.Locks)}
 	for i := range c.Peers {
-		p := &dweller{name: algo.PeerName(rune('a' + i)), rate: 1, stays: make([][]*holding, c.Locks), asks: make([]bool, c.Locks), wants: make([]algo.Share, c.Locks)}
+		p := &dweller{name: algo.PeerName(rune('a' + i)), rate: 1, stays: make([][]*holding, c.Locks), asks: make([]bool, c.Locks), wants: make([]algo.Share, c.Locks), asked: make([]time.Duration, c.Locks)}
 		if v.chance.IntN(2) == 0 {
 			p.offset = time.Duration(v.chance.Int64N(int64(2*time.Hour))) - time.Hour
 		}
@@ -147,6 +150,7 @@ type dweller struct {
 	dead   bool
 	asks   []bool
 	wants  []algo.Share
+	asked  []time.Duration
 	stays  [][]*holding // by lock
 	events []trace.Event
 }
@@ -250,7 +254,7 @@ func (v *village) step() {
 	case v.stays(p, l):
 		v.inside(i, l)
 	case !p.asks[l]:
-		p.asks[l], p.wants[l] = true, v.drawShare(l)
+		p.asks[l], p.wants[l], p.asked[l] = true, v.drawShare(l), v.now
 		v.record(p, trace.Event{Kind: trace.Request, Lock: lockName(l), Share: p.wants[l]})
 	case v.chance.IntN(10) == 0:
 		p.asks[l] = false
@@ -303,7 +307,7 @@ func (v *village) enter(i, l int, intrudes bool) {
 		token = 1 + algo.Token(v.chance.Int64N(int64(v.tokens[l])))
 	}
 	v.tokens[l] = max(v.tokens[l], token)
-	h := &holding{Stay: Stay{Peer: p.name, Lock: lockName(l), Token: token, From: v.now, Share: p.wants[l], Lowest: v.lowest(l, p.wants[l], token)}}
+	h := &holding{Stay: Stay{Peer: p.name, Lock: lockName(l), Token: token, Asked: p.asked[l], From: v.now, Share: p.wants[l], Lowest: v.lowest(l, p.wants[l], token)}}
 	v.all = append(v.all, h)
 	p.stays[l], p.asks[l] = append(p.stays[l], h), false
 	v.record(p, trace.Event{Kind: trace.Enter, Lock: lockName(l), Token: token, Lowest: h.Lowest, Share: h.Share, Lease: v.lease(p, h)})

@@ -109,6 +109,7 @@ func (v *village) maybeJoin(i, l int) {
 		return
 	}
 	p.clock--
+	p.asked[l] = v.now
 	v.record(p, trace.Event{Kind: trace.Request, Lock: lockName(l), Share: p.wants[l]})
 	p.clock--
 	v.enter(i, l, false)
