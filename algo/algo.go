@@ -126,7 +126,8 @@ const (
 	// Join means that one more caller of this peer wants Share of the lock. It enters together
 	// with the open request, if nobody elsewhere has to wait longer by that.
 	Join
-	// Disband means that nobody has joined the open request any more.
+	// Disband means that a caller of the open request for a share has given up. Nobody has joined the
+	// request any more, and a later caller may have taken it over.
 	Disband
 	// Issue asks for a ticket with Ticket.Key for the hold with Token. Unless this step answers
 	// Rejected, the hold is carried from now on (see Carrier), and Issued follows.

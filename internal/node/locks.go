@@ -249,7 +249,8 @@ func (n *Node) abandon(w *waiter, why error) error {
 		n.openNext(l)
 	} else if l.open {
 		l.waiters[0].asked = true // it may go on with the request of the first one
-		if i <= l.joined && l.joined > 0 {
+		// A sharer's request may be granted with tokens that were chosen for the callers that made it.
+		if i <= l.joined && !w.hold.about.Share.Whole() {
 			l.joined = 0
 			n.step(algo.Input{Kind: algo.Disband, Lock: l.name}, trace.Event{})
 			n.together(l)

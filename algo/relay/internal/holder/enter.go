@@ -13,10 +13,11 @@ func (o *owner) mayEnter() bool {
 	return o.deadline.Sub(o.site.Now) >= o.site.TTL/4 && o.number+1 <= o.ceiling
 }
 
-// findRoom forgets the sharers that are out, and reports whether a share fits then.
+// findRoom forgets the sharers that are out, and reports whether a share fits then. The whole lock
+// never fits beside this peer's own stays, even if a false message has taken them off the list.
 func (o *owner) findRoom(wants algo.Share) bool {
 	o.room.sweep()
-	return o.room.fits(wants)
+	return o.room.fits(wants) && (!wants.Whole() || len(o.stays.list) == 0)
 }
 
 // enterAgain enters without a request if the token rests here and no other peer waits
