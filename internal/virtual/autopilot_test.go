@@ -1,6 +1,7 @@
 package virtual_test
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -241,6 +242,22 @@ func TestLeavingVoterHandsOver(t *testing.T) {
 			f.t.Errorf("the members are %s", f.members("b"))
 		}
 		f.works("bcd", "bcd")
+	})
+}
+
+func TestCompromisedMachineMustBeKnown(t *testing.T) {
+	invited(t, quick(), "b", func(f *fleet) {
+		remove := func(name string, compromised bool) error {
+			_, err := f.peers["a"].Remove(f.t.Context(), conch.Removal{Name: name, Compromised: compromised}, byOperator)
+			return err
+		}
+		before := f.version("a")
+		if err := remove("typo", true); !errors.Is(err, conch.ErrRefusedChange) || f.version("a") != before {
+			f.t.Errorf("a name that was never a member's: %v", err)
+		}
+		if err := errors.Join(remove("b", false), remove("b", true)); err != nil || f.version("a") != before+2 {
+			f.t.Errorf("a former member: %v", err)
+		}
 	})
 }
 

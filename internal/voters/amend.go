@@ -83,7 +83,9 @@ type Removal struct {
 // this peer. Its errors are those of Change.
 func (c *Cluster) Remove(ctx context.Context, r Removal, by records.Author, progress func(view.Step)) (view.Voters, error) {
 	s := c.Survey()
-	if _, member := s.Member(r.Name); s.PinsKeys() && !member && r.NewCA == (algo.Key{}) {
+	// A typing error must not replace the CA and leave the compromised machine a member.
+	former := r.NewCA != algo.Key{} && slices.Contains(c.Node.Former(), r.Name)
+	if _, member := s.Member(r.Name); s.PinsKeys() && !member && !former {
 		return view.Voters{}, refuse("%s is not a member: conch voters lists them", r.Name)
 	}
 	names := []algo.PeerName{r.Name}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -233,8 +232,7 @@ func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by records.
 	case errors.Is(err, membership.ErrRefused):
 		outcome, err = "refused", refuse("%v", err)
 	default:
-		why := strings.TrimPrefix(err.Error(), membership.ErrUndecided.Error()+": ")
-		outcome, err = "left undecided", fault.Errorf(fault.ErrUndecided, "version %d, in which %s: %v (%s)", step.Version, step.Text, fault.ErrUndecided, why)
+		outcome, err = "left undecided", fault.Errorf(fault.ErrUndecided, "version %d, in which %s: %v. Repeat the change", step.Version, step.Text, err)
 	}
 	_ = c.Audit.Change(outcome, entry) // The peer's log has it, and the step cannot be taken back.
 	return outcome == "done", err
