@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -67,16 +67,14 @@ func TestInstall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	addrs, err := loopback.Free(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	_, addr := conchtest.Alone(t)
+	t.Setenv("CONCH_ADDR", addr)
 	program := regexp.MustCompile("(?ms)^```go\n(.*?)^```$").FindSubmatch(page)[1]
 	mine := filepath.Join(dir, "mine")
 	if err := os.Mkdir(mine, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(mine, "main.go"), []byte(strings.Replace(string(program), "127.0.0.1:7400", addrs[0], 1)), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(mine, "main.go"), program, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	run(mine, "go", "mod", "init", "example.org/mine")

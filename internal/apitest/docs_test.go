@@ -3,6 +3,7 @@ package apitest
 import (
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -104,14 +107,25 @@ func TestReadmeProgram(t *testing.T) {
 	if len(blocks) != 1 {
 		t.Fatalf("README.md has %d pieces of code, want 1", len(blocks))
 	}
-	program := strings.Replace(blocks[0][1], "127.0.0.1:7400", addresses(t, 1)["a"], 1)
-	if out, err := goTool(t, "run", program); err != nil || !strings.Contains(out, "nobody else is inside; the token is ") {
+	peer, err := conch.Join(t.Context(), conch.Config{Name: "a", Peers: addresses(t, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer peer.Close()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := service.New(peer)
+	defer server.Close()
+	server.Serve(listener)
+	if out, err := goTool(t, "run", blocks[0][1], "CONCH_ADDR="+listener.Addr().String()); err != nil || !strings.Contains(out, "nobody else is inside; the token is ") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
 
 // goTool has go do something with code that is a package of this module for as long.
-func goTool(t *testing.T, verb, code string) (out string, err error) {
+func goTool(t *testing.T, verb, code string, env ...string) (out string, err error) {
 	t.Helper()
 	page, err := filepath.Abs("../page")
 	if err != nil {
@@ -129,7 +143,9 @@ func goTool(t *testing.T, verb, code string) (out string, err error) {
 	if err := os.WriteFile(overlay, list, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	text, err := exec.Command("go", verb, "-overlay", overlay, page).CombinedOutput()
+	cmd := exec.Command("go", verb, "-overlay", overlay, page)
+	cmd.Env = append(os.Environ(), env...)
+	text, err := cmd.CombinedOutput()
 	return string(text), err
 }
 
