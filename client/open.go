@@ -153,7 +153,7 @@ func (c *Client) unreachable() {
 	}
 	if errors.Is(c.failure, ErrOtherCluster) || errors.Is(c.failure, ErrDenied) {
 		for _, h := range c.holds {
-			if h.ticket != "" {
+			if h.ticket != "" || refusesCredential(c.failure) {
 				h.obstacle.Store(new(fault.Lost("it cannot move to another peer: %w", c.failure)))
 			}
 		}

@@ -209,8 +209,8 @@ func TestPinnedRevocationWaitsForTheLease(t *testing.T) {
 		if err := errors.Join(hold.Context().Err(), p.peers["a"].Revoke(t.Context(), "gone", tester())); err != nil {
 			t.Fatal(err)
 		}
-		if sure(p.peers["a"].Mutex("x").Lock(t.Context()))(t); hold.Context().Err() == nil {
-			t.Error("the lock has two holders")
+		if sure(p.peers["a"].Mutex("x").Lock(t.Context()))(t); !errors.Is(context.Cause(hold.Context()), credential.ErrRevoked) {
+			t.Errorf("the lock is taken again, and the first hold says: %v", context.Cause(hold.Context()))
 		}
 	})
 }

@@ -1,10 +1,14 @@
 package ask
 
 import (
+	"context"
+	"errors"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/pflag"
 
+	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/credential"
 )
@@ -47,4 +51,23 @@ func (c *credentialFlag) environment() []string {
 		path = c.file
 	}
 	return []string{credential.FileEnv + "=" + path, credential.Env + "="}
+}
+
+// refusal returns the error with which the cluster refuses the credential now, or nil. It explains
+// the loss of a lock, whose own cause only says that the lease was not renewed.
+func (f *localFlags) refusal() error {
+	if !f.credential.given() {
+		return nil
+	}
+	c, err := f.dial()
+	if err != nil {
+		return nil
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	if _, err = c.Health(ctx); errors.Is(err, client.ErrDenied) {
+		return err
+	}
+	return nil
 }

@@ -113,7 +113,12 @@ func TestInviteAndRevoke(t *testing.T) {
 	if err := json.Unmarshal([]byte(f.run("invite", "--list", "--json")), &listed); err != nil || len(listed.Invitations) != 3 {
 		t.Fatalf("%v: %+v", err, listed)
 	}
+	job = child.Start(t, child.Self("lock", "x", "--credential-file", file, "--", "sh", "-c", "echo inside; exec sleep 1000"))
+	job.Await("inside")
 	f.run("invite", "--revoke", "billing")
+	if job.Exits(exit.Lost); !strings.Contains(job.Err.String(), "revoked") {
+		t.Errorf("the job is not told why: %s", job.Err.String())
+	}
 	conchtest.Refuses(t, program(), "lock x --wait 1h --credential-file "+file+" -- true", exit.Denied, "revoked")
 	conchtest.Refuses(t, program(), "invite --revoke billing --addr "+f.socket, exit.False, "no invitation or client")
 	conchtest.Refuses(t, program(), "remove b --addr "+f.socket, exit.False, "b is not a member")

@@ -95,7 +95,7 @@ func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
 	switch {
 	case r.Lost, errors.Is(unlocked, conch.ErrLost): // perhaps before the command was started
 		lost := hold.lost()
-		return exit.With(o.codeLost, fmt.Errorf("lock %q was lost while the command ran: %w%s", lost.Lock(), why(lost), left))
+		return exit.With(o.codeLost, fmt.Errorf("lock %q was lost while the command ran: %w%s", lost.Lock(), cmp.Or(o.local.refusal(), why(lost)), left))
 	case r.Err != nil:
 		return exit.With(r.Code, r.Err)
 	case r.TimedOut:
