@@ -3,6 +3,7 @@ package peer
 import (
 	"testing"
 
+	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/overlay"
 )
@@ -11,6 +12,7 @@ import (
 //
 //	CONCH_TESTS=deep go test ./cmd/conch/peer -run TestMistakes -v
 func TestMistakes(t *testing.T) {
+	t.Setenv(conchtest.AsConch, "") // The tests that it starts must run as tests.
 	for _, m := range []struct{ what, in, old, new string }{
 		{"a reusable invitation is taken as an argument", "setup.takeInvitation", "invitation.Reusable() || invitation.Founds()", "invitation.Founds()"},
 		{"an error quotes an invitation", "misplacedInvitation", "len(value) <= longestName", "len(value) > longestName"},
