@@ -87,7 +87,8 @@ type Config struct {
 
 	// ClientAddr is where this machine serves remote clients, HOST:PORT or :PORT. The cluster writes
 	// it into credentials; the peer itself does not listen there. NoVote keeps the cluster from giving
-	// this peer a vote. Both apply only to a cluster that machines join by invitation.
+	// this peer a vote, and is read when the peer joins. Both apply only to a cluster that machines
+	// join by invitation.
 	ClientAddr string
 	NoVote     bool
 

@@ -129,7 +129,7 @@ func TestNoFoundingWhileOldPeersCall(t *testing.T) {
 		stop := w.callLikeAPeer("a")
 		defer stop()
 		_, err := w.Init(t.Context(), conch.Config{Name: "a"})
-		wantRefusal(t, err, "Dir", "old.invalid", "second cluster")
+		wantRefusal(t, err, "Listen", "old.invalid", "second cluster")
 		file := foundingFile("a.invalid")
 		w.wantWaiting(file, "a")
 		stop()

@@ -150,6 +150,12 @@ func TestConnectBackProvesTheKey(t *testing.T) {
 		if r := apply(ticket, certs.Fingerprint(key.Public())); len(r) > 0 || len(w.config("a").Members) != 2 {
 			t.Errorf("with its own key: %v", r)
 		}
+		if r := apply(ticket, certs.Fingerprint(key.Public())); len(r) > 0 {
+			t.Errorf("once more: %v", r)
+		}
+		if r := apply(must(certs.SelfSigned(certs.NewKey())), certs.Fingerprint(key.Public())); r["refusal"] == nil {
+			t.Errorf("a stranger who names the key of a member: %v", r)
+		}
 	})
 }
 

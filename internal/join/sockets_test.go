@@ -73,5 +73,5 @@ func TestInitHearsOldPeers(t *testing.T) {
 	a, _ := pair(t)
 	_ = a.Close()
 	_, err := conch.Init(t.Context(), conch.Config{Name: "a", Dir: t.TempDir(), Listen: a.Addr()})
-	wantRefusal(t, err, "Dir", "second cluster")
+	wantRefusal(t, err, "Listen", "second cluster")
 }

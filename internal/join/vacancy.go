@@ -23,7 +23,7 @@ const quietTime = 5 * time.Second
 // notices if peers try to link with an earlier member at this address.
 type vacancy struct {
 	listener net.Listener
-	cert     *tls.Certificate // nil if it answers nobody
+	cert     *tls.Certificate
 	opened   time.Time
 	gate     gate
 	call     atomic.Pointer[call] // the latest one
@@ -95,7 +95,7 @@ func (v *vacancy) answer(ctx context.Context, socket net.Conn) {
 		if slices.Equal(hello.SupportedProtos, []string{linkProtocol}) {
 			v.call.Store(&call{from, time.Now()})
 		}
-		if v.cert == nil || !slices.Contains(hello.SupportedProtos, exchangeProtocol) {
+		if !slices.Contains(hello.SupportedProtos, exchangeProtocol) {
 			return nil, errors.New("this machine is no member")
 		}
 		return serverConfig(v.cert), nil
@@ -120,17 +120,6 @@ func (v *vacancy) awaitQuiet(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 	}
-}
-
-// CheckUnused listens on an address for five seconds, and returns an error if peers of a running
-// cluster call it.
-func CheckUnused(ctx context.Context, listen string) error {
-	v, err := Machine().openVacancy(listen, nil)
-	if err != nil {
-		return err
-	}
-	defer v.close()
-	return v.awaitQuiet(ctx)
 }
 
 // sleep reports false if ctx has ended first.
