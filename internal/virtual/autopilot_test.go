@@ -110,13 +110,33 @@ func TestThreeMachinesAreReadyInTime(t *testing.T) {
 	})
 }
 
-func TestBadDays(t *testing.T) {
+// badDay is what happens to the voters abc and the spares d and e, and what is to come of it.
+type badDay struct {
+	do       func(f *fleet)
+	members  string
+	versions uint64
+}
+
+func playBadDays(t *testing.T, days map[string]badDay) {
 	longtest.Skip(t)
-	for what, day := range map[string]struct {
-		do       func(f *fleet)
-		members  string
-		versions uint64
-	}{
+	for what, day := range days {
+		t.Run(what, func(t *testing.T) {
+			t.Parallel()
+			invited(t, quick(), "bcde", func(f *fleet) {
+				before := f.version("a")
+				day.do(f)
+				pass(moved)
+				f.works("abcde", day.members)
+				if got := f.version("a") - before; got != day.versions {
+					f.t.Errorf("%d versions, want %d", got, day.versions)
+				}
+			})
+		})
+	}
+}
+
+func TestBadDays(t *testing.T) {
+	playBadDays(t, map[string]badDay{
 		"a rolling restart": {func(f *fleet) {
 			for _, name := range []string{"a", "b", "c", "b"} {
 				f.crash(name)
@@ -165,6 +185,11 @@ func TestBadDays(t *testing.T) {
 			pass(3 * moved)
 			f.cut("b", "c", false)
 		}, "abCdE", 2},
+	})
+}
+
+func TestOperatorOverrulesAutopilot(t *testing.T) {
+	playBadDays(t, map[string]badDay{
 		"a vote is removed by hand": {func(f *fleet) {
 			must(f.peers["a"].ChangeVoters(f.t.Context(), conch.Change{Remove: "c"}, byOperator, nil))
 			pass(5 * ttl)
@@ -187,20 +212,7 @@ func TestBadDays(t *testing.T) {
 			f.warns("a", "replace-after is off")
 			f.start("c")
 		}, "abcDE", 1},
-	} {
-		t.Run(what, func(t *testing.T) {
-			t.Parallel()
-			invited(t, quick(), "bcde", func(f *fleet) {
-				before := f.version("a")
-				day.do(f)
-				pass(moved)
-				f.works("abcde", day.members)
-				if got := f.version("a") - before; got != day.versions {
-					f.t.Errorf("%d versions, want %d", got, day.versions)
-				}
-			})
-		})
-	}
+	})
 }
 
 func TestVoterDiesWithoutASpare(t *testing.T) {
