@@ -175,11 +175,7 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 	go console.read(ctx, cmd.InOrStdin()) // a read of stdin cannot be interrupted: left behind at exit
 	failed := make(chan error, 1)
 	var working sync.WaitGroup
-	working.Go(func() {
-		if text := o.onLoopback(ctx, peer.Addr(), net.DefaultResolver.LookupNetIP); text != "" {
-			notices.Logger().Warn(text, "peer", peer.Name())
-		}
-	})
+	working.Go(func() { o.warnLoopback(ctx, peer, notices.Logger()) })
 	working.Go(func() { manager.run(ctx, peer) })
 	working.Go(func() { o.config.answerReloads(ctx, hangUps, notices.Logger().With("peer", peer.Name())) })
 	if o.member.calm {
@@ -201,6 +197,13 @@ func runPeer(cmd *cobra.Command, o *Options) error {
 	cancel()
 	working.Wait() // it leaves the section itself: Close would let the next one in before that
 	return errors.Join(err, local.Close(), peer.Close(), admin.Close())
+}
+
+// warnLoopback logs what onLoopback finds.
+func (o *Options) warnLoopback(ctx context.Context, peer *conch.Peer, logger *slog.Logger) {
+	if text := o.onLoopback(ctx, peer.Addr(), net.DefaultResolver.LookupNetIP); text != "" {
+		logger.Warn(text, "peer", peer.Name())
+	}
 }
 
 // UseOneCore lets a process that is to run a peer, by its arguments, use one core at a time,
