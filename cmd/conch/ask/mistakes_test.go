@@ -3,6 +3,7 @@ package ask
 import (
 	"testing"
 
+	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/overlay"
 )
@@ -11,7 +12,7 @@ import (
 //
 //	CONCH_TESTS=deep go test ./cmd/conch/ask -run TestMistakes -v
 func TestMistakes(t *testing.T) {
-	t.Parallel()
+	t.Setenv(conchtest.AsConch, "") // The tests that it starts must run as tests.
 	for _, m := range []struct{ what, tests, in, old, new string }{
 		{"the client port takes plain text on the loopback", "TestInviteAndRevoke", "../../../internal/local/ListenTCP", " && door.Listed == nil", ""},
 		{"the admin port takes plain text", "TestInvitedPortsAndOwner", "../peer/admin.check", "a.pinned && len(who) == 0", "false"},
