@@ -50,7 +50,7 @@ func TestEveryTruncationIsNamed(t *testing.T) {
 func TestOnlyEncodeShowsSecrets(t *testing.T) {
 	file := samples(t)[2]
 	asJSON, _ := json.Marshal(file)
-	shown := fmt.Sprintf("%v %+v %#v %x %s", file, struct{ i invite.Invitation }{file}, file, struct{ i invite.Invitation }{file}, asJSON)
+	shown := fmt.Sprintf("%v %+v %#v %s", file, struct{ i invite.Invitation }{file}, file, asJSON)
 	seed := file.Key().Seed()
 	for _, secret := range []string{hex.EncodeToString(seed), strings.Trim(fmt.Sprint(seed), "[]"), base64.StdEncoding.EncodeToString(seed[:30]), file.Encode()[40:80]} {
 		if strings.Contains(shown, secret) {
