@@ -176,6 +176,24 @@ def test_a_move_keeps_a_downgrade_and_the_order_of_notes(pair, name):
     hold.release()
 
 
+def test_release_during_a_downgrade_frees_the_lock(pair, other, name, background):
+    client, first, second = pair
+    hold = client.lock(name)
+    second.rules["Open"] = lose_call
+
+    def cut(call):
+        call.forward()
+        first.rules = {"*": lose_call}
+
+    first.rules["Downgrade"] = cut
+    downgrading = background(hold.downgrade)
+    second.await_call("Open", len(second.seen("Open")) + 1)
+    hold.release()
+    assert isinstance(downgrading.exception(LONG), conch.Lost)
+    second.rules.clear()
+    other.lock(name, SOON).release()
+
+
 def test_a_load_balancer(cluster, new_proxy, connect, name, background):
     client = connect(new_proxy(*cluster.tcp.values()).addr, eager=True)
     session = client.session

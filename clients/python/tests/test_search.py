@@ -44,6 +44,30 @@ def test_a_hold_follows_a_name_that_is_slow_to_resolve(
         assert new.seen("Resume")
 
 
+def test_a_hold_moves_to_a_learned_name_that_was_unknown_at_first(
+    cluster, new_proxy, connect, system_resolver, name
+):
+    old, new = new_proxy(cluster.tcp["a"]), new_proxy(cluster.tcp["b"])
+
+    def unknown():
+        raise socket.gaierror
+
+    def announce(call):
+        status, answer = call.forward()
+        return status, {**answer, "clientAddrs": [new.addr.replace("127.0.0.1", "peers.test")]}
+
+    system_resolver(unknown)
+    client = connect(old.addr, ttl=6, eager=True)
+    client._client._cluster._learns = True  # It does so with the addresses of a credential.
+    with client.lock(name) as hold:
+        old.rules["KeepAlive"] = announce
+        until(lambda: client._client._unresolved)
+        system_resolver(lambda: "127.0.0.1")
+        old.rules = {"*": lose_call}
+        hold.set_note(b"moved")
+        assert new.seen("Resume")
+
+
 def serve_names(sock):
     """Answer that peers.second.test is an alias of a host at 127.0.0.1, until an empty packet."""
     while (received := sock.recvfrom(512))[0]:

@@ -194,14 +194,16 @@ class Client:
             hold.end()
 
     async def _resolve(self) -> None:
-        await self.changes.until(lambda: not self._unresolved or self._callers or self.closing)
-        if self._unresolved and self.closing:
+        await self.changes.until(
+            lambda: not self._unresolved or self._callers or self._holds or self.closing
+        )
+        if self._unresolved and self.closing and not self._holds:
             return
         try:
             addrs = [target.key() for target in await self._cluster.targets()]
         except ConchError as error:
             addrs, self._failures = [], {"": error}
-        self._unresolved = not addrs  # Only a caller is worth another try.
+        self._unresolved = not addrs  # Only a caller or a hold is worth another try.
         self._step(Event("addresses", addrs=addrs))
 
     async def _dial(self, action: Action, named: Session | None) -> None:

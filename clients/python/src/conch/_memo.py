@@ -91,7 +91,8 @@ class Memo:
                     hold.kept = None
                     raise
                 # A call may still arrive, and let others in beside a program that writes.
-                hold.end(f"the peer has not confirmed its downgrade: {error}")
+                if not hold.has_ended():  # A released hold may still have to move.
+                    hold.end(f"the peer has not confirmed its downgrade: {error}")
                 raise hold.error() from error
             self._shared, self._kept = True, None if self._unconfirmed else memo
         if hold.roams:
