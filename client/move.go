@@ -128,8 +128,10 @@ func (h *hold) lose() {
 	}
 }
 
-// abandon ends the hold for a reason that the machine does not know. The caller holds c.mu.
+// abandon ends the hold for a reason that the machine does not know. A hold that is being unlocked
+// goes on moving, since only that frees its lock. The caller holds c.mu.
 func (h *hold) abandon(cause error) {
-	h.End(cause)
-	h.c.step(failover.Event{Kind: failover.Lost, Hold: h.number})
+	if h.End(cause); !h.unlocking {
+		h.c.step(failover.Event{Kind: failover.Lost, Hold: h.number})
+	}
 }

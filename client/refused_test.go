@@ -83,6 +83,43 @@ func TestDowngradeRefusedElsewhere(t *testing.T) {
 	})
 }
 
+// watched is a connection that reports everything that is sent.
+type watched struct {
+	net.Conn
+	sent func([]byte)
+}
+
+func (w *watched) Write(b []byte) (int, error) {
+	w.sent(b)
+	return w.Conn.Write(b)
+}
+
+// An Unlock that interrupts a Downgrade still frees the lock through another peer.
+func TestUnlockDuringDowngrade(t *testing.T) {
+	inNetwork(t, "crash", func(t *testing.T, n *network) {
+		dial := n.on.Dial
+		n.on.Dial = func(ctx context.Context, network, path string) (net.Conn, error) {
+			conn, err := dial(ctx, network, path)
+			return &watched{conn, func(b []byte) {
+				if bytes.Contains(b, []byte("Downgrade")) {
+					n.mute(ttl / 10)
+				}
+			}}, err
+		}
+		hold := must(n.client("a,b", client.Config{Eager: true}).RWMutex("x").Lock(t.Context()))
+		rival, downgraded := n.rival(), make(chan error, 1)
+		go func() { downgraded <- hold.Downgrade() }()
+		<-time.After(ttl / 20)
+		n.Crash("a")
+		began := time.Now()
+		check(hold.Unlock())
+		within(t, ttl/2-time.Since(began), rival)
+		if <-downgraded == nil {
+			t.Error("the Downgrade was not interrupted")
+		}
+	})
+}
+
 // Unlock learns of a forced end from the voters if the peer that has ended the hold is gone.
 func TestUnlockAfterUnheardEnd(t *testing.T) {
 	inNetwork(t, "crash", func(t *testing.T, n *network) {
