@@ -131,6 +131,9 @@ func TestLifeOfAMember(t *testing.T) {
 	web2.run(0, "conch leave")
 	peer.Exits(0)
 	peer.Await("web2 has left its cluster")
+	if said := peer.Printed(); strings.Contains(said, "drops") || strings.Contains(said, "no more steps") {
+		t.Errorf("the peer has not left calmly:\n%s", said)
+	}
 	web2.says(exit.Removed, "conch peer", "conch join")
 	web2.says(exit.Removed, "conch peer --invitation-file invitation", "conch join")
 	peer = web2.peer("join <invitation")

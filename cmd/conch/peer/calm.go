@@ -17,8 +17,8 @@ import (
 // This file has the output of a member for which nobody has configured a log. Somebody probably
 // watches it in a terminal, so it has one plain line for each thing that matters.
 
-// calmHandler writes warnings as plain lines. It leaves out failed connections, because they
-// accompany every join and restart; narrate reports those that last.
+// calmHandler writes warnings as plain lines. It leaves out failed connections and dropped
+// messages, because they accompany every join and restart; narrate reports outages that last.
 type calmHandler struct {
 	out   io.Writer
 	attrs []slog.Attr
@@ -34,7 +34,7 @@ func (h calmHandler) WithGroup(string) slog.Handler { return h }
 
 func (h calmHandler) Handle(_ context.Context, r slog.Record) error {
 	switch {
-	case strings.HasPrefix(r.Message, "is not connected to "):
+	case strings.HasPrefix(r.Message, "is not connected to "), strings.HasPrefix(r.Message, "drops "):
 		return nil
 	case r.Message == "a change of the voters was asked for": // Its outcome follows.
 		return nil
