@@ -82,7 +82,7 @@ func (m *Mutex) acquireForRun(ctx context.Context, o settings) (*Hold, error) {
 
 // bounded limits a wait for the voters.
 func bounded(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s: %w", limit, context.DeadlineExceeded))
+	return context.WithTimeoutCause(ctx, limit, fault.Errorf(context.DeadlineExceeded, "no answer within %s", limit))
 }
 
 // undone returns nil if the run is still to be done.
@@ -97,7 +97,7 @@ func (h *Hold) undone(ctx context.Context) error {
 		err = fault.WaitOf(err).Wrap(ErrNotAcquired)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: whether %q is done is not known: %w", ErrNoRecord, h.run.Key, err)
+		return fmt.Errorf("%w: cannot tell whether %q has already run: %w", ErrNoRecord, h.run.Key, err)
 	}
 	h.run.At = time.Now()
 	v := m.CheckStart(h.run.Start)
@@ -131,7 +131,7 @@ func (h *Hold) begin(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("%w: the record of %q cannot be kept: %w", ErrNoRecord, r.Key, err)
+		return fmt.Errorf("%w: cannot record the start of %q: %w", ErrNoRecord, r.Key, err)
 	}
 	return nil
 }

@@ -114,7 +114,9 @@ var flagCases = []flagCase{
 	{commands: "voters", args: tlsArgs, warned: tlsFlags},
 	{commands: changeCommands, args: tlsArgs + " --dry-run --wait 1s --by me --reason r", warned: tlsFlags + " wait by reason", code: exit.False},
 	{commands: changeCommands + "|voters", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
-	{commands: peerCommands, args: "--invitation-file a.toml --no-vote --replace-after 1m", refused: "invitation-file no-vote replace-after"},
+	{commands: peerCommands, args: "--invitation-file a.toml", refused: "invitation-file"},
+	{commands: peerCommands, args: "--no-vote", refused: "no-vote"},
+	{commands: peerCommands, args: "--replace-after 1m", refused: "replace-after"},
 	{commands: "voters recover nowhere", args: "--dry-run --by me --reason r", warned: "by reason", code: exit.False},
 	{commands: "voters recover nowhere", args: "--dry-run --yes", refused: "dry-run yes"},
 	{commands: jobCommands + "|" + viewCommands + "|" + editCommands + "|" + changeCommands + "|voters|status|jobs|note get z|backup saved|restore saved|ui --no-browser|ask z|unlock z --force --reason r",
@@ -124,7 +126,8 @@ var flagCases = []flagCase{
 	{commands: "invite", args: "--pem", refused: "pem"},
 	{commands: "backup -", args: "--json", warned: "json"},
 	{commands: "lock x|hold x", args: "--code-done 3", warned: "code-done"},
-	{commands: "lock x|hold x", args: "--code-done 3 --once key --and p --and q --label same --label same"},
+	{commands: "lock x", args: "--code-done 3 --once key --and p --and q --label same --label same"},
+	{commands: "hold w", args: "--code-done 3 --once key --and p --and q --label same --label same"},
 	{commands: "lock x|hold x", args: "-w 1m --wait 2m", warned: "wait"},
 	{commands: "lock x|hold x", args: "--shared --and x", warned: "shared"},
 	{commands: "lock x|hold x", args: "--slots 3 --take 2 --and x", warned: "slots take"},
@@ -243,7 +246,7 @@ func TestNoFlagIsIgnoredInSilence(t *testing.T) {
 				t.Errorf("conch %s: exit %d, want %d and warnings about [%s]:\n%s", line, code, c.code, c.warned, stderr)
 			}
 			for flag := range strings.FieldsSeq(c.refused) {
-				if named := regexp.MustCompile(`(--|\[|\[.* )` + flag + `[^\w-]`); !named.MatchString(stderr) || stdout != "" {
+				if named := regexp.MustCompile(`(--|\.toml:\d+: )` + flag + `[^\w-]`); !named.MatchString(stderr) || stdout != "" {
 					t.Errorf("conch %s: want no output and an error about --%s:\n%s%s", line, flag, stdout, stderr)
 				}
 			}
@@ -324,10 +327,18 @@ func runIn(t *testing.T, dir, peerDir, line string) (code int, stdout, stderr st
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
+	in, err := cmd.StdinPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
+	if args[0] != "hold" { // That one gives up its wait when its input closes.
+		_ = in.Close()
+	}
 	stdout, _ = bufio.NewReader(out).ReadString('\n')
+	_ = in.Close()
 	stopped := stdout != "" && slices.Contains([]string{"peer", "lead", "ui", "play"}, args[0]) && cmd.Process.Signal(syscall.SIGTERM) == nil
 	if _, err := io.Copy(io.Discard, out); err != nil {
 		t.Error(err)

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // Help is broken anew to fit a terminal, but for lists and examples.
@@ -45,4 +47,38 @@ func TestHelpDefaults(t *testing.T) {
 			t.Errorf("%s --ttl: %s", cmd.CommandPath(), cmd.Flag("ttl").Usage)
 		}
 	})
+}
+
+// The help of conch lock fits on two screens, and it and its topics together list every flag.
+func TestLockHelp(t *testing.T) {
+	t.Parallel()
+	_, help, _ := runConch(t, "lock", "--help")
+	if lines := strings.Count(help, "\n"); lines > 60 || strings.Contains(help, "--tls-") || strings.Contains(help, "--peers-file") {
+		t.Errorf("the help has %d lines:\n%s", lines, help)
+	}
+	for _, topic := range regexp.MustCompile(`conch help (\w+)`).FindAllStringSubmatch(help, -1) {
+		_, page, _ := runConch(t, "help", topic[1])
+		help += page
+	}
+	lock, _, err := rootCommand().Find([]string{"lock"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	lock.Flags().VisitAll(func(f *pflag.Flag) {
+		if !regexp.MustCompile(`(?m)^ +(-\w, )?--` + f.Name + ` `).MatchString(help) {
+			t.Errorf("--%s is described nowhere", f.Name)
+		}
+	})
+}
+
+func TestHelpStartsWithCommonCommands(t *testing.T) {
+	t.Parallel()
+	_, help, _ := runConch(t, "--help")
+	var names []string
+	for _, m := range regexp.MustCompile(`(?m)^  ([a-z]+)  `).FindAllStringSubmatch(help, 5) {
+		names = append(names, m[1])
+	}
+	if got := strings.Join(names, " "); got != "init join lock status jobs" {
+		t.Errorf("the help starts with %s", got)
+	}
 }

@@ -31,7 +31,7 @@ var (
 	ErrNotesFull = errors.New("the voters have no room for it: their disks are full or failing, or what locks remember takes 64 MiB already; " +
 		"conch status says which")
 	ErrNotesUnsupported = errors.New("locks remember nothing")
-	ErrIncomplete       = errors.New("too few voters answer to know all records")
+	ErrIncomplete       = errors.New("too few voters answer, so records may be missing")
 	ErrBadBackup        = errors.New("it is not a usable backup")
 	ErrNoteUncertain    = errors.New("it was not certain when this hold entered: read it with a hold of the whole lock")
 

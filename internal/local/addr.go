@@ -69,8 +69,16 @@ func checkAddr(addr string) error {
 	if addr == UnixPrefix {
 		return fmt.Errorf("address %q: write unix:PATH, the path of a peer's socket", addr)
 	}
-	if err := discovery.CheckAddr(addr); err != nil && IsTCP(addr) {
+	err := discovery.CheckAddr(addr)
+	switch {
+	case err == nil || !IsTCP(addr):
+		return nil
+	case strings.Contains(addr, "://"):
+		return fmt.Errorf("address %q is a URL: write HOST:PORT, or unix:PATH", addr)
+	case strings.Contains(addr, "/") && !strings.Contains(addr, ":"):
+		return fmt.Errorf("address %q is a path: write %s%[1]s for a socket, or HOST:PORT", addr, UnixPrefix)
+	case !strings.Contains(addr, ":"):
 		return fmt.Errorf("%w, or unix:PATH", err)
 	}
-	return nil
+	return err
 }

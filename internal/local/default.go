@@ -76,6 +76,9 @@ func leadsTo(addrs []string, socket os.FileInfo) bool {
 // advice says what to do if nobody serves at an address.
 func advice(addr string) string {
 	const start = "start one with conch peer, or give the socket of a running one, which is unix:DIR/" + SocketName + " for a peer with --dir DIR (--addr, $" + AddrEnv + ")"
+	if IsTCP(addr) {
+		return "start one with conch peer --serve, or check the host and the port"
+	}
 	if os.Getenv(AddrEnv) != "" {
 		return start
 	}

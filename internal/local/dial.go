@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -217,6 +218,21 @@ func Answer(err error) (code connect.Code, text string) {
 	return 0, ""
 }
 
+const (
+	// unknownService begins the answer of a gRPC server that has no API for clients.
+	unknownService = "unknown service conch."
+	// clientPort is the advice for an address at which another kind of server answers.
+	clientPort = "use the peer's socket or its --serve address"
+)
+
+// speaksNoGRPC reports whether an error is one of those that a server of plain HTTP causes. Which one
+// it is depends on timing, and those of net/http have no type.
+func speaksNoGRPC(err error) bool {
+	signs := []string{"has HTTP status 404", "looked like an HTTP/1.1 header", "client conn could not be established"}
+	return errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) ||
+		slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(err.Error(), sign) })
+}
+
 // Explain says what is to be done about a call that failed.
 func (w *Wire) Explain(err error) error {
 	switch code, text := Answer(err); {
@@ -231,12 +247,14 @@ func (w *Wire) Explain(err error) error {
 	case code == connect.CodePermissionDenied:
 		return answered{fmt.Errorf("the peer at %s: %s", w.addr, text), ErrDenied}
 	case strings.HasPrefix(text, UnknownCall):
-		return fmt.Errorf("the peer at %s runs an earlier version of Conch, which cannot do that: start it again with the present one", w.addr)
+		return fmt.Errorf("the peer at %s runs an earlier version of Conch, which cannot do that: restart it with the current version", w.addr)
+	case code == connect.CodeUnimplemented && strings.HasPrefix(text, unknownService):
+		return w.unusable(err)
 	case code != 0:
 		return fmt.Errorf("the peer at %s: %s", w.addr, text)
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
 	case errors.As(err, new(*connect.Error)) || err == io.EOF: // whatever is there, it is no peer, or not any more
-		if why := w.refused.Load(); why != nil && *why != nil && *why != io.EOF {
+		if why := w.refused.Load(); why != nil && *why != nil && *why != io.EOF && !errors.Is(*why, net.ErrClosed) {
 			err = *why
 		}
 		return w.unusable(err)
@@ -252,6 +270,13 @@ func (w *Wire) unusable(why error) error {
 		return answered{fmt.Errorf("the peer at %s %w", w.addr, credential.ErrForeign), ErrDenied}
 	case w.Invited && errors.Is(why, certs.ErrRefused):
 		return answered{fmt.Errorf("the peer at %s %w", w.addr, credential.ErrRevoked), ErrDenied}
+	case strings.Contains(why.Error(), unknownService):
+		return fmt.Errorf("%w at %s: it may be the port that peers use among themselves; %s", ErrNoPeer, w.addr, clientPort)
+	case IsTCP(w.addr) && speaksNoGRPC(why):
+		return fmt.Errorf("%w at %s: it has closed the connection, or is another kind of server. If this is the admin port of a peer, %s", ErrNoPeer, w.addr, clientPort)
+	}
+	if dialing, ok := errors.AsType[*net.OpError](why); ok && dialing.Op == "dial" {
+		why = dialing.Err // The rest repeats the address.
 	}
 	return fmt.Errorf("%w at %s: %w", ErrNoPeer, w.addr, why)
 }

@@ -139,7 +139,7 @@ func RestoreAll(ctx context.Context, to Source, from io.Reader, by Author) (view
 		n := min(fitting(left, maxPart), maxPartLocks)
 		r, err := to.Restore(ctx, Backup{Memos: left[:n]}, by)
 		if err != nil {
-			return all, fmt.Errorf("%d of %d locks were left, and restoring again goes on with them: %w", len(left), len(b.Memos), err)
+			return all, fmt.Errorf("%d of %d locks were not restored; repeat the restore to continue: %w", len(left), len(b.Memos), err)
 		}
 		all.Changed, all.Unchanged = all.Changed+r.Changed, all.Unchanged+r.Unchanged
 		all.Kept, all.Busy = append(all.Kept, r.Kept...), append(all.Busy, r.Busy...)
@@ -247,11 +247,11 @@ func (c *Cluster) raise(ctx context.Context, above algo.Token) error {
 		return slices.DeleteFunc(c.Node.Standing().Peers, func(p node.PeerStatus) bool { return !p.Up && !slices.Contains(voters, p.Name) })
 	}
 	failure := func(peer algo.PeerName, err error) error {
-		return fmt.Errorf("nothing is restored, because peer %s cannot raise its tokens above those of the backup: %w", peer, err)
+		return fmt.Errorf("nothing was restored, because peer %s cannot raise its tokens above those of the backup: %w", peer, err)
 	}
 	peers := concerned()
 	if i := slices.IndexFunc(peers, func(p node.PeerStatus) bool { return !p.Up }); i >= 0 {
-		return fault.Errorf(fault.ErrIncomplete, "nothing is restored, because that takes all voters, and %s does not answer: %s", peers[i].Name, peers[i].Reason)
+		return fault.Errorf(fault.ErrIncomplete, "nothing was restored: all voters must be up, but %s does not answer: %s", peers[i].Name, peers[i].Reason)
 	}
 	ctx, cancel := context.WithTimeout(ctx, restoreTime)
 	defer cancel()

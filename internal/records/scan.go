@@ -82,7 +82,7 @@ func (s *scan) next(ctx context.Context) ([]algo.LockMemo, error) {
 			return list, err
 		}
 		if tries >= pageTries {
-			s.doubt = fault.Errorf(fault.ErrIncomplete, "the voters differ, and take longer than a TTL to answer")
+			s.doubt = fault.Errorf(fault.ErrIncomplete, "the voters have different records, and take longer than a TTL to answer")
 			return list, nil
 		}
 		s.query = q

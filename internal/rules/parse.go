@@ -130,7 +130,7 @@ func (p *parser) values(key string, line int, value *unstable.Node) {
 // value reads one text.
 func (p *parser) value(key string, line int, value *unstable.Node) {
 	if value.Kind != unstable.String {
-		p.report(line, `%s: write a text in quotes, or a list of them, as in ["a", "b"]`, key)
+		p.report(line, `%s: write a string in quotes, or a list of them, as in ["a", "b"]`, key)
 		return
 	}
 	var err error

@@ -141,7 +141,7 @@ func TestWrong(t *testing.T) {
 		{"a star for everybody", rule(`"*"`, `"x"`, `"see"`), `F:3: who: write "anyone" for everybody`},
 		{"a blank before the name", rule(`"user: anna"`, `"x"`, `"see"`), `F:3: who: "user: anna": write the name right after the colon`},
 		{"a directory that is down", rule(`"user:broken"`, `"x"`, `"see"`), `F:3: who: user:broken: the users of this machine cannot be looked up: the directory does not answer`},
-		{"a number", rule(`1000`, `"x"`, `"see"`), `F:3: who: write a text in quotes, or a list of them, as in ["a", "b"]`},
+		{"a number", rule(`1000`, `"x"`, `"see"`), `F:3: who: write a string in quotes, or a list of them, as in ["a", "b"]`},
 		{"an empty list", rule(`"anyone"`, `[]`, `"see"`), "F:4: locks: the list is empty"},
 		{"a list of several lines", rule("[\n  \"anyone\", # all\n  \"anna\",\n]", `"x"`, `"see"`), `F:5: who: "anna": write user:NAME`},
 		{"a key of another name", strings.Replace(right, "who", "whom", 1), "F:2: whom: there is no such key; did you mean who?"},

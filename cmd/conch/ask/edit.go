@@ -97,9 +97,9 @@ func (o *editOptions) running(call func(context.Context, *cobra.Command, *client
 		}
 		switch {
 		case o.token != 0 && (errors.Is(err, conch.ErrNotHeld) || errors.Is(err, conch.ErrLost)):
-			return exit.With(exit.Lost, fmt.Errorf("lock %q: the hold that this command was started in has ended; to act without it, unset %s", o.lock, aroundEnv))
+			return exit.With(exit.Lost, fmt.Errorf("lock %q: the job that started this command no longer holds it; to act outside that job, unset %s", o.lock, aroundEnv))
 		case errors.Is(err, conch.ErrNotAcquired) || o.changes && o.token == 0 && errors.Is(err, errUnconfirmed):
-			return exit.With(exit.NotAcquired, fmt.Errorf("lock %q could not be taken and changed within %s; conch why says what is in the way", o.lock, o.wait))
+			return exit.With(exit.NotAcquired, fmt.Errorf("lock %q was not changed, because it could not be acquired within %s; conch why shows the cause", o.lock, o.wait))
 		case !o.changes: // A script must not take a note that cannot be read for none.
 			return recordsFailed(cmd, c, err, exit.Unknown)
 		}

@@ -92,3 +92,29 @@ func TestRestoreNamesTheCause(t *testing.T) {
 		}
 	}
 }
+
+// An address that is almost right gets advice, and no error text of a library.
+func TestWrongAddress(t *testing.T) {
+	t.Parallel()
+	free, err := loopback.Free(2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, socket := conchtest.Alone(t, "--admin", free[0], "--listen", free[1])
+	p.Await("serves metrics")
+	path := strings.TrimPrefix(socket, local.UnixPrefix)
+	for addr, want := range map[string]string{
+		free[0]:             "the admin port of a peer",
+		free[1]:             "use the peer's socket or its --serve address",
+		path:                "write unix:" + path + " for a socket",
+		"http://" + free[0]: "is a URL",
+		socket + "/x":       "/x: connect: not a directory",
+	} {
+		for _, command := range []string{"status", "hold x"} {
+			code, _, stderr := runConch(t, append(strings.Fields(command), "--addr", addr)...)
+			if code == exit.OK || !strings.Contains(stderr, want) || strings.Contains(stderr, "http2") {
+				t.Errorf("conch %s --addr %s: exit %d, %q; want %q", command, addr, code, stderr, want)
+			}
+		}
+	}
+}

@@ -67,7 +67,7 @@ var (
 
 // runHold holds a lock until the input closes.
 func runHold(cmd *cobra.Command, o *lockOptions, typed string) error {
-	name, err := o.check(cmd, typed)
+	name, err := o.check(cmd, typed, nil)
 	if err != nil {
 		return err
 	}

@@ -115,7 +115,7 @@ func TestHoldEnds(t *testing.T) {
 				t.Errorf("the second line is %+v, want token %d and %q", e, token, tt.why)
 			}
 			p.Exits(tt.code)
-			startHold(t, addr, lock, "--try").Exits(exit.NotAcquired)
+			hangUp(startHold(t, addr, lock, "--try"), exit.NotAcquired)
 		})
 	}
 }

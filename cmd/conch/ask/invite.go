@@ -30,7 +30,7 @@ func Invite() *cobra.Command {
 	var o inviteOptions
 	cmd := &cobra.Command{
 		Use:   "invite [--reusable | --client NAME | --list | --revoke ID | --new-cluster HOST...]",
-		Short: "Let another machine or a remote client in",
+		Short: "Invite another machine, or make a credential for a remote client",
 		Long: "Print an invitation for conch join, and nothing else, on stdout. It admits one machine\n" +
 			"within an hour. Keep it secret: a member has full control of the cluster.\n\n" +
 			"With --client, print the credential of a program on a machine that is not a member. Give it\n" +

@@ -56,17 +56,15 @@ func (o *lockOptions) addJob(cmd *cobra.Command) {
 
 // checkJob finds what is wrong with the flags and arguments, and returns the lock and the command.
 func (o *lockOptions) checkJob(cmd *cobra.Command, args []string) (name string, words []string, err error) {
-	if name, err = o.check(cmd, args[0]); err != nil {
-		return "", nil, err
-	}
 	switch dash := cmd.ArgsLenAtDash(); {
 	case dash < 0 && len(args) == 2 && o.shell: // as in flock
 	case dash < 0 && len(args) > 1:
-		return "", nil, missingDashes(cmd, args[0])
+		err = missingDashes(cmd, args[0])
 	case dash != 1 || len(args) == dash:
-		return "", nil, exit.Usage("write the command after --, as in: conch %s %s -- CMD ARGS", cmd.Name(), args[0])
+		err = exit.Usage("write the command after --, as in: conch %s %s -- CMD ARGS", cmd.Name(), args[0])
 	}
-	return name, args[1:], nil
+	name, err = o.check(cmd, args[0], err)
+	return name, args[1:], err
 }
 
 // lockJob is a command that is to run while a lock is held.

@@ -33,17 +33,16 @@ func Jobs() *cobra.Command {
 	var o jobsOptions
 	cmd := &cobra.Command{
 		Use:   "jobs [PREFIX]",
-		Short: "List the jobs of the whole cluster, and how their last runs went",
-		Long: "Print each lock under which a job has run with --schedule, --every or --once: its last\n" +
-			"success and failure, its next run, how many runs it has missed, and whether it runs now\n" +
-			"or is overdue. With PREFIX, print only the locks whose names begin with it. The command\n" +
-			"takes no locks.\n\n" +
-			"A job with --schedule is overdue when --grace has passed since a scheduled time, and it\n" +
-			"has neither succeeded nor is running. A job with --every is overdue when a period has\n" +
-			"ended without a success since the last one.\n\n" +
-			"With --check, the exit code is 1 if a job's last run has failed, a job is overdue, or\n" +
-			"no job begins with PREFIX. The exit code is 2 if the list may be incomplete, because too\n" +
-			"few voters answer. It is 69 if no peer answers.",
+		Short: "List the jobs of the cluster, and how their last runs went",
+		Long: "List each job that has run with --schedule, --every or --once: its last success and failure,\n" +
+			"its next run, how many runs it has missed, and whether it is running or overdue. With\n" +
+			"PREFIX, list only the jobs whose lock names begin with it. The command takes no locks.\n\n" +
+			"A job with --schedule is overdue if it has not succeeded within --grace of its scheduled\n" +
+			"time, unless it is still running. A job with --every is overdue if a whole period has passed\n" +
+			"without a success.\n\n" +
+			"With --check, the exit code is 1 if a job's last run has failed, a job is overdue, or no job\n" +
+			"begins with PREFIX. The exit code is 2 if the list may be incomplete, because too few voters\n" +
+			"answer. It is 69 if no peer answers.",
 		Example: "  conch jobs\n  conch jobs billing/ --json\n  conch jobs --check",
 		Args: cobra.MatchAll(exit.ArgsUpTo(1), func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -140,9 +139,9 @@ func forgetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "forget NAME [KEY]",
 		Short: "Let a job run again, or remove its record",
-		Long: "Forget that the run with KEY was done under a lock, so that it runs again. conch why NAME\n" +
-			"lists the keys. Without KEY, forget all runs: conch jobs no longer lists the job, and its\n" +
-			"room at the voters is free. The lock's note stays.\n\n" + editHelp +
+		Long: "Forget that the run with KEY has succeeded, so that it can run again. conch why NAME lists\n" +
+			"the keys. Without KEY, remove the whole record of the job: conch jobs no longer lists it, and\n" +
+			"the voters free its storage. The lock's note stays.\n\n" + editHelp +
 			"It is 1 if there was nothing to forget.",
 		Example: "  conch jobs forget invoices 2026-12 --reason 'the prices were wrong'",
 		Args: cobra.MatchAll(exit.ArgsUpTo(2, "a lock"), o.check, func(_ *cobra.Command, args []string) error {

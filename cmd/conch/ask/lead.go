@@ -29,16 +29,15 @@ func Lead() *cobra.Command {
 		Use:     "lead NAME [flags] -- CMD [ARGS...]",
 		Aliases: []string{"elect"},
 		Short:   "Keep a command running on exactly one machine",
-		Long: "Run this on several machines. One of them leads, and runs the command; the others wait.\n" +
-			"When the command ends, with any exit code, or its machine fails, another one leads. A\n" +
-			"machine whose command has ended is a candidate again after a pause, which grows from 1 s\n" +
-			"to 1 min while the command keeps ending within a minute.\n\n" +
+		Long: "Run this on several machines. One of them becomes the leader and runs the command, and the\n" +
+			"others wait. When the command exits, with any code, or its machine fails, another machine\n" +
+			"takes over. The former leader becomes a candidate again after a pause. The pause grows from\n" +
+			"1 s to 1 min if the command keeps exiting within a minute.\n\n" +
 			"The leader holds the lock NAME, and its command runs as with conch lock. If the command\n" +
-			"fails, what it has started is ended. If it exits with 0, what it has left in the\n" +
-			"background keeps the lead, as a daemon needs.\n\n" +
-			"SIGHUP is passed to the command, so that it reloads; conch lead goes on. SIGTERM and\n" +
-			"SIGINT reach the command, too; when that has ended, conch lead ends as well, with the\n" +
-			"same exit code.\n\n" +
+			"fails, its background processes are ended. If it exits with 0, they keep the lock, so the\n" +
+			"command can start a daemon.\n\n" +
+			"SIGHUP is passed to the command, so that it can reload. SIGTERM and SIGINT are passed on,\n" +
+			"too, and conch lead then exits with the code of the command.\n\n" +
 			"If no peer answers at the start, conch lead waits " + peerStartTime.String() + " for one, and then exits with 69.",
 		Example: "  conch lead scheduler -- ./scheduler\n" +
 			"  conch leader scheduler",
@@ -47,7 +46,7 @@ func Lead() *cobra.Command {
 	}
 	o.addJob(cmd)
 	cmd.Flags().StringVar(&note, "note", "", "text that conch leader shows while this machine leads, such as an address")
-	cmd.Flags().Lookup("command-only").Usage = "give up the lead when the command itself has ended, and let its background processes go on (default: end them if it has failed, and otherwise wait for them)"
+	cmd.Flags().Lookup("command-only").Usage = "give up the lead when the command exits, and leave its background processes alone"
 	cmd.Annotations = map[string]string{exit.Everyday: "note shell label"}
 	return cmd
 }

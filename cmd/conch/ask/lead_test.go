@@ -93,7 +93,7 @@ func twoOfThree(t *testing.T) (addr string) {
 func TestOnceWithoutVoter(t *testing.T) {
 	t.Parallel()
 	r := child.Start(t, child.Self("lock", "x", "--once", "k", "--addr", twoOfThree(t), "--", "true"))
-	if line := r.ErrLine(); !strings.Contains(line, `conch lock: waiting for voters that know whether "k" is done`) {
+	if line := r.ErrLine(); !strings.Contains(line, `conch lock: waiting for a majority of the voters to say whether "k" has already run`) {
 		t.Errorf("it says %q", line)
 	}
 	r.Process.Signal(syscall.SIGTERM)

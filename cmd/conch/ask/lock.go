@@ -67,8 +67,8 @@ func Lock() *cobra.Command {
 		Long: "Wait for a lock, run a command while holding it, and release it. The command finds the\n" +
 			"fencing token in $" + tokenEnv + ". It keeps the lock if the peer restarts. If the lock is\n" +
 			"lost, the command and its children are ended before anybody else can get the lock.\n\n" +
-			"With --schedule, --every or --once, the command runs on only one of the machines that start\n" +
-			"it, until it exits with 0. Conch starts nothing by itself: use cron or a timer.\n\n" +
+			"With --schedule, --every or --once, the command is skipped if it has already succeeded on\n" +
+			"any machine. Conch does not start jobs: use cron or a timer on each machine.\n\n" +
 			"The exit code is that of the command. Otherwise it is 64 for bad usage, 69 if no peer\n" +
 			"answers, 73 if the lock was not acquired, 74 if it was lost, and 124 after --max-time.",
 		Example: "  conch lock nightly-report -- ./report.sh\n" +
@@ -107,9 +107,10 @@ func (o *lockOptions) addRequest(cmd *cobra.Command) {
 	o.share.add(cmd)
 }
 
-// check finds what is wrong with the flags and the name of the lock, and returns that name.
-func (o *lockOptions) check(cmd *cobra.Command, typed string) (name string, err error) {
-	if err := cmp.Or(o.once.check(cmd), o.share.check(cmd)); err != nil {
+// check finds what is wrong with the flags and the name of the lock, and returns that name. If the
+// arguments are wrong, too, it reports that in place of the errors that follow from it.
+func (o *lockOptions) check(cmd *cobra.Command, typed string, wrongArgs error) (name string, err error) {
+	if err := cmp.Or(o.once.check(cmd), o.share.check(cmd), wrongArgs); err != nil {
 		return "", err
 	}
 	switch {

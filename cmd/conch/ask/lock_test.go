@@ -138,8 +138,8 @@ func TestLockLabel(t *testing.T) {
 		args []string
 		want string // the end of the label
 	}{
-		{[]string{"--", "/bin/sh", "-c", script, "dump", "--password=hunter2"}, ": /bin/sh"},
-		{[]string{"--shell", "--", "PASSWORD=hunter2", script}, ": /bin/sh"},
+		{[]string{"--", "/bin/sh", "-c", script, "dump", "--password=hunter2"}, ", /bin/sh)"},
+		{[]string{"--shell", "--", "PASSWORD=hunter2", script}, ", /bin/sh)"},
 		{[]string{"--label", "the nightly job", "--", "/bin/sh", "-c", script}, "the nightly job"},
 	} {
 		r := child.Start(t, exec.Command(os.Args[0], append([]string{"lock", "x"}, tt.args...)...), "CONCH_ADDR="+addr, "SHELL=/bin/sh")

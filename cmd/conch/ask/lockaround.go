@@ -127,11 +127,11 @@ func notForItself(share *shareFlags, stop func(error), say func(text string)) co
 			stop(errItself)
 		case len(a.outer) > 0 && len(a.outer) < len(show.Holders(&l)) && share.slots > 0:
 			once.Do(func() {
-				say(fmt.Sprintf("waiting for a slot of %q, while a command that runs this one has one: if the other holders do the same, all are blocked", l.Name))
+				say(fmt.Sprintf("waiting for a slot of %q, while a parent of this command holds another slot: if the other holders do the same, all are blocked", l.Name))
 			})
 		case a.other != 0:
 			once.Do(func() {
-				say(fmt.Sprintf("lock %q is held by process %d, whose environment this process has: if that process waits for this one, both are blocked", l.Name, a.other))
+				say(fmt.Sprintf("lock %q is held by process %d, from which this process has inherited its environment: if that process waits for this one, both are blocked", l.Name, a.other))
 			})
 		}
 	})

@@ -111,7 +111,7 @@ func (o *onceFlags) useSchedule(now time.Time, stray bool) error {
 	o.key = s.At(now).Key()
 	o.run = []conch.Option{conch.Schedule(o.schedule, o.zone), conch.WithGrace(o.grace), conch.WithStart(now)}
 	if s.FiresLocally(now) {
-		o.wrongZone = fmt.Sprintf("this start fits the schedule by this machine's time zone, but not by %s, so it counts for %s: set --zone to the zone that cron follows", cmp.Or(o.zone, "UTC"), o.key)
+		o.wrongZone = fmt.Sprintf("this start matches the schedule in this machine's time zone, but not in %s, so it counts as the run of %s: set --zone to the zone that cron follows", cmp.Or(o.zone, "UTC"), o.key)
 	}
 	return nil
 }
@@ -164,7 +164,7 @@ func isOurs(l *view.Lock) bool { return l.Holder != nil && l.Holder.Peer == "" }
 // until end is called. Others cannot get the lock meanwhile.
 func (o *onceFlags) slow(say func(string)) (_ conch.Option, end func()) {
 	timer := time.AfterFunc(time.Hour, func() {
-		say(fmt.Sprintf("waiting for voters that know whether %q is done; conch peers shows which are missing", o.key))
+		say(fmt.Sprintf("waiting for a majority of the voters to say whether %q has already run; conch status shows which are down", o.key))
 	})
 	timer.Stop()
 	return conch.WithProgress(func(_ int, l view.Lock) {

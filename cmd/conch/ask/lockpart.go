@@ -65,7 +65,7 @@ func (o *lockOptions) takePart(ctx context.Context, cmd *cobra.Command, name str
 		case !errors.Is(err, peer.ErrNameTaken):
 			return nil, exit.With(exit.NoPeer, err)
 		case !said && !o.try:
-			o.say(fmt.Sprintf("waiting for the name of the peer: %v", err))
+			o.say(fmt.Sprintf("waiting until the peer's address is free: %v", err))
 		}
 		if pause := (backoff.Backoff{Min: takenPause, Max: takenPause}); o.try || !pause.Wait(ctx) {
 			return nil, o.notAcquired(cmd.Context(), name, fmt.Errorf("lock %q: %w: %w", name, conch.ErrNotAcquired, err))

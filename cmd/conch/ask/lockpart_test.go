@@ -98,7 +98,7 @@ func TestLockNameTaken(t *testing.T) {
 	var next []*child.Process
 	for _, name := range []string{"lead", "lock"} {
 		c := child.Start(t, child.Self(append(append([]string{name}, flags...), "--", "true")...))
-		if line := c.ErrLine(); !strings.HasPrefix(line, "conch "+name+": waiting for the name of the peer") {
+		if line := c.ErrLine(); !strings.HasPrefix(line, "conch "+name+": waiting until the peer's address is free") {
 			t.Errorf("it says %q", line)
 		}
 		next = append(next, c)

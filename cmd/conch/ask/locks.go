@@ -37,7 +37,7 @@ func Locks() *cobra.Command {
 	}}
 	cmd := &cobra.Command{
 		Use:   "locks",
-		Short: "List the locks of the whole cluster, with their holders and waiters",
+		Short: "List the locks of the cluster, with their holders and waiters",
 		Long: "Print the locks that are held or waited for anywhere in the cluster. The command asks\n" +
 			"the peer on this machine, which asks the others. With --watch, print them again whenever\n" +
 			"something changes, until interrupted. The exit code is 69 if no peer answers.",
@@ -54,7 +54,7 @@ func Why() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "why NAME",
 		ValidArgsFunction: completeLocks,
-		Short:             "Show who holds a lock, and who is waiting for it and why",
+		Short:             "Show who holds a lock, and who is waiting for it",
 		Long: "Print who holds a lock, since when, with which token, and when its lease ends. Then\n" +
 			"print who is waiting, in the order in which they will get the lock, as far as it is\n" +
 			"known. If no majority of the voters is connected, say so. Peers that do not answer\n" +

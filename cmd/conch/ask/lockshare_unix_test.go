@@ -28,7 +28,7 @@ func TestLockShared(t *testing.T) {
 func TestAskSharers(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
-	r := startLock(t, addr, "x", "--shared", "--", "sh", "-c", `"$0" ask x | grep "all who share it, among them the holder at peer a"`, os.Args[0])
+	r := startLock(t, addr, "x", "--shared", "--", "sh", "-c", `"$0" ask x | grep "all holders, including the one at peer a"`, os.Args[0])
 	if code := r.Wait(); code != 0 {
 		t.Errorf("exit %d, %s", code, r.Err.String())
 	}
@@ -45,7 +45,7 @@ func TestUnlockSharer(t *testing.T) {
 		code, out, _ = runConch(t, "unlock", "x", "--force", "--reason", "r", "--addr", addr)
 		return code == exit.OK
 	})
-	if !strings.Contains(out, "; its place is free when it has left, in ") {
+	if !strings.Contains(out, "; its share is free once it has released it, in ") {
 		t.Errorf("unlock: %s", out)
 	}
 	if code := r.Wait(); code != exit.Lost {
@@ -72,7 +72,7 @@ func TestLockAndMessages(t *testing.T) {
 		t.Errorf("exit %d, %s", code, lost.Err.String())
 	}
 	missing := startLock(t, addr, "y", "--label", "the other", "--", "sh", "-c", `CONCH_HELD_BY= "$0" lock x --and y --try -- true`, os.Args[0])
-	if code := missing.Wait(); code != exit.NotAcquired || !strings.Contains(missing.Err.String(), "; the other") {
+	if code := missing.Wait(); code != exit.NotAcquired || !strings.Contains(missing.Err.String(), "held by the other") {
 		t.Errorf("exit %d, %s", code, missing.Err.String())
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
-// TestMistakes opens the ports of a cluster that pins keys, and demands that a test notices:
+// TestMistakes breaks the safety rules of the commands, and demands that a test notices:
 //
 //	CONCH_TESTS=deep go test ./cmd/conch/ask -run TestMistakes -v
 func TestMistakes(t *testing.T) {
@@ -17,6 +17,8 @@ func TestMistakes(t *testing.T) {
 		{"the client port takes plain text on the loopback", "TestInviteAndRevoke", "../../../internal/local/ListenTCP", " && door.Listed == nil", ""},
 		{"the admin port takes plain text", "TestInvitedPortsAndOwner", "../peer/admin.check", "a.pinned && len(who) == 0", "false"},
 		{"a job gets the secret", "TestInviteAndRevoke", "credentialFlag.environment", `credential.Env + "="}`, `"SECRET=" + c.text}`},
+		{"conch hold releases a lock while its program may be at work", "TestHoldEnds", "runHold", "in.consents(hold.Deadline())", "true"},
+		{"conch hold takes a crash for a success", "TestHoldOnce", "runHold", "hold, in.done", "hold, true"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")
 	}

@@ -18,7 +18,7 @@ func Peers() *cobra.Command {
 	var o viewOptions
 	cmd := &cobra.Command{
 		Use:   "peers",
-		Short: "List the peers that the peer on this machine knows",
+		Short: "List the peers, and whether they are connected",
 		Long: "Print the peers that the peer on this machine knows: whether they are connected and\n" +
 			"since when, whether their votes count, their addresses, and which of them are considered\n" +
 			"dead, and why. A peer without a vote lists other such peers as unlinked, unless they\n" +

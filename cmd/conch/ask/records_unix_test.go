@@ -45,7 +45,7 @@ func TestRecordCommands(t *testing.T) {
 	ask(exit.OK, "", "note", "rm", "good")
 	ask(exit.OK, "no job is known", "jobs", "good")
 	_, input := holding(t, addr)
-	ask(exit.NotAcquired, "what is in the way", "note", "set", "x", "no", "--wait", "1s")
+	ask(exit.NotAcquired, "conch why shows the cause", "note", "set", "x", "no", "--wait", "1s")
 	input.Close()
 
 	_, other := conchtest.Alone(t)

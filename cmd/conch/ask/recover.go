@@ -71,7 +71,7 @@ func recoverCommand() *cobra.Command {
 	var o recoverOptions
 	cmd := &cobra.Command{
 		Use:   "recover DIR [OTHER-DIR...]",
-		Short: "Start anew from the voters that are left, when a majority is lost for good",
+		Short: "Rebuild the cluster after a majority of the voters is permanently lost",
 		Long: "Make the peer of DIR the only voter of a new cluster, with the notes and job records of all\n" +
 			"the directories. Give copies of those of all other surviving voters; they are only read.\n" +
 			"Stop all peers first, and run this as the peer's user.\n\n" +
@@ -87,9 +87,9 @@ func recoverCommand() *cobra.Command {
 		RunE: o.run,
 	}
 	o.addAuthor(cmd)
-	cmd.Flags().Uint64Var(&o.floor, "floor", 0, "a token that all later ones must exceed (default: the wall clock in microseconds, or what the directories know)")
-	cmd.Flags().BoolVar(&o.yes, "yes", false, "do not ask")
-	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "say what would happen, and change nothing")
+	cmd.Flags().Uint64Var(&o.floor, "floor", 0, "all later tokens exceed this one (default: the wall clock in microseconds, or the highest token in the directories)")
+	cmd.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "print what would happen, and change nothing")
 	cmd.MarkFlagsMutuallyExclusive("yes", "dry-run")
 	exit.AddJSON(cmd, "peer, survivors, lost, locks, floor, abstains and done")
 	return cmd

@@ -16,7 +16,7 @@ func Status() *cobra.Command {
 	var o viewOptions
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the state of the cluster, as the peer on this machine sees it",
+		Short: "Show the health of the cluster, its peers and its locks",
 		Long: "Print whether the peer on this machine is ready, how many more failures the cluster\n" +
 			"survives, the other peers, and the locks of the whole cluster. Warnings name the voters\n" +
 			"that have lost their vote, and those that cannot keep notes and jobs, or soon will not.\n" +

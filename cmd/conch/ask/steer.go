@@ -32,7 +32,7 @@ type steerOptions struct {
 func (o *steerOptions) add(cmd *cobra.Command, reason string) {
 	o.local.add(cmd)
 	cmd.Flags().StringVar(&o.request.Reason, "reason", "", reason)
-	cmd.Flags().StringVar(&o.request.By, "by", "", "your name, shown to people (default: user and machine)")
+	cmd.Flags().StringVar(&o.request.By, "by", "", "your name, shown to the holder (default: user and machine)")
 	cmd.Flags().BoolVar(&o.json, "json", false, "print the holder that was told, as JSON")
 }
 
@@ -43,15 +43,15 @@ func Ask() *cobra.Command {
 		Use:               "ask NAME",
 		ValidArgsFunction: completeLocks,
 		Short:             "Ask the holder of a lock to release it",
-		Long: "Ask the holder of a lock, at any peer, to release it. The holder's program is told, but\n" +
-			"decides itself what to do; by default it does nothing. In Go, see Hold.Asked. conch lock\n" +
-			"prints the request, and with --on-ask also sends its command a signal. The exit code is\n" +
-			"1 if nobody was asked, and 69 if no peer answers.",
+		Long: "Ask the holder of a lock, on any machine, to release it. The holder decides what to do, and\n" +
+			"by default does nothing. conch lock prints the request, and with --on-ask also sends its\n" +
+			"command a signal. In Go, see Hold.Asked.\n\n" +
+			"The exit code is 1 if nobody was asked, and 69 if no peer answers.",
 		Example: "  conch ask nightly-report --reason 'the disk is needed'",
 		Args:    cobra.MatchAll(oneLock(&o.lock), o.check),
 		RunE:    o.local.asking(o.runAsk),
 	}
-	o.add(cmd, "why, shown to the holder")
+	o.add(cmd, "the reason, shown to the holder")
 	return cmd
 }
 
@@ -61,18 +61,17 @@ func Unlock() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "unlock --force NAME --reason TEXT",
 		ValidArgsFunction: completeLocks,
-		Short:             "End somebody else's hold of a lock, safely",
-		Long: "End the hold of a lock, at any peer. The holder's program is told, and its lease is no\n" +
-			"longer renewed. The next waiter gets the lock when the program has released it or when\n" +
-			"the lease has ended, and never before. The audit logs, audit.log in the directories of\n" +
-			"the peers, record what was done.\n\n" +
-			"If the holder's peer does not answer, this command is not needed: the lease ends by\n" +
-			"itself. The exit code is 1 if no hold was ended, and 69 if no peer answers.",
+		Short:             "Take a lock away from its holder, safely",
+		Long: "Take a lock away from its holder, on any machine. The holder is told, and its lease is no\n" +
+			"longer renewed. The next waiter gets the lock when the holder has released it or the lease\n" +
+			"has ended, and never before. The peers record this in audit.log, in their state directories.\n\n" +
+			"If the holder's peer is down, you do not need this command: the lease ends by itself.\n\n" +
+			"The exit code is 1 if no hold was ended, and 69 if no peer answers.",
 		Example: "  conch unlock --force nightly-report --reason 'it has hung since midnight'",
 		Args:    cobra.MatchAll(oneLock(&o.lock), o.check, o.checkForce),
 		RunE:    o.local.asking(o.runUnlock),
 	}
-	o.add(cmd, "why, shown to the holder and recorded in the audit log")
+	o.add(cmd, "the reason, shown to the holder and recorded in the audit log")
 	cmd.Flags().BoolVar(&o.force, "force", false, "end the hold, whatever its program is doing")
 	cmd.Flags().Uint64Var(&o.token, "token", 0, "end only the hold with this token (default: the current hold)")
 	return cmd
@@ -107,7 +106,7 @@ func (o *steerOptions) runAsk(cmd *cobra.Command, c *client.Client) error {
 	}
 	whom := "the holder"
 	if h.Share != "" {
-		whom = "all who share it, among them the holder"
+		whom = "all holders, including the one"
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "%s: asked %s at peer %s, token %d%s\n", o.lock, whom, h.Peer, h.Token, labelled(h.Label))
 	return nil
@@ -127,9 +126,9 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	if o.json {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(h)
 	}
-	when := "the lock is free when it has left"
+	when := "the lock is free once it has released it"
 	if h.Share != "" {
-		when = "its place is free when it has left"
+		when = "its share is free once it has released it"
 	}
 	if !h.Deadline.IsZero() {
 		when += ", in " + show.Precise(time.Until(h.Deadline)) + " at the latest"

@@ -67,9 +67,9 @@ func changeCommands() []*cobra.Command {
 	return []*cobra.Command{
 		changeCommand(&cobra.Command{
 			Use: "add NAME[=HOST:PORT]", Short: "Give a peer a vote", Args: exit.Args("a peer"),
-			Long: "Give a peer a vote. Start it with managed = true and an empty directory. It first joins\n" +
-				"without a vote and has to answer, so a wrong address does no harm. With gossip, or if the\n" +
-				"peer is a member already, give no address.",
+			Long: "Give a peer a vote. If the peer is already a member, or the cluster uses gossip, give no\n" +
+				"address. Otherwise start the peer with managed = true and an empty state directory. It gets\n" +
+				"its vote only after it has answered, so a wrong address does no harm.",
 			Example: "  conch voters add d=10.0.0.4:7400",
 		}, func(c *conch.Change, args []string) (err error) {
 			c.Add, c.Addr, err = peerAt(args[0])
@@ -162,7 +162,7 @@ func changeCommand(cmd *cobra.Command, read func(*conch.Change, []string) error)
 	o.local.add(cmd)
 	o.addAuthor(cmd)
 	cmd.Flags().DurationVarP(&o.change.Wait, "wait", "w", time.Minute, "how long each step may wait for peers, beyond the TTL")
-	cmd.Flags().BoolVar(&o.change.DryRun, "dry-run", false, "print the steps, and take none")
+	cmd.Flags().BoolVar(&o.change.DryRun, "dry-run", false, "print the steps, and change nothing")
 	cmd.Flags().BoolVar(&o.json, "json", false, "print the steps and the new configuration as JSON")
 	return cmd
 }

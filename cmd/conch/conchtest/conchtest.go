@@ -9,7 +9,6 @@ import (
 	"go/build"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +26,8 @@ const AsConch = "CONCH_TEST_RUN_AS_CONCH"
 // binary behaves as conch, whose main function is given: so commands that start
 // themselves again can be tested as they are.
 func Main(m *testing.M, conch func()) {
-	if os.Getenv(AsConch) != "" && !slices.Contains(os.Args, "-test.fuzzworker") { // which go test starts
+	// Fuzz workers and the tests of deliberate mistakes inherit the variable, but go test starts them.
+	if byGoTest := len(os.Args) > 1 && strings.HasPrefix(os.Args[1], "-test."); os.Getenv(AsConch) != "" && !byGoTest {
 		conch()
 	}
 	os.Setenv(AsConch, "1")

@@ -3,6 +3,7 @@ package peer
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,12 +48,18 @@ func (c *config) missing(cmd *cobra.Command) error {
 		return exit.Usage(`%s: name is missing: write the name of this peer, as in name = "a"`, c.path)
 	}
 	conflict := exit.Conflict(cmd)
-	for _, key := range conflict {
-		if line := c.lines[key]; line > 0 {
-			return exit.Usage("%s:%d: %s contradict each other: use only one", c.path, line, strings.Join(conflict, " and "))
+	at := slices.IndexFunc(conflict, func(key string) bool { return c.lines[key] > 0 })
+	if at < 0 {
+		return nil
+	}
+	key := conflict[at]
+	others := slices.Delete(conflict, at, at+1)
+	for i, other := range others {
+		if c.lines[other] == 0 {
+			others[i] = "--" + other
 		}
 	}
-	return nil
+	return exit.Usage("%s:%d: %s cannot be combined with %s: use only one", c.path, c.lines[key], key, strings.Join(others, " or "))
 }
 
 // read reads the file into flags that the command line has not given, and returns

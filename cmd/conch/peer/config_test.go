@@ -147,7 +147,7 @@ func TestConfigCheck(t *testing.T) {
 			"nmae = \"a\"\nttl = \"1ms\"\nvoters = \"a\"\ndrift = 1.5\ntrace = \"yes\"\n[peers]\na = \"127.0.0.1\"\nB = 7\n[tls]\nkey = 1\n", "--name a",
 			"F:1: nmae: there is no such key; did you mean name?\n" +
 				"F:2: ttl 1ms: the minimum is 100ms\n" +
-				"F:3: voters: write a list of texts, as in [\"a\", \"b\"]\n" +
+				"F:3: voters: write a list of strings, as in [\"a\", \"b\"]\n" +
 				"F:4: drift: write a whole number, without quotes\n" +
 				"F:5: trace: write true or false, without quotes\n" +
 				"F:7: peers: peer a: address \"127.0.0.1\": write HOST:PORT\n" +
@@ -165,9 +165,9 @@ func TestConfigCheck(t *testing.T) {
 				"F:5: socket-mode: \"0777\": use 0600, 0660 or 0666\n" +
 				"F:6: keyring goes with --join or --serf-addr"},
 		{"peers exclude each other", "peers-file = \"x\"\n" + right, "",
-			"F:1: peers-file and peer contradict each other: use only one\n" +
+			"F:1: peers-file cannot be combined with peer: use only one\n" +
 				"F:1: peers-file: peers file: stat x: no such file or directory"},
-		{"peers twice", "peer = [\"a=127.0.0.1:1\"]\n" + right, "", "F:3: peers: peer in line 1 gives peers, too: remove one of them"},
+		{"peers twice", "peer = [\"a=127.0.0.1:1\"]\n" + right, "", "F:3: peers: peer in line 1 also lists the peers: remove one of the two"},
 		{"peers by flag", right, "--peer a=127.0.0.1:7 --peer c=127.0.0.1:8 --voters c", "F is correct: peer a of cluster conch"},
 		{"peers as an inline table", "name = \"a\"\npeers = {a = \"127.0.0.1:1\", \"b.c\" = \"127.0.0.1:1\"}\n", "", "F:2: peer \"b.c=127.0.0.1:1\": peers a and b.c have the same address 127.0.0.1:1"},
 		{"no table of peers", "name = \"a\"\npeers = \"peers.txt\"\n", "", "F:2: peers: write a table, as in [peers] and then a = \"10.0.0.1:7400\""},
@@ -239,7 +239,7 @@ func TestConfigOfPeer(t *testing.T) {
 		{"", "--name a", exit.Misused, "F: the peers are missing: "},
 		{"dir = \"/dev/null\"\n" + peers, "", exit.False, "F:1: dir: directory for the peer's state: "},
 		{peers, "--dir /dev/null", exit.False, "conch: --dir: directory for the peer's state: "},
-		{peers, "--join 127.0.0.1:1 --voters a", exit.Misused, "F:2: peer and join contradict each other"},
+		{peers, "--join 127.0.0.1:1 --voters a", exit.Misused, "F:2: peer cannot be combined with --join"},
 	} {
 		path := writeConfig(t, tt.text)
 		code, stdout, stderr := runConch(t, append([]string{"peer", "--config", path}, strings.Fields(tt.args)...)...)

@@ -39,7 +39,7 @@ func (c *config) parse(text []byte, flags *pflag.FlagSet) []error {
 		if key == peersTable {
 			name = "peer"
 			if _, both := values[name]; both {
-				report(at.keys[key], fmt.Errorf("peer in line %d gives peers, too: remove one of them", at.keys[name]))
+				report(at.keys[key], fmt.Errorf("peer in line %d also lists the peers: remove one of the two", at.keys[name]))
 				continue
 			}
 		}
@@ -84,7 +84,7 @@ func (c *config) readPeers(values map[string]any, flags *pflag.FlagSet, at place
 	voters, _ := values["voters"].([]any)
 	for _, name := range names {
 		if flags.Lookup(name) != nil && !notInFile(name) && values["name"] != name && !slices.Contains(voters, any(name)) {
-			report(at.peers[name], fmt.Errorf("%s is a key of its own: write it above [peers]", name))
+			report(at.peers[name], fmt.Errorf("%s is a setting, not a peer: write it above [peers]", name))
 			return
 		}
 	}
@@ -126,7 +126,7 @@ func setFlag(flag *pflag.Flag, value any) error {
 	switch value := value.(type) {
 	case string:
 		if strings.ContainsFunc(value, unicode.IsControl) { // "C:\temp" has a tab
-			return fmt.Errorf(`%q has a sign that cannot be seen; write a path with \ in single quotes, as in 'C:\conch'`, value)
+			return fmt.Errorf(`%q contains a control character; write a path with \ in single quotes, as in 'C:\conch'`, value)
 		}
 		right = flag.Value.Type() == "string" || flag.Value.Type() == "duration"
 	case bool:
@@ -148,7 +148,7 @@ func setFlag(flag *pflag.Flag, value any) error {
 // wanted says how the values of a flag are written in a file.
 func wanted(flag *pflag.Flag) string {
 	if _, ok := flag.Value.(pflag.SliceValue); ok {
-		return `a list of texts, as in ["a", "b"]`
+		return `a list of strings, as in ["a", "b"]`
 	}
 	switch kind := flag.Value.Type(); kind {
 	case "bool":
@@ -156,7 +156,7 @@ func wanted(flag *pflag.Flag) string {
 	case "duration":
 		return `a duration in quotes, such as "5s", or a number of seconds`
 	case "string":
-		return "a text in quotes"
+		return "a string in quotes"
 	case "uint64":
 		return "a whole number that is not negative, without quotes"
 	default:

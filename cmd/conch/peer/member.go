@@ -51,7 +51,7 @@ const memberLogLevel = "warn"
 const maxInvitation = 64 << 10
 
 func (o *Options) addMember(f *pflag.FlagSet) {
-	f.StringVar(&o.member.invitationFile, "invitation-file", "", "file with an invitation or from conch invite --new-cluster; the peer joins with it unless it is a member already")
+	f.StringVar(&o.member.invitationFile, "invitation-file", "", "file with an invitation, or with the output of conch invite --new-cluster; the peer joins with it unless it is a member already")
 	f.BoolVar(&o.NoVote, "no-vote", false, "when joining with an invitation: never become a voter")
 	f.StringVar(&o.member.replaceAfter, "replace-after", "", "when starting a new cluster: how long a voter may be down before a spare takes its vote, or off (default 10m)")
 }
@@ -100,7 +100,7 @@ func (o *Options) recognize(cmd *cobra.Command) error {
 	case o.config.path != "":
 		return exit.Usage(`%s: the peers are missing: run conch init or conch join first, or write [peers] and then one peer per line, as in a = "10.0.0.1:7400"`, o.config.path)
 	}
-	return exit.Usage("%s has no member of a cluster. Start a cluster with conch init, join one with conch join INVITATION, "+
+	return exit.Usage("%s is not the state directory of a cluster member. Start a cluster with conch init, join one with conch join INVITATION, "+
 		"or give --name and a list of peers: --peer, --peers-file or --join", o.Dir)
 }
 

@@ -53,7 +53,7 @@ func (o *Options) AddCluster(cmd *cobra.Command) {
 	f.StringVar(&o.Advertise, "advertise", "", "address at which the other peers reach this one, if addresses are translated or this machine has several; only announced with --join, as the others otherwise use their own lists")
 	f.StringVar(&o.Algorithm, "algorithm", "", fmt.Sprintf("%s; the same at all peers (default %s)", roster.Choices(), roster.Default))
 	f.StringVar(&o.Cluster, "cluster", "", "name of the cluster; peers of other clusters are refused (default conch)")
-	f.DurationVar(&o.TTL, "ttl", 0, "how long a lease lasts unless it is renewed, and how soon silence is noticed; the same at all peers (default 5s)")
+	f.DurationVar(&o.TTL, "ttl", 0, "how long a lease lasts unless it is renewed, and how soon a dead peer is noticed; the same at all peers (default 5s)")
 	f.DurationVar(&o.Tuning.Linger, "linger", 0, "how long an unused lock stays with the peer that held it last; at most a third of the TTL (default a quarter)")
 	f.Int64Var(&o.Tuning.Drift, "drift", 0, "the largest difference between the clock rates of two machines, in parts per million; the same at all peers (default 1000)")
 	f.StringVar(&o.Dir, "dir", "", "directory for state that must survive a restart; each peer needs its own")

@@ -38,7 +38,7 @@ func (o *sectionOptions) add(cmd *cobra.Command) {
 	f.StringVar(&o.lock, "lock", "demo", "with --enter-every: name of the lock")
 	f.DurationVar(&o.work, "work", 5*time.Millisecond, "with --enter-every: about how long to stay inside")
 	f.IntVar(&o.linger, "linger-at", 0, "with --critical-section: after the enter line with this number, stay inside until the hold ends; used by demo --crash")
-	f.Uint64Var(&o.seed, "seed", 0, "with --enter-every: decides the moments of wanting (default: chance)")
+	f.Uint64Var(&o.seed, "seed", 0, "with --enter-every: random seed for the times of the requests (default: random)")
 	for _, name := range []string{"lock", "work", "linger-at", "seed"} {
 		f.MarkHidden(name)
 	}

@@ -138,7 +138,7 @@ func misplacedInvitation(flags *pflag.FlagSet) (err error) {
 		case f.Name == "invitation-file":
 			err = errors.New("--invitation-file takes the name of a file, not the invitation itself")
 		default:
-			err = fmt.Errorf("--%s is given an invitation: its own value is missing", f.Name)
+			err = fmt.Errorf("--%s has taken the invitation as its value; give it a value of its own", f.Name)
 		}
 	})
 	return err

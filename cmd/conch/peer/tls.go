@@ -23,11 +23,11 @@ var tlsEnv = []struct{ flag, env string }{
 
 // AddTLS adds the flags that say by which certificate a command proves who it is.
 func AddTLS(f *pflag.FlagSet, t *conch.TLS) {
-	f.StringVar(&t.Cert, "tls-cert", "", "file with the certificate by which this side proves its name; it turns TLS on (default: $CONCH_TLS_CERT; see conch tls)")
+	f.StringVar(&t.Cert, "tls-cert", "", "certificate file, which turns TLS on (default: $CONCH_TLS_CERT; see conch tls)")
 	f.StringVar(&t.Key, "tls-key", "", "file with the key of --tls-cert (default: $CONCH_TLS_KEY or, for a.pem, the first of a-key.pem, a.key and a.pem itself)")
-	f.StringVar(&t.CA, "tls-ca", "", "file with the certificates of the authorities to trust (default: $CONCH_TLS_CA or, beside --tls-cert, ca.pem or ca.crt)")
+	f.StringVar(&t.CA, "tls-ca", "", "file with the CA certificates to trust (default: $CONCH_TLS_CA or, beside --tls-cert, ca.pem or ca.crt)")
 	f.StringVar(&t.Domain, "tls-domain", "", "accept only SPIFFE IDs of this trust domain, or of several with commas between them (default: $CONCH_TLS_DOMAIN, or every domain)")
-	f.StringVar(&t.Names, "tls-names", "", "where certificates have their names: host names or URIs with {peer} or {program} in place of the name, such as {peer}.example.org, with commas between them (default: $CONCH_TLS_NAMES, or a SPIFFE ID that ends in /peer/NAME or /program/NAME)")
+	f.StringVar(&t.Names, "tls-names", "", "patterns for the names in certificates, separated by commas: host names or URIs that contain {peer} or {program}, such as {peer}.example.org (default: $CONCH_TLS_NAMES, or a SPIFFE ID that ends in /peer/NAME or /program/NAME)")
 }
 
 // TLSFlags returns the names of the flags of AddTLS.

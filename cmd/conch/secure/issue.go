@@ -29,12 +29,12 @@ func issueCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "issue NAME ...",
 		Short: "Issue certificates for peers or programs",
-		Long: "Issue a certificate for each name, NAME.pem, with its key NAME-key.pem. Copy both to the\n" +
-			"machine of that peer or program, together with ca.pem. A certificate proves the name,\n" +
-			"whatever the address of the machine is.\n\n" +
-			"A certificate ends no later than its authority. --renew keeps the owner and mode of the\n" +
-			"files, and the SPIFFE ID. A peer warns every day when its certificate has less than 30 days\n" +
-			"left, or a third of its life if that is shorter. With an expired one it still starts,\n" +
+		Long: "Issue a certificate NAME.pem and a key NAME-key.pem for each name. Copy both to the machine\n" +
+			"of that peer or client, together with ca.pem. The certificate is tied to the name, not to\n" +
+			"the machine's address.\n\n" +
+			"A certificate expires no later than its CA. --renew keeps the owner and mode of the files,\n" +
+			"and the SPIFFE ID. A peer warns every day once its certificate has less than 30 days left,\n" +
+			"or a third of its lifetime if that is shorter. It still starts with an expired certificate,\n" +
 			"because its clock may be wrong.",
 		Example: "  conch tls issue a b c\n" +
 			"  conch tls issue billing --program\n" +
@@ -44,10 +44,10 @@ func issueCommand() *cobra.Command {
 	}
 	addDir(cmd, &o.dir)
 	f := cmd.Flags()
-	f.BoolVar(&o.program, "program", false, "for a program that uses locks, and can never take part as a peer")
+	f.BoolVar(&o.program, "program", false, "issue a client certificate, which cannot be used for a peer")
 	f.BoolVar(&o.renew, "renew", false, "replace certificates that are there already, for the same names")
 	f.StringSliceVar(&o.hosts, "host", nil, "a host name or IP address of the machine, for curl, Prometheus and browsers, which check it; Conch ignores it without --tls-names; may be repeated")
-	f.IntVar(&o.days, "days", certificateDays, "how long they are valid")
+	f.IntVar(&o.days, "days", certificateDays, "validity of the certificates, in days")
 	exit.AddJSON(cmd, "file, key, kind, name and until, on one line for each certificate")
 	return cmd
 }

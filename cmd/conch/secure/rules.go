@@ -19,23 +19,23 @@ import (
 func Rules() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rules",
-		Short: "Check the rules that say who may do what with which locks",
-		Long: `Check the rules that say who may do what with which locks. A peer reads them with
+		Short: "Check the access rules for locks",
+		Long: `Check the access rules for locks. A peer reads them with
 conch peer --rules FILE, and notices when the file changes. Each rule has three keys, with a
-text or a list of texts:
+string or a list of strings:
 
   who    user:NAME or group:NAME   a process at the peer's Unix socket
-         program:NAME, peer:NAME   whoever shows a certificate of that name (see conch tls)
+         program:NAME, peer:NAME   a certificate with that name (see conch tls)
          anyone                    everybody, known or not
   locks  a name, or a prefix followed by *
   may    see     who holds the lock, and who waits
          take    the lock
-         ask     its holder to give way
+         ask     its holder to release it
          end     somebody else's hold
          voters  change the voters, their addresses and the TTL; only with locks = "*"
 
-What no rule allows is refused, and no rule forbids anything, so their order does not matter.
-Every other word includes see. A program can always release what it holds.`,
+Anything that no rule allows is refused. Rules only allow, so their order does not matter.
+Each of the other rights includes see. A client can always release its own locks.`,
 		Example: rulesExamples,
 		Args:    exit.Args(),
 		RunE: func(*cobra.Command, []string) error {

@@ -25,11 +25,11 @@ func showCommand() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "show FILE ...",
-		Short: "Say what certificates are for, until when, and whether they fit",
-		Long: "Say what the certificates in files are for, until when they are valid, whether the\n" +
-			"authority is trusted, and whether the key fits. These are the checks that a peer or program\n" +
-			"makes. The exit code is 0 if they pass, and otherwise 1. A key that is kept elsewhere or\n" +
-			"belongs to another user is checked only if --key names it.",
+		Short: "Show and check the names, validity and keys of certificates",
+		Long: "Show whom the certificates in the files identify, when they expire, whether their CA is\n" +
+			"trusted, and whether their keys match. Peers and clients make the same checks. The exit code\n" +
+			"is 0 if all checks pass, and otherwise 1. A key that is kept elsewhere or belongs to another\n" +
+			"user is checked only if --key names it.",
 		Example: "  conch tls show a.pem\n" +
 			"  conch tls show /etc/conch/*.pem\n" +
 			"  conch tls show tls.crt --names '{peer}.example.org'",
@@ -37,10 +37,10 @@ func showCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, paths []string) error { return runShow(cmd, s, paths, asJSON) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&s.CA, "ca", "", "file with the authorities to trust (default: ca.pem or ca.crt next to each file)")
+	f.StringVar(&s.CA, "ca", "", "file with the CA certificates to trust (default: ca.pem or ca.crt next to each file)")
 	f.StringVar(&s.Key, "key", "", "file with the key (default: as for --tls-key of conch peer)")
 	f.StringVar(&s.Domain, "domain", "", "the trust domains to accept, as --tls-domain of conch peer (default: $CONCH_TLS_DOMAIN)")
-	f.StringVar(&s.Names, "names", "", "where certificates have their names, as --tls-names of conch peer (default: $CONCH_TLS_NAMES)")
+	f.StringVar(&s.Names, "names", "", "patterns for the names in certificates, as --tls-names of conch peer (default: $CONCH_TLS_NAMES)")
 	f.BoolVar(&asJSON, "json", false, "print one JSON object per file, each on a line")
 	return cmd
 }

@@ -29,9 +29,10 @@ var authorityKey = certs.KeyFile(certs.AuthorityFile)
 func TLS() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "tls",
-		Short: "Make and show the certificates by which peers and programs prove who they are",
-		Long: "Make and show the certificates by which peers and programs prove who they are. The\n" +
-			"examples start three peers whose connections are encrypted.",
+		Short: "Make and inspect certificates for peers and clients",
+		Long: "Make and inspect the certificates with which peers and clients authenticate each other. A\n" +
+			"cluster that conch init has made needs none of this. The examples start three peers whose\n" +
+			"connections are encrypted.",
 		Example: "  conch tls init\n" +
 			"  conch tls issue a b c\n" +
 			"  conch peer --name a --tls-cert a.pem --peers-file peers.txt    # likewise b and c",
@@ -50,10 +51,10 @@ func initCommand() *cobra.Command {
 	var days int
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Make an authority that issues certificates",
-		Long: "Make an authority that issues certificates: its certificate ca.pem, which every machine\n" +
-			"needs, and its key ca-key.pem. Whoever has that key can become any peer and any program,\n" +
-			"so keep it where you issue certificates, and on no other machine.",
+		Short: "Make a certificate authority (CA)",
+		Long: "Make a certificate authority (CA): its certificate ca.pem, which every machine needs, and\n" +
+			"its key ca-key.pem. Anyone who has that key can pose as any peer or client, so keep it only\n" +
+			"on the machine where you issue certificates.",
 		Args: exit.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if days < 1 || days > maxDays {
@@ -78,7 +79,7 @@ func initCommand() *cobra.Command {
 		},
 	}
 	addDir(cmd, &dir)
-	cmd.Flags().IntVar(&days, "days", authorityDays, "how long it is valid")
+	cmd.Flags().IntVar(&days, "days", authorityDays, "validity of the CA, in days")
 	exit.AddJSON(cmd, "file, key and until")
 	return cmd
 }
