@@ -64,6 +64,7 @@ func (w withoutSharers) Receive(name algo.PeerName, l node.Link, packets []node.
 func TestTokenOmitsReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "relay", 3)
+		defer c.close()
 		c.wrap = func(t node.Transport) node.Transport { return withoutSharers{Transport: t} }
 		c.crash("b")
 		c.start("b")
@@ -72,11 +73,10 @@ func TestTokenOmitsReader(t *testing.T) {
 		c.release(c.share("a", "x", reader))
 		writer := c.call(t.Context(), "b", "x", whole)
 		if wait(time.Second); !writer.waits() {
-			t.Error("the writer is inside beside the reader")
+			t.Fatal("the writer is inside beside the reader")
 		}
 		c.release(inside)
 		c.release(writer.in(t))
 		wait(time.Minute)
-		c.close()
 	})
 }
