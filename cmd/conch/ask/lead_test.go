@@ -143,8 +143,8 @@ func TestLeader(t *testing.T) {
 	for line, want := range map[string]string{
 		"leader x -- ./serve --fast": "conch lead x -- ./serve --fast\n",
 		"leader x ./serve":           "conch lead x -- ./serve\n",
-		"leader":                     "accepts 1 arg",
-		"leader --":                  "accepts 1 arg",
+		"leader":                     "name a lock",
+		"leader --":                  "name a lock",
 		"lead x":                     "as in: conch lead x -- CMD",
 	} {
 		conchtest.Refuses(t, program(), line, exit.Misused, want)
