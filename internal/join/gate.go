@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/conchlock/conch/algo"
 )
 
 // These limits bound what callers can cost before they have shown a listed key.
@@ -20,7 +22,7 @@ const (
 	// debt exceeds maxDebt is turned away before any handshake: after 500 at once, it gets 50 a second.
 	strangerCost = 20 * time.Millisecond
 	maxDebt      = 10 * time.Second
-	maxDebtors   = 4096 // Further hosts share one account.
+	maxDebtors   = 4096 // Further hosts share one account, unless they are known.
 )
 
 // gate enforces those limits. The zero value is ready for use.
@@ -29,6 +31,9 @@ type gate struct {
 	strangers []*stranger          // oldest first
 	debts     map[string]time.Time // when each host has paid
 	swept     time.Time
+	// known has the IP addresses of members, and those from which a listed key was shown. Each has an
+	// account of its own, which strangers at other addresses cannot put in debt.
+	known map[netip.Addr]bool
 }
 
 // stranger is a connection within the limits. Only one goroutine may use it until leave.
@@ -65,18 +70,45 @@ func (g *gate) enter(conn net.Conn) *stranger {
 
 // account returns the name under which a caller's debt is kept. One machine often has a whole /64 of IPv6.
 func (g *gate) account(addr net.Addr, now time.Time) string {
-	host, _, _ := net.SplitHostPort(addr.String())
-	if ip, err := netip.ParseAddr(host); err == nil && ip.Unmap().Is6() {
-		host = netip.PrefixFrom(ip.WithZone(""), 64).Masked().String()
-	}
 	if now.Sub(g.swept) > maxDebt {
 		g.swept = now
 		maps.DeleteFunc(g.debts, func(_ string, paid time.Time) bool { return paid.Before(now) })
 	}
-	if _, known := g.debts[host]; !known && len(g.debts) >= maxDebtors {
+	host := hostOf(addr.String())
+	switch ip := ipOf(addr.String()); {
+	case g.known[ip]:
+		return host
+	case ip.Is6():
+		host = netip.PrefixFrom(ip, 64).Masked().String()
+	}
+	if _, owes := g.debts[host]; !owes && len(g.debts) >= maxDebtors {
 		return ""
 	}
 	return host
+}
+
+// ipOf returns the IP address of HOST:PORT, or the zero value if the host is a name.
+func ipOf(addr string) netip.Addr {
+	ip, _ := netip.ParseAddr(hostOf(addr))
+	return ip.Unmap().WithZone("")
+}
+
+// expect makes the addresses of a configuration's members known.
+func (g *gate) expect(c algo.Configuration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, m := range c.Members {
+		g.know(m.Addr)
+	}
+}
+
+func (g *gate) know(addr string) {
+	if g.known == nil || len(g.known) >= maxDebtors { // Most of these machines are gone.
+		g.known = make(map[netip.Addr]bool)
+	}
+	if ip := ipOf(addr); ip.IsValid() {
+		g.known[ip] = true
+	}
 }
 
 func (g *gate) remove(s *stranger, charge bool) {
@@ -110,6 +142,7 @@ func (s *stranger) trust() {
 	s.gate.mu.Lock()
 	defer s.gate.mu.Unlock()
 	s.gate.remove(s, false)
+	s.gate.know(s.RemoteAddr().String())
 	s.budget = -1
 	_ = s.SetDeadline(time.Time{})
 }

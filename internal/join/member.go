@@ -79,6 +79,7 @@ func (e *entrant) member(given *invite.Invitation) (*Member, error) {
 	m := &Member{host: e.Host, logger: e.Logger, keys: k, moved: k.Info != e.keys.Info, changed: make(chan struct{}, 1)}
 	m.queue.filled = make(chan struct{}, 1)
 	m.config.Store(&e.config)
+	m.gate.expect(e.config)
 	if err := m.consider(given); err != nil {
 		return nil, err
 	}
@@ -150,6 +151,7 @@ func (d watchedDisk) KeepMembership(r membership.Record) error {
 		return err
 	}
 	if d.member.config.Swap(&r.Configuration).Version != r.Configuration.Version {
+		d.member.gate.expect(r.Configuration)
 		select {
 		case d.member.changed <- struct{}{}:
 		default:
