@@ -54,6 +54,9 @@ func Found(ctx context.Context, host Host, o Options, ownHost func() (string, er
 	if err != nil || e.keys.State == Joined {
 		return "", err
 	}
+	if e.former.State == Joined {
+		return "", refuse("Dir", lostState)
+	}
 	if e.Advertise == "" {
 		if e.Advertise, err = ownHost(); err != nil {
 			return "", err
@@ -75,6 +78,10 @@ func Found(ctx context.Context, host Host, o Options, ownHost func() (string, er
 	return first.Encode(), nil
 }
 
+// lostState is why a directory that has only a member's keys founds no cluster.
+const lostState = "this machine is a member that has lost " + state.File + ", and a second cluster would hand out the same locks. " +
+	"Join the cluster again with conch join or, if it is gone for good, empty the directory"
+
 // StateOf returns the state that a disk's keys record.
 func StateOf(disk Disk) (State, error) {
 	k, err := readKeys(disk)
@@ -86,6 +93,7 @@ type entrant struct {
 	Host
 	Options
 	keys    keys
+	former  keys               // what load has found
 	config  algo.Configuration // zero until it is a member
 	vacancy *vacancy           // nil until it listens
 }
@@ -97,7 +105,7 @@ func load(host Host, o Options) (*entrant, error) {
 		return nil, err
 	}
 	record, used, err := host.Disk.Record()
-	e := &entrant{Host: host, Options: o, keys: k, config: record.Configuration}
+	e := &entrant{Host: host, Options: o, keys: k, former: k, config: record.Configuration}
 	switch {
 	case err != nil:
 		return nil, refuse("Dir", "%v", err)
@@ -136,7 +144,7 @@ func errRemoved(name string) error {
 // prepare chooses the name and the key. It keeps the key of an interrupted join, which the cluster
 // may have admitted. A member that has lost its state gets a new one, so that its vote ends.
 func (e *entrant) prepare() error {
-	old := e.keys
+	old := e.former
 	name := cmp.Or(e.Name, old.Name)
 	if name == "" {
 		host, _ := os.Hostname()
@@ -268,13 +276,27 @@ func (e *entrant) store(r membership.Record, ca privateKey, s Settings, used inv
 	k := &e.keys
 	k.State, k.CA, k.Settings, k.Invitation = Joining, ca.fingerprint(), s, used.ID()
 	k.addAuthority(ca)
-	if err := k.write(e.Disk); err != nil {
+	if err := e.save(*k); err != nil {
 		return err
 	}
 	if err := e.Disk.Enter(algo.PeerName(k.Name), r); err != nil {
 		return refuse("Dir", "%v", err)
 	}
 	k.State, e.config = Joined, r.Configuration
+	return k.write(e.Disk)
+}
+
+// save writes the keys of a disk that has no state yet. Entering can take long, and another process
+// may have finished it meanwhile, whose keys must stay.
+func (e *entrant) save(k keys) error {
+	switch _, used, err := e.Disk.Record(); {
+	case used:
+		return refuse("Dir", "another peer has used it meanwhile: give each peer its own directory")
+	case err != nil:
+		return refuse("Dir", "%v", err)
+	case k.State == Empty:
+		return e.Disk.WriteKeys(nil)
+	}
 	return k.write(e.Disk)
 }
 

@@ -81,6 +81,15 @@ func TestHostWithAnotherFileIsNotEmpty(t *testing.T) {
 	})
 }
 
+func TestOneMachineDoesNotAnswerForAnother(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.Alias("b.example:7400", "a")
+		if why := w.wantWaiting(foundingFile("a.invalid", "b.example"), "a"); !strings.Contains(why, "same machine") {
+			t.Errorf("a waits because: %s", why)
+		}
+	})
+}
+
 func TestHostsFindTheirEntries(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.Alias("first.example:7400", "a")

@@ -150,7 +150,7 @@ func (j *joiner) round(ctx context.Context) error {
 	case !j.invitation.Founds() || answers[0]().key != j.keys.Key.fingerprint():
 		return fmt.Errorf("%s has not founded the cluster yet", j.invitation.Addrs[0])
 	}
-	return j.foundFromFile(ctx)
+	return j.foundFromFile(ctx, answers)
 }
 
 // findOwnEntry takes the address of a founding file at which this machine has reached itself, unless
@@ -172,7 +172,18 @@ func (j *joiner) findOwnEntry(answers []func() greeting) error {
 
 // foundFromFile is for the first host of a founding file, when all hosts have proven to be empty.
 // Its obstacles are no refusals, because a member of the cluster may yet come back.
-func (j *joiner) foundFromFile(ctx context.Context) error {
+func (j *joiner) foundFromFile(ctx context.Context, answers []func() greeting) error {
+	if j.former.State == Joined {
+		return errors.New(lostState)
+	}
+	addrs := make(map[algo.Key]string)
+	for _, answer := range answers {
+		g := answer()
+		if other, twice := addrs[g.key]; twice {
+			return fmt.Errorf("%s and %s lead to the same machine, so one host has not proven to be empty", other, g.addr)
+		}
+		addrs[g.key] = g.addr
+	}
 	if age := time.Since(j.invitation.Created); age.Abs() >= foundingTime {
 		return fmt.Errorf("all hosts are empty, but the file was made at %s, and founds a cluster only within a day of that: "+
 			"check the clock or, if a new cluster is wanted, make a new file with conch invite --new-cluster", j.invitation.Created.UTC().Format(time.RFC3339))
@@ -204,7 +215,7 @@ func (j *joiner) joinAt(ctx context.Context, g greeting) error {
 	}
 	if j.keys.State != Joining {
 		j.keys.State = Joining
-		if err := j.keys.write(j.Disk); err != nil {
+		if err := j.save(j.keys); err != nil {
 			return err
 		}
 	}
@@ -219,7 +230,7 @@ func (j *joiner) joinAt(ctx context.Context, g greeting) error {
 	case err == nil:
 		return cmp.Or(g.err, fmt.Errorf("%s has admitted this machine, but does not list it", g.addr))
 	case !j.uncertain:
-		_ = j.Disk.WriteKeys(nil) // If the key stays, it does no harm.
+		_ = j.save(j.former) // If the new key stays, it does no harm.
 	}
 	return err
 }

@@ -126,6 +126,9 @@ func readKeys(disk Disk) (k keys, err error) {
 
 func (k keys) write(disk Disk) error {
 	k.Format = keysFormat
+	if k.State == Removed { // Whoever gets the disk later could pose as the cluster.
+		k.Authorities = nil
+	}
 	data, err := json.MarshalIndent(k, "", "  ")
 	if err == nil {
 		err = disk.WriteKeys(append(data, '\n'))
