@@ -22,6 +22,14 @@ const (
 	handshakeTime = 10 * time.Second
 	// maxHandshakes bounds the connections that have not done so yet. Others wait to be accepted.
 	maxHandshakes = 1 << 10
+	// While others wait, hosts without a certificate lose their connections at this interval, if they
+	// have more than a batch.
+	evictEvery = 250 * time.Millisecond
+	// maxProven bounds the hosts that are remembered to have a certificate.
+	maxProven = 4096
+
+	// At most maxWarnings refusals are logged in each warnPause.
+	maxWarnings = 20
 
 	// lastWords bounds how long a client that was refused has to read why, and lastBytes what
 	// it may still say.
@@ -61,14 +69,18 @@ type secured struct {
 	ended  chan struct{} // closed when no more is accepted
 	err    error         // why
 	work   sync.WaitGroup
+	waited time.Duration // for room, since the last eviction; only accept uses it
 
 	turn        chan struct{} // It is a mutex for inBatch that serves in the order of arrival.
 	inBatch     int           // So many handshakes have begun since awaitOthers.
 	awaitOthers func()        // It is AwaitPoller.
 
-	mu    sync.Mutex
-	begun map[net.Conn]struct{} // nil after Close
-	said  string                // whom it has refused last, to say it once
+	mu       sync.Mutex
+	begun    map[net.Conn]struct{} // nil after Close
+	proven   map[string]bool       // hosts that have shown a valid certificate, by Origin
+	said     string                // whom it has refused last, to say it once
+	warnings int                   // refusals that were logged since warned
+	warned   time.Time
 }
 
 // Secure has a listener accept only whom the door lets in.
@@ -124,10 +136,7 @@ func (s *secured) accept() {
 			close(s.ended)
 			return
 		}
-		select {
-		case s.room <- struct{}{}:
-		case <-s.open.Done():
-		}
+		s.awaitRoom()
 		s.mu.Lock()
 		if s.begun != nil {
 			s.begun[conn] = struct{}{}
@@ -137,6 +146,58 @@ func (s *secured) accept() {
 		}
 		s.mu.Unlock()
 	}
+}
+
+// awaitRoom waits until another handshake may begin, or the listener is closed. The time until an
+// eviction adds up over the calls, so that a stranger gains nothing by making room now and then.
+func (s *secured) awaitRoom() {
+	select {
+	case s.room <- struct{}{}:
+		return
+	default:
+	}
+	for {
+		began := time.Now()
+		select {
+		case s.room <- struct{}{}:
+			s.waited += time.Since(began)
+			return
+		case <-s.open.Done():
+			return
+		case <-time.After(evictEvery - s.waited):
+			s.waited = 0
+			s.evictStrangers()
+		}
+	}
+}
+
+// evictStrangers keeps a host without a certificate from holding up all others. It spares a crowd of
+// real clients on one host, which would only come again.
+func (s *secured) evictStrangers() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	byHost := make(map[string][]net.Conn)
+	for conn := range s.begun {
+		host := Origin(conn)
+		byHost[host] = append(byHost[host], conn)
+	}
+	for host, conns := range byHost {
+		if len(conns) > handshakeBatch && !s.proven[host] {
+			for _, conn := range conns {
+				_ = conn.Close()
+			}
+		}
+	}
+}
+
+// noteProven records that the host of a connection has shown a valid certificate.
+func (s *secured) noteProven(conn net.Conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.proven == nil || len(s.proven) >= maxProven {
+		s.proven = make(map[string]bool)
+	}
+	s.proven[Origin(conn)] = true
 }
 
 // admit lets a connection in, or refuses it.
@@ -166,10 +227,10 @@ func (s *secured) admit(conn net.Conn) {
 	}
 }
 
-// gaveUp reports whether a handshake has failed because the program has hung up. That is no refusal:
+// gaveUp reports whether a handshake has failed because either side has hung up. That is no refusal:
 // a program drops its other attempts when one has succeeded.
 func gaveUp(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, net.ErrClosed)
 }
 
 func (s *secured) handshake(socket net.Conn) (net.Conn, error) {
@@ -180,8 +241,11 @@ func (s *secured) handshake(socket net.Conn) (net.Conn, error) {
 	if isTLS {
 		below := &owned{conn, func() bool { return false }}
 		secure, err := s.inTurn(below, socket)
-		if chain := secure.ConnectionState().PeerCertificates; err == nil && s.door.Listed != nil && len(chain) > 0 {
-			below.disown = context.AfterFunc(s.door.Listed(chain[0]), func() { _ = socket.Close() })
+		if chain := secure.ConnectionState().PeerCertificates; err == nil && len(chain) > 0 {
+			s.noteProven(socket)
+			if s.door.Listed != nil {
+				below.disown = context.AfterFunc(s.door.Listed(chain[0]), func() { _ = socket.Close() })
+			}
 		}
 		return secure, s.door.Certs.Explain(err)
 	}
@@ -204,11 +268,15 @@ func (s *secured) refused(conn net.Conn, why error) {
 	if op, ok := errors.AsType[*net.OpError](why); ok && op.Addr != nil {
 		why = op.Err // The port would make each refusal a new one.
 	}
-	text := fmt.Sprintf("a program at %s was not let in: %v", host, why)
+	text := fmt.Sprintf("a program at %s was not let in: %.1000v", host, why)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if text != s.said && s.begun != nil {
+	if time.Since(s.warned) >= warnPause {
+		s.warned, s.warnings = time.Now(), 0
+	}
+	if text != s.said && s.begun != nil && s.warnings < maxWarnings {
 		s.said = text
+		s.warnings++
 		s.door.Logger.Warn(text)
 	}
 }

@@ -36,10 +36,25 @@ func (p pipes) Close() error {
 
 func (p pipes) dial(t *testing.T) net.Conn {
 	t.Helper()
+	return p.dialFrom(t, 0)
+}
+
+// dialFrom connects from the host with a number.
+func (p pipes) dialFrom(t *testing.T, host int) net.Conn {
+	t.Helper()
 	near, far := net.Pipe()
 	t.Cleanup(func() { _ = near.Close() })
-	p.backlog <- far
+	p.backlog <- fromHost{far, host}
 	return near
+}
+
+type fromHost struct {
+	net.Conn
+	host int
+}
+
+func (c fromHost) RemoteAddr() net.Addr {
+	return &net.TCPAddr{IP: net.IPv4(192, 0, byte(c.host>>8), byte(c.host))}
 }
 
 // newDoor returns a door, and the first message of a program.
@@ -101,8 +116,8 @@ func TestFullDoorLetsProgramsWait(t *testing.T) {
 		p := pipes{backlog: make(chan net.Conn)}
 		l := Secure(p, door)
 		defer l.Close()
-		for range maxHandshakes {
-			p.dial(t)
+		for host := range maxHandshakes {
+			p.dialFrom(t, host)
 		}
 		began, last := time.Now(), p.dial(t)
 		if _, err := io.WriteString(last, "G"); err != nil || time.Since(began) != handshakeTime {
@@ -113,6 +128,56 @@ func TestFullDoorLetsProgramsWait(t *testing.T) {
 		}
 		p.dial(t)
 		synctest.Wait()
+	})
+}
+
+// A crowd of clients on one host waits its turn. A host without a certificate cannot pose as one.
+func TestStrangerDoesNotFillTheDoor(t *testing.T) {
+	for _, stranger := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			door, _ := newDoor(t)
+			p := pipes{backlog: make(chan net.Conn)}
+			l := Secure(p, door)
+			defer l.Close()
+			enter := func(host int) {
+				go func() { _ = tls.Client(p.dialFrom(t, host), door.Certs.Client("a", "h2")).Handshake() }()
+				if _, err := l.Accept(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if !stranger {
+				enter(0)
+			}
+			for range maxHandshakes {
+				p.dial(t)
+			}
+			began := time.Now()
+			if enter(1); (time.Since(began) < time.Second) != stranger {
+				t.Errorf("stranger: %v, and another client has waited for %s", stranger, time.Since(began))
+			}
+		})
+	}
+}
+
+func TestStrangersDoNotFillTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		door, _ := newDoor(t)
+		var log strings.Builder
+		door.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		p := pipes{backlog: make(chan net.Conn)}
+		defer Secure(p, door).Close()
+		for round := 1; round <= 2; round++ {
+			for host := range 100 {
+				conn := p.dialFrom(t, host)
+				_, _ = io.WriteString(conn, "G")
+				_, _ = io.ReadAll(io.LimitReader(conn, int64(len(needsTLS))))
+			}
+			synctest.Wait()
+			if lines := strings.Count(log.String(), "\n"); lines != 20*round {
+				t.Errorf("round %d: %d lines", round, lines)
+			}
+			<-time.After(time.Minute)
+		}
 	})
 }
 
