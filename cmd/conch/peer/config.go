@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -37,7 +38,7 @@ func (o *Options) addConfig(cmd *cobra.Command) {
 				return exit.Usage("%w", errors.Join(wrong...))
 			}
 		}
-		return o.recognize(cmd)
+		return cmp.Or(o.recognize(cmd), o.checkOwner())
 	}
 }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/outfile"
 	"github.com/conchlock/conch/internal/period"
 	"github.com/conchlock/conch/internal/plain"
 )
@@ -113,6 +114,18 @@ func (o *Options) readSettings(f *pflag.FlagSet) error {
 	o.config.path = path
 	if wrong := o.config.read(f); len(wrong) > 0 {
 		return exit.Usage("%w", errors.Join(wrong...))
+	}
+	return nil
+}
+
+// checkOwner keeps a member that runs as root out of another user's directory. That user could take
+// the keys, and make root write anywhere, through links or the configuration file.
+func (o *Options) checkOwner() error {
+	if _, err := os.Stat(o.Dir); err != nil || !o.member.on || os.Geteuid() != 0 {
+		return nil
+	}
+	if owner := outfile.OwnerOf(o.Dir); owner.LockedOut() {
+		return exit.Usage("%s belongs to user %d, and root does not run a member in another user's directory: run this command as that user, or give the directory to root", o.Dir, owner.UID)
 	}
 	return nil
 }

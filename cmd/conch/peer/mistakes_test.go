@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"os"
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
@@ -8,7 +9,7 @@ import (
 	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
-// TestMistakes lets the commands expose an invitation, and demands that a test catches it:
+// TestMistakes lets the commands expose a secret, and demands that a test catches it:
 //
 //	CONCH_TESTS=deep go test ./cmd/conch/peer -run TestMistakes -v
 func TestMistakes(t *testing.T) {
@@ -18,5 +19,9 @@ func TestMistakes(t *testing.T) {
 		{"an error quotes an invitation", "misplacedInvitation", "len(value) <= longestName", "len(value) > longestName"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "SetupRefuses", "2m", ".")
+	}
+	if os.Geteuid() == 0 {
+		edit := overlay.Edit{In: "Options.checkOwner", Old: "owner.LockedOut()", New: "false"}
+		overlay.Mistake(t, longtest.Deep(), "root writes through another user's link", edit, "RootKeepsOut", "2m", ".")
 	}
 }

@@ -358,6 +358,9 @@ func readSecret(cmd *cobra.Command) (string, error) {
 // later starts.
 func (s *setup) enroll(cmd *cobra.Command, enter func(context.Context) error) error {
 	err := s.service.asItsUser(func() error {
+		if err := s.checkOwner(); err != nil {
+			return err
+		}
 		if err := errors.Join(s.complete(cmd), s.checkStart(), s.checkSocket()); err != nil {
 			return err
 		}
