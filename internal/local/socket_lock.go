@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"syscall"
 )
 
@@ -16,6 +17,9 @@ func lockSocket(path string) (*os.File, error) {
 	for {
 		f, err := os.OpenFile(path+lockSuffix, os.O_CREATE|os.O_RDWR, 0o600)
 		if errors.Is(err, os.ErrPermission) {
+			if _, err := os.Lstat(path + lockSuffix); errors.Is(err, os.ErrNotExist) {
+				return nil, fmt.Errorf("user %d may not create files in %s: choose another path, or give the directory to that user", os.Getuid(), filepath.Dir(path))
+			}
 			return nil, fmt.Errorf("its lock %s belongs to another user: choose another path, or remove the lock if that user runs no peer", path+lockSuffix)
 		} else if err != nil {
 			return nil, err
