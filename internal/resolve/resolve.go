@@ -16,6 +16,9 @@ import (
 const (
 	// headStart is how long the system's resolver works alone.
 	headStart = 200 * time.Millisecond
+	// askAgain is how often the name servers are asked while the system's resolver hangs. A packet
+	// may have been lost, and the name of a container exists only while the container runs.
+	askAgain = 500 * time.Millisecond
 	// maxServers is the number of name servers that resolv.conf can have.
 	maxServers = 3
 )
@@ -62,7 +65,7 @@ func Listen(addr string) (net.Listener, error) {
 }
 
 // hedge returns the result of the first lookup, unless one of the others succeeds before. They
-// begin after headStart.
+// begin after headStart, and are repeated at intervals of askAgain.
 func hedge(ctx context.Context, host string, first Lookup, others []Lookup) ([]string, error) {
 	type result struct {
 		ips []string
@@ -70,23 +73,27 @@ func hedge(ctx context.Context, host string, first Lookup, others []Lookup) ([]s
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	results := make(chan result, 1+len(others))
-	go func() {
-		ips, err := first(ctx, host)
-		results <- result{ips, err}
-	}()
-	for _, lookup := range others {
-		defer time.AfterFunc(headStart, func() {
-			if ips, err := lookup(ctx, host); err == nil {
-				results <- result{ips, nil}
+	results := make(chan result)
+	ask := func(lookup Lookup, mayFail bool) {
+		if ips, err := lookup(ctx, host); err == nil || mayFail {
+			select {
+			case results <- result{ips, err}:
+			case <-ctx.Done():
 			}
-		}).Stop()
+		}
 	}
-	select {
-	case r := <-results:
-		return r.ips, r.err
-	case <-ctx.Done():
-		return nil, &net.DNSError{UnwrapErr: ctx.Err(), Err: "no answer in time", Name: host, IsTimeout: true}
+	go ask(first, true)
+	for pause := headStart; ; pause = askAgain {
+		select {
+		case r := <-results:
+			return r.ips, r.err
+		case <-time.After(pause):
+			for _, lookup := range others {
+				go ask(lookup, false)
+			}
+		case <-ctx.Done():
+			return nil, &net.DNSError{UnwrapErr: ctx.Err(), Err: "no answer in time", Name: host, IsTimeout: true}
+		}
 	}
 }
 

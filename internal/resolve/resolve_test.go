@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +26,17 @@ func after(d time.Duration, ip string, err error) Lookup {
 	}
 }
 
+// atFirst returns a lookup that behaves like one lookup when it is first called, and then like another.
+func atFirst(first, then Lookup) Lookup {
+	var called atomic.Bool
+	return func(ctx context.Context, host string) ([]string, error) {
+		if called.Swap(true) {
+			return then(ctx, host)
+		}
+		return first(ctx, host)
+	}
+}
+
 func TestHedge(t *testing.T) {
 	unknown := &net.DNSError{IsNotFound: true}
 	silent := after(time.Hour, "", nil)
@@ -40,6 +52,8 @@ func TestHedge(t *testing.T) {
 		{"the first server is silent", silent, []Lookup{silent, after(0, "direct", nil)}, []string{"direct"}, nil, headStart},
 		{"only the system knows the name", after(time.Second, "system", nil), []Lookup{after(0, "", unknown)}, []string{"system"}, nil, time.Second},
 		{"the name is unknown", after(time.Second, "", unknown), []Lookup{silent}, nil, unknown, time.Second},
+		{"the name appears later", silent, []Lookup{atFirst(after(0, "", unknown), after(0, "direct", nil))}, []string{"direct"}, nil, headStart + askAgain},
+		{"a packet is lost", silent, []Lookup{atFirst(silent, after(0, "direct", nil))}, []string{"direct"}, nil, headStart + askAgain},
 		{"all are silent", silent, []Lookup{silent}, nil, context.DeadlineExceeded, time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -81,13 +81,19 @@ def serve_names(sock):
         sock.sendto(query[:2] + head + query[12:] + b"".join(records), client)
 
 
+@pytest.mark.parametrize("lost_packets", [0, 1])
 def test_a_silent_name_server_is_passed(
-    proxy, connect, system_resolver, cleanup, monkeypatch, tmp_path, background
+    lost_packets, proxy, connect, system_resolver, cleanup, monkeypatch, tmp_path, background
 ):
+    def serve():
+        for _ in range(lost_packets):
+            second.recv(4096)
+        serve_names(second)
+
     silent, second = (cleanup.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in "12")
     silent.bind(("127.0.0.1", 0))
     second.bind(("127.0.0.2", silent.getsockname()[1]))
-    cleanup.callback(background(serve_names, second).result, LONG)
+    cleanup.callback(background(serve).result, LONG)
     cleanup.callback(silent.sendto, b"", second.getsockname())
     over = threading.Event()
     cleanup.callback(over.set)

@@ -19,6 +19,8 @@ from ._loop import new_socket, resolve, spawn
 
 _CONFIG, _PORT = Path("/etc/resolv.conf"), 53
 _HEAD_START = 0.2  # The system's resolver works alone for this long.
+_ASK_AGAIN = 0.5  # The servers are asked this often while it hangs: the name may appear meanwhile.
+_ROUNDS = 4  # A query keeps its socket for so many of these rounds.
 _A, _AAAA = 1, 28
 _RECORD = struct.Struct(">HHIH")  # A record's name is followed by its type, class, TTL and length.
 
@@ -34,8 +36,13 @@ async def look_up(host: str) -> list[str]:
         return []
     await asyncio.wait([found], timeout=_HEAD_START)
     servers, names = ([], []) if found.done() or host == "localhost" else _configuration(host)
-    asking = [spawn(_ask_server(server, names, found)) for server in servers]
+    asking: list[asyncio.Task[None]] = []
     try:
+        while servers and not found.done():
+            asking += [spawn(_ask_server(server, names, found)) for server in servers]
+            await asyncio.wait([found], timeout=_ASK_AGAIN)
+            for task in asking[: -_ROUNDS * len(servers)]:
+                task.cancel()
         return await found
     finally:
         for task in asking:
