@@ -24,7 +24,7 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-const manifests = "../../packaging/kubernetes/"
+const manifests = "../../packaging/"
 
 // decode reads manifests into the types of Kubernetes. A field that these do not have is an
 // error, as is one that is there twice.
@@ -46,14 +46,19 @@ func decode(text []byte) (objects []runtime.Object, err error) {
 	}
 }
 
-// one returns the only object of a type in a file of manifests.
-func one[T runtime.Object](t *testing.T, file string) T {
+func read(t *testing.T, file string) []byte {
 	t.Helper()
 	text, err := os.ReadFile(manifests + file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	objects, err := decode(text)
+	return text
+}
+
+// one returns the only object of a type in a file of manifests.
+func one[T runtime.Object](t *testing.T, file string) T {
+	t.Helper()
+	objects, err := decode(read(t, file))
 	if err != nil {
 		t.Fatalf("%s: %v", file, err)
 	}
@@ -71,7 +76,7 @@ func one[T runtime.Object](t *testing.T, file string) T {
 
 // The peers find each other, and a disruption leaves a majority.
 func TestManifestOfPeers(t *testing.T) {
-	const file = "conch.yaml"
+	const file = "kubernetes/conch.yaml"
 	set, service := one[*appsv1.StatefulSet](t, file), one[*corev1.Service](t, file)
 	config := one[*corev1.ConfigMap](t, file).Data["conch.toml"]
 	budget, policy := one[*policyv1.PodDisruptionBudget](t, file), one[*networkingv1.NetworkPolicy](t, file)
@@ -104,8 +109,8 @@ func TestManifestOfPeers(t *testing.T) {
 
 // The job reaches the peer beside it, and that one the others.
 func TestManifestOfJob(t *testing.T) {
-	template := one[*batchv1.Job](t, "job.yaml").Spec.Template
-	if policy := one[*networkingv1.NetworkPolicy](t, "conch.yaml"); !selects(t, policy.Spec.Ingress[0].From[0].PodSelector, template) {
+	template := one[*batchv1.Job](t, "kubernetes/job.yaml").Spec.Template
+	if policy := one[*networkingv1.NetworkPolicy](t, "kubernetes/conch.yaml"); !selects(t, policy.Spec.Ingress[0].From[0].PodSelector, template) {
 		t.Error("the network policy does not let the job's peer in")
 	}
 	peer, job := template.Spec.InitContainers[0], template.Spec.Containers[0]
@@ -117,6 +122,62 @@ func TestManifestOfJob(t *testing.T) {
 		t.Errorf("the job does not have %v", want)
 	}
 	checkPod(t, template)
+}
+
+// The job with a certificate is as restricted as the other pods.
+func TestManifestOfJobWithCertificate(t *testing.T) {
+	checkPod(t, one[*batchv1.Job](t, "kubernetes-tls/job.yaml").Spec.Template)
+}
+
+// The peers have the names that the manual puts into their invitation, and Prometheus finds them.
+func TestManifestWithInvitation(t *testing.T) {
+	const file = "kubernetes-invitation/conch.yaml"
+	set, service := one[*appsv1.StatefulSet](t, file), one[*corev1.Service](t, file)
+	if set.Spec.ServiceName != service.Name || service.Spec.ClusterIP != corev1.ClusterIPNone || !service.Spec.PublishNotReadyAddresses {
+		t.Errorf("the peers of StatefulSet %s cannot find each other through service %s", set.Name, service.Name)
+	}
+	invite := "conch invite --new-cluster"
+	for i := range *set.Spec.Replicas {
+		invite += fmt.Sprintf(" %s-%d.%s", set.Name, i, service.Name)
+	}
+	if !bytes.Contains(read(t, "../docs/kubernetes.md"), []byte(invite+" |")) {
+		t.Errorf("the manual lacks %q", invite)
+	}
+	for what, selector := range map[string]*metav1.LabelSelector{
+		"StatefulSet": set.Spec.Selector, "service": metav1.SetAsLabelSelector(service.Spec.Selector),
+		"disruption budget": one[*policyv1.PodDisruptionBudget](t, file).Spec.Selector,
+	} {
+		if !selects(t, selector, set.Spec.Template) {
+			t.Errorf("the %s does not select the peers", what)
+		}
+	}
+	checkPod(t, set.Spec.Template, set.Spec.VolumeClaimTemplates...)
+
+	var monitor struct {
+		Spec struct {
+			Selector  metav1.LabelSelector
+			Endpoints []struct{ Port string }
+		}
+	}
+	if err := yaml.NewYAMLToJSONDecoder(bytes.NewReader(read(t, "kubernetes-invitation/servicemonitor.yaml"))).Decode(&monitor); err != nil {
+		t.Fatal(err)
+	}
+	if !selects(t, &monitor.Spec.Selector, corev1.PodTemplateSpec{ObjectMeta: service.ObjectMeta}) ||
+		!slices.ContainsFunc(service.Spec.Ports, func(p corev1.ServicePort) bool { return p.Name == monitor.Spec.Endpoints[0].Port }) {
+		t.Errorf("the ServiceMonitor does not select a port of the service: %+v", monitor.Spec)
+	}
+}
+
+// Kubernetes and conch lock follow the same schedule.
+func TestManifestOfCronJob(t *testing.T) {
+	spec := one[*batchv1.CronJob](t, "kubernetes-invitation/cronjob.yaml").Spec
+	command := spec.JobTemplate.Spec.Template.Spec.Containers[0].Command
+	for flag, want := range map[string]string{"--schedule": spec.Schedule, "--zone": *spec.TimeZone} {
+		if got := command[slices.Index(command, flag)+1]; got != want {
+			t.Errorf("%s is %q, want %q", flag, got, want)
+		}
+	}
+	checkPod(t, spec.JobTemplate.Spec.Template)
 }
 
 func selects(t *testing.T, selector *metav1.LabelSelector, pod corev1.PodTemplateSpec) bool {
@@ -161,10 +222,7 @@ func checkPod(t *testing.T, pod corev1.PodTemplateSpec, claims ...corev1.Persist
 
 // A field that Kubernetes does not know is an error, and so is one in the wrong place.
 func TestManifestsAreReadStrictly(t *testing.T) {
-	text, err := os.ReadFile(manifests + "conch.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := read(t, "kubernetes/conch.yaml")
 	for right, wrong := range map[string]string{"serviceName: conch": "servicename: conch", "  replicas: 3": "replicas: 3", "replicas: 3": "replicas: three"} {
 		if _, err := decode(bytes.Replace(text, []byte(right), []byte(wrong), 1)); err == nil {
 			t.Errorf("%q passes", wrong)

@@ -29,7 +29,8 @@ func packaged(t *testing.T, name string) string {
 func TestPackagedCommands(t *testing.T) {
 	t.Parallel()
 	var lines [][]string
-	for _, name := range []string{"docker/Dockerfile", "docker/compose.yaml", "kubernetes/conch.yaml", "kubernetes/job.yaml", "kubernetes-tls/job.yaml"} {
+	for _, name := range []string{"docker/Dockerfile", "docker/compose.yaml", "kubernetes/conch.yaml", "kubernetes/job.yaml", "kubernetes-tls/job.yaml",
+		"compose/compose.yaml", "kubernetes-invitation/conch.yaml", "kubernetes-invitation/cronjob.yaml"} {
 		for _, found := range regexp.MustCompile(`(?:CMD|command:|args:) (\[[^\]]*\])`).FindAllStringSubmatch(packaged(t, name), -1) {
 			var words []string
 			if err := json.Unmarshal([]byte(strings.ReplaceAll(found[1], "$(POD_NAME)", "conch-0")), &words); err != nil {
@@ -42,9 +43,12 @@ func TestPackagedCommands(t *testing.T) {
 	lines = append(lines, strings.Fields(strings.NewReplacer("%S", "/var/lib", "%t", "/run").Replace(start[1])))
 	dir := t.TempDir()
 	nothing, pods := filepath.Join(dir, "nothing.toml"), filepath.Join(dir, "pods.toml")
+	invitation := filepath.Join(dir, "invitation")
+	_, founding, _ := runConch(t, "invite", "--new-cluster", "conch-0.conch", "conch-1.conch", "conch-2.conch")
 	for file, text := range map[string]string{
-		nothing: "", // flags say all
-		pods:    regexp.MustCompile(`(?s) conch\.toml: \|\n(.*?)\n---`).FindStringSubmatch(packaged(t, "kubernetes/conch.yaml"))[1],
+		invitation: founding,
+		nothing:    "", // flags say all
+		pods:       regexp.MustCompile(`(?s) conch\.toml: \|\n(.*?)\n---`).FindStringSubmatch(packaged(t, "kubernetes/conch.yaml"))[1],
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -67,6 +71,9 @@ func TestPackagedCommands(t *testing.T) {
 			continue
 		}
 		peers++
+		if i := slices.Index(args, "--invitation-file"); i >= 0 {
+			args[i+1], args[slices.Index(args, "--dir")+1] = invitation, t.TempDir()
+		}
 		config := nothing
 		if i := slices.Index(args, "--config"); i >= 0 {
 			config, args = packaging+"conch.toml", slices.Delete(args, i, i+2)
@@ -78,8 +85,22 @@ func TestPackagedCommands(t *testing.T) {
 			t.Errorf("%q: %s", words, stderr)
 		}
 	}
-	if len(lines) != 11 || peers != 7 {
+	if len(lines) != 17 || peers != 11 {
 		t.Errorf("there are %d command lines, %d of them of peers: %q", len(lines), peers, lines)
+	}
+}
+
+// Peers in containers come back after a reboot, also under podman, which refuses an owner for a tmpfs.
+func TestPackagedComposeFiles(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"docker/compose.yaml", "compose/compose.yaml"} {
+		text := packaged(t, name)
+		if all := strings.Count(text, "restart: "); all == 0 || strings.Count(text, "restart: always") != all {
+			t.Errorf("%s: a peer is not always restarted", name)
+		}
+		if strings.Contains(text, "uid=") {
+			t.Errorf("%s: a tmpfs has an owner", name)
+		}
 	}
 }
 

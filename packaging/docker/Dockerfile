@@ -1,4 +1,4 @@
-# An image with one static program and nothing else; docs/deploy.md says how to use it.
+# An image with one static program and nothing else; docs/containers.md says how to use it.
 #   docker build -f packaging/docker/Dockerfile -t conch:local .
 FROM golang:1.26 AS build
 WORKDIR /src
@@ -24,7 +24,7 @@ COPY --from=build --chown=65532:65532 /out/state /var/lib/conch
 COPY --from=build --chown=65532:65532 /out/run /run/conch
 USER 65532:65532
 ENV CONCH_ADDR=unix:/run/conch/conch.sock
-EXPOSE 7400
+EXPOSE 7400 7420
 # That the peer answers; whether it reaches a majority is no reason to restart it.
 HEALTHCHECK --interval=10s --timeout=6s --start-period=10s --retries=3 CMD ["/conch", "peers"]
 ENTRYPOINT ["/conch"]

@@ -1,6 +1,6 @@
-# Three peers, and a job that asks one of them for a lock:
+# Three peers without encryption, and a job that asks them for a lock:
 #   docker compose -f packaging/docker/compose.yaml up --build
-# On three machines, run one of the peers on each, and put addresses in place of names.
+# For a new cluster, use ../compose instead.
 name: conch
 
 services:
@@ -10,7 +10,7 @@ services:
     command: ["peer", "--name", "a", "--peer", "a=a:7400", "--peer", "b=b:7400", "--peer", "c=c:7400", "--listen", "0.0.0.0:7400",
               "--dir", "/var/lib/conch", "--socket", "/run/conch/conch.sock", "--log-level", "warn"]
     volumes: ["a-state:/var/lib/conch", "a-run:/run/conch"]
-    restart: on-failure
+    restart: always # Podman starts only these containers again after a reboot.
     stop_grace_period: 15s  # the TTL, and more: programs give back what they hold
     read_only: true
     cap_drop: ["ALL"]
@@ -21,9 +21,8 @@ services:
     build: {context: ../.., dockerfile: packaging/docker/Dockerfile, target: peer}
     command: ["peer", "--name", "b", "--peer", "a=a:7400", "--peer", "b=b:7400", "--peer", "c=c:7400", "--listen", "0.0.0.0:7400",
               "--dir", "/var/lib/conch", "--socket", "/run/conch/conch.sock", "--log-level", "warn"]
-    volumes: ["b-state:/var/lib/conch"]
-    tmpfs: ["/run/conch:uid=65532,gid=65532,mode=0700"]
-    restart: on-failure
+    volumes: ["b-state:/var/lib/conch", "b-run:/run/conch"]
+    restart: always
     stop_grace_period: 15s
     read_only: true
     cap_drop: ["ALL"]
@@ -34,20 +33,20 @@ services:
     build: {context: ../.., dockerfile: packaging/docker/Dockerfile, target: peer}
     command: ["peer", "--name", "c", "--peer", "a=a:7400", "--peer", "b=b:7400", "--peer", "c=c:7400", "--listen", "0.0.0.0:7400",
               "--dir", "/var/lib/conch", "--socket", "/run/conch/conch.sock", "--log-level", "warn"]
-    volumes: ["c-state:/var/lib/conch"]
-    tmpfs: ["/run/conch:uid=65532,gid=65532,mode=0700"]
-    restart: on-failure
+    volumes: ["c-state:/var/lib/conch", "c-run:/run/conch"]
+    restart: always
     stop_grace_period: 15s
     read_only: true
     cap_drop: ["ALL"]
     security_opt: ["no-new-privileges:true"]
 
-  # It has the peer's socket, and nothing else of it; and the user whom the socket lets in.
+  # The job runs as the peers' user and has all their sockets, so it keeps its lock when one stops.
   job:
     image: conch-job:local
     build: {context: ../.., dockerfile: packaging/docker/Dockerfile, target: job}
     command: ["conch", "lock", "nightly-report", "--wait", "1m", "--", "sh", "-c", "echo inside, with token $$CONCH_TOKEN; sleep 5"]
-    volumes: ["a-run:/run/conch"]
+    environment: {CONCH_ADDR: "unix:/run/a/conch.sock,unix:/run/b/conch.sock,unix:/run/c/conch.sock"}
+    volumes: ["a-run:/run/a", "b-run:/run/b", "c-run:/run/c"]
     depends_on: {a: {condition: service_healthy}}
     init: true
 
@@ -55,4 +54,6 @@ volumes:
   a-state:
   a-run:
   b-state:
+  b-run:
   c-state:
+  c-run:

@@ -1,5 +1,6 @@
-# Three peers, each with its own volume. docs/kubernetes.md says how to use and change this:
+# Three peers that find each other by gossip. docs/kubernetes-gossip.md says how to use and change this:
 #   kubectl apply -k packaging/kubernetes
+# For a new cluster, use ../kubernetes-invitation instead.
 
 apiVersion: v1
 kind: ConfigMap
@@ -20,6 +21,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: conch
+  labels:
+    app: conch
+    app.kubernetes.io/name: conch
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -79,7 +83,9 @@ spec:
           # A peer without a majority is not ready, and is not restarted: that would not help.
           readinessProbe:
             httpGet: {path: /readyz, port: 7430}
+            initialDelaySeconds: 35 # until cluster DNS hands out the pod's new address
             periodSeconds: 5
+            timeoutSeconds: 5
           livenessProbe:
             httpGet: {path: /healthz, port: 7430}
             periodSeconds: 10

@@ -1,0 +1,38 @@
+# A nightly job, with the credential in the secret conch-jobs. Kubernetes may start a scheduled job
+# twice. With --schedule, the second one waits for the first, and does nothing if that has succeeded.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: nightly-report
+spec:
+  schedule: "0 3 * * *" # the same as --schedule below
+  timeZone: Etc/UTC # the same as --zone below
+  jobTemplate:
+    spec:
+      template:
+        spec:
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 65532
+            runAsGroup: 65532
+            seccompProfile:
+              type: RuntimeDefault
+          containers:
+            - name: job
+              image: conch-job:local
+              command: ["conch", "lock", "nightly-report", "--schedule", "0 3 * * *", "--zone", "Etc/UTC", "--wait", "1h", "--",
+                        "sh", "-c", "echo inside, with token $CONCH_TOKEN"]
+              env:
+                - name: CONCH_CREDENTIAL
+                  valueFrom:
+                    secretKeyRef: {name: conch-jobs, key: credential}
+              # Without a request, a job that computes on a busy node gets too little CPU time to renew its lock.
+              resources:
+                requests: {cpu: 100m, memory: 64Mi}
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities:
+                  drop: ["ALL"]
