@@ -62,6 +62,13 @@ install_version() {
 	fi
 }
 
+# need_conda COMMAND VERSION installs a program from conda-forge, unless it is in PATH.
+need_conda() {
+	has "$1" && return
+	has micromamba || { echo "cannot install $1; put $1 $2 or micromamba into PATH"; return 1; }
+	need_version "$@"
+}
+
 need_golangci_lint() { need_version golangci-lint 2.12.2 github.com/golangci/golangci-lint/v2/cmd/golangci-lint; }
 
 # need_pytest sets $python to an interpreter that has pytest and can build wheels. With micromamba,
@@ -96,21 +103,30 @@ need_test_tools() {
 	PATH=$tools/grpcurl:$PATH
 }
 
-# need_promtool unpacks promtool from its Debian package. In older releases that is the package
-# of the server, which would be started if it were installed.
-need_promtool() {
-	local dir=$tools/promtool
-	has promtool && return
-	if [ ! -x "$dir/promtool" ]; then
-		echo "installing promtool in $dir"
-		mkdir -p "$dir" "$tmp/promtool"
+# need_unpacked COMMAND PACKAGE... unpacks the programs of the first of the Debian packages that
+# exists, unless the command is in PATH. Installing such a package would start a server.
+need_unpacked() {
+	local dir=$tools/$1 package
+	has "$1" && return
+	if [ ! -x "$dir/$1" ]; then
+		echo "installing $1 in $dir"
+		mkdir -p "$dir" "$tmp/unpack-$1"
 		apt_get update && (
-			cd "$tmp/promtool" &&
-				{ apt-get -qq download promtool 2>/dev/null || apt-get -qq download prometheus; } &&
-				dpkg -x ./*.deb . && mv usr/bin/promtool "$dir"
-		) || { echo "cannot install promtool; put it into PATH and try again"; return 1; }
+			cd "$tmp/unpack-$1"
+			for package in "${@:2}"; do apt-get -qq download "$package" 2>/dev/null && break; done
+			dpkg -x ./*.deb . && mv usr/bin/* "$dir"
+		) || { echo "cannot install $1; put it into PATH and try again"; return 1; }
 	fi
 	PATH=$dir:$PATH
+}
+
+# In older releases of Debian, promtool is in the package of the server.
+need_promtool() { need_unpacked promtool promtool prometheus; }
+
+# Debian's build of Prometheus cannot discover targets in Kubernetes.
+need_prometheus() {
+	need curl
+	need_conda prometheus 2.34.0
 }
 
 # need_module_tools does the same for the other modules.
@@ -125,17 +141,39 @@ need_proxies() {
 	PATH=$PATH:/usr/sbin
 	need nginx nginx-light libnginx-mod-stream
 	need haproxy
-	has traefik && return
-	has micromamba || { echo "cannot install traefik; put traefik 3 or micromamba into PATH"; return 1; }
-	need_version traefik 3.7.1
+	need_conda traefik 3.7.1
 }
 
-# need_kubernetes provides the control plane of Kubernetes, and kubectl.
+# need_podman provides podman with its network, and static programs for the base images.
+need_podman() {
+	PATH=$PATH:/usr/sbin
+	need runc
+	need iptables
+	need catatonit
+	need podman
+	[ -x /usr/lib/podman/aardvark-dns ] || apt_install netavark aardvark-dns
+	has busybox && ! ldd "$(command -v busybox)" >/dev/null 2>&1 || apt_install busybox-static
+}
+
+need_compose() {
+	need python3
+	need_podman
+	need_conda docker-compose 5.5.1
+}
+
+# need_kubernetes provides all programs of a Kubernetes node and its control plane.
 need_kubernetes() {
 	local version=1.34
-	local dir=$tools/kubernetes-$version
-	has kube-apiserver && return
-	has micromamba || { echo "cannot install Kubernetes; put etcd, kube-apiserver, kube-controller-manager and kubectl, or micromamba, into PATH"; return 1; }
-	[ -x "$dir/bin/kubectl" ] || micromamba create -qy -p "$dir" -c conda-forge kubernetes-{server,client}=$version etcd
+	local dir=$tools/kubernetes-node-$version
+	PATH=$PATH:/usr/sbin
+	need openssl
+	need python3
+	need runc
+	need iptables
+	need_unpacked containerd containerd
+	[ -x /usr/lib/cni/bridge ] || apt_install containernetworking-plugins
+	has kube-apiserver && has kubelet && return
+	has micromamba || { echo "cannot install Kubernetes; put its programs, etcd and coredns, or micromamba, into PATH"; return 1; }
+	[ -x "$dir/bin/kubelet" ] || micromamba create -qy -p "$dir" -c conda-forge kubernetes-{server,node,client}=$version etcd coredns
 	PATH=$dir/bin:$PATH
 }

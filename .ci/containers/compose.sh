@@ -1,0 +1,120 @@
+# compose.sh IMAGES RELEASE follows docs/containers.md with podman, and upgrades a cluster from the compose
+# file of the source tree RELEASE. A job has to keep its lock while each peer is recreated.
+source "$root/.ci/containers/lib.sh"
+
+# docker stands in for Docker's command.
+docker() {
+	if [ "$1" = compose ]; then docker-compose "${@:2}"; else podman "$@"; fi
+}
+export -f docker
+export DOCKER_HOST=unix:///run/podman.sock COMPOSE_PROGRESS=quiet
+
+# check_health does what podman leaves to systemd's timers.
+check_health() {
+	local id
+	while sleep 3; do
+		for id in $(docker ps --quiet --filter health=starting --filter health=unhealthy); do docker healthcheck run "$id" || true; done
+	done >/dev/null 2>&1
+}
+
+show_logs() {
+	local name
+	docker ps --all
+	for name in $(docker ps --all --format '{{.Names}}'); do docker logs --names --timestamps --tail 30 "$name"; done
+}
+
+at() { docker compose exec -T "$1" /conch "${@:2}"; }
+
+await_peers() {
+	local peer
+	for peer; do soon prints 'survives 1 failure' at "$peer" status; done
+}
+
+start_long_job() {
+	docker compose run --detach --no-deps --name long job "${long_job[@]}"
+	soon prints 'inside, with token' docker logs long
+	token=$(docker logs long | sed -n 's/^inside, with token \([0-9]*\).*/\1/p')
+}
+
+# end_long_job PEER wants the job to still have its first token, and to end by the signal that stops it.
+end_long_job() {
+	prints "\b$token\b" at "$1" why long
+	docker stop long
+	prints '^143$' docker container inspect --format '{{.State.ExitCode}}' long
+	docker rm long
+}
+
+# reboot PEER... kills all containers, and starts those that the service podman-restart would.
+reboot() {
+	step "a reboot"
+	docker stop --all --time 0
+	docker start --all --filter restart-policy=always
+	await_peers "$@"
+	prints before at "$1" note get kept
+}
+
+with_invitation() {
+	local peers=(conch-0 conch-1 conch-2) peer
+	step "starting the peers and the job"
+	mkdir packaging/compose
+	cp "$root/packaging/compose/compose.yaml" packaging/compose
+	check_health &
+	manual 'compose: start'
+	cd packaging/compose
+	prints '^inside, with token [0-9]' manual 'compose: job'
+	kill $!
+	await_peers "${peers[@]}"
+	at conch-0 note set kept before
+	start_long_job
+
+	step "recreating each peer"
+	manual 'compose: upgrade'
+	step "killing each peer"
+	for peer in "${peers[@]}"; do
+		docker compose kill "$peer"
+		docker compose start "$peer"
+		await_peers "${peers[@]}"
+	done
+	step "conch-0 loses its volume"
+	manual 'compose: volume'
+	prints 'survives 1 failure' at conch-0 status
+	end_long_job conch-0
+	reboot "${peers[@]}"
+	docker compose down
+}
+
+# without_encryption RELEASE
+without_encryption() {
+	local peer
+	step "a released cluster without encryption"
+	# Podman refuses the released options of tmpfs, so b and c get anonymous volumes.
+	sed -E -e 's/:local$/:released/' -e '/tmpfs:/d' -e 's|("[bc]-state:.*)\]|\1, "/run/conch"]|' "$1/packaging/docker/compose.yaml" >released.yaml
+	export COMPOSE_FILE=$PWD/released.yaml
+	docker compose up --detach --no-build a b c
+	for peer in a b c; do soon at $peer status; done
+	at a note set kept before
+
+	step "upgrading each peer"
+	COMPOSE_FILE=$root/packaging/docker/compose.yaml
+	start_long_job
+	for peer in c b a; do
+		docker compose up --detach --no-build --force-recreate $peer
+		soon prints 'survives 1 failure' at $peer status
+	done
+	end_long_job a
+	prints '^inside, with token [0-9]' docker compose run --rm --no-deps job
+	reboot a b c
+}
+
+# The name of a stopped container is passed on to the machine's name server. This one never answers.
+python3 -c 'import signal, socket; s = socket.socket(type=socket.SOCK_DGRAM); s.bind(("10.53.0.1", 53)); signal.pause()' &
+use_podman
+docker load --quiet --input "$1" >/dev/null
+podman system service --time 0 "$DOCKER_HOST" >podman.log 2>&1 &
+soon test -S /run/podman.sock
+trap '[ $? = 0 ] || show_logs' EXIT
+mkdir packaging
+with_invitation
+cd "$SANDBOX"
+without_encryption "$2"
+step "done"
