@@ -12,13 +12,13 @@ import (
 
 func ExampleDial() {
 	ctx := context.Background()
-	peer, err := client.Dial(ctx, client.Config{Label: "the nightly job"})
+	locks, err := client.Dial(ctx, client.Config{Label: "the nightly job"})
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer peer.Close()
+	defer locks.Close()
 
-	hold, err := peer.Mutex("nightly-report").Lock(ctx)
+	hold, err := locks.Mutex("nightly-report").Lock(ctx)
 	if err != nil {
 		log.Fatal(err)
 	}

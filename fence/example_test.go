@@ -246,7 +246,7 @@ func ExampleHolder_InTx() {
 		log.Fatal(err)
 	}
 	err := fence.With(hold).InTx(ctx, db, nil, func(tx *sql.Tx) error {
-		var balance int // read after the check, so by nobody older to be changed any more
+		var balance int // After the check, no earlier holder can change it.
 		if err := tx.QueryRowContext(ctx, "SELECT balance FROM accounts WHERE id = 7").Scan(&balance); err != nil {
 			return err
 		}

@@ -149,12 +149,12 @@ func goTool(t *testing.T, verb, code string, env ...string) (out string, err err
 	return string(text), err
 }
 
-// The code in docs/go.md is taken from examples/worker, whose tests run it. A piece may leave
-// out lines, but has no others, and keeps their order.
+// The code in docs/go.md is taken from examples/worker, whose tests run it, and from the examples of
+// Dial and Join. A piece may leave out lines, but has no others, and keeps their order.
 func TestGoPage(t *testing.T) {
 	t.Parallel()
 	var texts []string
-	for _, path := range []string{"docs/go.md", "examples/worker/main.go", "examples/worker/main_test.go"} {
+	for _, path := range []string{"docs/go.md", "examples/worker/main.go", "client/example_test.go", "example_invite_test.go"} {
 		text, err := os.ReadFile(filepath.Join(root, path))
 		if err != nil {
 			t.Fatal(err)
@@ -166,11 +166,11 @@ func TestGoPage(t *testing.T) {
 		t.Fatal("docs/go.md has no code")
 	}
 	for _, b := range blocks {
-		rest := texts[1] + texts[2]
+		rest := strings.Join(texts[1:], "")
 		for line := range strings.Lines(b[1]) {
 			at := strings.Index(rest, "\n"+line)
 			if at < 0 {
-				t.Fatalf("docs/go.md has a line that is not in examples/worker: %s", line)
+				t.Fatalf("docs/go.md has a line that is in no example: %s", line)
 			}
 			rest = rest[at+len(line):]
 		}

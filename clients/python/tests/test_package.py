@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
+from textwrap import dedent
 
 import pytest
 from peers import ROOT, output
@@ -52,7 +53,7 @@ def test_examples_python_offers_the_same_source(cluster, name):
 
 def test_the_examples_of_the_page(cluster, tmp_path, monkeypatch):
     pages = (ROOT / "docs/python.md").read_text() + (PACKAGE / "README.md").read_text()
-    examples = re.findall(r"^```python\n(.*?)^```", pages, re.M | re.S)
+    examples = map(dedent, re.findall(r"^ *```python\n(.*?)^ *```", pages, re.M | re.S))
     monkeypatch.setenv("CONCH_ADDR", cluster.addr["a"])
     monkeypatch.chdir(tmp_path)
     for command in "init", "issue billing --program":
