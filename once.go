@@ -139,8 +139,9 @@ func Each(unit Unit, zone string, at time.Duration) Option {
 }
 
 // CalendarPeriod returns the key, for Once, of the day, week or month that t lies in. The zone is
-// a name of the IANA database, which is built in, or empty for UTC. A period begins when the
-// zone's clocks show the time of day at, in whole minutes, so daylight saving does not move it.
+// a name in the IANA database, or empty for UTC. The system's database is used if it has the zone,
+// and otherwise a copy in the binary. A period begins when the zone's clocks show the time of day
+// at, in whole minutes, so daylight saving does not move it.
 func CalendarPeriod(t time.Time, unit Unit, zone string, at time.Duration) (string, error) {
 	s, err := period.Calendar(string(unit), zone, at)
 	if err != nil {

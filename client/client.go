@@ -22,11 +22,11 @@
 //
 // # Restarts and outages
 //
-// A hold outlives its peer. If the peer is stopped, killed or cut off, the client moves the
-// hold to another peer in Config.Addr, or to the same one when it is back. The token, the
-// context and the note stay the same. With the default TTLs the client has about 4 s for
-// this; then the hold ends with conch.ErrLost. A hold can move once it has lasted for 50 ms
-// (see Config.Eager), if all voters run a version that can move holds.
+// A hold survives the failure of its peer only if the client knows another peer, from its
+// credential or Config.Addr, or if the same peer is back quickly. The client then moves the
+// hold there, and its token, context and note stay the same. With the default TTLs, the client
+// has at least 3 s for this; otherwise the hold ends with conch.ErrLost. A hold can move once
+// it has lasted for 50 ms (see Config.Eager), if all voters run a version that can move holds.
 //
 // Calls that wait or watch go on, too. A waiter keeps its place in the queue when a connection
 // breaks, and queues again when it has to change to another peer or a restarted one.

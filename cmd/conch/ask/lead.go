@@ -28,7 +28,7 @@ func Lead() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "lead NAME [flags] -- CMD [ARGS...]",
 		Aliases: []string{"elect"},
-		Short:   "Keep a command running on exactly one machine",
+		Short:   "Keep a command running on at most one machine",
 		Long: "Run this on several machines. One of them becomes the leader and runs the command, and the\n" +
 			"others wait. When the command exits, with any code, or its machine fails, another machine\n" +
 			"takes over. The former leader becomes a candidate again after a pause. The pause grows from\n" +

@@ -65,8 +65,8 @@ func Lock() *cobra.Command {
 		Use:   "lock NAME [flags] -- CMD [ARGS...]",
 		Short: "Run a command while holding a lock",
 		Long: "Wait for a lock, run a command while holding it, and release it. The command finds the\n" +
-			"fencing token in $" + tokenEnv + ". It keeps the lock if the peer restarts. If the lock is\n" +
-			"lost, the command and its children are ended before anybody else can get the lock.\n\n" +
+			"fencing token in $" + tokenEnv + ". It keeps the lock if the peer restarts quickly. If the lock\n" +
+			"is lost, the command and its children are ended before anybody else can get the lock.\n\n" +
 			"With --schedule, --every or --once, the command is skipped if it has already succeeded on\n" +
 			"any machine. Conch does not start jobs: use cron or a timer on each machine.\n\n" +
 			"The exit code is that of the command. Otherwise it is 64 for bad usage, 69 if no peer\n" +

@@ -42,8 +42,8 @@ class Conch(BaseConch):
             environment; see `TLS.from_environment`.
         alone: Promises that nothing this program does under a lock outlives its process. If it
             dies, a peer on the same Linux machine then frees its locks at once.
-        eager: Makes `lock` return only when the hold can outlive its peer, which it otherwise
-            can after 50 ms.
+        eager: Makes `lock` return only when the hold can move to another peer, or to the same
+            one after a quick restart. Otherwise a hold can move after 50 ms.
         credential: The secret that `conch invite --client` prints. It replaces tls, and has the
             addresses of the peers. The default is $CONCH_CREDENTIAL, or the file that
             $CONCH_CREDENTIAL_FILE names.
