@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import signal
+import socket
 import subprocess
 import tempfile
 
@@ -103,6 +104,13 @@ def test_a_bad_credential_is_named_but_not_shown(credential, monkeypatch):
     monkeypatch.setenv("CONCH_CREDENTIAL_FILE", credential)
     with pytest.raises(conch.ConchError, match="^[^.]*name of a file[^.]*$"):
         conch.Conch()
+
+
+def test_a_remote_client_is_not_told_to_start_a_peer(credential):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        with pytest.raises(conch.NoPeer, match="connection refused; check that the peer runs"):
+            conch.Conch(f"127.0.0.1:{closed.getsockname()[1]}", credential=credential)
 
 
 def test_a_revoked_credential_ends_holds_and_waits(single, connect, background):

@@ -6,7 +6,9 @@
         hold.check()                    # raises Lost before the lease can end
         save(report, token=hold.token)  # the resource can refuse an older token
 
-`Conch` is for threads, and `AsyncConch` for asyncio. Both ask a running `conch peer`.
+`Conch` is for threads, and `AsyncConch` for asyncio. Both use the peer on this machine. On a
+machine outside the cluster, set $CONCH_CREDENTIAL_FILE to a file with the output of
+`conch invite --client NAME`.
 """
 
 import base64

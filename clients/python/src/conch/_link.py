@@ -149,7 +149,9 @@ class Link:
         invited = self._credentials and self._credentials.invited
         if invited and (refused := _credential.refusal(self.target.addr, why)):
             return refused
-        if isinstance(why, (FileNotFoundError, ConnectionRefusedError)):
+        if invited and isinstance(why, ConnectionRefusedError):
+            why = "connection refused; check that the peer runs, and that no firewall blocks it"
+        elif isinstance(why, (FileNotFoundError, ConnectionRefusedError)):
             why = "start one with conch peer, or give the address of a running one (CONCH_ADDR)"
         elif isinstance(why, EOFError):
             why = "the connection was closed"
