@@ -70,11 +70,13 @@ func manualSteps(t *testing.T, source string) map[string]string {
 	t.Helper()
 	steps := map[string]string{
 		"manual/crontab": regexp.MustCompile(`(?m)^0 3 \* \* \* +conch lock .*\n`).FindString(read(t, source, "README.md")),
-		"manual/voters":  read(t, source, "docs/voters.md"),
+		"manual/voters":  read(t, source, "docs/manual-voters.md"),
 	}
 	marked := regexp.MustCompile("(?s)<!-- machine: (\\w+) -->\n```\n(.*?)```")
-	for _, block := range marked.FindAllStringSubmatch(read(t, source, "docs/tutorial.md")+read(t, source, "docs/deploy.md")+steps["manual/voters"], -1) {
-		steps["manual/"+block[1]] = block[2]
+	for _, page := range []string{"tutorial", "deploy", "peer-lists", "certificates", "security", "manual-voters"} {
+		for _, block := range marked.FindAllStringSubmatch(read(t, source, "docs/"+page+".md"), -1) {
+			steps["manual/"+block[1]] = block[2]
+		}
 	}
 	return steps
 }
