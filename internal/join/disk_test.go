@@ -14,7 +14,17 @@ import (
 
 func keysIn(dir string) []byte { return must(os.ReadFile(filepath.Join(dir, join.File))) }
 
-// In these tests, the second process starts first, and goes on when the directory is a member's.
+// wantMember checks that a directory is still that of a member that works.
+func (w *world) wantMember(name, dir string) {
+	w.t.Helper()
+	p, err := w.try(conch.Config{Name: name, Dir: dir})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	lock(w.t, p)
+}
+
+// The second process finds the directory empty, and goes on when it has become a member's.
 func TestSecondProcessKeepsTheKeys(t *testing.T) {
 	t.Run("init", func(t *testing.T) {
 		inWorld(t, func(t *testing.T, w *world) {
@@ -26,7 +36,7 @@ func TestSecondProcessKeepsTheKeys(t *testing.T) {
 			}()
 			must(w.Init(t.Context(), conch.Config{Name: "a", Dir: dir}))
 			wantRefusal(t, <-second, "Dir", "meanwhile")
-			lock(t, must(w.try(conch.Config{Name: "a", Dir: dir})))
+			w.wantMember("a", dir)
 		})
 	})
 	t.Run("join", func(t *testing.T) {
@@ -44,7 +54,7 @@ func TestSecondProcessKeepsTheKeys(t *testing.T) {
 			if <-second == nil {
 				t.Error("both have joined")
 			}
-			lock(t, must(w.try(conch.Config{Name: "b", Dir: dir})))
+			w.wantMember("b", dir)
 		})
 	})
 }
