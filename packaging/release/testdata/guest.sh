@@ -104,6 +104,9 @@ manual install
 grep -v '^name' /etc/conch/conch.toml >others.toml
 others
 ready
+exits 1 'conch init'
+said 'in use by another process'
+echo '# With this line, the file is no longer the example.' >>/etc/conch/conch.toml
 exits 64 'conch init'
 said 'set up by hand'
 manual user
