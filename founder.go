@@ -52,7 +52,7 @@ func (p *Peer) checkFounder(ctx context.Context, cfg Config, kept env.State, log
 	}
 	logger.Info("this is the first start after conch voters init: listening for the peers of an earlier directory", "wait", founderWait)
 	if err = links.Start(unlinked{}); err == nil {
-		err = p.hearCalls(ctx, calls, before)
+		err = p.hearCalls(ctx, calls, before, kept.Incarnation())
 	}
 	cancel()
 	_ = links.Close() // It had no link, so nothing is lost.
@@ -65,8 +65,9 @@ func (p *Peer) checkFounder(ctx context.Context, cfg Config, kept env.State, log
 	return nil
 }
 
-// hearCalls judges the callers for checkFounder. Incarnations up to before belong to other directories.
-func (p *Peer) hearCalls(ctx context.Context, calls <-chan link.Hello, before algo.Incarnation) error {
+// hearCalls judges the callers for checkFounder. Incarnations up to before belong to other
+// directories. So do those after own, which is the case if the wall clock was set back.
+func (p *Peer) hearCalls(ctx context.Context, calls <-chan link.Hello, before, own algo.Incarnation) error {
 	const lost = "Empty the directory, start the peer with a list of the voters, and run conch voters replace %[1]s %[1]s at another one"
 	silent := slices.DeleteFunc(p.identity.Voters(), func(name algo.PeerName) bool { return name == p.name })
 	alone := len(silent) == 0
@@ -81,7 +82,7 @@ func (p *Peer) hearCalls(ctx context.Context, calls <-chan link.Hello, before al
 			case c.Version > 0 && (alone || c.HasVote(p.name, algo.Founder)):
 				return wrong("Dir", "conch voters init has prepared it for a new cluster, but %s calls from one that is in version %d, so a lock could get two holders. %s",
 					h.From, c.Version, fmt.Sprintf(lost, p.name))
-			case c.Version == 0 && h.Follows && h.Votes(h.From) > 0 && 0 < h.Known && h.Known <= before:
+			case c.Version == 0 && h.Follows && h.Votes(h.From) > 0 && 0 < h.Known && (h.Known <= before || h.Known > own):
 				return wrong("Dir", "conch voters init has prepared it for a new cluster, but %s has known %s with another directory, so a lock could get two holders. %s. "+
 					"Only if the cluster has never granted a lock, stop all voters and start them again", h.From, p.name, fmt.Sprintf(lost, p.name))
 			}

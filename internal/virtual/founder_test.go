@@ -61,6 +61,30 @@ func TestSecondInitIsRefused(t *testing.T) {
 	}
 }
 
+// The numbers of a new directory come from the wall clock, which may be behind after a reinstallation.
+func TestSecondInitWithSlowClock(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.crash("a")
+		c.start("a")
+		pass(3 * ttl)
+		c.crash("a")
+		pass(time.Minute)
+		c.configure("a", "abc", func(cfg *conch.Config) {
+			cfg.Dir = t.TempDir()
+			if err := state.Found(cfg.Dir, "a", time.Unix(0, 0)); err != nil {
+				c.t.Fatal(err)
+			}
+		})
+		peer, err := c.Join(c.t.Context(), c.configs["a"])
+		if err == nil {
+			_ = peer.Close()
+		}
+		if err == nil || !strings.Contains(err.Error(), "conch voters replace a a") {
+			c.t.Errorf("got %v", err)
+		}
+	})
+}
+
 func TestFoundersWaitOnlyForEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, began := virtual.NewWorld(), time.Now()
