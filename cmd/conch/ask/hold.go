@@ -2,6 +2,7 @@ package ask
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -56,7 +57,8 @@ const (
 	// orphanTime is how long a request may still wait after the input has closed. It is enough to take
 	// a free lock.
 	orphanTime = 2 * time.Second
-	// stopTime is how long conch hold waits for its program to close the input after a loss.
+	// stopTime is how long conch hold waits for its program to close the input after a loss, and
+	// for an output that is blocked.
 	stopTime = time.Second
 )
 
@@ -70,6 +72,9 @@ func runHold(cmd *cobra.Command, o *lockOptions, typed string) error {
 	name, err := o.check(cmd, typed, nil)
 	if err != nil {
 		return err
+	}
+	if isNullDevice(cmd.InOrStdin()) {
+		return exit.Usage("standard input is %s, so the lock would be released at once: connect a pipe, and close it to release the lock", os.DevNull)
 	}
 	signal.Ignore(syscall.SIGPIPE) // If the program is gone, the lock must still be released.
 	o.describe(label.For("conch hold"), "conch hold")
@@ -88,8 +93,11 @@ func runHold(cmd *cobra.Command, o *lockOptions, typed string) error {
 	if err != nil {
 		return o.without(cmd.Context(), from, name, err)
 	}
-	o.acquired(hold)
-	acquiredEvent(hold.Hold).Print(cmd.OutOrStdout())
+	if err := o.reportAcquired(hold); err != nil {
+		_ = hold.Unlock() // The program has not started its work.
+		from.Close()
+		return fmt.Errorf("lock %q was released, because its token cannot be printed: %w", name, err)
+	}
 
 	ended := o.keep(cmd.Context(), hold, in)
 	if ended == nil {
@@ -108,6 +116,32 @@ func runHold(cmd *cobra.Command, o *lockOptions, typed string) error {
 		from.Close()
 	}
 	return ended
+}
+
+// briefly waits for write to return, but no longer than stopTime. An output that nobody reads must
+// neither keep a lock taken nor hide its loss.
+func briefly(write func() error) error {
+	written := make(chan error, 1)
+	go func() { written <- write() }()
+	select {
+	case err := <-written:
+		return err
+	case <-time.After(stopTime):
+		return nil
+	}
+}
+
+// reportAcquired tells the program that it holds the lock. It fails if the program cannot learn that.
+func (o *lockOptions) reportAcquired(hold *held) error {
+	return briefly(func() error {
+		var line bytes.Buffer
+		acquiredEvent(hold.Hold).Print(&line)
+		if _, err := line.WriteTo(o.cmd.OutOrStdout()); err != nil {
+			return err
+		}
+		o.acquired(hold)
+		return nil
+	})
 }
 
 // keep waits until the input closes, and returns nil then. Otherwise it returns why the hold has to
@@ -139,8 +173,11 @@ func (o *lockOptions) lostError(hold *held) error {
 func (o *lockOptions) reportLoss(hold *held, err error) error {
 	lost := hold.lost()
 	event := show.Event{Kind: "lost", Lock: lost.Lock(), Token: uint64(lost.Token()), Message: err.Error()}
-	event.Print(o.cmd.OutOrStdout())
-	o.record(event)
+	_ = briefly(func() error { // The exit code tells of the loss, too.
+		event.Print(o.cmd.OutOrStdout())
+		o.record(event)
+		return nil
+	})
 	return err
 }
 
@@ -159,6 +196,17 @@ func (o *lockOptions) recordInput(hold *held, done bool) {
 	if err != nil {
 		o.say(unprefixed(err).Error())
 	}
+}
+
+// isNullDevice reports whether an input is the one that a process gets in place of none.
+func isNullDevice(in io.Reader) bool {
+	f, ok := in.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	null, noNull := os.Stat(os.DevNull)
+	return err == nil && noNull == nil && os.SameFile(info, null)
 }
 
 // programInput is the standard input of conch hold.

@@ -5,9 +5,11 @@ package ask
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
@@ -117,6 +119,74 @@ func TestHoldEnds(t *testing.T) {
 			p.Exits(tt.code)
 			hangUp(startHold(t, addr, lock, "--try"), exit.NotAcquired)
 		})
+	}
+}
+
+// fullPipe returns the ends of a pipe that takes no more.
+func fullPipe(t *testing.T) (r, w *os.File) {
+	t.Helper()
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = r.Close(), w.Close() })
+	raw, err := w.SyscallConn()
+	if err != nil || w.SetWriteDeadline(time.Time{}) != nil { // Only a non-blocking file has deadlines.
+		t.Fatal("the pipe would block:", err)
+	}
+	_ = raw.Write(func(fd uintptr) bool {
+		for err == nil {
+			_, err = syscall.Write(int(fd), make([]byte, 512))
+		}
+		return true
+	})
+	return r, w
+}
+
+// Output that nobody reads neither keeps a lock taken, nor hides the end of a hold.
+func TestHoldWithBadOutput(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	start := func(t *testing.T, stdout *os.File, args ...string) *child.Process {
+		cmd := child.Self(append([]string{"hold"}, args...)...)
+		cmd.Stdout = stdout
+		return child.Start(t, cmd, "CONCH_ADDR="+addr)
+	}
+	t.Run("blocked, and the input closes", func(t *testing.T) {
+		t.Parallel()
+		_, w := fullPipe(t)
+		hangUp(start(t, w, "x"), exit.OK)
+		expectTaken(t, addr, "x", false)
+	})
+	t.Run("blocked, and the hold ends", func(t *testing.T) {
+		t.Parallel()
+		_, w := fullPipe(t)
+		start(t, w, "y", "--max-time", "1ms").Exits(exit.TimedOut)
+	})
+	t.Run("closed", func(t *testing.T) {
+		t.Parallel()
+		r, w := fullPipe(t)
+		_ = r.Close() // Otherwise the command does not fail.
+		start(t, w, "z").Exits(exit.False)
+		expectTaken(t, addr, "z", false)
+	})
+}
+
+// Many languages give a child the null device by default, and so does a script's "&". The program
+// would read "acquired" for a lock that is released already.
+func TestHoldWithoutInput(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	null, err := os.Open(os.DevNull)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer null.Close()
+	cmd := child.Self("hold", "x")
+	cmd.Stdin = null
+	p := child.Start(t, cmd, "CONCH_ADDR="+addr)
+	if p.Exits(exit.Misused); p.Out.Len() > 0 {
+		t.Errorf("it prints %q", p.Out.String())
 	}
 }
 
