@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -48,6 +49,22 @@ type Status struct {
 	// has no link now, sorted by name. Such peers have one only while they contend for a
 	// lock. A voter knows whether they are up.
 	Unlinked []PeerStatus `json:"unlinked,omitempty"`
+}
+
+// Summary describes the cluster in one line, as in "3 voters, encrypted, survives 1 failure".
+func (s Status) Summary() string {
+	h := s.Health
+	if len(h.Voters) == 0 {
+		return h.Summary()
+	}
+	voting := slices.DeleteFunc(slices.Clone(h.Voters), func(v view.Voter) bool { return !v.Votes })
+	encryption := "encrypted"
+	if s.CertificateEnds.IsZero() {
+		encryption = "not encrypted"
+	} else if slices.ContainsFunc(s.Peers, func(p PeerStatus) bool { return p.Up && p.CertificateEnds.IsZero() }) {
+		encryption = "partly encrypted"
+	}
+	return words.Cluster(len(h.Voters), len(voting), h.Survives, encryption)
 }
 
 // PeerStatus is what a peer knows about another peer.

@@ -1,6 +1,6 @@
 package view
 
-import "fmt"
+import "github.com/conchlock/conch/internal/words"
 
 // Health says whether a peer is ready, and how many more failures its cluster survives, as that
 // peer sees it. It is about locks: trouble with notes and job records is in Store.
@@ -34,7 +34,8 @@ type Voter struct {
 	Reason string      `json:"reason,omitempty"` // why it does not vote, and what to do about it
 }
 
-// Summary says in one line how many voters can vote, and how many more may fail.
+// Summary says in one line how many voters can vote, and how many more may fail. The Summary
+// of a conch.Status also says whether the cluster is encrypted.
 func (h Health) Summary() string {
 	if len(h.Voters) == 0 {
 		return "this peer runs an earlier release, which does not report how many voters can vote"
@@ -45,7 +46,7 @@ func (h Health) Summary() string {
 			voting++
 		}
 	}
-	return fmt.Sprintf("%d of %d voters can vote, %s", voting, len(h.Voters), tolerance(h.Survives))
+	return words.Cluster(len(h.Voters), voting, h.Survives, "")
 }
 
 // String says in one line whether the peer is ready, followed by the Summary or the Reason.
@@ -54,17 +55,4 @@ func (h Health) String() string {
 		return "not ready: " + h.Reason
 	}
 	return "ready: " + h.Summary()
-}
-
-// tolerance ends a sentence about the voters with the number of failures that they survive.
-func tolerance(survives int) string {
-	switch {
-	case survives < 0:
-		return "which is too few for this peer to acquire locks"
-	case survives == 0:
-		return "and the cluster survives no failure"
-	case survives == 1:
-		return "and the cluster survives 1 failure"
-	}
-	return fmt.Sprintf("and the cluster survives %d failures", survives)
 }

@@ -42,6 +42,19 @@ func (v *Voters) Summary() string {
 	return fmt.Sprintf("%d of %d voters are up, %s", up, all, tolerance(v.Survives))
 }
 
+// tolerance ends a sentence about the voters with the number of failures that they survive.
+func tolerance(survives int) string {
+	switch {
+	case survives < 0:
+		return "which is too few for this peer to acquire locks"
+	case survives == 0:
+		return "and the cluster survives no failure"
+	case survives == 1:
+		return "and the cluster survives 1 failure"
+	}
+	return fmt.Sprintf("and the cluster survives %d failures", survives)
+}
+
 // Member is a peer that the configuration names.
 type Member struct {
 	Name    string      `json:"name"`

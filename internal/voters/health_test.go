@@ -28,20 +28,20 @@ func TestHealth(t *testing.T) {
 		survives int
 		want     string // the beginning of the text
 	}{
-		{"a b c", asItIs, true, 1, "ready: 3 of 3 voters can vote, and the cluster survives 1 failure"},
-		{"a b c d e", asItIs, true, 2, "ready: 5 of 5 voters can vote, and the cluster survives 2 failures"},
-		{"a b c d", asItIs, true, 1, "ready: 4 of 4"},
-		{"a", asItIs, true, 0, "ready: 1 of 1 voters can vote, and the cluster survives no failure"},
-		{"a b c- d?", asItIs, true, 0, "ready: 2 of 3"},
-		{"a b c*", asItIs, true, 0, "ready: 2 of 3"},
-		{"a? b c d e?-", asItIs, false, 1, "ready: 3 of 3"},
-		{"gossip a? b c d", asItIs, false, 1, "ready: 3 of 3"},
+		{"a b c", asItIs, true, 1, "ready: 3 voters, survives 1 failure"},
+		{"a b c d e", asItIs, true, 2, "ready: 5 voters, survives 2 failures"},
+		{"a b c d", asItIs, true, 1, "ready: 4 voters,"},
+		{"a", asItIs, true, 0, "ready: 1 voter, survives no failure"},
+		{"a b c- d?", asItIs, true, 0, "ready: 3 voters (2 can vote),"},
+		{"a b c*", asItIs, true, 0, "ready: 3 voters (2 can vote),"},
+		{"a? b c d e?-", asItIs, false, 1, "ready: 3 voters,"},
+		{"gossip a? b c d", asItIs, false, 1, "ready: 3 voters,"},
 
 		{"a* b c", asItIs, false, 0, "not ready: a has no vote: its directory is new: run conch voters replace a a"},
 		{"a* b c", changed, false, 0, "not ready: a has no vote: it does not have the directory"},
 		{"a b c", abstaining, false, 0, "not ready: a grants no votes for another 1s"},
 		{"a b c-", abstaining, false, -1, "not ready: a grants no votes for another 1s"},
-		{"a b c", bAbstains, true, 0, "ready: 2 of 3"},
+		{"a b c", bAbstains, true, 0, "ready: 3 voters (2 can vote),"},
 		{"a b c-", bAbstains, true, -1, "not ready: the majority needs a voter that has just restarted: b (grants no votes for another 1s"},
 		{"a b- c-", asItIs, true, -1, "not ready: 1 of 3 voters are up, and 2 are needed; missing: b (), c ()"},
 		{"a b- c*", asItIs, true, -1, "not ready: 1 of 3 voters can vote, and 2 are needed"},
@@ -49,7 +49,7 @@ func TestHealth(t *testing.T) {
 			"b (its directory is new), c (its directory is new). If the cluster has never granted a lock"},
 		{"a b c", stopped, false, 1, "not ready: it is closed"},
 		{"a b c d", removed, false, 1, "not ready: a is no member"},
-		{"a b c", classic, true, 0, "ready: 3 of 3"},
+		{"a b c", classic, true, 0, "ready: 3 voters,"},
 		{"a b c-", classic, true, -1, "not ready: 2 of 3 peers are up, and this algorithm needs all"},
 	} {
 		s := surveyOf(c.members)

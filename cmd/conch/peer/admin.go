@@ -197,9 +197,9 @@ func readyText(s conch.Status) (string, error) {
 	case !s.Health.Ready:
 		return "", errors.New(s.Health.Reason)
 	case s.Store.Warning != "":
-		return s.Health.String() + "; warning: " + s.Store.Warning, nil
+		return "ready: " + s.Summary() + "; warning: " + s.Store.Warning, nil
 	}
-	return s.Health.String(), nil
+	return "ready: " + s.Summary(), nil
 }
 
 // answer says in one line that all is well, or what is not.

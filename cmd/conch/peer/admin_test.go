@@ -107,14 +107,14 @@ func TestAdminHealth(t *testing.T) {
 			return got == code && strings.Contains(body, want) && strings.Count(body, "\n") == 1
 		})
 	}
-	ready(200, "ready: 3 of 3 voters can vote, and the cluster survives 1 failure")
+	ready(200, "ready: 3 voters, not encrypted, survives 1 failure")
 	others[1].Close()
 	down := func() bool {
 		_, body, _ := get(t, "GET", url+"/metrics")
 		return strings.Contains(body, `conch_peer_up{peer="c",voter="true"} 0`)
 	}
 	conchtest.Wait(t, "c to be down", down)
-	ready(200, "ready: 2 of 3 voters can vote, and the cluster survives no failure")
+	ready(200, "ready: 3 voters (2 can vote), not encrypted, survives no failure")
 	others[0].Close()
 	ready(503, "1 of 3 voters are up, and 2 are needed; missing: b (")
 	if code, body, _ := get(t, "GET", url+"/healthz"); code != 200 || body != "the peer runs\n" {

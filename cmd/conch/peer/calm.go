@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/cmd/conch/show"
 )
 
 // This file has the output of a member for which nobody has configured a log. Somebody probably
@@ -118,7 +117,7 @@ func (n *narrator) news(s *conch.Status, now time.Time) (news []string, settled 
 	}
 	health, text := "not ready", "not ready: "+s.Health.Reason // The reason may count seconds.
 	if s.Health.Ready {
-		health = show.Summary(s)
+		health = s.Summary()
 		text = "ready: " + health
 	}
 	if settled && health != n.health {

@@ -111,7 +111,11 @@ func (n *notifier) run(ctx context.Context, peer observed) {
 	for {
 		changed := peer.PeersChanged() // before Status, so that no change is missed
 		s := peer.Status()
-		text := oneLine(fmt.Sprintf("peer %s is %s", s.Name, s.Health))
+		text := "not ready: " + s.Health.Reason
+		if s.Health.Ready {
+			text = "ready: " + s.Summary()
+		}
+		text = oneLine(fmt.Sprintf("peer %s is %s", s.Name, text))
 		var again <-chan time.Time
 		switch {
 		case !ready: // without that, the manager ends the peer

@@ -85,7 +85,7 @@ func TestNotify(t *testing.T) {
 	}
 	until("WATCHDOG=1")
 	b := start("b")
-	until("STATUS=peer a is ready: 2 of 3 voters can vote, and the cluster survives no failure")
+	until("STATUS=peer a is ready: 3 voters (2 can vote), not encrypted, survives no failure")
 	b.Process.Kill()
 	until("STATUS=peer a is not ready: 1 of 3 voters are up, and 2 are needed; missing: b (")
 	a.Process.Signal(syscall.SIGTERM)

@@ -41,7 +41,7 @@ func health(out io.Writer, s *conch.Status) {
 	if !h.Ready && !h.Majority { // The reason names all voters that are missing.
 		return
 	}
-	fmt.Fprintf(out, "locks can be acquired: %s\n", Summary(s))
+	fmt.Fprintf(out, "locks can be acquired: %s\n", s.Summary())
 	for _, v := range h.Voters {
 		switch {
 		case v.Votes || v.Name == s.Name:
@@ -54,35 +54,6 @@ func health(out io.Writer, s *conch.Status) {
 	for _, warning := range h.Warnings {
 		fmt.Fprintf(out, "WARNING: %s\n", warning)
 	}
-}
-
-// Summary describes a cluster that has a majority, as in "3 voters, encrypted, survives 1 failure".
-func Summary(s *conch.Status) string {
-	h := s.Health
-	if len(h.Voters) == 0 {
-		return h.Summary()
-	}
-	voters := counted(len(h.Voters), "voter")
-	if voting := slices.DeleteFunc(slices.Clone(h.Voters), func(v view.Voter) bool { return !v.Votes }); len(voting) < len(h.Voters) {
-		voters += fmt.Sprintf(" (%d can vote)", len(voting))
-	}
-	encryption := "encrypted"
-	if s.CertificateEnds.IsZero() {
-		encryption = "not encrypted"
-	} else if slices.ContainsFunc(s.Peers, func(p conch.PeerStatus) bool { return p.Up && p.CertificateEnds.IsZero() }) {
-		encryption = "partly encrypted"
-	}
-	return fmt.Sprintf("%s, %s, survives %s", voters, encryption, counted(h.Survives, "failure"))
-}
-
-func counted(n int, noun string) string {
-	switch n {
-	case 0:
-		return "no " + noun
-	case 1:
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // unlinkedRemark explains the state of a peer without a vote at another such peer.

@@ -48,7 +48,7 @@ func operateWith(t *testing.T, suffix string) *operated {
 	address := serve(t, peer("a")...)
 	o.tab = open(t, address+"/ui/", chromedp.EmulateViewport(1280, 900), like("light"))
 	o.b, o.c = o.background(peer("b")...), o.background(peer("c")...)
-	o.says("#health", "Locks can be acquired at a"+suffix+": 3 of 3 voters can vote, and the cluster survives 1 failure.")
+	o.says("#health", "Locks can be acquired at a"+suffix+": 3 voters, not encrypted, survives 1 failure.")
 	return o
 }
 
@@ -140,7 +140,7 @@ func TestOverview(t *testing.T) {
 	if err := o.c.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	o.says("#health", "2 of 3 voters can vote, and the cluster survives no failure.\nVoter c is down")
+	o.says("#health", "3 voters (2 can vote), not encrypted, survives no failure.\nVoter c is down")
 	o.narrow("overview-390-dark.png")
 	o.do(chromedp.SendKeys(chromedp.CSS("#filter"), "Failing cron"))
 	o.lists("jobs", "invoices")
@@ -179,7 +179,7 @@ func TestPeersFail(t *testing.T) {
 	if err := o.b.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	o.says("#health", "Peer a"+suffix+" is not ready: 1 of 3 voters can vote")
+	o.says("#health", "Peer a"+suffix+" is not ready: 3 voters (1 can vote)")
 	o.says("#why", fmt.Sprintf("Cannot tell whether billing is held: no answer from b%s, c%[1]s.", suffix))
 	o.says("#why", fmt.Sprintf("No majority: b%s and c%[1]s are down.", suffix))
 	o.says("#locks", "Locks may be held that are not shown")

@@ -18,7 +18,7 @@ type Peer struct {
 	Since     time.Time `json:"since,omitzero"` // when it started
 
 	Health  view.Health `json:"health"`
-	Summary string      `json:"summary"` // of Health
+	Summary string      `json:"summary"` // as in conch status
 }
 
 // Link is how a peer sees its link to another one.
@@ -36,7 +36,7 @@ type Link struct {
 func peerOf(s conch.Status) *Peer {
 	p := &Peer{
 		Name: s.Name, Voter: s.Voter, Algorithm: s.Algorithm, Links: []Link{}, Addr: s.Addr, Since: s.Since,
-		Health: s.Health, Summary: s.Health.Summary(),
+		Health: s.Health, Summary: s.Summary(),
 	}
 	for _, o := range s.Peers {
 		p.Links = append(p.Links, linkOf(o, false))
