@@ -246,7 +246,7 @@ linters:
       - {text: "go.opentelemetry.io/otel.*'homes'", path: ^tracing/}
       - {text: "golang.org/x/image.*'homes'", path: ^internal/lab/report/document/}
       - {text: "golang.org/x/net.*'homes'", path: ^internal/transport/}
-      - {text: "golang.org/x/sys.*'homes'", path: ^(internal/clock|internal/command|internal/local)/}
+      - {text: "golang.org/x/sys.*'homes'", path: ^(internal/clock|internal/command|internal/local|internal/testkit/nameserver)/}
       - {text: "golang.org/x/term.*'homes'", path: ^cmd/conch/show/}
       - {text: "golang.org/x/text.*'homes'", path: ^(internal/lockname|internal/plain|internal/lab/report/document)/}
       - {text: "google.golang.org/genproto.*'homes'", path: ^fence/fencegrpc/}

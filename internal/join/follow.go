@@ -15,8 +15,9 @@ import (
 // asks them in exchanges.
 
 const (
-	askEvery = 2 * time.Second
-	askMany  = 3 // members at a time
+	askEvery   = 2 * time.Second
+	askLongest = 10 * time.Second
+	askMany    = 3 // members at a time
 	// lingerTime is how long a member that was removed still runs, so that its last replies get out.
 	lingerTime = time.Second
 )
@@ -34,9 +35,11 @@ func (m *Member) run() {
 	node := m.cluster.Load().Node
 	inVain := 0 // members that were asked since one had a later version
 	before := m.Configuration()
+	// Exchanges cost the others a handshake each, which they may be too busy for.
+	pauses := backoff.Backoff{Min: askEvery, Max: askLongest}
 	for turn := 0; ; turn += askMany { // In the first turn, no link is up yet.
 		c, k := m.Configuration(), m.ownKeys()
-		removed := !k.listedIn(c)
+		removed, pause := !k.listedIn(c), askEvery
 		m.noteVersion(before, c)
 		before = c
 		if _, hasCA := k.authority(c.CA); !removed && (!hasCA || turn > 0 && !m.current()) {
@@ -46,9 +49,10 @@ func (m *Member) run() {
 			} else if inVain >= len(c.Members) {
 				replies = append(replies, m.askGuide(c)...)
 			}
-			removed = m.learn(c, replies)
+			removed, pause = m.learn(c, replies), pauses.Next()
 		} else if turn > 0 {
 			m.dropGuide()
+			pauses.Reset()
 		}
 		if removed {
 			m.retire()
@@ -56,7 +60,7 @@ func (m *Member) run() {
 		}
 		select {
 		case <-m.changed:
-		case <-time.After(askEvery):
+		case <-time.After(pause):
 		case <-node.Done():
 			return
 		case <-m.ctx.Done():

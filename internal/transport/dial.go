@@ -50,6 +50,9 @@ func (t *Transport) Dial(ctx context.Context, to algo.PeerName, addr string, tur
 	}
 	if d.stream, err = wire.NewPeersClient(d.client).Link(ctx); err != nil {
 		defer d.Close()
+		if ctx.Err() != nil {
+			return nil, link.ErrNoAnswer
+		}
 		return nil, t.explain(d.conn, err)
 	}
 	t.reached.Store(to, place{to, addr, d.conn.RemoteAddr().String()})
@@ -111,6 +114,8 @@ func (t *Transport) connect(ctx context.Context, to place, turn int) (*outbound,
 	}
 	_ = conn.Close()
 	switch {
+	case ctx.Err() != nil:
+		err = link.ErrNoAnswer
 	case errors.Is(err, certs.ErrPlain) && t.certs.Optional():
 		return t.reach(ctx, to, turn)
 	case errors.Is(err, certs.ErrPlain):

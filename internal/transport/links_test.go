@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/testkit/certstest"
 	"github.com/conchlock/conch/internal/testkit/linktest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/proxy"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
@@ -31,6 +32,7 @@ type network struct {
 type way struct {
 	*proxy.Proxy
 	target atomic.Value // the address of the other peer, a string; empty while it is down
+	delay  atomic.Int64 // Each connection waits so many nanoseconds before it is forwarded.
 }
 
 func newWay(t *testing.T) *way {
@@ -44,6 +46,7 @@ func newWay(t *testing.T) *way {
 		if target == "" {
 			return nil, net.ErrClosed
 		}
+		<-time.After(time.Duration(w.delay.Load()))
 		return net.Dial("tcp", target)
 	}})
 	return w
@@ -178,6 +181,25 @@ func TestLinks(t *testing.T) {
 			})
 		}
 	})
+}
+
+// A peer that is short of CPU time accepts connections, but answers later than a link may be silent.
+// Attempts that were all given up in time would only add to its load.
+func TestSlowHandshake(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	for _, n := range []*network{newNetwork(t), newSecureNetwork(t)} {
+		const ttl = time.Second
+		n.ways[[2]algo.PeerName{"a", "b"}].delay.Store(int64(ttl / 2))
+		var peers []*linktest.Handler
+		for _, name := range names[:2] {
+			cfg := linktest.Config(name, 1)
+			cfg.TTL = ttl
+			peer, _ := linktest.Start(t, n, cfg, false)
+			peers = append(peers, peer)
+		}
+		peers[0].WaitUp("b")
+	}
 }
 
 // newSecureNetwork is a network on which connections are encrypted.

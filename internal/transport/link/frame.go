@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -20,6 +21,10 @@ type Stream interface {
 	// Close frees what a stream made by Dial holds.
 	Close()
 }
+
+// ErrNoAnswer is the error of a Carrier.Dial whose context has ended after the connection was
+// accepted. If it repeats, the next attempts get more time.
+var ErrNoAnswer = errors.New("it accepts the connection, but does not answer")
 
 // Carrier makes streams.
 type Carrier interface {

@@ -18,20 +18,21 @@ import (
 // outgoing is a stream that this peer dials, from the attempt to its end. One
 // goroutine reads, and one writes.
 type outgoing struct {
-	peer   *peer
-	addr   string // where it is dialed
-	turn   int    // see Carrier.Dial
-	began  time.Time
-	beat   time.Duration
-	asked  time.Time // when the Hello was sent; set before anything can be heard
-	ctx    context.Context
-	cancel context.CancelCauseFunc // the first cause is why it ended
-	quiet  silence
-	useful atomic.Bool   // it has brought packets to the other side
-	renew  chan struct{} // tells the writer that another stream is to take its place
-	ending atomic.Bool   // the writer has said so to the other side
-	ready  chan struct{} // closed when link is set
-	done   chan struct{} // closed when both goroutines have ended
+	peer       *peer
+	addr       string // where it is dialed
+	turn       int    // see Carrier.Dial
+	began      time.Time
+	beat       time.Duration
+	asked      time.Time // when the Hello was sent; set before anything can be heard
+	ctx        context.Context
+	cancel     context.CancelCauseFunc // the first cause is why it ended
+	quiet      silence
+	unanswered bool          // The attempt has ended with ErrNoAnswer. It is set before done is closed.
+	useful     atomic.Bool   // it has brought packets to the other side
+	renew      chan struct{} // tells the writer that another stream is to take its place
+	ending     atomic.Bool   // the writer has said so to the other side
+	ready      chan struct{} // closed when link is set
+	done       chan struct{} // closed when both goroutines have ended
 
 	clock atomic.Pointer[reading] // the latest one of the other side
 
@@ -146,6 +147,9 @@ func (p *peer) dial() *outgoing {
 	hello := p.t.hello(p.name, p.floor) // under mu, so that adopt finds out or comes before
 	p.out, o.beat = o, beatOf(hello.TTL)
 	o.addr, o.turn = p.whereLocked()
+	// Each handshake that is given up costs the other peer, too. If that peer is only short of CPU
+	// time, a fixed limit could keep all links to it down for good.
+	o.quiet.extra = silentBeats * min(max(p.unanswered-1, 0), 4)
 	hello.Known, hello.KnownProcess = p.known, p.process
 	p.mu.Unlock()
 	go o.run(hello)
@@ -242,6 +246,9 @@ func (p *peer) outEnded(o *outgoing) (useful bool) {
 	if !o.welcomed {
 		p.turn++
 	}
+	if p.unanswered++; !o.unanswered {
+		p.unanswered = 0
+	}
 	cause := context.Cause(o.ctx)
 	_, p.refused = errors.AsType[*Refusal](cause)
 	switch {
@@ -258,6 +265,7 @@ func (o *outgoing) run(hello *Hello) {
 	defer close(o.done)
 	stream, err := o.peer.t.carrier.Dial(o.ctx, o.peer.name, o.addr, o.turn)
 	if err != nil {
+		o.unanswered = errors.Is(err, ErrNoAnswer)
 		o.cancel(fmt.Errorf("cannot reach %s at %s: %w", o.peer.name, o.addr, err))
 		return
 	}

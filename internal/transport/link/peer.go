@@ -48,31 +48,32 @@ type peer struct {
 	// mu guards what follows, and is held while Handler is called: so calls
 	// about one peer come one after the other, in the order of what caused
 	// them. Send, which Handler may call, does not take it.
-	mu       sync.Mutex
-	known    algo.Incarnation // largest that an own dial has found
-	process  uint64           // the process that it was found in
-	met      algo.Incarnation // first that Handler had contact with, 0 for none
-	stray    algo.Incarnation // claimed in a Hello, and not found at the address
-	knewMe   bool             // as the last Welcome said
-	follows  bool             // likewise
-	version  uint32           // likewise: the newest version of the protocol that it speaks
-	clock    algo.Time        // likewise: where the clock of known started
-	session  uint64           // of the link between this incarnation and known, or of the next one
-	largest  uint64           // session with those known before
-	received uint64           // number of the last packet received in the session
-	slow     bool             // its round trips are, for the TTL
-	trip     time.Duration    // the last one that was measured, by a Welcome; 0: none
-	out      *outgoing        // being dialed, or dialed
-	turn     int              // how many of them have not found the peer
-	abstains time.Time        // until when it grants no votes, as far as is known
-	refused  bool             // the latest attempt has ended with a Refusal
-	reached  string           // the address where it was last found
-	in       *incoming        // said Ready to
-	pending  *incoming        // waits until an own dial has found its incarnation
-	up       bool
-	away     int    // beats since packets could be exchanged both ways
-	reason   string // why it is down, as Handler was told
-	gone     bool   // it was removed, or all is closed
+	mu         sync.Mutex
+	known      algo.Incarnation // largest that an own dial has found
+	process    uint64           // the process that it was found in
+	met        algo.Incarnation // first that Handler had contact with, 0 for none
+	stray      algo.Incarnation // claimed in a Hello, and not found at the address
+	knewMe     bool             // as the last Welcome said
+	follows    bool             // likewise
+	version    uint32           // likewise: the newest version of the protocol that it speaks
+	clock      algo.Time        // likewise: where the clock of known started
+	session    uint64           // of the link between this incarnation and known, or of the next one
+	largest    uint64           // session with those known before
+	received   uint64           // number of the last packet received in the session
+	slow       bool             // its round trips are, for the TTL
+	trip       time.Duration    // the last one that was measured, by a Welcome; 0: none
+	out        *outgoing        // being dialed, or dialed
+	turn       int              // how many of them have not found the peer
+	unanswered int              // how many in a row have ended with ErrNoAnswer
+	abstains   time.Time        // until when it grants no votes, as far as is known
+	refused    bool             // the latest attempt has ended with a Refusal
+	reached    string           // the address where it was last found
+	in         *incoming        // said Ready to
+	pending    *incoming        // waits until an own dial has found its incarnation
+	up         bool
+	away       int    // beats since packets could be exchanged both ways
+	reason     string // why it is down, as Handler was told
+	gone       bool   // it was removed, or all is closed
 
 	// sendMu guards what Send touches. It is taken after mu, and no other lock
 	// is taken under it.

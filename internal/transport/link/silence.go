@@ -17,6 +17,7 @@ type silence struct {
 	// Only the goroutine that watches the stream uses the rest.
 	seen  int64
 	beats int
+	extra int              // So many more beats may pass before the first frame.
 	due   <-chan time.Time // When it fires, that goroutine calls lasts.
 }
 
@@ -29,10 +30,10 @@ func (s *silence) lasts() bool { return s.heard.Load() == s.seen }
 // tick counts a beat.
 func (s *silence) tick(beat time.Duration) {
 	if s.beats++; !s.lasts() {
-		s.seen, s.beats, s.due = s.heard.Load(), 0, nil
+		s.seen, s.beats, s.extra, s.due = s.heard.Load(), 0, 0, nil
 	}
-	if s.beats == silentBeats-1 {
-		left := time.Duration(s.seen) + silentBeats*beat - time.Since(s.began)
+	if limit := silentBeats + s.extra; s.beats == limit-1 {
+		left := time.Duration(s.seen) + time.Duration(limit)*beat - time.Since(s.began)
 		s.due = time.After(max(left, beat/8))
 	}
 }
