@@ -160,7 +160,7 @@ ok "systemctl reload conch; sleep 2; [ \$(systemctl show conch -P MainPID) = $be
 manual upgrade
 ok "dpkg-query -W conch | grep 1.2.4; [ \$(systemctl show conch -P MainPID) != $before ]; grep ^rules /etc/conch/conch.toml"
 ready
-ok 'sleep 15; conch why nightly-long | grep "token $(cat /tmp/token)"' # Three TTLs have passed.
+ok 'sleep 15; conch why nightly-long | grep "token *$(cat /tmp/token)"' # Three TTLs have passed.
 exits 73 'conch lock nightly-long --try --addr unix:/root/b/conch.sock -- true'
 touch /tmp/end
 soon '[ -s /tmp/code ]'
@@ -213,7 +213,7 @@ change 'ttl 20s'
 said 'TTL 20s: 3 of 3 voters are up'
 ok 'systemctl restart conch'
 ready
-ok 'conch voters; conch why long | grep "token $(cat /tmp/token)"; conch note get kept | grep before; grep "e gets a vote" /var/lib/conch/audit.log'
+ok 'conch voters; conch why long | grep "token *$(cat /tmp/token)"; conch note get kept | grep before; grep "e gets a vote" /var/lib/conch/audit.log'
 touch /tmp/end
 soon '[ -s /tmp/code ]'
 ok '[ $(cat /tmp/code) = 0 ]'
