@@ -267,7 +267,7 @@ func TestChangesAreAudited(t *testing.T) {
 		log, _ := os.ReadFile(filepath.Join(dir, "audit.log"))
 		for _, event := range []string{"asked for", "done"} {
 			want := fmt.Sprintf(`"event":"voters %s","version":1,"step":"the TTL changes from 5s to 1s","voters":["a"],"ttl":"1s","by":"anna"`, event)
-			if !strings.Contains(string(log), want) || strings.Contains(string(log), "1m0s") {
+			if !strings.Contains(string(log), want) || strings.Contains(string(log), "to 1m") {
 				t.Errorf("want %s in:\n%s", want, log)
 			}
 		}

@@ -4,8 +4,21 @@ package age
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
+
+// Exact writes a duration without rounding and without trailing zero units, as in "10m" or "1h30m".
+// The stored keys of jobs contain this form, so it must not change.
+func Exact(d time.Duration) string {
+	text := d.String()
+	for _, zero := range []string{"m0s", "h0m"} {
+		if strings.HasSuffix(text, zero) {
+			text = text[:len(text)-2]
+		}
+	}
+	return text
+}
 
 // Format writes a duration roughly, as in "6s", "4m" or "2h5m". A negative one counts as zero.
 func Format(d time.Duration) string {

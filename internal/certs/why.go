@@ -132,6 +132,7 @@ const (
 	alertBadCertificate     = tls.AlertError(42)
 	alertExpiredCertificate = tls.AlertError(45)
 	alertUnknownAuthority   = tls.AlertError(48)
+	alertNoProtocol         = tls.AlertError(120)
 )
 
 // refused explains an alert of the other end, which says little, by what is known here.
@@ -150,6 +151,8 @@ func (s *Source) refused(alert error) error {
 		return fmt.Errorf("it says that %s is not valid now; it is from %s to %s, and %s: compare the clocks", called(leaf), stamp(leaf.NotBefore), stamp(leaf.NotAfter), clock(now))
 	case alertUnknownAuthority.Error():
 		return fmt.Errorf("it does not trust %.100q, which has issued %s: add that authority there", leaf.Issuer.CommonName, called(leaf))
+	case alertNoProtocol.Error():
+		return errors.New("no peer runs there yet: the machine is still joining the cluster, or another program uses the port")
 	case alertBadCertificate.Error():
 		return fmt.Errorf("%w %s, and its log says why", ErrRefused, called(leaf))
 	}

@@ -1,6 +1,7 @@
 package join
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -18,6 +19,8 @@ const (
 	askEvery   = 2 * time.Second
 	askLongest = 10 * time.Second
 	askMany    = 3 // members at a time
+	// catchUpTime is how long a member that has just started may need to learn the current version.
+	catchUpTime = 5 * askEvery
 	// lingerTime is how long a member that was removed still runs, so that its last replies get out.
 	lingerTime = time.Second
 )
@@ -176,6 +179,19 @@ func (m *Member) retire() {
 	}
 }
 
+// checkAddress warns if the cluster has recorded another address for this member. A peer that has
+// moved was down when its new address was recorded, so it first gets time to hear of that.
+func (m *Member) checkAddress() {
+	k := m.ownKeys()
+	recorded := func() string {
+		own, _ := m.Configuration().Member(algo.PeerName(k.Name))
+		return cmp.Or(own.Addr, k.Addr) // A removed member has none.
+	}
+	if recorded() != k.Addr && sleep(m.ctx, catchUpTime) && recorded() != k.Addr {
+		m.logger.Warn("the other members look for this peer at another address: tell them with conch voters address", "addr", k.Addr, "recorded", recorded())
+	}
+}
+
 // announce brings the address of the client port up to date in the configuration.
 func (m *Member) announce() {
 	k, cluster := m.ownKeys(), m.cluster.Load()
@@ -185,6 +201,9 @@ func (m *Member) announce() {
 	}
 	pauses := backoff.Backoff{Min: askEvery, Max: time.Minute}
 	for pauses.Wait(m.ctx) && cluster.Node.Err() == nil {
+		if now, _ := m.Configuration().Member(own.Name); now.ClientAddr == k.ClientAddr {
+			return // The cluster has recorded the move while this peer was down.
+		}
 		_, err := cluster.Amend(m.ctx, records.Author{By: k.Name, Reason: "its client port has moved"}, func(c algo.Configuration) (algo.Configuration, error) {
 			c.Members = slices.Clone(c.Members)
 			if i := slices.IndexFunc(c.Members, func(o algo.Member) bool { return o.Key == own.Key }); i >= 0 {

@@ -2,15 +2,18 @@ package join_test
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/virtual"
@@ -221,6 +224,53 @@ func TestLoopbackAddressInARealNetwork(t *testing.T) {
 		w.start("", "a")
 		_, err := w.try(conch.Config{Name: "b", Advertise: "127.0.0.1", Invitation: invitation})
 		wantRefusal(t, err, "Advertise", "only on one machine")
+	})
+}
+
+func TestMemberMovesToAnotherAddress(t *testing.T) {
+	for name, told := range map[string]bool{"told": true, "not told": false} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				const addr = "moved.example:7400"
+				w.three()
+				w.stop("c")
+				w.pass(10 * time.Second)
+				if told {
+					must(w.peers["a"].ChangeVoters(t.Context(), conch.Change{Move: "c", Addr: addr}, by(), nil))
+				}
+				w.Alias(addr, "c")
+				version := w.config("a").Version
+				c := must(w.try(conch.Config{Name: "c", Advertise: addr}))
+				if got := env.Open(c).Member.Info().ClientAddr; got != "moved.example:7420" {
+					t.Errorf("the client port is at %s", got)
+				}
+				if w.pass(time.Minute); told && w.config("a").Version != version {
+					t.Error("the move is recorded twice")
+				}
+				if warned := strings.Contains(w.log.String(), "conch voters address"); warned == told {
+					t.Errorf("warned: %v", warned)
+				}
+			})
+		})
+	}
+}
+
+func TestOthersSayThatAMachineIsStillJoining(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.three()
+		invitation := w.invite("a", conch.Invite{})
+		w.stop("b", "c") // Without a majority, c keeps trying to join.
+		var joining sync.WaitGroup
+		defer joining.Wait()
+		joining.Go(func() { _, _ = w.try(conch.Config{Name: "c", Dir: t.TempDir(), Invitation: invitation}) })
+		w.pass(20 * time.Second)
+		socket := must(w.Dial(t.Context(), "a", virtual.Addr("c")))
+		defer socket.Close()
+		source := env.Open(w.peers["a"]).Member.Certs()
+		err := source.Explain(tls.Client(socket, source.Client("c", "h2")).Handshake())
+		if err == nil || !strings.Contains(err.Error(), "still joining") {
+			t.Errorf("got %v", err)
+		}
 	})
 }
 

@@ -71,10 +71,7 @@ func (e *entrant) member(given *invite.Invitation) (*Member, error) {
 		if e.Listen != "" && !strings.HasSuffix(e.Listen, ":0") {
 			k.Listen = e.Listen
 		}
-		k.ClientAddr = cmp.Or(clientAddr(e.ClientAddr, k.Addr), own.ClientAddr)
-	}
-	if k.Addr != own.Addr {
-		e.Logger.Warn("the other members look for this peer at another address: tell them with conch voters address", "addr", k.Addr, "recorded", own.Addr)
+		k.ClientAddr = cmp.Or(clientAddr(e.ClientAddr, k.Addr), voters.MovedAlong(own, k.Addr))
 	}
 	m := &Member{host: e.Host, logger: e.Logger, keys: k, moved: k.Info != e.keys.Info, changed: make(chan struct{}, 1)}
 	m.queue.filled = make(chan struct{}, 1)
@@ -169,6 +166,7 @@ func (m *Member) Start(cluster *voters.Cluster) {
 	m.work.Go(m.run)
 	m.work.Go(m.admitAll)
 	m.work.Go(m.announce)
+	m.work.Go(m.checkAddress)
 }
 
 // Close ends what Start began, and the exchanges that wait. It may be called on a nil Member.

@@ -94,6 +94,9 @@ func (v *vacancy) answer(ctx context.Context, socket net.Conn) {
 	conn := tls.Server(plain, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if slices.Equal(hello.SupportedProtos, []string{linkProtocol}) {
 			v.call.Store(&call{from, time.Now()})
+			// The handshake fails for want of a common protocol. The peer can explain that alert,
+			// whereas an error from this function would reach it as "internal error".
+			return serverConfig(v.cert), nil
 		}
 		if !slices.Contains(hello.SupportedProtos, exchangeProtocol) {
 			return nil, errors.New("this machine is no member")

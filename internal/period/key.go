@@ -3,6 +3,8 @@ package period
 import (
 	"strings"
 	"time"
+
+	"github.com/conchlock/conch/internal/age"
 )
 
 const (
@@ -16,13 +18,13 @@ func (p Period) Key() string {
 	s := p.Schedule
 	switch s.kind() {
 	case fixed:
-		return p.start.Format(time.RFC3339Nano) + "/" + brief(s.every)
+		return p.start.Format(time.RFC3339Nano) + "/" + age.Exact(s.every)
 	case calendar:
 		return p.start.Format(wallLayout) + "/" + s.unit + "/" + s.zone.String()
 	case zoned:
-		length := brief(s.every)
+		length := age.Exact(s.every)
 		if s.at != 0 {
-			length += "+" + brief(s.at)
+			length += "+" + age.Exact(s.at)
 		}
 		return p.start.In(s.zone).Format(time.RFC3339Nano) + "/" + length + "/" + s.zone.String()
 	}

@@ -17,6 +17,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/conchlock/conch/internal/age"
 )
 
 // Units of the calendar.
@@ -71,9 +73,9 @@ func (s Schedule) kind() kind {
 func Fixed(every, at time.Duration) (Schedule, error) {
 	switch {
 	case every < shortest:
-		return Schedule{}, fmt.Errorf("a period of %s is too short, the minimum is %s", brief(every), shortest)
+		return Schedule{}, fmt.Errorf("a period of %s is too short, the minimum is %s", age.Exact(every), shortest)
 	case every > Longest:
-		return Schedule{}, fmt.Errorf("a period of %s is too long, the maximum is %s", brief(every), brief(Longest))
+		return Schedule{}, fmt.Errorf("a period of %s is too long, the maximum is %s", age.Exact(every), age.Exact(Longest))
 	case at < 0:
 		return Schedule{}, fmt.Errorf("a period cannot begin at %s: give the time since midnight", at)
 	}
@@ -148,27 +150,16 @@ func (s Schedule) Source() (expression, zone string) { return s.text, s.zone.Str
 
 // String describes the schedule for people. Different schedules have different descriptions.
 func (s Schedule) String() string {
-	text := cmp.Or(s.text, s.unit, brief(s.every))
+	text := cmp.Or(s.text, s.unit, age.Exact(s.every))
 	switch {
 	case s.at == 0:
 	case s.at < day && s.at%time.Minute == 0:
 		text += time.Time{}.Add(s.at).Format(" at 15:04")
 	default:
-		text += " at " + brief(s.at)
+		text += " at " + age.Exact(s.at)
 	}
 	if s.zone != nil {
 		text += " in " + s.zone.String()
-	}
-	return text
-}
-
-// brief writes a duration without the zeros behind it.
-func brief(d time.Duration) string {
-	text := d.String()
-	for _, zero := range []string{"m0s", "h0m"} {
-		if strings.HasSuffix(text, zero) {
-			text = text[:len(text)-2]
-		}
 	}
 	return text
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/age"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/view"
 )
@@ -105,15 +106,15 @@ func (a *autopilot) choose(s *Survey, now time.Time) move {
 	case delay > 0 && len(wiped) > 0:
 		return move{view.StepRemove, wiped[0], "", fmt.Sprintf("%s has lost its state directory", wiped[0])}
 	case len(dead) > 0 && even:
-		return move{view.StepRemove, dead[0], "", fmt.Sprintf("%s has been down for %s, and the number of voters is even", dead[0], delay)}
+		return move{view.StepRemove, dead[0], "", fmt.Sprintf("%s has been down for %s, and the number of voters is even", dead[0], age.Exact(delay))}
 	case len(dead) > 0 && len(steady) > 0:
-		reason := fmt.Sprintf("%s has been down for %s, and the spare %s is connected", dead[0], delay, steady[0])
+		reason := fmt.Sprintf("%s has been down for %s, and the spare %s is connected", dead[0], age.Exact(delay), steady[0])
 		if n > want { // The first rule does not make up for a vote that was added by hand.
 			return move{view.StepVote, steady[0], steady[0], reason}
 		}
 		return move{view.StepRemove, dead[0], steady[0], reason}
 	case healthy && lasted(a.even, now, delay):
-		return move{view.StepRemove, s.Voters()[n-1], "", fmt.Sprintf("the cluster has had %d voters for %s, and %d survive as many failures", n, delay, n-1)}
+		return move{view.StepRemove, s.Voters()[n-1], "", fmt.Sprintf("the cluster has had %d voters for %s, and %d survive as many failures", n, age.Exact(delay), n-1)}
 	case s.undecided():
 		return move{action: view.StepFinish, reason: fmt.Sprintf("version %d was left undecided", s.Version+1)}
 	}
@@ -204,15 +205,15 @@ func (s *Survey) warnings() (list []string) {
 		case delay == 0:
 			add("replace-after is off, so %s keeps its vote: bring it back, or use conch voters replace", name)
 		default:
-			add("a spare takes the vote of %s once it has been down for %s", name, delay)
+			add("a spare takes the vote of %s once it has been down for %s", name, age.Exact(delay))
 		}
 		spares = max(0, spares-1)
 	}
 	if n < int(s.WantVoters) && spares < 1+n%2 {
-		add("the cluster has %d of the %d voters that it wants, and too few spares: add machines with conch invite", n, s.WantVoters)
+		add("the cluster has only %d of its %d voters: add machines with conch invite", n, s.WantVoters)
 	}
 	if n%2 == 0 && delay > 0 && (spares == 0 || n > int(s.WantVoters)) {
-		add("%d voters survive no more failures than %d, so one gives up its vote after %s", n, n-1, delay)
+		add("%d voters survive no more failures than %d, so one gives up its vote after %s", n, n-1, age.Exact(delay))
 	}
 	return list
 }

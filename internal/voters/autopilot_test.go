@@ -109,10 +109,10 @@ func TestWarnings(t *testing.T) {
 		"pinned a b c":      "",
 		"pinned a b? c?":    "",
 		"pinned a b- c- d?": "",
-		"pinned a b?":       "the cluster has 1 of the 3 voters that it wants, and too few spares: add machines with conch invite",
+		"pinned a b?":       "the cluster has only 1 of its 3 voters: add machines with conch invite",
 		"pinned a b c- d?^": "there is no spare to take the vote of c: bring it back, or add a machine with conch invite",
-		"pinned a b c- d?":  "a spare takes the vote of c once it has been down for 10m0s",
-		"pinned a b c d e?": "4 voters survive no more failures than 3, so one gives up its vote after 10m0s",
+		"pinned a b c- d?":  "a spare takes the vote of c once it has been down for 10m",
+		"pinned a b c d e?": "4 voters survive no more failures than 3, so one gives up its vote after 10m",
 	} {
 		s := surveyOf(members)
 		if got := strings.Join(s.Health().Warnings, "; "); got != want {

@@ -117,7 +117,7 @@ func (s *Survey) survives(c algo.Configuration) int {
 func (s *Survey) trouble(m algo.Member) string {
 	switch state := s.state(m); {
 	case state == view.MemberUp && s.Peers[m.Name].Abstains > 0:
-		return fmt.Sprintf("grants no votes for another %s: it may have forgotten the votes that it granted before its restart",
+		return fmt.Sprintf("grants no votes for another %s, until all leases from before its start have ended",
 			max(time.Millisecond, s.Peers[m.Name].Abstains.Round(time.Millisecond)))
 	case state != view.MemberWiped:
 		return s.Peers[m.Name].Reason

@@ -12,6 +12,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/age"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/view"
 )
@@ -171,7 +172,7 @@ func (p *planner) finish() {
 func (p *planner) setReplaceAfter(d time.Duration) {
 	next, text := p.Configuration, "replace-after is turned off"
 	if d > 0 {
-		text = fmt.Sprintf("replace-after changes to %s", d)
+		text = fmt.Sprintf("replace-after changes to %s", age.Exact(d))
 	}
 	if p.err = p.needsPins(); next.ReplaceAfter != algo.Duration(d) {
 		next.ReplaceAfter = algo.Duration(d)
@@ -182,7 +183,7 @@ func (p *planner) setReplaceAfter(d time.Duration) {
 func (p *planner) setTTL(ttl algo.Duration) {
 	if next := p.Configuration; next.TTL != ttl {
 		next.TTL = ttl
-		p.step(view.StepTTL, "", next, fmt.Sprintf("the TTL changes from %s to %s", time.Duration(p.TTL), time.Duration(ttl)))
+		p.step(view.StepTTL, "", next, fmt.Sprintf("the TTL changes from %s to %s", age.Exact(time.Duration(p.TTL)), age.Exact(time.Duration(ttl))))
 	}
 }
 
@@ -220,12 +221,12 @@ func (p *planner) place(m algo.Member, addr string, leaving algo.PeerName) algo.
 	default:
 		m.Addr = addr
 	}
-	m.ClientAddr = movedAlong(before, m.Addr)
+	m.ClientAddr = MovedAlong(before, m.Addr)
 	return m
 }
 
-// movedAlong returns where a member serves clients once it has moved to addr.
-func movedAlong(m algo.Member, addr string) string {
+// MovedAlong returns where a member serves clients once it has moved to addr.
+func MovedAlong(m algo.Member, addr string) string {
 	from, _, _ := net.SplitHostPort(m.Addr)
 	to, _, _ := net.SplitHostPort(addr)
 	if host, port, err := net.SplitHostPort(m.ClientAddr); err == nil && host == from {

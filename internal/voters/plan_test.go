@@ -114,7 +114,7 @@ func TestPlan(t *testing.T) {
 		{"a b- c", Change{Move: "b", Addr: "x:1"}, "b moves to x:1"},
 		{"a b c", Change{Move: "b", Addr: "x:1"}, "! b still answers at b:1"},
 		{"a b c", Change{Move: "x", Addr: "x:1"}, "! x is not a member"},
-		{"a b c-", Change{TTL: time.Minute}, "the TTL changes from 5s to 1m0s"},
+		{"a b c-", Change{TTL: time.Minute}, "the TTL changes from 5s to 1m"},
 		{"a b c", Change{TTL: 5 * time.Second}, ""},
 		{"a b! c!", Change{TTL: time.Minute}, "! managed is missing at b, c. To opt in"},
 		{"a! b! c!", Change{TTL: time.Minute}, "! First restart each voter that has no dir with one"},

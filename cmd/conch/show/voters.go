@@ -7,12 +7,13 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/conchlock/conch/internal/age"
 	"github.com/conchlock/conch/view"
 )
 
 // Voters writes the configuration of a cluster, and how its members are.
 func Voters(out io.Writer, v *view.Voters) error {
-	fmt.Fprintf(out, "version %d, TTL %s: %s\n\n", v.Version, v.TTL, v.Summary())
+	fmt.Fprintf(out, "version %d, TTL %s: %s\n\n", v.Version, age.Exact(v.TTL), v.Summary())
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "PEER\tROLE\tSTATE\tADDRESS\t")
 	for _, m := range v.Members {
@@ -20,7 +21,7 @@ func Voters(out io.Writer, v *view.Voters) error {
 	}
 	switch {
 	case v.ReplaceAfter > 0:
-		fmt.Fprintf(w, "\nThe cluster keeps %d voters if it can. A spare replaces one that is down for %s.\n", v.WantVoters, v.ReplaceAfter)
+		fmt.Fprintf(w, "\nThe cluster keeps %d voters if it can. A spare replaces one that is down for %s.\n", v.WantVoters, age.Exact(v.ReplaceAfter))
 	case v.WantVoters > 0:
 		fmt.Fprintf(w, "\nThe cluster keeps %d voters if it can. It replaces none, because replace-after is off.\n", v.WantVoters)
 	}
