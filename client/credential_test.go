@@ -2,6 +2,8 @@ package client_test
 
 import (
 	"crypto/x509"
+	"errors"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -60,5 +62,17 @@ func TestCredentialAndAddress(t *testing.T) {
 		if remote.Addr() != c.want || remote.Close() != nil {
 			t.Errorf("%s: the address is %s", c.name, remote.Addr())
 		}
+	}
+}
+
+func TestRemoteClientIsNotToldToStartAPeer(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = l.Close()
+	_, err = client.Dial(t.Context(), client.Config{Credential: credentialFor(t, l.Addr().String())})
+	if !errors.Is(err, client.ErrNoPeer) || !strings.Contains(err.Error(), "connection refused; check that the peer runs") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -76,6 +76,8 @@ func leadsTo(addrs []string, socket os.FileInfo) bool {
 // advice says what to do if nobody serves at an address.
 func advice(addr string) string {
 	const start = "start one with conch peer, or give the socket of a running one, which is unix:DIR/" + SocketName + " for a peer with --dir DIR (--addr, $" + AddrEnv + ")"
+	const setUp = "run conch init or conch join to set this machine up, or set $CONCH_CREDENTIAL_FILE to use a cluster on other machines. " +
+		"If you have run conch peer --dir DIR, set $" + AddrEnv + " to unix:DIR/" + SocketName
 	if IsTCP(addr) {
 		return "start one with conch peer --serve, or check the host and the port"
 	}
@@ -94,7 +96,7 @@ func advice(addr string) string {
 	case errors.Is(err, fs.ErrPermission):
 		return "to use the peer of this machine, join the group that may read " + AddrFile + " (gpasswd -a USER conch) and log in again; or " + start
 	default:
-		return "run conch init or conch join to set this machine up. Or " + start + elsewhere(strings.TrimPrefix(addr, UnixPrefix))
+		return setUp + elsewhere(strings.TrimPrefix(addr, UnixPrefix))
 	}
 }
 

@@ -238,6 +238,8 @@ func (w *Wire) Explain(err error) error {
 	switch code, text := Answer(err); {
 	case err == nil:
 		return nil
+	case w.Invited && errors.Is(err, syscall.ECONNREFUSED):
+		return fmt.Errorf("%w at %s: connection refused; check that the peer runs, and that no firewall blocks it", ErrNoPeer, w.addr)
 	case errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("%w at %s: %s", ErrNoPeer, w.addr, advice(w.addr))
 	case errors.Is(err, os.ErrPermission):

@@ -71,7 +71,7 @@ func TestWriteWhy(t *testing.T) {
 	for name, want := range map[string]string{
 		"held": `held is held by root@b: ./job at peer b for 1m
   token  7
-  lease  another 4.1s, renewed while its peer reaches enough others
+  lease  another 4.1s, renewed while its peer reaches a majority
 waiting, in this order as far as is known:
   1  at a  for 1m    first
   2  at b  for 1h0m  second

@@ -126,14 +126,14 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	if o.json {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(h)
 	}
-	when := "the lock is free once it has released it"
+	when := "the lock is free when the holder releases it"
 	if h.Share != "" {
-		when = "its share is free once it has released it"
+		when = "its share is free when the holder releases it"
 	}
 	if !h.Deadline.IsZero() {
 		when += ", in " + show.Precise(time.Until(h.Deadline)) + " at the latest"
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s: told the holder at peer %s to leave, token %d%s; %s\n", o.lock, h.Peer, h.Token, labelled(h.Label), when)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: ending the hold at peer %s, token %d%s; %s\n", o.lock, h.Peer, h.Token, labelled(h.Label), when)
 	return nil
 }
 

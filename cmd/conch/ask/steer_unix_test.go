@@ -92,7 +92,7 @@ func TestSeeAndSteer(t *testing.T) {
 		t.Errorf("ask: %s", out)
 	}
 	conchtest.Wait(t, "the command to be asked", func() bool { _, err := os.Stat(asked); return err == nil })
-	if out := ask(exit.OK, "unlock", "x", "--force", "--reason", "it hangs", "--by", "me"); !strings.Contains(out, "the lock is free once it has released it, in ") {
+	if out := ask(exit.OK, "unlock", "x", "--force", "--reason", "it hangs", "--by", "me"); !strings.Contains(out, "the lock is free when the holder releases it, in ") {
 		t.Errorf("unlock: %s", out)
 	}
 	if code := holds.Wait(); code != exit.Lost || !strings.Contains(holds.Err.String(), "me has ended it: it hangs") {

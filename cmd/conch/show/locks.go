@@ -162,7 +162,7 @@ func leaseText(h *view.Holder, at time.Time) string {
 	case h.Ended != "":
 		return left + ", and is not renewed"
 	case !h.Deadline.IsZero():
-		return left + ", renewed while its peer reaches enough others"
+		return left + ", renewed while its peer reaches a majority"
 	}
 	return left
 }

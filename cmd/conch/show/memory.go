@@ -22,11 +22,11 @@ func remembered(out io.Writer, l *view.Lock, at time.Time) {
 	if len(l.Runs) == 0 {
 		return
 	}
-	fmt.Fprintln(out, "done, the latest first:")
+	fmt.Fprintln(out, "successful runs, the latest first:")
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	more := max(0, len(l.Runs)-maxRuns)
 	for _, r := range slices.Backward(l.Runs[more:]) {
-		fmt.Fprintf(w, "  %s\t%s ago\tin %s\tby %s\n", Text(r.Key), Age(at.Sub(r.At)), Precise(r.Took), Text(r.By))
+		fmt.Fprintf(w, "  %s\t%s ago\ttook %s\tby %s\n", Text(r.Key), Age(at.Sub(r.At)), Precise(r.Took), Text(r.By))
 	}
 	w.Flush()
 	if more > 0 {

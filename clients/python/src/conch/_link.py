@@ -152,7 +152,10 @@ class Link:
         if invited and isinstance(why, ConnectionRefusedError):
             why = "connection refused; check that the peer runs, and that no firewall blocks it"
         elif isinstance(why, (FileNotFoundError, ConnectionRefusedError)):
-            why = "start one with conch peer, or give the address of a running one (CONCH_ADDR)"
+            why = (
+                "start one with conch peer, or give the address of a running one (CONCH_ADDR)."
+                " On a machine outside the cluster, set CONCH_CREDENTIAL_FILE"
+            )
         elif isinstance(why, EOFError):
             why = "the connection was closed"
         return NoPeer(f"no peer answers at {self.target.addr}: {why}")
