@@ -17,6 +17,15 @@ check_health() {
 	done >/dev/null 2>&1
 }
 
+# pin_bridges does what podman leaves to udev. A bridge without a MAC address of its own takes that of
+# a container, and when that one stops, the others cannot reach their name server for up to 45 s.
+pin_bridges() {
+	local name address
+	while sleep 0.5; do
+		ip -brief link show type bridge | while read -r name _ address _; do ip link set "$name" address "$address" || true; done
+	done
+}
+
 show_logs() {
 	local name
 	docker ps --all
@@ -39,7 +48,7 @@ start_long_job() {
 # end_long_job PEER wants the job to still have its first token, and to end by the signal that stops it.
 end_long_job() {
 	prints "\b$token\b" at "$1" why long
-	docker stop long
+	docker stop --time 30 long
 	prints '^143$' docker container inspect --format '{{.State.ExitCode}}' long
 	docker rm long
 }
@@ -111,6 +120,7 @@ python3 -c 'import signal, socket; s = socket.socket(type=socket.SOCK_DGRAM); s.
 use_podman
 docker load --quiet --input "$1" >/dev/null
 podman system service --time 0 "$DOCKER_HOST" >podman.log 2>&1 &
+pin_bridges 2>/dev/null &
 soon test -S /run/podman.sock
 trap '[ $? = 0 ] || show_logs' EXIT
 mkdir packaging

@@ -37,16 +37,15 @@ start_prometheus() {
 	soon answers 3 'sum(conch_ready)'
 }
 
-# lose_hold pauses conch lock and its keeper for longer than the lease.
+# lose_hold pauses a client until another one has had its lock. It reports the loss when it continues.
 lose_hold() {
-	conch lock paused -- sh -c 'touch inside; sleep 600' 2>/dev/null &
+	conch lock paused -- sh -c 'touch inside; sleep 600' &
 	soon test -e inside
-	local paused
-	paused="$! $(cat /proc/$!/task/*/children)"
-	kill -STOP $paused
+	kill -STOP $!
+	conch lock paused --wait 1m -- true
+	kill -CONT $!
+	wait $! || [ $? = 74 ]
 	expect ConchHoldLost
-	kill -CONT $paused
-	wait $! || true
 }
 
 # check_dashboard wants data for every query of the dashboard.

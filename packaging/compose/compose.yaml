@@ -37,6 +37,7 @@ services:
     command: ["conch", "lock", "nightly-report", "--wait", "1m", "--", "sh", "-c", "echo inside, with token $$CONCH_TOKEN"]
     environment: {CONCH_CREDENTIAL_FILE: /run/secrets/jobs}
     secrets: [jobs]
+    stop_grace_period: 15s # Podman would otherwise kill the job at once.
     read_only: true
     cap_drop: ["ALL"]
     security_opt: ["no-new-privileges:true"]
