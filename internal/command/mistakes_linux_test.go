@@ -50,7 +50,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"nobody waits for what is left behind", "LeftBehind", "runner.loop", "if r.exited && r.empty(none) ||", "if r.exited && (none || true) ||"},
 	{"what was told to end is left behind", "Termination", "runner.leaves", "r.exited && !r.told &&", "r.exited &&"},
 	{"what has lost the hold is left behind", "Daemons", "runner.leaves", " && !r.result.Lost", ""},
-	{"nohup is undone", "Ignored", "runner.listen", "if !signal.Ignored(s) {", "if true {"},
+	{"nohup is undone", "Ignored", "notifyOfJobSignals", "if !signal.Ignored(s) {", "if true {"},
 	{"without job control a command that was stopped stays so", "StopWithoutJobControl", "runner.halt", "	case r.lasts():\n", "	case false:\n"},
 	{"signals end by exit code", "ExitCodes", "runner.exit", "128 + int(status.Signal())", "int(status.Signal())"},
 	{"a directory is a program", "Resolve", "runnable", "case info.IsDir():", "case false:"},

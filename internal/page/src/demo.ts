@@ -41,12 +41,14 @@ export class Demo implements Source {
     const news = last ? changes(last, frame, this.lock, this.held, holders(lock), this.live.unknown !== "" || lock?.lent !== undefined) : [];
     this.held = holders(lock);
     if (last && news.length === 0) {
+      // oxlint-disable-next-line unicorn/no-thenable -- Frame.then is a list, so await ignores it.
       this.frames[this.frames.length - 1] = { ...frame, what: last.what, then: last.then, actor: last.actor };
       return;
     }
     if (news.length > 0) {
       frame.what = news[0].text;
       frame.actor = news[0].peer;
+      // oxlint-disable-next-line unicorn/no-thenable -- Frame.then is a list, so await ignores it.
       frame.then = news.slice(1).map((n: { text: string }): string => n.text);
     }
     this.frames.push(frame);
