@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -23,9 +25,9 @@ const founderWait = 5 * time.Second
 // that has lost its directory, this peer would be a second founder of that name. So it first only
 // listens, until all other voters have called or founderWait has passed, and fails if a caller has
 // known another directory.
-func (p *Peer) checkFounder(ctx context.Context, cfg Config, kept env.State, logger *slog.Logger) error {
+func (p *Peer) checkFounder(ctx context.Context, cfg Config, kept env.State, id algo.MemberID, logger *slog.Logger) error {
 	dir, ok := kept.(*state.State)
-	if !ok || p.identity.Configuration.Version > 0 {
+	if !ok || id != algo.Founder || p.identity.Configuration.Version > 0 {
 		return nil
 	}
 	before, unchecked := dir.Unchecked()
@@ -65,8 +67,7 @@ func (p *Peer) checkFounder(ctx context.Context, cfg Config, kept env.State, log
 	return nil
 }
 
-// hearCalls judges the callers for checkFounder. Incarnations up to before belong to other
-// directories. So do those after own, which is the case if the wall clock was set back.
+// hearCalls judges the callers for checkFounder.
 func (p *Peer) hearCalls(ctx context.Context, calls <-chan link.Hello, before, own algo.Incarnation) error {
 	const lost = "Empty the directory, start the peer with a list of the voters, and run conch voters replace %[1]s %[1]s at another one"
 	silent := slices.DeleteFunc(p.identity.Voters(), func(name algo.PeerName) bool { return name == p.name })
@@ -82,7 +83,7 @@ func (p *Peer) hearCalls(ctx context.Context, calls <-chan link.Hello, before, o
 			case c.Version > 0 && (alone || c.HasVote(p.name, algo.Founder)):
 				return wrong("Dir", "conch voters init has prepared it for a new cluster, but %s calls from one that is in version %d, so a lock could get two holders. %s",
 					h.From, c.Version, fmt.Sprintf(lost, p.name))
-			case c.Version == 0 && h.Follows && h.Votes(h.From) > 0 && 0 < h.Known && (h.Known <= before || h.Known > own):
+			case knowsAnother(h, before, own):
 				return wrong("Dir", "conch voters init has prepared it for a new cluster, but %s has known %s with another directory, so a lock could get two holders. %s. "+
 					"Only if the cluster has never granted a lock, stop all voters and start them again", h.From, p.name, fmt.Sprintf(lost, p.name))
 			}
@@ -90,6 +91,40 @@ func (p *Peer) hearCalls(ctx context.Context, calls <-chan link.Hello, before, o
 		}
 	}
 	return nil
+}
+
+// knowsAnother reports whether a voter in version 0 has known this peer with another directory.
+// Incarnations up to before show that. So do those after own, if the wall clock was set back.
+func knowsAnother(h link.Hello, before, own algo.Incarnation) bool {
+	return h.Configuration.Version == 0 && h.Follows && h.Votes(h.From) > 0 && 0 < h.Known && (h.Known <= before || h.Known > own)
+}
+
+// keepEvidence returns the link.Config.Called of a managed directory that conch voters init may yet
+// make a founder's, or else nil. Once the others have met this directory, their calls no longer show
+// that there was an earlier one. So the directory records such a call for checkFounder.
+func (p *Peer) keepEvidence(kept env.State, a node.Agreement, logger *slog.Logger) (func(link.Hello), error) {
+	dir, ok := kept.(*state.State)
+	if !ok || !a.Managed || a.Record.ID == algo.Founder || p.identity.Configuration.Version > 0 {
+		return nil, nil
+	}
+	own := kept.Incarnation()
+	before, _ := dir.Unchecked()
+	if _, wasManaged := dir.Membership(); !wasManaged {
+		before = own - 1
+		if err := dir.Suspect(before); err != nil {
+			return nil, &ConfigError{"Dir", err}
+		}
+	}
+	record := sync.OnceFunc(func() {
+		if err := dir.Suspect(math.MaxInt64); err != nil {
+			logger.Warn("the state directory cannot be written", "error", err)
+		}
+	})
+	return func(h link.Hello) {
+		if knowsAnother(h, before, own) {
+			record()
+		}
+	}, nil
 }
 
 // unlinked is the node.Handler of a transport that makes no links.

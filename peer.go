@@ -81,7 +81,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err := p.checkDamage(kept, logger); err != nil {
 		return err
 	}
-	if err := p.checkFounder(ctx, cfg, kept, logger); err != nil {
+	if err := p.checkFounder(ctx, cfg, kept, agreement.Record.ID, logger); err != nil {
 		return err
 	}
 	if err := p.holdBack(ctx, cfg, kept, logger); err != nil {
@@ -95,7 +95,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if p.member != nil {
 		agreement.Disk = p.member.Attach(agreement.Disk, logger)
 	}
-	links, err := p.openPort(cfg, p.linkConfig(kept, agreement.Record.ID, outdated, logger))
+	links, err := p.openPort(cfg, kept, agreement, p.linkConfig(kept, agreement.Record.ID, outdated, logger))
 	if err != nil {
 		return err
 	}
@@ -140,9 +140,12 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 }
 
 // openPort listens for the other peers.
-func (p *Peer) openPort(cfg Config, links link.Config) (env.Network, error) {
+func (p *Peer) openPort(cfg Config, kept env.State, a node.Agreement, links link.Config) (env.Network, error) {
 	source, err := cfg.openTLS(len(p.addrs), links.Logger)
 	if err != nil {
+		return nil, err
+	}
+	if links.Called, err = p.keepEvidence(kept, a, links.Logger); err != nil {
 		return nil, err
 	}
 	c := transport.Config{Config: links, Listen: cfg.Listen, Peers: p.places(), Certs: source, Dedicated: cfg.Tuning.Dedicated}

@@ -20,7 +20,7 @@ var keyMembership = []byte("membership")
 // keyFormer has the names of former members, separated by line ends. It may be missing.
 var keyFormer = []byte("former")
 
-// keyUnchecked is there from Found until Checked, and has the number that Unchecked returns.
+// keyUnchecked is there from Found or Suspect until Checked, and has the number that Unchecked returns.
 var keyUnchecked = []byte("unchecked")
 
 const managedMark = " (managed, which needs a later version of Conch)"
@@ -129,10 +129,15 @@ func (s *State) KeepMembership(r membership.Record) error {
 	return s.file.update(func(tx *bbolt.Tx) error { return putRecord(tx.Bucket(bucket), r) })
 }
 
-// Unchecked reports whether Found has made this a founder's directory, and Checked has not been
-// called since. Incarnations up to before have had other directories.
+// Unchecked reports whether Found or Suspect was called before this incarnation, and Checked has not
+// been called since. A peer that knows an incarnation up to before has known another directory.
 func (s *State) Unchecked() (before algo.Incarnation, unchecked bool) {
 	return s.foundedAfter, s.unchecked
+}
+
+// Suspect sets the number that Unchecked returns to later incarnations. Found keeps it.
+func (s *State) Suspect(before algo.Incarnation) error {
+	return s.file.update(func(tx *bbolt.Tx) error { return put(tx.Bucket(bucket), keyUnchecked, uint64(before)) })
 }
 
 // Checked records that no other peer was found to know an earlier founder of this name.

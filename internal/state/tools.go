@@ -56,7 +56,8 @@ func Found(dir string, name algo.PeerName, wall time.Time) error {
 			return ErrFounded
 		}
 		b := tx.Bucket(bucket)
-		return errors.Join(b.Delete(keyBlank), put(b, keyUnchecked, 0), putRecord(b, membership.Record{ID: algo.Founder}))
+		before, _ := get(b, keyUnchecked) // It is 0 unless Suspect was called.
+		return errors.Join(b.Delete(keyBlank), put(b, keyUnchecked, uint64(before)), putRecord(b, membership.Record{ID: algo.Founder}))
 	})
 }
 

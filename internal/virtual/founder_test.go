@@ -85,6 +85,47 @@ func TestSecondInitWithSlowClock(t *testing.T) {
 	})
 }
 
+// A service manager starts a wiped voter before anybody can run conch voters init. After that, the
+// others know only incarnations of the new directory.
+func TestSecondInitAfterAStart(t *testing.T) {
+	for _, cutAtFirst := range []bool{false, true} {
+		run(t, func(c *cluster) {
+			dir := c.t.TempDir()
+			c.crash("a")
+			pass(time.Minute)
+			c.configure("a", "abc", func(cfg *conch.Config) { cfg.Dir = dir })
+			for _, cut := range []bool{cutAtFirst, false} {
+				c.cut("a", "bc", cut)
+				c.start("a")
+				pass(5 * ttl)
+			}
+			c.stop("a")
+			must(0, state.Found(dir, "a", time.Now()))
+			peer, err := c.Join(c.t.Context(), c.configs["a"])
+			if err == nil {
+				_ = peer.Close()
+			}
+			if err == nil || !strings.Contains(err.Error(), "conch voters replace a a") {
+				c.t.Errorf("cut off at the first start: %v; got %v", cutAtFirst, err)
+			}
+		})
+	}
+}
+
+// Voters that were managed from their first start can become founders one at a time.
+func TestFirstInitAfterAStart(t *testing.T) {
+	run(t, func(c *cluster) {
+		for _, name := range []string{"a", "b", "c"} {
+			c.start(name)
+			pass(3 * ttl)
+			c.stop(name)
+			must(0, state.Found(c.configs[name].Dir, algo.PeerName(name), time.Now()))
+			c.start(name)
+		}
+		c.works("abc", "abc")
+	}, func(cfg *conch.Config) { cfg.Dir = t.TempDir() })
+}
+
 func TestFoundersWaitOnlyForEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, began := virtual.NewWorld(), time.Now()

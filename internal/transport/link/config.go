@@ -80,6 +80,9 @@ type Config struct {
 	// Probe, if set, is shown each Hello and Welcome from this cluster to this peer, and all of them
 	// are refused. So the others do not take this incarnation for known.
 	Probe func(Hello)
+	// Called, if set, is shown each Hello of a peer before it is answered, and so before that peer
+	// takes this incarnation for known.
+	Called func(Hello)
 	// Outdated is told when a peer has, at this peer's address, met a later
 	// incarnation than this one: the clock or the state it came from was set
 	// back. There are no links with that peer until this one has been started

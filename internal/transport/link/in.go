@@ -208,6 +208,9 @@ func (in *incoming) hello(h *Hello) error {
 		p.kick() // to hear it at that peer's address: anybody can say hello
 		return in.refuse(olderRefusal(t.cfg.Self, t.cfg.Incarnation, h.Known))
 	}
+	if t.cfg.Called != nil {
+		t.cfg.Called(*h)
+	}
 	in.peer, in.incarnation, in.process = p, h.Incarnation, h.Process
 	return p.greet(in)
 }
