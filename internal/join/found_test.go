@@ -3,8 +3,10 @@ package join_test
 import (
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -146,6 +148,14 @@ func TestNoFoundingWhileOldPeersCall(t *testing.T) {
 	})
 }
 
+func filesIn(dir string) map[string]string {
+	files := make(map[string]string)
+	for _, e := range must(os.ReadDir(dir)) {
+		files[e.Name()] = string(must(os.ReadFile(filepath.Join(dir, e.Name()))))
+	}
+	return files
+}
+
 func TestDirectory(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.three()
@@ -163,9 +173,10 @@ func TestDirectory(t *testing.T) {
 		if mode := must(os.Stat(keys)).Mode(); mode != 0o600 && os.PathSeparator == '/' {
 			t.Errorf("the keys have mode %v", mode)
 		}
-		if join.Clear(dir) == nil {
-			t.Fatal("a member's directory was cleared")
-		}
+		must(0, join.Reuse(dir, func() error { // It leaves a member's directory alone.
+			_, err := os.Stat(keys)
+			return err
+		}))
 
 		saved := must(os.ReadFile(keys))
 		must(0, os.WriteFile(keys, saved[:len(saved)-20], 0o600))
@@ -187,8 +198,24 @@ func TestDirectory(t *testing.T) {
 		must(w.peers["d"].Leave(t.Context(), by()))
 		wantRemoved(t, w.peers["d"])
 		w.stop("d")
-		must(0, join.Clear(dir))
-		must(w.try(cfg))
+		rejoin := func(cfg conch.Config) error {
+			return join.Reuse(dir, func() error {
+				_, err := w.try(cfg)
+				return err
+			})
+		}
+		spent := cfg
+		spent.Invitation = w.invite("a", conch.Invite{})
+		w.start(spent.Invitation, "e")
+		before := filesIn(dir)
+		wantRefusal(t, rejoin(spent), "Invitation", "has been used")
+		if !maps.Equal(filesIn(dir), before) {
+			t.Error("a refused invitation has changed the directory")
+		}
+		must(0, rejoin(cfg))
+		if files := filesIn(dir); len(files) != len(before) {
+			t.Errorf("the directory has %v", slices.Sorted(maps.Keys(files)))
+		}
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"crypto/elliptic"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -207,20 +206,38 @@ func Inspect(dir string) (Info, error) {
 	return k.Info, err
 }
 
-// Clear deletes the keys and the state of a member that was removed, so that the directory can join
-// a cluster again. Other files, such as the audit log, stay.
-func Clear(dir string) error {
+// Reuse lets enter make the directory of a member that was removed a member's again. The old keys
+// and state are set aside meanwhile, and are put back unless a cluster has or may have admitted the
+// machine. Other files, such as the audit log, stay. For any other directory, Reuse only calls enter.
+func Reuse(dir string, enter func() error) error {
 	switch info, err := Inspect(dir); {
 	case err != nil:
 		return err
 	case info.State != Removed:
-		return fmt.Errorf("%s is not the directory of a member that was removed", dir)
+		return enter()
 	}
 	if _, used, err := Directory(dir).Record(); used && err != nil { // Its peer may still run.
 		return err
 	}
-	if err := os.Remove(filepath.Join(dir, state.File)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	const aside = ".removed"
+	db, keys := filepath.Join(dir, state.File), filepath.Join(dir, File)
+	// After a crash at any point, the directory is either still a removed member's, or empty.
+	err := unlessMissing(os.Rename(db, db+aside))
+	if err == nil {
+		err = os.Rename(keys, keys+aside)
 	}
-	return Directory(dir).WriteKeys(nil)
+	if err == nil {
+		err = enter()
+	}
+	if info, _ := Inspect(dir); info.State == Joining || info.State == Joined || err == nil {
+		return errors.Join(err, unlessMissing(os.Remove(keys+aside)), unlessMissing(os.Remove(db+aside)))
+	}
+	return errors.Join(err, unlessMissing(os.Rename(keys+aside, keys)), unlessMissing(os.Rename(db+aside, db)))
+}
+
+func unlessMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
 }

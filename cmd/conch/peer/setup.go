@@ -367,12 +367,7 @@ func (s *setup) enroll(cmd *cobra.Command, enter func(context.Context) error) er
 		if err := s.choosePorts(s.service == nil && (cmd.Flags().Changed("dir") || cmd.Flags().Changed("name"))); err != nil {
 			return err
 		}
-		if s.member.info.State == join.Removed {
-			if err := join.Clear(s.Dir); err != nil {
-				return err
-			}
-		}
-		switch err := enter(cmd.Context()); {
+		switch err := join.Reuse(s.Dir, func() error { return enter(cmd.Context()) }); {
 		case isAbout(err, "ReplaceAfter", "TTL", "Cluster"):
 			return exit.With(exit.Misused, s.ofFlag(err))
 		case err != nil:

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"io"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/join"
 )
 
 // Bad input is refused with its cause, leaves no file behind, and never shows an invitation.
@@ -64,6 +66,27 @@ func TestSetupRefuses(t *testing.T) {
 		if _, err := os.Stat(dir); err == nil {
 			t.Fatalf("conch %s has created the state directory", line)
 		}
+	}
+}
+
+func TestFailedJoinKeepsARemovedMember(t *testing.T) {
+	t.Parallel()
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	dir := t.TempDir()
+	keys := `{"format":1,"state":"removed","name":"a","key":"` + strings.Repeat("B", 42) + `A="}`
+	if err := os.WriteFile(filepath.Join(dir, join.File), []byte(keys), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	root := &cobra.Command{Use: "conch"}
+	root.AddCommand(Join())
+	invitation := invite.New([]string{silent.Addr().String()}, [32]byte{1}, false, time.Now()).Encode()
+	_, _, stderr := conchtest.Run(t, root, "join", invitation, "--dir", dir, "--name", "a", "--advertise", "127.0.0.1", "--socket", "none", "--wait", "1ms")
+	if after, err := os.ReadFile(filepath.Join(dir, join.File)); string(after) != keys || !strings.Contains(stderr, "gave up") {
+		t.Errorf("the keys are %q, %v:\n%s", after, err, stderr)
 	}
 }
 
