@@ -204,6 +204,28 @@ func TestRejoinAfterALostDisk(t *testing.T) {
 	})
 }
 
+func TestTwoOfFiveRejoin(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		invitation := must(w.Init(t.Context(), conch.Config{Name: "a", VoterCount: 5}))
+		w.start("", "a")
+		w.start(invitation, "b", "c", "d", "e")
+		w.awaitVoters("a", "[a b c d e]")
+		reusable := w.invite("a", conch.Invite{Reusable: true})
+		w.stop("d", "e")
+		w.Wipe("d")
+		w.Wipe("e")
+		w.start(reusable, "d", "e")
+		await(t, "five voters", func() bool {
+			for _, name := range []string{"d", "e"} {
+				if h := w.peers[name].Health(); h.Ready && !h.Votes {
+					t.Fatalf("%s is ready without its vote, with %d voters", name, len(h.Voters))
+				}
+			}
+			return w.peers["d"].Ready() == nil && w.peers["e"].Ready() == nil
+		})
+	})
+}
+
 func TestCloneStops(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		dir := t.TempDir()
