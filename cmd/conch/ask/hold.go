@@ -77,6 +77,9 @@ func runHold(cmd *cobra.Command, o *lockOptions, typed string) error {
 		return exit.Usage("standard input is %s, so the lock would be released at once: connect a pipe, and close it to release the lock", os.DevNull)
 	}
 	signal.Ignore(syscall.SIGPIPE) // If the program is gone, the lock must still be released.
+	if stderr := cmd.ErrOrStderr(); !show.IsTerminal(stderr) {
+		cmd.SetErr(briefWriter{stderr})
+	}
 	o.describe(label.For("conch hold"), "conch hold")
 	in := watchInput(cmd.InOrStdin())
 	from, err := o.open(cmd, name)
@@ -129,6 +132,17 @@ func briefly(write func() error) error {
 	case <-time.After(stopTime):
 		return nil
 	}
+}
+
+// briefWriter waits only briefly for each write.
+type briefWriter struct{ to io.Writer }
+
+func (w briefWriter) Write(p []byte) (int, error) {
+	text := bytes.Clone(p) // The write may outlast this call.
+	return len(p), briefly(func() error {
+		_, err := w.to.Write(text)
+		return err
+	})
 }
 
 // reportAcquired tells the program that it holds the lock. It fails if the program cannot learn that.

@@ -163,6 +163,15 @@ func TestHoldWithBadOutput(t *testing.T) {
 		_, w := fullPipe(t)
 		start(t, w, "y", "--max-time", "1ms").Exits(exit.TimedOut)
 	})
+	t.Run("stderr is blocked", func(t *testing.T) {
+		t.Parallel()
+		cmd := child.Self("hold", "e", "--max-time", "1ms")
+		_, cmd.Stderr = fullPipe(t)
+		p := child.Start(t, cmd, "CONCH_ADDR="+addr)
+		nextEvent(t, p, "acquired")
+		nextEvent(t, p, "lost")
+		p.Exits(exit.TimedOut)
+	})
 	t.Run("closed", func(t *testing.T) {
 		t.Parallel()
 		r, w := fullPipe(t)

@@ -88,6 +88,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	cmd, err := root.ExecuteContextC(ctx)
+	stderr = cmd.ErrOrStderr() // The command may have set one that cannot block.
 	exit, ok := errors.AsType[Error](err)
 	if err != nil && !ok { // cobra has found it, before the command began its work
 		exit = Error{Code: Misused, Err: explainFlag(cmd, err)}
