@@ -114,6 +114,9 @@ func TestOwnPeer(t *testing.T) {
 	finds("after a peer has run in another environment", inHome)
 	t.Setenv("XDG_RUNTIME_DIR", home)
 	finds("with a runtime directory of the user's choice", session)
+	if path := HomeSocket(); path != "" {
+		t.Errorf("a peer with a runtime directory of its own would also serve at %s", path)
+	}
 
 	t.Setenv("XDG_RUNTIME_DIR", loginRuntimeDir())
 	l, err := net.Listen("unix", session)
@@ -121,6 +124,9 @@ func TestOwnPeer(t *testing.T) {
 		t.Fatal(err)
 	}
 	finds("with a peer in this environment", session)
+	if path := HomeSocket(); path != inHome {
+		t.Errorf("the peer of a login would also serve at %q", path)
+	}
 	writeAddr(t, filepath.Join(dir, state.File), "")
 	finds("with two peers", "")
 	if path := HomeSocket(); path != "" {

@@ -48,10 +48,10 @@ func DefaultSocket() string {
 }
 
 // HomeSocket returns where the peer at DefaultSocket also serves, for clients with another
-// environment, such as cron jobs. It returns "" if the user has no home directory, or if the
-// place belongs to a peer that keeps its state there.
+// environment, such as cron jobs. It returns "" if the user has no home directory, if the place
+// belongs to a peer that keeps its state there, or if DefaultSocket is not that of the user's usual peer.
 func HomeSocket() string {
-	if p := userPlaces(); !p.settled {
+	if p := userPlaces(); !p.settled && !p.reserved {
 		return p.home
 	}
 	return ""
