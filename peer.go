@@ -119,7 +119,7 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return errors.Join(err, links.Close())
 	}
-	p.watching.Go(func() { p.watch(outdated) })
+	p.watching.Go(func() { p.watch(outdated, cfg.Dir) })
 	p.audit, p.label = audit.New(cfg.Name, cfg.Dir, logger), label.Default()
 	seen := local{p.node, p.audit}
 	p.openVoters(cfg)
@@ -255,13 +255,20 @@ func (p *Peer) setup(cfg Config, kept env.State, record membership.Record) algo.
 
 // watch ends a peer whose incarnation is not the latest that the others have
 // known: it might use fencing tokens a second time.
-func (p *Peer) watch(outdated <-chan algo.Incarnation) {
+func (p *Peer) watch(outdated <-chan algo.Incarnation, dir string) {
 	select {
 	case <-p.node.Done():
 	case known := <-outdated:
+		// A directory takes its numbers from the wall clock only once, when it is made.
+		advice := "wait until the wall clock is correct"
+		if p.member != nil {
+			advice = "correct the wall clock first, then empty the directory, and join again with an invitation"
+		} else if dir != "" {
+			advice = "correct the wall clock first, then remove the directory"
+		}
 		p.node.Fail(fmt.Errorf("another peer already knows incarnation %d of this one, and each start must have a larger number: "+
-			"the wall clock was set back, or the state directory is an old copy; "+
-			"wait until the wall clock is correct, or remove the directory", known))
+			"the wall clock was set back, or the state directory is an old copy; %s. The clock has to be past %s",
+			known, advice, time.UnixMicro(int64(known)).UTC().Format(time.RFC3339)))
 	}
 }
 

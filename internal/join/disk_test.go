@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -95,5 +96,30 @@ func TestLeavingDeletesTheKeyOfTheCA(t *testing.T) {
 		if wantRemoved(t, b); !before || hasCA() {
 			t.Errorf("it had the key: %v, and still has it: %v", before, hasCA())
 		}
+	})
+}
+
+// A directory keeps the numbers that it took from the wall clock, so waiting alone does not help.
+func TestRejoinWithSlowClock(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.found("a")
+		cfg := conch.Config{Name: "b", Dir: t.TempDir(), Invitation: w.invite("a", conch.Invite{Reusable: true})}
+		_ = must(w.try(cfg)).Close()
+		record := must(state.Inspect(cfg.Dir)).Record
+		must(0, os.Remove(filepath.Join(cfg.Dir, state.File)))
+		must(0, state.Enter(cfg.Dir, "b", record, time.Now().Add(time.Minute)))
+		lock(t, must(w.try(cfg)))
+		w.stop("b")
+
+		cfg.Dir = t.TempDir()
+		b := must(w.try(cfg))
+		w.pass(2 * time.Minute)
+		const advice = "correct the wall clock first, then empty the directory, and join again with an invitation"
+		if err := b.Err(); err == nil || !strings.Contains(err.Error(), advice) {
+			t.Errorf("got %v", err)
+		}
+		w.stop("b")
+		cfg.Dir = t.TempDir()
+		lock(t, must(w.try(cfg)))
 	})
 }
