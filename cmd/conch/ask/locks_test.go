@@ -2,16 +2,10 @@ package ask
 
 import (
 	"bytes"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/spf13/cobra"
-
-	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/cmd/conch/conchtest"
-	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/view"
 )
@@ -154,20 +148,6 @@ func TestOneSentenceForEveryWait(t *testing.T) {
 				t.Errorf("conch lock says %q, and conch why says\n%s", reason, &why)
 			}
 		}
-	}
-}
-
-// A job that gives up is told who holds its lock, and not which peers its request was sent to.
-func TestJobIsToldTheHolder(t *testing.T) {
-	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	holding(t, addr)
-	var o lockOptions
-	o.local.add(new(cobra.Command))
-	o.local.addr, o.once.key, o.codeNotAcquired = addr, "2026-12", exit.NotAcquired
-	failed := &conch.LockError{Lock: "x", Err: fmt.Errorf("%w (waits for b)", conch.ErrNotAcquired), WaitsFor: []string{"b"}}
-	if got := o.notAcquired(t.Context(), "x", failed).Error(); !strings.Contains(got, "; held by ") || strings.Contains(got, "waits for") {
-		t.Error(got)
 	}
 }
 

@@ -123,10 +123,14 @@ func TestAdminHealth(t *testing.T) {
 	if code := end(); code != exit.OK {
 		t.Errorf("exit %d", code)
 	}
-	if c, err := net.Dial("tcp", strings.TrimPrefix(url, "http://")); err == nil {
-		c.Close()
-		t.Error("the address is still served after the peer's end")
-	}
+	// A child process of a parallel test has a copy of the listener between its fork and its exec.
+	conchtest.Wait(t, "the address to be free after the peer's end", func() bool {
+		c, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
+		if err == nil {
+			_ = c.Close()
+		}
+		return err != nil
+	})
 }
 
 // What is there is read only, and what is not there is not.
