@@ -150,7 +150,7 @@ func TestInitAfterLostDisk(t *testing.T) {
 	n.cluster("--ttl 2s")[0].Kill()
 	web1 := n.web(1)
 	web1.says(exit.False, "rm -r .conch/web1; conch init", "conch join")
-	web1.says(exit.Misused, "conch peer", "has no member")
+	web1.says(exit.Misused, "conch peer", "is not the state directory of a cluster member")
 	n.web(2).awaitStatus("WARNING: voter web1 is down")
 }
 
