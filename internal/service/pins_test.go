@@ -138,8 +138,10 @@ func TestPinnedHoldOutlivesTheAddressesOfItsCredential(t *testing.T) {
 		p := newPinned(t).start("a")
 		secret := p.invite("billing")
 		c := p.client(client.Config{Credential: secret})
+		synctest.Wait() // Printing reads the client without its mutex.
+		printed := fmt.Sprintf("%+v", c)
 		hold := sure(c.Mutex("x").Lock(t.Context()))(t)
-		if c.Addr() != "a.invalid:7420" || strings.Contains(fmt.Sprintf("%+v", c), secret[len(secret)-40:]) {
+		if c.Addr() != "a.invalid:7420" || strings.Contains(printed, secret[len(secret)-40:]) {
 			t.Errorf("the client is at %s, or shows its credential", c.Addr())
 		}
 		p.start("b", "c", "d")

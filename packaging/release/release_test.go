@@ -93,7 +93,7 @@ func checkProgram(t *testing.T, program, manual, completion, licenses string) {
 	run(t, "", "bash", "-n", completion)
 	for page, want := range map[string]string{
 		"conch.1":           `"Conch v1.2.3"`,
-		"conch-lock.1":      "unix:/run/conch/conch.sock",
+		"conch-peer.1":      "/run/conch/conch.sock",
 		"conch-tls-issue.1": ".SH NAME\nconch-tls-issue - Issue certificates",
 	} {
 		if text := read(t, manual, page); !strings.Contains(text, want) {
