@@ -193,7 +193,7 @@ func TestReadmeFigures(t *testing.T) {
 			t.Fatalf("%s has no row %q below %q", path, row, head)
 		}
 		var list []string
-		for _, cell := range strings.Split(line, "|")[:5] {
+		for _, cell := range strings.Split(line, "|")[:6] {
 			median, _, _ := strings.Cut(strings.TrimSpace(cell), " ")
 			list = append(list, median)
 		}
