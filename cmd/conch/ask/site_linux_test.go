@@ -134,6 +134,9 @@ func (s *site) run(verb, addr, waitAt string, flags ...string) {
 	}
 	j.holder = start(addr, flags...)
 	j.holder.Await(".\n")
+	if verb == "lead" { // This line comes through another pipe, so it may arrive later.
+		j.holder.Await("this machine leads")
+	}
 	j.first, j.waiter = j.holder.Printed(), start(waitAt)
 	s.jobs = append(s.jobs, j)
 	s.await(0, "a waiter", func(c *client.Client) bool {
