@@ -109,10 +109,11 @@ func TestDelay(t *testing.T) {
 		a, b, _ := pair(t, n)
 		n.SetDelay(30*time.Millisecond, 30*time.Millisecond)
 		start := time.Now()
-		a.Send("b", 100)
-		b.WaitReceived("a", 100)
+		const count = 101 // The last one must be urgent, or it may wait for others to travel with.
+		a.Send("b", count)
+		b.WaitReceived("a", count)
 		if d := time.Since(start); d != 30*time.Millisecond {
-			t.Errorf("100 packets took %v over a network with a delay of 30ms", d)
+			t.Errorf("%d packets took %v over a network with a delay of 30ms", count, d)
 		}
 	})
 }
