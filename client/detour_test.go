@@ -3,6 +3,7 @@ package client_test
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch/client"
@@ -22,19 +23,34 @@ func TestTicketAfterRefusal(t *testing.T) {
 }
 
 func TestCloseFindsAPeer(t *testing.T) {
-	for name, fail := range map[string]func(*network){
-		"crash":   func(n *network) { n.Crash("a") },
-		"silence": func(n *network) { n.drop(time.Hour, "a") },
+	crash := func(n *network) { n.Crash("a") }
+	silence := func(n *network) { n.drop(time.Hour, "a") }
+	for _, test := range []struct {
+		name   string
+		fail   func(*network)
+		queued bool // The client's own waiter reaches the peer before that fails.
+		free   time.Duration
+	}{
+		{"crash", crash, false, ttl / 10},
+		{"silence", silence, false, ttl / 10},
+		{"crash with a queued request", crash, true, ttl / 10},
+		// The client cannot withdraw that request, so the peer grants it for one lease.
+		{"silence with a queued request", silence, true, ttl},
 	} {
-		inNetwork(t, name, func(t *testing.T, n *network) {
+		inNetwork(t, test.name, func(t *testing.T, n *network) {
 			c := n.client("a,b", client.Config{Eager: true})
 			must(c.Mutex("x").Lock(t.Context()))
+			if !test.queued {
+				test.fail(n)
+			}
 			own := waiter(t, c.Mutex("x"))
-			fail(n)
+			if synctest.Wait(); test.queued {
+				test.fail(n)
+			}
 			if err := c.Close(); err != nil {
 				t.Error(err)
 			}
-			if within(t, ttl/10, n.rival()); len(own) > 0 {
+			if within(t, test.free, n.rival()); len(own) > 0 {
 				t.Error("a waiter of the closed client has got the lock")
 			}
 		})
