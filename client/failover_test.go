@@ -353,3 +353,50 @@ func TestShortLooksGetPastSilentAddresses(t *testing.T) {
 		check(err)
 	})
 }
+
+// All pods of a name are replaced between two calls that need no session, and a lookup takes 60 ms.
+func TestLookFindsNewAddressOfName(t *testing.T) {
+	inNetwork(t, "the old ones are silent", func(t *testing.T, n *network) {
+		var ips atomic.Pointer[[]string]
+		ips.Store(&[]string{"a", "b"})
+		c := must(client.New(env.On(client.Config{Addr: "conch:1"}, env.Client{
+			Clock: n.on.Clock, Dial: n.dial,
+			Lookup: func(context.Context, string) ([]string, error) {
+				<-time.After(60 * time.Millisecond)
+				return *ips.Load(), nil
+			},
+		})))
+		defer func() { check(c.Close()) }()
+		must(c.Status(t.Context()))
+		n.drop(time.Hour, "a", "b")
+		ips.Store(&[]string{"c"})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if status, err := c.Status(ctx); status.Name != "c" {
+			t.Errorf("the answer is from %q: %v", status.Name, err)
+		}
+	})
+}
+
+// A call that needs no session prefers a peer that is ready, but does not wait long for a silent one.
+func TestLookPrefersReadyPeer(t *testing.T) {
+	for name, test := range map[string]struct {
+		others func(*network)
+		want   string
+	}{
+		"all answer":      {func(*network) {}, "b"},
+		"one is silent":   {func(n *network) { n.drop(time.Hour, "b") }, "c"},
+		"both are silent": {func(n *network) { n.hang("b"); n.drop(time.Hour, "c") }, "a"},
+	} {
+		inNetwork(t, name, func(t *testing.T, n *network) {
+			n.Cut("a")
+			n.Settle()
+			test.others(n)
+			ctx, cancel := context.WithTimeout(t.Context(), 1200*time.Millisecond)
+			defer cancel()
+			if status, err := n.client("a,b,c", client.Config{}).Status(ctx); status.Name != test.want {
+				t.Errorf("the answer is from %q, want %q: %v", status.Name, test.want, err)
+			}
+		})
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/internal/backoff"
+	"github.com/conchlock/conch/internal/failover"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -31,10 +32,16 @@ func (t target) String() string {
 	return t.addr + " (" + t.ip + ")"
 }
 
-// key returns the address by which the failover machine knows the target.
-func (t target) key() string { return t.addr + " " + t.ip }
+// addresses returns the event that names targets to a failover machine.
+func addresses(targets []target) failover.Event {
+	e := failover.Event{Kind: failover.Addresses}
+	for _, t := range targets {
+		e.Addrs = append(e.Addrs, t.addr+" "+t.ip)
+	}
+	return e
+}
 
-// targetOf is the inverse of key.
+// targetOf returns the target that a failover machine has named.
 func targetOf(key string) target {
 	i := strings.LastIndexByte(key, ' ')
 	return target{key[:i], key[i+1:]}

@@ -157,13 +157,13 @@ func (d *directory) identify(id uint64) {
 	}
 }
 
-// surveyTime is how long an address that does not answer delays the first call.
-const surveyTime = 250 * time.Millisecond
+// silenceTime is how long an address that does not answer delays a call that can do without it.
+const silenceTime = 250 * time.Millisecond
 
 // survey compares the peers at all targets, so that a wrong address shows at the start and not
 // on the day it is needed. Peers that answer too late are compared when they are used.
 func (d *directory) survey(targets []target) error {
-	ctx, cancel := context.WithTimeout(d.ctx, surveyTime)
+	ctx, cancel := context.WithTimeout(d.ctx, silenceTime)
 	defer cancel()
 	members := make([]member, len(targets))
 	var all sync.WaitGroup

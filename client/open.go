@@ -24,16 +24,12 @@ func (c *Client) resolve() {
 	c.await(c.ctx, &c.wanted, func() bool { return !c.mixed || c.callers > 0 })
 	c.mu.Unlock()
 	targets, err := c.peers.targets()
-	e := failover.Event{Kind: failover.Addresses}
-	for _, t := range targets {
-		e.Addrs = append(e.Addrs, t.key())
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.targets, c.mixed = targets, err != nil; c.mixed {
 		c.failure = err
 	}
-	c.step(e)
+	c.step(addresses(targets))
 }
 
 // dial carries out the action Dial. Named is the session that it looks for, or nil.

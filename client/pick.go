@@ -12,9 +12,6 @@ import (
 	"github.com/conchlock/conch/internal/failover"
 )
 
-// headStart is how long a peer has to answer before the next one is asked, too.
-const headStart = 150 * time.Millisecond
-
 // choice is one run of choose. All callers share it and none can cancel it, so callers with short
 // deadlines get past a silent address.
 type choice struct {
@@ -69,7 +66,10 @@ func (d *directory) choose() (*link, error) {
 	ctx, cancel := context.WithTimeout(d.ctx, failover.AttemptTime)
 	defer cancel()
 	var unready *member
-	for m, err := range d.rolls(ctx, slices.Concat(targets[first:], targets[:first])) {
+	for m, err := range d.search(ctx, slices.Concat(targets[first:], targets[:first])) {
+		if !slices.Contains(targets, m.at) {
+			targets = append(targets, m.at)
+		}
 		switch {
 		case err != nil:
 			errs[m.at] = err
@@ -78,7 +78,7 @@ func (d *directory) choose() (*link, error) {
 			return d.link(m.at), nil
 		case !m.ready() && unready == nil: // The others still get their turns.
 			unready = &m
-			defer time.AfterFunc(time.Duration(2*len(targets))*headStart, cancel).Stop()
+			defer time.AfterFunc(time.Duration(len(targets))*silenceTime, cancel).Stop()
 		}
 	}
 	if unready != nil && admitted(*unready) {
@@ -87,36 +87,54 @@ func (d *directory) choose() (*link, error) {
 	return nil, summarize(targets, errs)
 }
 
-// rolls asks the targets in turn, and yields their answers until all have answered or ctx ends.
-// While one hangs, the others are asked again.
-func (d *directory) rolls(ctx context.Context, targets []target) iter.Seq2[member, error] {
+// search drives a failover machine of its own, whose Dial asks a peer for its roll and opens no
+// session. It yields the answers until every address has had its chance or ctx ends. To the machine,
+// each attempt after which the caller goes on has failed.
+func (d *directory) search(ctx context.Context, targets []target) iter.Seq2[member, error] {
 	type result struct {
+		failover.Event
 		member
 		err error
 	}
 	return func(yield func(member, error) bool) {
-		results, asking := make(chan result, len(targets)), make(map[target]bool)
-		next := time.NewTimer(0)
-		defer next.Stop()
-		for turns := 0; turns < len(targets) || len(asking) > 0; {
+		results, asking := make(chan result), make(map[target]bool)
+		report := func(r result) {
 			select {
-			case <-next.C:
-				if t := targets[turns%len(targets)]; !asking[t] {
-					asking[t] = true
+			case results <- r:
+			case <-ctx.Done():
+			}
+		}
+		machine, began := failover.New(), time.Now()
+		machine.Step(0, failover.Event{Kind: failover.Want}) // The targets answer its first Resolve.
+		for e := addresses(targets); ; {
+			actions, wake := machine.Step(time.Since(began), e)
+			for _, a := range actions {
+				switch a.Kind {
+				case failover.Resolve:
 					go func() {
-						roll, err := d.link(t).roll(ctx)
-						results <- result{member{t, roll}, err}
+						targets, _ := d.targets() // Only the first call can fail.
+						report(result{Event: addresses(targets)})
 					}()
-				}
-				turns++
-				next.Reset(headStart)
-			case r := <-results:
-				if delete(asking, r.at); !yield(r.member, r.err) {
+				case failover.Dial:
+					if t := targetOf(a.Addr); !asking[t] { // A second call would use the same link.
+						asking[t] = true
+						go func() {
+							roll, err := d.link(t).roll(ctx)
+							report(result{failover.Event{Kind: failover.Failed, Call: a.Call}, member{t, roll}, err})
+						}()
+					}
+				case failover.Unreachable:
 					return
 				}
-				if turns < len(targets) {
-					next.Reset(0)
+			}
+			select {
+			case r := <-results:
+				delete(asking, r.at)
+				if e = r.Event; e.Kind == failover.Failed && !yield(r.member, r.err) {
+					return
 				}
+			case <-time.After(wake - time.Since(began)):
+				e = failover.Event{Kind: failover.Tick}
 			case <-ctx.Done():
 				return
 			}
