@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
 // A request that an overloaded peer has refused is repeated after a random pause. Its limit doubles
@@ -126,7 +127,7 @@ func (s *session) pause(ctx context.Context, retry *backoff.Backoff) bool {
 func (s *session) progress(ctx context.Context, w *conchv1.AcquireRequest, tell locker.Progress) {
 	r := &conchv1.WatchViewRequest{Lock: w.Lock, Session: w.Session, RequestId: w.RequestId}
 	for retry := newBackoff(); ; {
-		stream, err := s.link().views.Watch(ctx, r)
+		stream, err := conchv1connect.NewViewsClient(s.link().client).Watch(ctx, r)
 		for err == nil {
 			var answer *conchv1.WatchViewResponse
 			if answer, err = stream.Receive(); err == nil {

@@ -6,10 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"connectrpc.com/connect/v2"
-
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -38,10 +35,8 @@ func (c *Client) InviteClient(ctx context.Context, name string, r conch.Request)
 
 // Invitations lists the open invitations and the clients. See conch.Peer.Invitations.
 func (c *Client) Invitations(ctx context.Context) ([]view.Invitation, error) {
-	ctx, cancel := during(ctx, c.ctx)
-	defer cancel()
-	_, list, err := c.invitations(ctx)
-	return list, err
+	answer, err := ask(ctx, c, conchv1connect.NewMembersClient, conchv1connect.MembersClient.List, new(conchv1.ListInvitationsRequest))
+	return viewcodec.DecodeInvitations(answer.GetInvitations()), err
 }
 
 // Revoke withdraws an invitation or credential by its ID, or all credentials of a client by its name.
@@ -65,31 +60,18 @@ func (c *Client) Leave(ctx context.Context, r conch.Request) (view.Removed, erro
 
 func requester(r conch.Request) *conchv1.Author { return authorOf(records.Author(r)) }
 
-// invitations also returns the link to the peer that has answered.
-func (c *Client) invitations(ctx context.Context) (*link, []view.Invitation, error) {
-	l, err := c.peers.pick(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	answer, err := l.members.List(ctx, new(conchv1.ListInvitationsRequest))
-	if connect.CodeOf(err) == connect.CodeUnimplemented && unanswered(err) { // Older peers answer as for any unknown path.
-		return nil, nil, fault.Errorf(fault.ErrUnmanaged, "the peer at %s runs an earlier version of Conch, so conch init has not made its cluster: "+
-			"use conch voters to change its members, and conch tls to make certificates", l.target)
-	}
-	return l, viewcodec.DecodeInvitations(answer.GetInvitations()), l.explain(ending(ctx, err))
-}
-
 // amend makes a call that changes the configuration. A call without effect goes first, which tells a
 // peer that is down from one that fails during the change.
 func amend[R, A any](ctx context.Context, c *Client, method func(conchv1connect.MembersClient, context.Context, *R) (*A, error), r *R) (*A, error) {
-	ctx, cancel := during(ctx, c.ctx)
-	defer cancel()
-	l, _, err := c.invitations(ctx)
-	if err != nil {
-		return nil, err
-	}
-	answer, err := method(l.members, ctx, r)
-	if err = l.explain(ending(ctx, err)); err != nil && (errors.Is(err, ErrNoPeer) || ctx.Err() != nil) {
+	sent := false
+	answer, err := ask(ctx, c, conchv1connect.NewMembersClient, func(members conchv1connect.MembersClient, ctx context.Context, r *R) (*A, error) {
+		if _, err := members.List(ctx, new(conchv1.ListInvitationsRequest)); err != nil {
+			return nil, err
+		}
+		sent = true
+		return method(members, ctx, r)
+	}, r)
+	if sent && err != nil && (errors.Is(err, ErrNoPeer) || ctx.Err() != nil || c.ctx.Err() != nil) {
 		err = fmt.Errorf("%w; %w", err, conch.ErrUndecided)
 	}
 	return answer, err

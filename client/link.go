@@ -50,13 +50,9 @@ func targetOf(key string) target {
 // link makes calls to one target. It connects when it is used.
 type link struct {
 	target
-	wire    *local.Wire
-	calls   conchv1connect.LocksClient
-	views   conchv1connect.ViewsClient
-	peers   conchv1connect.PeersClient
-	records conchv1connect.RecordsClient
-	voters  conchv1connect.VotersClient
-	members conchv1connect.MembersClient
+	wire   *local.Wire
+	client *connect.Client
+	calls  conchv1connect.LocksClient
 }
 
 // newLink returns a link with connections of its own. The first one is only used if admit returns
@@ -76,9 +72,8 @@ func (d *directory) newLink(t target, admit func() bool) *link {
 	}
 	l.wire, _ = local.DialWith(dial, t.addr, d.certs) // local.Split has checked the address.
 	l.wire.Invited = d.invited
-	calls := connect.NewClient(l.wire)
-	l.calls, l.views, l.peers = conchv1connect.NewLocksClient(calls), conchv1connect.NewViewsClient(calls), conchv1connect.NewPeersClient(calls)
-	l.records, l.voters, l.members = conchv1connect.NewRecordsClient(calls), conchv1connect.NewVotersClient(calls), conchv1connect.NewMembersClient(calls)
+	l.client = connect.NewClient(l.wire)
+	l.calls = conchv1connect.NewLocksClient(l.client)
 	return l
 }
 
@@ -86,7 +81,7 @@ func (l *link) close() { l.wire.Close() }
 
 // roll asks the peer about itself and its cluster.
 func (l *link) roll(ctx context.Context) (*conchv1.Roll, error) {
-	answer, err := l.peers.Get(ctx, new(conchv1.GetPeersRequest))
+	answer, err := conchv1connect.NewPeersClient(l.client).Get(ctx, new(conchv1.GetPeersRequest))
 	return answer.GetRoll(), l.wire.Explain(err)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -22,7 +23,7 @@ var _ conch.Locks = (*Client)(nil)
 // Look returns what the peers of the cluster know about a lock or, if the name is
 // empty, about all locks. See conch.Peer.Look.
 func (c *Client) Look(ctx context.Context, lock string) (view.View, error) {
-	answer, err := ask(ctx, c, viewsOf, conchv1connect.ViewsClient.Get, &conchv1.GetViewRequest{Lock: lock})
+	answer, err := ask(ctx, c, conchv1connect.NewViewsClient, conchv1connect.ViewsClient.Get, &conchv1.GetViewRequest{Lock: lock})
 	if err != nil {
 		return view.View{}, err
 	}
@@ -36,7 +37,7 @@ func (c *Client) Look(ctx context.Context, lock string) (view.View, error) {
 // an error, which Watch then returns. It returns ErrNoPeer if no peer answers at the start,
 // or later for Config.TTL.
 func (c *Client) Watch(ctx context.Context, lock string, tell func(view.View) error) error {
-	return hear(ctx, c, viewsOf, conchv1connect.ViewsClient.Watch, &conchv1.WatchViewRequest{Lock: lock}, func(answer *conchv1.WatchViewResponse) error {
+	return hear(ctx, c, conchv1connect.NewViewsClient, conchv1connect.ViewsClient.Watch, &conchv1.WatchViewRequest{Lock: lock}, func(answer *conchv1.WatchViewResponse) error {
 		return tell(viewcodec.Decode(answer.GetView()))
 	})
 }
@@ -92,17 +93,17 @@ type remoteBoard struct{ *Client }
 func (b remoteBoard) Steer(ctx context.Context, lock string, d node.Demand) (view.Holder, error) {
 	c := b.Client
 	if d.End {
-		answer, err := ask(ctx, c, viewsOf, conchv1connect.ViewsClient.End, &conchv1.EndRequest{Lock: lock, Token: uint64(d.Token), By: d.By, Reason: d.Reason})
+		answer, err := ask(ctx, c, conchv1connect.NewViewsClient, conchv1connect.ViewsClient.End, &conchv1.EndRequest{Lock: lock, Token: uint64(d.Token), By: d.By, Reason: d.Reason})
 		return viewcodec.DecodeHolder(answer.GetHolder()), err
 	}
-	answer, err := ask(ctx, c, viewsOf, conchv1connect.ViewsClient.Ask, &conchv1.AskRequest{Lock: lock, By: d.By, Reason: d.Reason})
+	answer, err := ask(ctx, c, conchv1connect.NewViewsClient, conchv1connect.ViewsClient.Ask, &conchv1.AskRequest{Lock: lock, By: d.By, Reason: d.Reason})
 	return viewcodec.DecodeHolder(answer.GetHolder()), err
 }
 
 // Status returns what the peer knows now. See conch.Peer.Status. Peers older than this
 // client do not report their TTL and locks.
 func (c *Client) Status(ctx context.Context) (conch.Status, error) {
-	answer, err := ask(ctx, c, peersOf, conchv1connect.PeersClient.Get, &conchv1.GetPeersRequest{Locks: true})
+	answer, err := ask(ctx, c, conchv1connect.NewPeersClient, conchv1connect.PeersClient.Get, &conchv1.GetPeersRequest{Locks: true})
 	if err != nil {
 		return conch.Status{}, err
 	}
@@ -112,7 +113,7 @@ func (c *Client) Status(ctx context.Context) (conch.Status, error) {
 // WatchPeers calls tell with the Status of the peer, without its locks, and again
 // whenever the information about peers in it changes. It returns as Watch does.
 func (c *Client) WatchPeers(ctx context.Context, tell func(conch.Status) error) error {
-	return hear(ctx, c, peersOf, conchv1connect.PeersClient.Watch, &conchv1.WatchPeersRequest{}, func(answer *conchv1.WatchPeersResponse) error {
+	return hear(ctx, c, conchv1connect.NewPeersClient, conchv1connect.PeersClient.Watch, &conchv1.WatchPeersRequest{}, func(answer *conchv1.WatchPeersResponse) error {
 		return tell(statusOf(answer.GetRoll(), nil))
 	})
 }
@@ -120,7 +121,7 @@ func (c *Client) WatchPeers(ctx context.Context, tell func(conch.Status) error) 
 // Health returns whether the peer is ready, and how many more failures the cluster survives. See
 // conch.Peer.Health. The error wraps ErrNoPeer if no peer answers.
 func (c *Client) Health(ctx context.Context) (view.Health, error) {
-	answer, err := ask(ctx, c, peersOf, conchv1connect.PeersClient.Get, &conchv1.GetPeersRequest{})
+	answer, err := ask(ctx, c, conchv1connect.NewPeersClient, conchv1connect.PeersClient.Get, &conchv1.GetPeersRequest{})
 	if err != nil {
 		return view.Health{}, err
 	}
@@ -169,19 +170,35 @@ func statusOf(r *conchv1.Roll, locks []*conchv1.LockStatus) conch.Status {
 	return s
 }
 
-func viewsOf(l *link) conchv1connect.ViewsClient { return l.views }
-func peersOf(l *link) conchv1connect.PeersClient { return l.peers }
-
 // ask calls a method that needs no session.
-func ask[S, R, A any](ctx context.Context, c *Client, service func(*link) S, method func(S, context.Context, *R) (*A, error), r *R) (*A, error) {
+func ask[S, R, A any](ctx context.Context, c *Client, service func(*connect.Client) S, method func(S, context.Context, *R) (*A, error), r *R) (*A, error) {
 	ctx, cancel := during(ctx, c.ctx)
 	defer cancel()
 	l, err := c.peers.pick(ctx)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := method(service(l), ctx, r)
-	return answer, l.explain(ending(ctx, err))
+	s := service(l.client)
+	answer, err := method(s, ctx, r)
+	return answer, l.explainCall(ctx, s, err)
+}
+
+// explainCall is explain for a call that needs no session. An older peer may lack its service, and
+// then answers as for any unknown path.
+func (l *link) explainCall(ctx context.Context, service any, err error) error {
+	if connect.CodeOf(err) == connect.CodeUnimplemented && unanswered(err) {
+		const older = "the peer at %s runs an earlier version of Conch, "
+		switch service.(type) {
+		case conchv1connect.RecordsClient:
+			return fault.Errorf(fault.ErrNotesUnsupported, older+"which cannot do that: update it, or ask another peer", l.target)
+		case conchv1connect.VotersClient:
+			return fault.Errorf(fault.ErrUnmanaged, older+"whose voters are fixed: upgrade all peers first", l.target)
+		case conchv1connect.MembersClient:
+			return fault.Errorf(fault.ErrUnmanaged, older+"so conch init has not made its cluster: "+
+				"use conch voters to change its members, and conch tls to make certificates", l.target)
+		}
+	}
+	return l.explain(ending(ctx, err))
 }
 
 // defaultTTL is what peers make of a Config.TTL of 0.
@@ -189,7 +206,7 @@ const defaultTTL = 15 * time.Second
 
 // hear calls a method that streams, and passes its answers to tell. It returns as Watch does.
 func hear[S, R, A any, Stream interface{ Receive() (*A, error) }](
-	ctx context.Context, c *Client, service func(*link) S, method func(S, context.Context, *R) (Stream, error), r *R, tell func(*A) error,
+	ctx context.Context, c *Client, service func(*connect.Client) S, method func(S, context.Context, *R) (Stream, error), r *R, tell func(*A) error,
 ) error {
 	ctx, cancel := during(ctx, c.ctx)
 	defer cancel()
@@ -199,7 +216,7 @@ func hear[S, R, A any, Stream interface{ Receive() (*A, error) }](
 		l, err := c.peers.pick(ctx)
 		if err == nil {
 			var stream Stream
-			for stream, err = method(service(l), ctx, r); err == nil; heard = true {
+			for stream, err = method(service(l.client), ctx, r); err == nil; heard = true {
 				var answer *A
 				if answer, err = stream.Receive(); err != nil {
 					break

@@ -1,16 +1,12 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"io"
-
-	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -66,49 +62,36 @@ func (c *Client) editor() editor { return env.Open(new(conch.Mutex)).Editor(remo
 // remoteRecords is the records.Source of a client.
 type remoteRecords struct{ c *Client }
 
-// askRecords is ask for a method that older peers lack. They answer as for any unknown path.
-func askRecords[R, A any](ctx context.Context, c *Client, method func(conchv1connect.RecordsClient, context.Context, *R) (*A, error), r *R) (*A, error) {
-	var tooOld error
-	answer, err := ask(ctx, c, func(l *link) *link { return l }, func(l *link, ctx context.Context, r *R) (*A, error) {
-		answer, err := method(l.records, ctx, r)
-		if connect.CodeOf(err) == connect.CodeUnimplemented && unanswered(err) {
-			tooOld = fault.Errorf(fault.ErrNotesUnsupported, "the peer at %s runs an earlier version of Conch, which cannot do that: update it, or ask another peer", l.target)
-		}
-		return answer, err
-	}, r)
-	return answer, cmp.Or(tooOld, err)
-}
-
 func authorOf(by records.Author) *conchv1.Author {
 	return &conchv1.Author{By: by.By, Reason: by.Reason}
 }
 
 func (s remoteRecords) Jobs(ctx context.Context, prefix, after string) (view.Jobs, string, error) {
-	answer, err := askRecords(ctx, s.c, conchv1connect.RecordsClient.ListJobs, &conchv1.ListJobsRequest{Prefix: prefix, After: after})
+	answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.ListJobs, &conchv1.ListJobsRequest{Prefix: prefix, After: after})
 	return viewcodec.DecodeJobs(answer), answer.GetNext(), err
 }
 
 func (s remoteRecords) Edit(ctx context.Context, e records.Edit, by records.Author) (records.Result, error) {
 	switch token := uint64(e.Token); e.Kind {
 	case records.ReadNote:
-		answer, err := askRecords(ctx, s.c, conchv1connect.RecordsClient.GetNote, &conchv1.GetNoteRequest{Lock: e.Lock, Token: token, Wait: waits(ctx)})
+		answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.GetNote, &conchv1.GetNoteRequest{Lock: e.Lock, Token: token, Wait: waits(ctx)})
 		return records.Result{Note: answer.GetNote()}, err
 	case records.SetNote:
-		_, err := askRecords(ctx, s.c, conchv1connect.RecordsClient.PutNote, &conchv1.PutNoteRequest{Lock: e.Lock, Note: e.Note, Author: authorOf(by), Token: token, Wait: waits(ctx)})
+		_, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.PutNote, &conchv1.PutNoteRequest{Lock: e.Lock, Note: e.Note, Author: authorOf(by), Token: token, Wait: waits(ctx)})
 		return records.Result{}, err
 	default:
-		answer, err := askRecords(ctx, s.c, conchv1connect.RecordsClient.Forget, &conchv1.ForgetRequest{Lock: e.Lock, Key: e.Key, Author: authorOf(by), Token: token, Wait: waits(ctx)})
+		answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.Forget, &conchv1.ForgetRequest{Lock: e.Lock, Key: e.Key, Author: authorOf(by), Token: token, Wait: waits(ctx)})
 		return records.Result{Found: answer.GetFound()}, err
 	}
 }
 
 func (s remoteRecords) Save(ctx context.Context, after string, by records.Author) (records.Backup, string, error) {
-	answer, err := askRecords(ctx, s.c, conchv1connect.RecordsClient.Backup, &conchv1.BackupRequest{Author: authorOf(by), After: after})
+	answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.Backup, &conchv1.BackupRequest{Author: authorOf(by), After: after})
 	return records.Backup{Memos: records.DecodeSaved(answer.GetMemos()), Token: algo.Token(answer.GetToken())}, answer.GetNext(), err
 }
 
 func (s remoteRecords) Restore(ctx context.Context, part records.Backup, by records.Author) (view.Restored, error) {
 	request := &conchv1.RestoreRequest{Author: authorOf(by), Token: uint64(part.Token), Memos: records.EncodeSaved(part.Memos)}
-	answer, err := askRecords(ctx, s.c, conchv1connect.RecordsClient.Restore, request)
+	answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.Restore, request)
 	return view.Restored{Changed: int(answer.GetChanged()), Unchanged: int(answer.GetUnchanged()), Kept: answer.GetKept(), Busy: answer.GetBusy()}, err
 }

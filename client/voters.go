@@ -6,28 +6,21 @@ import (
 	"errors"
 	"fmt"
 
-	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 	"github.com/conchlock/conch/view"
 )
 
 // Voters returns the configuration of the cluster and the state of its members. See
 // conch.Peer.Voters.
 func (c *Client) Voters(ctx context.Context) (view.Voters, error) {
-	ctx, cancel := during(ctx, c.ctx)
-	defer cancel()
-	l, err := c.peers.pick(ctx)
-	if err != nil {
-		return view.Voters{}, err
-	}
-	answer, err := l.voters.Get(ctx, &conchv1.GetVotersRequest{})
-	return viewcodec.DecodeVoters(answer.GetVoters()), l.explainVoters(ctx, err)
+	answer, err := ask(ctx, c, conchv1connect.NewVotersClient, conchv1connect.VotersClient.Get, &conchv1.GetVotersRequest{})
+	return viewcodec.DecodeVoters(answer.GetVoters()), err
 }
 
 // ChangeVoters changes the voters, an address or the TTL. The rules must give this program the
@@ -45,12 +38,13 @@ func (c *Client) ChangeVoters(ctx context.Context, change conch.Change, r conch.
 	if err != nil {
 		return view.Voters{}, err
 	}
+	voters := conchv1connect.NewVotersClient(l.client)
 	// From Change on, a step may be proposed without a word. This tells a peer that is down from that.
-	_, err = l.voters.Get(ctx, &conchv1.GetVotersRequest{})
-	if err = l.explainVoters(ctx, err); errors.Is(err, ErrNoPeer) || err != nil && ctx.Err() != nil {
+	_, err = voters.Get(ctx, &conchv1.GetVotersRequest{})
+	if err = l.explainCall(ctx, voters, err); errors.Is(err, ErrNoPeer) || err != nil && ctx.Err() != nil {
 		return view.Voters{}, err
 	}
-	stream, err := l.voters.Change(ctx, &conchv1.ChangeVotersRequest{
+	stream, err := voters.Change(ctx, &conchv1.ChangeVotersRequest{
 		Add: change.Add, Remove: change.Remove, Move: change.Move, Addr: change.Addr, ReplaceAfter: durationpb.New(change.ReplaceAfter),
 		Ttl: durationpb.New(change.TTL), Wait: durationpb.New(change.Wait), DryRun: change.DryRun, Author: authorOf(by),
 	})
@@ -63,16 +57,8 @@ func (c *Client) ChangeVoters(ctx context.Context, change conch.Change, r conch.
 			progress(viewcodec.DecodeStep(answer.GetStep()))
 		}
 	}
-	if err = l.explainVoters(ctx, err); !change.DryRun && (errors.Is(err, ErrNoPeer) || ctx.Err() != nil) {
+	if err = l.explainCall(ctx, voters, err); !change.DryRun && (errors.Is(err, ErrNoPeer) || ctx.Err() != nil) {
 		err = fmt.Errorf("%w; %w", err, conch.ErrUndecided)
 	}
 	return view.Voters{}, err
-}
-
-// explainVoters is explain for a call that older peers lack. They answer as for any unknown path.
-func (l *link) explainVoters(ctx context.Context, err error) error {
-	if connect.CodeOf(err) == connect.CodeUnimplemented && unanswered(err) {
-		return fault.Errorf(fault.ErrUnmanaged, "the peer at %s runs an earlier version of Conch, whose voters are fixed: upgrade all peers first", l.target)
-	}
-	return l.explain(ending(ctx, err))
 }
