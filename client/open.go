@@ -95,7 +95,10 @@ func (s *session) lookFor(ctx context.Context, l *link) (*reply, error) {
 // open opens a session, and returns the event that reports the result.
 func (c *Client) open(ctx context.Context, l *link, number int) (*session, failover.Event, error) {
 	failed := failover.Event{Kind: failover.Failed, Call: number}
-	r := &conchv1.OpenRequest{Label: c.cfg.Label, Process: local.Process(), Alone: c.cfg.Alone, Punctual: true, Moves: true}
+	r := &conchv1.OpenRequest{Label: c.cfg.Label, Alone: c.cfg.Alone, Punctual: true, Moves: true}
+	if !local.IsTCP(l.addr) { // A peer can only watch a process that has connected to its socket.
+		r.Process = local.Process()
+	}
 	if c.cfg.TTL != 0 {
 		r.Ttl = durationpb.New(c.cfg.TTL)
 	}
