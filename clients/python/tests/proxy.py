@@ -5,6 +5,7 @@ import http.client
 import http.server
 import itertools
 import json
+import math
 import threading
 
 from peers import LONG, until
@@ -38,6 +39,7 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.addr = "{}:{}".format(*self.server_address)
         self.upstreams = itertools.cycle(upstreams)
         self.rules, self.calls, self.connections = {}, [], 0
+        self.dead = 0  # The connections up to this number pass nothing, but stay open.
         self.closing = threading.Event()
         self._thread = threading.Thread(target=self.serve_forever, args=(0.01,))
         self._thread.start()
@@ -54,6 +56,13 @@ class Proxy(http.server.ThreadingHTTPServer):
     def hang(self, call):
         """A rule: the peer never gets the call, and the client never gets an answer."""
         self.closing.wait()
+
+    @contextlib.contextmanager
+    def outage(self):
+        """Pass nothing during the block. Afterwards, only new connections work."""
+        self.dead = math.inf
+        yield
+        self.dead = self.connections
 
     def seen(self, method):
         return [call for call in self.calls if call.method == method]
@@ -87,15 +96,21 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def setup(self):
         super().setup()
         self.server.connections += 1
+        self.number = self.server.connections
         self.upstream = next(self.server.upstreams)
+
+    def is_alive(self):
+        if self.number <= self.server.dead:
+            self.server.closing.wait()
+        return not self.server.closing.is_set()
 
     def do_POST(self):
         fields = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         call, rules = Call(self.path, fields, self.upstream), self.server.rules
         rule = rules.get(call.method) or rules.get("*") or Call.forward
         self.server.calls.append(call)
-        answer = None if self.server.closing.is_set() else rule(call)
-        if answer is None:
+        answer = rule(call) if self.is_alive() else None
+        if answer is None or not self.is_alive():
             self.close_connection = True
             return
         body = json.dumps(answer[1]).encode()

@@ -7,6 +7,7 @@ import socket
 import struct
 import subprocess
 import threading
+import time
 
 import pytest
 from peers import LONG, SOON, output, until
@@ -131,6 +132,50 @@ def test_calls_with_short_deadlines_get_past_a_silent_peer(cluster, proxy, name)
     asyncio.run(main())
 
 
+def test_a_busy_program_keeps_its_lead_when_its_connections_die(proxy, name):
+    async def serve(client, order):
+        with contextlib.suppress(asyncio.TimeoutError):
+            await (await asyncio.wait_for(client.lock(f"{name}-{order}"), 0.1)).release()
+            return True
+
+    async def main():
+        async with conch.AsyncConch(proxy.addr, ttl=4, eager=True) as client:
+            async with client.lock(name) as lead:
+                await asyncio.gather(*(serve(client, f"first-{i}") for i in range(8)))
+                proxy.dead = proxy.connections
+                lease_end, orders = time.monotonic() + lead.left(), []
+                while time.monotonic() < lease_end:
+                    orders.append(asyncio.create_task(serve(client, len(orders))))
+                    await asyncio.sleep(0.01)
+                lead.check()
+                assert any(await asyncio.gather(*orders))
+
+    asyncio.run(main())
+
+
+def test_a_hold_outlasts_an_outage_of_most_of_its_lease(proxy, connect, name):
+    with connect(proxy.addr, ttl=6, eager=True).lock(name) as hold:
+        with proxy.outage():
+            until(lambda: hold.left() < 2)
+        until(lambda: hold.check() or hold.left() > 3, "the lease is renewed")
+
+
+def test_thousands_of_holds_outlive_a_restart(new_cluster, connect, background):
+    cluster = new_cluster("abc", "--ttl", "20s")
+
+    def take(prefix):
+        client = connect(cluster.addr["a"], ttl=20, eager=True)
+        return [client.lock(f"{prefix}-{i}") for i in range(700)]
+
+    holds = [h for part in [background(take, p) for p in "xyz"] for h in part.result(LONG)]
+    cluster.signal("a", signal.SIGTERM)
+    cluster.processes["a"].wait(LONG)
+    before = {hold: hold.end_ns for hold in holds}
+    cluster.spawn("a")
+    for hold in holds:
+        until(lambda hold=hold: hold.check() or hold.end_ns > before[hold], "its lease is renewed")
+
+
 def test_many_holds_move_over_few_connections(new_cluster):
     code = """
 import conch, os, resource, signal, sys, time
@@ -149,7 +194,17 @@ with conch.Conch(sys.argv[1], ttl=60, eager=True) as client:
     assert output(code, f"{cluster.addr['a']},{cluster.addr['b']}", *pids) == "True\n"
 
 
-def test_a_release_during_a_restart_frees_the_lock(proxy, connect, other, name):
+def test_a_release_during_a_restart_frees_the_lock(new_cluster, connect):
+    cluster = new_cluster("abc", "--ttl", "60s")
+    hold = connect(cluster.addr["a"], ttl=60, eager=True).lock("x")
+    cluster.signal("a", signal.SIGTERM)
+    cluster.processes["a"].wait(LONG)
+    hold.release()
+    cluster.spawn("a")
+    connect(cluster.addr["b"]).lock("x", SOON).release()
+
+
+def test_a_release_during_an_outage_frees_the_lock(proxy, connect, other, name):
     hold = connect(proxy.addr, ttl=60, eager=True).lock(name)
     proxy.rules["*"] = lose_call
     hold.release()
