@@ -142,6 +142,6 @@ def test_a_hold_outlives_the_peers_in_its_credential(binary, credential, connect
         before = hold.end_ns
         until(lambda: hold.end_ns > before + 10**8)  # That keep-alive has all addresses.
         cluster.signal("a", signal.SIGTERM)
-        until(lambda: (client.session or "a").endswith(("b", "c")))
+        until(lambda: client.session.endswith(("b", "c")))
         hold.set_note(b"moved")
         hold.release()

@@ -253,6 +253,20 @@ def test_a_hold_leaves_a_peer_that_refuses_it(cluster, new_proxy, connect, name)
     hold.set_note(b"at the third", wait=SOON)  # A renewal is only overdue after 13 s.
 
 
+def test_the_session_keeps_its_name_until_there_is_another(proxy, connect, name):
+    client = connect(proxy.addr)
+    first = client.session
+    proxy.rules["*"] = lose_call
+    proxy.once("Acquire", lambda call: (404, {"code": "not_found"}))
+    with pytest.raises(conch.NoPeer):
+        client.lock(name, 0)
+    assert client.session == first
+    proxy.rules.clear()
+    client.lock(name, LONG).release()
+    client.close()
+    assert client.session not in (first, None)
+
+
 def test_a_client_that_began_without_a_majority_knows_its_cluster(proxy, connect):
     def alone(call):
         status, answer = call.forward()

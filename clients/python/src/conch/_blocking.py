@@ -176,9 +176,11 @@ class Conch(BaseConch):
 
     @property
     def session(self) -> str | None:
-        """The name of the present session, for `call`. Keep it secret."""
-        current = self._client.current
-        return current.id if current else None
+        """The name of the latest session, for `call`. Keep it secret.
+
+        It is None only in a forked child that has not used the client yet.
+        """
+        return self._client.session_id
 
     def call(self, name: str, timeout: float | None = 5.0, **fields: object) -> dict[str, Any]:
         """Call a method of the service Locks with the fields of its JSON request."""

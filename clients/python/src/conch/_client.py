@@ -56,6 +56,7 @@ class Client:
         self.pid = os.getpid()
         self.changes = Changes()
         self.current: Session | None = None
+        self.session_id: str | None = None  # It outlasts its session, until there is another.
         self.closing = False  # No hold begins any more.
         self._stopped = False  # The machine takes no more steps.
         self._cluster = Cluster(settings.addrs, settings.credentials, settings.learns)
@@ -308,6 +309,7 @@ class Client:
         link, session = self._offer
         if session.link is link:
             self._sessions[session.number] = self.current = session
+            self.session_id = session.id
         else:
             session.link.close()  # The calls that wait on it fail, and are repeated.
         session.link, session.broken, link.adopted = link, False, True
