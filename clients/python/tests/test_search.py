@@ -160,6 +160,17 @@ def test_a_hold_outlasts_an_outage_of_most_of_its_lease(proxy, connect, name):
         until(lambda: hold.check() or hold.left() > 3, "the lease is renewed")
 
 
+def test_calls_of_a_hold_leave_reconnecting_to_the_search(proxy, connect, name):
+    with connect(proxy.addr, ttl=30, eager=True).lock(name) as hold:
+        proxy.rules["*"] = lose_call
+        until(lambda: hold._tenure.leg.session.broken)
+        with pytest.raises(conch.NoPeer):
+            hold.set_note(b"lost", wait=1)
+        assert len(proxy.seen("SetNote")) == 1
+        proxy.rules.clear()
+        hold.set_note(b"kept")
+
+
 def test_thousands_of_holds_outlive_a_restart(new_cluster, connect, background):
     cluster = new_cluster("abc", "--ttl", "20s")
 

@@ -36,6 +36,10 @@ class Leg:
         """Report whether the peer has the hold, as far as the program knows."""
         return not self.pending and not self.ended
 
+    def is_usable(self) -> bool:
+        """Report whether a call can reach the hold. After a failure, only the search dials."""
+        return self.is_granted() and not self.session.broken
+
 
 class Grant:
     """The state of a hold. Other threads may read it; only the package's thread changes it."""

@@ -124,7 +124,7 @@ class Memo:
         """Repeat a call until it is answered within one leg, the hold ends or the time is over."""
         hold, end, pauses = self._hold, now() + wait, backoff(1.0)
         while True:
-            await hold.changes.until(lambda: hold.has_ended() or hold.leg.is_granted(), end - now())
+            await hold.changes.until(lambda: hold.has_ended() or hold.leg.is_usable(), end - now())
             try:
                 return await self._attempt(attempt, end)
             except ConchError as error:

@@ -173,6 +173,7 @@ class Session:
                     return  # The regular keep-alives bring the news, too.
             self.prompt()  # The peer may be about to stop.
             await asyncio.sleep(pause)
+            await self._changes.until(lambda: not self.broken)
 
     async def close(self) -> None:
         """Close the session. If the peer does not answer, the session expires there."""
