@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable
 
 from ._clock import backoff, now, to_ns
 from ._errors import Closed, ConchError, NoPeer, is_temporary
@@ -41,7 +40,7 @@ class Tenure(Grant):
         self.ticket = ""
 
         self._released = self._unlocking = self._forgotten = False
-        self._unreachable = False  # The search has tried all addresses since the release.
+        self._unreachable = False  # The release needs a peer, and the search has found none.
         self._refusal: ConchError | None = None  # After this answer to Resume, it no longer moves.
         self._bypassed: set[Session] = set()  # A Resume may still take effect in them.
         self._calling: asyncio.Task[None] | None = None  # It calls Ticket or Resume.
@@ -127,7 +126,7 @@ class Tenure(Grant):
 
     def miss_peers(self) -> None:
         """Take note that the search has tried all addresses in vain."""
-        self._unreachable = self._released
+        self._unreachable = self._unlocking and not self.leg.is_usable()
         self.changes.announce()
 
     def release(self, cause: str = RELEASED) -> asyncio.Future[bool]:
@@ -147,11 +146,19 @@ class Tenure(Grant):
             self.end()
         return urgently(self._give_back(lost, end))
 
+    async def _unlock(self, end: float) -> bool:
+        """Release the hold through any peer. If none answers, go on in the background."""
+        giving = urgently(self._give_back(False, end))
+        giving.add_done_callback(lambda _: self.changes.announce())
+        await self.changes.until(lambda: giving.done() or self._unreachable)
+        return giving.done() and giving.result()
+
     async def _give_back(self, lost: bool, end: float) -> bool:
-        """Release a hold that cannot move, or that is lost: others wait for that one, too."""
+        """Release the hold, and forget it. A lost one is released, too, because others wait."""
         answer = None
+        sending = self._deliver() if self._unlocking else self._send_release(self.leg.session, lost)
         with contextlib.suppress(ConchError):
-            answer = await within(end - now(), self._send_release(self.leg.session, lost))
+            answer = await within(end - now(), sending)
         self._forget(lost, confirmed=answer is not None)
         return bool(answer and answer.get("lost"))
 
@@ -162,39 +169,20 @@ class Tenure(Grant):
                 return await session.call("Release", session.patience, **fields)
         return None
 
-    async def _unlock(self, end: float) -> bool:
-        """Release the hold through any peer. If none answers, go on in the background."""
-
-        async def go_on() -> None:
-            self._forget(False, confirmed=await self._deliver(end, lambda: False) is not None)
-
-        answer = await self._deliver(end, lambda: self._unreachable)
-        if answer is None:
-            urgently(go_on())
-            return False
-        self._forget(False, confirmed=True)
-        return bool(answer.get("lost"))
-
-    async def _deliver(self, end: float, leave: Callable[[], bool]) -> Message | None:
+    async def _deliver(self) -> Message | None:
         """Call Release wherever the hold is carried. Return the final answer, if there is one."""
-
-        def is_carried() -> bool:
-            return self.leg.is_granted() and not self.leg.session.broken
-
-        for pause in backoff(TELL_TIME):
-            await self.changes.until(lambda: self._refusal or is_carried() or leave(), end - now())
-            if self._refusal and self._refusal.name == "REVOKED":
-                return {"lost": True}
-            if self._refusal or not is_carried() or now() >= end:
-                break
-            if (answer := await self._release_in(self.leg, end, pause)) is not None:
+        pauses = backoff(TELL_TIME)
+        while True:
+            await self.changes.until(lambda: self._refusal or self.leg.is_usable())
+            if self._refusal:
+                return {"lost": True} if self._refusal.name == "REVOKED" else None
+            if (answer := await self._release_in(self.leg, next(pauses))) is not None:
                 return answer
-        return None
 
-    async def _release_in(self, leg: Leg, end: float, pause: float) -> Message | None:
+    async def _release_in(self, leg: Leg, pause: float) -> Message | None:
         answer, releasing = None, self._send_release(leg.session, lost=False)
         with contextlib.suppress(ConchError):
-            answer = await self.changes.unless(lambda: leg.ended, releasing, end - now())
+            answer = await self.changes.unless(lambda: leg.ended, releasing)
         if answer is None:
             await self.changes.until(lambda: leg.ended, pause)
         # "ended" alone is not final: an earlier answer with "letGo" may have been lost.
