@@ -172,7 +172,6 @@ class Client:
             self._unreachable()
         elif action.kind == "keep-alive":
             session = self._sessions[action.session]
-            session.sent = action.call
             self._calls[action.call] = spawn(self._keep_alive(action, session))
         elif action.kind == "watch":
             self._sessions[action.session].watch()
@@ -213,24 +212,21 @@ class Client:
             if action.call not in self._calls:
                 raise ConnectionAbortedError
 
-        link, session = self._cluster.link(Target.of(action.addr), connected), None
+        link, session = Link(Target.of(action.addr), self.settings.credentials, connected), None
         try:
             # Otherwise an idle program would cost the peers a handshake every second.
             if isinstance(self._failure, Refused) and not self._callers and not self._holds:
                 raise copy.copy(self._failure)
             answer = await self._look_for(named, link, action.open) if named else None
             if named and answer is not None:
-                event = self._read(action.call, named, answer)
-                self._offer = link, named
+                self._offer, self._failures[action.addr] = (link, named), NoPeer(_NO_BETTER)
+                self._hear(action.call, named, answer)
             else:
                 opened = await self._open(link)
                 session = Session(action.call, link, opened, self._step, self.changes)
                 event = await self._meet(session, opened)
-                self._offer = link, session
-            self._failures[action.addr] = NoPeer(_NO_BETTER)
-            self._conclude(event)
-            if named and answer:
-                self._heed(action.call, named, answer)
+                self._offer, self._failures[action.addr] = (link, session), NoPeer(_NO_BETTER)
+                self._conclude(event)
         except ConchError as error:
             if action.call in self._calls:
                 self._failures[action.addr] = error
@@ -357,8 +353,7 @@ class Client:
             self._conclude(Event("failed", action.call))
             self.changes.announce()
         else:
-            self._conclude(self._read(action.call, session, answer))
-            self._heed(action.call, session, answer)
+            self._hear(action.call, session, answer)
 
     def _read(self, call: int, session: Session, answer: Message) -> Event:
         """Return the event for the answer to a keep-alive, and give the holds their news."""
@@ -385,9 +380,9 @@ class Client:
             over=over,
         )
 
-    def _heed(self, call: int, session: Session, answer: Message) -> None:
-        """Take what the answer to a keep-alive says about the peer and its cluster."""
-        session.heard = max(session.heard, call)
+    def _hear(self, call: int, session: Session, answer: Message) -> None:
+        """Report the answer to a keep-alive, and take what it says about the peer and cluster."""
+        self._conclude(self._read(call, session, answer))
         self._cluster.identify(int(answer.get("clusterId", 0)))
         if not answer.get("noMajority"):
             self._cluster.confirm(session.link)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable
 
 from ._address import UNIX, host_and_port
 from ._errors import ConchError, NoPeer, OtherCluster
@@ -28,7 +27,6 @@ class Member:
         peer = roll.get("self", {})
         self.addr = addr
         self.name: str = peer.get("name", "")
-        self.run = (self.name, peer.get("incarnation"))
         self.cluster: str = roll.get("cluster", "")
         self.id = int(roll.get("clusterId", 0))  # It is 0 until the configuration has changed.
         self.managed = bool(roll.get("managed"))
@@ -94,15 +92,11 @@ class Cluster:
     def __init__(self, addrs: list[str], credentials: Credentials | None, learns: bool = False):
         self._addrs, self._credentials, self._learns = addrs, credentials, learns
         self._ips: dict[str, list[str]] = {}
-        self._lookups: dict[str, asyncio.Future[list[str]]] = {}
+        self._lookups: dict[str, asyncio.Task[None]] = {}
         self._known: Member | None = None
         self._surveyed = bool(credentials and credentials.invited)  # Its CA is of one cluster.
         self._confirming: asyncio.Task[None] | None = None
         self.has_choice = False  # There is more than one target.
-
-    def link(self, target: Target, connected: Callable[[], None] | None = None) -> Link:
-        """Return a link with connections of its own. The caller must close it."""
-        return Link(target, self._credentials, connected)
 
     def learn(self, addrs: list[str]) -> bool:
         """Replace the addresses of a credential with later ones. Report whether they differ."""
@@ -119,7 +113,10 @@ class Cluster:
     async def targets(self) -> list[Target]:
         """List the places to try. A host name stands for all its IP addresses."""
         hosts = [addr for addr in self._addrs if not addr.startswith(UNIX)]
-        if lookups := [self._look_up(addr) for addr in hosts]:
+        for addr in hosts:
+            if addr not in self._lookups or self._lookups[addr].done():
+                self._lookups[addr] = spawn(self._look_up(addr))
+        if lookups := [self._lookups[addr] for addr in hosts]:
             await asyncio.wait(lookups, timeout=_NEXT_LOOKUP_TIME)
             while not self._list() and (running := [f for f in lookups if not f.done()]):
                 first = asyncio.FIRST_COMPLETED
@@ -136,28 +133,23 @@ class Cluster:
         return targets
 
     def _list(self) -> list[Target]:
-        for addr, lookup in self._lookups.items():
-            if lookup.done() and lookup.result():
-                self._ips[addr] = lookup.result()
         return [
             Target(addr, ip)
             for addr in self._addrs
             for ip in ([""] if addr.startswith(UNIX) else self._ips.get(addr, []))
         ]
 
-    def _look_up(self, addr: str) -> asyncio.Future[list[str]]:
-        if addr in self._lookups and not self._lookups[addr].done():
-            return self._lookups[addr]
-        self._list()  # It keeps the result of the lookup that is replaced.
-        self._lookups[addr] = spawn(look_up(host_and_port(addr)[0]))
-        return self._lookups[addr]
+    async def _look_up(self, addr: str) -> None:
+        if ips := await look_up(host_and_port(addr)[0]):
+            self._ips[addr] = ips
 
     async def _survey(self, targets: list[Target]) -> None:
         """Compare all peers, so that a wrong address shows now and not on the day it is needed."""
         members: list[Member] = []
 
         async def ask(target: Target) -> None:
-            with contextlib.suppress(ConchError), contextlib.closing(self.link(target)) as link:
+            link = Link(target, self._credentials)
+            with contextlib.suppress(ConchError), contextlib.closing(link):
                 answer = await link.call("Peers/Get", _SURVEY_TIME)
                 members.append(Member(target.addr, answer.get("roll", {})))
 

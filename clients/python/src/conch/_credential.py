@@ -17,6 +17,7 @@ from pathlib import Path
 
 from ._address import UNIX, read_text, split
 from ._errors import ConchError, Denied
+from ._tls import new_context
 
 ENV, FILE_ENV = "CONCH_CREDENTIAL", "CONCH_CREDENTIAL_FILE"
 
@@ -87,10 +88,7 @@ def parse(text: str) -> Credential:
 
 
 def _load(ca: bytes, cert: bytes, key: bytes) -> ssl.SSLContext:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.minimum_version = ssl.TLSVersion.TLSv1_3
-    context.check_hostname = False  # A certificate is for a peer's name, at any address.
-    context.set_alpn_protocols(["http/1.1"])
+    context = new_context()
     context.load_verify_locations(cadata=ca)
     with _private_file(_pem(b"CERTIFICATE", cert) + _pem(b"PRIVATE KEY", key)) as path:
         context.load_cert_chain(path)

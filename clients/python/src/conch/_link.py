@@ -34,7 +34,7 @@ class Link:
         self,
         target: Target,
         credentials: Credentials | None,
-        connected: Callable[[], None] | None = None,
+        connected: Callable[[], None] = lambda: None,
     ):
         """The first connection calls connected before its handshake, which may raise OSError."""
         self.target, self._credentials, self._connected = target, credentials, connected
@@ -45,13 +45,9 @@ class Link:
         self._closed = False
 
     async def _connect(self) -> Connection:
-        def dialed() -> None:
-            connected, self._connected = self._connected, None
-            if connected:
-                connected()
-
+        connected, self._connected = self._connected, lambda: None
         if not self._closed:
-            connection = await Connection.open(self.target, self._credentials, dialed)
+            connection = await Connection.open(self.target, self._credentials, connected)
             if not self._closed:
                 return connection
             connection.close()

@@ -44,8 +44,8 @@ class Session:
         self.retired = self.closed = False
         self.broken = False  # A keep-alive has failed, and the session has no new link yet.
         self.ended: str | None = None  # The peer has said that it does not know the session.
-        self.sent = self.heard = 0  # They number the latest keep-alive, and the latest answered.
 
+        self._sent = self._heard = 0  # They number the latest keep-alive, and the latest answered.
         self._doubted = False  # A call has failed since that answer.
         self._listed: Message = {}  # It is the latest answer with a numbered list of leases.
         self._farewells: dict[object, tuple[str, Message]] = {}
@@ -94,10 +94,10 @@ class Session:
 
     async def refresh(self) -> None:
         """Ask for a keep-alive, and wait for its answer or until that is unlikely to come."""
-        before = self.sent
+        before = self._sent
         self.prompt()
         await self._changes.until(
-            lambda: self.heard > before or self.broken or self.ended or self.closed, self.patience
+            lambda: self._heard > before or self.broken or self.ended or self.closed, self.patience
         )
 
     def tell(self, method: str, **fields: object) -> asyncio.Future[Message]:
@@ -142,7 +142,8 @@ class Session:
     async def keep_alive(self, link: Link, wait: float = 0) -> Message:
         """Send the pending farewells and a keep-alive. The answer lists all leases."""
         await self._say_farewells(link)
-        listed = self._listed
+        self._sent += 1
+        number, listed = self._sent, self._listed
         fields = {"wait": format_duration(wait) if wait else None, "listing": listed.get("listing")}
         answer = await link.call(
             "Locks/KeepAlive", None, session=self.id, askedNs=now_ns(), **fields
@@ -157,7 +158,7 @@ class Session:
             self._listed = answer
         if "peersTtl" in answer:
             self._follow(answer["peersTtl"])
-        self._doubted = False
+        self._heard, self._doubted = max(self._heard, number), False
         return answer
 
     def watch(self) -> None:

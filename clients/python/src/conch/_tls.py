@@ -96,15 +96,21 @@ def _files_of(tls: TLS) -> tuple[Path, Path, Path]:
     return cert, find(tls.key, keys), find(tls.ca, authorities)
 
 
+def new_context() -> ssl.SSLContext:
+    """Return a context for connections to peers. It has no certificates yet."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.minimum_version = ssl.TLSVersion.TLSv1_3
+    context.check_hostname = False  # A certificate is for a peer's name, at any address.
+    context.set_alpn_protocols(["http/1.1"])
+    return context
+
+
 def _load(cert: Path, key: Path, ca: Path) -> ssl.SSLContext:
     def no_password() -> str:
         raise ConchError(f"TLS: the key {key} is encrypted; decrypt it, or pass an SSLContext")
 
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.minimum_version = ssl.TLSVersion.TLSv1_3
-    context.check_hostname = False  # A certificate is for a peer's name, at any address.
+    context = new_context()
     context.verify_flags |= _PARTIAL_CHAIN
-    context.set_alpn_protocols(["http/1.1"])
     try:
         context.load_verify_locations(cadata=read_text(ca).encode("ascii", "ignore").decode())
     except (OSError, ValueError) as error:
