@@ -113,8 +113,15 @@ async def _await_grant(
         return client.closing or session.retired
 
     async def reconnect() -> None:
+        """Wait until the search has a connection, or has failed after the caller's time."""
         await session.refresh()
-        await client.session(last - now())
+        while True:
+            try:
+                await client.session(last - now())
+                return
+            except NoPeer:
+                if now() >= end:
+                    raise
 
     while True:
         link, wait = session.link, format_duration(max(end - now(), shortest))
