@@ -1,9 +1,10 @@
 """Many holds in one session, and a peer that is overloaded."""
 
 import base64
+import signal
 
 import pytest
-from peers import SOON, until
+from peers import LONG, SOON, until
 from proxy import lose_call
 
 import conch
@@ -85,3 +86,16 @@ def test_crowd_passes_a_peer_that_hangs(cluster, new_proxy, connect, name):
     hung.rules["*"], healthy.rules = hung.hang, {}
     first.once("Acquire", forgotten)
     client.lock(name, SOON).release()
+
+
+def test_thousands_of_holds_outlive_a_restart(new_cluster, connect):
+    cluster = new_cluster("abc", "--ttl", "20s")
+    clients = {prefix: connect(cluster.addr["a"], ttl=20) for prefix in "xyz"}
+    holds = [client.lock(f"{prefix}-{i}") for prefix, client in clients.items() for i in range(700)]
+    until(lambda: all(hold._tenure.ticket for hold in holds), "every hold has its ticket")
+    cluster.signal("a", signal.SIGTERM)
+    cluster.processes["a"].wait(LONG)
+    before = {hold: hold.end_ns for hold in holds}
+    cluster.spawn("a")
+    for hold in holds:
+        until(lambda hold=hold: hold.check() or hold.end_ns > before[hold], "its lease is renewed")

@@ -203,3 +203,11 @@ def test_a_load_balancer(cluster, new_proxy, connect, name, background):
         hold.set_note(b"row 17")
     with waiter.result(LONG) as hold:
         assert hold.note() == b"row 17" and client.session == session
+
+
+def test_a_hold_outlasts_an_outage_of_most_of_its_lease(new_cluster, new_proxy, connect):
+    proxy = new_proxy(new_cluster("a", "--ttl", "10s").tcp["a"])
+    with connect(proxy.addr, ttl=20, eager=True).lock("x") as hold:
+        with proxy.outage():
+            until(lambda: hold.left() < 2)
+        until(lambda: hold.check() or hold.left() > 3, "the lease is renewed")

@@ -153,13 +153,6 @@ def test_a_busy_program_keeps_its_lead_when_its_connections_die(proxy, name):
     asyncio.run(main())
 
 
-def test_a_hold_outlasts_an_outage_of_most_of_its_lease(proxy, connect, name):
-    with connect(proxy.addr, ttl=6, eager=True).lock(name) as hold:
-        with proxy.outage():
-            until(lambda: hold.left() < 2)
-        until(lambda: hold.check() or hold.left() > 3, "the lease is renewed")
-
-
 def test_calls_of_a_hold_leave_reconnecting_to_the_search(proxy, connect, name):
     with connect(proxy.addr, ttl=30, eager=True).lock(name) as hold:
         proxy.rules["*"] = lose_call
@@ -171,20 +164,14 @@ def test_calls_of_a_hold_leave_reconnecting_to_the_search(proxy, connect, name):
         hold.set_note(b"kept")
 
 
-def test_thousands_of_holds_outlive_a_restart(new_cluster, connect, background):
-    cluster = new_cluster("abc", "--ttl", "20s")
-
-    def take(prefix):
-        client = connect(cluster.addr["a"], ttl=20, eager=True)
-        return [client.lock(f"{prefix}-{i}") for i in range(700)]
-
-    holds = [h for part in [background(take, p) for p in "xyz"] for h in part.result(LONG)]
-    cluster.signal("a", signal.SIGTERM)
-    cluster.processes["a"].wait(LONG)
-    before = {hold: hold.end_ns for hold in holds}
-    cluster.spawn("a")
-    for hold in holds:
-        until(lambda hold=hold: hold.check() or hold.end_ns > before[hold], "its lease is renewed")
+def test_a_waiter_leaves_reconnecting_to_the_search(proxy, connect, name, background):
+    client = connect(proxy.addr)
+    proxy.rules["*"] = lose_call
+    waiter = background(client.lock, name)
+    until(lambda: client._client._rounds >= 5, "five rounds of the search fail")
+    assert len(proxy.seen("Acquire")) <= 2  # It has tried the idle connection, and a new one.
+    proxy.rules.clear()
+    waiter.result(LONG).release()
 
 
 def test_many_holds_move_over_few_connections(new_cluster):
