@@ -133,22 +133,25 @@ def test_calls_with_short_deadlines_get_past_a_silent_peer(cluster, proxy, name)
 
 
 def test_a_busy_program_keeps_its_lead_when_its_connections_die(proxy, name):
-    async def serve(client, order):
-        with contextlib.suppress(asyncio.TimeoutError):
-            await (await asyncio.wait_for(client.lock(f"{name}-{order}"), 0.1)).release()
-            return True
+    async def serve(client, lock, end):
+        """Take a lock again and again with a short deadline, until that succeeds after the end."""
+        while True:
+            with contextlib.suppress(asyncio.TimeoutError):
+                await (await asyncio.wait_for(client.lock(lock), 0.25)).release()
+                if time.monotonic() >= end:
+                    return
+
+    def serve_all(client, seconds):
+        tasks = (serve(client, f"{name}-{i}", time.monotonic() + seconds) for i in range(4))
+        return asyncio.wait_for(asyncio.gather(*tasks), LONG)
 
     async def main():
-        async with conch.AsyncConch(proxy.addr, ttl=4, eager=True) as client:
+        async with conch.AsyncConch(proxy.addr, ttl=6, eager=True) as client:
             async with client.lock(name) as lead:
-                await asyncio.gather(*(serve(client, f"first-{i}") for i in range(8)))
+                await serve_all(client, 0)
                 proxy.dead = proxy.connections
-                lease_end, orders = time.monotonic() + lead.left(), []
-                while time.monotonic() < lease_end:
-                    orders.append(asyncio.create_task(serve(client, len(orders))))
-                    await asyncio.sleep(0.01)
+                await serve_all(client, lead.left())
                 lead.check()
-                assert any(await asyncio.gather(*orders))
 
     asyncio.run(main())
 
