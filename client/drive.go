@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"runtime"
 	"time"
 
 	"github.com/conchlock/conch"
@@ -38,7 +39,10 @@ func (c *Client) step(e failover.Event) {
 	}
 }
 
+// tick first yields to the goroutines that have an answer to report. In a program that is short of CPU
+// time, Go runs timers before those, and the machine would blame the peer for the delay.
 func (c *Client) tick() {
+	runtime.Gosched()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.armed = failover.Never
