@@ -27,6 +27,9 @@ const (
 	// fullUnits is the least recent work of a peer that is full. If there is less, keep-alives are
 	// not what makes the peer slow, and refusing requests would not help.
 	fullUnits = 1024
+	// The peer is full when probes wait for the time divided by fullShare. Keep-alives then take
+	// about half of it: no probe sees those that are served the moment they arrive.
+	fullShare = 3
 	// Measurements fade with a time constant of the TTL divided by fadeShare: two rounds.
 	fadeShare = 3
 )
@@ -83,7 +86,7 @@ func (l *load) idle() bool { return !l.probing && l.units < fullUnits }
 func (l *load) admit(now algo.Instant, ttl algo.Duration) bool {
 	l.advance(now, ttl)
 	l.upkeep = false
-	return l.units < fullUnits || l.busy < ttl/fadeShare/2
+	return l.units < fullUnits || l.busy < ttl/fadeShare/fullShare
 }
 
 // lateness returns how much later than usual a keep-alive may be answered. It has to be read from
