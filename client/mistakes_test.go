@@ -35,7 +35,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a voter takes a forced end for an unlock", "TestUnansweredUnlock", "../algo/relay/internal/voter/stubs.judge", "case stub.Revoked:", "case false:"},
 	{"Unlock gives up with its peer", "TestUnlockFindsAPeer", "hold.Release", `lost || h.ticket == ""`, "true"},
 	{"all programs of a crowded peer dial again and again", "TestCrowdMoves", "../internal/failover/Machine.turn", "handshakeCost*grace", "0"},
-	{"a hold spends its lease on a peer that hangs", "TestCrowdPassesHungPeer", "../internal/failover/Machine.turn", "(until-began)/3", "until-began"},
+	{"a hold spends its lease on a peer that hangs", "TestCrowdPassesHungPeer", "../internal/failover/Machine.turn", "(until-active)/Time(1+connected)", "until-active"},
 	{"sessions without holds dial a crowded peer early", "TestCrowdLetsHoldersGoFirst", "../internal/failover/Machine.deadline", "if idle {", "if idle && false {"},
 	{"Unlock believes a peer that has let the hold go", "TestUnlockAfterLetGo", "hold.deliver", "!answer.GetLetGo() && !answer.GetEnded()", "true"},
 	{"Unlock gives up after one round", "TestUnlockDuringRestartFreesTheLock", "hold.unlock", "done || h.c.ctx.Err() != nil", "done || true"},

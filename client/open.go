@@ -34,12 +34,14 @@ func (c *Client) resolve() {
 
 // dial carries out the action Dial. Named is the session that it looks for, or nil.
 func (c *Client) dial(ctx context.Context, a failover.Action, named *session) {
-	l := c.peers.newLink(targetOf(a.Addr), func() bool {
+	connected := func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.step(failover.Event{Kind: failover.Connected, Call: a.Call})
 		return ctx.Err() == nil
-	})
+	}
+	l := c.peers.newLink(targetOf(a.Addr), connected)
+	l.wire.Progress = func() { connected() }
 	var opened *session
 	var answer *reply
 	err := c.spare()

@@ -48,7 +48,7 @@ const (
 	Want      EventKind = "want"      // A caller needs a session, and there is none that works.
 	Addresses EventKind = "addresses" // Resolve has ended: Addrs, which is empty after an error.
 
-	Connected EventKind = "connected" // A Dial has a connection, and has sent nothing yet: Call.
+	Connected EventKind = "connected" // A Dial has a connection and has sent nothing yet, or its handshake has advanced: Call.
 	Opened    EventKind = "opened"    // A Dial has opened a session: Call, TTL, Term, Grace, Serves, Moves, Brief.
 	Answered  EventKind = "answered"  // A Dial or KeepAlive has reached its session: Call, Term, Grace, Serves, Leases, Over.
 	Failed    EventKind = "failed"    // A Dial or KeepAlive has failed: Call.

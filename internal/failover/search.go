@@ -34,7 +34,7 @@ type address struct {
 type attempt struct {
 	call, session int
 	addr          *address
-	began         Time
+	began, active Time // It last made progress at active.
 	connected     bool
 }
 
@@ -78,17 +78,20 @@ func indexOf(addrs []*address, name string) int {
 	return slices.IndexFunc(addrs, func(a *address) bool { return a.name == name })
 }
 
-// connected lets an attempt begin its handshake, unless the address has just had one. After an
-// outage, many dials can succeed at the same moment.
+// connected records the progress of an attempt. It lets a new connection begin its handshake, unless
+// the address has just had one: after an outage, many dials can succeed at the same moment.
 func (m *Machine) connected(call int) {
 	i := slices.IndexFunc(m.attempts, func(a attempt) bool { return a.call == call })
 	switch {
 	case i < 0:
+	case m.attempts[i].connected:
+		m.attempts[i].active = m.now
 	case m.now < m.attempts[i].addr.handshake+m.gap():
 		m.do(Action{Kind: Abort, Call: call})
 		m.attempts = slices.Delete(m.attempts, i, i+1)
 	default:
-		m.attempts[i].connected, m.attempts[i].addr.handshake = true, m.now
+		a := &m.attempts[i]
+		a.connected, a.active, a.addr.handshake = true, m.now, m.now
 	}
 }
 
@@ -200,7 +203,7 @@ func (m *Machine) dial(late bool) bool {
 			continue
 		}
 		m.calls++
-		try := attempt{call: m.calls, addr: a, began: m.now}
+		try := attempt{call: m.calls, addr: a, began: m.now, active: m.now}
 		if s != nil {
 			try.session = s.id
 		}
@@ -228,31 +231,29 @@ func (m *Machine) stake() (until, grace Time) {
 	return until, grace
 }
 
-// turn returns when the attempts that are under way have had their head start. One that has a
-// connection gets more time: when a busy peer fails, all its clients connect to the next one at once,
-// and a second handshake would only make that one slower.
+// turn returns when the next attempt may begin. An attempt with a connection may only be slow: when a
+// busy peer fails, all its clients connect to the next one at once, and more handshakes would make
+// that one slower still. So the pause doubles with each such attempt, and progress restarts it.
 func (m *Machine) turn() Time {
 	if len(m.attempts) == 0 {
 		return m.now
 	}
-	began, connected := m.attempts[len(m.attempts)-1].began, 0
+	active, connected := -Never, 0
 	for _, a := range m.attempts {
-		if a.connected {
+		if active = max(active, a.active); a.connected {
 			connected++
 		}
 	}
 	until, grace := m.stake()
-	pause := min(grace, (until-began)/10)
+	pause := min(grace, (until-active)/10)
 	if connected > 0 {
-		pause = min(Time(connected)*max(m.gap(), handshakeCost*grace), (until-began)/3, m.term/2)
-		if grace == 0 {
-			pause = min(pause, maxPause)
-		}
+		pause = min(max(m.gap(), handshakeCost*grace)<<min(connected-1, 10), m.term/2, (until-active)/Time(1+connected))
 	}
-	return began + max(pause, m.stagger())
+	return active + max(pause, m.stagger())
 }
 
-// rest returns when an address may be dialed again.
+// rest returns when an address may be dialed again. A second connection only helps if the address is
+// a load balancer, so a client without holds is slow to make one.
 func (m *Machine) rest(a *address) Time {
 	until, grace := m.stake()
 	limit := maxPause
@@ -260,5 +261,10 @@ func (m *Machine) rest(a *address) Time {
 		limit = min(limit, max(m.term/50, m.stagger()))
 	}
 	rest := a.handshake + m.gap() + min(grace, (until-a.handshake)/10)
+	for _, try := range m.attempts {
+		if try.addr == a && try.connected {
+			rest = max(rest, try.active+limit)
+		}
+	}
 	return max(rest, a.dialed+backoff(max(a.tries, 1), limit))
 }

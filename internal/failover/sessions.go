@@ -9,7 +9,7 @@ const (
 	// minInterval is the least time between two keep-alives of a session.
 	minInterval = 5 * time.Millisecond
 	// handshakeCost is how many keep-alives cost a peer as much as a new connection and a move.
-	handshakeCost = 5
+	handshakeCost = 20
 )
 
 // session is the current session, or a retired one that still has holds.
@@ -198,12 +198,13 @@ func (m *Machine) planSessions() {
 }
 
 // nextKeepAlive returns when a keep-alive is due, and how long the peer may delay its answer. While
-// a hold can move, one keep-alive always waits at the peer for the next renewal.
+// a hold can move, one keep-alive always waits at the peer for the next renewal. A client without
+// holds sends fewer to a busy peer, which may have refused thousands of such clients.
 func (m *Machine) nextKeepAlive(s *session) (due, wait Time) {
 	if s.prompted >= s.heard {
 		return s.sent, 0
 	}
-	due = s.sent + min(s.ttl/3, s.term/2)
+	due = s.sent + min(s.ttl/3, s.term/2+handshakeCost*s.grace)
 	for h := range m.holdsOf(s) {
 		switch {
 		case !m.live(h):

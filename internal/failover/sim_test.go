@@ -196,7 +196,12 @@ func (s *sim) dial(a Action) {
 				s.Fatalf("at %s, %s gets another handshake after %s", s.now, a.Addr, s.now-last)
 			}
 			s.handshakes[a.Addr] = s.now
-			s.soon(func() { s.hello(a, p) })
+			s.soon(func() {
+				if p.condition != hung && p.condition != dropping {
+					s.step(Event{Kind: Connected, Call: a.Call}) // The peer has answered the handshake.
+				}
+				s.soon(func() { s.hello(a, p) })
+			})
 		}
 	})
 }

@@ -28,6 +28,9 @@ import (
 type Wire struct {
 	// Invited says that the certificate is that of a credential. Set it before the first call.
 	Invited bool
+	// Progress is called whenever the other side has answered a step of a handshake. Replace it only
+	// before the first call.
+	Progress func()
 
 	addr    string
 	certs   *certs.Source         // nil: without TLS
@@ -56,7 +59,7 @@ func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, er
 	if path, ok := strings.CutPrefix(addr, UnixPrefix); ok {
 		network, target, source = "unix", path, nil
 	}
-	w := &Wire{addr: addr, certs: source, probed: new(atomic.Pointer[time.Time])}
+	w := &Wire{Progress: func() {}, addr: addr, certs: source, probed: new(atomic.Pointer[time.Time])}
 	w.open, w.shut = context.WithCancel(context.Background())
 	w.dial = func(ctx context.Context, protocol string) (net.Conn, error) {
 		conn, err := open(ctx, network, target)
@@ -76,6 +79,7 @@ func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, er
 			}
 			return nil, source.Explain(err)
 		}
+		w.Progress()
 		return &first{Conn: secure, wire: w}, nil
 	}
 	w.direct, w.http = &direct{negotiate: w.negotiate}, &http.Transport{

@@ -131,6 +131,7 @@ func (w *Wire) upgrade(ctx context.Context) (*mux.Client, error) {
 	}
 	if err == nil {
 		_ = conn.SetDeadline(time.Time{})
+		w.Progress()
 		return mux.NewClient(conn, in), nil
 	}
 	_ = conn.Close()

@@ -17,7 +17,7 @@ _SHORT_HOLD = 50 * _MS  # Most holds are shorter than this, and do not pay for a
 _MIN_PAUSE, _MAX_PAUSE = 20 * _MS, 1000 * _MS
 _MIN_INTERVAL = 5 * _MS  # It lies between two keep-alives of a session.
 _ATTEMPT_TIME = 10_000 * _MS
-_HANDSHAKE_COST = 5  # So many keep-alives cost a peer as much as a new connection and a move.
+_HANDSHAKE_COST = 20  # So many keep-alives cost a peer as much as a new connection and a move.
 
 
 def _backoff(tries: int, limit: int) -> int:
@@ -204,7 +204,7 @@ class Machine:
     def _next_keep_alive(self, s: Session) -> tuple[int, int]:
         if s.prompted >= s.heard:
             return s.sent, 0
-        due = s.sent + min(s.ttl // 3, s.term // 2)
+        due = s.sent + min(s.ttl // 3, s.term // 2 + _HANDSHAKE_COST * s.grace)
         for h in filter(self._is_live, self._holds_of(s)):
             if h.roams:
                 return s.sent, min(s.term // 5, s.ttl // 8)
@@ -333,11 +333,13 @@ class Machine:
 
     def _connected(self, call: int) -> None:
         a = self._attempts.get(call)
-        if a and self._now < a.addr.handshake + self._gap():
+        if a and a.connected:
+            a.active = self._now
+        elif a and self._now < a.addr.handshake + self._gap():
             self._do(Action("abort", call))
             del self._attempts[call]
         elif a:
-            a.connected, a.addr.handshake = True, self._now
+            a.connected, a.active, a.addr.handshake = True, self._now, self._now
 
     def _finish(self, call: int) -> Attempt | None:
         a = self._attempts.pop(call, None)
@@ -412,7 +414,8 @@ class Machine:
             if not self._reached(self._rest(a)):
                 continue
             self.calls += 1
-            attempt = self._attempts[self.calls] = Attempt(s.id if s else 0, a, self._now)
+            attempt = Attempt(s.id if s else 0, a, self._now, self._now)
+            self._attempts[self.calls] = attempt
             a.dialed, a.tries = self._now, a.tries + 1
             self._do(Action("dial", self.calls, attempt.session, addr=a.name, open=late))
             if not self._resolving and self._now >= self._resolved + self._gap():
@@ -427,18 +430,16 @@ class Machine:
         return min((h.until for h in holds), default=NEVER), 0 if hurried else self._grace
 
     def _turn(self) -> int:
-        """Return when the attempts that are under way have had their head start."""
+        """Return when the next attempt may begin."""
         if not self._attempts:
             return self._now
-        began = max(a.began for a in self._attempts.values())
+        active = max(a.active for a in self._attempts.values())
         until, grace = self._stake()
-        pause = min(grace, (until - began) // 10)
+        pause = min(grace, (until - active) // 10)
         if connected := sum(a.connected for a in self._attempts.values()):
-            each = max(self._gap(), _HANDSHAKE_COST * grace)
-            pause = min(connected * each, (until - began) // 3, self.term // 2)
-            if grace == 0:
-                pause = min(pause, _MAX_PAUSE)
-        return began + max(pause, self._stagger())
+            doubled = max(self._gap(), _HANDSHAKE_COST * grace) << min(connected - 1, 10)
+            pause = min(doubled, self.term // 2, (until - active) // (1 + connected))
+        return active + max(pause, self._stagger())
 
     def _rest(self, a: Address) -> int:
         """Return when an address may be dialed again."""
@@ -447,4 +448,7 @@ class Machine:
         if until != NEVER:
             limit = min(limit, max(self.term // 50, self._stagger()))
         rest = a.handshake + self._gap() + min(grace, (until - a.handshake) // 10)
+        for attempt in self._attempts.values():
+            if attempt.addr is a and attempt.connected:
+                rest = max(rest, attempt.active + limit)
         return max(rest, a.dialed + _backoff(max(a.tries, 1), limit))

@@ -76,4 +76,5 @@ class Attempt:
     session: int
     addr: Address
     began: int
+    active: int  # It last made progress then.
     connected: bool = False

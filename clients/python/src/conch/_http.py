@@ -43,7 +43,10 @@ class Connection:
     async def open(
         cls, target: Target, credentials: Credentials | None, dialed: Callable[[], None]
     ) -> Connection:
-        """Connect to a target and call dialed, which may refuse. Over TCP, use the credentials."""
+        """Connect to a target. Over TCP, use the credentials.
+
+        The function dialed is called before the TLS handshake and after it, and may refuse.
+        """
         if target.addr.startswith(UNIX):
             return cls("localhost", *await _open_unix(target.addr.removeprefix(UNIX), dialed))
         host, port = host_and_port(target.addr)
@@ -65,6 +68,7 @@ class Connection:
         connection = cls(target.addr, *await streams)
         try:
             credentials.check_peer(connection._writer.get_extra_info("peercert"))
+            dialed()
         except BaseException:
             connection.close()
             raise

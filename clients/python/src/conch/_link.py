@@ -36,7 +36,7 @@ class Link:
         credentials: Credentials | None,
         connected: Callable[[], None] = lambda: None,
     ):
-        """The first connection calls connected before its handshake, which may raise OSError."""
+        """The first connection reports its progress to connected, which may raise OSError."""
         self.target, self._credentials, self._connected = target, credentials, connected
         self.adopted = False  # It belongs to a session, so only that session's peer will do.
         self._idle: list[Connection] = []

@@ -1,0 +1,93 @@
+package failover
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// slowPeers drives a machine whose dials all connect at once, and get no answer.
+type slowPeers struct {
+	machine   *Machine
+	addrs     []string
+	now, wake Time
+	dials     []Time
+}
+
+func (p *slowPeers) step(e Event) {
+	var actions []Action
+	actions, p.wake = p.machine.Step(p.now, e)
+	for _, a := range actions {
+		switch a.Kind {
+		case Resolve:
+			p.step(Event{Kind: Addresses, Addrs: p.addrs})
+		case Dial:
+			p.dials = append(p.dials, p.now)
+			p.step(Event{Kind: Connected, Call: a.Call})
+		}
+	}
+}
+
+func (p *slowPeers) runUntil(end Time) {
+	for p.wake <= end {
+		p.now = p.wake
+		p.step(Event{Kind: Tick})
+	}
+	p.now = end
+}
+
+func searchAmong(addrs ...string) *slowPeers {
+	p := &slowPeers{machine: New(), addrs: addrs}
+	p.step(Event{Kind: Want})
+	return p
+}
+
+const ms = time.Millisecond
+
+// If clients made handshakes at a constant rate, a crowd would keep a slow peer from ever catching up.
+func TestHandshakesBackOff(t *testing.T) {
+	for _, tt := range []struct {
+		addrs []string
+		want  []Time
+	}{
+		{[]string{"a"}, []Time{0, 1000 * ms, 2000 * ms, 3000 * ms, 5000 * ms, 7500 * ms}},
+		{[]string{"a", "b", "c"}, []Time{0, 250 * ms, 750 * ms, 1750 * ms, 3750 * ms, 6250 * ms, 8750 * ms}},
+	} {
+		p := searchAmong(tt.addrs...)
+		if p.runUntil(AttemptTime - 1); !slices.Equal(p.dials, tt.want) {
+			t.Errorf("%q are dialed at %v, want %v", tt.addrs, p.dials, tt.want)
+		}
+	}
+}
+
+func TestProgressDelaysNextAttempt(t *testing.T) {
+	p := searchAmong("a", "b")
+	p.runUntil(200 * ms)
+	p.step(Event{Kind: Connected, Call: 1})
+	if p.runUntil(500 * ms); !slices.Equal(p.dials, []Time{0, 450 * ms}) {
+		t.Errorf("the dials are at %v", p.dials)
+	}
+}
+
+// The clients of a busy peer come all at once, so the next peer gets half of the lease to answer.
+func TestCrowdWaitsForNextPeer(t *testing.T) {
+	p := searchAmong("a", "b", "c")
+	p.step(Event{Kind: Opened, Call: 1, TTL: 3 * defaultTerm, Term: defaultTerm, Grace: 150 * ms, Serves: true, Moves: true})
+	p.step(Event{Kind: Granted, Hold: 1, Until: 3 * time.Second, Eager: true})
+	p.step(Event{Kind: TicketIssued, Hold: 1, Until: 3 * time.Second})
+	p.dials = nil
+	p.step(Event{Kind: Ended, Session: 1})
+	if p.runUntil(2 * time.Second); !slices.Equal(p.dials, []Time{0, 1500 * ms, 2000 * ms}) {
+		t.Errorf("the dials are at %v", p.dials)
+	}
+}
+
+func TestIdleClientSparesBusyPeer(t *testing.T) {
+	for grace, want := range map[Time]Time{0: defaultTerm / 2, defaultTerm / 5: defaultTerm} {
+		p := searchAmong("a")
+		p.step(Event{Kind: Opened, Call: 1, TTL: 3 * defaultTerm, Term: defaultTerm, Grace: grace, Serves: true})
+		if p.wake != want {
+			t.Errorf("with a grace of %s, the keep-alive is due at %s", grace, p.wake)
+		}
+	}
+}
