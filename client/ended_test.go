@@ -30,8 +30,8 @@ func TestNotRenewed(t *testing.T) {
 	t.Parallel()
 	const second = algo.Duration(time.Second)
 	for silent, want := range map[algo.Duration]string{
-		9 * second: "the peer on this machine was not heard from for 9s: ",
-		3 * second: "the peer on this machine cannot renew it: conch peers ",
+		9 * second: "its peer was not heard from for 9s: ",
+		3 * second: "its peer cannot renew it: conch peers ",
 	} {
 		if got := notRenewed(silent, 10*second); !strings.HasPrefix(got, want) {
 			t.Errorf("after %d: %s, want %s", silent, got, want)

@@ -123,10 +123,10 @@ func letGo(cause error) error { return fault.Errorf(errors.Join(cause, ErrPeerFa
 // when it last answered. It is asked three times in a term.
 func notRenewed(silent, term algo.Duration) string {
 	if silent > term/2 {
-		return fmt.Sprintf("the peer on this machine was not heard from for %s: it does not answer, or this program was paused",
+		return fmt.Sprintf("its peer was not heard from for %s: it does not answer, or this program was paused",
 			time.Duration(silent).Round(100*time.Millisecond))
 	}
-	return "the peer on this machine cannot renew it: conch peers shows which others it cannot reach"
+	return "its peer cannot renew it: conch peers shows which others it cannot reach"
 }
 
 // errLostThere is the cause of a hold that the peer has ended without giving a reason.
