@@ -150,7 +150,7 @@ type programsTask struct {
 	Addr     string
 	TLS      conch.TLS
 	Programs int
-	Pause    time.Duration // For "want", it lies between the first calls of two programs.
+	Pause    time.Duration // For "want", at least this lies between the first calls of two programs.
 	Locks    int           // For "hold", all of them together take so many.
 }
 
@@ -187,9 +187,13 @@ func programsChild(in io.Reader, out io.Writer) error {
 		for i, c := range clients {
 			if command == "churn" {
 				go h.churn(c.Mutex(name(i)))
-			} else {
-				time.AfterFunc(time.Duration(i)*task.Pause, func() { _ = h.keep(c.Mutex(name(i))) }) // It counts a failure.
+				continue
 			}
+			go func() { _ = h.keep(c.Mutex(name(i))) }() // It counts a failure.
+			<-time.After(task.Pause)
+			// If this process is short of CPU time, newcomers must not keep holders from reading their
+			// answers. Real programs could not do that to each other.
+			runtime.Gosched()
 		}
 		return nil
 	}, h.count)
@@ -282,7 +286,6 @@ func BenchmarkScaleSessions(b *testing.B) {
 			programs = append(programs, enroll(b, "programs", programsTask{Addr: addr, TLS: s.tls, Programs: each, Pause: pause}))
 		}
 		programs.ask(b, "want")
-		<-time.After(time.Duration(each) * pause)
 		append(s.crew, programs...).settled(b)
 		b.ReportMetric(float64(int64(len(addrs)*each)-programs.total(b).Held), "refused")
 		after := s.ask(b, askMemory)[0]

@@ -112,7 +112,6 @@ func BenchmarkScaleOverload(b *testing.B) {
 		n := max(capacity*percent/100-first, 1)
 		late := start(n, arrival/perProcess)
 		late.ask(b, "want")
-		<-time.After(arrival)
 		refusals := refusals(b, s.ports[0], 4*conch.DefaultTTL)
 		all := append(early, late...).total(b)
 		b.ReportMetric(0, "ns/op")
