@@ -91,6 +91,8 @@ func (c *Client) Busy(context.Context, string) (bool, error) { return false, nil
 func (s *session) acquire(ctx context.Context, lock string, o locker.Request) (h *hold, wait fault.Wait, err error) {
 	ctx, cancel := during(ctx, s.serving)
 	defer cancel()
+	s.tellMachine(failover.Requested)
+	defer s.tellMachine(failover.Settled)
 	w := &conchv1.AcquireRequest{Session: s.id, RequestId: s.wish(), Lock: lock, Try: o.Try, Label: o.Label, Trace: o.Trace, Leads: o.Leads, Share: shareOf(o.Share)}
 	defer o.Progress.Report(func(ctx context.Context) { s.progress(ctx, w, o.Progress) })()
 	again := false // The peer may have heard of the request before.

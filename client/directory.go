@@ -71,12 +71,6 @@ func (d *directory) targets() (list []target, err error) {
 			list = append(list, target{addr: addr})
 		}
 	}
-	for t, l := range d.shared {
-		if !slices.Contains(list, t) {
-			l.close()
-			delete(d.shared, t)
-		}
-	}
 	fresh := !d.surveyed && d.known == nil
 	d.mu.Unlock()
 	if fresh && len(list) > 1 {
@@ -133,6 +127,18 @@ func (d *directory) lookUp(addrs []string) {
 	defer d.mu.Unlock()
 	close(d.lookedUp)
 	d.lookedUp = nil
+}
+
+// prune closes the shared links to all but the given targets.
+func (d *directory) prune(keep []target) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for t, l := range d.shared {
+		if !slices.Contains(keep, t) {
+			l.close()
+			delete(d.shared, t)
+		}
+	}
 }
 
 // link returns the shared link to a target.

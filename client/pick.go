@@ -52,6 +52,7 @@ func (d *directory) choose() (*link, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.prune(targets)
 	if len(targets) == 1 && !d.learns {
 		return d.link(targets[0]), nil
 	}

@@ -77,6 +77,8 @@ func (m *Machine) apply(e Event) (replan bool) {
 		if s := m.session(e.Session); s != nil {
 			m.applyToSession(s, e.Kind)
 		}
+	case Requested, Settled:
+		return m.countRequest(e)
 	case Granted:
 		m.granted(e)
 		return e.Eager

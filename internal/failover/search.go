@@ -234,22 +234,24 @@ func (m *Machine) stake() (until, grace Time) {
 // turn returns when the next attempt may begin. An attempt with a connection may only be slow: when a
 // busy peer fails, all its clients connect to the next one at once, and more handshakes would make
 // that one slower still. So the pause doubles with each such attempt, and progress restarts it.
+// But a part of the lease is always left for the next address.
 func (m *Machine) turn() Time {
 	if len(m.attempts) == 0 {
 		return m.now
 	}
-	active, connected := -Never, 0
+	began, active, connected := m.attempts[len(m.attempts)-1].began, -Never, 0
 	for _, a := range m.attempts {
 		if active = max(active, a.active); a.connected {
 			connected++
 		}
 	}
 	until, grace := m.stake()
-	pause := min(grace, (until-active)/10)
+	turn := began + min(grace, (until-began)/10)
 	if connected > 0 {
-		pause = min(max(m.gap(), handshakeCost*grace)<<min(connected-1, 10), m.term/2, (until-active)/Time(1+connected))
+		pause := min(max(m.gap(), handshakeCost*grace)<<min(connected-1, 10), m.term/2)
+		turn = min(active+pause, began+(until-began)/Time(1+connected))
 	}
-	return active + max(pause, m.stagger())
+	return max(turn, began+m.stagger())
 }
 
 // rest returns when an address may be dialed again. A second connection only helps if the address is

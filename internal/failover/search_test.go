@@ -89,5 +89,8 @@ func TestIdleClientSparesBusyPeer(t *testing.T) {
 		if p.wake != want {
 			t.Errorf("with a grace of %s, the keep-alive is due at %s", grace, p.wake)
 		}
+		if p.step(Event{Kind: Requested, Session: 1}); p.wake != defaultTerm/2 {
+			t.Errorf("with a grace of %s and a request, the keep-alive is due at %s", grace, p.wake)
+		}
 	}
 }

@@ -30,6 +30,9 @@ type session struct {
 	heard      int  // It is the highest call that was answered.
 	prompted   int  // A call with a higher number than this is needed.
 	resumed    Time // The peer last resumed a hold then.
+
+	requests  int  // So many requests for locks wait.
+	requested Time // The session has had requests since then.
 }
 
 func (m *Machine) session(id int) *session {
@@ -66,6 +69,21 @@ func (m *Machine) applyToSession(s *session, kind EventKind) {
 			m.strand(h)
 		}
 	}
+}
+
+// countRequest keeps track of whether a session is idle. That matters only if its peer is busy.
+func (m *Machine) countRequest(e Event) (replan bool) {
+	switch s := m.session(e.Session); {
+	case s == nil:
+	case e.Kind == Settled:
+		s.requests--
+	default:
+		if s.requests++; s.requests == 1 {
+			s.requested = m.now
+			return s.grace > 0 && !m.has(s, func(*hold) bool { return true })
+		}
+	}
+	return false
 }
 
 func (m *Machine) retire(s *session) {
@@ -155,7 +173,7 @@ func (m *Machine) deadline(s *session) Time {
 	}
 	// Peers renew six times in a term.
 	renewal := s.term/6 + max(s.term/16, shortHold) + s.grace
-	deadline, grace, idle := Never, s.grace, s.prompted < s.heard
+	deadline, grace, idle := Never, s.grace, s.requests == 0 && s.prompted < s.heard
 	for h := range m.holdsOf(s) {
 		switch idle = false; {
 		case !m.live(h):
@@ -198,13 +216,16 @@ func (m *Machine) planSessions() {
 }
 
 // nextKeepAlive returns when a keep-alive is due, and how long the peer may delay its answer. While
-// a hold can move, one keep-alive always waits at the peer for the next renewal. A client without
-// holds sends fewer to a busy peer, which may have refused thousands of such clients.
+// a hold can move, one keep-alive always waits at the peer for the next renewal. An idle client
+// sends fewer to a busy peer, which may have refused thousands of such clients.
 func (m *Machine) nextKeepAlive(s *session) (due, wait Time) {
 	if s.prompted >= s.heard {
 		return s.sent, 0
 	}
 	due = s.sent + min(s.ttl/3, s.term/2+handshakeCost*s.grace)
+	if s.requests > 0 {
+		due = min(due, max(s.sent, s.requested)+s.term/2)
+	}
 	for h := range m.holdsOf(s) {
 		switch {
 		case !m.live(h):

@@ -308,8 +308,14 @@ func (s *sim) resume(a Action, h *simHold) {
 func (s *sim) lock() {
 	at := s.sessions[s.current]
 	if at == nil || at.gone || at.peer.condition != healthy || at.epoch != at.peer.epoch {
+		request := Event{Kind: Requested, Session: s.current}
 		s.step(Event{Kind: Want})
-		s.step(Event{Kind: Prompt, Session: s.current})
+		s.step(request)
+		if s.random.IntN(2) == 0 { // The call fails.
+			s.step(Event{Kind: Prompt, Session: s.current})
+		}
+		request.Kind = Settled
+		s.after(s.term, func() { s.step(request) })
 		return
 	}
 	s.lastHold++

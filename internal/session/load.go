@@ -40,7 +40,7 @@ type load struct {
 	units  float64       // recent work
 	busy   algo.Duration // recent time in which a probe waited for keep-alives
 	worst  algo.Duration // the longest recent probe
-	upkeep bool          // The latest call was a keep-alive, and not a new request.
+	upkeep bool          // The latest call was a keep-alive, and not a request that was admitted.
 
 	probing  bool
 	began    algo.Instant // of the current probe
@@ -85,8 +85,11 @@ func (l *load) idle() bool { return !l.probing && l.units < fullUnits }
 // admit reports whether there is room for a new request.
 func (l *load) admit(now algo.Instant, ttl algo.Duration) bool {
 	l.advance(now, ttl)
+	if l.units >= fullUnits && l.busy >= ttl/fadeShare/fullShare {
+		return false // A refusal takes no time, so what follows is still charged to keep-alives.
+	}
 	l.upkeep = false
-	return l.units < fullUnits || l.busy < ttl/fadeShare/fullShare
+	return true
 }
 
 // lateness returns how much later than usual a keep-alive may be answered. It has to be read from

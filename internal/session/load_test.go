@@ -194,3 +194,17 @@ func TestOneClientLeavesRoom(t *testing.T) {
 		}
 	})
 }
+
+// A peer may lose its core right after it has refused a request. That must not make it look less busy.
+func TestRefusalKeepsPeerFull(t *testing.T) {
+	const ttl = algo.Duration(6 * time.Second)
+	var l load
+	var now algo.Instant
+	for i := range 5 {
+		l.keepAlive(now, ttl, 4*fullUnits)
+		if i > 0 && l.admit(now, ttl) {
+			t.Errorf("a request is admitted in round %d", i)
+		}
+		now = now.Add(ttl / 4)
+	}
+}

@@ -14,6 +14,7 @@ from peers import LONG, SOON, output, until
 from proxy import lose_call
 
 import conch
+from conch._failover import Machine
 
 
 @pytest.fixture
@@ -295,3 +296,20 @@ def test_an_idle_client_outlives_the_voters(new_cluster, connect):
     cluster.signal("a", signal.SIGKILL)
     with idle.lock("x", LONG) as hold:
         assert hold.note() == b"kept"
+
+
+def test_a_waiter_does_not_reset_the_back_off(proxy, connect, name, background, monkeypatch):
+    client, events, step = connect(proxy.addr), [], Machine.step
+
+    def record(machine, now, event, plan=True):
+        actions, wake = step(machine, now, event, plan)
+        events.extend([event.kind, *(a.kind for a in actions)])
+        return actions, wake
+
+    monkeypatch.setattr(Machine, "step", record)
+    proxy.rules["*"] = lose_call
+    waiter = background(client.lock, name)
+    until(lambda: events.count("unreachable") >= 5)
+    proxy.rules.clear()
+    waiter.result(LONG).release()
+    assert events.count("want") == 1

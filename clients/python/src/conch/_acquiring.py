@@ -37,6 +37,7 @@ async def acquire(client: Client, want: Message, end: float) -> Tenure:
         client.check_open()
         session = None
         try:
+            await client.await_peer(end)
             session = await client.session(last - now())
             request = {"requestId": uuid.uuid4().hex, **want}
             return await _request(client, session, request, end, last)
@@ -68,7 +69,8 @@ async def _request(
     """Make one request in one session. Unless it returns a hold, the request is cancelled."""
     hold = None
     try:
-        granted = await _await_grant(client, session, request, end, last)
+        with session.requesting():
+            granted = await _await_grant(client, session, request, end, last)
         # Nothing is awaited between the grant and take, so close finds every hold.
         if not (taken := client.take(session, request, granted)):
             raise _AskAgain("its turn has passed")
@@ -115,13 +117,8 @@ async def _await_grant(
     async def reconnect() -> None:
         """Wait until the search has a connection, or has failed after the caller's time."""
         await session.refresh()
-        while True:
-            try:
-                await client.session(last - now())
-                return
-            except NoPeer:
-                if now() >= end:
-                    raise
+        await client.await_peer(end)
+        await client.session(last - now())
 
     while True:
         link, wait = session.link, format_duration(max(end - now(), shortest))

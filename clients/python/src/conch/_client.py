@@ -8,6 +8,7 @@ import copy
 import itertools
 import math
 import os
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from ._address import UNIX, process
@@ -83,27 +84,36 @@ class Client:
         if self.closing:
             raise Closed("the client is closed")
 
+    def _usable(self) -> Session | None:
+        return self.current if self.current and not self.current.broken else None
+
+    async def _search(self, give_up: Callable[[], bool], timeout: float) -> None:
+        if self._usable() or self.closing:
+            return
+        self._step(Event("want"))
+        self._callers += 1
+        self.changes.announce()
+        try:
+            await self.changes.until(lambda: self._usable() or self.closing or give_up(), timeout)
+        finally:
+            self._callers -= 1
+
+    async def await_peer(self, end: float) -> None:
+        """Wait until there is a session, a peer has refused the client, or the end has come."""
+        rounds = self._rounds
+        if end > now():
+            await self._search(
+                lambda: self._rounds > rounds and not isinstance(self._failure, NoPeer), end - now()
+            )
+
     async def session(self, timeout: float = OPEN_TIME) -> Session:
         """Return the current session once it has a connection, or raise why the search fails."""
-
-        def usable() -> Session | None:
-            return self.current if self.current and not self.current.broken else None
-
         # A round that has begun may have passed a peer that has come back since.
         rounds = self._rounds
         last = rounds + (2 if self._machine.searching else 1)
-        if not usable() and not self.closing:
-            self._step(Event("want"))
-            self._callers += 1
-            self.changes.announce()
-            try:
-                await self.changes.until(
-                    lambda: usable() or self.closing or self._rounds >= last, timeout
-                )
-            finally:
-                self._callers -= 1
+        await self._search(lambda: self._rounds >= last, timeout)
         self.check_open()
-        if session := usable():
+        if session := self._usable():
             return session
         if self._rounds > rounds:
             raise copy.copy(self._failure)  # Its traceback would keep the program's client alive.

@@ -63,6 +63,8 @@ class Machine:
         if e.kind == "forget":
             h = self._holds.pop(e.hold, None)
             return h is not None and (h.session is not self._current or h.roams)
+        if e.kind in ("requested", "settled"):
+            return self._count_request(e)
         if e.kind == "want":
             self._wanted = True
             for a in self._addrs:
@@ -115,6 +117,16 @@ class Machine:
             self._abort_keep_alive(s)
             for h in self._holds_of(s):
                 self._strand(h)
+
+    def _count_request(self, e: Event) -> bool:
+        """Keep track of whether a session is idle. That matters only if its peer is busy."""
+        if not (s := self._sessions.get(e.session)):
+            return False
+        s.requests += 1 if e.kind == "requested" else -1
+        if e.kind == "settled" or s.requests > 1:
+            return False
+        s.requested = self._now
+        return s.grace > 0 and not self._holds_of(s)
 
     def _retire(self, s: Session) -> None:
         if s is self._current:
@@ -181,7 +193,7 @@ class Machine:
                 deadline = min(deadline, max(h.renewed, s.resumed) + renewal)
             elif h.ticket:
                 deadline = min(deadline, h.renewed + renewal)
-        if not holds and s.prompted < s.heard:
+        if not holds and not s.requests and s.prompted < s.heard:
             grace = max(grace, min(_HANDSHAKE_COST * grace, (s.ttl - s.term) // 3))
         if s.call:
             deadline = min(deadline, s.sent + max(s.term // 4, s.wait + self._stagger()) + grace)
@@ -205,6 +217,8 @@ class Machine:
         if s.prompted >= s.heard:
             return s.sent, 0
         due = s.sent + min(s.ttl // 3, s.term // 2 + _HANDSHAKE_COST * s.grace)
+        if s.requests:
+            due = min(due, max(s.sent, s.requested) + s.term // 2)
         for h in filter(self._is_live, self._holds_of(s)):
             if h.roams:
                 return s.sent, min(s.term // 5, s.ttl // 8)
@@ -433,13 +447,15 @@ class Machine:
         """Return when the next attempt may begin."""
         if not self._attempts:
             return self._now
-        active = max(a.active for a in self._attempts.values())
+        attempts = self._attempts.values()
+        began, active = max(a.began for a in attempts), max(a.active for a in attempts)
         until, grace = self._stake()
-        pause = min(grace, (until - active) // 10)
-        if connected := sum(a.connected for a in self._attempts.values()):
+        turn = began + min(grace, (until - began) // 10)
+        if connected := sum(a.connected for a in attempts):
             doubled = max(self._gap(), _HANDSHAKE_COST * grace) << min(connected - 1, 10)
-            pause = min(doubled, self.term // 2, (until - active) // (1 + connected))
-        return active + max(pause, self._stagger())
+            pause = min(doubled, self.term // 2)
+            turn = min(active + pause, began + (until - began) // (1 + connected))
+        return max(turn, began + self._stagger())
 
     def _rest(self, a: Address) -> int:
         """Return when an address may be dialed again."""

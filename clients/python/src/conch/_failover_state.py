@@ -29,6 +29,8 @@ class Session:
     wait: int = 0
     prompted: int = 0  # A call with a higher number than this is needed.
     resumed: int = 0
+    requests: int = 0  # So many requests for locks wait.
+    requested: int = 0  # The session has had requests since then.
 
 
 @dataclass(eq=False)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import collections
 import contextlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from ._clock import backoff, format_duration, now_ns, parse_duration
 from ._errors import ConchError, NoPeer, has_ended_session
@@ -91,6 +91,15 @@ class Session:
     def prompt(self) -> None:
         """Ask for a keep-alive."""
         self.step(Event("prompt", session=self.number))
+
+    @contextlib.contextmanager
+    def requesting(self) -> Iterator[None]:
+        """Tell the machine that a request for a lock waits, so the session is not idle."""
+        self.step(Event("requested", session=self.number))
+        try:
+            yield
+        finally:
+            self.step(Event("settled", session=self.number))
 
     async def refresh(self) -> None:
         """Ask for a keep-alive, and wait for its answer or until that is unlikely to come."""
