@@ -263,9 +263,10 @@ func (m *Machine) rest(a *address) Time {
 		limit = min(limit, max(m.term/50, m.stagger()))
 	}
 	rest := a.handshake + m.gap() + min(grace, (until-a.handshake)/10)
+	pause := maxPause
 	for _, try := range m.attempts {
-		if try.addr == a && try.connected {
-			rest = max(rest, try.active+limit)
+		if try.addr == a && try.connected && until == Never {
+			rest, pause = max(rest, try.active+pause), 2*pause
 		}
 	}
 	return max(rest, a.dialed+backoff(max(a.tries, 1), limit))

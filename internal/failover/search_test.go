@@ -50,7 +50,7 @@ func TestHandshakesBackOff(t *testing.T) {
 		addrs []string
 		want  []Time
 	}{
-		{[]string{"a"}, []Time{0, 1000 * ms, 2000 * ms, 3000 * ms, 5000 * ms, 7500 * ms}},
+		{[]string{"a"}, []Time{0, 1000 * ms, 3000 * ms, 7000 * ms}},
 		{[]string{"a", "b", "c"}, []Time{0, 250 * ms, 750 * ms, 1750 * ms, 3750 * ms, 6250 * ms, 8750 * ms}},
 	} {
 		p := searchAmong(tt.addrs...)

@@ -30,6 +30,8 @@ func divide(limit int) descriptors {
 }
 
 const (
+	// acceptBatch connections are accepted in a row. Even without TLS, each costs several keep-alives.
+	acceptBatch = 8
 	// maxRefused connections stay open for lastWords, so that their clients can read the refusal.
 	maxRefused = 4
 	// warnPause is the least time between two warnings.
@@ -79,7 +81,7 @@ func (l *limited) Accept() (net.Conn, error) {
 		if !ok {
 			return conn, err
 		}
-		if l.inBatch++; l.inBatch > handshakeBatch { // Even without TLS, a connection costs many keep-alives.
+		if l.inBatch++; l.inBatch > acceptBatch {
 			l.awaitOthers()
 			l.inBatch = 1
 		}

@@ -88,13 +88,13 @@ func TestNewConnectionsComeInBatches(t *testing.T) {
 	defer tcp.Close()
 	l, pauses := Limit(tcp, nil).(*limited), 0
 	l.awaitOthers = func() { pauses++ }
-	for i := range 2*handshakeBatch + 1 {
+	for i := range 2*acceptBatch + 1 {
 		near, err := net.Dial("tcp", tcp.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
 		far, err := l.Accept()
-		if err != nil || pauses != i/handshakeBatch {
+		if err != nil || pauses != i/acceptBatch {
 			t.Fatalf("connection %d comes after %d pauses: %v", i, pauses, err)
 		}
 		_, _ = near.Close(), far.Close()

@@ -29,7 +29,7 @@ const (
 	fullUnits = 1024
 	// The peer is full when probes wait for the time divided by fullShare. Keep-alives then take
 	// about half of it: no probe sees those that are served the moment they arrive.
-	fullShare = 3
+	fullShare = 4
 	// Measurements fade with a time constant of the TTL divided by fadeShare: two rounds.
 	fadeShare = 3
 )

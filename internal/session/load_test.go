@@ -23,9 +23,9 @@ func TestLoad(t *testing.T) {
 		requests algo.Duration // the time for the new requests after each
 		full     bool
 	}{
-		{"a quarter of the time", 2500, 100 * us, 0, false},
-		{"almost half of the time", 4500, 100 * us, 0, true},
-		{"the same sessions on a faster machine", 4500, 30 * us, 0, false},
+		{"a sixth of the time", 1700, 100 * us, 0, false},
+		{"a third of the time", 3300, 100 * us, 0, true},
+		{"the same sessions on a faster machine", 3300, 30 * us, 0, false},
 		{"few sessions on a machine that is slow for another reason", 100, 9000 * us, 0, false},
 		{"short locks take the rest of the time", 2000, 100 * us, 350 * us, false},
 	} {

@@ -464,7 +464,8 @@ class Machine:
         if until != NEVER:
             limit = min(limit, max(self.term // 50, self._stagger()))
         rest = a.handshake + self._gap() + min(grace, (until - a.handshake) // 10)
+        pause = _MAX_PAUSE
         for attempt in self._attempts.values():
-            if attempt.addr is a and attempt.connected:
-                rest = max(rest, attempt.active + limit)
+            if attempt.addr is a and attempt.connected and until == NEVER:
+                rest, pause = max(rest, attempt.active + pause), 2 * pause
         return max(rest, a.dialed + _backoff(max(a.tries, 1), limit))
