@@ -129,7 +129,7 @@ func BenchmarkScaleOverload(b *testing.B) {
 }
 
 // refusals asks a peer for free locks for a while, and returns how long each refusal took. It makes
-// the calls itself, because package client would repeat them.
+// the calls itself, because package client would repeat them, and reports how long it took to connect.
 func refusals(b *testing.B, addr string, d time.Duration) (times sample) {
 	b.Helper()
 	wire, err := local.Dial(addr, nil)
@@ -138,9 +138,12 @@ func refusals(b *testing.B, addr string, d time.Duration) (times sample) {
 	}
 	defer wire.Close()
 	calls := conchv1connect.NewLocksClient(connect.NewClient(wire))
+	began := time.Now()
 	opened, err := calls.Open(b.Context(), new(conchv1.OpenRequest))
-	if err != nil {
-		b.Fatal(err)
+	if b.ReportMetric(float64(time.Since(began).Milliseconds()), "connect-ms"); err != nil {
+		b.Log("a new client gets no session:", err)
+		<-time.After(d - time.Since(began))
+		return nil
 	}
 	for i, end := 0, time.Now().Add(d); time.Now().Before(end); i++ {
 		began, name := time.Now(), fmt.Sprint("one-more-", i)

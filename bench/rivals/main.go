@@ -43,6 +43,7 @@ func run(args []string) error {
 	f := flag.NewFlagSet("rivals", flag.ContinueOnError)
 	only := f.String("only", "", "measure these services alone, with commas between them, and leave the page as it is")
 	apart := f.Duration("apart", -1, "measure with this round trip alone (0, 1ms or 40ms), and leave the page as it is")
+	onlyLarge := f.Bool("large", false, "measure the large clusters alone, and leave the page as it is")
 	rounds := f.Int("rounds", 3, "how often each scenario runs")
 	length := f.Duration("length", time.Second, "how long a scenario runs")
 	page := f.String("page", "../../docs/performance.md", "the page that has the table")
@@ -51,6 +52,10 @@ func run(args []string) error {
 	}
 	if f.NArg() > 0 || *rounds < 1 || *length < 100*time.Millisecond {
 		return fmt.Errorf("use flags only, with at least one round of 100ms")
+	}
+	if *onlyLarge {
+		fmt.Print(scale(runScale))
+		return nil
 	}
 	b := &bench{rounds: *rounds, length: *length, systems: systems()}
 	if *only != "" {
