@@ -140,11 +140,12 @@ func refusals(b *testing.B, addr string, d time.Duration) (times sample) {
 	calls := conchv1connect.NewLocksClient(connect.NewClient(wire))
 	began := time.Now()
 	opened, err := calls.Open(b.Context(), new(conchv1.OpenRequest))
-	if b.ReportMetric(float64(time.Since(began).Milliseconds()), "connect-ms"); err != nil {
+	if err != nil { // The holds that are lost meanwhile are still worth counting.
 		b.Log("a new client gets no session:", err)
 		<-time.After(d - time.Since(began))
 		return nil
 	}
+	b.ReportMetric(float64(time.Since(began).Milliseconds()), "connect-ms")
 	for i, end := 0, time.Now().Add(d); time.Now().Before(end); i++ {
 		began, name := time.Now(), fmt.Sprint("one-more-", i)
 		_, err := calls.Acquire(b.Context(), &conchv1.AcquireRequest{Session: opened.GetSession(), RequestId: name, Lock: name})

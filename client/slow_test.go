@@ -132,3 +132,60 @@ func TestLookWithRotatingName(t *testing.T) {
 		<-time.After(ttl) // The last answers leave the slow connections.
 	})
 }
+
+func lockWithin(t *testing.T, c *client.Client, limit time.Duration) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	defer cancel()
+	began := time.Now()
+	if _, err := c.Mutex("y").Lock(ctx); err != nil {
+		t.Errorf("after %s: %v", time.Since(began), err)
+	}
+}
+
+// One of three peers behind a balancer hangs.
+func TestBalancerWithHungPeer(t *testing.T) {
+	for hits, limit := range map[int]time.Duration{1: 900 * time.Millisecond, 2: 2 * time.Second, 3: 5 * time.Second} {
+		inNetwork(t, fmt.Sprint(hits), func(t *testing.T, n *network) {
+			n.hang("a")
+			n.steer(hits)
+			lockWithin(t, n.client("balancer", client.Config{}), limit)
+		})
+	}
+}
+
+// A proxy accepts connections during an outage. Lock is called after the outage.
+func TestLockAfterOutage(t *testing.T) {
+	for d := 2 * time.Second; d <= 13*time.Second; d += time.Second {
+		inNetwork(t, d.String(), func(t *testing.T, n *network) {
+			c := n.client("a", client.Config{})
+			check(must(c.Mutex("x").Lock(t.Context())).Unlock())
+			n.hang("a")
+			<-time.After(d)
+			n.drop(0, "a")
+			lockWithin(t, c, 2*time.Second)
+		})
+	}
+}
+
+// A proxy accepts connections during an outage. The lock is released 2 s after the outage.
+func TestWaiterAfterOutage(t *testing.T) {
+	for d := 2 * time.Second; d <= 13*time.Second; d += time.Second {
+		inNetwork(t, d.String(), func(t *testing.T, n *network) {
+			hold := must(n.Peer("b").Mutex("x").Lock(t.Context()))
+			first := waiter(t, n.client("a", client.Config{}).Mutex("x"))
+			<-time.After(100 * time.Millisecond)
+			second := n.rival()
+			n.hang("a")
+			<-time.After(d)
+			n.drop(0, "a")
+			<-time.After(2 * time.Second)
+			check(hold.Unlock())
+			select {
+			case <-first:
+			case <-second:
+				t.Error("the second waiter went first")
+			}
+		})
+	}
+}

@@ -249,13 +249,15 @@ func (m *Machine) turn() Time {
 	turn := began + min(grace, (until-began)/10)
 	if connected > 0 {
 		pause := min(max(m.gap(), handshakeCost*grace)<<min(connected-1, 10), m.term/2)
+		if m.last != "" && grace == 0 { // The client is known not to be part of a crowd, or cannot wait.
+			pause = min(pause, maxPause)
+		}
 		turn = min(active+pause, began+(until-began)/Time(1+connected))
 	}
 	return max(turn, began+m.stagger())
 }
 
-// rest returns when an address may be dialed again. A second connection only helps if the address is
-// a load balancer, so a client without holds is slow to make one.
+// rest returns when an address may be dialed again.
 func (m *Machine) rest(a *address) Time {
 	until, grace := m.stake()
 	limit := maxPause
@@ -263,11 +265,5 @@ func (m *Machine) rest(a *address) Time {
 		limit = min(limit, max(m.term/50, m.stagger()))
 	}
 	rest := a.handshake + m.gap() + min(grace, (until-a.handshake)/10)
-	pause := maxPause
-	for _, try := range m.attempts {
-		if try.addr == a && try.connected && until == Never {
-			rest, pause = max(rest, try.active+pause), 2*pause
-		}
-	}
 	return max(rest, a.dialed+backoff(max(a.tries, 1), limit))
 }

@@ -46,16 +46,11 @@ const ms = time.Millisecond
 
 // If clients made handshakes at a constant rate, a crowd would keep a slow peer from ever catching up.
 func TestHandshakesBackOff(t *testing.T) {
-	for _, tt := range []struct {
-		addrs []string
-		want  []Time
-	}{
-		{[]string{"a"}, []Time{0, 1000 * ms, 3000 * ms, 7000 * ms}},
-		{[]string{"a", "b", "c"}, []Time{0, 250 * ms, 750 * ms, 1750 * ms, 3750 * ms, 6250 * ms, 8750 * ms}},
-	} {
-		p := searchAmong(tt.addrs...)
-		if p.runUntil(AttemptTime - 1); !slices.Equal(p.dials, tt.want) {
-			t.Errorf("%q are dialed at %v, want %v", tt.addrs, p.dials, tt.want)
+	want := []Time{0, 250 * ms, 750 * ms, 1750 * ms, 3750 * ms, 6250 * ms, 8750 * ms}
+	for _, addrs := range [][]string{{"a"}, {"a", "b", "c"}} {
+		p := searchAmong(addrs...)
+		if p.runUntil(AttemptTime - 1); !slices.Equal(p.dials, want) {
+			t.Errorf("%q are dialed at %v, want %v", addrs, p.dials, want)
 		}
 	}
 }

@@ -80,7 +80,7 @@ func (m *Machine) countRequest(e Event) (replan bool) {
 	default:
 		if s.requests++; s.requests == 1 {
 			s.requested = m.now
-			return s.grace > 0 && !m.has(s, func(*hold) bool { return true })
+			return s.grace > 0 && len(m.holds) == 0 // Holds bring a new plan soon enough.
 		}
 	}
 	return false

@@ -20,7 +20,7 @@
 //     clock with each call. Its silence and its late calls can therefore be recognized.
 //   - The gate is the queue in which new requests wait while the peer is busy, so that they do not
 //     delay the renewal of existing holds.
-//   - The peer is full while keep-alives take half of its time. It refuses new requests then.
+//   - The peer is full while keep-alives take nearly half of its time. It refuses new requests then.
 //
 // # Invariants
 //

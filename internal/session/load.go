@@ -15,50 +15,52 @@ import (
 //   - Clients are told how late an answer may be. Otherwise they would take lateness for a failure
 //     and connect again, which costs the peer far more than an answer.
 //   - That lateness does not count as a client's silence.
-//   - New requests are refused while keep-alives take half of the time. The other half is for the
+//   - New requests are refused before keep-alives take half of the time. The other half is for the
 //     clients of a peer that fails.
 
 const (
 	// A keep-alive is one unit of work when it arrives and one when it is answered, and
 	// leasesPerUnit leases in the answer are another.
 	leasesPerUnit = 16
+	// A request costs requestUnits together with its release, or refusalUnits if it is refused.
+	requestUnits = 8
+	refusalUnits = 2
 	// probeUnits is the work between the end of one probe and the start of the next.
 	probeUnits = 64
 	// fullUnits is the least recent work of a peer that is full. If there is less, keep-alives are
 	// not what makes the peer slow, and refusing requests would not help.
 	fullUnits = 1024
 	// The peer is full when probes wait for the time divided by fullShare. Keep-alives then take
-	// about half of it: no probe sees those that are served the moment they arrive.
-	fullShare = 4
+	// a third to a half of it: no probe sees those that are served the moment they arrive.
+	fullShare = 5
 	// Measurements fade with a time constant of the TTL divided by fadeShare: two rounds.
 	fadeShare = 3
 )
 
 // load measures how busy the peer is with keep-alives. It reads no clock and starts no probe itself.
 type load struct {
-	at     algo.Instant  // The next three fields are those of this moment.
-	units  float64       // recent work
+	at     algo.Instant  // The next four fields are those of this moment.
+	units  float64       // recent work for keep-alives
+	others float64       // recent work for new requests
 	busy   algo.Duration // recent time in which a probe waited for keep-alives
 	worst  algo.Duration // the longest recent probe
-	upkeep bool          // The latest call was a keep-alive, and not a request that was admitted.
 
 	probing  bool
 	began    algo.Instant // of the current probe
 	unprobed int          // units since the latest probe
 }
 
-// advance brings the measurements up to now. Time in which a probe waits is charged to the kind of
-// call that came last, so that a stream of short locks does not make the peer look full.
+// advance brings the measurements up to now. Time in which a probe waits is divided by the shares of
+// the work, so that a stream of short locks does not make the peer look full.
 func (l *load) advance(now algo.Instant, ttl algo.Duration) {
 	elapsed, memory := max(now.Sub(l.at), 0), float64(ttl/fadeShare)
 	kept := math.Exp(-float64(elapsed) / memory)
-	l.at, l.units = now, l.units*kept
+	share := l.units / (l.units + l.others + 1)
+	l.at, l.units, l.others = now, l.units*kept, l.others*kept
 	l.busy, l.worst = algo.Duration(float64(l.busy)*kept), algo.Duration(float64(l.worst)*kept)
 	if l.probing {
 		l.worst = max(l.worst, now.Sub(l.began))
-		if l.upkeep {
-			l.busy += algo.Duration(memory * (1 - kept))
-		}
+		l.busy += algo.Duration(share * memory * (1 - kept))
 	}
 }
 
@@ -66,7 +68,7 @@ func (l *load) advance(now algo.Instant, ttl algo.Duration) {
 // probed at its end.
 func (l *load) keepAlive(now algo.Instant, ttl algo.Duration, units int) (probe bool) {
 	l.advance(now, ttl)
-	l.units, l.unprobed, l.upkeep = l.units+float64(units), l.unprobed+units, true
+	l.units, l.unprobed = l.units+float64(units), l.unprobed+units
 	if l.probing || l.unprobed < probeUnits {
 		return false
 	}
@@ -86,9 +88,10 @@ func (l *load) idle() bool { return !l.probing && l.units < fullUnits }
 func (l *load) admit(now algo.Instant, ttl algo.Duration) bool {
 	l.advance(now, ttl)
 	if l.units >= fullUnits && l.busy >= ttl/fadeShare/fullShare {
-		return false // A refusal takes no time, so what follows is still charged to keep-alives.
+		l.others += refusalUnits
+		return false
 	}
-	l.upkeep = false
+	l.others += requestUnits
 	return true
 }
 

@@ -208,3 +208,24 @@ func TestRefusalKeepsPeerFull(t *testing.T) {
 		now = now.Add(ttl / 4)
 	}
 }
+
+// Keep-alives take 4 % of the time, and programs that call TryLock in a loop take the rest. The peer
+// stalls once, and must not stay full because of the refusals that follow.
+func TestFullPeerRecovers(t *testing.T) {
+	const ttl, us = algo.Duration(5 * time.Second), algo.Duration(time.Microsecond)
+	var l load
+	var now algo.Instant
+	for i, stall := 0, ttl; now < algo.Instant(6*ttl); i++ {
+		if l.probing && now.Sub(l.began) >= 20_000*us {
+			l.probed(now, ttl)
+		}
+		if i%25 != 0 {
+			if !l.admit(now, ttl) && now > algo.Instant(4*ttl) {
+				t.Fatalf("a request is refused at %s", time.Duration(now))
+			}
+		} else if l.keepAlive(now, ttl, 2) && now > algo.Instant(2*ttl) {
+			now, stall = now.Add(stall), 0
+		}
+		now = now.Add(20 * us)
+	}
+}

@@ -126,7 +126,7 @@ class Machine:
         if e.kind == "settled" or s.requests > 1:
             return False
         s.requested = self._now
-        return s.grace > 0 and not self._holds_of(s)
+        return s.grace > 0 and not self._holds
 
     def _retire(self, s: Session) -> None:
         if s is self._current:
@@ -454,6 +454,8 @@ class Machine:
         if connected := sum(a.connected for a in attempts):
             doubled = max(self._gap(), _HANDSHAKE_COST * grace) << min(connected - 1, 10)
             pause = min(doubled, self.term // 2)
+            if self._last and grace == 0:
+                pause = min(pause, _MAX_PAUSE)
             turn = min(active + pause, began + (until - began) // (1 + connected))
         return max(turn, began + self._stagger())
 
@@ -464,8 +466,4 @@ class Machine:
         if until != NEVER:
             limit = min(limit, max(self.term // 50, self._stagger()))
         rest = a.handshake + self._gap() + min(grace, (until - a.handshake) // 10)
-        pause = _MAX_PAUSE
-        for attempt in self._attempts.values():
-            if attempt.addr is a and attempt.connected and until == NEVER:
-                rest, pause = max(rest, attempt.active + pause), 2 * pause
         return max(rest, a.dialed + _backoff(max(a.tries, 1), limit))
