@@ -81,6 +81,12 @@ func (l *limited) Accept() (net.Conn, error) {
 		if !ok {
 			return conn, err
 		}
+		// While a client waits to be accepted, it makes more connections, and then drops all but one. If
+		// these took their turns, the wait would grow, and with it their number.
+		if abandoned(socket) {
+			_ = conn.Close()
+			continue
+		}
 		if l.inBatch++; l.inBatch > acceptBatch {
 			l.awaitOthers()
 			l.inBatch = 1

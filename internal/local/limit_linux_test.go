@@ -5,11 +5,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"connectrpc.com/connect/v2"
 
+	"github.com/conchlock/conch/internal/mux"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -98,5 +100,38 @@ func TestNewConnectionsComeInBatches(t *testing.T) {
 			t.Fatalf("connection %d comes after %d pauses: %v", i, pauses, err)
 		}
 		_, _ = near.Close(), far.Close()
+	}
+}
+
+// A client that has only shut down its side after another request still gets its answer.
+func TestAbandonedUpgradeIsSkipped(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "s")
+	below, err := net.Listen("unix", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := Limit(below, func(string) {})
+	defer l.Close()
+	const call = "POST /conch.v1.Locks/Open HTTP/1.1\r\n"
+	for _, request := range []string{"POST " + mux.Path + " HTTP/1.1\r\n", call} {
+		conn, err := net.Dial("unix", path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		if _, err := io.WriteString(conn, request); err != nil {
+			t.Fatal(err)
+		}
+		if err := conn.(*net.UnixConn).CloseWrite(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	conn, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if got, err := io.ReadAll(conn); err != nil || string(got) != call {
+		t.Errorf("the accepted connection has %q, %v", got, err)
 	}
 }
