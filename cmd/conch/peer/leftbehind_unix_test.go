@@ -36,7 +36,7 @@ func crashOutlivesAStop(t *testing.T, args ...string) {
 		cmd := child.Self("peer", "--name", "a", "--peer", "a="+addrs[0], "--socket", socket, "--ttl", "1h", "--log-level", "off")
 		cmd.Args = append(cmd.Args, args...)
 		peer := child.Start(t, cmd, "TMPDIR="+dir) // Other tests leave sockets of background peers in the shared one.
-		peer.Line() // It serves.
+		peer.Line()                                // It serves.
 		peer.Process.Signal(end)
 		peer.Wait()
 		if got, want := local.LeftBehind(socket), before || end == os.Kill; got != want {
