@@ -34,7 +34,7 @@ type address struct {
 type attempt struct {
 	call, session int
 	addr          *address
-	began, active Time // It last made progress at active.
+	began, active Time // These are the times of its start and of its latest progress.
 	connected     bool
 }
 

@@ -81,8 +81,8 @@ func (l *limited) Accept() (net.Conn, error) {
 		if !ok {
 			return conn, err
 		}
-		// While a client waits to be accepted, it makes more connections, and then drops all but one. If
-		// these took their turns, the wait would grow, and with it their number.
+		// A client that waits to be accepted makes more connections, and later drops all but one. Serving
+		// the dropped ones would lengthen the wait, and so cause even more of them.
 		if abandoned(socket) {
 			_ = conn.Close()
 			continue

@@ -30,8 +30,8 @@ const (
 	// fullUnits is the least recent work of a peer that is full. If there is less, keep-alives are
 	// not what makes the peer slow, and refusing requests would not help.
 	fullUnits = 1024
-	// The peer is full when probes wait for the time divided by fullShare. Keep-alives then take
-	// a third to a half of it: no probe sees those that are served the moment they arrive.
+	// The peer is full when probes wait for 1/fullShare of the time. Keep-alives then take a third
+	// to a half of the time, because no probe sees those that are served as soon as they arrive.
 	fullShare = 5
 	// Measurements fade with a time constant of the TTL divided by fadeShare: two rounds.
 	fadeShare = 3
@@ -50,8 +50,8 @@ type load struct {
 	unprobed int          // units since the latest probe
 }
 
-// advance brings the measurements up to now. Time in which a probe waits is divided by the shares of
-// the work, so that a stream of short locks does not make the peer look full.
+// advance brings the measurements up to now. Keep-alives are charged only their share of the time in
+// which a probe waits, so that a stream of short locks does not make the peer look full.
 func (l *load) advance(now algo.Instant, ttl algo.Duration) {
 	elapsed, memory := max(now.Sub(l.at), 0), float64(ttl/fadeShare)
 	kept := math.Exp(-float64(elapsed) / memory)
