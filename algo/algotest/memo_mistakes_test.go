@@ -229,4 +229,25 @@ var memoMistakes = []mistake{
 		new:  "support[v].deadline > r.site.Now",
 		by:   "unit",
 	},
+	{
+		what: "a page hides that earlier pages came from a blank voter",
+		in:   "relay/internal/voter/Store.sendPage",
+		old:  `after != "" && sent.blank`,
+		new:  "false",
+		by:   "unit",
+	},
+	{
+		what: "a page hides that earlier pages came from a damaged disk",
+		in:   "relay/internal/voter/Store.sendPage",
+		old:  "true, sent.damaged",
+		new:  "true, s.damaged",
+		by:   "unit",
+	},
+	{
+		what: "a second answer begins among the pages of the first",
+		in:   "relay/internal/voter/Store.answerAgain",
+		old:  " && !sent.more",
+		new:  "",
+		by:   "unit",
+	},
 }

@@ -49,7 +49,8 @@ func (m Fetch) AppendFields(dst []algo.Field) []algo.Field {
 	return append(dst, algo.Field{Key: "after", Value: m.After})
 }
 
-// Memos answers a Fetch. It is about no single lock.
+// Memos is one page of the answer to a Fetch. It is about no single lock. All pages of an answer
+// have the same Blank and Damaged.
 type Memos struct {
 	List    []algo.LockMemo
 	More    bool // there are more after the last one

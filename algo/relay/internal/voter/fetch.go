@@ -24,8 +24,12 @@ type source struct {
 	asked   bool // FETCH has been sent.
 	said    sourceKind
 	damaged bool // That peer has said that it is blank because of a damaged memo.
-	owed    bool // That peer has asked while this voter was blank, and gets another answer afterwards.
+
+	sent sentPage // the latest page that this voter has sent to that peer
 }
+
+// sentPage has the flags of a MEMOS.
+type sentPage struct{ blank, damaged, more bool }
 
 // sourceKind says how a voter has answered FETCH.
 type sourceKind uint8
@@ -100,10 +104,21 @@ func (s *Store) receiveFetch(from int, m msg.Fetch) {
 	if !s.site.Votes || s.doubts {
 		return
 	}
-	page := s.memos.page(algo.Query{After: m.After})
+	s.sendPage(from, m.After)
+	s.answerAgain(from)
+}
+
+// sendPage sends the first memos after a lock. The asker takes the flags of the last page for those of the
+// whole answer, so an answer that began while this voter was blank stays blank to its end (rule 25).
+func (s *Store) sendPage(to int, after string) {
+	sent := &s.sources[to].sent
+	page := s.memos.page(algo.Query{After: after})
 	page.Blank, page.Damaged = s.blank, s.damaged
-	s.sources[from].owed = s.blank
-	s.site.Tell(from, page, whyFetched)
+	if after != "" && sent.blank {
+		page.Blank, page.Damaged = true, sent.damaged
+	}
+	*sent = sentPage{blank: page.Blank, damaged: page.Damaged, more: page.More}
+	s.site.Tell(to, page, whyFetched)
 }
 
 // receiveMemos stores what another voter has.
@@ -130,9 +145,14 @@ func (s *Store) receiveMemos(from int, m msg.Memos) {
 // AnswerAgain sends the memos to the voters that have asked for them while this one was blank.
 func (s *Store) AnswerAgain() {
 	for i := range s.sources {
-		if o := &s.sources[i]; o.owed && s.site.Peers[i].Incarnation != 0 {
-			o.owed = false
-			s.site.Tell(i, s.memos.page(algo.Query{}), whyFetched)
-		}
+		s.answerAgain(i)
+	}
+}
+
+// answerAgain replaces a blank answer if this voter is no longer blank. It waits for the end of that
+// answer, because the asker could not tell the pages of two answers apart.
+func (s *Store) answerAgain(to int) {
+	if sent := s.sources[to].sent; sent.blank && !sent.more && !s.blank && s.site.Peers[to].Incarnation != 0 {
+		s.sendPage(to, "")
 	}
 }

@@ -75,7 +75,7 @@ func (s *Store) Append(e *site.Encoder) {
 		e.Numbers(int64(d.number), int64(d.due))
 	}
 	for _, o := range s.sources {
-		e.Flags(o.asked, o.owed, o.suspect, o.damaged)
+		e.Flags(o.asked, o.sent.blank, o.suspect, o.damaged, o.sent.damaged, o.sent.more)
 		e.Numbers(int64(o.said), int64(o.probed))
 	}
 }
