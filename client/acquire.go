@@ -148,7 +148,7 @@ func (s *session) progress(ctx context.Context, w *conchv1.AcquireRequest, tell 
 	}
 }
 
-// errSession says that a lock was granted too late for its session or its lease.
+// errSession says that a lock was granted too late for its session, its lease or its ticket.
 var errSession = errors.New("the session with the peer has ended")
 
 // take makes a hold of the lease that a request was granted.
@@ -170,23 +170,41 @@ func (s *session) take(ctx context.Context, wish string, again bool, o locker.Re
 		s.giveUp(wish)
 		return nil, cmp.Or(context.Cause(ctx), errSession)
 	}
-	if s.c.cfg.Eager && s.moves && errors.Is(h.awaitTicket(ctx), fault.ErrLetGo) {
-		_ = h.Release() // The caller has never seen the hold.
+	if s.c.cfg.Eager && s.moves && !h.prepare(ctx) {
+		limited, cancel := context.WithTimeout(s.c.ctx, tellTime)
+		defer cancel()
+		_ = h.release(limited) // The caller has never seen the hold.
 		return nil, cmp.Or(context.Cause(ctx), errSession)
 	}
 	return h, nil
 }
 
-// awaitTicket waits until the hold has its ticket or cannot have one, and returns its Err.
-// A ticket that takes too long does not cost the caller a lock that was granted in time.
-func (h *hold) awaitTicket(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, h.first.s.term())
+// prepare waits for the ticket of an eager hold, and reports whether the caller gets the hold. It does
+// if the peer has issued or refused the ticket. It also gets a hold that was ended by force, so that
+// the lock is not simply taken again.
+func (h *hold) prepare(ctx context.Context) bool {
+	s := h.first.s
+	prepared := h.awaitTicket(ctx, s.term())
+	if !prepared && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		// The lock was granted in time, so the ticket still gets its round trip.
+		prepared = h.awaitTicket(s.serving, locker.TryFor)
+	}
+	if err := h.Err(); err != nil {
+		return errors.Is(err, conch.ErrLost) && !errors.Is(err, fault.ErrLetGo)
+	}
+	return prepared
+}
+
+// awaitTicket reports whether the peer issues or refuses the ticket within a limit, and before ctx or
+// the hold ends.
+func (h *hold) awaitTicket(ctx context.Context, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	defer h.Tie(func(error) { cancel() })()
 	h.c.mu.Lock()
 	defer h.c.mu.Unlock()
 	h.c.await(ctx, &h.changed, func() bool { return h.prepared })
-	return h.Err()
+	return h.prepared
 }
 
 // add starts the lease of a new hold. It returns false if that is over or the session has retired,

@@ -118,6 +118,10 @@ type Config struct {
 	// Eager makes Lock return only when the hold can outlive its peer. That costs a round trip
 	// to the voters, and another one for the next holder. By default a hold pays this after
 	// 50 ms, and is lost if its peer crashes before.
+	//
+	// If the peer fails in between, Lock asks for the lock again. If the lock is granted just before
+	// the caller's deadline, Lock waits up to half a second longer for the voters. In a cluster that
+	// cannot move holds, Lock returns a hold that depends on its peer.
 	Eager bool
 }
 

@@ -49,7 +49,7 @@ type hold struct {
 
 	// These are for a hold that lasts. See move.go.
 	roaming   bool       // Its ticket has been asked for.
-	prepared  bool       // The peer has issued or refused the ticket.
+	prepared  bool       // The peer has issued the ticket, or has refused it and still renews the hold.
 	unsure    []*session // They have not granted a Resume, but may still do so.
 	ticket    string
 	unlocking bool           // It has ended, and still moves until a peer releases it.

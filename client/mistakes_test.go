@@ -33,7 +33,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a cluster is known by a peer without a majority", "TestUnreadyPeerIdentifiesCluster", "session.report", "c.peers.confirm(s.link())", ""},
 	{"one voter confirms a forced end", "TestForcedEndSticks", "../algo/relay/internal/holder/carried.confirmEnd", "case m.Verdict != algo.Revoked:\n", "case true:\n\t\th.site.Emit(algo.Output{Kind: algo.Voided, Token: h.ticket.Number, Ticket: new(h.ticket)})\n"},
 	{"a voter takes a forced end for an unlock", "TestUnansweredUnlock", "../algo/relay/internal/voter/stubs.judge", "case stub.Revoked:", "case false:"},
-	{"Unlock gives up with its peer", "TestUnlockFindsAPeer", "hold.Release", `lost || h.ticket == ""`, "true"},
+	{"Unlock gives up with its peer", "TestUnlockFindsAPeer", "hold.release", `lost || h.ticket == ""`, "true"},
 	{"all programs of a crowded peer dial again and again", "TestCrowdMoves", "../internal/failover/Machine.turn", "handshakeCost*grace", "0"},
 	{"a hold spends its lease on a peer that hangs", "TestCrowdPassesHungPeer", "../internal/failover/Machine.turn", "(until-began)/Time(1+connected)", "until-began"},
 	{"a waiter counts as idle", "TestCrowdedWaiter", "../internal/failover/Machine.deadline", "s.requests == 0 && ", ""},
@@ -41,7 +41,8 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"Unlock believes a peer that has let the hold go", "TestUnlockAfterLetGo", "hold.deliver", "!answer.GetLetGo() && !answer.GetEnded()", "true"},
 	{"Unlock gives up after one round", "TestUnlockDuringRestartFreesTheLock", "hold.unlock", "done || h.c.ctx.Err() != nil", "done || true"},
 	{"Unlock gives up when it has found a peer", "TestUnlockAfterFailedRounds", "hold.unlock", "h.c.failure != nil", "true"},
-	{"a lock is taken again after a forced end", "TestForcedBeforeTicket", "session.take", "(ctx), fault.ErrLetGo)", "(ctx), conch.ErrLost)"},
+	{"a lock is taken again after a forced end", "TestForcedBeforeTicket", "hold.prepare", "errors.Is(err, conch.ErrLost) && ", "false && "},
+	{"an eager hold needs no ticket", "TestEagerHoldOutlivesItsCutOffPeer", "hold.prepare", "return prepared", "return true"},
 }
 
 // TestMistakes makes every mistake and demands that a test notices:

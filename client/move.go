@@ -62,7 +62,8 @@ func (h *hold) askTicket(first bool) {
 		e.Kind = failover.TicketFailed
 	}
 	c.step(e)
-	h.prepared = h.prepared || e.Kind != failover.TicketFailed
+	over := refusedWith(err, fault.ErrLetGo) || connect.CodeOf(err) == connect.CodeFailedPrecondition
+	h.prepared = h.prepared || e.Kind != failover.TicketFailed && !over
 	h.changed.announce()
 }
 

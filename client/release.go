@@ -18,6 +18,13 @@ const releaseAttempts = 3
 // Release implements locker.Hold. If no peer answers, the hold has still lasted as long as its
 // lease: nobody else enters before that ends.
 func (h *hold) Release() error {
+	ctx, cancel := h.lastChance()
+	defer cancel()
+	return h.release(ctx)
+}
+
+// release ends the hold, and waits for a peer's answer until ctx ends.
+func (h *hold) release(ctx context.Context) error {
 	c := h.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -27,8 +34,6 @@ func (h *hold) Release() error {
 		return earlier
 	}
 	h.released = true
-	ctx, cancel := h.lastChance()
-	defer cancel()
 	var answer *conchv1.ReleaseResponse
 	if lost := earlier != nil; lost || h.ticket == "" {
 		// A lost hold is given back, too, because others and a stopping peer wait for it. But it

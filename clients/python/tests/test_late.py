@@ -4,7 +4,7 @@ import threading
 
 import pytest
 from peers import LONG, SOON, until
-from proxy import lose_answer, lose_call
+from proxy import Call, lose_answer, lose_call
 
 import conch
 from conch import _clock
@@ -191,3 +191,25 @@ def test_a_peer_without_the_newer_fields(proxy, connect, other, name):
     assert proxy.await_call("Cancel") and not proxy.seen("Ticket")
     with other.lock(name, SOON) as hold:
         assert hold.note() == b"row 17"
+
+
+def test_an_eager_hold_is_not_returned_without_its_ticket(proxy, connect, name):
+    proxy.rules["Ticket"] = lambda call: call.forward() if proxy.seen("Release") else None
+    with connect(proxy.addr, ttl=2, eager=True).lock(name, LONG) as hold:
+        assert hold._tenure.ticket
+
+
+def test_an_eager_hold_is_not_returned_after_its_peer_has_lost_it(proxy, connect, name):
+    def lost(call):
+        fields = {key: call.fields[key] for key in ("session", "lock", "token")}
+        Call("/conch.v1.Locks/Release", fields, call.upstream).forward()
+        return call.forward()
+
+    def later(call):
+        proxy.await_call("Ticket")
+        return call.forward()
+
+    proxy.once("Ticket", lost)
+    proxy.once("KeepAlive", later)
+    with connect(proxy.addr, ttl=6, eager=True).lock(name, LONG) as hold:
+        assert hold._tenure.ticket

@@ -14,6 +14,7 @@ from ._http import BROKEN
 from ._link import Message
 from ._session import TELL_TIME, Session
 from ._tenure import Tenure
+from ._waiting import Interrupted
 
 _GRACE = OPEN_TIME  # After the caller's time is over, a peer has this long to answer.
 # A connection may die unnoticed, so Acquire is repeated this often. It keeps its place.
@@ -76,9 +77,7 @@ async def _request(
             raise _AskAgain("its turn has passed")
         hold = taken
         if client.settings.eager:
-            await hold.changes.until(lambda: taken.prepared or taken.has_ended(), session.term)
-            if hold.has_ended():
-                raise _AskAgain("its hold has ended at once")
+            await _await_ticket(client, hold, last)
         return hold
     except Taken:
         session.tell("Cancel", requestId=request["requestId"])  # Its answer would add nothing.
@@ -93,6 +92,18 @@ async def _request(
         else:
             session.tell("Cancel", requestId=request["requestId"])
         raise
+
+
+async def _await_ticket(client: Client, hold: Tenure, last: float) -> None:
+    """Return when the peer has issued or refused the ticket of a hold that still runs."""
+    session = hold.leg.session
+    if not hold.prepared:
+        settled = hold.changes.until(lambda: hold.prepared or hold.has_ended())
+        timeout = min(session.term, max(last - now(), TELL_TIME))
+        with contextlib.suppress(Interrupted):
+            await client.changes.unless(lambda: session.retired, settled, timeout)
+    if hold.has_ended() or not hold.prepared:
+        raise _AskAgain("its hold has got no ticket")
 
 
 def _not_acquired(lock: str, error: NotAcquired, cancelled: asyncio.Future[Message]) -> NotAcquired:

@@ -76,6 +76,8 @@ class Tenure(Grant):
             if is_temporary(error) and error.name != "LET_GO":
                 return self._step(Event("ticket-failed", hold=self.number))
             self._step(Event("ticket-refused", hold=self.number))
+            if error.name == "LET_GO" or error.code == "failed_precondition":
+                return  # The hold is over, as the next keep-alive will say.
         else:
             self.ticket, until = answer["ticket"], to_ns(end_of(answer["lease"]))
             self._step(Event("ticket-issued", hold=self.number, until=until))
