@@ -172,12 +172,15 @@ linters:
             - github.com/conchlock/conch/internal/tomlfile
             - github.com/conchlock/conch/internal/trace
             - github.com/conchlock/conch/internal/words
-        # Subcommands share only exit and show. The exceptions are under "exclusions".
+        # Subcommands share only exit, settings and show. The exceptions are under "exclusions".
         subcommands-stand-alone:
           list-mode: lax
           files: ["!$test", "${base-path}/cmd/conch/*/**"]
           deny: [pkg: github.com/conchlock/conch/cmd/]
-          allow: [github.com/conchlock/conch/cmd/conch/exit, github.com/conchlock/conch/cmd/conch/show]
+          allow:
+            - github.com/conchlock/conch/cmd/conch/exit
+            - github.com/conchlock/conch/cmd/conch/settings
+            - github.com/conchlock/conch/cmd/conch/show
         # Only programs that ask for gossip or metrics link their dependencies.
         gossip-and-metrics-are-optional:
           list-mode: lax
@@ -226,8 +229,8 @@ linters:
   exclusions:
     generated: strict
     rules:
-      # ask may run a peer for its jobs, and ask and study show peers in the playground.
-      - {text: "conch/peer'.*'subcommands-stand-alone'", path: ^cmd/conch/ask/}
+      # lock may run a peer for its jobs, and ask and study show peers in the playground.
+      - {text: "conch/peer'.*'subcommands-stand-alone'", path: ^cmd/conch/lock/}
       - {text: "conch/playground'.*'subcommands-stand-alone'", path: ^cmd/conch/(ask|study)/}
       # The home of each outside module. docs/dependencies.md says why it is there.
       - {text: "codeberg.org/go-pdf/fpdf.*'homes'", path: ^internal/lab/report/document/}

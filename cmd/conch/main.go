@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/ask"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/lock"
 	"github.com/conchlock/conch/cmd/conch/peer"
 	"github.com/conchlock/conch/cmd/conch/playground"
 	"github.com/conchlock/conch/cmd/conch/secure"
@@ -17,7 +18,7 @@ import (
 )
 
 func main() {
-	ask.KeepJob(os.Args[1:])
+	lock.KeepJob(os.Args[1:])
 	peer.UseOneCore(os.Args[1:])
 	peer.ServeJobs(os.Args[1:])
 	root := rootCommand()
@@ -50,9 +51,9 @@ func rootCommand() *cobra.Command {
 		root.AddCommand(commands...)
 	}
 	add("Start here",
-		peer.Init(), peer.Join(), ask.Lock(), ask.Status(), ask.Jobs())
+		peer.Init(), peer.Join(), lock.Lock(), ask.Status(), ask.Jobs())
 	add("Use locks",
-		ask.Hold(), ask.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
+		lock.Hold(), lock.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
 	add("Manage the cluster",
 		ask.Invite(), ask.Remove(), ask.Leave(), ask.Peers(), ask.Voters(), ask.Backup(), ask.Restore())
 	add("Set up peers by hand",

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/peer"
+	"github.com/conchlock/conch/cmd/conch/settings"
 )
 
 // topic is a page of conch help that is about no single command. It describes flags that few
@@ -25,7 +26,7 @@ func topics() []topic {
 			"connect to a peer at HOST:PORT, it needs a credential from conch invite --client. If the\n" +
 			"peers were set up by hand, it needs a client certificate instead; see conch tls.\n\n" +
 			"Every command that has --addr accepts these flags.",
-		flags: append([]string{"credential-file"}, peer.TLSFlags()...),
+		flags: append([]string{"credential-file"}, settings.TLSFlags()...),
 	}, {
 		name: "embedded", short: "Flags for taking a lock without a running peer",
 		text: "With --name, conch lock, conch hold and conch lead start a peer of their own, which runs\n" +

@@ -8,22 +8,23 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/lock"
 	"github.com/conchlock/conch/cmd/conch/peer"
 )
 
 func TestMain(m *testing.M) {
 	conchtest.Main(m, func() {
-		KeepJob(os.Args[1:])
+		lock.KeepJob(os.Args[1:])
 		peer.UseOneCore(os.Args[1:])
 		peer.ServeJobs(os.Args[1:])
 		exit.Main(program())
 	})
 }
 
-// program is conch with the commands of this package, and those that run a peer.
+// program is conch with the commands of this package, and those that run a peer or hold a lock.
 func program() *cobra.Command {
 	root := &cobra.Command{Use: "conch"}
-	root.AddCommand(peer.Command(), peer.ConfigCommand(), Lock(), Hold(), Lead(), Leader(), Status(), Locks(), Why(), Peers(), Ask(), Unlock(), UI())
+	root.AddCommand(peer.Command(), peer.ConfigCommand(), lock.Lock(), lock.Hold(), lock.Lead(), Leader(), Status(), Locks(), Why(), Peers(), Ask(), Unlock(), UI())
 	root.AddCommand(Jobs(), Note(), Backup(), Restore(), Voters(), Invite(), Remove(), Leave())
 	return root
 }

@@ -29,7 +29,7 @@ type backupOptions struct {
 }
 
 func (o *backupOptions) add(cmd *cobra.Command, run func(context.Context, *cobra.Command, *client.Client) error) {
-	o.local.add(cmd)
+	o.local.Add(cmd)
 	o.addAuthor(cmd)
 	cmd.Args = cobra.MatchAll(exit.Args("a file"), o.checkAuthor, func(_ *cobra.Command, args []string) error {
 		if o.file = args[0]; o.file == "" {
@@ -37,9 +37,9 @@ func (o *backupOptions) add(cmd *cobra.Command, run func(context.Context, *cobra
 		}
 		return nil
 	})
-	cmd.RunE = o.local.asking(func(cmd *cobra.Command, c *client.Client) error {
-		if _, err := within(cmd.Context(), c.Status); err != nil {
-			return noAnswer(c, err)
+	cmd.RunE = o.local.Asking(func(cmd *cobra.Command, c *client.Client) error {
+		if _, err := exit.Within(cmd.Context(), c.Status); err != nil {
+			return exit.NoAnswer(c, err)
 		}
 		ctx, cancel := context.WithTimeoutCause(cmd.Context(), backupTime, lateError(backupTime))
 		defer cancel()

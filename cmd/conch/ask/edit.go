@@ -17,6 +17,8 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
+	"github.com/conchlock/conch/internal/command"
 	"github.com/conchlock/conch/internal/label"
 )
 
@@ -45,7 +47,7 @@ func (f *authorFlags) checkAuthor(*cobra.Command, []string) error {
 // editOptions are the flags of the commands that read or change what one lock remembers.
 type editOptions struct {
 	authorFlags
-	local localFlags
+	local settings.Client
 	wait  time.Duration
 	lock  string      // the first argument
 	token conch.Token // of the hold that the environment tells of, or 0
@@ -56,10 +58,10 @@ type editOptions struct {
 }
 
 func (o *editOptions) add(cmd *cobra.Command) {
-	o.local.add(cmd)
+	o.local.Add(cmd)
 	o.changes = true
 	cmd.Flags().DurationVarP(&o.wait, "wait", "w", 30*time.Second, "how long to wait for the lock and the voters")
-	cmd.ValidArgsFunction = completeLocks
+	cmd.ValidArgsFunction = settings.CompleteLocks
 }
 
 // check finds what is wrong with the flags and the lock, and whether a hold of it is around.
@@ -70,7 +72,7 @@ func (o *editOptions) check(cmd *cobra.Command, args []string) (err error) {
 	if o.lock, err = algo.LockName(args[0]); err != nil {
 		return err
 	}
-	for _, line := range strings.Split(os.Getenv(aroundEnv), "\n") { // The innermost hold comes last.
+	for _, line := range strings.Split(os.Getenv(settings.HeldByEnv), "\n") { // The innermost hold comes last.
 		if f := strings.SplitN(line, " ", 3); len(f) == 3 && f[2] == o.lock {
 			token, _ := strconv.ParseUint(f[1], 10, 64)
 			o.holder, _ = strconv.Atoi(f[0])
@@ -82,12 +84,12 @@ func (o *editOptions) check(cmd *cobra.Command, args []string) (err error) {
 
 // running returns the RunE of a command that makes one call.
 func (o *editOptions) running(call func(context.Context, *cobra.Command, *client.Client) error) func(*cobra.Command, []string) error {
-	run := o.local.asking(func(cmd *cobra.Command, c *client.Client) error {
+	run := o.local.Asking(func(cmd *cobra.Command, c *client.Client) error {
 		ctx, cancel := context.WithTimeoutCause(cmd.Context(), o.wait, lateError(o.wait))
 		defer cancel()
 		err := call(ctx, cmd, c)
 		// A hold outlives its peer, and if it is lost, its holder ends this process.
-		for retry := newRetry(); o.mayHaveMoved(err) && slices.Contains(ancestors(), o.holder) && retry.Wait(ctx); {
+		for retry := exit.NewRetry(); o.mayHaveMoved(err) && slices.Contains(command.Ancestors(), o.holder) && retry.Wait(ctx); {
 			if again := call(ctx, cmd, c); again == nil || ctx.Err() == nil {
 				err = again
 			}
@@ -97,7 +99,7 @@ func (o *editOptions) running(call func(context.Context, *cobra.Command, *client
 		}
 		switch {
 		case o.token != 0 && (errors.Is(err, conch.ErrNotHeld) || errors.Is(err, conch.ErrLost)):
-			return exit.With(exit.Lost, fmt.Errorf("lock %q: the job that started this command no longer holds it; to act outside that job, unset %s", o.lock, aroundEnv))
+			return exit.With(exit.Lost, fmt.Errorf("lock %q: the job that started this command no longer holds it; to act outside that job, unset %s", o.lock, settings.HeldByEnv))
 		case errors.Is(err, conch.ErrNotAcquired) || o.changes && o.token == 0 && errors.Is(err, errUnconfirmed):
 			return exit.With(exit.NotAcquired, fmt.Errorf("lock %q was not changed, because it could not be acquired within %s; conch why shows the cause", o.lock, o.wait))
 		case !o.changes: // A script must not take a note that cannot be read for none.
@@ -106,7 +108,7 @@ func (o *editOptions) running(call func(context.Context, *cobra.Command, *client
 		return recordsFailed(cmd, c, err, exit.False)
 	})
 	return func(cmd *cobra.Command, args []string) error {
-		if err := o.local.takeOver(o.holder); err != nil {
+		if err := o.local.TakeOver(o.holder); err != nil {
 			return err
 		}
 		return run(cmd, args)
@@ -117,7 +119,7 @@ var errUnconfirmed = errors.New("the voters have not answered within --wait; con
 
 // answers reports whether the peer answers at all.
 func answers(ctx context.Context, c *client.Client) bool {
-	_, err := within(ctx, c.Status)
+	_, err := exit.Within(ctx, c.Status)
 	return err == nil
 }
 
@@ -144,7 +146,7 @@ func recordsFailed(cmd *cobra.Command, c *client.Client, err error, failure int)
 	if cmd.Context().Err() != nil {
 		return exit.Interrupted(cmd.Context(), errors.New("interrupted"))
 	}
-	err = unprefixed(err)
+	err = exit.Unprefixed(err)
 	if _, late := errors.AsType[lateError](err); late {
 		return exit.With(exit.NoPeer, fmt.Errorf("the peer at %s: %w", c.Addr(), err))
 	}
@@ -154,5 +156,5 @@ func recordsFailed(cmd *cobra.Command, c *client.Client, err error, failure int)
 	if refused(err) && !errors.Is(err, client.ErrDenied) {
 		return exit.With(failure, err)
 	}
-	return noAnswer(c, err)
+	return exit.NoAnswer(c, err)
 }

@@ -35,7 +35,7 @@ func TestHabits(t *testing.T) {
 		{[]string{"x", "--and", "db,cache", "--", "true"}, 0, "", "for several locks, write --and db --and cache"},
 		{[]string{"x", "-c", "echo 4811 | " + self + " note set x - && " + self + " note get x"}, 0, "4811\n", ""},
 	} {
-		p := startLock(t, addr, tt.args...)
+		p := conchtest.StartLock(t, addr, tt.args...)
 		if code := p.Wait(); code != tt.code || p.Out.String() != tt.out || !strings.Contains(p.Err.String(), tt.err) {
 			t.Errorf("conch lock %q: exit %d, want %d; stdout %q, stderr %q", tt.args, code, tt.code, p.Out.String(), p.Err.String())
 		}

@@ -103,7 +103,7 @@ func (o *inviteOptions) run(cmd *cobra.Command, c *client.Client) error {
 	ctx := cmd.Context()
 	switch {
 	case o.list:
-		list, err := within(ctx, c.Invitations)
+		list, err := exit.Within(ctx, c.Invitations)
 		if err != nil {
 			return err
 		} else if o.json {

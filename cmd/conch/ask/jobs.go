@@ -50,9 +50,9 @@ func Jobs() *cobra.Command {
 			}
 			return algo.CheckText("the prefix", o.lock)
 		}),
-		RunE: o.local.asking(o.runJobs),
+		RunE: o.local.Asking(o.runJobs),
 	}
-	o.local.add(cmd)
+	o.local.Add(cmd)
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
 	cmd.Flags().BoolVar(&o.check, "check", false, "exit with 1 if a job has failed or is overdue, for monitoring")
 	cmd.AddCommand(forgetCommand())

@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/memo"
@@ -101,7 +102,7 @@ func startWithMemos(b *testing.B, memos []algo.LockMemo) (pids []int, addr strin
 		b.Fatal(err)
 	}
 	defer c.Close()
-	for retry, end := newRetry(), time.Now().Add(time.Minute); time.Now().Before(end) && retry.Wait(b.Context()); {
+	for retry, end := exit.NewRetry(), time.Now().Add(time.Minute); time.Now().Before(end) && retry.Wait(b.Context()); {
 		if list, err := c.Jobs(b.Context(), "none"); err == nil && len(list.Silent) == 0 {
 			return pids, addr
 		}

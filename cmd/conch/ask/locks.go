@@ -10,13 +10,14 @@ import (
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/view"
 )
 
 // viewOptions are the flags of the commands that show what a peer knows.
 type viewOptions struct {
-	local localFlags
+	local settings.Client
 	watch bool
 	json  bool
 	lock  string                                       // the argument; empty: all locks
@@ -24,7 +25,7 @@ type viewOptions struct {
 }
 
 func (o *viewOptions) add(cmd *cobra.Command) {
-	o.local.add(cmd)
+	o.local.Add(cmd)
 	cmd.Flags().BoolVar(&o.watch, "watch", false, "print again whenever something changes")
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON; with --watch, one object per line")
 }
@@ -42,7 +43,7 @@ func Locks() *cobra.Command {
 			"the peer on this machine, which asks the others. With --watch, print them again whenever\n" +
 			"something changes, until interrupted. The exit code is 69 if no peer answers.",
 		Args: exit.Args(),
-		RunE: o.local.asking(o.runView),
+		RunE: o.local.Asking(o.runView),
 	}
 	o.add(cmd)
 	return cmd
@@ -53,7 +54,7 @@ func Why() *cobra.Command {
 	o := viewOptions{write: show.Why}
 	cmd := &cobra.Command{
 		Use:               "why NAME",
-		ValidArgsFunction: completeLocks,
+		ValidArgsFunction: settings.CompleteLocks,
 		Short:             "Show who holds a lock, and who is waiting for it",
 		Long: "Print who holds a lock, since when, with which token, and when its lease ends. Then\n" +
 			"print who is waiting, in the order in which they will get the lock, as far as it is\n" +
@@ -61,7 +62,7 @@ func Why() *cobra.Command {
 			"are listed, too. With --watch, print this again whenever something changes, until\n" +
 			"interrupted. The exit code is 69 if no peer answers.",
 		Args: oneLock(&o.lock),
-		RunE: o.local.asking(o.runView),
+		RunE: o.local.Asking(o.runView),
 	}
 	o.add(cmd)
 	return cmd
@@ -84,9 +85,9 @@ func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 			return nil
 		})
 	}
-	v, err := within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, o.lock) })
+	v, err := exit.Within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, o.lock) })
 	if err != nil {
-		return noAnswer(c, err)
+		return exit.NoAnswer(c, err)
 	}
 	if o.json {
 		return o.encode(out, &v)

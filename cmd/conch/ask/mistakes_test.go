@@ -16,9 +16,7 @@ func TestMistakes(t *testing.T) {
 	for _, m := range []struct{ what, tests, in, old, new string }{
 		{"the client port takes plain text on the loopback", "TestInviteAndRevoke", "../../../internal/local/ListenTCP", " && door.Listed == nil", ""},
 		{"the admin port takes plain text", "TestInvitedPortsAndOwner", "../peer/admin.check", "a.pinned && len(who) == 0", "false"},
-		{"a job gets the secret", "TestInviteAndRevoke", "credentialFlag.environment", `credential.Env + "="}`, `"SECRET=" + c.text}`},
-		{"conch hold releases a lock while its program may be at work", "TestHoldEnds", "runHold", "in.consents(hold.Deadline())", "true"},
-		{"conch hold takes a crash for a success", "TestHoldOnce", "runHold", "hold, in.done", "hold, true"},
+		{"a job gets the secret", "TestInviteAndRevoke", "../settings/credentialFlag.environment", `credential.Env + "="}`, `"SECRET=" + c.text}`},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")
 	}

@@ -25,7 +25,7 @@ func Peers() *cobra.Command {
 			"contend for a lock. With --watch, print them again whenever something changes, until\n" +
 			"interrupted. The exit code is 69 if no peer answers.",
 		Args: exit.Args(),
-		RunE: o.local.asking(o.runPeers),
+		RunE: o.local.Asking(o.runPeers),
 	}
 	o.add(cmd)
 	return cmd
@@ -45,9 +45,9 @@ func (o *viewOptions) runPeers(cmd *cobra.Command, c *client.Client) error {
 			return err
 		})
 	}
-	s, err := within(ctx, c.Status)
+	s, err := exit.Within(ctx, c.Status)
 	if err != nil {
-		return noAnswer(c, err)
+		return exit.NoAnswer(c, err)
 	}
 	if o.json {
 		return o.encode(out, show.RollOf(&s, time.Now()))

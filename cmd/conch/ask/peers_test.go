@@ -80,7 +80,7 @@ func TestRefused(t *testing.T) {
 		for _, reason := range []string{"connect: connection refused", "it said goodbye"} {
 			var out strings.Builder
 			s := &conch.Status{Name: "a", Peers: []conch.PeerStatus{{Name: "b", Addr: addr, Reason: reason}}}
-			if err := show.Peers(&out, s, noon); err != nil {
+			if err := show.Peers(&out, s, conchtest.Noon()); err != nil {
 				t.Fatal(err)
 			}
 			if got := strings.Contains(out.String(), "listens only on its loopback address"); got != (want && reason != "it said goodbye") {
@@ -94,13 +94,13 @@ func TestRefused(t *testing.T) {
 func TestPeersJSON(t *testing.T) {
 	t.Parallel()
 	s := &conch.Status{
-		Name: "a", Addr: "h:1", Listen: ":1", Voter: true, Cluster: "c", Algorithm: "relay", TTL: time.Second, Incarnation: 7, Since: noon, Abstains: 1500 * time.Millisecond,
-		Peers: []conch.PeerStatus{{Name: "b", Up: true, Since: noon, RoundTrip: time.Microsecond}}, Health: view.Health{Reason: "why"},
+		Name: "a", Addr: "h:1", Listen: ":1", Voter: true, Cluster: "c", Algorithm: "relay", TTL: time.Second, Incarnation: 7, Since: conchtest.Noon(), Abstains: 1500 * time.Millisecond,
+		Peers: []conch.PeerStatus{{Name: "b", Up: true, Since: conchtest.Noon(), RoundTrip: time.Microsecond}}, Health: view.Health{Reason: "why"},
 	}
 	const want = `{"self":{"name":"a","addr":"h:1","voter":true,"incarnation":"7","up":true,"since":"2026-11-28T12:00:00Z","reason":"","suspected":"","round_trip":null},` +
 		`"others":[{"name":"b","addr":"","voter":false,"incarnation":"0","up":true,"since":"2026-11-28T12:00:00Z","reason":"","suspected":"","round_trip":"0.000001s"}],` +
 		`"listen":":1","gossip":"","abstains":"1.5s","algorithm":"relay","cluster":"c","unready":"why","at":"2026-11-28T12:00:00Z"}`
-	if got, err := json.Marshal(show.RollOf(s, noon)); err != nil || string(got) != want {
+	if got, err := json.Marshal(show.RollOf(s, conchtest.Noon())); err != nil || string(got) != want {
 		t.Errorf("got  %s, %v\nwant %s", got, err, want)
 	}
 }

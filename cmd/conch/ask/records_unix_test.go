@@ -10,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 )
 
 // asker returns a function that runs a command line at a peer, and checks its code and what it prints.
@@ -28,7 +29,7 @@ func TestRecordCommands(t *testing.T) {
 	ask, file := asker(t, addr), filepath.Join(t.TempDir(), "saved")
 	ask(exit.OK, "no job is known", "jobs")
 	ask(exit.OK, `"jobs": []`, "jobs", "--json")
-	if startLock(t, addr, "good", "--once", "1", "--", "true").Wait() != 0 || startLock(t, addr, "bad", "--every", "24h", "--", "sh", "-c", "exit 3").Wait() != 3 {
+	if conchtest.StartLock(t, addr, "good", "--once", "1", "--", "true").Wait() != 0 || conchtest.StartLock(t, addr, "bad", "--every", "24h", "--", "sh", "-c", "exit 3").Wait() != 3 {
 		t.Fatal("the jobs have not run")
 	}
 	ask(exit.OK, "ago, exit 3", "jobs")
@@ -44,7 +45,7 @@ func TestRecordCommands(t *testing.T) {
 	ask(exit.OK, "1 is forgotten", "jobs", "forget", "good", "1")
 	ask(exit.OK, "", "note", "rm", "good")
 	ask(exit.OK, "no job is known", "jobs", "good")
-	_, input := holding(t, addr)
+	_, input := conchtest.Holding(t, addr)
 	ask(exit.NotAcquired, "conch why shows the cause", "note", "set", "x", "no", "--wait", "1s")
 	input.Close()
 
@@ -60,13 +61,13 @@ func TestNoteInsideLock(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	script := `echo one | "$0" note set 'x y' && "$0" note get 'x y' && "$0" note rm 'x y' && ! "$0" note get 'x y' && printf %s "$CONCH_HELD_BY"`
-	r := startConch(t, "unix:"+filepath.Join(t.TempDir(), "nobody"), "lock", "x y", "--addr", addr, "--", "sh", "-c", script, os.Args[0])
+	r := conchtest.Start(t, "unix:"+filepath.Join(t.TempDir(), "nobody"), "lock", "x y", "--addr", addr, "--", "sh", "-c", script, os.Args[0])
 	code := r.Wait()
 	held, ok := strings.CutPrefix(r.Out.String(), "one\n")
 	if code != 0 || !ok {
 		t.Fatalf("exit %d: %s%s", code, r.Out.String(), r.Err.String())
 	}
-	late := startLock(t, addr, "other", "--", "env", aroundEnv+"="+held, os.Args[0], "note", "set", "x y", "late")
+	late := conchtest.StartLock(t, addr, "other", "--", "env", settings.HeldByEnv+"="+held, os.Args[0], "note", "set", "x y", "late")
 	if code := late.Wait(); code != exit.Lost {
 		t.Errorf("after the hold: exit %d, %s", code, late.Err.String())
 	}

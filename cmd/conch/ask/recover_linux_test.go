@@ -53,7 +53,7 @@ func TestRecover(t *testing.T) {
 		t.Errorf("the dry run says: %s", out)
 	}
 	floor := time.Now().Add(time.Hour).UnixMicro()
-	asked := spawn(t, os.Args[0], "voters", "recover", a, b, "--floor", strconv.FormatInt(floor, 10))
+	asked := conchtest.Spawn(t, os.Args[0], "voters", "recover", a, b, "--floor", strconv.FormatInt(floor, 10))
 	asked.Await("Type yes")
 	if _, err := io.WriteString(asked.In, "yes\n"); err != nil {
 		t.Fatal(err)
@@ -62,7 +62,7 @@ func TestRecover(t *testing.T) {
 
 	e.start("a", "abc")
 	e.start("c", "abc") // It is of the old cluster, and must be refused.
-	job := spawn(t, os.Args[0], "lock", "x", "--addr", e.sockets("a"), "--", "sh", "-c", "echo $CONCH_TOKEN")
+	job := conchtest.Spawn(t, os.Args[0], "lock", "x", "--addr", e.sockets("a"), "--", "sh", "-c", "echo $CONCH_TOKEN")
 	job.Exits(0)
 	fields := strings.Fields(job.Printed())
 	if token, _ := strconv.ParseInt(fields[len(fields)-1], 10, 64); token <= floor {

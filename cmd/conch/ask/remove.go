@@ -29,7 +29,7 @@ type ownerOptions struct {
 }
 
 func (o *ownerOptions) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.local.addr, "addr", "", "socket of the peer to ask, unix:PATH (default: $"+local.AddrEnv+", or the peer on this machine)")
+	cmd.Flags().StringVar(&o.local.Addr, "addr", "", "socket of the peer to ask, unix:PATH (default: $"+local.AddrEnv+", or the peer on this machine)")
 	o.addAuthor(cmd)
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
 }
@@ -38,7 +38,7 @@ func (o *ownerOptions) add(cmd *cobra.Command) {
 // environment has a credential, which would never be enough.
 func (o *ownerOptions) owning(run func(*cobra.Command, *client.Client) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, _ []string) error {
-		addr, err := local.Addr(o.local.addr)
+		addr, err := local.Addr(o.local.Addr)
 		if err != nil {
 			return exit.Usage("%w", err)
 		}
@@ -55,7 +55,7 @@ func (o *ownerOptions) owning(run func(*cobra.Command, *client.Client) error) fu
 		}
 		defer c.Close()
 		// A change may take long, so this tells a peer that is stopped from one that is at work.
-		if _, err = within(cmd.Context(), c.Invitations); err == nil {
+		if _, err = exit.Within(cmd.Context(), c.Invitations); err == nil {
 			err = run(cmd, c)
 		}
 		if errors.Is(err, client.ErrNoPeer) && !errors.Is(err, conch.ErrUndecided) && credential.InEnvironment() {

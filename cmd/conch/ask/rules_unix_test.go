@@ -42,7 +42,7 @@ func TestRules(t *testing.T) {
 		return code, out + err
 	}
 
-	holds := startConch(t, addrs[0], "lock", "x", "--tls-cert", job, "--", "sleep", "1000")
+	holds := conchtest.Start(t, addrs[0], "lock", "x", "--tls-cert", job, "--", "sleep", "1000")
 	seen := func(what string) func() bool {
 		return func() bool {
 			_, out, _ := runConch(t, "why", "x", "--addr", socket)
@@ -50,7 +50,7 @@ func TestRules(t *testing.T) {
 		}
 	}
 	conchtest.Wait(t, "the job to hold the lock", seen(") at peer a for "))
-	if r := startConch(t, addrs[0], "lock", "y", "--tls-cert", job, "--", "true"); r.Wait() != exit.Denied {
+	if r := conchtest.Start(t, addrs[0], "lock", "y", "--tls-cert", job, "--", "true"); r.Wait() != exit.Denied {
 		t.Errorf("another lock: %s", r.Err.String())
 	}
 	if code, said := from("unlock", "x", "--force", "--reason", "mine"); code != exit.Denied || !strings.Contains(said, "the rules of this peer do not let program:job end a hold of lock \"x\"") {

@@ -22,22 +22,22 @@ func Status() *cobra.Command {
 			"that have lost their vote, and those that cannot keep notes and jobs, or soon will not.\n" +
 			"The exit code is 0 if the peer is ready, 1 if not, and 69 if no peer answers.",
 		Args: exit.Args(),
-		RunE: o.local.asking(o.runStatus),
+		RunE: o.local.Asking(o.runStatus),
 	}
-	o.local.add(cmd)
+	o.local.Add(cmd)
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
 	return cmd
 }
 
 func (o *viewOptions) runStatus(cmd *cobra.Command, c *client.Client) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
-	s, err := within(ctx, c.Status)
+	s, err := exit.Within(ctx, c.Status)
 	if err != nil {
-		return noAnswer(c, err)
+		return exit.NoAnswer(c, err)
 	}
-	v, err := within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, "") })
+	v, err := exit.Within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, "") })
 	if err != nil {
-		return noAnswer(c, err)
+		return exit.NoAnswer(c, err)
 	}
 	if o.json {
 		err = o.encode(out, struct {

@@ -17,7 +17,7 @@ import (
 func TestStatusWarnsOfStores(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
-	addr := twoOfThree(t)
+	addr := conchtest.TwoOfThree(t)
 	conchtest.Wait(t, "the warning of voter b", func() bool {
 		code, out, _ := runConch(t, "status", "--addr", addr)
 		return code == exit.OK && strings.Contains(out, "\nWARNING: voter b: its store is empty, so notes and jobs wait for voter c")

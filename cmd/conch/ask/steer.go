@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/label"
 	"github.com/conchlock/conch/view"
@@ -21,7 +22,7 @@ import (
 
 // steerOptions are the flags of conch ask and conch unlock.
 type steerOptions struct {
-	local   localFlags
+	local   settings.Client
 	lock    string // the argument
 	request conch.Request
 	force   bool
@@ -30,7 +31,7 @@ type steerOptions struct {
 }
 
 func (o *steerOptions) add(cmd *cobra.Command, reason string) {
-	o.local.add(cmd)
+	o.local.Add(cmd)
 	cmd.Flags().StringVar(&o.request.Reason, "reason", "", reason)
 	cmd.Flags().StringVar(&o.request.By, "by", "", "your name, shown to the holder (default: user and machine)")
 	cmd.Flags().BoolVar(&o.json, "json", false, "print the holder that was told, as JSON")
@@ -41,7 +42,7 @@ func Ask() *cobra.Command {
 	var o steerOptions
 	cmd := &cobra.Command{
 		Use:               "ask NAME",
-		ValidArgsFunction: completeLocks,
+		ValidArgsFunction: settings.CompleteLocks,
 		Short:             "Ask the holder of a lock to release it",
 		Long: "Ask the holder of a lock, on any machine, to release it. The holder decides what to do, and\n" +
 			"by default does nothing. conch lock prints the request, and with --on-ask also sends its\n" +
@@ -49,7 +50,7 @@ func Ask() *cobra.Command {
 			"The exit code is 1 if nobody was asked, and 69 if no peer answers.",
 		Example: "  conch ask nightly-report --reason 'the disk is needed'",
 		Args:    cobra.MatchAll(oneLock(&o.lock), o.check),
-		RunE:    o.local.asking(o.runAsk),
+		RunE:    o.local.Asking(o.runAsk),
 	}
 	o.add(cmd, "the reason, shown to the holder")
 	return cmd
@@ -60,7 +61,7 @@ func Unlock() *cobra.Command {
 	var o steerOptions
 	cmd := &cobra.Command{
 		Use:               "unlock --force NAME --reason TEXT",
-		ValidArgsFunction: completeLocks,
+		ValidArgsFunction: settings.CompleteLocks,
 		Short:             "Take a lock away from its holder, safely",
 		Long: "Take a lock away from its holder, on any machine. The holder is told, and its lease is no\n" +
 			"longer renewed. The next waiter gets the lock when the holder has released it or the lease\n" +
@@ -69,7 +70,7 @@ func Unlock() *cobra.Command {
 			"The exit code is 1 if no hold was ended, and 69 if no peer answers.",
 		Example: "  conch unlock --force nightly-report --reason 'it has hung since midnight'",
 		Args:    cobra.MatchAll(oneLock(&o.lock), o.check, o.checkForce),
-		RunE:    o.local.asking(o.runUnlock),
+		RunE:    o.local.Asking(o.runUnlock),
 	}
 	o.add(cmd, "the reason, shown to the holder and recorded in the audit log")
 	cmd.Flags().BoolVar(&o.force, "force", false, "end the hold, whatever its program is doing")
@@ -97,7 +98,7 @@ func (o *steerOptions) checkForce(*cobra.Command, []string) error {
 }
 
 func (o *steerOptions) runAsk(cmd *cobra.Command, c *client.Client) error {
-	h, err := within(cmd.Context(), func(ctx context.Context) (view.Holder, error) { return c.AskHolder(ctx, o.lock, o.request) })
+	h, err := exit.Within(cmd.Context(), func(ctx context.Context) (view.Holder, error) { return c.AskHolder(ctx, o.lock, o.request) })
 	if err != nil {
 		return steered(c, err)
 	}
@@ -113,7 +114,7 @@ func (o *steerOptions) runAsk(cmd *cobra.Command, c *client.Client) error {
 }
 
 func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
-	h, err := within(cmd.Context(), func(ctx context.Context) (view.Holder, error) {
+	h, err := exit.Within(cmd.Context(), func(ctx context.Context) (view.Holder, error) {
 		if o.token == 0 {
 			exit.Ignored(cmd, "if it is 0: the current hold is ended, whatever its token", "token")
 			return c.EndAnyHold(ctx, o.lock, o.request)
@@ -140,9 +141,9 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 // steered gives a refusal of the peer's its exit code: a peer was there.
 func steered(c *client.Client, err error) error {
 	if refused(err) && !errors.Is(err, client.ErrDenied) {
-		return exit.With(exit.False, unprefixed(err))
+		return exit.With(exit.False, exit.Unprefixed(err))
 	}
-	return noAnswer(c, err)
+	return exit.NoAnswer(c, err)
 }
 
 func labelled(label string) string {

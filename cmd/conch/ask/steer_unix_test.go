@@ -20,7 +20,7 @@ import (
 func TestSteerJSON(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
-	holds := startLock(t, addr, "x", "--label", "the job", "--", "sleep", "600")
+	holds := conchtest.StartLock(t, addr, "x", "--label", "the job", "--", "sleep", "600")
 	conchtest.Wait(t, "the holder", func() bool { code, _, _ := runConch(t, "leader", "x", "--addr", addr); return code == exit.OK })
 	for _, args := range [][]string{{"ask"}, {"unlock", "--force"}} {
 		code, out, stderr := runConch(t, append(args, "x", "--reason", "it hangs", "--json", "--addr", addr)...)
@@ -73,12 +73,12 @@ func TestSeeAndSteer(t *testing.T) {
 		t.Fatalf("why --watch has ended without %s", what)
 	}
 	asked := filepath.Join(t.TempDir(), "asked")
-	holds := startLock(t, addr, "x", "--label", "the job", "--on-ask", "usr1", "--shell", "--", "trap 'touch "+asked+"' USR1; while :; do sleep 60; done")
+	holds := conchtest.StartLock(t, addr, "x", "--label", "the job", "--on-ask", "usr1", "--shell", "--", "trap 'touch "+asked+"' USR1; while :; do sleep 60; done")
 	until("the holder", func(l view.Lock) bool { return l.Holder != nil && l.Holder.Label == "the job" })
 	if _, out, _ := runConch(t, "__complete", "why", "--addr", addr, ""); !strings.HasPrefix(out, "x\n") {
 		t.Errorf("the completion of a lock's name: %s", out)
 	}
-	waits := startLock(t, addr, "x", "--label", "the next", "--", "true")
+	waits := conchtest.StartLock(t, addr, "x", "--label", "the next", "--", "true")
 	until("who waits", func(l view.Lock) bool { return len(l.Waiters) == 1 })
 	for _, c := range []struct{ cmd, want string }{
 		{"locks", "the job"}, {"why x", "1  at a"}, {"why x", "the next"}, {"why x\u00a0", "the next"}, {"why y", "held by nobody"}, {"locks --json", `"label": "the job"`}, {"status --json", `"algorithm":`},

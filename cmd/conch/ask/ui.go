@@ -5,19 +5,20 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/playground"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/page/live"
 )
 
 // UI returns conch ui.
 func UI() *cobra.Command {
 	var (
-		local   localFlags
+		local   settings.Client
 		serving playground.Serving
 		also    []string
 	)
 	cmd := &cobra.Command{
 		Use:               "ui [LOCK]",
-		ValidArgsFunction: completeLocks,
+		ValidArgsFunction: settings.CompleteLocks,
 		Short:             "Open a page that shows the running cluster",
 		Long: "Serve a page on the loopback interface, and open it in the browser. It shows the health of\n" +
 			"the cluster, its jobs, leaders, locks and peers, and the queue of LOCK. It changes nothing.\n" +
@@ -26,14 +27,14 @@ func UI() *cobra.Command {
 			"peer on this machine does not answer at the start.",
 		Args: exit.ArgsUpTo(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			local.warnTLS(cmd, also...)
-			c, err := local.dial()
+			local.WarnTLS(cmd, also...)
+			c, err := local.Dial()
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			if _, err := within(cmd.Context(), c.Status); err != nil {
-				return noAnswer(c, err)
+			if _, err := exit.Within(cmd.Context(), c.Status); err != nil {
+				return exit.NoAnswer(c, err)
 			}
 			lock := ""
 			if len(args) > 0 {
@@ -41,7 +42,7 @@ func UI() *cobra.Command {
 			}
 			peers := []live.Source{c}
 			for _, addr := range also {
-				other, err := local.dialAt("--also", addr)
+				other, err := local.DialAt("--also", addr)
 				if err != nil {
 					return err
 				}
@@ -51,7 +52,7 @@ func UI() *cobra.Command {
 			return serving.ShowPeers(cmd, lock, peers...)
 		},
 	}
-	local.add(cmd)
+	local.Add(cmd)
 	serving.Add(cmd)
 	cmd.Flags().StringArrayVar(&also, "also", nil, "address of another peer to ask, as for --addr; repeat it for more")
 	return cmd

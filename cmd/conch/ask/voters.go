@@ -30,9 +30,9 @@ func Voters() *cobra.Command {
 			"the configuration while locks are held.\n\n" +
 			"The exit code is 1 if the majority is missing, and 69 if no peer answers.",
 		Args: exit.Args(),
-		RunE: o.local.asking(o.runVoters),
+		RunE: o.local.Asking(o.runVoters),
 	}
-	o.local.add(cmd)
+	o.local.Add(cmd)
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
 	cmd.AddCommand(changeCommands()...)
 	cmd.AddCommand(initCommand(), recoverCommand())
@@ -40,12 +40,12 @@ func Voters() *cobra.Command {
 }
 
 func (o *viewOptions) runVoters(cmd *cobra.Command, c *client.Client) error {
-	v, err := within(cmd.Context(), c.Voters)
+	v, err := exit.Within(cmd.Context(), c.Voters)
 	switch {
 	case errors.Is(err, conch.ErrUnmanaged):
 		return err
 	case err != nil:
-		return noAnswer(c, err)
+		return exit.NoAnswer(c, err)
 	case o.json:
 		err = o.encode(cmd.OutOrStdout(), &v)
 	default:
@@ -158,8 +158,8 @@ func changeCommand(cmd *cobra.Command, read func(*conch.Change, []string) error)
 		}
 		return cmp.Or(read(&o.change, args), o.change.Check())
 	})
-	cmd.RunE = o.local.asking(o.run)
-	o.local.add(cmd)
+	cmd.RunE = o.local.Asking(o.run)
+	o.local.Add(cmd)
 	o.addAuthor(cmd)
 	cmd.Flags().DurationVarP(&o.change.Wait, "wait", "w", time.Minute, "how long each step may wait for peers, beyond the TTL")
 	cmd.Flags().BoolVar(&o.change.DryRun, "dry-run", false, "print the steps, and change nothing")
@@ -178,8 +178,8 @@ func (o *changeOptions) run(cmd *cobra.Command, c *client.Client) error {
 	if o.change.DryRun {
 		exit.Ignored(cmd, "with --dry-run", "wait", "by", "reason")
 	}
-	if _, err := within(cmd.Context(), c.Status); err != nil {
-		return noAnswer(c, err)
+	if _, err := exit.Within(cmd.Context(), c.Status); err != nil {
+		return exit.NoAnswer(c, err)
 	}
 	out, result := show.Fit(cmd.OutOrStdout()), changed{Steps: []view.Step{}}
 	v, err := c.ChangeVoters(cmd.Context(), o.change, o.request, func(s view.Step) {

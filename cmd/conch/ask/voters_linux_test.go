@@ -79,7 +79,7 @@ func (e *estate) flags(name, knows string) []string {
 }
 
 func (e *estate) start(name, knows string) {
-	e.peers[name] = spawn(e.t, os.Args[0], append([]string{"peer"}, e.flags(name, knows)...)...)
+	e.peers[name] = conchtest.Spawn(e.t, os.Args[0], append([]string{"peer"}, e.flags(name, knows)...)...)
 	conchtest.Wait(e.t, "peer "+name, func() bool {
 		code, _, _ := runConch(e.t, "peers", "--addr", e.sockets(name))
 		return code == 0 || e.peers[name].Ended()
@@ -223,7 +223,7 @@ func changeUnderLoad(e *estate) {
 	e.ready("abc")
 	holders := make(map[*child.Process]string) // Each had said this when it had entered.
 	for _, args := range [][]string{{"lock", "whole"}, {"lock", "shared", "--shared"}, {"lead", "leader", "--note", "here"}} {
-		p := spawn(t, os.Args[0], append(args, "--addr", e.sockets("cbadef"), "--", "sh", "-c", `echo "in $CONCH_TOKEN."; exec cat`)...)
+		p := conchtest.Spawn(t, os.Args[0], append(args, "--addr", e.sockets("cbadef"), "--", "sh", "-c", `echo "in $CONCH_TOKEN."; exec cat`)...)
 		if p.Await(".\n"); args[0] == "lead" {
 			p.Await("with token") // It comes through another pipe.
 		}

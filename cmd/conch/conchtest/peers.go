@@ -49,3 +49,24 @@ func Three(t *testing.T, discovery string, ttl time.Duration) *cluster.Cluster {
 	t.Cleanup(func() { c.Stop(context.Background()) })
 	return c
 }
+
+// TwoOfThree starts a new cluster whose third voter is missing, and returns where the first one
+// serves.
+func TwoOfThree(t *testing.T) (addr string) {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	addrs, err := loopback.Free(3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"a", "b"} { // and no c
+		child.Start(t, child.Self("peer", "--name", name, "--peer", "a="+addrs[0], "--peer", "b="+addrs[1], "--peer", "c="+addrs[2],
+			"--socket", filepath.Join(dir, name), "--log-level", "off"))
+	}
+	Wait(t, "the peer", func() bool { _, err := os.Stat(filepath.Join(dir, "a")); return err == nil })
+	return "unix:" + filepath.Join(dir, "a")
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
 )
@@ -55,6 +56,9 @@ func Usage(format string, args ...any) error { return With(Misused, fmt.Errorf(f
 // Unprefixed returns the error that the library has wrapped under its name, because commands begin
 // their messages with that name, too. It returns other errors unchanged.
 func Unprefixed(err error) error {
+	if failed, ok := errors.AsType[*conch.LockError](err); ok {
+		return fmt.Errorf("lock %q: %w", failed.Lock, failed.Err)
+	}
 	if inner := errors.Unwrap(err); inner != nil && strings.HasPrefix(err.Error(), "conch: ") {
 		return inner
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
@@ -42,20 +43,20 @@ func (o *adminOptions) add(cmd *cobra.Command) {
 func (o *adminOptions) check(cmd *cobra.Command) error {
 	if o.addr == "" {
 		if cmd.Flags().Changed("admin-locks") && o.locks != metrics.DefaultLocks {
-			return wrongFlag("admin-locks", " needs an address to serve: --admin HOST:PORT, as in 127.0.0.1:7430")
+			return settings.WrongFlag("admin-locks", " needs an address to serve: --admin HOST:PORT, as in 127.0.0.1:7430")
 		}
 		return nil
 	}
-	var wrong problems
+	var wrong settings.Problems
 	if o.locks < 0 {
-		wrong.add("admin-locks", " %d: it cannot be negative", o.locks)
+		wrong.Add("admin-locks", " %d: it cannot be negative", o.locks)
 	}
 	_, port, err := net.SplitHostPort(o.addr)
 	if err == nil {
 		_, err = strconv.ParseUint(port, 10, 16)
 	}
 	if err != nil {
-		wrong.add("admin", " %q: write HOST:PORT, as in 127.0.0.1:7430; port 0 takes a free one", o.addr)
+		wrong.Add("admin", " %q: write HOST:PORT, as in 127.0.0.1:7430; port 0 takes a free one", o.addr)
 	}
 	return errors.Join(wrong...)
 }

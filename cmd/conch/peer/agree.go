@@ -16,6 +16,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/local"
 )
@@ -38,10 +39,10 @@ func (o *Options) Agree(cmd *cobra.Command, addr string, status func(addr string
 	ctx, cancel := context.WithTimeout(cmd.Context(), lookupTime)
 	defer cancel()
 	r := running{Status: s, lookup: net.DefaultResolver.LookupNetIP, status: status}
-	var wrong problems
+	var wrong settings.Problems
 	for _, flag := range flags {
 		warning, err := o.compare(ctx, flag, &r)
-		wrong.check(flag, err)
+		wrong.Check(flag, err)
 		if warning != "" {
 			exit.Warn(cmd, "--%s %s", flag, warning)
 		}
@@ -59,7 +60,7 @@ func EmbeddedFlags() (names []string) {
 	all.Flags().SortFlags = false
 	new(Options).AddCluster(&all)
 	all.Flags().VisitAll(func(f *pflag.Flag) {
-		if !slices.Contains(append(TLSFlags(), "ttl"), f.Name) {
+		if !slices.Contains(append(settings.TLSFlags(), "ttl"), f.Name) {
 			names = append(names, f.Name)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/tomlfile"
 )
 
@@ -87,22 +88,22 @@ func (c *config) locate(err error) error {
 
 // place does that for one error, and returns the key of the file that it is about, if any.
 func (c *config) place(err error) (key string, located error) {
-	wrong, ok := errors.AsType[*flagError](err)
+	wrong, ok := errors.AsType[*settings.FlagError](err)
 	if !ok {
 		return "", err
 	}
-	line := c.lines[wrong.flag]
-	if one := c.lines[peersTable+"."+wrong.peer]; wrong.peer != "" && one > 0 {
+	line := c.lines[wrong.Flag]
+	if one := c.lines[peersTable+"."+wrong.Peer]; wrong.Peer != "" && one > 0 {
 		line = one
 	}
 	if line == 0 {
 		return "", err
 	}
-	located = fmt.Errorf("%s:%d: %s%w", c.path, line, wrong.flag, wrong.what)
+	located = fmt.Errorf("%s:%d: %s%w", c.path, line, wrong.Flag, wrong.What)
 	if coded, ok := errors.AsType[exit.Error](err); ok {
 		located = exit.With(coded.Code, located)
 	}
-	return wrong.flag, located
+	return wrong.Flag, located
 }
 
 // single takes joined errors apart.

@@ -6,19 +6,20 @@ import (
 	"net"
 	"os"
 
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/local"
 )
 
 // checkStart finds what passes verify, and still cannot work. It takes no address and makes no
 // file, because the peer may be running.
 func (o *Options) checkStart() error {
-	var wrong problems
-	wrong.check("listen", checkPort(o.Listen))
-	wrong.check("serve", checkPort(o.serve))
-	wrong.check("socket", local.CheckSocket(o.socket))
-	wrong.check("dir", checkDir(o.Dir))
+	var wrong settings.Problems
+	wrong.Check("listen", checkPort(o.Listen))
+	wrong.Check("serve", checkPort(o.serve))
+	wrong.Check("socket", local.CheckSocket(o.socket))
+	wrong.Check("dir", checkDir(o.Dir))
 	if o.TraceDir != o.Dir {
-		wrong.check("trace-dir", checkDir(o.TraceDir))
+		wrong.Check("trace-dir", checkDir(o.TraceDir))
 	}
 	return errors.Join(append(wrong, o.checkTLSFlaw())...)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/discovery"
 )
 
@@ -49,7 +50,7 @@ func (o *Options) warnIgnored(cmd *cobra.Command) {
 
 // warn prints a warning that begins with the name of a flag, or with the place of its key.
 func (o *Options) warn(cmd *cobra.Command, flag, text string) {
-	warning := o.config.locate(wrongFlag(flag, " %s", text))
+	warning := o.config.locate(settings.WrongFlag(flag, " %s", text))
 	if o.logFormat == "json" {
 		slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil)).Warn(warning.Error(), "peer", o.Name)
 	} else {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/local"
@@ -70,7 +71,7 @@ func (o *Options) inspect() (err error) {
 		}
 	}
 	if o.member.info, err = join.Inspect(o.Dir); err != nil {
-		return &flagError{flag: "dir", what: fmt.Errorf(": %w", err)}
+		return &settings.FlagError{Flag: "dir", What: fmt.Errorf(": %w", err)}
 	}
 	return nil
 }
@@ -144,17 +145,17 @@ func (o *Options) farewell() string {
 
 // completeMember turns the flags of a member into the configuration.
 func (o *Options) completeMember(cmd *cobra.Command) error {
-	var wrong problems
+	var wrong settings.Problems
 	f := cmd.Flags()
-	for _, flag := range append(TLSFlags(), "tls-optional") {
+	for _, flag := range append(settings.TLSFlags(), "tls-optional") {
 		if f.Changed(flag) {
-			wrong.add(flag, " needs a list of peers: a cluster from conch init makes its own certificates")
+			wrong.Add(flag, " needs a list of peers: a cluster from conch init makes its own certificates")
 		}
 	}
 	if len(o.Voters) > 0 {
 		count, _ := strconv.Atoi(o.Voters[0])
 		if len(o.Voters) > 1 || count != 3 && count != 5 {
-			wrong.add("voters", ": write 3 or 5. The cluster chooses which machines vote")
+			wrong.Add("voters", ": write 3 or 5. The cluster chooses which machines vote")
 		}
 		o.VoterCount, o.Voters = count, nil
 	}
@@ -163,7 +164,7 @@ func (o *Options) completeMember(cmd *cobra.Command) error {
 		o.ReplaceAfter = -1
 	case f.Changed("replace-after"):
 		if o.ReplaceAfter, _ = period.ParseDuration(text); o.ReplaceAfter <= 0 {
-			wrong.add("replace-after", " %q: write a duration, such as 10m, or off", text)
+			wrong.Add("replace-after", " %q: write a duration, such as 10m, or off", text)
 		}
 	}
 	if f.Changed("invitation-file") && o.Invitation == "" {
@@ -177,10 +178,10 @@ func (o *Options) completeMember(cmd *cobra.Command) error {
 
 // withoutInvitation refuses the flags of a member where the peers are listed.
 func withoutInvitation(cmd *cobra.Command) error {
-	var wrong problems
+	var wrong settings.Problems
 	for _, flag := range []string{"invitation-file", "no-vote", "replace-after"} {
 		if cmd.Flags().Changed(flag) {
-			wrong.add(flag, " is for a cluster from conch init, and does not go with a list of peers or with --join")
+			wrong.Add(flag, " is for a cluster from conch init, and does not go with a list of peers or with --join")
 		}
 	}
 	return errors.Join(wrong...)
@@ -190,10 +191,10 @@ func withoutInvitation(cmd *cobra.Command) error {
 func (o *Options) readInvitation() error {
 	text, err := plain.ReadFile(o.member.invitationFile, maxInvitation)
 	if err != nil { // This is no bad usage, because the file may come yet.
-		return &flagError{flag: "invitation-file", what: fmt.Errorf(": %w", err)}
+		return &settings.FlagError{Flag: "invitation-file", What: fmt.Errorf(": %w", err)}
 	}
 	if _, err := o.useInvitation(string(plain.Text(text))); err != nil {
-		return wrongFlag("invitation-file", ": %w", err)
+		return settings.WrongFlag("invitation-file", ": %w", err)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/discovery/serf"
 	"github.com/conchlock/conch/internal/invite"
@@ -57,7 +58,7 @@ func (o *Options) AddCluster(cmd *cobra.Command) {
 	f.DurationVar(&o.Tuning.Linger, "linger", 0, "how long an unused lock stays with the peer that held it last; at most a third of the TTL (default a quarter)")
 	f.Int64Var(&o.Tuning.Drift, "drift", 0, "the largest difference between the clock rates of two machines, in parts per million; the same at all peers (default 1000)")
 	f.StringVar(&o.Dir, "dir", "", "directory for state that must survive a restart; each peer needs its own")
-	AddTLS(f, &o.TLS)
+	settings.AddTLS(f, &o.TLS)
 	f.BoolVar(&o.TLS.Optional, "tls-optional", false, "also talk to peers without TLS, while a running cluster changes to it")
 	cmd.RegisterFlagCompletionFunc("algorithm", cobra.FixedCompletions(roster.Names(), cobra.ShellCompDirectiveNoFileComp))
 	cmd.MarkFlagsMutuallyExclusive("peers-file", "peer", "join")
@@ -100,9 +101,9 @@ func (o *Options) readPeers() error {
 	case err == nil:
 		return nil
 	case o.peersFile == "":
-		return &flagError{flag: "keyring", what: fmt.Errorf(": %w", err)} // no wrong usage: the file may come yet
+		return &settings.FlagError{Flag: "keyring", What: fmt.Errorf(": %w", err)} // no wrong usage: the file may come yet
 	default:
-		return wrongFlag("peers-file", ": %w", err)
+		return settings.WrongFlag("peers-file", ": %w", err)
 	}
 }
 
@@ -110,36 +111,36 @@ func (o *Options) readPeers() error {
 func (o *Options) check(cmd *cobra.Command) error {
 	wrong := o.section.check(cmd)
 	if !o.member.on || cmd.Flags().Changed("name") {
-		wrong.check("name", algo.PeerName(o.Name).Check())
+		wrong.Check("name", algo.PeerName(o.Name).Check())
 	}
 	for _, name := range o.Voters {
-		wrong.check("voters", algo.PeerName(name).Check())
+		wrong.Check("voters", algo.PeerName(name).Check())
 	}
 	most := cmp.Or(o.TTL, conch.DefaultTTL) / 3
 	switch {
 	case o.TTL != 0 && o.TTL < conch.MinTTL:
-		wrong.add("ttl", " %s: the minimum is %s", o.TTL, conch.MinTTL)
+		wrong.Add("ttl", " %s: the minimum is %s", o.TTL, conch.MinTTL)
 	case o.Tuning.Linger < 0 || o.Tuning.Linger > most:
-		wrong.add("linger", " %s: at most a third of the TTL, %s", o.Tuning.Linger, most)
+		wrong.Add("linger", " %s: at most a third of the TTL, %s", o.Tuning.Linger, most)
 	}
 	if o.Tuning.Drift < 0 || o.Tuning.Drift > conch.MaxDrift {
-		wrong.add("drift", " %d: from 1 to %d parts per million", o.Tuning.Drift, conch.MaxDrift)
+		wrong.Add("drift", " %d: from 1 to %d parts per million", o.Tuning.Drift, conch.MaxDrift)
 	}
 	if o.Algorithm != "" {
 		if _, err := roster.New(o.Algorithm); err != nil {
-			wrong.add("algorithm", ": %w", err)
+			wrong.Add("algorithm", ": %w", err)
 		}
 	}
 	if o.Listen != "" {
 		if _, _, err := net.SplitHostPort(o.Listen); err != nil {
-			wrong.add("listen", " %q: write HOST:PORT", o.Listen)
+			wrong.Add("listen", " %q: write HOST:PORT", o.Listen)
 		}
 	}
 	if _, err := socketMode(o.mode); err != nil {
-		wrong.add("socket-mode", ": %w", err)
+		wrong.Add("socket-mode", ": %w", err)
 	}
 	if o.serve != "" {
-		wrong.check("serve", local.CheckTCP(o.serve, o.member.on || o.TLS != (conch.TLS{})))
+		wrong.Check("serve", local.CheckTCP(o.serve, o.member.on || o.TLS != (conch.TLS{})))
 	}
 	if _, _, err := o.readRules(); err != nil {
 		wrong = append(wrong, wrongRules(err))
@@ -149,7 +150,7 @@ func (o *Options) check(cmd *cobra.Command) error {
 		if o.member.on {
 			addr = invite.WithPort(addr, invite.DefaultPort)
 		}
-		wrong.check("advertise", discovery.CheckAddr(addr))
+		wrong.Check("advertise", discovery.CheckAddr(addr))
 	}
 	return errors.Join(wrong...)
 }
@@ -183,9 +184,9 @@ func (o *Options) completeDiscovery(cmd *cobra.Command) error {
 			return errors.Join(withoutSerf(cmd), err)
 		}
 	case cmd.Flags().Changed("peers-file"):
-		return wrongFlag("peers-file", ": name the file")
+		return settings.WrongFlag("peers-file", ": name the file")
 	case cmd.Flags().Changed("peer"):
-		return wrongFlag("peer", ": name at least one, including this one, as in a=10.0.0.1:7400")
+		return settings.WrongFlag("peer", ": name at least one, including this one, as in a=10.0.0.1:7400")
 	default:
 		return o.completeSerf()
 	}
@@ -203,14 +204,14 @@ func (o *Options) checkPeers() error {
 	}
 	i := sort.Search(len(o.peers), func(i int) bool { return check(i+1) != nil })
 	name, _, _ := strings.Cut(o.peers[i], "=")
-	return exit.With(exit.Misused, &flagError{"peer", name, fmt.Errorf(" %q: %w", o.peers[i], errors.Unwrap(check(i+1)))})
+	return exit.With(exit.Misused, &settings.FlagError{Flag: "peer", Peer: name, What: fmt.Errorf(" %q: %w", o.peers[i], errors.Unwrap(check(i+1)))})
 }
 
 // completeTrace says where the trace is.
 func (o *Options) completeTrace() error {
 	if o.trace && o.TraceDir == "" {
 		if o.TraceDir = o.Dir; o.Dir == "" {
-			return wrongFlag("trace", " needs --trace-dir or --dir")
+			return settings.WrongFlag("trace", " needs --trace-dir or --dir")
 		}
 	}
 	return nil

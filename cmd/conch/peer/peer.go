@@ -19,6 +19,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/trace"
@@ -79,7 +80,7 @@ func command(o *Options) *cobra.Command {
 
 // newLogger returns the logger that the flags ask for, nil for none.
 func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
-	var wrong problems
+	var wrong settings.Problems
 	options := &slog.HandlerOptions{}
 	switch level {
 	case "info", "off":
@@ -88,7 +89,7 @@ func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
 	case "error":
 		options.Level = slog.LevelError
 	default:
-		wrong.add("log-level", " %q: use info, warn, error, or off", level)
+		wrong.Add("log-level", " %q: use info, warn, error, or off", level)
 	}
 	var handler slog.Handler
 	switch format {
@@ -97,7 +98,7 @@ func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
 	case "json":
 		handler = slog.NewJSONHandler(w, options)
 	default:
-		wrong.add("log-format", " %q: use text or json", format)
+		wrong.Add("log-format", " %q: use text or json", format)
 	}
 	if len(wrong) > 0 || level == "off" {
 		return nil, errors.Join(wrong...)

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"log/slog"
 
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/internal/service"
@@ -57,9 +58,9 @@ func (o *Options) readRules() (file *rules.File, warnings []string, err error) {
 // whose users cannot be looked up, is no wrong usage: that may change by itself.
 func wrongRules(err error) error {
 	if errors.As(err, new(*fs.PathError)) || errors.Is(err, rules.ErrLookup) {
-		return &flagError{flag: "rules", what: fmt.Errorf(": %w", err)}
+		return &settings.FlagError{Flag: "rules", What: fmt.Errorf(": %w", err)}
 	}
-	return wrongFlag("rules", ": %w", err)
+	return settings.WrongFlag("rules", ": %w", err)
 }
 
 // Close ends what Open has begun, after the services that ask for the rules.

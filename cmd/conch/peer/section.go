@@ -16,6 +16,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/cmd/conch/settings"
 )
 
 // sectionOptions say how a peer wants the critical section by itself.
@@ -45,26 +46,26 @@ func (o *sectionOptions) add(cmd *cobra.Command) {
 }
 
 // check finds what is wrong with them.
-func (o *sectionOptions) check(cmd *cobra.Command) (wrong problems) {
+func (o *sectionOptions) check(cmd *cobra.Command) (wrong settings.Problems) {
 	if o.every < 0 {
-		wrong.add("enter-every", " %s: it cannot be negative", o.every)
+		wrong.Add("enter-every", " %s: it cannot be negative", o.every)
 	}
 	if o.entries < 0 {
-		wrong.add("entries", " %d: it cannot be negative", o.entries)
+		wrong.Add("entries", " %d: it cannot be negative", o.entries)
 	}
 	if o.work < 0 {
-		wrong.add("work", " %s: it cannot be negative", o.work)
+		wrong.Add("work", " %s: it cannot be negative", o.work)
 	}
 	for _, name := range []string{"entries", "critical-section", "lock", "work", "seed", "linger-at"} {
 		if o.every == 0 && cmd.Flags().Changed(name) {
-			wrong.add(name, " goes with --enter-every")
+			wrong.Add(name, " goes with --enter-every")
 		}
 	}
 	if o.linger != 0 && o.file == "" {
-		wrong.add("linger-at", " goes with --critical-section")
+		wrong.Add("linger-at", " goes with --critical-section")
 	}
 	if _, err := algo.LockName(o.lock); err != nil && o.every > 0 {
-		wrong.add("lock", ": %w", err)
+		wrong.Add("lock", ": %w", err)
 	}
 	return wrong
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/discovery/serf"
 )
@@ -22,28 +23,28 @@ func (o *Options) addSerf(f *pflag.FlagSet) {
 
 // completeSerf finds what is wrong with them.
 func (o *Options) completeSerf() error {
-	var wrong problems
+	var wrong settings.Problems
 	for _, addr := range o.gossip.Join {
-		wrong.check("join", discovery.CheckAddr(addr))
+		wrong.Check("join", discovery.CheckAddr(addr))
 	}
 	if len(o.Voters) == 0 {
 		flag := "join"
 		if len(o.gossip.Join) == 0 {
 			flag = "serf-addr"
 		}
-		wrong.add(flag, " needs --voters a,b,c: the peers whose votes count, the same at every peer")
+		wrong.Add(flag, " needs --voters a,b,c: the peers whose votes count, the same at every peer")
 	}
 	if o.gossip.Bind != "" {
 		if _, _, err := net.SplitHostPort(o.gossip.Bind); err != nil {
-			wrong.add("serf-addr", " %q: write HOST:PORT", o.gossip.Bind)
+			wrong.Add("serf-addr", " %q: write HOST:PORT", o.gossip.Bind)
 		}
 	}
 	if o.gossip.Advertise != "" {
-		wrong.check("serf-advertise", discovery.CheckAddr(o.gossip.Advertise))
+		wrong.Check("serf-advertise", discovery.CheckAddr(o.gossip.Advertise))
 	}
 	var err error
 	if o.gossip.Network, err = serf.ParseNetwork(o.network); err != nil {
-		wrong.add("network", " %q: write lan, wan or loopback", o.network)
+		wrong.Add("network", " %q: write lan, wan or loopback", o.network)
 	}
 	o.gossip.Dir = o.Dir
 	o.Discovery = o.gossip
@@ -53,10 +54,10 @@ func (o *Options) completeSerf() error {
 // withoutSerf refuses flags that would do nothing where all peers are known: who
 // gives a keyring shall not think that something is encrypted by it.
 func withoutSerf(cmd *cobra.Command) error {
-	var wrong problems
+	var wrong settings.Problems
 	for _, name := range []string{"serf-advertise", "keyring", "network"} {
 		if cmd.Flags().Changed(name) {
-			wrong.add(name, " goes with --join or --serf-addr")
+			wrong.Add(name, " goes with --join or --serf-addr")
 		}
 	}
 	return errors.Join(wrong...)

@@ -17,12 +17,12 @@ func keptFlags() []string {
 	return []string{"serve", "socket", "socket-mode", "rules", "admin", "log-format", "log-level"}
 }
 
-// settings maps keys of the configuration file to their values.
-type settings map[string]string
+// kept maps keys of the configuration file to their values.
+type kept map[string]string
 
 // settingsOf returns those of the kept flags that were given. Paths become absolute.
-func settingsOf(flags *pflag.FlagSet) (s settings, err error) {
-	s = make(settings)
+func settingsOf(flags *pflag.FlagSet) (s kept, err error) {
+	s = make(kept)
 	for _, name := range keptFlags() {
 		if !flags.Changed(name) {
 			continue
@@ -39,7 +39,7 @@ func settingsOf(flags *pflag.FlagSet) (s settings, err error) {
 }
 
 // write writes a configuration file: the settings, followed by a text without their keys.
-func (s settings) write(path string, text []byte) error {
+func (s kept) write(path string, text []byte) error {
 	for key := range s {
 		text = regexp.MustCompile(`(?m)^[ \t]*`+key+`[ \t]*=.*\n?`).ReplaceAll(text, nil)
 	}

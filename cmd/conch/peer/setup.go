@@ -18,6 +18,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
@@ -31,7 +32,7 @@ type setup struct {
 	noStart bool
 	wait    time.Duration
 	service *systemService // nil if the peer runs in the foreground
-	given   settings       // the flags that later starts need
+	given   kept           // the flags that later starts need
 	out     *lines
 }
 
@@ -225,7 +226,7 @@ func (s *setup) runJoin(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if s.wait < 0 {
-		return wrongFlag("wait", " %s: it cannot be negative", s.wait)
+		return settings.WrongFlag("wait", " %s: it cannot be negative", s.wait)
 	}
 	if err := s.prepare(cmd); err != nil {
 		return err

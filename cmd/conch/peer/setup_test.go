@@ -126,7 +126,7 @@ func TestServiceConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "conch.toml")
-	if err := (settings{"admin": ":2"}).write(path, withoutExample(append([]byte("admin = ':1'\nadmin-locks = 5\n"), shipped...))); err != nil {
+	if err := (kept{"admin": ":2"}).write(path, withoutExample(append([]byte("admin = ':1'\nadmin-locks = 5\n"), shipped...))); err != nil {
 		t.Fatal(err)
 	}
 	const want = "admin = ':2'\nadmin-locks = 5\n# A peer's configuration; conch config print shows all keys.\n\n# The default, info, logs every message.\nlog-level = \"warn\"\n"

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/tomlfile"
 )
 
@@ -50,7 +51,7 @@ func findService(cmd *cobra.Command) (*systemService, error) {
 	}
 	for _, flag := range []string{"socket", "socket-mode"} {
 		if cmd.Flags().Changed(flag) {
-			return nil, wrongFlag(flag, ": the service has its own, which you can change with systemctl edit conch")
+			return nil, settings.WrongFlag(flag, ": the service has its own, which you can change with systemctl edit conch")
 		}
 	}
 	account, err := user.Lookup(serviceUser)

@@ -3,75 +3,19 @@ package peer
 import (
 	"errors"
 	"fmt"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
-	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/certs"
 )
 
-// tlsEnv has the environment variables that stand for flags, so that lines in a crontab stay
-// short.
-var tlsEnv = []struct{ flag, env string }{
-	{"tls-cert", "CONCH_TLS_CERT"}, {"tls-key", "CONCH_TLS_KEY"}, {"tls-ca", "CONCH_TLS_CA"},
-	{"tls-domain", "CONCH_TLS_DOMAIN"}, {"tls-names", "CONCH_TLS_NAMES"},
-}
-
-// AddTLS adds the flags that say by which certificate a command proves who it is.
-func AddTLS(f *pflag.FlagSet, t *conch.TLS) {
-	f.StringVar(&t.Cert, "tls-cert", "", "certificate file, which turns TLS on (default: $CONCH_TLS_CERT; see conch tls)")
-	f.StringVar(&t.Key, "tls-key", "", "file with the key of --tls-cert (default: $CONCH_TLS_KEY or, for a.pem, the first of a-key.pem, a.key and a.pem itself)")
-	f.StringVar(&t.CA, "tls-ca", "", "file with the CA certificates to trust (default: $CONCH_TLS_CA or, beside --tls-cert, ca.pem or ca.crt)")
-	f.StringVar(&t.Domain, "tls-domain", "", "accept only SPIFFE IDs of this trust domain, or of several with commas between them (default: $CONCH_TLS_DOMAIN, or every domain)")
-	f.StringVar(&t.Names, "tls-names", "", "patterns for the names in certificates, separated by commas: host names or URIs that contain {peer} or {program}, such as {peer}.example.org (default: $CONCH_TLS_NAMES, or a SPIFFE ID that ends in /peer/NAME or /program/NAME)")
-}
-
-// TLSFlags returns the names of the flags of AddTLS.
-func TLSFlags() (names []string) {
-	for _, v := range tlsEnv {
-		names = append(names, v.flag)
-	}
-	return names
-}
-
-// TLSOf returns what the flags of AddTLS say.
-func TLSOf(f *pflag.FlagSet) conch.TLS {
-	text := func(flag string) string { return f.Lookup(flag).Value.String() }
-	return conch.TLS{Cert: text("tls-cert"), Key: text("tls-key"), CA: text("tls-ca"), Domain: text("tls-domain"), Names: text("tls-names")}
-}
-
-// CompleteTLS takes from the environment what these flags do not say.
-func CompleteTLS(f *pflag.FlagSet) error {
-	var wrong problems
-	for _, v := range tlsEnv {
-		if value := os.Getenv(v.env); value != "" && !f.Changed(v.flag) {
-			if err := f.Set(v.flag, value); err != nil {
-				return err
-			}
-		}
-	}
-	for _, flag := range TLSFlags() {
-		if f.Changed(flag) && !f.Changed("tls-cert") {
-			wrong.add(flag, " goes with --tls-cert")
-		}
-	}
-	t := TLSOf(f)
-	_, err := certs.ParseNames(t.Names, t.Domain)
-	if setting, ok := errors.AsType[*certs.SettingError](err); ok {
-		wrong.check("tls-"+strings.ToLower(setting.Field), setting.Err)
-	}
-	return errors.Join(wrong...)
-}
-
 // completeTLS finds what is wrong with the flags about TLS.
 func (o *Options) completeTLS(cmd *cobra.Command) error {
-	err := CompleteTLS(cmd.Flags())
+	err := settings.CompleteTLS(cmd.Flags())
 	if o.TLS.Optional && o.TLS.Cert == "" {
-		err = errors.Join(err, wrongFlag("tls-optional", " goes with --tls-cert"))
+		err = errors.Join(err, settings.WrongFlag("tls-optional", " goes with --tls-cert"))
 	}
 	return err
 }
@@ -90,7 +34,7 @@ func (o *Options) checkTLSFlaw() error {
 		err = source.Flaw(time.Now())
 	}
 	if err != nil {
-		return &flagError{flag: "tls-cert", what: fmt.Errorf(": %w", err)}
+		return &settings.FlagError{Flag: "tls-cert", What: fmt.Errorf(": %w", err)}
 	}
 	return nil
 }

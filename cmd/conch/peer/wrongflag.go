@@ -9,39 +9,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 )
-
-// flagError says what is wrong with a flag of conch peer, or with the key of that name in
-// its configuration file.
-type flagError struct {
-	flag string // its name, without dashes
-	peer string // of --peer: which of them, if that is known
-	what error  // it goes on after the name: ": ...", " 5s: ..."
-}
-
-func (e *flagError) Error() string { return "--" + e.flag + e.what.Error() }
-func (e *flagError) Unwrap() error { return e.what }
-
-// wrongFlag is bad usage of a flag. The text goes on after its name.
-func wrongFlag(flag, format string, args ...any) error {
-	return exit.With(exit.Misused, &flagError{flag: flag, what: fmt.Errorf(format, args...)})
-}
-
-// problems are errors in the flags. Whoever runs a peer is told of the first,
-// conch config check of all.
-type problems []error
-
-// add notes one, as wrongFlag has it.
-func (p *problems) add(flag, format string, args ...any) {
-	*p = append(*p, wrongFlag(flag, format, args...))
-}
-
-// check notes an error about a flag, if there is one.
-func (p *problems) check(flag string, err error) {
-	if err != nil {
-		p.add(flag, ": %w", err)
-	}
-}
 
 // Join joins the cluster. Its errors name flags, not the fields of conch.Config.
 func (o *Options) Join(ctx context.Context) (*conch.Peer, error) {
@@ -59,7 +28,7 @@ func (o *Options) ofFlag(err error) error {
 		return errors.New(exit.Unprefixed(err).Error())
 	}
 	if flag := o.flagOf(wrong.Field); flag != "" {
-		return &flagError{flag: flag, what: fmt.Errorf(": %w", wrong.Err)}
+		return &settings.FlagError{Flag: flag, What: fmt.Errorf(": %w", wrong.Err)}
 	}
 	return wrong.Err
 }

@@ -1,0 +1,85 @@
+package ask
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/view"
+)
+
+// Leader returns conch leader.
+func Leader() *cobra.Command {
+	var o viewOptions
+	cmd := &cobra.Command{
+		Use:               "leader NAME",
+		ValidArgsFunction: settings.CompleteLocks,
+		Short:             "Show who leads",
+		Long: "Print which peer holds the lock NAME, since when, and with which label and note. With\n" +
+			"--watch, print it again whenever another one leads, until interrupted. The exit code is 1\n" +
+			"if nobody leads, 2 if that is not known because peers do not answer, and 69 if the peer on\n" +
+			"this machine does not answer. To lead, use conch lead.",
+		Example: "  conch leader scheduler --watch",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 || cmd.ArgsLenAtDash() == 1 {
+				return exit.Usage("conch leader only shows who leads; to run a command on the leader: conch lead %s", show.ShellWords(append([]string{args[0], "--"}, args[1:]...)))
+			}
+			return oneLock(&o.lock)(cmd, args)
+		},
+		RunE: o.local.Asking(o.runLeader),
+	}
+	o.add(cmd)
+	return cmd
+}
+
+func (o *viewOptions) runLeader(cmd *cobra.Command, c *client.Client) error {
+	out := cmd.OutOrStdout()
+	if o.watch {
+		return again(cmd, c, func(ctx context.Context, tell func(view.Holder) error) error {
+			return c.WatchLeader(ctx, o.lock, tell)
+		}, func(h view.Holder) error { return o.leader(out, h) })
+	}
+	h, err := exit.Within(cmd.Context(), func(ctx context.Context) (view.Holder, error) { return c.Leader(ctx, o.lock) })
+	switch {
+	case errors.Is(err, conch.ErrNotHeld):
+		return exit.With(exit.False, exit.Unprefixed(err))
+	case errors.Is(err, conch.ErrSilent):
+		return exit.With(exit.Unknown, exit.Unprefixed(err))
+	case err != nil:
+		return exit.NoAnswer(c, err)
+	}
+	return o.leader(out, h)
+}
+
+// leader prints one leader, or that there is none.
+func (o *viewOptions) leader(out io.Writer, h view.Holder) error {
+	switch {
+	case o.json:
+		return json.NewEncoder(out).Encode(h)
+	case h.Peer == "" && h.Silent:
+		_, err := fmt.Fprintf(out, "%s: cannot tell who leads, because peers do not answer\n", o.lock)
+		return err
+	case h.Peer == "":
+		_, err := fmt.Fprintf(out, "%s: nobody is known to lead\n", o.lock)
+		return err
+	}
+	note := ""
+	if h.Note != "" {
+		note = ": " + show.Text(h.Note)
+	}
+	if h.Silent {
+		note += "; that peer no longer answers"
+	}
+	_, err := fmt.Fprintf(out, "%s: peer %s has led since %s, with token %d%s%s\n", o.lock, h.Peer, h.Since.Format(time.RFC3339), h.Token, labelled(h.Label), note)
+	return err
+}

@@ -1,0 +1,24 @@
+package lock
+
+import (
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+)
+
+// missingDashes is the error for a command without -- before it, as flock takes it. It
+// says what to write.
+func missingDashes(cmd *cobra.Command, lock string) error {
+	text := "write the command after --, as in: conch " + cmd.Name() + " %s"
+	typed := os.Args[slices.Index(os.Args, cmd.CalledAs())+1:]
+	f := cmd.Flags()
+	f.SetInterspersed(false) // it stops at the first word that is no flag: the lock, then the program
+	if f.Parse(typed) != nil || f.NArg() == 0 || f.Parse(f.Args()[1:]) != nil || f.NArg() == 0 {
+		return exit.Usage(text, show.ShellWord(lock)+" -- CMD ARGS")
+	}
+	return exit.Usage(text, show.ShellWords(slices.Insert(slices.Clone(typed), len(typed)-f.NArg(), "--")))
+}

@@ -1,0 +1,111 @@
+package lock
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/fault"
+)
+
+// notAcquired says why the command was not run.
+func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) error {
+	failed, ok := errors.AsType[*conch.LockError](err)
+	if ok {
+		name = failed.Lock // It may be one of --and.
+	}
+	text := exit.Unprefixed(err)
+	switch {
+	case ctx.Err() != nil:
+		return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q", name))
+	case errors.Is(err, errItself):
+	case errors.Is(err, conch.ErrNotAcquired) && errors.Is(err, conch.ErrNoRecord): // Nobody else runs it.
+	case errors.Is(err, conch.ErrNotAcquired) && o.codeNotAcquired == exit.OK && !errors.Is(err, conch.ErrCannotTell):
+		return exit.With(exit.OK, nil) // The user expects that another one has it.
+	case errors.Is(err, conch.ErrNotAcquired):
+		way := o.inTheWay(ctx, name)
+		if ok && len(failed.WaitsFor) > 0 && way != "" {
+			// The view names the cause of the wait. The error only names the peers that were asked.
+			text = fmt.Errorf("lock %q: %w", name, cmp.Or(errors.Unwrap(failed.Err), failed.Err))
+		}
+		return exit.With(o.codeNotAcquired, fmt.Errorf("%w%s", text, way))
+	case errors.Is(err, client.ErrNoPeer):
+		return exit.With(exit.NoPeer, text)
+	case errors.Is(err, client.ErrOtherCluster):
+		return exit.With(exit.Misused, text)
+	case errors.Is(err, client.ErrDenied):
+		return exit.With(exit.Denied, text)
+	}
+	return exit.With(o.codeNotAcquired, text)
+}
+
+// wayTime is how long a command that was not run may take to find out why.
+const wayTime = time.Second
+
+// inTheWay says, as the end of a sentence, who has the lock, if the peer on this machine
+// knows. (A peer of its own has said in its error for whom it waits.)
+func (o *lockOptions) inTheWay(ctx context.Context, name string) string {
+	if o.peer.Name != "" && o.local.Addr == "" {
+		return ""
+	}
+	c, err := o.local.Dial()
+	if err != nil {
+		return ""
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, wayTime)
+	defer cancel()
+	v, err := c.Look(ctx, name)
+	if err != nil {
+		return ""
+	}
+	l := v.Lock(name)
+	if heldAround(&l).keepsOut(o.share.of(l.Name)) {
+		return "; " + errItself.Error()
+	}
+	if l.Holder == nil && v.Blocked == "" { // A released peer tells of a lost majority only in its health.
+		if h, err := c.Health(ctx); err == nil && !h.Ready && !h.Majority {
+			return "; " + h.Reason
+		}
+	}
+	return "; " + l.Explain(v.At)
+}
+
+// end turns what became of the command into the exit code.
+func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
+	var left string
+	if len(r.Left) > 0 {
+		left = fmt.Sprintf("; these processes could not be ended: %v", r.Left)
+	}
+	switch {
+	case r.Lost, errors.Is(unlocked, conch.ErrLost): // perhaps before the command was started
+		lost := hold.lost()
+		return exit.With(o.codeLost, fmt.Errorf("lock %q was lost while the command ran: %w%s", lost.Lock(), cmp.Or(o.local.Refusal(), why(lost)), left))
+	case r.Err != nil:
+		return exit.With(r.Code, r.Err)
+	case r.TimedOut:
+		return exit.With(exit.TimedOut, fmt.Errorf("lock %q: the command ran for longer than --max-time %s, and was ended", hold.Lock(), o.maxTime))
+	case unlocked != nil:
+		return exit.With(o.codeLost, fmt.Errorf("unlock %q: %w", hold.Lock(), unlocked))
+	case r.Ours:
+		return exit.Error{Code: r.Code, Signal: r.Signal}
+	case r.Code != 0:
+		return exit.With(r.Code, nil)
+	}
+	return nil
+}
+
+// why returns the reason for which a hold was lost.
+func why(hold *conch.Hold) error {
+	cause := context.Cause(hold.Context())
+	if !errors.Is(cause, conch.ErrLost) { // The command was ended before the hold was.
+		return errors.New("its lease was not renewed in time")
+	}
+	return fault.WhyLost(cause)
+}

@@ -1,0 +1,269 @@
+package lock
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/label"
+)
+
+// Hold returns conch hold.
+func Hold() *cobra.Command {
+	var o lockOptions
+	cmd := &cobra.Command{
+		Use:   "hold NAME",
+		Short: "Hold a lock for another program, until standard input closes",
+		Long: "Wait for a lock, print one line of JSON, and hold the lock until standard input closes.\n" +
+			"A program in any language can take a lock by starting this command:\n\n" +
+			`  {"time":"...","event":"acquired","lock":"report","token":1798236799534589}` + "\n\n" +
+			"If the hold ends in any other way, a second line has the event \"lost\", and the command\n" +
+			"exits. The program must then stop its work. Others get the lock when the program has\n" +
+			"closed standard input, or when the lease has ended.\n\n" +
+			"With --schedule, --every or --once, the program reports success by writing the line \"" + doneLine + "\"\n" +
+			"before it closes standard input. If the job has already run, the only line has the event\n" +
+			"\"done\".\n\n" +
+			"The exit code is 69 if no peer answers, 73 if the lock was not acquired, 74 if it was lost,\n" +
+			"and 124 after --max-time.",
+		Example: "  conch hold nightly-report --wait 10m",
+		Args:    exit.Args("a lock"),
+		RunE:    func(cmd *cobra.Command, args []string) error { return runHold(cmd, &o, args[0]) },
+	}
+	o.addHolder(cmd)
+	o.addRequest(cmd)
+	cmd.Flag("max-time").Usage = "end the hold after this time, and exit with 124"
+	cmd.Annotations = map[string]string{exit.Everyday: "wait try shared slots label"}
+	return cmd
+}
+
+const (
+	// doneLine is how a program reports that its job has succeeded. The end of the input cannot mean
+	// that, because the input also ends when the program crashes.
+	doneLine = "done"
+	// orphanTime is how long a request may still wait after the input has closed. It is enough to take
+	// a free lock.
+	orphanTime = 2 * time.Second
+	// stopTime is how long conch hold waits for its program to close the input after a loss, and
+	// for an output that is blocked.
+	stopTime = time.Second
+)
+
+var (
+	errInputClosed = fmt.Errorf("%w before standard input was closed", conch.ErrNotAcquired)
+	errNoSuccess   = fmt.Errorf("standard input was closed without the line %q", doneLine)
+)
+
+// runHold holds a lock until the input closes.
+func runHold(cmd *cobra.Command, o *lockOptions, typed string) error {
+	name, err := o.check(cmd, typed, nil)
+	if err != nil {
+		return err
+	}
+	if isNullDevice(cmd.InOrStdin()) {
+		return exit.Usage("standard input is %s, so the lock would be released at once: connect a pipe, and close it to release the lock", os.DevNull)
+	}
+	signal.Ignore(syscall.SIGPIPE) // If the program is gone, the lock must still be released.
+	if stderr := cmd.ErrOrStderr(); !show.IsTerminal(stderr) {
+		cmd.SetErr(briefWriter{stderr})
+	}
+	o.describe(label.For("conch hold"), "conch hold")
+	in := watchInput(cmd.InOrStdin())
+	from, err := o.open(cmd, name)
+	if err != nil {
+		return err
+	}
+	waiting, cancel := context.WithCancelCause(cmd.Context())
+	defer cancel(nil)
+	defer context.AfterFunc(in.closed, func() { time.AfterFunc(orphanTime, func() { cancel(errInputClosed) }) })()
+	hold, err := o.acquire(waiting, from, name)
+	if errors.Is(err, conch.ErrDone) {
+		show.Event{Kind: "done", Lock: name, Key: o.once.key, Message: exit.Unprefixed(err).Error()}.Print(cmd.OutOrStdout())
+	}
+	if err != nil {
+		return o.without(cmd.Context(), from, name, err)
+	}
+	if err := o.reportAcquired(hold); err != nil {
+		_ = hold.Unlock() // The program has not started its work.
+		from.Close()
+		return fmt.Errorf("lock %q was released, because its token cannot be printed: %w", name, err)
+	}
+
+	ended := o.keep(cmd.Context(), hold, in)
+	if ended == nil {
+		o.recordInput(hold, in.done)
+		unlocked := hold.Unlock()
+		from.Close() // The lock is released, so a failure changes nothing.
+		if unlocked != nil {
+			return o.reportLoss(hold, o.lostError(hold))
+		}
+		return nil
+	}
+	ended = o.reportLoss(hold, ended)
+	// The program may still be at work, so without its consent the lease has to run out.
+	if in.consents(hold.Deadline()) {
+		_ = hold.Unlock() // The loss is reported already.
+		from.Close()
+	}
+	return ended
+}
+
+// briefly waits for write to return, but no longer than stopTime. An output that nobody reads must
+// neither keep a lock taken nor hide its loss.
+func briefly(write func() error) error {
+	written := make(chan error, 1)
+	go func() { written <- write() }()
+	select {
+	case err := <-written:
+		return err
+	case <-time.After(stopTime):
+		return nil
+	}
+}
+
+// briefWriter waits only briefly for each write.
+type briefWriter struct{ to io.Writer }
+
+func (w briefWriter) Write(p []byte) (int, error) {
+	text := bytes.Clone(p) // The write may outlast this call.
+	return len(p), briefly(func() error {
+		_, err := w.to.Write(text)
+		return err
+	})
+}
+
+// reportAcquired tells the program that it holds the lock. It fails if the program cannot learn that.
+func (o *lockOptions) reportAcquired(hold *held) error {
+	return briefly(func() error {
+		var line bytes.Buffer
+		acquiredEvent(hold.Hold).Print(&line)
+		if _, err := line.WriteTo(o.cmd.OutOrStdout()); err != nil {
+			return err
+		}
+		o.acquired(hold)
+		return nil
+	})
+}
+
+// keep waits until the input closes, and returns nil then. Otherwise it returns why the hold has to
+// end.
+func (o *lockOptions) keep(ctx context.Context, hold *held, in *programInput) error {
+	defer o.watchAsks(hold, func() {})()
+	var tooLong <-chan time.Time
+	if o.maxTime > 0 {
+		tooLong = time.After(o.maxTime)
+	}
+	select {
+	case <-in.closed.Done():
+		return nil
+	case <-hold.Context().Done():
+		return o.lostError(hold)
+	case <-tooLong:
+		return exit.With(exit.TimedOut, fmt.Errorf("lock %q was held for longer than --max-time %s", hold.Lock(), o.maxTime))
+	case <-ctx.Done():
+		return exit.Interrupted(ctx, fmt.Errorf("interrupted while holding lock %q", hold.Lock()))
+	}
+}
+
+func (o *lockOptions) lostError(hold *held) error {
+	lost := hold.lost()
+	return exit.With(o.codeLost, fmt.Errorf("lock %q was lost: %w", lost.Lock(), why(lost)))
+}
+
+// reportLoss tells the program that the hold has ended with err, and returns err.
+func (o *lockOptions) reportLoss(hold *held, err error) error {
+	lost := hold.lost()
+	event := show.Event{Kind: "lost", Lock: lost.Lock(), Token: uint64(lost.Token()), Message: err.Error()}
+	_ = briefly(func() error { // The exit code tells of the loss, too.
+		event.Print(o.cmd.OutOrStdout())
+		o.record(event)
+		return nil
+	})
+	return err
+}
+
+// recordInput records the result of the job, if the lock was acquired for one.
+func (o *lockOptions) recordInput(hold *held, done bool) {
+	if o.once.key == "" {
+		return
+	}
+	var err error
+	if ctx := hold.Hold.Context(); done {
+		err = hold.Complete(ctx)
+	} else {
+		o.say(fmt.Sprintf("lock %q: %v, so %q counts as failed", hold.Lock(), errNoSuccess, hold.Key()))
+		err = hold.Fail(ctx, errNoSuccess)
+	}
+	if err != nil {
+		o.say(exit.Unprefixed(err).Error())
+	}
+}
+
+// isNullDevice reports whether an input is the one that a process gets in place of none.
+func isNullDevice(in io.Reader) bool {
+	f, ok := in.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	null, noNull := os.Stat(os.DevNull)
+	return err == nil && noNull == nil && os.SameFile(info, null)
+}
+
+// programInput is the standard input of conch hold.
+type programInput struct {
+	closed   context.Context
+	done     bool // The program has written doneLine. Read it only after closed has ended.
+	terminal bool
+}
+
+// watchInput reads an input to its end. The goroutine is left behind if the input stays open.
+func watchInput(from io.Reader) *programInput {
+	closed, end := context.WithCancel(context.Background())
+	in := &programInput{closed: closed}
+	if f, ok := from.(*os.File); ok {
+		in.terminal = show.IsTerminal(f)
+	}
+	go func() {
+		defer end()
+		lines := bufio.NewReader(from)
+		for continued := false; ; {
+			line, more, err := lines.ReadLine()
+			if err != nil {
+				return
+			}
+			in.done = in.done || !continued && strings.TrimSpace(string(line)) == doneLine
+			continued = more
+		}
+	}()
+	return in
+}
+
+// consents waits briefly for the program to close the input, and reports whether it has. It returns
+// before the deadline of the lease, for a program that only watches whether conch hold still runs.
+// A terminal has no program behind it.
+func (in *programInput) consents(deadline time.Time) bool {
+	if in.terminal {
+		return true
+	}
+	deadline = cmp.Or(deadline, time.Now().Add(2*stopTime))
+	select {
+	case <-in.closed.Done():
+		return true
+	case <-time.After(min(stopTime, time.Until(deadline)/2)):
+		return false
+	}
+}

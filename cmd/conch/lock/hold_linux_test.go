@@ -1,0 +1,66 @@
+package lock
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+)
+
+// The example for Node.js keeps its lock when its peer is killed, and stops when it loses the lock.
+func TestNodeExample(t *testing.T) {
+	longtest.Skip(t)
+	longtest.SkipUnderRace(t)
+	t.Parallel()
+	node, err := exec.LookPath("node")
+	if err != nil {
+		t.Skip("Node.js is not installed")
+	}
+	self, err := os.Executable()
+	bin := t.TempDir()
+	if err != nil || os.Symlink(self, filepath.Join(bin, "conch")) != nil {
+		t.Fatal("cannot put conch into PATH:", err)
+	}
+	s := newSite(t)
+	report := func(peer int, args ...string) *child.Process {
+		return child.Start(t, exec.Command(node, append([]string{"../../../examples/node/report.mjs"}, args...)...), "PATH="+bin, "CONCH_ADDR="+s.socket(peer))
+	}
+	refused := func(peer int) {
+		t.Helper()
+		p := report(peer, "0", "--try")
+		if p.Exits(1); p.Out.Len() > 0 || !strings.Contains(p.Err.String(), "exited with 73") {
+			t.Errorf("a second report:\n%s", p.Printed())
+		}
+	}
+
+	holder := report(0, "3600")
+	token := strings.TrimPrefix(holder.Line(), "writing the report with token ")
+	refused(1)
+	s.stop(0, syscall.SIGKILL)
+	s.start(0)
+	refused(2)
+	waiter := report(1, "0", "--once", "today")
+	// Only a hold that has moved to the new process of its peer can be ended there.
+	unlock := []string{"unlock", "--force", "nightly-report", "--token", token, "--reason", "a test", "--addr", s.socket(0)}
+	conchtest.Wait(t, "the hold to be resumed", func() bool {
+		code, _, _ := runConch(t, unlock...)
+		return code == exit.OK || holder.Ended()
+	})
+	if holder.Exits(1); !strings.Contains(holder.Err.String(), "a test") || strings.Contains(holder.Out.String(), "is written") {
+		t.Errorf("after the forced end:\n%s", holder.Printed())
+	}
+	waiter.Await("the report is written")
+	waiter.Exits(0)
+
+	again := report(2, "0", "--once", "today")
+	if again.Exits(0); again.Out.Len() > 0 {
+		t.Errorf("the job has run twice:\n%s", again.Printed())
+	}
+}

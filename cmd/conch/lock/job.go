@@ -1,0 +1,138 @@
+package lock
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/clock"
+	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/label"
+)
+
+// keeperCommand is how conch lock starts itself again, to end its command if conch lock
+// is stopped or killed. People see it in the list of processes, and have no use for it.
+const keeperCommand = "lock-keeper"
+
+// KeepJob is the process that ends a command if conch lock cannot. It returns only if the
+// arguments of this one say something else.
+func KeepJob(args []string) {
+	if len(args) != 1 || args[0] != keeperCommand {
+		return
+	}
+	if err := command.Keep(); err != nil {
+		fmt.Fprintf(os.Stderr, "conch %s: %v\n", keeperCommand, err)
+		os.Exit(exit.Misused)
+	}
+	os.Exit(exit.OK)
+}
+
+// addJob adds the flags that say how a command is run while a lock is held.
+func (o *lockOptions) addJob(cmd *cobra.Command) {
+	cmd.Flags().SetInterspersed(true)
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if cmd.Flags().NArg() > 1 { // it is likely a flag of the command
+			return missingDashes(cmd, cmd.Flags().Arg(0))
+		}
+		return err
+	})
+	f := cmd.Flags()
+	f.BoolVarP(&o.shell, "shell", "c", false, "run the command in a shell; a single quoted argument needs no --")
+	f.BoolVar(&o.commandOnly, "command-only", false, "do not wait for the command's background processes")
+	f.DurationVar(&o.killAfter, "kill-after", 5*time.Second, "longest time between SIGTERM and SIGKILL")
+	f.StringVar(&o.onAsk, "on-ask", "", "signal for the command after conch ask, such as TERM")
+	o.addHolder(cmd)
+}
+
+// checkJob finds what is wrong with the flags and arguments, and returns the lock and the command.
+func (o *lockOptions) checkJob(cmd *cobra.Command, args []string) (name string, words []string, err error) {
+	switch dash := cmd.ArgsLenAtDash(); {
+	case dash < 0 && len(args) == 2 && o.shell: // as in flock
+	case dash < 0 && len(args) > 1:
+		err = missingDashes(cmd, args[0])
+	case dash != 1 || len(args) == dash:
+		err = exit.Usage("write the command after --, as in: conch %s %s -- CMD ARGS", cmd.Name(), args[0])
+	}
+	name, err = o.check(cmd, args[0], err)
+	return name, args[1:], err
+}
+
+// lockJob is a command that is to run while a lock is held.
+type lockJob struct {
+	options *lockOptions
+	program *command.Command
+	asks    chan syscall.Signal // for the program
+}
+
+// prepare finds the command, so that nobody waits for a lock in order to learn of a typing
+// mistake.
+func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, error) {
+	exit.ListenAsJob(cmd.Context())
+	j := &lockJob{options: o, asks: make(chan syscall.Signal)}
+	spec := command.Spec{Args: words, Shell: o.shell, CommandOnly: o.commandOnly, KillAfter: o.killAfter, Signals: j.asks, Warn: o.say, Keeper: []string{keeperCommand}, Timer: clock.Timer}
+	spec.Service, spec.Reloads = o.service, func() bool { return exit.Reloads(cmd.Context()) }
+	spec.MaxTime = o.maxTime
+	spec.Listening = func() { exit.LendSignals(cmd.Context(), true) }
+	var err error
+	j.program, err = spec.Resolve()
+	if unfit, ok := errors.AsType[*command.StartError](err); ok {
+		return nil, exit.With(unfit.Code, err)
+	} else if err != nil {
+		return nil, err
+	}
+	o.describe(label.For(j.program.Name()), programOf(words, o.shell))
+	return j, nil
+}
+
+// describe completes what others see of the holder with defaults, and with the caller's span.
+func (o *lockOptions) describe(holder, program string) {
+	o.label = cmp.Or(o.label, holder)
+	o.once.program = cmp.Or(label.Printable(o.once.program), program)
+	if o.trace = os.Getenv(traceEnv); o.trace != "" && !isTraceparent(o.trace) {
+		o.say(fmt.Sprintf("%s %.60q is ignored: it must have the form of W3C Trace Context, 00-TRACE-SPAN-FLAGS in lower-case hexadecimal digits", traceEnv, o.trace))
+		o.trace = ""
+	}
+}
+
+// run runs the command, and then gives the lock back. It returns what Unlock does, too.
+func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, unlocked error) {
+	over := make(chan struct{})
+	defer close(over)
+	defer j.options.watchAsks(hold, func() {
+		if j.options.askSignal != 0 {
+			select {
+			case j.asks <- j.options.askSignal:
+			case <-over: // the next command of conch lead was not asked
+			}
+		}
+	})()
+	j.options.acquired(hold)
+	env := slices.Concat(environment(hold), j.options.local.HandOver())
+	result = j.program.Run(ctx, hold, env...)
+	exit.LendSignals(ctx, false)
+	result.Ours = result.Ours || exit.SentToUs(ctx, result.Signal)
+	failed := j.options.once.record(hold, result, j.options.say)
+	if unlocked = hold.Unlock(); failed {
+		unlocked = nil // the user knows
+	}
+	j.options.ended(hold, result, unlocked)
+	return result, unlocked
+}
+
+// traceparents are those of the only version that there is.
+var traceparents = regexp.MustCompile("^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$")
+
+// isTraceparent says that a text names a span, as a traceparent header does.
+func isTraceparent(text string) bool {
+	return traceparents.MatchString(text) && strings.Trim(text[3:35], "0") != "" && strings.Trim(text[36:52], "0") != ""
+}

@@ -1,0 +1,313 @@
+// Package lock has the commands that hold a lock while something else runs: conch lock, hold and lead.
+package lock
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/peer"
+	"github.com/conchlock/conch/cmd/conch/settings"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/label"
+)
+
+// Names of what the command finds in its environment.
+const (
+	lockEnv  = "CONCH_LOCK"
+	tokenEnv = "CONCH_TOKEN"
+	// lowestEnv is only there if others may be inside, too.
+	lowestEnv = "CONCH_LOWEST"
+	traceEnv  = "TRACEPARENT" // as CI systems and otel-cli set it; the command has it, too
+	// heldEnv has the locks that are held around it, one a line: no name has a line's
+	// end in it.
+	heldEnv = "CONCH_HELD"
+)
+
+// lockTTL is the session's TTL of conch lock: so long others wait if it is killed.
+const lockTTL = 10 * time.Second
+
+// lockOptions are the flags of conch lock, conch hold and conch lead.
+type lockOptions struct {
+	peer            peer.Options // to take part itself
+	local           settings.Client
+	wait            time.Duration
+	began           time.Time // --wait counts from then.
+	try             bool
+	shell           bool
+	commandOnly     bool
+	service         bool // The command is that of conch lead.
+	killAfter       time.Duration
+	maxTime         time.Duration
+	codeNotAcquired int
+	codeLost        int
+	label           string
+	onAsk           string
+	askSignal       syscall.Signal // onAsk as a signal; 0: none
+	trace           string         // the span in which it runs, as in a traceparent header
+	once            onceFlags
+	share           shareFlags
+	teller
+}
+
+// Lock returns conch lock.
+func Lock() *cobra.Command {
+	var o lockOptions
+	cmd := &cobra.Command{
+		Use:   "lock NAME [flags] -- CMD [ARGS...]",
+		Short: "Run a command while holding a lock",
+		Long: "Wait for a lock, run a command while holding it, and release it. The command finds the\n" +
+			"fencing token in $" + tokenEnv + ". It keeps the lock if the peer restarts quickly. If the lock\n" +
+			"is lost, the command and its children are ended before anybody else can get the lock.\n\n" +
+			"With --schedule, --every or --once, the command is skipped if it has already succeeded on\n" +
+			"any machine. Conch does not start jobs: use cron or a timer on each machine.\n\n" +
+			"The exit code is that of the command. Otherwise it is 64 for bad usage, 69 if no peer\n" +
+			"answers, 73 if the lock was not acquired, 74 if it was lost, and 124 after --max-time.",
+		Example: "  conch lock nightly-report -- ./report.sh\n" +
+			"  conch lock nightly-report --schedule '0 3 * * 1-5' --zone Europe/Berlin -- ./report.sh\n" +
+			"  conch lock deploy --wait 10m -c 'git pull && make deploy'",
+		Args: exit.ArgsUpTo(exit.Many, "a lock"),
+		RunE: func(cmd *cobra.Command, args []string) error { return runLock(cmd, &o, args) },
+	}
+	o.addJob(cmd)
+	o.addRequest(cmd)
+	cmd.Annotations = map[string]string{exit.Everyday: "wait try shell schedule zone once max-time shared label"}
+	return cmd
+}
+
+// addHolder adds the flags of every command that holds a lock.
+func (o *lockOptions) addHolder(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&o.label, "label", "", "describe this holder to others (default: user, host and program)")
+	o.peer.AddCluster(cmd)
+	f.Lookup("ttl").Usage = fmt.Sprintf("session timeout, in case this process is killed or paused (default: %s; with --name, %s)", lockTTL, conch.DefaultTTL)
+	o.local.Add(cmd)
+	o.teller = teller{cmd}
+	exit.AddEvents(cmd, "print events on stderr, one JSON object per line")
+	cmd.ValidArgsFunction = settings.CompleteLocks
+}
+
+// addRequest adds the flags that say what conch lock and conch hold ask for, and for how long.
+func (o *lockOptions) addRequest(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.DurationVarP(&o.wait, "wait", "w", 0, "give up after this time, such as 10m (default: wait forever)")
+	f.BoolVarP(&o.try, "try", "n", false, "give up at once if the lock is not free, like --wait 0")
+	f.DurationVar(&o.maxTime, "max-time", 0, "end the command after this time, and exit with 124")
+	f.IntVarP(&o.codeNotAcquired, "code-not-acquired", "E", exit.NotAcquired, "exit code if the lock was not acquired")
+	f.IntVar(&o.codeLost, "code-lost", exit.Lost, "exit code if the lock was lost")
+	o.once.add(cmd)
+	o.share.add(cmd)
+}
+
+// check finds what is wrong with the flags and the name of the lock, and returns that name. If the
+// arguments are wrong, too, it reports that in place of the errors that follow from it.
+func (o *lockOptions) check(cmd *cobra.Command, typed string, wrongArgs error) (name string, err error) {
+	if err := cmp.Or(o.once.check(cmd), o.share.check(cmd), wrongArgs); err != nil {
+		return "", err
+	}
+	switch {
+	case o.wait < 0:
+		return "", exit.Usage("--wait %s: it cannot be negative; omit it to wait forever", o.wait)
+	case o.try && cmd.Flags().Changed("wait"):
+		return "", exit.Usage("--try and --wait contradict each other: use only one")
+	case o.peer.Name == "" && o.peer.TTL != 0 && (o.peer.TTL < time.Second || o.peer.TTL > time.Hour):
+		return "", exit.Usage("--ttl %s: use 1s to 1h", o.peer.TTL)
+	case o.once.key != "" && o.share.partly():
+		return "", exit.Usage("--schedule, --every and --once need an exclusive lock: omit --shared and --slots")
+	case o.maxTime < 0:
+		return "", exit.Usage("--max-time %s: it cannot be negative; omit it for no limit", o.maxTime)
+	case o.killAfter < 0:
+		return "", exit.Usage("--kill-after %s: it cannot be negative", o.killAfter)
+	}
+	for _, code := range []int{o.codeNotAcquired, o.codeLost, o.once.codeDone} {
+		if code < 0 || code > 255 {
+			return "", exit.Usage("an exit code must be from 0 to 255, not %d", code)
+		}
+	}
+	if name, err = algo.LockName(typed); err != nil {
+		return "", exit.Usage("%w", err)
+	}
+	o.label = label.Printable(o.label)
+	if err = algo.CheckText("--label", o.label); err != nil {
+		return "", exit.Usage("%w", err)
+	}
+	if o.onAsk != "" {
+		if o.askSignal, err = command.ParseSignal(o.onAsk); err != nil {
+			return "", exit.Usage("--on-ask: %w", err)
+		}
+	}
+	o.share.warnTwice(cmd, name)
+	if o.once.wrongZone != "" {
+		o.say(fmt.Sprintf("lock %q: %s", name, o.once.wrongZone))
+	}
+	if o.peer.Name != "" {
+		o.local.Ignore(cmd, "with --name: the command takes part in the cluster itself")
+	} else {
+		o.local.WarnTLS(cmd)
+	}
+	o.try = o.try || cmd.Flags().Changed("wait") && o.wait == 0
+	return name, nil
+}
+
+// runLock waits for the lock and runs the command.
+func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
+	name, words, err := o.checkJob(cmd, args)
+	if err != nil {
+		return err
+	}
+	job, err := o.prepare(cmd, words)
+	if err != nil {
+		return err
+	}
+	from, err := o.open(cmd, name)
+	if err != nil {
+		return err
+	}
+	hold, err := o.acquire(cmd.Context(), from, name)
+	if err != nil {
+		return o.without(cmd.Context(), from, name, err)
+	}
+	result, unlocked := job.run(cmd.Context(), hold)
+	from.Close() // the lock was given back, and that is all this was about
+
+	if errors.Is(result.Err, context.Canceled) { // at the moment of the grant
+		return o.notAcquired(cmd.Context(), name, result.Err)
+	}
+	return o.end(hold, result, unlocked)
+}
+
+// without ends a command that has not got the lock, or need not run.
+func (o *lockOptions) without(ctx context.Context, from conch.Locks, name string, err error) error {
+	if !errors.Is(err, conch.ErrDone) {
+		return errors.Join(o.notAcquired(ctx, name, err), from.Close())
+	}
+	from.Close()
+	o.record(show.Event{Kind: "done", Lock: name, Key: o.once.key, Message: exit.Unprefixed(err).Error()})
+	return o.once.done(o.terminal(), err)
+}
+
+// However short --wait is, a command has openTime to reach a peer. If that has used up its time, it
+// has up to lastTry to take a free lock.
+const (
+	openTime = time.Second
+	lastTry  = 500 * time.Millisecond
+)
+
+// open opens what the lock is asked from.
+func (o *lockOptions) open(cmd *cobra.Command, name string) (conch.Locks, error) {
+	o.began = time.Now()
+	ctx := cmd.Context()
+	if o.wait > 0 || o.try {
+		limit := max(cmp.Or(o.wait, 2*exit.AnswerTime), openTime)
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s: is it stopped?", limit))
+		defer cancel()
+	}
+	if o.peer.Name != "" {
+		return o.takePart(ctx, cmd, name)
+	}
+	c, err := o.dial(ctx, cmd, cmp.Or(o.peer.TTL, lockTTL))
+	if err != nil {
+		return nil, err
+	}
+	status := func(addr string) (conch.Status, error) { return o.local.Status(ctx, addr) }
+	if err := o.peer.Agree(cmd, c.Addr(), status); err != nil {
+		if cmd.Context().Err() != nil {
+			err = exit.Interrupted(cmd.Context(), errors.New("interrupted"))
+		}
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}
+
+// dial begins a session. With --wait, it waits for a peer until ctx ends. conch lead waits for
+// peerStartTime.
+func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Duration) (*client.Client, error) {
+	unused, err := o.local.Dial() // It checks the flags.
+	if err != nil {
+		return nil, err
+	}
+	cfg, err := o.local.Config(o.local.Addr)
+	if err != nil {
+		return nil, err
+	}
+	cfg.TTL, cfg.Label = ttl, o.label
+	cfg.Eager = o.peer.TTL == 0 || o.peer.Name != "" // It would override a short --ttl.
+	patience := o.wait
+	if o.service {
+		patience = peerStartTime
+	}
+	var failure error
+	for first, retry := true, exit.NewRetry(); ; first = false {
+		c, err := exit.Within(ctx, func(ctx context.Context) (*client.Client, error) { return client.Dial(ctx, cfg) })
+		if err == nil {
+			return c, nil
+		}
+		if ctx.Err() == nil {
+			failure = errors.Unwrap(err)
+		}
+		absent := errors.Is(err, client.ErrNoPeer) || errors.Is(err, exit.ErrStopped)
+		if !absent || o.peer.Name != "" || time.Since(o.began) >= patience {
+			break
+		}
+		if first && o.service {
+			o.say(fmt.Sprintf("no peer answers at %s yet; waiting up to %s for one", unused.Addr(), patience))
+		}
+		if !retry.Wait(ctx) {
+			break
+		}
+	}
+	if cmd.Context().Err() != nil {
+		return nil, exit.Interrupted(cmd.Context(), errors.New("interrupted"))
+	}
+	return nil, exit.NoAnswer(unused, cmp.Or(failure, fmt.Errorf("the peer at %s: %w", unused.Addr(), context.Cause(ctx))))
+}
+
+// acquire waits for the lock and for those of --and, for as long as the flags say.
+func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string) (*held, error) {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	if p, ok := from.(*part); ok {
+		defer context.AfterFunc(p.shared.Gone, func() { stop(errPeerEnded) })()
+	}
+	wait, left := o.wait, max(o.wait-time.Since(o.began), min(o.wait, lastTry))
+	if wait > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, left, fmt.Errorf("%w within %s", conch.ErrNotAcquired, wait))
+		defer cancel()
+	}
+	options := []conch.Option{conch.WithLabel(o.label), conch.WithTrace(o.trace), notForItself(&o.share, stop, o.say)}
+	if o.service {
+		options = append(options, conch.AsLeader())
+	}
+	if out := o.terminal(); !o.try && show.IsTerminal(out) {
+		line := newWaitLine(out, name)
+		defer line.end()
+		options = append(options, conch.WithProgress(line.tell))
+	}
+	first := o.share.mutex(from, name).With(options...)
+	if o.once.key != "" {
+		slow, end := o.once.slow(o.say)
+		defer end()
+		first = first.With(o.once.options(name, o.say)...).With(slow)
+	}
+	var others []*conch.Mutex
+	for _, other := range o.share.and {
+		others = append(others, from.Mutex(other).With(options...))
+	}
+	for { // The command has not started, so a lock that is lost with its peer can be taken again.
+		if hold, err := o.take(ctx, first, others); !errors.Is(err, client.ErrPeerFailed) || o.try {
+			return hold, err
+		}
+	}
+}

@@ -1,0 +1,22 @@
+package lock
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+// TestMistakes breaks the safety rules of the commands, and demands that a test notices:
+//
+//	CONCH_TESTS=deep go test ./cmd/conch/lock -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	t.Setenv(conchtest.AsConch, "") // The tests that it starts must run as tests.
+	for _, m := range []struct{ what, tests, in, old, new string }{
+		{"conch hold releases a lock while its program may be at work", "TestHoldEnds", "runHold", "in.consents(hold.Deadline())", "true"},
+		{"conch hold takes a crash for a success", "TestHoldOnce", "runHold", "hold, in.done", "hold, true"},
+	} {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")
+	}
+}

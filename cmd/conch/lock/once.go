@@ -1,0 +1,236 @@
+package lock
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/view"
+)
+
+// keyEnv has the key of the run in the command's environment.
+const keyEnv = "CONCH_KEY"
+
+// onceFlags say that a command is to succeed once, and for what.
+type onceFlags struct {
+	schedule string
+	grace    time.Duration
+	every    string
+	zone     string
+	at       timeOfDay
+	once     string
+	program  string
+	codeDone int
+
+	key       string         // of the run; empty: the command runs however often
+	run       []conch.Option // They select the run with that key.
+	wrongZone string         // It warns that cron seems to follow another zone than the schedule.
+}
+
+func (o *onceFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&o.schedule, "schedule", "", "run once for each time that this `cron` expression names")
+	f.DurationVar(&o.grace, "grace", conch.DefaultGrace, "with --schedule: when a late job counts as overdue")
+	f.StringVar(&o.every, "every", "", "run once in each `period`: day, week, month, or a duration")
+	f.StringVar(&o.zone, "zone", "", "time `zone` of --schedule or --every (default: UTC)")
+	f.Var(&o.at, "at", "with --every: the time of day at which periods begin")
+	f.StringVar(&o.once, "once", "", "run only if no run with this `key` has succeeded")
+	f.StringVar(&o.program, "program", "", "the job's `name`, to detect two jobs that use one lock")
+	f.IntVar(&o.codeDone, "code-done", exit.OK, "exit code if the job has already run")
+}
+
+// check finds what is wrong with the flags, and fixes the period: whoever waits until the
+// next one has begun does not run in that.
+func (o *onceFlags) check(cmd *cobra.Command) error {
+	f := cmd.Flags()
+	if err := o.checkCombination(f); err != nil {
+		return err
+	}
+	switch now := time.Now(); {
+	case f.Changed("schedule"):
+		return o.useSchedule(now, cmd.ArgsLenAtDash() > 1)
+	case f.Changed("every"):
+		return o.useEvery(now)
+	case f.Changed("once"):
+		if err := conch.CheckKey(o.once); err != nil {
+			return exit.Usage("--once: %w", err)
+		}
+		o.key, o.run = o.once, []conch.Option{conch.Once(o.once)}
+	default:
+		exit.Ignored(cmd, "without --schedule, --every or --once", "code-done", "program")
+	}
+	return nil
+}
+
+func (o *onceFlags) checkCombination(f *pflag.FlagSet) error {
+	schedule, every, once := f.Changed("schedule"), f.Changed("every"), f.Changed("once")
+	switch {
+	case once && exit.IsFlag(f, o.once):
+		return exit.Usage("--once needs a key before %s, as in: --once 2026-12 -- CMD ARGS", o.once)
+	case schedule && exit.IsFlag(f, o.schedule):
+		return exit.Usage("--schedule needs a cron expression before %s, as in: --schedule '0 3 * * 1-5' -- CMD ARGS", o.schedule)
+	case f.Changed("program") && (exit.IsFlag(f, o.program) || strings.TrimSpace(o.program) == ""):
+		return exit.Usage("--program needs a name, as in: --program backup -- CMD ARGS")
+	case f.Changed("zone") && strings.TrimSpace(o.zone) == "":
+		return exit.Usage("--zone is empty: name one, such as Europe/Berlin")
+	case once && every, schedule && (once || every):
+		return exit.Usage("--schedule, --every and --once contradict each other: use only one")
+	case f.Changed("at") && !every:
+		return exit.Usage("--at says when periods begin, but --every is missing")
+	case f.Changed("zone") && !every && !schedule:
+		return exit.Usage("--zone sets the time zone of a job, but --schedule or --every is missing")
+	case f.Changed("grace") && !schedule:
+		return exit.Usage("--grace says when a job with --schedule is overdue, but --schedule is missing")
+	case o.grace < 0 || o.grace > period.Longest:
+		return exit.Usage("--grace %s is out of range: use 0 to 366 days, such as 30m", o.grace)
+	}
+	return nil
+}
+
+// useSchedule selects the run of --schedule. Stray says that there are too many arguments before --.
+func (o *onceFlags) useSchedule(now time.Time, stray bool) error {
+	s, err := period.Cron(o.schedule, o.zone)
+	if err != nil && stray {
+		return exit.Usage("--schedule %.40q: put the whole expression in quotes, as in: --schedule '0 3 * * 1-5'", o.schedule)
+	} else if err != nil {
+		return exit.Usage("--schedule %.40q: %w", o.schedule, err)
+	}
+	o.key = s.At(now).Key()
+	o.run = []conch.Option{conch.Schedule(o.schedule, o.zone), conch.WithGrace(o.grace), conch.WithStart(now)}
+	if s.FiresLocally(now) {
+		o.wrongZone = fmt.Sprintf("this start matches the schedule in this machine's time zone, but not in %s, so it counts as the run of %s: set --zone to the zone that cron follows", cmp.Or(o.zone, "UTC"), o.key)
+	}
+	return nil
+}
+
+func (o *onceFlags) useEvery(now time.Time) error {
+	at := time.Duration(o.at)
+	s, err := period.New(o.every, o.zone, at)
+	if err != nil && (strings.HasPrefix(o.every, "@") || strings.Contains(o.every, "*")) {
+		return exit.Usage("--every %.40q: give a cron expression to --schedule", o.every)
+	} else if err != nil {
+		return exit.Usage("--every %.40q: %w", o.every, err)
+	}
+	every := conch.EveryIn(s.Length(), o.zone, at)
+	if s.Length() == 0 {
+		every = conch.Each(conch.Unit(o.every), o.zone, at)
+	}
+	o.key, o.run = s.At(now).Key(), []conch.Option{every, conch.WithStart(now)}
+	return nil
+}
+
+// programOf names a command in the record of its run. Many jobs differ only in their arguments, but
+// these may contain passwords, so the name has no more of them than a short checksum.
+func programOf(words []string, shell bool) string {
+	const most = 40 // With the checksum, it fits the record.
+	name, rest := filepath.Base(words[0]), words[1:]
+	if shell { // Even the first word may set a password.
+		name, rest = "shell", []string{strings.Join(words, " ")}
+	}
+	if len(rest) == 0 && len(name) <= most {
+		return name
+	}
+	sum := sha256.Sum256([]byte(name + "\x00" + strings.Join(rest, "\x00")))
+	return fmt.Sprintf("%s #%x", strings.ToValidUTF8(name[:min(len(name), most)], ""), sum[:2])
+}
+
+// options returns those of the lock that has the run.
+func (o *onceFlags) options(lock string, say func(string)) []conch.Option {
+	warn := func(text string) { say(fmt.Sprintf("lock %q: %s", lock, text)) }
+	return append([]conch.Option{conch.WithProgram(o.program), conch.WithWarnings(warn)}, o.run...)
+}
+
+// slowTime is how long voters may take to say whether something is done before the user hears
+// that they are asked.
+const slowTime = 2 * time.Second
+
+// isOurs reports whether this command has the lock, and waits to hear whether it is to run.
+func isOurs(l *view.Lock) bool { return l.Holder != nil && l.Holder.Peer == "" }
+
+// slow returns an option that tells the user if voters do not say whether the command is to run,
+// until end is called. Others cannot get the lock meanwhile.
+func (o *onceFlags) slow(say func(string)) (_ conch.Option, end func()) {
+	timer := time.AfterFunc(time.Hour, func() {
+		say(fmt.Sprintf("waiting for a majority of the voters to say whether %q has already run; conch status shows which are down", o.key))
+	})
+	timer.Stop()
+	return conch.WithProgress(func(_ int, l view.Lock) {
+		if isOurs(&l) {
+			timer.Reset(slowTime)
+		}
+	}), func() { timer.Stop() }
+}
+
+// done ends a command that was not run since there is nothing left to do.
+func (o *onceFlags) done(out io.Writer, err error) error {
+	if show.IsTerminal(out) {
+		fmt.Fprintln(out, exit.Unprefixed(err).Error())
+	}
+	return exit.With(o.codeDone, nil)
+}
+
+// failure is the reason why a command's run is not done.
+type failure struct {
+	text string
+	code int
+}
+
+func (f failure) Error() string { return f.text }
+
+// ExitCode is what conch.Hold.Fail records.
+func (f failure) ExitCode() int { return f.code }
+
+// record records the result of a command. It says whether that was in vain: the command has done
+// its work, or not, whatever becomes of the hold.
+func (o *onceFlags) record(hold *held, r command.Result, say func(string)) (failed bool) {
+	if o.key == "" || r.Lost { // A run that leaves no result counts as a failure.
+		return false
+	}
+	var err error
+	ctx := hold.Hold.Context() // The wait is short, so a signal need not end it.
+	switch {
+	case r.TimedOut:
+		err = hold.Fail(ctx, failure{howEnded(r), exit.TimedOut})
+	case r.Code != 0 || r.Err != nil:
+		err = hold.Fail(ctx, failure{howEnded(r), r.Code})
+	case r.Told:
+		say(fmt.Sprintf("lock %q: the command was told to stop, so %q does not count as done", hold.Lock(), hold.Key()))
+		err = hold.Fail(ctx, failure{text: "the command was told to stop, and has ended with exit code 0"})
+	default:
+		err = hold.Complete(ctx)
+	}
+	if err != nil {
+		say(exit.Unprefixed(err).Error())
+	}
+	return err != nil
+}
+
+// timeOfDay is a time since midnight, written HH:MM.
+type timeOfDay time.Duration
+
+func (t *timeOfDay) String() string {
+	return time.Time{}.Add(time.Duration(*t)).Format("15:04")
+}
+func (t *timeOfDay) Type() string { return "HH:MM" }
+
+func (t *timeOfDay) Set(text string) error {
+	at, err := time.Parse("15:04", text)
+	if err != nil {
+		return errors.New("write a time of day, such as 03:00")
+	}
+	*t = timeOfDay(at.Sub(at.Truncate(24 * time.Hour)))
+	return nil
+}

@@ -1,0 +1,62 @@
+package lock
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/view"
+)
+
+func TestWaitingFor(t *testing.T) {
+	t.Parallel()
+	l := conchtest.View().Lock("held")
+	for place, want := range map[int]string{
+		0: "waiting for held: held by root@b: ./job at peer b for 1m",
+		2: "waiting for held (number 2 of 8): held by root@b: ./job at peer b for 1m",
+	} {
+		if got := waitingFor("held", place, &l, conchtest.Noon()); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+// conch why and a waiting conch lock give the same reason, whatever the state of the lock.
+func TestOneSentenceForEveryWait(t *testing.T) {
+	t.Parallel()
+	v := conchtest.View()
+	holder := *v.Lock("held").Holder
+	v.Locks = append(v.Locks, view.Lock{Name: "shared", Holder: &holder, Sharers: []view.Holder{holder, holder}})
+	for _, v.Blocked = range []string{"", "no majority: c and d are down"} {
+		for _, listed := range v.Locks {
+			var why strings.Builder
+			show.Why(&why, v, listed.Name)
+			l := v.Lock(listed.Name)
+			_, reason, _ := strings.Cut(waitingFor(l.Name, 0, &l, conchtest.Noon()), ": ")
+			if !strings.Contains(why.String(), reason+"\n") || !strings.Contains(reason, v.Blocked) {
+				t.Errorf("conch lock says %q, and conch why says\n%s", reason, &why)
+			}
+		}
+	}
+}
+
+// The line is written over, fits the terminal, and is gone in the end.
+func TestWaitLine(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	l := newWaitLine(&out, "held")
+	l.width = func() int { return 20 }
+	v := conchtest.View()
+	l.tell(1, v.Lock("held"))
+	l.end()
+	if got, want := out.String(), "\r\x1b[Kwaiting for held (…\r\x1b[K"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	out.Reset()
+	newWaitLine(&out, "x").end()
+	if out.Len() != 0 {
+		t.Errorf("a wait of no time is written: %q", out.String())
+	}
+}

@@ -1,0 +1,73 @@
+package settings
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/credential"
+)
+
+// credentialFlag names the file with the credential of a remote client. No flag takes the credential
+// itself, because all users of a machine can see command lines.
+type credentialFlag struct {
+	file string
+	text string // The file is read only once, since it may be a pipe.
+}
+
+func (c *credentialFlag) add(f *pflag.FlagSet) {
+	f.StringVar(&c.file, "credential-file", "", "file with the credential for a cluster on other machines, from conch invite --client (default: $"+
+		credential.FileEnv+", or the credential itself in $"+credential.Env+")")
+}
+
+// given reports whether the flag or the environment has a credential.
+func (c *credentialFlag) given() bool { return c.file != "" || credential.InEnvironment() }
+
+// read returns the credential in the file, or "" without the flag.
+func (c *credentialFlag) read() (string, error) {
+	if c.file != "" && c.text == "" {
+		found, err := credential.Read(c.file)
+		if err != nil {
+			return "", exit.Usage("--credential-file: %w", err)
+		}
+		c.text = found.Encode()
+	}
+	return c.text, nil
+}
+
+// environment names the file to a job, so that the job's own conch commands use the same cluster.
+// The secret stays out of its environment.
+func (c *credentialFlag) environment() []string {
+	if c.text == "" {
+		return nil
+	}
+	path, err := filepath.Abs(c.file)
+	if err != nil {
+		path = c.file
+	}
+	return []string{credential.FileEnv + "=" + path, credential.Env + "="}
+}
+
+// Refusal returns the error with which the cluster refuses the credential now, or nil. It explains
+// the loss of a lock, whose own cause only says that the lease was not renewed.
+func (f *Client) Refusal() error {
+	if !f.credential.given() {
+		return nil
+	}
+	c, err := f.Dial()
+	if err != nil {
+		return nil
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	if _, err = c.Health(ctx); errors.Is(err, client.ErrDenied) {
+		return err
+	}
+	return nil
+}
