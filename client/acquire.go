@@ -40,6 +40,7 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (lo
 	overload := backoff.Backoff{Min: overloadMin, Max: overloadMax}
 	for {
 		var obstacle error
+		var left <-chan struct{} // It is closed when the client has left an overloaded peer.
 		pause := newBackoff().Min
 		s, err := c.live(ctx, true)
 		if err != nil {
@@ -62,23 +63,33 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (lo
 		case timeout && limited(ctx):
 			<-ctx.Done() // The peer was told of the deadline, and has a clock of its own.
 			return nil, wait.Wrap(context.Cause(ctx))
-		case refusedWith(failed, fault.ErrOverloaded) && o.Try:
-			return nil, fault.Wait{Text: fault.ErrOverloaded.Error()}.Wrap(conch.ErrCannotTell)
 		case refusedWith(failed, fault.ErrOverloaded):
+			if leaving := s.overloaded(); o.Try && !leaving {
+				return nil, fault.Wait{Text: fault.ErrOverloaded.Error()}.Wrap(conch.ErrCannotTell)
+			}
 			// Programs that were refused together must not come back together.
-			obstacle, pause = fault.ErrOverloaded, pause+rand.N(overload.Next())
+			obstacle, pause, left = fault.ErrOverloaded, pause+rand.N(overload.Next()), s.serving.Done()
 		case refusedWith(failed, fault.ErrRevoked): // The caller has never seen that hold.
 		case !temporary(failed) && s.serving.Err() == nil:
 			return nil, s.link().explain(failed)
 		}
 		select {
 		case <-time.After(pause):
+		case <-left:
 		case <-ctx.Done():
 			return nil, cause(ctx, obstacle)
 		case <-c.ctx.Done():
 			return nil, conch.ErrClosed
 		}
 	}
+}
+
+// overloaded reports a refusal to the machine, and returns whether the client may get another session.
+func (s *session) overloaded() (leaving bool) {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	s.c.step(failover.Event{Kind: failover.Overloaded, Session: s.number})
+	return s.c.machine.Leaving() || s.c.session != s
 }
 
 // Busy returns false. The peer itself makes sure that Mutex.TryLock returns soon.

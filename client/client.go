@@ -75,7 +75,8 @@ type Config struct {
 	// Several addresses are separated by commas, and a host name stands for all its IP
 	// addresses. An address may also be that of a TCP load balancer. All must lead to one
 	// cluster. The client uses the first peer that is ready, and stays there until that
-	// fails or loses the majority.
+	// fails or loses the majority. A client that holds no lock also leaves a peer that is
+	// overloaded.
 	Addr string
 	// Credential is the secret that conch invite --client prints. It replaces TLS, and it has the
 	// addresses of the peers. Unless Addr is set, the client uses these, and learns later ones

@@ -56,8 +56,9 @@ const (
 	Stopping  EventKind = "stopping"  // The session takes no new requests: Session.
 	Ended     EventKind = "ended"     // The peer no longer has the session: Session.
 
-	Requested EventKind = "requested" // A request for a lock begins: Session.
-	Settled   EventKind = "settled"   // It has been granted or refused, or was given up: Session.
+	Requested  EventKind = "requested"  // A request for a lock begins: Session.
+	Settled    EventKind = "settled"    // It has been granted or refused, or was given up: Session.
+	Overloaded EventKind = "overloaded" // The peer has refused a request because of its load: Session.
 
 	Granted       EventKind = "granted"        // A hold begins in the current session: Hold, Until, Eager.
 	TicketIssued  EventKind = "ticket-issued"  // AskTicket has succeeded: Hold, Until.

@@ -2,11 +2,12 @@
 // pure state machine: it reads no clock and does no I/O. A driver reports events to [Machine.Step]
 // and carries out the actions that it returns. Package client is such a driver.
 //
-// The machine has three parts, which docs/protocol.md specifies:
+// The machine has four parts, which docs/protocol.md specifies:
 //
 //   - One deadline says whether the current session is late (sessions.go).
 //   - One search looks for a peer while it is, with one back-off for each address (search.go).
 //   - Holds with tickets follow the current session, by rule 48 of relay (holds.go).
+//   - A client without holds leaves a peer that is overloaded (overload.go).
 //
 // The files in testdata are recorded runs, one step on each line. A client in another language
 // replays them to show that its machine is the same.
@@ -52,6 +53,7 @@ func (m *Machine) Step(now Time, e Event) (actions []Action, wake Time) {
 		m.wake = Never
 		m.planHolds()
 		m.planSessions()
+		m.planLeaving()
 		m.planSearch()
 	}
 	return m.actions, m.wake
@@ -73,7 +75,7 @@ func (m *Machine) apply(e Event) (replan bool) {
 		m.answered(e)
 	case Failed:
 		m.failed(e.Call)
-	case Prompt, Stopping, Ended:
+	case Prompt, Stopping, Ended, Overloaded:
 		if s := m.session(e.Session); s != nil {
 			m.applyToSession(s, e.Kind)
 		}
@@ -81,7 +83,7 @@ func (m *Machine) apply(e Event) (replan bool) {
 		return m.countRequest(e)
 	case Granted:
 		m.granted(e)
-		return e.Eager
+		return e.Eager || m.Leaving()
 	case Forget:
 		return m.forget(e.Hold)
 	case TicketIssued, TicketFailed, TicketRefused, Resumed, LetGo, Refused, Lost, Unlock:

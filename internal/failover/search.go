@@ -26,9 +26,13 @@ type search struct {
 type address struct {
 	name              string
 	dialed, handshake Time // The latest of each began then.
+	spared            Time // Until then, overload is no reason to dial the address.
 	tries             int
 	failed            bool // An attempt has ended since the last Unreachable.
 }
+
+// isSocket reports whether the address has only one peer. Behind a TCP address there may be several.
+func (a *address) isSocket() bool { return strings.HasPrefix(a.name, "unix:") }
 
 // attempt is a Dial that is under way.
 type attempt struct {
@@ -63,7 +67,7 @@ func (m *Machine) setAddresses(names []string) {
 		if indexOf(m.addrs, name) >= 0 {
 			continue
 		}
-		a := &address{name: name, dialed: -Never, handshake: -Never}
+		a := &address{name: name, dialed: -Never, handshake: -Never, spared: -Never}
 		if i := indexOf(old, name); i >= 0 {
 			a = old[i]
 		}
@@ -127,7 +131,7 @@ func (m *Machine) planSearch() {
 		m.last = m.current.addr
 	}
 	late := m.wanted && (m.current == nil || m.reached(m.deadline(m.current)))
-	if !late && m.stuck("") == nil {
+	if !late && !m.Leaving() && m.stuck("") == nil {
 		m.endSearch()
 		return
 	}
@@ -161,7 +165,7 @@ func (m *Machine) beginSearch() {
 	m.searching = true
 	s := m.current
 	m.next = indexOf(m.addrs, m.last)
-	if s == nil || !s.broken && (!s.serves || m.has(s, func(h *hold) bool { return h.ticket })) {
+	if s == nil || !s.broken && (!s.serves || s.leaving || m.has(s, func(h *hold) bool { return h.ticket })) {
 		m.next++
 	}
 	m.next = max(m.next, 0)
@@ -183,24 +187,27 @@ func (m *Machine) resolve() {
 }
 
 // dial begins an attempt at the next address that is worth one and has had its pause, if there is
-// one. Unless the current session is late, it only looks for the sessions that are stuck.
+// one. Unless the current session is late or the client is leaving it, dial only looks for the
+// sessions that are stuck.
 func (m *Machine) dial(late bool) bool {
 	for range m.addrs {
 		m.next %= len(m.addrs)
 		a := m.addrs[m.next]
 		m.next++
-		s := m.stuck(a.name)
-		if s == nil && !late {
+		s, alternative := m.stuck(a.name), m.alternative(a)
+		if s == nil && !late && !alternative {
 			continue
 		}
 		if s == nil && m.current != nil && m.current.addr == a.name {
-			// Behind a TCP address there may be other peers, but a socket has only one.
-			if s = m.current; strings.HasPrefix(a.name, "unix:") && !m.silent(s) {
+			if s = m.current; a.isSocket() && !m.silent(s) {
 				continue
 			}
 		}
 		if !m.reached(m.rest(a)) {
 			continue
+		}
+		if alternative {
+			a.spared = m.now + spareTime
 		}
 		m.calls++
 		try := attempt{call: m.calls, addr: a, began: m.now, active: m.now}
@@ -208,7 +215,7 @@ func (m *Machine) dial(late bool) bool {
 			try.session = s.id
 		}
 		a.dialed, a.tries, m.attempts = m.now, a.tries+1, append(m.attempts, try)
-		m.do(Action{Kind: Dial, Call: try.call, Addr: a.name, Session: try.session, Open: late})
+		m.do(Action{Kind: Dial, Call: try.call, Addr: a.name, Session: try.session, Open: late || alternative})
 		if !m.resolving && m.now >= m.resolved+m.gap() {
 			m.resolve()
 		}

@@ -24,6 +24,8 @@ type session struct {
 	stopping bool
 	ended    bool
 	watched  bool
+	refused  bool // The peer has refused a request because of its load.
+	leaving  bool // The client looks for another peer because of that.
 
 	call       int  // It is the keep-alive that is under way, or 0.
 	sent, wait Time // These describe the latest keep-alive.
@@ -58,6 +60,8 @@ func (m *Machine) applyToSession(s *session, kind EventKind) {
 	switch kind {
 	case Prompt:
 		s.prompted = m.calls
+	case Overloaded:
+		m.overloaded(s)
 	case Stopping:
 		s.stopping = true
 		m.retire(s)

@@ -314,6 +314,9 @@ func (s *sim) lock() {
 		if s.random.IntN(2) == 0 { // The call fails.
 			s.step(Event{Kind: Prompt, Session: s.current})
 		}
+		if s.random.IntN(4) == 0 {
+			s.step(Event{Kind: Overloaded, Session: s.current})
+		}
 		request.Kind = Settled
 		s.after(s.term, func() { s.step(request) })
 		return
@@ -394,7 +397,39 @@ func simulate(t *testing.T, seed uint64) []byte {
 		}
 	}
 	s.failOnce(peers)
+	if seed%4 == 3 { // With the longest term, minutes take few steps.
+		s.leaveOverloaded(peers)
+	}
 	return s.record
+}
+
+// leaveOverloaded lets the client's peer refuse requests. The client must stay while it holds a lock,
+// and leave when it holds none.
+func (s *sim) leaveOverloaded(peers []*simPeer) {
+	for _, p := range peers {
+		s.set(p, healthy)
+	}
+	clear(s.holds)
+	for id := range s.lastHold {
+		s.step(Event{Kind: Forget, Hold: id + 1})
+	}
+	s.run(s.term)
+	full := s.sessions[s.current].peer
+	refuse := func() {
+		s.step(Event{Kind: Overloaded, Session: s.current})
+		s.run(spareTime / 6)
+	}
+	s.lock()
+	if refuse(); s.sessions[s.current].peer != full {
+		s.Fatalf("at %s, a hold has left an overloaded peer", s.now)
+	}
+	s.step(Event{Kind: Forget, Hold: s.lastHold})
+	delete(s.holds, s.lastHold)
+	for end := s.now + 20*spareTime; s.sessions[s.current].peer == full; refuse() {
+		if s.now > end {
+			s.Fatalf("at %s, the client is still at the overloaded peer", s.now)
+		}
+	}
 }
 
 func (s *sim) served() bool {

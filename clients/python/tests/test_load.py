@@ -36,6 +36,18 @@ def test_try_cannot_tell_in_overload(proxy, connect, name):
         connect(proxy.addr).lock(name, 0)
 
 
+@pytest.mark.parametrize("timeout", [0, SOON])
+def test_a_client_without_holds_leaves_an_overloaded_peer(cluster, proxy, connect, name, timeout):
+    client = connect([proxy.addr, cluster.addr["b"]])
+    with client.lock(f"{name}-held"):
+        before, proxy.rules["Acquire"] = client.session, overloaded
+        with pytest.raises(conch.CannotTell):
+            client.lock(name, 0)
+        assert client.session == before
+    client.lock(name, timeout).release()
+    assert client.session.endswith(".b")
+
+
 def test_many_holds_live_on_renewals(proxy, connect, name):
     renewals = []
 

@@ -47,6 +47,8 @@ async def acquire(client: Client, want: Message, end: float) -> Tenure:
             overloaded = error.name == "OVERLOADED"
             if not is_temporary(error) and error.name != "REVOKED" and not overloaded:
                 raise
+            if overloaded and session and await client.leave(session, _OVERLOAD_MIN):
+                continue
             gone = isinstance(error, NoPeer) and not (session and session.retired)
             if now() >= (end if gone or overloaded else last):
                 raise _too_late(want["lock"], error) from None

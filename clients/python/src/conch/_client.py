@@ -119,6 +119,12 @@ class Client:
             raise copy.copy(self._failure)  # Its traceback would keep the program's client alive.
         raise NoPeer(f"no peer answers at {','.join(self.settings.addrs)} within {timeout:.3g} s")
 
+    async def leave(self, session: Session, timeout: float) -> bool:
+        """Report that a peer is overloaded. Return whether the client has left it in time."""
+        self._step(Event("overloaded", session=session.number))
+        await self.changes.until(lambda: self.closing or not self._machine.is_leaving(), timeout)
+        return session.retired
+
     def take(self, session: Session, request: Message, granted: Message) -> Tenure | None:
         """Begin a hold, unless the lock was granted too late for its session or its lease."""
         hold = Tenure(next(self._numbers), session, request, granted)
@@ -149,7 +155,10 @@ class Client:
         time, holds = now_ns(), len(self._holds)
         frequent = event.kind == "prompt" or event.hold and event.kind != "granted"
         put_off = bool(frequent) and holds > _MANY_HOLDS
+        was_leaving = self._machine.is_leaving()
         actions, wake = self._machine.step(time, event, plan=not put_off)
+        if was_leaving:
+            self.changes.announce()
         if put_off:
             wake = min(wake, time + holds * _PLAN_DELAY_NS)
         if wake < self._armed:  # An early tick does no harm, so short holds leave the timer alone.

@@ -17,6 +17,7 @@ _SHORT_HOLD = 50 * _MS  # Most holds are shorter than this, and do not pay for a
 _MIN_PAUSE, _MAX_PAUSE = 20 * _MS, 1000 * _MS
 _MIN_INTERVAL = 5 * _MS  # It lies between two keep-alives of a session.
 _ATTEMPT_TIME = 10_000 * _MS
+_SPARE_TIME = 60_000 * _MS  # It lies between two attempts at one address because of overload.
 _HANDSHAKE_COST = 20  # So many keep-alives cost a peer as much as a new connection and a move.
 
 
@@ -52,6 +53,7 @@ class Machine:
             self._wake = NEVER
             self._plan_holds()
             self._plan_sessions()
+            self._plan_leaving()
             self._plan_search()
         return self._actions, self._wake
 
@@ -59,7 +61,7 @@ class Machine:
         """Record an event. Return False for the start and the end of a short hold."""
         if e.kind == "granted":
             self._granted(e)
-            return e.eager
+            return e.eager or self.is_leaving()
         if e.kind == "forget":
             h = self._holds.pop(e.hold, None)
             return h is not None and (h.session is not self._current or h.roams)
@@ -108,6 +110,8 @@ class Machine:
     def _apply_to_session(self, s: Session, kind: str) -> None:
         if kind == "prompt":
             s.prompted = self.calls
+        elif kind == "overloaded":
+            self._overloaded(s)
         elif kind == "stopping":
             s.stopping = True
             self._retire(s)
@@ -376,7 +380,7 @@ class Machine:
         if s:
             self._last = s.addr
         late = self._wanted and (not s or self._reached(self._deadline(s)))
-        if not late and not self._stuck():
+        if not late and not self.is_leaving() and not self._stuck():
             return self._end_search()
         if not self.searching:
             self._begin_search()
@@ -399,7 +403,8 @@ class Machine:
     def _begin_search(self) -> None:
         s = self._current
         first = next((i for i, a in enumerate(self._addrs) if a.name == self._last), -1)
-        if not s or not s.broken and (not s.serves or any(h.ticket for h in self._holds_of(s))):
+        moves = s and (not s.serves or s.leaving or any(h.ticket for h in self._holds_of(s)))
+        if not s or not s.broken and moves:
             first += 1
         self.searching, self._next = True, max(first, 0)
 
@@ -418,20 +423,23 @@ class Machine:
             self._next %= len(self._addrs)
             a = self._addrs[self._next]
             self._next += 1
-            s = self._stuck(a.name)
-            if not s and not late:
+            s, alternative = self._stuck(a.name), self._is_alternative(a)
+            if not s and not late and not alternative:
                 continue
             if not s and self._current and self._current.addr == a.name:
                 s = self._current
-                if a.name.startswith("unix:") and not self._is_silent(s):
+                if a.is_socket() and not self._is_silent(s):
                     continue
             if not self._reached(self._rest(a)):
                 continue
+            if alternative:
+                a.spared = self._now + _SPARE_TIME
             self.calls += 1
+            opens = late or alternative
             attempt = Attempt(s.id if s else 0, a, self._now, self._now)
             self._attempts[self.calls] = attempt
             a.dialed, a.tries = self._now, a.tries + 1
-            self._do(Action("dial", self.calls, attempt.session, addr=a.name, open=late))
+            self._do(Action("dial", self.calls, attempt.session, addr=a.name, open=opens))
             if not self._resolving and self._now >= self._resolved + self._gap():
                 self._resolve()
             return True
@@ -467,3 +475,25 @@ class Machine:
             limit = min(limit, max(self.term // 50, self._stagger()))
         rest = a.handshake + self._gap() + min(grace, (until - a.handshake) // 10)
         return max(rest, a.dialed + _backoff(max(a.tries, 1), limit))
+
+    # A client without holds leaves a peer that is overloaded.
+
+    def is_leaving(self) -> bool:
+        """Report whether the client looks for another peer because its own is overloaded."""
+        return self._current is not None and self._current.leaving
+
+    def _overloaded(self, s: Session) -> None:
+        for a in self._addrs:
+            if a.name == s.addr and not s.refused:
+                a.spared = self._now + _SPARE_TIME
+        s.refused = s.leaving = True
+
+    def _plan_leaving(self) -> None:
+        if (s := self._current) and s.leaving:
+            has_choice = bool(self._attempts) or any(map(self._is_alternative, self._addrs))
+            s.leaving = has_choice and not any(map(self._is_live, self._holds_of(s)))
+
+    def _is_alternative(self, a: Address) -> bool:
+        if not (s := self._current) or not s.leaving:
+            return False
+        return self._now >= a.spared and not (a.is_socket() and a.name == s.addr)

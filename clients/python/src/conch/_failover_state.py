@@ -25,6 +25,8 @@ class Session:
     stopping: bool = False
     ended: bool = False
     watched: bool = False
+    refused: bool = False  # The peer has refused a request because of its load.
+    leaving: bool = False  # The client looks for another peer because of that.
     call: int = 0  # It is the keep-alive that is under way.
     wait: int = 0
     prompted: int = 0  # A call with a higher number than this is needed.
@@ -67,8 +69,13 @@ class Address:
     name: str
     dialed: int = -NEVER
     handshake: int = -NEVER
+    spared: int = -NEVER  # Until then, overload is no reason to dial the address.
     tries: int = 0
     failed: bool = False  # An attempt has ended since the last "unreachable".
+
+    def is_socket(self) -> bool:
+        """Report whether the address has only one peer."""
+        return self.name.startswith("unix:")
 
 
 @dataclass(eq=False)
