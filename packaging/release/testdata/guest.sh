@@ -64,7 +64,7 @@ exits 1 'journalctl | grep conch-invite- | grep -v Start' # systemd logs the com
 exits 77 'as dora conch invite'
 as_dora() { ok "HOME=/home/dora as dora bash -e /manual/$1"; }
 as_dora script
-ok "sed 's/^0 3 /* * /; s,\$, >>/tmp/dora 2>\&1; echo exit \$? >>/tmp/dora,' /manual/nightly | crontab -u dora -"
+ok "sed '/^MAILTO=/d; s/^0 3 /* * /; s,\$, >>/tmp/dora 2>\&1; echo exit \$? >>/tmp/dora,' /manual/nightly | crontab -u dora -"
 soon '[ "$(grep -c ^exit /tmp/dora)" -ge 2 ]'
 ok 'crontab -u dora -r; cat /tmp/dora; [ "$(grep ^exit /tmp/dora | uniq)" = "exit 0" ] && [ "$(grep -c "made on web1" /tmp/dora)" = 1 ]'
 as_dora jobs
