@@ -20,6 +20,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/label"
+	"github.com/conchlock/conch/internal/plain"
 )
 
 // Hold returns conch hold.
@@ -239,13 +240,14 @@ func watchInput(from io.Reader) *programInput {
 	}
 	go func() {
 		defer end()
-		lines := bufio.NewReader(from)
+		lines := bufio.NewReader(plain.Reader(from))
 		for continued := false; ; {
 			line, more, err := lines.ReadLine()
 			if err != nil {
 				return
 			}
-			in.done = in.done || !continued && strings.TrimSpace(string(line)) == doneLine
+			// A writer that starts in the middle of the input puts its byte-order mark there.
+			in.done = in.done || !continued && strings.TrimSpace(strings.TrimPrefix(string(line), "\ufeff")) == doneLine
 			continued = more
 		}
 	}()

@@ -199,6 +199,23 @@ func TestHoldWithoutInput(t *testing.T) {
 	}
 }
 
+// Programs on .NET and PowerShell begin their output with a byte-order mark.
+func TestHoldReadsDoneAfterMark(t *testing.T) {
+	t.Parallel()
+	for input, want := range map[string]bool{
+		"\ufeffdone\r\n":                           true,
+		"working\n\ufeffdone\n":                    true,
+		"\xff\xfed\x00o\x00n\x00e\x00\r\x00\n\x00": true,
+		"\ufeffnot done\n":                         false,
+		"\ufeff":                                   false,
+	} {
+		in := watchInput(strings.NewReader(input))
+		if <-in.closed.Done(); in.done != want {
+			t.Errorf("%q: done is %t", input, in.done)
+		}
+	}
+}
+
 // A job is done only if the program says so, because a crash closes the input, too.
 func TestHoldOnce(t *testing.T) {
 	t.Parallel()
