@@ -132,8 +132,10 @@ type Result struct {
 	// Told says that the command was told to stop, whatever it has made of that: we got SIGTERM,
 	// SIGHUP, SIGINT or SIGQUIT, the context has ended, or one of Spec.Signals was sent.
 	Told bool
-	// TimedOut says that the command, or what it left behind, was ended because of Spec.MaxTime.
+	// TimedOut says that the command, or what it left behind, ran for longer than Spec.MaxTime.
 	TimedOut bool
+	// Immune are the processes that Spec.MaxTime could not end, because they belong to another user.
+	Immune []Process
 	// Left are the processes that could not be ended before the hold did.
 	Left []Process
 	// Err says why the command was not started.

@@ -4,6 +4,7 @@ package command
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -57,6 +58,7 @@ func (r *runner) limitTime(now time.Time) time.Time {
 	}
 	if !r.result.TimedOut {
 		r.result.TimedOut, r.timeUp = true, now
+		r.findImmune()
 		r.sendAll(unix.SIGTERM)
 		if r.lasts() {
 			r.sendAll(unix.SIGCONT) // A stopped process cannot handle SIGTERM.
@@ -65,7 +67,19 @@ func (r *runner) limitTime(now time.Time) time.Time {
 	if at := r.timeUp.Add(r.spec.KillAfter); now.Before(at) {
 		return at
 	}
+	if r.killedAt.IsZero() {
+		r.findImmune() // The command may have started others since SIGTERM.
+	}
 	return r.kill(now)
+}
+
+// findImmune adds the processes that we may not signal to the result.
+func (r *runner) findImmune() {
+	for _, p := range r.tree.survey() {
+		if one := (Process{p.pid, p.name}); unix.Kill(p.pid, 0) == unix.EPERM && !slices.Contains(r.result.Immune, one) {
+			r.result.Immune = append(r.result.Immune, one)
+		}
+	}
 }
 
 // attend ends those that the command has left behind, if the user wants that, and

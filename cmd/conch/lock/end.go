@@ -90,7 +90,7 @@ func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
 	case r.Err != nil:
 		return exit.With(r.Code, r.Err)
 	case r.TimedOut:
-		return exit.With(exit.TimedOut, fmt.Errorf("lock %q: the command ran for longer than --max-time %s, and was ended", hold.Lock(), o.maxTime))
+		return exit.With(exit.TimedOut, fmt.Errorf("lock %q: the command ran for longer than --max-time %s, %s", hold.Lock(), o.maxTime, afterMaxTime(r)))
 	case unlocked != nil:
 		return exit.With(o.codeLost, fmt.Errorf("unlock %q: %w", hold.Lock(), unlocked))
 	case r.Ours:
@@ -99,6 +99,14 @@ func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
 		return exit.With(r.Code, nil)
 	}
 	return nil
+}
+
+// afterMaxTime says, as the end of a sentence, what has become of a command that ran for too long.
+func afterMaxTime(r command.Result) string {
+	if len(r.Immune) == 0 {
+		return "and was ended"
+	}
+	return fmt.Sprintf("but %s belongs to another user, and could not be ended: run conch lock as that user", r.Immune[0])
 }
 
 // why returns the reason for which a hold was lost.
