@@ -36,6 +36,7 @@ func warnRepeated(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.SetNormalizeFunc(cmd.Flags().GetNormalizeFunc())
 	flags.AddFlagSet(cmd.Flags())
 	seen := make(map[string]string)
 	return flags.ParseAll(args, func(f *pflag.Flag, value string) error {

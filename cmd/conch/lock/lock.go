@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
@@ -88,6 +89,7 @@ func Lock() *cobra.Command {
 // addHolder adds the flags of every command that holds a lock.
 func (o *lockOptions) addHolder(cmd *cobra.Command) {
 	f := cmd.Flags()
+	f.SetNormalizeFunc(flockNames)
 	f.StringVar(&o.label, "label", "", "describe this holder to others (default: user, host and program)")
 	o.peer.AddCluster(cmd)
 	f.Lookup("ttl").Usage = fmt.Sprintf("session timeout, in case this process is killed or paused (default: %s; with --name, %s)", lockTTL, conch.DefaultTTL)
@@ -95,6 +97,21 @@ func (o *lockOptions) addHolder(cmd *cobra.Command) {
 	o.teller = teller{cmd}
 	exit.AddEvents(cmd, "print events on stderr, one JSON object per line")
 	cmd.ValidArgsFunction = settings.CompleteLocks
+}
+
+// flockNames translates the long flags of flock(1).
+func flockNames(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	switch name {
+	case "nonblock", "nonblocking", "nb":
+		return "try"
+	case "timeout":
+		return "wait"
+	case "conflict-exit-code":
+		return "code-not-acquired"
+	case "command":
+		return "shell"
+	}
+	return pflag.NormalizedName(name)
 }
 
 // addRequest adds the flags that say what conch lock and conch hold ask for, and for how long.
@@ -196,11 +213,12 @@ func (o *lockOptions) without(ctx context.Context, from conch.Locks, name string
 	return o.once.done(o.terminal(), err)
 }
 
-// However short --wait is, a command has openTime to reach a peer. If that has used up its time, it
-// has up to lastTry to take a free lock.
 const (
+	// openTime is how long a command has to reach a peer, however short --wait is.
 	openTime = time.Second
-	lastTry  = 500 * time.Millisecond
+	// shortWait may be too short to ask the voters. A command with less time left first tries the
+	// lock, so that it gets a free one.
+	shortWait = 500 * time.Millisecond
 )
 
 // open opens what the lock is asked from.
@@ -280,12 +298,6 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	if p, ok := from.(*part); ok {
 		defer context.AfterFunc(p.shared.Gone, func() { stop(errPeerEnded) })()
 	}
-	wait, left := o.wait, max(o.wait-time.Since(o.began), min(o.wait, lastTry))
-	if wait > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, left, fmt.Errorf("%w within %s", conch.ErrNotAcquired, wait))
-		defer cancel()
-	}
 	options := []conch.Option{conch.WithLabel(o.label), conch.WithTrace(o.trace), notForItself(&o.share, stop, o.say)}
 	if o.service {
 		options = append(options, conch.AsLeader())
@@ -305,8 +317,25 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	for _, other := range o.share.and {
 		others = append(others, from.Mutex(other).With(options...))
 	}
+	return o.await(ctx, first, others)
+}
+
+// await takes the locks within the time that --try or --wait allows.
+func (o *lockOptions) await(ctx context.Context, first *conch.Mutex, others []*conch.Mutex) (*held, error) {
+	end := o.began.Add(o.wait)
+	if o.try || o.wait > 0 && time.Until(end) < shortWait {
+		hold, err := take(ctx, true, first, others)
+		if busy := errors.Is(err, conch.ErrTaken) || errors.Is(err, client.ErrPeerFailed); o.try || !busy {
+			return hold, err
+		}
+	}
+	if o.wait > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadlineCause(ctx, end, fmt.Errorf("%w within %s", conch.ErrNotAcquired, o.wait))
+		defer cancel()
+	}
 	for { // The command has not started, so a lock that is lost with its peer can be taken again.
-		if hold, err := o.take(ctx, first, others); !errors.Is(err, client.ErrPeerFailed) || o.try {
+		if hold, err := take(ctx, false, first, others); !errors.Is(err, client.ErrPeerFailed) {
 			return hold, err
 		}
 	}

@@ -139,11 +139,11 @@ func (h *held) lost() *conch.Hold {
 	return h.Hold
 }
 
-// take acquires a lock, and others with it.
-func (o *lockOptions) take(ctx context.Context, first *conch.Mutex, others []*conch.Mutex) (*held, error) {
+// take acquires a lock, and others with it. With try, it does not wait for their holders.
+func take(ctx context.Context, try bool, first *conch.Mutex, others []*conch.Mutex) (*held, error) {
 	if len(others) > 0 {
 		lockAll := conch.LockAll
-		if o.try {
+		if try {
 			lockAll = conch.TryLockAll
 		}
 		all, err := lockAll(ctx, append([]*conch.Mutex{first}, others...)...)
@@ -153,7 +153,7 @@ func (o *lockOptions) take(ctx context.Context, first *conch.Mutex, others []*co
 		return &held{all.Hold(first), all.List(), all}, nil
 	}
 	lock := first.Lock
-	if o.try {
+	if try {
 		lock = first.TryLock
 	}
 	hold, err := lock(ctx)
