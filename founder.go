@@ -133,6 +133,6 @@ type unlinked struct{}
 func (unlinked) Contact(node.Contact)                            {}
 func (unlinked) Receive(algo.PeerName, node.Link, []node.Packet) {}
 func (unlinked) Up(algo.PeerName)                                {}
-func (unlinked) Down(algo.PeerName, string)                      {}
+func (unlinked) Down(algo.PeerName, string, bool)                {}
 func (unlinked) Dropped(algo.PeerName, []node.Packet)            {}
 func (unlinked) BeforeSend()                                     {}

@@ -98,7 +98,7 @@ func (h *Hold) do(ctx context.Context, f func(context.Context, *Hold) error) (ra
 // joinEnd joins the errors of a function and of the Unlock after it. A function that returns the
 // cause of its context has reported the loss already, so that is not said twice.
 func joinEnd(ran, unlocked error) error {
-	if errors.Is(ran, ErrLost) && errors.Is(unlocked, ErrLost) && strings.Contains(ran.Error(), unlocked.Error()) {
+	if errors.Is(unlocked, ErrLost) && errors.Is(ran, unlocked) {
 		return errors.Join(ran)
 	}
 	return errors.Join(ran, unlocked)

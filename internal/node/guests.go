@@ -4,21 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/conchlock/conch/algo"
 )
 
 // Unneeded is why a link between two peers without a vote is down while neither needs it.
 const Unneeded = "no link is needed"
-
-// Left returns why a peer is down that has closed its links in good order.
-func Left(peer algo.PeerName) string { return string(peer) + " has left" }
-
-// saysLeft reports whether a reason is Left, or has it as its cause.
-func saysLeft(reason string, peer algo.PeerName) bool {
-	return reason == Left(peer) || strings.HasSuffix(reason, ": "+Left(peer))
-}
 
 // Unlinked reports whether there is no link, and none has to be there. Nothing is known of the
 // peer then.

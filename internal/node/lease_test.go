@@ -340,10 +340,10 @@ func TestDownAfterContact(t *testing.T) {
 		l := lease(t, memory.NewNetwork(1, "a", "b"), "a", "b")
 		synctest.Wait() // the transport says that b is down, and has nothing to add while no time passes
 		const reason = "the test says so"
-		l.node.Down("b", reason) // without contact the process is not told
+		l.node.Down("b", reason, false) // without contact the process is not told
 		l.node.Contact(node.Contact{Peer: "b", Incarnation: 1, Link: nowhere{}})
-		l.node.Down("b", reason)
-		l.node.Down("b", reason)
+		l.node.Down("b", reason, false)
+		l.node.Down("b", reason, false)
 		l.node.Up("b")
 		l.close()
 		if want := []string{"contact b", "down b", "up b", "stop "}; !slices.Equal(l.lessor.inputs, want) {
@@ -360,8 +360,8 @@ func TestDownInTurn(t *testing.T) {
 		synctest.Wait()
 		for round := range 2 {
 			for range 3 {
-				l.node.Down("b", "no answer")
-				l.node.Down("b", "no way")
+				l.node.Down("b", "no answer", false)
+				l.node.Down("b", "no way", false)
 			}
 			if got := l.node.Status().Peers[0].Reason; got != "no way" {
 				t.Errorf("the status says %q", got)

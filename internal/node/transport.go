@@ -99,10 +99,10 @@ type Handler interface {
 	// transport's again after the call.
 	Receive(peer algo.PeerName, link Link, packets []Packet)
 	// Up says that packets can now be exchanged with the peer both ways;
-	// Down that they cannot, and why, in words for people: Left or Unneeded if
-	// nothing is wrong. They change nothing about the link's promises.
+	// Down that they cannot, and why, in words for people. left says that the peer
+	// has closed its links in good order. They change nothing about the link's promises.
 	Up(peer algo.PeerName)
-	Down(peer algo.PeerName, reason string)
+	Down(peer algo.PeerName, reason string, left bool)
 	// Dropped says that packets were discarded, because one end's incarnation
 	// was gone or the link had ended.
 	Dropped(peer algo.PeerName, packets []Packet)

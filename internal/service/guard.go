@@ -14,6 +14,7 @@ import (
 	"connectrpc.com/connect/v2"
 	"connectrpc.com/connect/v2/connecthttp"
 
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
@@ -71,7 +72,7 @@ func CheckHost(r *http.Request, also ...string) error {
 	if net.ParseIP(host).IsLoopback() || named("localhost") || slices.ContainsFunc(also, named) {
 		return nil
 	}
-	return fmt.Errorf("the request asks for host %q, which a web page could have pointed at this machine: ask for localhost or 127.0.0.1", r.Host)
+	return fmt.Errorf(fault.WrongHost+"%q, which a web page could have pointed at this machine: ask for localhost or 127.0.0.1", r.Host)
 }
 
 // origin says where a request comes from, as far as the browser tells.

@@ -53,7 +53,7 @@ func KindNamed(name []byte) (Kind, bool) {
 }
 
 // GivenBack is the reason of an exit whose caller was never told of the entry,
-// because it had given up at that moment.
+// because it had given up at that moment. It is part of the format of traces, and never changes.
 const GivenBack = "given back: the caller had given up"
 
 // Event is one thing that a peer did or that happened to it. All events of one

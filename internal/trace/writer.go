@@ -150,7 +150,8 @@ func (w *Writer) noteLost() {
 	w.lost = 0
 }
 
-// eventsLost ends the reason of the note that stands in place of events.
+// eventsLost ends the reason of the note that stands in place of events. It is part of the
+// format of traces, and never changes.
 const eventsLost = " events lost: they could not be written"
 
 // LostEvents says that e stands in place of events that could not be written.

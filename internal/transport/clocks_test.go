@@ -39,4 +39,4 @@ func TestClocksAreCompared(t *testing.T) {
 // ignoring is a Handler for peers that never get as far as a link.
 type ignoring struct{ nobody }
 
-func (ignoring) Down(algo.PeerName, string) {}
+func (ignoring) Down(algo.PeerName, string, bool) {}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
@@ -130,12 +131,24 @@ func (t *Transport) connect(ctx context.Context, to place, turn int) (*outbound,
 func (t *Transport) reach(ctx context.Context, to place, turn int) (*outbound, error) {
 	socket, err := t.dialer.reach(ctx, to.at, turn)
 	if err != nil {
-		return nil, err
+		return nil, adviseOnRefusal(err)
 	}
 	if t.pins != nil {
 		socket = t.listener.remember(socket)
 	}
 	return &outbound{Conn: socket, socket: socket}, nil
+}
+
+// adviseOnRefusal adds what to look at if another machine has refused a connection.
+func adviseOnRefusal(err error) error {
+	op, ok := errors.AsType[*net.OpError](err)
+	if !ok || !errors.Is(err, syscall.ECONNREFUSED) {
+		return err
+	}
+	if at, ok := op.Addr.(*net.TCPAddr); !ok || at.IP.IsLoopback() {
+		return err
+	}
+	return fmt.Errorf("%w: it is not running, or listens only on its loopback address", op.Err)
 }
 
 // encrypt starts TLS on a connection.

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/conchlock/conch/algo"
@@ -72,6 +74,24 @@ func looks(t *testing.T, a, b *transport.Transport) {
 	})
 	if !seen {
 		t.Errorf("a does not see b's locks: %v", err)
+	}
+}
+
+// Whoever sees a peer of another machine refuse connections is told what to look at.
+func TestRefusedByAnotherMachine(t *testing.T) {
+	for host, want := range map[string]bool{"192.0.2.1": true, "127.0.0.1": false, "::1": false} {
+		refuse := func(context.Context, string, string) (net.Conn, error) {
+			return nil, &net.OpError{Op: "dial", Addr: &net.TCPAddr{IP: net.ParseIP(host)}, Err: syscall.ECONNREFUSED}
+		}
+		_, _, h := pair(t, host, refuse, nil)
+		var reason string
+		h.Wait("b", "refuses", func(p *linktest.Peer) bool {
+			reason = p.Reason
+			return strings.Contains(reason, syscall.ECONNREFUSED.Error())
+		})
+		if got := strings.Contains(reason, "listens only on its loopback address"); got != want {
+			t.Errorf("%s: %s", host, reason)
+		}
 	}
 }
 

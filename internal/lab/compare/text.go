@@ -145,16 +145,16 @@ func (r *Result) formulas(b *strings.Builder) {
 	}
 	b.WriteByte('\n')
 	for _, name := range r.names() {
-		var parts []string
+		var parts, formulas []string
 		for _, load := range []Load{Light, Heavy} {
 			rows := r.under(load)
 			at := slices.IndexFunc(rows, func(x Row) bool { return x.Algorithm == name })
 			if at >= 0 {
-				parts = append(parts, string(load)+": "+rows[at].Formula)
+				parts, formulas = append(parts, string(load)+": "+rows[at].Formula), append(formulas, rows[at].Formula)
 			}
 		}
-		if len(parts) == 2 && strings.TrimPrefix(parts[0], "light") == strings.TrimPrefix(parts[1], "heavy") {
-			parts = []string{strings.TrimPrefix(parts[0], "light: ")}
+		if len(parts) == 2 && formulas[0] == formulas[1] {
+			parts = formulas[:1]
 		}
 		if len(parts) > 0 {
 			fmt.Fprintf(b, "  %-16s %s\n", name, strings.Join(parts, "; "))

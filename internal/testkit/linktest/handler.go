@@ -47,6 +47,7 @@ type Peer struct {
 	busy     bool // a call about it is under way
 	gone     bool // Remove has returned
 	last     uint64
+	Left     bool // a Down has said that it has left
 	Link     node.Link
 	Contacts []Contact
 	Latest   node.Contact
@@ -173,13 +174,13 @@ func (h *Handler) Up(name algo.PeerName) {
 }
 
 // Down implements node.Handler.
-func (h *Handler) Down(name algo.PeerName, reason string) {
+func (h *Handler) Down(name algo.PeerName, reason string, left bool) {
 	p := h.begin(name, "Down")
 	defer h.end(p)
 	if reason == "" {
 		h.t.Errorf("%s: %s is down without a reason", h.name, name)
 	}
-	p.Up, p.Reason = false, reason
+	p.Up, p.Reason, p.Left = false, reason, p.Left || left
 	p.Reasons = append(p.Reasons, reason)
 }
 

@@ -319,7 +319,7 @@ func closeDelivers(t *testing.T, n Network) {
 	if d := a.Peer("b").Dropped; len(d) > 0 {
 		t.Errorf("packets %v were dropped though they were delivered", d)
 	}
-	b.Wait("a", "has left", func(p *Peer) bool { return slices.Contains(p.Reasons, "a has left") })
+	b.Wait("a", "has left", func(p *Peer) bool { return p.Left && slices.Contains(p.Reasons, "a has left") })
 	a.Send("b", 1) // goes nowhere, and does no harm
 }
 

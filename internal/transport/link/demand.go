@@ -91,7 +91,7 @@ func (p *peer) sleeps() bool {
 		return false
 	}
 	if p.up || p.reason != "" {
-		p.updateLocked(node.Unneeded)
+		p.updateLocked(errUnneeded)
 	}
 	return true
 }

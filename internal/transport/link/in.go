@@ -309,7 +309,7 @@ func (p *peer) activateLocked(in *incoming) {
 	p.in = in
 	in.received.Store(p.received)
 	in.push(Frame{Kind: ReadyFrame, Session: p.session, Number: p.received})
-	p.updateLocked("")
+	p.updateLocked(nil)
 }
 
 // deliver hands packets over, except those that came before.
@@ -364,9 +364,8 @@ func (p *peer) inEnded(in *incoming) {
 	if errors.As(cause, &left) && left.renews {
 		return
 	}
-	reason := fmt.Sprintf("the connection from %s is lost: %v", p.name, cause)
-	if errors.As(cause, &left) {
-		reason = cause.Error()
+	if left == nil {
+		cause = fmt.Errorf("the connection from %s is lost: %w", p.name, cause)
 	}
-	p.updateLocked(reason)
+	p.updateLocked(cause)
 }

@@ -36,7 +36,7 @@ type deaf struct {
 	dropped int // calls
 }
 
-func (d *deaf) Down(_ algo.PeerName, reason string) {
+func (d *deaf) Down(_ algo.PeerName, reason string, _ bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.reason = reason
@@ -244,7 +244,7 @@ func TestGone(t *testing.T) {
 			t.Error("a stream still waits for a peer that is gone")
 		}
 		p.mu.Lock()
-		p.updateLocked("late news")
+		p.updateLocked(errors.New("late news"))
 		p.mu.Unlock()
 		if handler.why() == "late news" {
 			t.Error("a peer that is gone is reported down")

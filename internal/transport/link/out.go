@@ -79,7 +79,7 @@ func (p *peer) lacksAddress() bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.updateLocked(fmt.Sprintf("nobody has said yet where %s is", p.name))
+	p.updateLocked(fmt.Errorf("nobody has said yet where %s is", p.name))
 	return true
 }
 
@@ -230,9 +230,9 @@ func (p *peer) explain(o *outgoing) {
 		if p.t.cfg.Open {
 			heard = "that it has heard of"
 		}
-		p.updateLocked(fmt.Sprintf("%s answers, but has not found %s at the address %s", p.name, p.t.cfg.Self, heard))
+		p.updateLocked(fmt.Errorf("%s answers, but has not found %s at the address %s", p.name, p.t.cfg.Self, heard))
 	} else {
-		p.updateLocked(fmt.Sprintf("%s is reached, but has not connected", p.name))
+		p.updateLocked(fmt.Errorf("%s is reached, but has not connected", p.name))
 	}
 }
 
@@ -255,7 +255,7 @@ func (p *peer) outEnded(o *outgoing) (useful bool) {
 	case errors.Is(cause, errRenewed):
 		p.kick()
 	case p.up || !errors.Is(cause, errAgain):
-		p.updateLocked(cause.Error())
+		p.updateLocked(cause)
 	}
 	return o.useful.Load() || o.link != nil && time.Since(o.began) > pauseMax
 }
@@ -291,6 +291,8 @@ func (o *outgoing) receive(stream Stream) error {
 				return errRenewed
 			case errors.Is(err, io.EOF):
 				return fmt.Errorf("%s has ended the stream", p.name)
+			case err.Error() == string(p.name)+hasLeft:
+				err = &leftError{peer: p.name}
 			}
 			return fmt.Errorf("the connection to %s is lost: %w", p.name, err)
 		}
@@ -352,7 +354,7 @@ func (p *peer) welcome(o *outgoing, h *Hello) error {
 		if p.link != nil {
 			why := fmt.Sprintf("%s has been started again, as incarnation %d", p.name, h.Incarnation)
 			p.endLinkLocked(why)
-			p.updateLocked(why)
+			p.updateLocked(errors.New(why))
 		}
 		p.largest = max(p.largest, p.session)
 		p.known, p.process, p.session = h.Incarnation, h.Process, max(p.floor, h.Floor)+1
@@ -437,7 +439,7 @@ func (p *peer) otherReady(o *outgoing, session, received uint64) error {
 	}
 	o.link = p.link
 	close(o.ready)
-	p.updateLocked("")
+	p.updateLocked(nil)
 	return nil
 }
 

@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -158,7 +159,7 @@ func (p *peer) newLinkLocked(session uint64) {
 	if p.link != nil {
 		why := fmt.Sprintf("the link to %s begins anew", p.name)
 		p.endLinkLocked(why)
-		p.updateLocked(why)
+		p.updateLocked(errors.New(why))
 	}
 	p.session = session
 	l := &Link{peer: p}
@@ -184,7 +185,7 @@ func (p *peer) loseLinkLocked(why string) {
 		p.out.cancel(fmt.Errorf("%s", why))
 	}
 	p.kick()
-	p.updateLocked(why)
+	p.updateLocked(errors.New(why))
 }
 
 // endLinkLocked ends the link, if there is one, and the streams that carry it.
@@ -245,11 +246,14 @@ func (p *peer) kick() { signal(p.redial) }
 // updateLocked tells Handler whether packets can be exchanged both ways, if
 // that or the reason why not is new. Without a reason it tells only that they
 // can: whoever ended the stream is about to say why.
-func (p *peer) updateLocked(reason string) {
+func (p *peer) updateLocked(why error) {
 	if p.gone {
 		return
 	}
-	reason = printable(reason)
+	var reason string
+	if why != nil {
+		reason = printable(why.Error())
+	}
 	up := p.bothWaysLocked()
 	if up {
 		p.away = 0
@@ -261,6 +265,7 @@ func (p *peer) updateLocked(reason string) {
 		p.t.handler.Up(p.name)
 	case !up && reason != "" && (p.up || reason != p.reason):
 		p.up, p.reason = false, reason
-		p.t.handler.Down(p.name, reason)
+		left, ok := errors.AsType[*leftError](why)
+		p.t.handler.Down(p.name, reason, ok && left.peer == p.name)
 	}
 }

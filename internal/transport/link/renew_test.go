@@ -12,6 +12,6 @@ func TestRenewalsDoNotAddUp(t *testing.T) {
 			t.Fatalf("renewal %d counts as an outage", i+1)
 		}
 		p.in = new(incoming)
-		p.updateLocked("")
+		p.updateLocked(nil)
 	}
 }

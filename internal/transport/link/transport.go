@@ -237,7 +237,11 @@ type leftError struct {
 	renews bool // only this stream, to dial another one
 }
 
-func (e *leftError) Error() string { return node.Left(e.peer) }
+// hasLeft follows the name of a peer in the status with which it ends the streams that it serves. It is
+// a constant of the protocol, and never changes: released peers say this in no other way.
+const hasLeft = " has left"
+
+func (e *leftError) Error() string { return string(e.peer) + hasLeft }
 
 // ProtocolError says that the other side has sent what it must not send.
 type ProtocolError struct{ Text string }
