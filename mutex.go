@@ -109,8 +109,9 @@ func (m *Mutex) lock(ctx context.Context, options []Option, try bool) (*Hold, er
 // outcome makes the error of a try that gave up say what the try has found out.
 func outcome(ctx context.Context, err error) error {
 	gaveUp := errors.Is(err, ErrNotAcquired)
+	_, skipped := errors.AsType[*SkipError](err)
 	switch {
-	case !gaveUp && ctx.Err() == nil, errors.Is(err, ErrDone), errors.Is(err, ErrTaken), errors.Is(err, ErrCannotTell):
+	case !gaveUp && ctx.Err() == nil, skipped, errors.Is(err, ErrNoJob), errors.Is(err, ErrTaken), errors.Is(err, ErrCannotTell):
 		return err
 	case !errors.Is(err, ErrNoRecord):
 		return fmt.Errorf("%w: %w", ErrCannotTell, err)
@@ -134,7 +135,7 @@ func (m *Mutex) acquire(ctx context.Context, options []Option, try bool) (*Hold,
 	if err := s.check(); err != nil {
 		return nil, err
 	}
-	if s.key != "" {
+	if s.isJob() {
 		return m.acquireForRun(ctx, s)
 	}
 	h, err := m.from.Acquire(ctx, m.name, s.Request)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/period"
 )
@@ -12,10 +13,72 @@ import (
 // the lock has succeeded before; see Once. The caller does not hold the lock.
 var ErrDone = errors.New("done already")
 
+// Like ErrDone, these are returned by Lock, TryLock and Do if a job is not to run. But its work is
+// not done.
+var (
+	// ErrPaused means that the job is paused, whether its key has succeeded or not; see Peer.PauseJob.
+	ErrPaused = errors.New("the job is paused")
+	// ErrNoAttempts means that the key has used up its attempts without a success; see WithAttempts.
+	ErrNoAttempts = errors.New("no attempts are left")
+	// ErrNoJob means that Rerun has found no key, because the lock has no record of a run.
+	ErrNoJob = fault.ErrNoJob
+)
+
+// SkipError has the key of a run that was skipped. Get it with errors.As.
+type SkipError struct {
+	Key string
+	Err error // It wraps ErrDone, ErrPaused or ErrNoAttempts.
+}
+
+// Error says why the run was skipped.
+func (e *SkipError) Error() string { return e.Err.Error() }
+
+// Unwrap returns e.Err.
+func (e *SkipError) Unwrap() error { return e.Err }
+
 // ErrNoRecord is returned by Lock, TryLock and Do if they had the lock for a run, but the voters
 // could not say whether it is done, or could not record that it begins. The error also wraps the
 // reason, such as ErrNotesFull. The caller does not hold the lock.
 var ErrNoRecord = errors.New("the job is not run")
+
+// jobSettings is what the options of a job amount to.
+type jobSettings struct {
+	key   string // It is that of Once.
+	wrong error  // It says what is wrong with the key or the schedule.
+
+	schedule *period.Schedule // It gives the key, for the time started. It is nil with Once.
+	started  time.Time
+	grace    *time.Duration
+
+	attempts     *int
+	rerun, force bool
+
+	program    string
+	warn       func(string)
+	beginLater bool // The caller records that the run begins, when it has all its locks.
+}
+
+// isJob reports whether a call acquires its lock for a run.
+func (s *jobSettings) isJob() bool { return s.key != "" || s.schedule != nil || s.rerun }
+
+// checkJob returns what is wrong with the options of a job, or nil.
+func (s *settings) checkJob() error {
+	switch {
+	case s.wrong != nil:
+		return s.wrong
+	case s.isJob() && !s.Share.Whole():
+		return errors.New("Once and Every need the whole lock, because several that share it could run at a time: use a Mutex")
+	case s.grace != nil && (s.schedule == nil || !s.schedule.IsCron()):
+		return errors.New("WithGrace applies only to a job with Schedule")
+	case s.grace != nil && memo.CheckGrace(*s.grace) != nil:
+		return memo.CheckGrace(*s.grace)
+	case s.attempts != nil && !s.isJob():
+		return errors.New("WithAttempts applies only to a job with Once, Schedule, Every or Each")
+	case s.attempts != nil:
+		return memo.CheckAttempts(*s.attempts)
+	}
+	return nil
+}
 
 // Once acquires the lock only if no run with the given key has succeeded under it.
 // Otherwise the error wraps ErrDone, and says who has done it and when:
@@ -49,7 +112,8 @@ func following(s period.Schedule, err error) Option {
 }
 
 // Schedule is Once for each time that a cron expression names. Conch starts nothing: call Lock,
-// TryLock or Do from a scheduler. The run belongs to the last scheduled time up to that call.
+// TryLock or Do from a scheduler. The run belongs to the last scheduled time up to that call, or to
+// one that is at most five seconds ahead, because the scheduler may have another clock.
 //
 //	err := peer.Mutex("report").Do(ctx, report, conch.Schedule("0 3 * * 1-5", "Europe/Berlin"))
 //
@@ -83,6 +147,35 @@ func WithGrace(grace time.Duration) Option {
 // Use it to retry a run, or if the job was started long before it asks for the lock.
 func WithStart(t time.Time) Option {
 	return func(o *settings) { o.started = t }
+}
+
+// MaxAttempts is the highest limit that WithAttempts accepts.
+const MaxAttempts = memo.MaxAttempts
+
+// WithAttempts lets at most n runs of a job (see Once) begin for each key, in the whole cluster. Later
+// callers get ErrNoAttempts, even if they lack this option. With 1, the job runs at most once.
+//
+// An attempt is stored at a majority of the voters before Lock returns, and a run without a result uses
+// one up. The lock counts for the last 100 keys without a success. Peer.Forget resets the count, and
+// clients of earlier releases ignore it.
+func WithAttempts(n int) Option {
+	return func(o *settings) { o.attempts = &n }
+}
+
+// Rerun makes one extra attempt at a job, even if the job is paused or has no attempts left. If the key
+// has succeeded by the time that the caller has the lock, the error wraps ErrDone.
+//
+// With Once, Schedule, Every or Each, the key is theirs. Otherwise it comes from the lock's record: it
+// is the latest scheduled time, or else the key of the latest run. If a whole period has passed since
+// the period of that run, it is the previous period. Hold.Key returns it.
+func Rerun() Option {
+	return func(o *settings) { o.rerun = true }
+}
+
+// ForceRerun is like Rerun, but runs the job even if its key has succeeded. If this run fails, the key
+// stays done.
+func ForceRerun() Option {
+	return func(o *settings) { o.rerun, o.force = true, true }
 }
 
 // CheckKey returns an error that says what is wrong with a key for Once, or nil.
@@ -158,8 +251,9 @@ func WithProgram(name string) Option {
 }
 
 // WithWarnings has f called with each reason why a job (see Once) may run twice, or
-// not at all. For example, another program has done the run, the schedule has changed, or an earlier
-// run has left no result. By default, warnings go to slog.Default. Lock returns after f has.
+// not at all. For example, another program has done the run, the schedule has changed, the start
+// does not fit it, or an earlier run has left no result. By default, warnings go to slog.Default.
+// Lock returns after f has.
 func WithWarnings(f func(warning string)) Option {
 	return func(o *settings) { o.warn = f }
 }

@@ -2,13 +2,9 @@ package conch
 
 import (
 	"cmp"
-	"errors"
-	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/memo"
-	"github.com/conchlock/conch/internal/period"
 	"github.com/conchlock/conch/view"
 )
 
@@ -18,16 +14,7 @@ type Option func(*settings)
 // settings is what the options of a call amount to.
 type settings struct {
 	locker.Request
-	key   string // It names the run of a job, and is empty for other calls.
-	wrong error  // It says what is wrong with the key or the schedule.
-
-	schedule *period.Schedule // It gives the key, for the time started. It is nil with Once.
-	started  time.Time
-	grace    *time.Duration
-
-	program    string
-	warn       func(string)
-	beginLater bool // The caller records that the run begins, when it has all its locks.
+	jobSettings
 }
 
 // WithLabel describes the caller and its purpose to anyone who asks who holds the lock.
@@ -85,26 +72,10 @@ func (m *Mutex) settings(options []Option) settings {
 	for _, set := range options {
 		set(&s)
 	}
-	if s.schedule != nil && s.wrong == nil {
-		if s.started.IsZero() {
-			s.started = time.Now()
-		}
-		s.key = s.schedule.At(s.started).Key()
-	}
 	return s
 }
 
 // check returns what is wrong with the settings, or nil.
 func (s *settings) check() error {
-	switch {
-	case s.wrong != nil:
-		return s.wrong
-	case s.key != "" && !s.Share.Whole():
-		return errors.New("Once and Every need the whole lock, because several that share it could run at a time: use a Mutex")
-	case s.grace != nil && (s.schedule == nil || !s.schedule.IsCron()):
-		return errors.New("WithGrace applies only to a job with Schedule")
-	case s.grace != nil && memo.CheckGrace(*s.grace) != nil:
-		return memo.CheckGrace(*s.grace)
-	}
-	return cmp.Or(algo.CheckText("label", s.Label), algo.CheckText("trace", s.Trace))
+	return cmp.Or(s.checkJob(), algo.CheckText("label", s.Label), algo.CheckText("trace", s.Trace))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
@@ -32,7 +33,8 @@ func (p *Peer) Jobs(ctx context.Context, prefix string) (view.Jobs, error) {
 }
 
 // Forget lets the job with a key run again or, if the key is empty, removes all that a lock remembers
-// about runs. It reports whether there was anything to forget. The note stays.
+// about runs. It reports whether there was anything to forget. That resets the count of attempts. The
+// note and a pause stay.
 //
 // If the token is 0, Forget takes the lock, and waits for it until ctx ends. Otherwise it acts within
 // the hold that has this token, at any peer, and fails with ErrNotHeld if there is none. That is meant
@@ -41,6 +43,22 @@ func (p *Peer) Jobs(ctx context.Context, prefix string) (view.Jobs, error) {
 // This peer records the request in its audit log, as EndHold does. It needs r.By.
 func (p *Peer) Forget(ctx context.Context, lock string, token Token, key string, r Request) (bool, error) {
 	return p.editor().Forget(ctx, lock, token, key, r)
+}
+
+// PauseJob makes every machine skip the starts of a job, for some time or, if length is 0, until
+// ResumeJob. The starts fail with ErrPaused, and count neither as missed nor as overdue. The pause
+// replaces an earlier one, and is shown with r.By and r.Reason. Clients of earlier releases ignore it.
+//
+// A job can be paused before its first run. Known is false then, as it is for a misspelled name. The
+// token and the request are as in Forget.
+func (p *Peer) PauseJob(ctx context.Context, lock string, token Token, length time.Duration, r Request) (known bool, err error) {
+	return p.editor().PauseJob(ctx, lock, token, length, r)
+}
+
+// ResumeJob ends the pause of a job, and reports whether it had one. The token and the request are as
+// in Forget.
+func (p *Peer) ResumeJob(ctx context.Context, lock string, token Token, r Request) (wasPaused bool, err error) {
+	return p.editor().ResumeJob(ctx, lock, token, r)
 }
 
 // Note returns the note of a lock, or nil if there is none. It does not take the lock.
@@ -103,6 +121,16 @@ func (e editor) Jobs(ctx context.Context, prefix string) (view.Jobs, error) {
 
 func (e editor) Forget(ctx context.Context, lock string, token Token, key string, r Request) (bool, error) {
 	result, err := e.edit(ctx, records.Edit{Kind: records.Forget, Lock: lock, Token: algo.Token(token), Key: key}, r)
+	return result.Found && err == nil, err
+}
+
+func (e editor) PauseJob(ctx context.Context, lock string, token Token, length time.Duration, r Request) (bool, error) {
+	result, err := e.edit(ctx, records.Edit{Kind: records.Pause, Lock: lock, Token: algo.Token(token), Length: length}, r)
+	return result.Found && err == nil, err
+}
+
+func (e editor) ResumeJob(ctx context.Context, lock string, token Token, r Request) (bool, error) {
+	result, err := e.edit(ctx, records.Edit{Kind: records.Resume, Lock: lock, Token: algo.Token(token)}, r)
 	return result.Found && err == nil, err
 }
 

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -38,8 +39,12 @@ func newRun(lock string, o *settings) *run {
 	r := &run{warn: o.warn}
 	r.Run = memo.Run{Key: o.key, By: o.Label, Program: o.program}
 	r.Schedule, r.Started, r.Grace = o.schedule, o.started, DefaultGrace
+	r.Rerun, r.Force = o.rerun, o.force
 	if o.grace != nil {
 		r.Grace = *o.grace
+	}
+	if o.attempts != nil {
+		r.Attempts = *o.attempts
 	}
 	if r.By == "" {
 		r.By = label.Default()
@@ -55,6 +60,9 @@ func newRun(lock string, o *settings) *run {
 
 // acquireForRun acquires a lock for a run that is still to be done.
 func (m *Mutex) acquireForRun(ctx context.Context, o settings) (*Hold, error) {
+	if o.started.IsZero() { // A caller that waits into the next period must not repeat what was done in its own.
+		o.started = time.Now()
+	}
 	for {
 		inner, err := m.from.Acquire(ctx, m.name, o.Request)
 		if err != nil {
@@ -97,26 +105,48 @@ func (h *Hold) undone(ctx context.Context) error {
 		err = fault.WaitOf(err).Wrap(ErrNotAcquired)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: cannot tell whether %q has already run: %w", ErrNoRecord, h.run.Key, err)
+		what := "the job"
+		if key := h.run.OwnKey(); key != "" {
+			what = strconv.Quote(key)
+		}
+		return fmt.Errorf("%w: cannot tell whether %s has already run: %w", ErrNoRecord, what, err)
 	}
 	h.run.At = time.Now()
-	v := m.CheckStart(h.run.Start)
-	h.run.unfinished = v.Unfinished
+	v, err := m.CheckStart(h.run.Start, h.inner.Token())
+	if err != nil {
+		return err
+	}
+	h.run.Key, h.run.Program, h.run.unfinished = v.Key, v.Program, v.Unfinished
 	for _, text := range v.Warnings { // Their reasons may be gone once the run has begun.
 		h.run.warn(text)
 	}
-	if v.Done == "" {
-		return nil
-	}
-	if v.Rescheduled { // Otherwise the old schedule would make the job overdue.
-		if err := h.begin(ctx); err != nil {
+	if !v.Runs() && v.Rescheduled { // Otherwise the old schedule would make the job overdue.
+		err := h.record(ctx, func(m *memo.Memo) error {
+			m.SetSchedule(h.run.Start)
+			return nil
+		})
+		if err != nil {
 			h.run.warn(fmt.Sprintf("the new schedule is not recorded yet: %v", err))
 		}
 	}
-	return fmt.Errorf("%w: %s", ErrDone, v.Done)
+	return skipped(v)
 }
 
-// begin records that the hold's run begins, if it has one. That reserves the room for its result.
+// skipped returns the error for a verdict, or nil if the job is to run.
+func skipped(v memo.Verdict) error {
+	switch {
+	case v.Paused != "":
+		return &SkipError{v.Key, fmt.Errorf("%w %s", ErrPaused, v.Paused)}
+	case v.Exhausted != "":
+		return &SkipError{v.Key, fmt.Errorf("%w: %s", ErrNoAttempts, v.Exhausted)}
+	case v.Done != "":
+		return &SkipError{v.Key, fmt.Errorf("%w: %s", ErrDone, v.Done)}
+	}
+	return nil
+}
+
+// begin records that the hold's run begins, if it has one. That uses up an attempt, and reserves the
+// room for the result.
 func (h *Hold) begin(ctx context.Context) error {
 	r := h.run
 	if r == nil {
@@ -125,15 +155,16 @@ func (h *Hold) begin(ctx context.Context) error {
 	r.began = time.Now()
 	start := r.Start
 	start.At = r.began
-	err := h.record(ctx, func(m *memo.Memo) error {
+	var v memo.Verdict
+	err := h.record(ctx, func(m *memo.Memo) (err error) {
 		r.At = m.ClusterTime(r.began)
-		_, err := m.BeginStart(start, h.inner.Token()) // Nobody has changed the verdict since undone.
+		v, err = m.BeginStart(start, h.inner.Token())
 		return err
 	})
 	if err != nil {
 		return fmt.Errorf("%w: cannot record the start of %q: %w", ErrNoRecord, r.Key, err)
 	}
-	return nil
+	return skipped(v) // Since undone, somebody with the hold's token may have paused the job.
 }
 
 func (h *Hold) record(ctx context.Context, change func(*memo.Memo) error) error {
@@ -179,9 +210,10 @@ func (h *Hold) Complete(ctx context.Context) error {
 	return nil
 }
 
-// Fail records that the run for which the lock was acquired has failed. Its key stays open. All who
-// may see the lock can read the first 160 bytes of the reason, and its exit code if it has a method
-// ExitCode, as exec.ExitError does. Fail waits as Complete does.
+// Fail records that the run for which the lock was acquired has failed. Its key stays open, unless
+// it has succeeded before or has no attempts left. All who may see the lock can read the first 160
+// bytes of the reason, and its exit code if it has a method ExitCode, as exec.ExitError does.
+// Fail waits as Complete does.
 //
 // A run that ends without Complete and Fail counts as a failure, too.
 func (h *Hold) Fail(ctx context.Context, reason error) error {

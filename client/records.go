@@ -3,10 +3,15 @@ package client
 import (
 	"context"
 	"io"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -23,6 +28,16 @@ func (c *Client) Jobs(ctx context.Context, prefix string) (view.Jobs, error) {
 // Forget lets a job run again. See conch.Peer.Forget.
 func (c *Client) Forget(ctx context.Context, lock string, token conch.Token, key string, r conch.Request) (bool, error) {
 	return c.editor().Forget(ctx, lock, token, key, r)
+}
+
+// PauseJob makes every machine skip the starts of a job. See conch.Peer.PauseJob.
+func (c *Client) PauseJob(ctx context.Context, lock string, token conch.Token, length time.Duration, r conch.Request) (known bool, err error) {
+	return c.editor().PauseJob(ctx, lock, token, length, r)
+}
+
+// ResumeJob ends the pause of a job. See conch.Peer.ResumeJob.
+func (c *Client) ResumeJob(ctx context.Context, lock string, token conch.Token, r conch.Request) (wasPaused bool, err error) {
+	return c.editor().ResumeJob(ctx, lock, token, r)
 }
 
 // Note returns the note of a lock without taking the lock. See conch.Peer.Note.
@@ -51,6 +66,8 @@ func (c *Client) Restore(ctx context.Context, backup io.Reader, r conch.Request)
 type editor interface {
 	Jobs(context.Context, string) (view.Jobs, error)
 	Forget(context.Context, string, conch.Token, string, conch.Request) (bool, error)
+	PauseJob(context.Context, string, conch.Token, time.Duration, conch.Request) (bool, error)
+	ResumeJob(context.Context, string, conch.Token, conch.Request) (bool, error)
 	Note(context.Context, string, conch.Token) ([]byte, error)
 	SetNote(context.Context, string, conch.Token, []byte, conch.Request) error
 	Backup(context.Context, io.Writer, conch.Request) (int, error)
@@ -79,6 +96,14 @@ func (s remoteRecords) Edit(ctx context.Context, e records.Edit, by records.Auth
 	case records.SetNote:
 		_, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.PutNote, &conchv1.PutNoteRequest{Lock: e.Lock, Note: e.Note, Author: authorOf(by), Token: token, Wait: waits(ctx)})
 		return records.Result{}, err
+	case records.Pause:
+		request := &conchv1.PauseJobRequest{Lock: e.Lock, Length: durationpb.New(e.Length), Author: authorOf(by), Token: token, Wait: waits(ctx)}
+		answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.PauseJob, request)
+		return records.Result{Found: answer.GetKnown()}, err
+	case records.Resume:
+		request := &conchv1.ResumeJobRequest{Lock: e.Lock, Author: authorOf(by), Token: token, Wait: waits(ctx)}
+		answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.ResumeJob, request)
+		return records.Result{Found: answer.GetFound()}, err
 	default:
 		answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.Forget, &conchv1.ForgetRequest{Lock: e.Lock, Key: e.Key, Author: authorOf(by), Token: token, Wait: waits(ctx)})
 		return records.Result{Found: answer.GetFound()}, err
@@ -93,5 +118,8 @@ func (s remoteRecords) Save(ctx context.Context, after string, by records.Author
 func (s remoteRecords) Restore(ctx context.Context, part records.Backup, by records.Author) (view.Restored, error) {
 	request := &conchv1.RestoreRequest{Author: authorOf(by), Token: uint64(part.Token), Memos: records.EncodeSaved(part.Memos)}
 	answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.Restore, request)
+	if err == nil && !answer.GetRestoresPauses() && slices.ContainsFunc(part.Memos, records.Saved.Restricts) {
+		err = fault.Errorf(fault.ErrNotesUnsupported, "the peer runs an earlier release, which may have left out pauses and attempts: ask another peer")
+	}
 	return view.Restored{Changed: int(answer.GetChanged()), Unchanged: int(answer.GetUnchanged()), Kept: answer.GetKept(), Busy: answer.GetBusy()}, err
 }

@@ -14,7 +14,8 @@ type Job struct {
 	Failing  bool     `json:"failing"`           // No run has succeeded since Failure.
 	// Due is when the first period without a success ends, or one period later while the run
 	// for it goes on. With Cron, it is Grace after the first scheduled time without a success, or
-	// after the next one while a run goes on. It is zero without a Schedule.
+	// after the one that follows a run that goes on. Times within a pause do not count. Due is zero
+	// without a Schedule, and during a pause.
 	Due     time.Time `json:"due,omitzero"`
 	Overdue bool      `json:"overdue"` // Due has passed.
 	// Runs is how many successful runs the lock lists, and Forgotten how many more there were,
@@ -32,6 +33,59 @@ type Job struct {
 	LastMissed time.Time `json:"last_missed,omitzero"`
 	// Warning says why Due and Overdue may be wrong, such as a run that is dated in the future.
 	Warning string `json:"warning,omitempty"`
+
+	// State sums up the other fields. Show it, rather than drawing conclusions from them.
+	State JobState `json:"state"`
+	Pause *Pause   `json:"pause,omitempty"` // if one is in force
+	// Attempts is how many runs may begin for each key, or 0 if there is no limit. AttemptsUsed is
+	// how many have begun for the key of the latest run, unless that key has succeeded.
+	Attempts     int `json:"attempts,omitempty"`
+	AttemptsUsed int `json:"attempts_used,omitempty"`
+	// Unchecked is a recent run by a client of an earlier release, which has ignored Pause or Attempts.
+	Unchecked *Run `json:"unchecked,omitempty"`
+}
+
+// JobState says in one word how a job is doing.
+type JobState string
+
+// A job has the first of these states that applies.
+const (
+	JobPaused  JobState = "paused"  // Its starts are skipped.
+	JobHung    JobState = "hung"    // A run has lasted so long that a later one is overdue.
+	JobFailed  JobState = "failed"  // No run has succeeded since the last failure.
+	JobOverdue JobState = "overdue" // A run should have succeeded by now.
+	JobRunning JobState = "running"
+	JobOK      JobState = "ok"
+)
+
+// StateOf returns the state that follows from the other fields of a job.
+func StateOf(j *Job) JobState {
+	switch {
+	case j.Pause != nil:
+		return JobPaused
+	case j.Overdue && j.Running != nil && j.Running.At.Before(j.Due):
+		return JobHung
+	case j.Failing:
+		return JobFailed
+	case j.Overdue:
+		return JobOverdue
+	case j.Running != nil:
+		return JobRunning
+	}
+	return JobOK
+}
+
+// Alarming reports whether a job in this state needs an operator.
+func (s JobState) Alarming() bool { return s == JobHung || s == JobFailed || s == JobOverdue }
+
+// Pause describes why the starts of a job are skipped.
+type Pause struct {
+	By     string    `json:"by"`
+	Reason string    `json:"reason,omitempty"`
+	Since  time.Time `json:"since"`
+	Until  time.Time `json:"until,omitzero"` // It is zero if the pause lasts until the job is resumed.
+	// Overlong is set if a pause without Until has lasted for seven days, and may be forgotten.
+	Overlong bool `json:"overlong,omitempty"`
 }
 
 // MaxMissed is the highest value of Job.Missed.

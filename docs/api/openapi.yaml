@@ -217,7 +217,7 @@ paths:
     post:
       operationId: Locks.Begin
       tags: [conch.v1.Locks]
-      description: "Begin says whether a job is still to be done under a lock that the session holds. If so, it\nrecords that the run has begun, and reserves the room for its result: run the job, and then\ncall Complete or Fail. After an error, do not run it. Begin may be repeated. The errors are\nthose of SetNote."
+      description: "Begin says whether a job is still to be done under a lock that the session holds. If so, it\nrecords that the run has begun, and reserves the room for its result: run the job, and then\ncall Complete or Fail. After an error, do not run it. Begin may be repeated. The errors are\nthose of SetNote, and FAILED_PRECONDITION with the name NO_JOB for a rerun without a record."
       requestBody:
         required: true
         content:
@@ -460,6 +460,48 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/ForgetResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Records/PauseJob:
+    post:
+      operationId: Records.PauseJob
+      tags: [conch.v1.Records]
+      description: "PauseJob makes every machine skip the starts of a job. It replaces an earlier pause. The errors\nare those of Forget."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/PauseJobRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/PauseJobResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Records/ResumeJob:
+    post:
+      operationId: Records.ResumeJob
+      tags: [conch.v1.Records]
+      description: "ResumeJob ends the pause of a job. The errors are those of Forget."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ResumeJobRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/ResumeJobResponse"}
         default:
           description: It failed.
           content:
@@ -752,6 +794,79 @@ components:
         schedule:
           description: "of the latest start, if that had a cron expression"
           $ref: "#/components/schemas/Schedule"
+        pause:
+          description: "It has ended if its until has passed."
+          $ref: "#/components/schemas/Pause"
+        pastPauses:
+          description: "oldest first: at most 8, of which the first may stand for several"
+          type: array
+          items:
+            $ref: "#/components/schemas/Span"
+        limit:
+          $ref: "#/components/schemas/Limit"
+    Pause:
+      type: object
+      description: "Pause makes every machine skip the starts of a job."
+      properties:
+        by:
+          description: "at most 80 bytes"
+          type: string
+        reason:
+          description: "at most 200 bytes"
+          type: string
+        since:
+          type: string
+          format: date-time
+        until:
+          description: "absent if the pause lasts until the job is resumed"
+          type: string
+          format: date-time
+        overlong:
+          description: "only in a Job: the pause has no until, and has lasted for seven days"
+          type: boolean
+    Span:
+      type: object
+      description: "Span is the time of a pause that has ended."
+      properties:
+        since:
+          type: string
+          format: date-time
+        until:
+          type: string
+          format: date-time
+    Limit:
+      type: object
+      description: "Limit bounds how many runs may begin for each key. Programs need not read it: Begin does."
+      properties:
+        attempts:
+          description: "of the latest run; 0 if that had no limit"
+          type: integer
+          format: uint32
+        counts:
+          description: "of keys without a success, the most recently used last: at most 100"
+          type: array
+          items:
+            $ref: "#/components/schemas/Count"
+        overflowed:
+          description: "a count has made room for another"
+          type: boolean
+        lastKey:
+          description: "No key that was counted comes after it, in the order of length and then bytes."
+          type: string
+    Count:
+      type: object
+      description: "Count says how many runs have begun for one key, apart from reruns."
+      properties:
+        fingerprint:
+          type: string
+          contentEncoding: base64
+        used:
+          type: integer
+          format: uint32
+        attempts:
+          description: "the limit of the latest of these runs"
+          type: integer
+          format: uint32
     Schedule:
       type: object
       description: "Schedule is the cron schedule of a job. The keys of its runs name only their scheduled times."
@@ -793,6 +908,9 @@ components:
         program:
           description: "what has run, the same on every machine: at most 48 bytes"
           type: string
+        checked:
+          description: "Set while the job has a pause or a limit, unless the run's client has ignored them."
+          type: boolean
     Attempt:
       type: object
       description: "Attempt is a run that has not succeeded, or not yet."
@@ -822,6 +940,9 @@ components:
           description: "the at of the latest successful run before it"
           type: string
           format: date-time
+        rerun:
+          description: "it has used up no attempt"
+          type: boolean
     Forgotten:
       type: object
       description: "Forgotten is what a lock knows about the runs that it no longer lists. Programs need not read\nit: Begin does."
@@ -912,6 +1033,23 @@ components:
         warning:
           description: "why due and overdue may be wrong, for people"
           type: string
+        state:
+          description: "\"paused\", \"hung\", \"failed\", \"overdue\", \"running\" or \"ok\"; older peers leave it empty"
+          type: string
+        pause:
+          description: "if one is in force"
+          $ref: "#/components/schemas/Pause"
+        attempts:
+          description: "how many runs may begin for each key; 0 if there is no limit"
+          type: integer
+          format: uint32
+        attemptsUsed:
+          description: "by the key of the latest run, unless it has succeeded"
+          type: integer
+          format: uint32
+        unchecked:
+          description: "a recent run whose client has ignored the pause or the limit"
+          $ref: "#/components/schemas/Run"
     GetPeersRequest:
       type: object
       properties:
@@ -1511,7 +1649,7 @@ components:
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
         every:
-          description: "With every, the key is that of the period in which run.at lies. With schedule, it is that of\nthe last scheduled time up to run.at. Set run.at to the time at which the program was started,\nbefore it waited for the lock.\n\"day\", \"week\", \"month\", or a duration such as \"90m\" or \"7d\""
+          description: "With every, the key is that of the period in which run.at lies. With schedule, it is that of\nthe last scheduled time up to five seconds after run.at. Set run.at to the time at which the\nprogram was started, before it waited for the lock.\n\"day\", \"week\", \"month\", or a duration such as \"90m\" or \"7d\""
           type: string
         offset:
           description: "how long after midnight the periods begin"
@@ -1531,6 +1669,19 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        pausable:
+          description: "The caller reads paused and exhausted in the response. Always set it: a caller without it is\ntaken for an earlier client, and runs in spite of a pause or a limit. attempts and rerun imply it."
+          type: boolean
+        attempts:
+          description: "how many runs may begin for the key in the whole cluster: at most 1000"
+          type: integer
+          format: uint32
+        rerun:
+          description: "The run is one extra attempt, in spite of a pause or a limit. Without run.key, every and\nschedule, it is for the job's latest key."
+          type: boolean
+        force:
+          description: "with rerun: run even if the key has succeeded"
+          type: boolean
     BeginResponse:
       type: object
       properties:
@@ -1545,6 +1696,15 @@ components:
           type: array
           items:
             type: string
+        paused:
+          description: "If it is not empty, do not run the job: it says who has paused it, for people."
+          type: string
+        exhausted:
+          description: "If it is not empty, do not run the job: the key has no attempts left."
+          type: string
+        checked:
+          description: "The peer has checked the pause and the limit. An older peer passes over the fields for them in\nprotobuf, and refuses them in JSON."
+          type: boolean
     FailRequest:
       type: object
       properties:
@@ -1997,6 +2157,59 @@ components:
         found:
           description: "there was something to forget"
           type: boolean
+    PauseJobRequest:
+      type: object
+      properties:
+        lock:
+          type: string
+        length:
+          description: "at most 366 days; until ResumeJob if absent"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        author:
+          description: "It is shown with the pause."
+          $ref: "#/components/schemas/Author"
+        token:
+          description: "as in ForgetRequest"
+          type: string
+          format: uint64
+        wait:
+          description: "as in ForgetRequest"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+    PauseJobResponse:
+      type: object
+      properties:
+        known:
+          description: "the lock has a record of a run; the job is paused either way"
+          type: boolean
+    ResumeJobRequest:
+      type: object
+      properties:
+        lock:
+          type: string
+        author:
+          $ref: "#/components/schemas/Author"
+        token:
+          description: "as in ForgetRequest"
+          type: string
+          format: uint64
+        wait:
+          description: "as in ForgetRequest"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+    ResumeJobResponse:
+      type: object
+      properties:
+        found:
+          description: "the job was paused"
+          type: boolean
     GetNoteRequest:
       type: object
       properties:
@@ -2109,6 +2322,9 @@ components:
           type: array
           items:
             type: string
+        restoresPauses:
+          description: "The peer restores pauses and counts of attempts. An older one drops them if a lock has any already."
+          type: boolean
     InviteRequest:
       type: object
       properties:

@@ -23,6 +23,8 @@ type editor interface {
 	conch.Locks
 	Jobs(context.Context, string) (view.Jobs, error)
 	Forget(context.Context, string, conch.Token, string, conch.Request) (bool, error)
+	PauseJob(context.Context, string, conch.Token, time.Duration, conch.Request) (bool, error)
+	ResumeJob(context.Context, string, conch.Token, conch.Request) (bool, error)
 	Note(context.Context, string, conch.Token) ([]byte, error)
 	SetNote(context.Context, string, conch.Token, []byte, conch.Request) error
 	Backup(context.Context, io.Writer, conch.Request) (int, error)

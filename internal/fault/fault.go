@@ -35,6 +35,8 @@ var (
 	ErrBadBackup        = errors.New("it is not a usable backup")
 	ErrNoteUncertain    = errors.New("it was not certain when this hold entered: read it with a hold of the whole lock")
 
+	ErrNoJob = errors.New("there is no job to run again")
+
 	ErrUnmanaged     = errors.New("the voters are fixed")
 	ErrRefusedChange = errors.New("the change is refused")
 	ErrUndecided     = errors.New("the step is undecided, and may still come into force: repeat the change")
@@ -92,6 +94,7 @@ var kinds = []kind{
 	{ErrOtherToken, connect.CodeFailedPrecondition, "OTHER_TOKEN"},
 	{ErrShared, connect.CodeFailedPrecondition, "SHARED"},
 	{ErrNotExclusive, connect.CodeFailedPrecondition, "NOT_EXCLUSIVE"},
+	{ErrNoJob, connect.CodeFailedPrecondition, "NO_JOB"},
 	{ErrNotesUnsupported, connect.CodeUnimplemented, "NOTES_UNSUPPORTED"},
 	{ErrNotShared, connect.CodeUnimplemented, "SHARING_UNSUPPORTED"},
 	{ErrNoTickets, connect.CodeUnimplemented, "TICKETS_UNSUPPORTED"},

@@ -20,8 +20,11 @@ import (
 
 // Verdict says whether a run is to be done.
 type Verdict struct {
-	// Done says why it is not, and is empty if it is.
-	Done string
+	// Key and Program are those under which the run is recorded. Check leaves them empty.
+	Key, Program string
+	// If the job is not to run, one of these says why: the key has succeeded, the job is paused, or
+	// the key has no attempts left.
+	Done, Paused, Exhausted string
 	// Warnings say why the job may run twice, or not at all.
 	Warnings []string
 	// Unfinished says that the previous run has left no result.
@@ -30,7 +33,10 @@ type Verdict struct {
 	Rescheduled bool
 }
 
-// Check returns the verdict on a run, of which it needs the key and the program.
+// Runs reports whether the job is to run.
+func (v Verdict) Runs() bool { return v.Done == "" && v.Paused == "" && v.Exhausted == "" }
+
+// Check says whether a run is done. It needs the run's key and program.
 func (m *Memo) Check(r Run) Verdict {
 	m.catchUp()
 	key := lockname.Normal(r.Key)
@@ -142,27 +148,36 @@ func describe(s period.Schedule) string {
 	return "every " + s.String()
 }
 
-// Begin checks a run. If it is to be done, Begin records that the hold with this token has begun it.
-// The memo is then as large as it will be with the result, and voters always have room for a memo
-// that does not grow. So if they accept this one, they accept the result.
-func (m *Memo) Begin(r Run, token algo.Token) (_ Verdict, err error) {
-	if r.Key, err = Key(r.Key); err != nil {
-		return Verdict{}, err
+// begin records that the hold with this token has begun a run. The time of s is that of the cluster.
+func (m *Memo) begin(s Start, token algo.Token) error {
+	m.settle(s.At)
+	if !s.Rerun {
+		m.useAttempt(s)
 	}
-	if begun, ok := m.Begun(token); ok && sameKey(begun.Key, r.Key) { // The call is repeated.
-		m.kept.Begun = nil
-	}
-	v := m.Check(r)
-	if v.Done != "" {
-		return v, nil
+	a := &conchv1.Attempt{Run: encodeRun(s.Run), Token: uint64(token), After: m.newest().GetAt(), Rerun: s.Rerun}
+	a.Run.Checked = m.restricted() && !s.Unchecked
+	if s.Force && m.Check(s.Run).Done != "" {
+		a.After = nil // The success stands, so a failure of this run does not make the job fail.
 	}
 	m.kept.Failed = m.lastFailure(0)
-	m.kept.Begun, m.kept.Padding = &conchv1.Attempt{Run: encodeRun(r), Token: uint64(token), After: m.newest().GetAt()}, nil
-	return v, m.reserve(r, token)
+	m.kept.Begun = a
+	return m.reserve(s.Run, token)
+}
+
+// withdraw undoes begin, if the hold with this token has begun a run of the key.
+func (m *Memo) withdraw(key string, token algo.Token) {
+	if begun, ok := m.Begun(token); !ok || !sameKey(begun.Key, key) {
+		return
+	}
+	if c := m.count(key); c.GetUsed() > 0 && !m.kept.GetBegun().GetRerun() {
+		c.Used--
+	}
+	m.kept.Begun, m.kept.Padding = nil, nil
 }
 
 // reserve pads the memo to the size that it has with the largest result of the begun run.
 func (m *Memo) reserve(r Run, token algo.Token) error {
+	m.kept.Padding = nil
 	var succeeded, failed Memo
 	succeeded.Replace(m)
 	failed.Replace(m)
@@ -171,6 +186,7 @@ func (m *Memo) reserve(r Run, token algo.Token) error {
 	if lacks := max(proto.Size(&succeeded.kept), proto.Size(&failed.kept)) - proto.Size(&m.kept); lacks > 0 {
 		m.kept.Padding = make([]byte, lacks)
 	}
+	m.shrink()
 	return err
 }
 
@@ -184,12 +200,13 @@ func (m *Memo) Begun(token algo.Token) (Run, bool) {
 // result fits into the reserved room. It may be repeated.
 func (m *Memo) Complete(r Run, token algo.Token, now time.Time) error {
 	if begun, ok := m.Begun(token); ok && sameKey(begun.Key, r.Key) {
-		r = begun
-		r.Took = max(0, now.Sub(r.At))
-	} else if m.newest().GetKey() == r.Key && r.Took == 0 {
+		begun.Took = max(0, now.Sub(begun.At))
+		return m.add(begun, m.kept.GetBegun().GetRun().GetChecked())
+	}
+	if m.newest().GetKey() == r.Key && r.Took == 0 {
 		return nil // The call is repeated.
 	}
-	return m.Add(r)
+	return m.add(r, false)
 }
 
 // ErrNotBegun is the error of Fail for a hold that has no run without a result.
@@ -207,6 +224,7 @@ func (m *Memo) Fail(token algo.Token, now time.Time, exitCode int, why string) e
 	a := m.failure(shown(cmp.Or(why, "no reason was given"), maxError))
 	a.ExitCode, a.Run.Took = int32(exitCode), durationpb.New(max(0, now.Sub(r.At)).Truncate(time.Millisecond))
 	m.kept.Begun, m.kept.Padding, m.kept.Failed = nil, nil, a
+	m.shrink()
 	return nil
 }
 

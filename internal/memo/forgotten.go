@@ -180,10 +180,11 @@ func (m *Memo) mayBeLost(key string) bool {
 	return compareKeys(key, f.GetLastKey()) <= 0 && bytes.Compare(fingerprint(key), f.GetCutoff()) >= 0
 }
 
-// Forget lets the run with a key be done again, and removes its failure. It reports whether there
-// was anything to forget.
+// Forget lets the run with a key be done again, and removes its failure and its attempts. It
+// reports whether there was anything to forget.
 func (m *Memo) Forget(key string) bool {
 	found := m.Check(Run{Key: key}).Done != ""
+	found = m.dropCount(key) || found
 	failing := m.failing(m.kept.GetFailed())
 	same := sameWork(key)
 	m.kept.Runs = slices.DeleteFunc(m.kept.GetRuns(), func(r *conchv1.Run) bool { return same(r.GetKey()) })
@@ -203,17 +204,18 @@ func (m *Memo) Forget(key string) bool {
 	if a := m.kept.GetFailed(); a != nil && sameKey(a.GetRun().GetKey(), key) {
 		m.kept.Failed, found = nil, true
 	}
-	if !m.IsJob() {
-		m.kept.Schedule = nil
+	if m.dropIdleLimit(); !m.IsJob() {
+		m.ForgetAll()
 	}
 	return found
 }
 
-// ForgetAll removes all that is known about runs, and leaves the note. It reports whether there
-// was anything to forget.
+// ForgetAll removes all that is known about runs, and leaves the note and any pause. It reports
+// whether there was anything to forget.
 func (m *Memo) ForgetAll() bool {
 	k := &m.kept
 	found := m.IsJob()
 	k.Runs, k.Begun, k.Failed, k.Forgotten, k.Padding, k.Schedule = nil, nil, nil, nil, nil, nil
+	k.Limit, k.PastPauses = nil, nil
 	return found
 }

@@ -11,17 +11,21 @@ import (
 // IsJob reports whether the lock remembers anything about runs.
 func (m *Memo) IsJob() bool {
 	k := &m.kept
-	return len(k.GetRuns()) > 0 || k.GetBegun() != nil || k.GetFailed() != nil || k.GetForgotten() != nil
+	return len(k.GetRuns()) > 0 || k.GetBegun() != nil || k.GetFailed() != nil || k.GetForgotten() != nil ||
+		len(k.GetLimit().GetCounts()) > 0
 }
 
 // Job sums up the runs under a lock, as they stand at a given time. The token is that of the lock's
 // holder, or 0 if it has none.
 func (m *Memo) Job(name string, holder algo.Token, now time.Time) view.Job {
-	var successes []success
+	return m.job(name, holder, now, m.successes())
+}
+
+func (m *Memo) successes() (list []success) {
 	for _, r := range m.kept.GetRuns() {
-		successes = append(successes, success{r.GetKey(), time.Unix(r.GetAt().GetSeconds(), 0)})
+		list = append(list, success{r.GetKey(), time.Unix(r.GetAt().GetSeconds(), 0)})
 	}
-	return m.job(name, holder, now, successes)
+	return list
 }
 
 // job is Job, given all listed runs. Of those in m, it needs only the newest.
@@ -42,9 +46,22 @@ func (m *Memo) job(name string, holder algo.Token, now time.Time, successes []su
 		r.Took = max(0, now.Sub(r.At))
 		j.Running, latest = &r, &r
 	}
-	if latest == nil {
-		return j
+	j.Pause, j.Attempts = decodePause(m.pause(now), now), int(m.kept.GetLimit().GetAttempts())
+	if j.Pause != nil || j.Attempts != 0 {
+		j.Unchecked = m.unchecked()
 	}
+	if latest != j.Success {
+		j.AttemptsUsed = int(m.count(latest.Key).GetUsed())
+	}
+	if latest != nil {
+		m.compareWithSchedule(&j, latest, now, successes)
+	}
+	j.State = view.StateOf(&j)
+	return j
+}
+
+// compareWithSchedule sets the fields of a job that depend on its schedule, if it has one.
+func (m *Memo) compareWithSchedule(j *view.Job, latest *Run, now time.Time, successes []success) {
 	t, err := m.newTimetable(latest.Key, successes, now)
 	if err != nil {
 		j.Warning = "this peer cannot read the job's schedule: " + shown(err.Error(), maxError)
@@ -53,9 +70,8 @@ func (m *Memo) job(name string, holder algo.Token, now time.Time, successes []su
 		for _, r := range successes {
 			t.add(r)
 		}
-		t.fill(&j, latest)
+		t.fill(j, latest)
 	}
-	return j
 }
 
 func decodeFailure(a *conchv1.Attempt) *view.Failure {

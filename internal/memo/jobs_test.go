@@ -46,7 +46,7 @@ func (l *lock) key(every string, at time.Time) string {
 
 func (l *lock) begin(key, program string) memo.Verdict {
 	l.token++
-	v, err := l.Begin(memo.Run{Key: key, By: "root@web1", Program: program, At: l.now}, l.token)
+	v, err := l.BeginStart(memo.Start{Run: memo.Run{Key: key, By: "root@web1", Program: program, At: l.now}}, l.token)
 	l.must(err)
 	return v
 }
@@ -175,7 +175,7 @@ func TestRoom(t *testing.T) {
 	key := func(i int) string { return fmt.Sprintf("%0128x", sha256.Sum256(fmt.Append(nil, i))) }
 	begin := func(key string) int {
 		l.token++
-		_, err := l.Begin(memo.Run{Key: key, By: long, Program: long, At: l.now}, l.token)
+		_, err := l.BeginStart(memo.Start{Run: memo.Run{Key: key, By: long, Program: long, At: l.now}}, l.token)
 		l.must(err)
 		return l.size()
 	}
@@ -207,6 +207,29 @@ func TestRoom(t *testing.T) {
 	}
 	t.Logf("the largest memo has %d of %d bytes", l.size(), memo.MaxSize)
 	begin(key(-2))
+
+	// A pause and a limit take room from the labels of old runs.
+	for i := range 10 {
+		l.Pause(l.now.Add(time.Duration(i)*time.Second), time.Millisecond, long, long)
+	}
+	for i := range memo.MaxCounts + 10 {
+		l.Pause(l.now, 0, long, long)
+		l.size()
+		l.Resume(l.now)
+		l.token++
+		_, err := l.BeginStart(memo.Start{Run: memo.Run{Key: key(2000 + i), By: long, At: l.now}, Attempts: memo.MaxAttempts}, l.token)
+		l.must(err)
+		reserved := l.size()
+		if l.must(l.Fail(l.token, l.now.Add(999*time.Hour), -1, long)); l.size() > reserved {
+			t.Fatalf("attempt %d has reserved %d bytes, and needs %d", i, reserved, l.size())
+		}
+	}
+	for i := range memo.MaxRuns {
+		l.addAsBefore(key(3000+i), strings.Repeat("b", 80))
+	}
+	if _, err := memo.FromMessage(l.Message()); err != nil {
+		t.Errorf("an earlier client is refused: %v", err)
+	}
 }
 
 func TestKeysThatLookAlike(t *testing.T) {

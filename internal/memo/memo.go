@@ -23,8 +23,8 @@ const (
 	// MaxRuns is how many runs are listed. Of earlier ones, less is remembered.
 	MaxRuns = 100
 	// MaxSize is the maximum length of an encoded Memo, in bytes. A full note and a full
-	// list of runs have some 28 KiB. All other fields together must fit into the rest, because
-	// earlier versions keep them while they fill these two.
+	// list of runs have some 28 KiB. The other fields fit into the rest, because earlier versions
+	// keep them while they fill these two. Only pauses and limits may not fit; see shrink.
 	MaxSize = 32 << 10
 )
 
@@ -62,6 +62,17 @@ func (m *Memo) Encode() ([]byte, error) {
 	return encoded, nil
 }
 
+// shrink drops the labels of the oldest runs while m is larger than MaxSize. That takes a pause or
+// a limit, a long note, and a hundred long keys and labels, all at once.
+func (m *Memo) shrink() {
+	for _, r := range m.kept.GetRuns() {
+		if proto.Size(&m.kept) <= MaxSize {
+			return
+		}
+		r.By = ""
+	}
+}
+
 // Note returns what a holder has left, nil if none has.
 func (m *Memo) Note() []byte { return m.kept.GetNote() }
 
@@ -78,6 +89,7 @@ func (m *Memo) SetNote(note []byte, by algo.Token) error {
 		by = 0 // Voters erase a memo only if nothing is left in it.
 	}
 	m.kept.Note, m.kept.NoteToken = slices.Clone(note), uint64(by)
+	m.shrink()
 	return nil
 }
 

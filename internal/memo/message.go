@@ -1,9 +1,12 @@
 package memo
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
@@ -18,6 +21,9 @@ func FromMessage(kept *conchv1.Memo) (*Memo, error) {
 	}
 	if len(kept.GetRuns()) > MaxRuns {
 		return nil, fmt.Errorf("there are %d runs, at most %d are allowed", len(kept.GetRuns()), MaxRuns)
+	}
+	if err := checkRestrictions(kept); err != nil {
+		return nil, err
 	}
 	m := new(Memo)
 	proto.Merge(&m.kept, kept)
@@ -38,8 +44,27 @@ func FromMessage(kept *conchv1.Memo) (*Memo, error) {
 		}
 		a.Error = shown(a.GetError(), maxError)
 	}
+	if p := m.kept.GetPause(); p != nil {
+		p.By, p.Reason = shown(p.GetBy(), maxBy), shown(p.GetReason(), maxReason)
+	}
+	m.shrink()
 	_, err := m.Encode()
 	return m, err
+}
+
+// checkRestrictions returns what is wrong with the pauses and the limit of a memo.
+func checkRestrictions(kept *conchv1.Memo) error {
+	if len(kept.GetPastPauses()) > maxPastPauses || len(kept.GetLimit().GetCounts()) > MaxCounts {
+		return fmt.Errorf("at most %d past pauses and %d counts of attempts are allowed", maxPastPauses, MaxCounts)
+	}
+	times := []*timestamppb.Timestamp{kept.GetPause().GetSince(), kept.GetPause().GetUntil()}
+	for _, s := range kept.GetPastPauses() {
+		times = append(times, s.GetSince(), s.GetUntil())
+	}
+	if slices.ContainsFunc(times, func(t *timestamppb.Timestamp) bool { return t != nil && t.CheckValid() != nil }) {
+		return errors.New("a pause has a time that is out of range")
+	}
+	return nil
 }
 
 // checkRun returns what is wrong with a run. Its times may be absent. It makes the texts for

@@ -20,6 +20,18 @@ func TestMistakes(t *testing.T) {
 		{"a run that is dated in the future counts", "WrongClock", "timetable.add", "!ok || isFuture(r.at, t.now)", "!ok"},
 		{"a run counts for a period that is far ahead", "WrongClock", "timetable.add", "ok && isEarly(p, r.at)", "false"},
 		{"runs are recorded by a wrong clock", "WrongClock", "Memo.BeginStart", "s.At = m.ClusterTime(s.At)", ""},
+		{"attempts are not counted", "Attempts", "Memo.useAttempt", "Used: uint32(used + 1)", "Used: uint32(used)"},
+		{"one more attempt is allowed", "Attempts", "Memo.exhausted", "m.used(s.Key) >= limit", "m.used(s.Key) > limit"},
+		{"a start without a limit escapes it", "Attempts", "Memo.limitOf", "cmp.Or(s.Attempts, int(m.count(s.Key).GetAttempts()))", "s.Attempts"},
+		{"each name of a zone has its own attempts", "Attempts", "workOf", `key = "period " + p.Identity()`, "key = p.Key()"},
+		{"a repeated call uses two attempts", "Attempts", "Memo.withdraw", "c.Used--", ""},
+		{"a rerun uses up an attempt", "Rerun", "Memo.begin", "if !s.Rerun {", "if true {"},
+		{"a failed rerun makes a job fail that has succeeded", "Rerun", "Memo.begin", "a.After = nil", ""},
+		{"a paused job runs", "Pause", "Memo.judge", "case pause != nil:", "case pause != nil && v.Done != \"\":"},
+		{"a restore lowers a count", "Restore", "Memo.restoreLimit", "max(l.Counts[i].GetUsed(), c.GetUsed())", "c.GetUsed()"},
+		{"a restore drops a pause", "Restore", "Memo.restorePauses", "m.kept.Pause = p", ""},
+		{"an early start counts for the previous time", "EarlyStart", "../period/Schedule.For", "t = t.Add(Early)", ""},
+		{"a run that hangs is never overdue", "States", "timetable.fill", "t.after(j.Running)", "t.At(t.now).Next()"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")
 	}

@@ -24,15 +24,24 @@ func (m *Memo) Restore(from *Memo) (changed, kept bool) {
 	default:
 		kept = !bytes.Equal(k.GetNote(), s.GetNote())
 	}
+	if m.restricted() {
+		saved.acceptRuns()
+	} else if saved.restricted() {
+		m.acceptRuns()
+	}
 	if m.IsJob() {
 		m.restoreRuns(&saved)
 	} else {
 		k.Runs, k.Begun, k.Failed, k.Forgotten = s.GetRuns(), s.GetBegun(), s.GetFailed(), s.GetForgotten()
 		k.Schedule = s.GetSchedule()
+		k.Limit = proto.CloneOf(s.GetLimit())
 	}
+	m.restoreLimit(s.GetLimit())
+	m.restorePauses(&saved)
 	if len(k.ProtoReflect().GetUnknown()) == 0 { // These are fields of a later version.
 		k.ProtoReflect().SetUnknown(s.ProtoReflect().GetUnknown())
 	}
+	m.shrink()
 	return !proto.Equal(before, k), kept
 }
 

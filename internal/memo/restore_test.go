@@ -45,7 +45,7 @@ func TestRestoreLosesNoRun(t *testing.T) {
 
 func TestRestoreKeepsAJobFailing(t *testing.T) {
 	m := new(Memo)
-	if _, err := m.Begin(Run{Key: "new", At: hour(9)}, 7); err != nil {
+	if _, err := m.BeginStart(Start{Run: Run{Key: "new", At: hour(9)}}, 7); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.Fail(7, hour(10), 3, "no"); err != nil {

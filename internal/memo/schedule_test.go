@@ -74,7 +74,7 @@ func TestOverdueAndMissed(t *testing.T) {
 	l.expect(at(3, 4), "overdue true, due Mon 04:00, next Tue 03:00, missed 1 until Mon 03:00")
 	l.start(weekdays, at(3, 5))
 	l.expect(at(3, 6), "overdue false, due Tue 04:00, next Tue 03:00, missed 0")
-	l.expect(at(4, 6), "overdue false, due Wed 04:00, next Wed 03:00, missed 1 until Tue 03:00") // It hangs.
+	l.expect(at(4, 6), "overdue true, due Tue 04:00, next Wed 03:00, missed 1 until Tue 03:00") // It hangs.
 	l.must(l.Fail(l.token, at(4, 7), 124, "too long"))
 	l.expect(at(4, 7), "overdue true, due Mon 04:00, next Wed 03:00, missed 2 until Tue 03:00")
 	l.run(weekdays, at(5, 3))

@@ -29,12 +29,28 @@ func CheckGrace(grace time.Duration) error {
 
 // Start is one start of a job, on one machine. Its times are by that machine's clock.
 type Start struct {
-	Run // At is the present time.
-	// Schedule has given the run its key, for the time Started. It is nil for other keys.
+	Run // At is the present time. Key is not needed with Schedule or Rerun.
+	// Schedule gives the run its key, for the time Started. It is nil for other keys.
 	Schedule *period.Schedule
 	// Started is in the zone that the machine's scheduler follows.
 	Started time.Time
 	Grace   time.Duration // It applies to a cron schedule.
+
+	Attempts int // how many runs may begin for the key; 0 if the start sets no limit
+	// Rerun makes the run an extra attempt, whatever the pause and the limit are. With Force, the run
+	// begins even if its key is done.
+	Rerun, Force bool
+	// Unchecked is set for a client of an earlier release, which cannot be told of a pause or a limit.
+	Unchecked bool
+}
+
+// OwnKey returns the key that a start names itself, or by its schedule. It is empty for a rerun of
+// the latest key.
+func (s Start) OwnKey() string {
+	if s.Schedule != nil {
+		return s.Schedule.For(s.Started).Key()
+	}
+	return s.Key
 }
 
 // ClusterTime converts a time of this machine's clock to that of the voters, if they are far apart.
@@ -46,23 +62,69 @@ func (m *Memo) ClusterTime(t time.Time) time.Time {
 	return t.Add(-m.ClockAhead)
 }
 
-// CheckStart is Check, with further warnings about the start's schedule and clock.
-func (m *Memo) CheckStart(s Start) Verdict {
-	v := m.Check(s.Run)
-	v.Warnings = append(v.Warnings, m.startWarnings(s, v.Done != "")...)
-	v.Rescheduled = s.Schedule != nil && s.Schedule.IsCron() && !m.follows(s)
-	return v
+// CheckStart returns the verdict on a start by the hold with this token.
+func (m *Memo) CheckStart(s Start, token algo.Token) (Verdict, error) {
+	s, err := m.complete(s, token)
+	if err != nil {
+		return Verdict{}, err
+	}
+	return m.judge(s), nil
 }
 
-// BeginStart is Begin, with the warnings of CheckStart. It records the start's schedule even if the
-// run is done.
+// BeginStart checks a start. If the job is to run, BeginStart records that the hold with this token has
+// begun the run, which uses up an attempt. It records the start's schedule even if the job is not to
+// run. It may be repeated.
+//
+// The memo is then as large as it will be with the result, and voters always have room for a memo
+// that does not grow. So if they accept this one, they accept the result.
 func (m *Memo) BeginStart(s Start, token algo.Token) (Verdict, error) {
-	warnings := m.startWarnings(s, m.Check(s.Run).Done != "")
-	m.setSchedule(s)
+	s, err := m.complete(s, token)
+	if err != nil {
+		return Verdict{}, err
+	}
+	m.withdraw(s.Key, token)
+	v := m.judge(s)
+	m.SetSchedule(s)
+	if !v.Runs() {
+		return v, nil
+	}
 	s.At = m.ClusterTime(s.At)
-	v, err := m.Begin(s.Run, token)
-	v.Warnings = append(v.Warnings, warnings...)
-	return v, err
+	return v, m.begin(s, token)
+}
+
+// complete gives a start its key. A rerun also gets the program of the job, because a command that is
+// typed by hand may differ from the scheduled one.
+func (m *Memo) complete(s Start, token algo.Token) (_ Start, err error) {
+	if s.Key = s.OwnKey(); s.Key == "" && s.Rerun {
+		if s.Key, err = m.latestKey(token, m.ClusterTime(s.At)); err != nil {
+			return Start{}, err
+		}
+	}
+	if latest := m.latest(); s.Rerun && latest != nil {
+		s.Program = latest.Program
+	}
+	s.Key, err = Key(s.Key)
+	return s, err
+}
+
+// judge returns the verdict on a start that has its key.
+func (m *Memo) judge(s Start) Verdict {
+	v := m.Check(s.Run)
+	switch pause := m.pause(m.ClusterTime(s.At)); {
+	case s.Force:
+		v = m.open(s.Run)
+	case s.Rerun, s.Unchecked:
+	case pause != nil:
+		v = Verdict{Paused: describePause(pause)}
+	case v.Done != "":
+	case m.exhausted(s) != "":
+		v = Verdict{Exhausted: m.exhausted(s)}
+	default:
+		v.Warnings = append(v.Warnings, m.limitWarnings(s)...)
+	}
+	v.Key, v.Program, v.Warnings = s.Key, s.Program, append(v.Warnings, m.startWarnings(s, v)...)
+	v.Rescheduled = s.Schedule != nil && s.Schedule.IsCron() && !m.follows(s)
+	return v
 }
 
 // cron returns the cron schedule that the lock has recorded. It returns false if there is none.
@@ -87,9 +149,9 @@ func (m *Memo) hasCron(s Start) bool {
 	return ok && recorded.SameCron(*s.Schedule, now) && !isFuture(m.kept.GetSchedule().GetSince().AsTime(), now)
 }
 
-// setSchedule records the schedule of a start. Only a cron schedule needs a record, because the keys
+// SetSchedule records the schedule of a start. Only a cron schedule needs a record, because the keys
 // of the others describe them.
-func (m *Memo) setSchedule(s Start) {
+func (m *Memo) SetSchedule(s Start) {
 	switch {
 	case s.Schedule == nil:
 	case !s.Schedule.IsCron():
@@ -98,63 +160,10 @@ func (m *Memo) setSchedule(s Start) {
 		m.kept.Schedule.Grace = durationpb.New(s.Grace)
 	default:
 		expression, zone := s.Schedule.Source()
-		since := s.Schedule.At(m.ClusterTime(s.Started)).Start()
+		since := s.Schedule.For(m.ClusterTime(s.Started)).Start()
 		m.kept.Schedule = &conchv1.Schedule{Expression: expression, Zone: zone, Grace: durationpb.New(s.Grace), Since: timestamppb.New(since)}
 	}
+	m.shrink()
 }
 
 func isFuture(t, now time.Time) bool { return t.After(now.Add(ClockTolerance)) }
-
-func (m *Memo) startWarnings(s Start, done bool) (warnings []string) {
-	if s.Schedule == nil {
-		return nil
-	}
-	for _, text := range []string{m.clockWarning(s), m.scheduleWarning(s), m.skipWarning(s, done)} {
-		if text != "" {
-			warnings = append(warnings, text)
-		}
-	}
-	return warnings
-}
-
-func (m *Memo) clockWarning(s Start) string {
-	const advice = "so the job may run at the wrong time, or be skipped: synchronize the clocks, for example with NTP"
-	// A client on another machine reports when it was started, which cannot be after now.
-	ahead := m.ClockAhead + max(0, s.Started.Sub(s.At))
-	switch last := m.newest(); {
-	case ahead > ClockTolerance:
-		return fmt.Sprintf("this machine's clock is %s ahead of the cluster's, %s", ahead.Round(time.Second), advice)
-	case ahead < -ClockTolerance:
-		return fmt.Sprintf("this machine's clock is %s behind the cluster's, %s", -ahead.Round(time.Second), advice)
-	case last != nil && isFuture(last.GetAt().AsTime(), s.At):
-		return fmt.Sprintf("the clock of %s, which did the last run, was at least %s ahead of this machine's, %s",
-			last.GetBy(), last.GetAt().AsTime().Sub(s.At).Round(time.Second), advice)
-	}
-	return ""
-}
-
-func (m *Memo) scheduleWarning(s Start) string {
-	if !s.Schedule.IsCron() {
-		return ""
-	}
-	if recorded, ok, _ := m.cron(); ok && !recorded.SameCron(*s.Schedule, s.Started) {
-		return fmt.Sprintf("the schedule has changed from %q to %q: use the same one on all machines, and a separate lock for each schedule", recorded, s.Schedule)
-	}
-	return ""
-}
-
-// skipWarning explains why a start is skipped although no other machine has had the same start.
-func (m *Memo) skipWarning(s Start, done bool) string {
-	if !done {
-		return ""
-	}
-	r, listed := m.success(s.Key)
-	switch {
-	case !listed:
-	case isEarly(s.Schedule.At(s.Started), r.At) && m.ClockAhead <= ClockTolerance:
-		return fmt.Sprintf("this start is skipped, because %s ran %s too early, at %s, probably by a wrong clock: conch jobs forget lets it run again", r.By, r.Key, r.At.Format(time.RFC3339))
-	case s.Started.Sub(r.At) > ClockTolerance && s.Schedule.Collides(s.Started):
-		return fmt.Sprintf("this start is skipped, because a change of the clocks has put it into the same period as the previous one, %s: give the job its cron expression and time zone (--schedule and --zone)", r.Key)
-	}
-	return ""
-}

@@ -15,8 +15,8 @@ type Summary struct {
 	successes []success
 }
 
-// IsJob is Memo.IsJob.
-func (s Summary) IsJob() bool { return s.memo.IsJob() }
+// IsJob reports whether the lock remembers anything about runs, or is paused.
+func (s Summary) IsJob(now time.Time) bool { return s.memo.IsJob() || s.memo.pause(now) != nil }
 
 // BegunBy returns the token of the hold whose run has no result yet, or 0.
 func (s Summary) BegunBy() algo.Token { return algo.Token(s.memo.kept.GetBegun().GetToken()) }

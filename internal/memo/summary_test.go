@@ -18,7 +18,7 @@ func TestSummaryAgreesWithMemo(t *testing.T) {
 		at := hour(24 * (i - rng.IntN(20)))
 		key := []string{fmt.Sprint(i), fmt.Sprint("a/", i), at.Format(time.RFC3339) + "/1h", at.Format(time.RFC3339) + "/24h"}[rng.IntN(4)]
 		token := algo.Token(i + 1)
-		v, err := m.Begin(Run{Key: key, At: at}, token)
+		v, err := m.BeginStart(Start{Run: Run{Key: key, At: at}}, token)
 		switch end := rng.IntN(4); {
 		case err != nil || v.Done != "" || end == 0:
 		case end == 1:

@@ -22,7 +22,7 @@ func TestEveryJobCanBeEncoded(t *testing.T) {
 		{Key: "early clock", At: now.AddDate(-9000, 0, 0)},
 	} {
 		var failed, succeeded memo.Memo
-		if _, err := failed.Begin(r, 1); err != nil {
+		if _, err := failed.BeginStart(memo.Start{Run: r}, 1); err != nil {
 			t.Fatal(err)
 		}
 		if err := succeeded.Add(r); err != nil {

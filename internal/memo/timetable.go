@@ -18,9 +18,10 @@ type success struct {
 // timetable compares the runs of a job with its schedule, at one moment.
 type timetable struct {
 	period.Schedule
-	now   time.Time
-	grace time.Duration
-	since time.Time // Earlier runs belong to another cron schedule.
+	now    time.Time
+	grace  time.Duration
+	since  time.Time // Earlier runs belong to another cron schedule.
+	pauses []span
 
 	keys   period.Parser
 	done   map[time.Time]bool // by the start of the period
@@ -34,7 +35,7 @@ type timetable struct {
 // key, or nil if the job has no schedule. A cron schedule stays in force after a run with another key,
 // such as one that was started by hand, as long as any of its runs is listed.
 func (m *Memo) newTimetable(key string, successes []success, now time.Time) (*timetable, error) {
-	t := &timetable{now: now, done: make(map[time.Time]bool)}
+	t := &timetable{now: now, pauses: m.pauses(now), done: make(map[time.Time]bool)}
 	if p, ok := t.keys.Parse(key); ok && !p.Schedule.IsCron() {
 		t.Schedule = p.Schedule
 		return t, nil
@@ -91,12 +92,27 @@ func (t *timetable) add(r success) {
 	}
 }
 
-// required returns the first period from p on that must have a run.
-func required(p period.Period) period.Period {
-	for p.Optional() {
-		p = p.Next()
+// pauseOf returns a pause that may have made a period's start skip, if there is one.
+func (t *timetable) pauseOf(p period.Period) (span, bool) {
+	for _, s := range t.pauses {
+		if s.until.After(p.Start().Add(-period.Early)) && s.since.Before(p.End()) && !s.since.After(t.deadline(p)) {
+			return s, true
+		}
 	}
-	return p
+	return span{}, false
+}
+
+// required returns the first period from p on that must have a run.
+func (t *timetable) required(p period.Period) period.Period {
+	for {
+		s, paused := t.pauseOf(p)
+		if !paused && !p.Optional() {
+			return p
+		}
+		if p = p.Next(); paused && s.until.After(p.Start()) {
+			p = t.At(s.until)
+		}
+	}
 }
 
 // deadline returns when a job becomes overdue if it has no success for a period.
@@ -117,7 +133,7 @@ func (t *timetable) firstOpen(j *view.Job, attempt *Run) period.Period {
 	if j.Failing && j.Failure.Since.Before(tried) {
 		tried = j.Failure.Since
 	}
-	open := t.At(later(tried, t.since))
+	open := t.For(later(tried, t.since))
 	if p, ok := t.find(attempt.Key); ok && p.Start().Before(open.Start()) && !p.Start().Before(t.since) {
 		return p
 	}
@@ -149,12 +165,15 @@ func (t *timetable) fill(j *view.Job, latest *Run) {
 		}
 	}
 	t.countMissed(j)
+	if j.Pause != nil {
+		return
+	}
 
-	switch open = required(open); {
+	switch open = t.required(open); {
 	case j.Running != nil && t.IsCron():
-		open = t.At(t.now).Next()
+		open = t.required(t.after(j.Running))
 	case t.done[open.Start()]: // It is running.
-		open = required(open.Next())
+		open = t.required(open.Next())
 	}
 	j.Due = printableTime(t.deadline(open))
 	if isFuture(latest.At, t.now) {
@@ -164,6 +183,18 @@ func (t *timetable) fill(j *view.Job, latest *Run) {
 		}
 	}
 	j.Overdue = !t.now.Before(j.Due)
+}
+
+// after returns the first scheduled time that a running job keeps from its run.
+func (t *timetable) after(running *Run) period.Period {
+	p, ok := t.find(running.Key)
+	if !ok || isEarly(p, running.At) || p.Start().Before(t.since) {
+		p = t.For(running.At)
+	}
+	if t.latest != nil && t.latest.Start().After(p.Start()) {
+		p = *t.latest
+	}
+	return p.Next()
 }
 
 // countMissed counts the periods without a success whose deadline has passed, or that a later
@@ -177,12 +208,15 @@ func (t *timetable) countMissed(j *view.Job) {
 		p = *t.latest
 	}
 	for start := p.Start(); !start.Before(t.from) && j.Missed < view.MaxMissed; start = p.Start() {
-		if !t.done[start] && !p.Optional() {
+		s, paused := t.pauseOf(p)
+		if !t.done[start] && !p.Optional() && !paused {
 			if j.Missed++; j.Missed == 1 {
 				j.LastMissed = printableTime(start)
 			}
 		}
-		p = p.Previous()
+		if p = p.Previous(); paused && s.since.Before(p.Start()) {
+			p = t.At(s.since)
+		}
 	}
 }
 

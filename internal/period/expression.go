@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -95,8 +96,11 @@ func timeFields(text string) ([]string, error) {
 		return nil, errors.New("@reboot names no time, so machines cannot share its runs: write a time, " + example)
 	case words[0] == "@every":
 		return nil, errors.New(`cron does not know @every: write a step, such as "*/10 * * * *" for every 10 minutes`)
-	case len(words) > want && slices.ContainsFunc(words[want:], isCommand):
+	case len(words) > want && !isField(words[want]):
 		return nil, fmt.Errorf("this looks like a whole crontab line: give only its schedule, %.60q, without the user and the command", strings.Join(words[:want], " "))
+	case want == 5 && len(words) > want:
+		return nil, fmt.Errorf("a cron expression has 5 fields, not %d: minute, hour, day of the month, month and day of the week, %s; "+
+			"if yours is for Spring or Quartz, leave out the seconds at its start and any year at its end, write weekdays as names, and do without ?, L, W and #", len(words), example)
 	case len(words) != want:
 		return nil, fmt.Errorf("a cron expression has 5 fields, not %d: minute, hour, day of the month, month and day of the week, %s", len(words), example)
 	case len(strings.Join(words, " ")) > MaxExpression:
@@ -107,12 +111,11 @@ func timeFields(text string) ([]string, error) {
 	return words, nil
 }
 
-// isCommand reports whether a word cannot be a field for seconds, weekdays or years, which other
+// isField reports whether a word may be a field for seconds, weekdays or years, which other
 // schedulers put in sixth place.
-func isCommand(word string) bool {
-	_, err := fields()[4].parse(word)
-	return err != nil && strings.Trim(word, "0123456789*?,-/") != ""
-}
+func isField(word string) bool { return otherField.MatchString(word) }
+
+var otherField = regexp.MustCompile(`(?i)^([0-9*?,/#LW-]|(sun|mon|tues?|wed|wednes|thu|thurs|fri|sat|satur)(day)?)+$`)
 
 func expand(abbreviation string) ([]string, error) {
 	text, ok := map[string]string{

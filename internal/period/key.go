@@ -31,6 +31,29 @@ func (p Period) Key() string {
 	return p.start.In(s.zone).Format(cronLayout) + "/" + cronSuffix
 }
 
+// OtherZoneData reports whether a key names the same time on the clock as that of p, but with an
+// offset from UTC that the zone of p does not have then. A machine with other time zone data has made
+// such a key.
+func (p Period) OtherZoneData(key string) bool {
+	var layout string
+	switch p.Schedule.kind() {
+	case scheduled:
+		layout = cronLayout
+	case zoned:
+		layout = time.RFC3339Nano
+	default:
+		return false
+	}
+	_, ownRest, _ := strings.Cut(p.Key(), "/")
+	start, rest, _ := strings.Cut(key, "/")
+	t, err := time.ParseInLocation(layout, start, time.UTC)
+	if err != nil || rest != ownRest {
+		return false
+	}
+	zone := p.Schedule.zone
+	return wallTime(t, t.Location()).Equal(wallTime(p.start, zone)) && offset(t, t.Location()) != offset(t, zone)
+}
+
 // Parse returns the period that has a key, if there is one. The key of a scheduled time does not
 // contain its cron expression, so the result is the one minute at that time, of "* * * * *".
 func Parse(key string) (p Period, ok bool) { return new(Parser).Parse(key) }

@@ -175,7 +175,24 @@ func (s Schedule) SameCron(other Schedule, t time.Time) bool {
 func (s Schedule) FiresLocally(t time.Time) bool {
 	local := s
 	local.zone = t.Location()
-	return t.Sub(local.latestStart(t)) < time.Minute && t.Sub(s.latestStart(t)) >= time.Minute
+	return local.Fires(t) && !s.Fires(t)
+}
+
+// Fires reports whether a start at t is on time for a cron schedule: within its minute, or early.
+func (s Schedule) Fires(t time.Time) bool { return t.Sub(s.For(t).start) < time.Minute }
+
+// Backward returns a range of a cron expression that runs backwards, or "" if it has none. Such a
+// range is empty in Debian's cron, while some other schedulers let it wrap around.
+func (s Schedule) Backward() string {
+	words, _ := timeFields(s.text) // Cron has checked the text.
+	for i, word := range words {
+		for item := range strings.SplitSeq(word, ",") {
+			if values, _ := fields()[i].parse(item); values == 0 {
+				return item
+			}
+		}
+	}
+	return ""
 }
 
 // Period is one period of a schedule.
@@ -208,6 +225,18 @@ func (s Schedule) At(t time.Time) Period {
 	return Period{s, t.Add(s.at)}
 }
 
+// Early is by how much a start may precede its scheduled time, because its scheduler has another clock.
+const Early = 5 * time.Second
+
+// For returns the period to which a start at t belongs. That is the one in which t lies, except
+// that a start shortly before a scheduled time belongs to that time.
+func (s Schedule) For(t time.Time) Period {
+	if s.IsCron() {
+		t = t.Add(Early)
+	}
+	return s.At(t)
+}
+
 // Find returns the period of s that is the same as p, if there is one.
 func (s Schedule) Find(p Period) (_ Period, ok bool) {
 	own := Period{s, p.start}
@@ -232,6 +261,11 @@ func (p Period) Same(q Period) bool {
 		return true
 	}
 	return p.Start().Equal(q.Start()) && p.End().Equal(q.End())
+}
+
+// Identity returns a text that is equal for periods that are the Same. It is stored, so it never changes.
+func (p Period) Identity() string {
+	return fmt.Sprintf("%d/%d/%s", p.start.UnixMilli(), p.Schedule.every, p.Schedule.unit)
 }
 
 // Next returns the period after p.

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ const (
 	ReadNote Kind = iota + 1
 	SetNote
 	Forget
+	Pause
+	Resume
 )
 
 // Edit reads or changes what one lock remembers.
@@ -32,12 +35,15 @@ type Edit struct {
 	Token algo.Token // It names the hold within which the edit is made, unless it is 0.
 	Note  []byte     // SetNote removes the note if this is empty.
 	Key   string     // Forget forgets all runs if this is empty.
+
+	Length     time.Duration // of a pause; 0 if it has no end
+	By, Reason string        // of a pause; Cluster.Edit takes them from the author
 }
 
 // Result is the answer to an Edit.
 type Result struct {
 	Note  []byte // ReadNote
-	Found bool   // There was something to forget.
+	Found bool   // There was something to forget, a job to pause, or a pause to end.
 }
 
 // Check normalizes an edit, and returns what is wrong with it, or nil.
@@ -45,7 +51,7 @@ func (e *Edit) Check() (err error) {
 	if e.Lock, err = algo.LockName(e.Lock); err != nil {
 		return err
 	}
-	if e.Kind < ReadNote || e.Kind > Forget {
+	if e.Kind < ReadNote || e.Kind > Resume {
 		return fmt.Errorf("there is no edit of kind %d", e.Kind)
 	}
 	if e.Key != "" {
@@ -53,7 +59,7 @@ func (e *Edit) Check() (err error) {
 			return err
 		}
 	}
-	return memo.CheckNote(e.Note)
+	return cmp.Or(memo.CheckNote(e.Note), memo.CheckPause(e.Length))
 }
 
 // Edit makes a checked edit. With a token, the peer that has this hold makes it. Otherwise a change
@@ -61,6 +67,9 @@ func (e *Edit) Check() (err error) {
 func (c *Cluster) Edit(ctx context.Context, e Edit, by Author) (r Result, err error) {
 	if e.Kind != ReadNote {
 		c.record(e.String(), by, audit.Access{Lock: e.Lock, Token: uint64(e.Token), Key: e.Key})
+	}
+	if e.Kind == Pause {
+		e.By, e.Reason = by.By, by.Reason
 	}
 	switch {
 	case e.Token != 0:
@@ -85,6 +94,10 @@ func (e Edit) String() string {
 	switch {
 	case e.Kind == Forget:
 		return "forget"
+	case e.Kind == Pause:
+		return "pause"
+	case e.Kind == Resume:
+		return "resume"
 	case e.Kind == ReadNote:
 		return "note get"
 	case len(e.Note) == 0:
@@ -167,6 +180,11 @@ func (e Edit) within(ctx context.Context, h locker.Hold) (r Result, err error) {
 		switch {
 		case e.Kind == SetNote:
 			return m.SetNote(e.Note, h.Token())
+		case e.Kind == Pause:
+			r.Found = m.IsJob()
+			m.Pause(m.ClusterTime(time.Now()), e.Length, e.By, e.Reason)
+		case e.Kind == Resume:
+			r.Found = m.Resume(m.ClusterTime(time.Now()))
 		case e.Key == "":
 			r.Found = m.ForgetAll()
 		default:

@@ -15,8 +15,8 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// maxJobs bounds the jobs of one answer. A job takes up to 1.2 KB, and gRPC's clients accept 4 MiB.
-const maxJobs = 3000
+// maxJobs bounds the jobs of one answer. A job takes up to 2 KB, and gRPC's clients accept 4 MiB.
+const maxJobs = 2000
 
 // AllJobs lists the jobs whose locks' names begin with a prefix.
 func AllJobs(ctx context.Context, from Source, prefix string) (view.Jobs, error) {
@@ -104,7 +104,7 @@ func (l *listing) add(kept algo.LockMemo) {
 	switch {
 	case err != nil:
 		l.list.Incomplete = fmt.Sprintf("lock %q: %v", kept.Lock, err)
-	case m.IsJob():
+	case m.IsJob(l.list.At):
 		if token := m.BegunBy(); token != 0 {
 			l.open[kept.Lock] = openRun{len(l.list.Jobs), token}
 		}

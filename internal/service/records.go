@@ -53,6 +53,19 @@ func (e *editor) Forget(ctx context.Context, r *conchv1.ForgetRequest) (*conchv1
 	return &conchv1.ForgetResponse{Found: result.Found}, err
 }
 
+// PauseJob implements conchv1connect.RecordsHandler.
+func (e *editor) PauseJob(ctx context.Context, r *conchv1.PauseJobRequest) (*conchv1.PauseJobResponse, error) {
+	edit := records.Edit{Kind: records.Pause, Lock: r.GetLock(), Token: algo.Token(r.GetToken()), Length: r.GetLength().AsDuration()}
+	result, err := e.edit(ctx, edit, r.GetAuthor(), r.GetWait())
+	return &conchv1.PauseJobResponse{Known: result.Found}, err
+}
+
+// ResumeJob implements conchv1connect.RecordsHandler.
+func (e *editor) ResumeJob(ctx context.Context, r *conchv1.ResumeJobRequest) (*conchv1.ResumeJobResponse, error) {
+	result, err := e.edit(ctx, records.Edit{Kind: records.Resume, Lock: r.GetLock(), Token: algo.Token(r.GetToken())}, r.GetAuthor(), r.GetWait())
+	return &conchv1.ResumeJobResponse{Found: result.Found}, err
+}
+
 // GetNote implements conchv1connect.RecordsHandler.
 func (e *editor) GetNote(ctx context.Context, r *conchv1.GetNoteRequest) (*conchv1.GetNoteResponse, error) {
 	result, err := e.edit(ctx, records.Edit{Kind: records.ReadNote, Lock: r.GetLock(), Token: algo.Token(r.GetToken())}, nil, r.GetWait())
@@ -122,7 +135,7 @@ func (e *editor) Restore(ctx context.Context, r *conchv1.RestoreRequest) (*conch
 	}
 	defer cancel()
 	done, err := e.cluster.Restore(ctx, part, by)
-	return &conchv1.RestoreResponse{Changed: uint32(done.Changed), Unchanged: uint32(done.Unchanged), Kept: done.Kept, Busy: done.Busy}, refuse(err)
+	return &conchv1.RestoreResponse{Changed: uint32(done.Changed), Unchanged: uint32(done.Unchanged), Kept: done.Kept, Busy: done.Busy, RestoresPauses: true}, refuse(err)
 }
 
 // authorOf returns who makes a call.

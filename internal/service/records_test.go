@@ -27,14 +27,16 @@ func TestRulesForRecords(t *testing.T) {
 		{"Backup", `{` + by + `}`},
 		{"PutNote", `{"lock": "x", "note": "YQ==", ` + by + `}`},
 		{"Forget", `{"lock": "x", "key": "2", ` + by + `}`},
+		{"PauseJob", `{"lock": "x", "length": "60s", ` + by + `}`},
+		{"ResumeJob", `{"lock": "x", ` + by + `}`},
 		{"Restore", `{"token": "1", ` + by + `}`},
 	}
 	for _, c := range []struct{ locks, may, allowed, listed string }{
 		{"y", "take", "", "y"},
 		{"x", "end", "GetNote", "x"},
-		{"x", "take", "GetNote PutNote Forget", "x"},
+		{"x", "take", "GetNote PutNote Forget PauseJob ResumeJob", "x"},
 		{"*", "see", "GetNote Backup", "xy"},
-		{"*", "take", "GetNote Backup PutNote Forget Restore", "xy"},
+		{"*", "take", "GetNote Backup PutNote Forget PauseJob ResumeJob Restore", "xy"},
 	} {
 		r.change(rule("program:report", c.locks, c.may))
 		for _, call := range calls {
@@ -70,6 +72,9 @@ func TestBadRequestsForRecords(t *testing.T) {
 		{"PutNote", `{"lock": "x"}`},
 		{"PutNote", `{"lock": "x", "note": "` + strings.Repeat("YWFh", 1400) + `", ` + by + `}`},
 		{"Forget", `{"lock": "x", "key": " ", ` + by + `}`},
+		{"PauseJob", `{"lock": "x"}`},
+		{"PauseJob", `{"lock": "x", "length": "-1s", ` + by + `}`},
+		{"ResumeJob", `{` + by + `}`},
 		{"Backup", `{}`},
 		{"Restore", `{"token": "18446744073709551615", ` + by + `}`},
 		{"Restore", `{"memos": [{"lock": "x", "memo": "/w=="}], ` + by + `}`},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -72,40 +73,51 @@ func readStart(r *conchv1.BeginRequest) (s memo.Start, err error) {
 	if err := memo.CheckGrace(s.Grace); err != nil {
 		return memo.Start{}, invalid("grace: %v", err)
 	}
-	said := proto.CloneOf(cmp.Or(r.GetRun(), new(conchv1.Run)))
+	s.Attempts, s.Rerun, s.Force = int(min(r.GetAttempts(), math.MaxInt32)), r.GetRerun(), r.GetForce()
+	s.Unchecked = !r.GetPausable() && s.Attempts == 0 && !s.Rerun
+	if err := memo.CheckAttempts(s.Attempts); s.Attempts != 0 && err != nil {
+		return memo.Start{}, invalid("attempts: %v", err)
+	}
+	if s.Force && !s.Rerun {
+		return memo.Start{}, invalid("force applies to a rerun, and rerun is missing")
+	}
+	said := cmp.Or(r.GetRun(), new(conchv1.Run))
 	if s.Started = time.Now(); said.GetAt() != nil {
 		s.Started = said.GetAt().AsTime().Local() // The client's cron most likely has the peer's zone.
 	}
-	if s.Schedule != nil {
-		said.Key = s.Schedule.At(s.Started).Key()
+	if said.GetAt() != nil && said.GetAt().CheckValid() != nil {
+		return memo.Start{}, invalid("run: its time is out of range")
 	}
-	s.Run, err = readRun(said)
-	s.At, s.Took = time.Now(), 0
-	return s, err
+	s.Run = memo.Run{Key: said.GetKey(), By: said.GetBy(), Program: said.GetProgram(), At: time.Now()}
+	if _, err := memo.Key(s.OwnKey()); err != nil && (s.OwnKey() != "" || !s.Rerun) {
+		return memo.Start{}, invalid("run: %v", err)
+	}
+	return s, nil
 }
 
 // Begin implements conchv1connect.LocksHandler.
 func (l *locks) Begin(ctx context.Context, r *conchv1.BeginRequest) (*conchv1.BeginResponse, error) {
-	run, err := readStart(r)
+	start, err := readStart(r)
 	if err != nil {
 		return nil, err
 	}
 	var v memo.Verdict
 	err = l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
-		run.By = cmp.Or(run.By, h.Label())
+		start.By = cmp.Or(start.By, h.Label())
+		begin := func(m *memo.Memo) (err error) {
+			v, err = m.BeginStart(start, h.Token())
+			return err
+		}
 		m, err := h.Recall(ctx)
 		if err != nil {
 			return err
 		}
-		if v = m.CheckStart(run); v.Done != "" && !v.Rescheduled {
-			return nil
-		}
-		return h.Remember(ctx, func(m *memo.Memo) (err error) {
-			v, err = m.BeginStart(run, h.Token())
+		if err := begin(m); err != nil || !v.Runs() && !v.Rescheduled { // A skip needs no write.
 			return err
-		})
+		}
+		return h.Remember(ctx, begin)
 	})
-	return &conchv1.BeginResponse{Key: run.Key, Done: v.Done, Warnings: v.Warnings}, err
+	return &conchv1.BeginResponse{Key: v.Key, Done: v.Done, Paused: v.Paused, Exhausted: v.Exhausted, Warnings: v.Warnings, Checked: !start.Unchecked}, err
 }
 
 // Fail implements conchv1connect.LocksHandler.

@@ -52,3 +52,45 @@ func TestJobCalls(t *testing.T) {
 		}
 	})
 }
+
+// A caller that is pausable is bound by pauses and limits. Any other is an earlier client, and runs.
+func TestPausesAndAttemptsInCalls(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := obey(t, New(join(t)), rule("anyone", "*", "take"))
+		defer r.end()
+		session := r.open(report)
+		r.as(report, "Locks/Acquire", fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x", "label": "web1"}`, session))
+		const once, runs, author = `"run": {"key": "k"}`, `{"key":"k","checked":true}`, `"author": {"by": "me", "reason": "why"}`
+		for _, c := range []struct{ call, fields, want string }{
+			{"Locks/Begin", `"rerun": true`, "there is no job to run again"},
+			{"Locks/Begin", once + `, "force": true`, "rerun is missing"},
+			{"Locks/Begin", once + `, "attempts": 1001`, "out of range"},
+			{"Locks/Begin", once + `, "attempts": 1`, runs},
+			{"Locks/Begin", once + `, "attempts": 1`, runs},
+			{"Locks/Fail", `"exitCode": 3`, "{}"},
+			{"Locks/Begin", once + `, "pausable": true`, `"exhausted":"\"k\" has used 1 of 1"`},
+			{"Records/PauseJob", author, `{"known":true}`},
+			{"Locks/Begin", once + `, "pausable": true`, `{"key":"k","paused":"by me since`},
+			{"Locks/Begin", once, `{"key":"k"}`},
+			{"Locks/Fail", `"exitCode": 3`, "{}"},
+			{"Records/ListJobs", "", `"attempts":1,"attemptsUsed":2,"unchecked":{"key":"k"`},
+			{"Locks/Begin", `"rerun": true`, runs},
+			{"Locks/Complete", once, "{}"},
+			{"Locks/Begin", `"rerun": true`, `"done":"k, by web1`},
+			{"Locks/Begin", `"rerun": true, "force": true`, runs},
+			{"Records/ResumeJob", author, `{"found":true}`},
+			{"Records/ResumeJob", author, `{}`},
+		} {
+			body := `{"lock": "x", "token": "1", ` + c.fields + "}"
+			if strings.HasPrefix(c.call, "Locks/") {
+				body = fmt.Sprintf(`{"session": %q, %s`, session, body[1:])
+			} else if c.fields == "" {
+				body = "{}"
+			}
+			if w := r.as(report, c.call, body); !strings.Contains(strings.ReplaceAll(w.Body.String(), " ", ""), strings.ReplaceAll(c.want, " ", "")) {
+				t.Errorf("%s with %s: %s, want %s", c.call, c.fields, w.Body, c.want)
+			}
+		}
+	})
+}

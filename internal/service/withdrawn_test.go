@@ -53,11 +53,13 @@ func (r *ruled) outlasts(who rules.Identity, call, body string, change func()) {
 
 func TestCallsEndWithTheirRight(t *testing.T) {
 	for call, body := range map[string]string{
-		"Views/Watch":     frame(`{"lock": "idle"}`),
-		"Peers/Watch":     frame(`{}`),
-		"Voters/Change":   frame(`{"add": "b", "author": {"by": "test"}}`),
-		"Records/PutNote": `{"lock": "held", "note": "bmV3", "author": {"by": "test"}}`,
-		"Records/Forget":  `{"lock": "held", "author": {"by": "test"}}`,
+		"Views/Watch":       frame(`{"lock": "idle"}`),
+		"Peers/Watch":       frame(`{}`),
+		"Voters/Change":     frame(`{"add": "b", "author": {"by": "test"}}`),
+		"Records/PutNote":   `{"lock": "held", "note": "bmV3", "author": {"by": "test"}}`,
+		"Records/Forget":    `{"lock": "held", "author": {"by": "test"}}`,
+		"Records/PauseJob":  `{"lock": "held", "author": {"by": "test"}}`,
+		"Records/ResumeJob": `{"lock": "held", "author": {"by": "test"}}`,
 	} {
 		t.Run(call, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

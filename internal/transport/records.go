@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -64,6 +65,7 @@ func (s recordsServer) Edit(ctx context.Context, r *wire.EditRequest) (*wire.Edi
 		return nil, err
 	}
 	e := records.Edit{Kind: records.Kind(r.GetKind()), Lock: r.GetLock(), Token: algo.Token(r.GetToken()), Note: r.GetNote(), Key: r.GetKey()}
+	e.Length, e.By, e.Reason = time.Duration(r.GetLengthNs()), r.GetBy(), r.GetReason()
 	if err := e.Check(); err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
@@ -146,12 +148,17 @@ func (s remoteStore) look(ctx context.Context, lock string) (page algo.Page, err
 func (s remoteStore) Edit(ctx context.Context, e records.Edit) (records.Result, error) {
 	var answer *wire.EditResponse
 	err := s.call(func(c wire.RecordsClient, p *wire.Party) (err error) {
-		answer, err = c.Edit(ctx, &wire.EditRequest{Party: p, Lock: e.Lock, Token: uint64(e.Token), Kind: wire.EditRequest_Kind(e.Kind), Note: e.Note, Key: e.Key})
+		answer, err = c.Edit(ctx, &wire.EditRequest{
+			Party: p, Lock: e.Lock, Token: uint64(e.Token), Kind: wire.EditRequest_Kind(e.Kind), Note: e.Note, Key: e.Key,
+			LengthNs: int64(e.Length), By: e.By, Reason: e.Reason,
+		})
 		return err
 	})
 	switch {
 	case errors.Is(err, errNoRecords):
 		return records.Result{}, fmt.Errorf("peer %s holds it, and %w", s.peer, err)
+	case status.Code(err) == codes.InvalidArgument && e.Kind >= records.Pause:
+		return records.Result{}, fault.Errorf(fault.ErrNotesUnsupported, "peer %s holds it, and runs an earlier release that cannot pause jobs: upgrade it", s.peer)
 	case err != nil:
 		return records.Result{}, fmt.Errorf("%w: %s: %w", fault.ErrSilent, s.peer, err)
 	case answer.GetFailure() != "":

@@ -13,6 +13,10 @@ func EncodeJob(j *view.Job) *conchv1.Job {
 		Name: j.Name, Schedule: j.Schedule, Success: encodeRun(j.Success), Running: encodeRun(j.Running),
 		Failing: j.Failing, Due: EncodeTime(j.Due), Overdue: j.Overdue, Runs: uint32(j.Runs), Forgotten: j.Forgotten,
 		Cron: j.Cron, Next: EncodeTime(j.Next), Missed: uint32(j.Missed), LastMissed: EncodeTime(j.LastMissed), Warning: j.Warning,
+		State: string(j.State), Attempts: uint32(j.Attempts), AttemptsUsed: uint32(j.AttemptsUsed), Unchecked: encodeRun(j.Unchecked),
+	}
+	if p := j.Pause; p != nil {
+		to.Pause = &conchv1.Pause{By: p.By, Reason: p.Reason, Since: EncodeTime(p.Since), Until: EncodeTime(p.Until), Overlong: p.Overlong}
 	}
 	if j.Cron {
 		to.Grace = durationpb.New(j.Grace)
@@ -30,9 +34,16 @@ func DecodeJob(j *conchv1.Job) view.Job {
 		Failing: j.GetFailing(), Due: DecodeTime(j.GetDue()), Overdue: j.GetOverdue(), Runs: int(j.GetRuns()), Forgotten: j.GetForgotten(),
 		Cron: j.GetCron(), Grace: j.GetGrace().AsDuration(), Next: DecodeTime(j.GetNext()),
 		Missed: int(j.GetMissed()), LastMissed: DecodeTime(j.GetLastMissed()), Warning: j.GetWarning(),
+		State: view.JobState(j.GetState()), Attempts: int(j.GetAttempts()), AttemptsUsed: int(j.GetAttemptsUsed()), Unchecked: decodeRun(j.GetUnchecked()),
+	}
+	if p := j.GetPause(); p != nil {
+		to.Pause = &view.Pause{By: p.GetBy(), Reason: p.GetReason(), Since: DecodeTime(p.GetSince()), Until: DecodeTime(p.GetUntil()), Overlong: p.GetOverlong()}
 	}
 	if f := j.GetFailure(); f.GetRun() != nil {
 		to.Failure = &view.Failure{Run: *decodeRun(f.GetRun()), ExitCode: int(f.GetExitCode()), Error: f.GetError(), Count: int(f.GetFailures()), Since: DecodeTime(f.GetSince())}
+	}
+	if to.State == "" { // The peer runs an earlier release.
+		to.State = view.StateOf(&to)
 	}
 	return to
 }

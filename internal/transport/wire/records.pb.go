@@ -30,6 +30,8 @@ const (
 	EditRequest_KIND_READ_NOTE   EditRequest_Kind = 1
 	EditRequest_KIND_SET_NOTE    EditRequest_Kind = 2
 	EditRequest_KIND_FORGET      EditRequest_Kind = 3
+	EditRequest_KIND_PAUSE       EditRequest_Kind = 4
+	EditRequest_KIND_RESUME      EditRequest_Kind = 5
 )
 
 // Enum value maps for EditRequest_Kind.
@@ -39,12 +41,16 @@ var (
 		1: "KIND_READ_NOTE",
 		2: "KIND_SET_NOTE",
 		3: "KIND_FORGET",
+		4: "KIND_PAUSE",
+		5: "KIND_RESUME",
 	}
 	EditRequest_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
 		"KIND_READ_NOTE":   1,
 		"KIND_SET_NOTE":    2,
 		"KIND_FORGET":      3,
+		"KIND_PAUSE":       4,
+		"KIND_RESUME":      5,
 	}
 )
 
@@ -226,7 +232,10 @@ type EditRequest struct {
 	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"` // of the hold
 	Kind          EditRequest_Kind       `protobuf:"varint,4,opt,name=kind,proto3,enum=conch.peers.v1.EditRequest_Kind" json:"kind,omitempty"`
 	Note          []byte                 `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"`
-	Key           string                 `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"` // of the run to forget; all, if empty
+	Key           string                 `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`                            // of the run to forget; all, if empty
+	LengthNs      int64                  `protobuf:"varint,7,opt,name=length_ns,json=lengthNs,proto3" json:"length_ns,omitempty"` // of a pause; 0 if it has no end
+	By            string                 `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"`                              // of a pause
+	Reason        string                 `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`                      // of a pause
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -303,10 +312,31 @@ func (x *EditRequest) GetKey() string {
 	return ""
 }
 
+func (x *EditRequest) GetLengthNs() int64 {
+	if x != nil {
+		return x.LengthNs
+	}
+	return 0
+}
+
+func (x *EditRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *EditRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type EditResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Note          []byte                 `protobuf:"bytes,1,opt,name=note,proto3" json:"note,omitempty"`
-	Found         bool                   `protobuf:"varint,2,opt,name=found,proto3" json:"found,omitempty"`                               // there was something to forget
+	Found         bool                   `protobuf:"varint,2,opt,name=found,proto3" json:"found,omitempty"`                               // there was something to forget, pause or resume
 	Failure       string                 `protobuf:"bytes,3,opt,name=failure,proto3" json:"failure,omitempty"`                            // why the edit has failed; empty if it has not
 	FailureName   string                 `protobuf:"bytes,4,opt,name=failure_name,json=failureName,proto3" json:"failure_name,omitempty"` // as in conch.v1.Failure
 	unknownFields protoimpl.UnknownFields
@@ -538,19 +568,25 @@ const file_records_proto_rawDesc = "" +
 	"\x04Memo\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x12\n" +
-	"\x04text\x18\x03 \x01(\fR\x04text\"\x96\x02\n" +
+	"\x04text\x18\x03 \x01(\fR\x04text\"\xfc\x02\n" +
 	"\vEditRequest\x12+\n" +
 	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x124\n" +
 	"\x04kind\x18\x04 \x01(\x0e2 .conch.peers.v1.EditRequest.KindR\x04kind\x12\x12\n" +
 	"\x04note\x18\x05 \x01(\fR\x04note\x12\x10\n" +
-	"\x03key\x18\x06 \x01(\tR\x03key\"T\n" +
+	"\x03key\x18\x06 \x01(\tR\x03key\x12\x1b\n" +
+	"\tlength_ns\x18\a \x01(\x03R\blengthNs\x12\x0e\n" +
+	"\x02by\x18\b \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\t \x01(\tR\x06reason\"u\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eKIND_READ_NOTE\x10\x01\x12\x11\n" +
 	"\rKIND_SET_NOTE\x10\x02\x12\x0f\n" +
-	"\vKIND_FORGET\x10\x03\"u\n" +
+	"\vKIND_FORGET\x10\x03\x12\x0e\n" +
+	"\n" +
+	"KIND_PAUSE\x10\x04\x12\x0f\n" +
+	"\vKIND_RESUME\x10\x05\"u\n" +
 	"\fEditResponse\x12\x12\n" +
 	"\x04note\x18\x01 \x01(\fR\x04note\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\bR\x05found\x12\x18\n" +

@@ -1554,13 +1554,21 @@ type BeginRequest struct {
 	Run     *Run                   `protobuf:"bytes,4,opt,name=run,proto3" json:"run,omitempty"`      // as in CompleteRequest, without took; with every or schedule, it has no key
 	Wait    *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`    // as in RecallRequest
 	// With every, the key is that of the period in which run.at lies. With schedule, it is that of
-	// the last scheduled time up to run.at. Set run.at to the time at which the program was started,
-	// before it waited for the lock.
-	Every         string               `protobuf:"bytes,6,opt,name=every,proto3" json:"every,omitempty"`       // "day", "week", "month", or a duration such as "90m" or "7d"
-	Offset        *durationpb.Duration `protobuf:"bytes,7,opt,name=offset,proto3" json:"offset,omitempty"`     // how long after midnight the periods begin
-	Zone          string               `protobuf:"bytes,8,opt,name=zone,proto3" json:"zone,omitempty"`         // of every or schedule, such as "Europe/Berlin"; UTC if absent
-	Schedule      string               `protobuf:"bytes,9,opt,name=schedule,proto3" json:"schedule,omitempty"` // a cron expression, such as "0 3 * * 1-5" or "@daily"
-	Grace         *durationpb.Duration `protobuf:"bytes,10,opt,name=grace,proto3" json:"grace,omitempty"`      // how long after a scheduled time the job becomes overdue; 1 hour if absent
+	// the last scheduled time up to five seconds after run.at. Set run.at to the time at which the
+	// program was started, before it waited for the lock.
+	Every    string               `protobuf:"bytes,6,opt,name=every,proto3" json:"every,omitempty"`       // "day", "week", "month", or a duration such as "90m" or "7d"
+	Offset   *durationpb.Duration `protobuf:"bytes,7,opt,name=offset,proto3" json:"offset,omitempty"`     // how long after midnight the periods begin
+	Zone     string               `protobuf:"bytes,8,opt,name=zone,proto3" json:"zone,omitempty"`         // of every or schedule, such as "Europe/Berlin"; UTC if absent
+	Schedule string               `protobuf:"bytes,9,opt,name=schedule,proto3" json:"schedule,omitempty"` // a cron expression, such as "0 3 * * 1-5" or "@daily"
+	Grace    *durationpb.Duration `protobuf:"bytes,10,opt,name=grace,proto3" json:"grace,omitempty"`      // how long after a scheduled time the job becomes overdue; 1 hour if absent
+	// The caller reads paused and exhausted in the response. Always set it: a caller without it is
+	// taken for an earlier client, and runs in spite of a pause or a limit. attempts and rerun imply it.
+	Pausable bool   `protobuf:"varint,11,opt,name=pausable,proto3" json:"pausable,omitempty"`
+	Attempts uint32 `protobuf:"varint,12,opt,name=attempts,proto3" json:"attempts,omitempty"` // how many runs may begin for the key in the whole cluster: at most 1000
+	// The run is one extra attempt, in spite of a pause or a limit. Without run.key, every and
+	// schedule, it is for the job's latest key.
+	Rerun         bool `protobuf:"varint,13,opt,name=rerun,proto3" json:"rerun,omitempty"`
+	Force         bool `protobuf:"varint,14,opt,name=force,proto3" json:"force,omitempty"` // with rerun: run even if the key has succeeded
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1665,13 +1673,46 @@ func (x *BeginRequest) GetGrace() *durationpb.Duration {
 	return nil
 }
 
+func (x *BeginRequest) GetPausable() bool {
+	if x != nil {
+		return x.Pausable
+	}
+	return false
+}
+
+func (x *BeginRequest) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *BeginRequest) GetRerun() bool {
+	if x != nil {
+		return x.Rerun
+	}
+	return false
+}
+
+func (x *BeginRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
 type BeginResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`   // for Complete
 	Done  string                 `protobuf:"bytes,2,opt,name=done,proto3" json:"done,omitempty"` // If it is not empty, do not run the job: it says why, for people.
 	// What the user must be told, whether the job is to run or not: for example, that another
 	// program has done it, or that it may run for the second time.
-	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings  []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Paused    string   `protobuf:"bytes,4,opt,name=paused,proto3" json:"paused,omitempty"`       // If it is not empty, do not run the job: it says who has paused it, for people.
+	Exhausted string   `protobuf:"bytes,5,opt,name=exhausted,proto3" json:"exhausted,omitempty"` // If it is not empty, do not run the job: the key has no attempts left.
+	// The peer has checked the pause and the limit. An older peer passes over the fields for them in
+	// protobuf, and refuses them in JSON.
+	Checked       bool `protobuf:"varint,6,opt,name=checked,proto3" json:"checked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1725,6 +1766,27 @@ func (x *BeginResponse) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *BeginResponse) GetPaused() string {
+	if x != nil {
+		return x.Paused
+	}
+	return ""
+}
+
+func (x *BeginResponse) GetExhausted() string {
+	if x != nil {
+		return x.Exhausted
+	}
+	return ""
+}
+
+func (x *BeginResponse) GetChecked() bool {
+	if x != nil {
+		return x.Checked
+	}
+	return false
 }
 
 type FailRequest struct {
@@ -2612,7 +2674,7 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x04note\x18\x04 \x01(\fR\x04note\x12-\n" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n" +
 	"\bsequence\x18\x06 \x01(\x04R\bsequence\"\x11\n" +
-	"\x0fSetNoteResponse\"\xcc\x02\n" +
+	"\x0fSetNoteResponse\"\xb0\x03\n" +
 	"\fBeginRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
@@ -2624,11 +2686,18 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x04zone\x18\b \x01(\tR\x04zone\x12\x1a\n" +
 	"\bschedule\x18\t \x01(\tR\bschedule\x12/\n" +
 	"\x05grace\x18\n" +
-	" \x01(\v2\x19.google.protobuf.DurationR\x05grace\"Q\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\x05grace\x12\x1a\n" +
+	"\bpausable\x18\v \x01(\bR\bpausable\x12\x1a\n" +
+	"\battempts\x18\f \x01(\rR\battempts\x12\x14\n" +
+	"\x05rerun\x18\r \x01(\bR\x05rerun\x12\x14\n" +
+	"\x05force\x18\x0e \x01(\bR\x05force\"\xa1\x01\n" +
 	"\rBeginResponse\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\tR\x04done\x12\x1a\n" +
-	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"\xb3\x01\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\x12\x16\n" +
+	"\x06paused\x18\x04 \x01(\tR\x06paused\x12\x1c\n" +
+	"\texhausted\x18\x05 \x01(\tR\texhausted\x12\x18\n" +
+	"\achecked\x18\x06 \x01(\bR\achecked\"\xb3\x01\n" +
 	"\vFailRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +

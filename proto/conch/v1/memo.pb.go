@@ -28,14 +28,17 @@ const (
 // Memo is what a lock remembers. Peers keep and pass on fields that they do not know.
 type Memo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Note          []byte                 `protobuf:"bytes,1,opt,name=note,proto3" json:"note,omitempty"`                             // what a holder left for later holders: at most 4096 bytes
-	Runs          []*Run                 `protobuf:"bytes,2,rep,name=runs,proto3" json:"runs,omitempty"`                             // the latest successful runs, oldest first: at most 100
-	NoteToken     uint64                 `protobuf:"varint,3,opt,name=note_token,json=noteToken,proto3" json:"note_token,omitempty"` // the fencing token of the hold that left the note
-	Begun         *Attempt               `protobuf:"bytes,4,opt,name=begun,proto3" json:"begun,omitempty"`                           // the run that has begun and has no result yet; it runs if its token is the holder's
-	Failed        *Attempt               `protobuf:"bytes,5,opt,name=failed,proto3" json:"failed,omitempty"`                         // the latest run that has failed
-	Forgotten     *Forgotten             `protobuf:"bytes,6,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                   // what is left of the runs that have made room for others
-	Padding       []byte                 `protobuf:"bytes,7,opt,name=padding,proto3" json:"padding,omitempty"`                       // It takes the room that the result of the begun run will need.
-	Schedule      *Schedule              `protobuf:"bytes,8,opt,name=schedule,proto3" json:"schedule,omitempty"`                     // of the latest start, if that had a cron expression
+	Note          []byte                 `protobuf:"bytes,1,opt,name=note,proto3" json:"note,omitempty"`                                // what a holder left for later holders: at most 4096 bytes
+	Runs          []*Run                 `protobuf:"bytes,2,rep,name=runs,proto3" json:"runs,omitempty"`                                // the latest successful runs, oldest first: at most 100
+	NoteToken     uint64                 `protobuf:"varint,3,opt,name=note_token,json=noteToken,proto3" json:"note_token,omitempty"`    // the fencing token of the hold that left the note
+	Begun         *Attempt               `protobuf:"bytes,4,opt,name=begun,proto3" json:"begun,omitempty"`                              // the run that has begun and has no result yet; it runs if its token is the holder's
+	Failed        *Attempt               `protobuf:"bytes,5,opt,name=failed,proto3" json:"failed,omitempty"`                            // the latest run that has failed
+	Forgotten     *Forgotten             `protobuf:"bytes,6,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                      // what is left of the runs that have made room for others
+	Padding       []byte                 `protobuf:"bytes,7,opt,name=padding,proto3" json:"padding,omitempty"`                          // It takes the room that the result of the begun run will need.
+	Schedule      *Schedule              `protobuf:"bytes,8,opt,name=schedule,proto3" json:"schedule,omitempty"`                        // of the latest start, if that had a cron expression
+	Pause         *Pause                 `protobuf:"bytes,9,opt,name=pause,proto3" json:"pause,omitempty"`                              // It has ended if its until has passed.
+	PastPauses    []*Span                `protobuf:"bytes,10,rep,name=past_pauses,json=pastPauses,proto3" json:"past_pauses,omitempty"` // oldest first: at most 8, of which the first may stand for several
+	Limit         *Limit                 `protobuf:"bytes,11,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -126,6 +129,287 @@ func (x *Memo) GetSchedule() *Schedule {
 	return nil
 }
 
+func (x *Memo) GetPause() *Pause {
+	if x != nil {
+		return x.Pause
+	}
+	return nil
+}
+
+func (x *Memo) GetPastPauses() []*Span {
+	if x != nil {
+		return x.PastPauses
+	}
+	return nil
+}
+
+func (x *Memo) GetLimit() *Limit {
+	if x != nil {
+		return x.Limit
+	}
+	return nil
+}
+
+// Pause makes every machine skip the starts of a job.
+type Pause struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	By            string                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`         // at most 80 bytes
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // at most 200 bytes
+	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"`
+	Until         *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=until,proto3" json:"until,omitempty"`        // absent if the pause lasts until the job is resumed
+	Overlong      bool                   `protobuf:"varint,5,opt,name=overlong,proto3" json:"overlong,omitempty"` // only in a Job: the pause has no until, and has lasted for seven days
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Pause) Reset() {
+	*x = Pause{}
+	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pause) ProtoMessage() {}
+
+func (x *Pause) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pause.ProtoReflect.Descriptor instead.
+func (*Pause) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Pause) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *Pause) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Pause) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *Pause) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
+func (x *Pause) GetOverlong() bool {
+	if x != nil {
+		return x.Overlong
+	}
+	return false
+}
+
+// Span is the time of a pause that has ended.
+type Span struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Since         *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=since,proto3" json:"since,omitempty"`
+	Until         *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=until,proto3" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Span) Reset() {
+	*x = Span{}
+	mi := &file_conch_v1_memo_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Span) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Span) ProtoMessage() {}
+
+func (x *Span) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Span.ProtoReflect.Descriptor instead.
+func (*Span) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Span) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *Span) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
+// Limit bounds how many runs may begin for each key. Programs need not read it: Begin does.
+type Limit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Attempts      uint32                 `protobuf:"varint,1,opt,name=attempts,proto3" json:"attempts,omitempty"`             // of the latest run; 0 if that had no limit
+	Counts        []*Count               `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"`                  // of keys without a success, the most recently used last: at most 100
+	Overflowed    bool                   `protobuf:"varint,3,opt,name=overflowed,proto3" json:"overflowed,omitempty"`         // a count has made room for another
+	LastKey       string                 `protobuf:"bytes,4,opt,name=last_key,json=lastKey,proto3" json:"last_key,omitempty"` // No key that was counted comes after it, in the order of length and then bytes.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Limit) Reset() {
+	*x = Limit{}
+	mi := &file_conch_v1_memo_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Limit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Limit) ProtoMessage() {}
+
+func (x *Limit) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Limit.ProtoReflect.Descriptor instead.
+func (*Limit) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Limit) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *Limit) GetCounts() []*Count {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *Limit) GetOverflowed() bool {
+	if x != nil {
+		return x.Overflowed
+	}
+	return false
+}
+
+func (x *Limit) GetLastKey() string {
+	if x != nil {
+		return x.LastKey
+	}
+	return ""
+}
+
+// Count says how many runs have begun for one key, apart from reruns.
+type Count struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Fingerprint   []byte                 `protobuf:"bytes,1,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	Used          uint32                 `protobuf:"varint,2,opt,name=used,proto3" json:"used,omitempty"`
+	Attempts      uint32                 `protobuf:"varint,3,opt,name=attempts,proto3" json:"attempts,omitempty"` // the limit of the latest of these runs
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Count) Reset() {
+	*x = Count{}
+	mi := &file_conch_v1_memo_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Count) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Count) ProtoMessage() {}
+
+func (x *Count) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Count.ProtoReflect.Descriptor instead.
+func (*Count) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Count) GetFingerprint() []byte {
+	if x != nil {
+		return x.Fingerprint
+	}
+	return nil
+}
+
+func (x *Count) GetUsed() uint32 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *Count) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
 // Schedule is the cron schedule of a job. The keys of its runs name only their scheduled times.
 type Schedule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -139,7 +423,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	mi := &file_conch_v1_memo_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -151,7 +435,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	mi := &file_conch_v1_memo_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -164,7 +448,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{1}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Schedule) GetExpression() string {
@@ -197,19 +481,21 @@ func (x *Schedule) GetSince() *timestamppb.Timestamp {
 
 // Run is a job that has succeeded under the lock.
 type Run struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // what was done: at most 128 bytes, and different for each run
-	By            string                 `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`   // who has done it, for people: at most 80 bytes
-	At            *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`   // when it began
-	Took          *durationpb.Duration   `protobuf:"bytes,4,opt,name=took,proto3" json:"took,omitempty"`
-	Program       string                 `protobuf:"bytes,5,opt,name=program,proto3" json:"program,omitempty"` // what has run, the same on every machine: at most 48 bytes
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Key     string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // what was done: at most 128 bytes, and different for each run
+	By      string                 `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`   // who has done it, for people: at most 80 bytes
+	At      *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`   // when it began
+	Took    *durationpb.Duration   `protobuf:"bytes,4,opt,name=took,proto3" json:"took,omitempty"`
+	Program string                 `protobuf:"bytes,5,opt,name=program,proto3" json:"program,omitempty"` // what has run, the same on every machine: at most 48 bytes
+	// Set while the job has a pause or a limit, unless the run's client has ignored them.
+	Checked       bool `protobuf:"varint,6,opt,name=checked,proto3" json:"checked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_conch_v1_memo_proto_msgTypes[2]
+	mi := &file_conch_v1_memo_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -221,7 +507,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[2]
+	mi := &file_conch_v1_memo_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -234,7 +520,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{2}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Run) GetKey() string {
@@ -272,6 +558,13 @@ func (x *Run) GetProgram() string {
 	return ""
 }
 
+func (x *Run) GetChecked() bool {
+	if x != nil {
+		return x.Checked
+	}
+	return false
+}
+
 // Attempt is a run that has not succeeded, or not yet.
 type Attempt struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -282,13 +575,14 @@ type Attempt struct {
 	Failures      uint32                 `protobuf:"varint,5,opt,name=failures,proto3" json:"failures,omitempty"`                 // how many runs in a row have failed, with this one
 	Since         *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=since,proto3" json:"since,omitempty"`                        // when the first of these began
 	After         *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=after,proto3" json:"after,omitempty"`                        // the at of the latest successful run before it
+	Rerun         bool                   `protobuf:"varint,8,opt,name=rerun,proto3" json:"rerun,omitempty"`                       // it has used up no attempt
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_conch_v1_memo_proto_msgTypes[3]
+	mi := &file_conch_v1_memo_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -300,7 +594,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[3]
+	mi := &file_conch_v1_memo_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -313,7 +607,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{3}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Attempt) GetRun() *Run {
@@ -365,6 +659,13 @@ func (x *Attempt) GetAfter() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *Attempt) GetRerun() bool {
+	if x != nil {
+		return x.Rerun
+	}
+	return false
+}
+
 // Forgotten is what a lock knows about the runs that it no longer lists. Programs need not read
 // it: Begin does.
 type Forgotten struct {
@@ -389,7 +690,7 @@ type Forgotten struct {
 
 func (x *Forgotten) Reset() {
 	*x = Forgotten{}
-	mi := &file_conch_v1_memo_proto_msgTypes[4]
+	mi := &file_conch_v1_memo_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -401,7 +702,7 @@ func (x *Forgotten) String() string {
 func (*Forgotten) ProtoMessage() {}
 
 func (x *Forgotten) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[4]
+	mi := &file_conch_v1_memo_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -414,7 +715,7 @@ func (x *Forgotten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forgotten.ProtoReflect.Descriptor instead.
 func (*Forgotten) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{4}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Forgotten) GetCount() uint64 {
@@ -474,24 +775,29 @@ type Job struct {
 	Success       *Run                   `protobuf:"bytes,3,opt,name=success,proto3" json:"success,omitempty"`   // the latest one
 	Failure       *Attempt               `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"`   // the latest one
 	Running       *Run                   `protobuf:"bytes,5,opt,name=running,proto3" json:"running,omitempty"`
-	Failing       bool                   `protobuf:"varint,6,opt,name=failing,proto3" json:"failing,omitempty"`                         // no run has succeeded since the failure
-	Due           *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=due,proto3" json:"due,omitempty"`                                  // when the job becomes overdue if no further run succeeds
-	Overdue       bool                   `protobuf:"varint,8,opt,name=overdue,proto3" json:"overdue,omitempty"`                         // that time has passed
-	Runs          uint32                 `protobuf:"varint,9,opt,name=runs,proto3" json:"runs,omitempty"`                               // how many successful runs the lock lists
-	Forgotten     uint64                 `protobuf:"varint,10,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                    // how many more there were, at least
-	Cron          bool                   `protobuf:"varint,11,opt,name=cron,proto3" json:"cron,omitempty"`                              // the schedule is a cron expression
-	Grace         *durationpb.Duration   `protobuf:"bytes,12,opt,name=grace,proto3" json:"grace,omitempty"`                             // of a cron schedule
-	Next          *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=next,proto3" json:"next,omitempty"`                               // the next scheduled time, or when the next period begins
-	Missed        uint32                 `protobuf:"varint,14,opt,name=missed,proto3" json:"missed,omitempty"`                          // how many of these had no success, since the oldest listed run: at most 1000
-	LastMissed    *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=last_missed,json=lastMissed,proto3" json:"last_missed,omitempty"` // the latest of them
-	Warning       string                 `protobuf:"bytes,16,opt,name=warning,proto3" json:"warning,omitempty"`                         // why due and overdue may be wrong, for people
+	Failing       bool                   `protobuf:"varint,6,opt,name=failing,proto3" json:"failing,omitempty"`                                // no run has succeeded since the failure
+	Due           *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=due,proto3" json:"due,omitempty"`                                         // when the job becomes overdue if no further run succeeds
+	Overdue       bool                   `protobuf:"varint,8,opt,name=overdue,proto3" json:"overdue,omitempty"`                                // that time has passed
+	Runs          uint32                 `protobuf:"varint,9,opt,name=runs,proto3" json:"runs,omitempty"`                                      // how many successful runs the lock lists
+	Forgotten     uint64                 `protobuf:"varint,10,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                           // how many more there were, at least
+	Cron          bool                   `protobuf:"varint,11,opt,name=cron,proto3" json:"cron,omitempty"`                                     // the schedule is a cron expression
+	Grace         *durationpb.Duration   `protobuf:"bytes,12,opt,name=grace,proto3" json:"grace,omitempty"`                                    // of a cron schedule
+	Next          *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=next,proto3" json:"next,omitempty"`                                      // the next scheduled time, or when the next period begins
+	Missed        uint32                 `protobuf:"varint,14,opt,name=missed,proto3" json:"missed,omitempty"`                                 // how many of these had no success, since the oldest listed run: at most 1000
+	LastMissed    *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=last_missed,json=lastMissed,proto3" json:"last_missed,omitempty"`        // the latest of them
+	Warning       string                 `protobuf:"bytes,16,opt,name=warning,proto3" json:"warning,omitempty"`                                // why due and overdue may be wrong, for people
+	State         string                 `protobuf:"bytes,17,opt,name=state,proto3" json:"state,omitempty"`                                    // "paused", "hung", "failed", "overdue", "running" or "ok"; older peers leave it empty
+	Pause         *Pause                 `protobuf:"bytes,18,opt,name=pause,proto3" json:"pause,omitempty"`                                    // if one is in force
+	Attempts      uint32                 `protobuf:"varint,19,opt,name=attempts,proto3" json:"attempts,omitempty"`                             // how many runs may begin for each key; 0 if there is no limit
+	AttemptsUsed  uint32                 `protobuf:"varint,20,opt,name=attempts_used,json=attemptsUsed,proto3" json:"attempts_used,omitempty"` // by the key of the latest run, unless it has succeeded
+	Unchecked     *Run                   `protobuf:"bytes,21,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                            // a recent run whose client has ignored the pause or the limit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_conch_v1_memo_proto_msgTypes[5]
+	mi := &file_conch_v1_memo_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -503,7 +809,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[5]
+	mi := &file_conch_v1_memo_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -516,7 +822,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{5}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Job) GetName() string {
@@ -631,11 +937,46 @@ func (x *Job) GetWarning() string {
 	return ""
 }
 
+func (x *Job) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *Job) GetPause() *Pause {
+	if x != nil {
+		return x.Pause
+	}
+	return nil
+}
+
+func (x *Job) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *Job) GetAttemptsUsed() uint32 {
+	if x != nil {
+		return x.AttemptsUsed
+	}
+	return 0
+}
+
+func (x *Job) GetUnchecked() *Run {
+	if x != nil {
+		return x.Unchecked
+	}
+	return nil
+}
+
 var File_conch_v1_memo_proto protoreflect.FileDescriptor
 
 const file_conch_v1_memo_proto_rawDesc = "" +
 	"\n" +
-	"\x13conch/v1/memo.proto\x12\bconch.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xad\x02\n" +
+	"\x13conch/v1/memo.proto\x12\bconch.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xac\x03\n" +
 	"\x04Memo\x12\x12\n" +
 	"\x04note\x18\x01 \x01(\fR\x04note\x12!\n" +
 	"\x04runs\x18\x02 \x03(\v2\r.conch.v1.RunR\x04runs\x12\x1d\n" +
@@ -645,20 +986,46 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x06failed\x18\x05 \x01(\v2\x11.conch.v1.AttemptR\x06failed\x121\n" +
 	"\tforgotten\x18\x06 \x01(\v2\x13.conch.v1.ForgottenR\tforgotten\x12\x18\n" +
 	"\apadding\x18\a \x01(\fR\apadding\x12.\n" +
-	"\bschedule\x18\b \x01(\v2\x12.conch.v1.ScheduleR\bschedule\"\xa1\x01\n" +
+	"\bschedule\x18\b \x01(\v2\x12.conch.v1.ScheduleR\bschedule\x12%\n" +
+	"\x05pause\x18\t \x01(\v2\x0f.conch.v1.PauseR\x05pause\x12/\n" +
+	"\vpast_pauses\x18\n" +
+	" \x03(\v2\x0e.conch.v1.SpanR\n" +
+	"pastPauses\x12%\n" +
+	"\x05limit\x18\v \x01(\v2\x0f.conch.v1.LimitR\x05limit\"\xaf\x01\n" +
+	"\x05Pause\x12\x0e\n" +
+	"\x02by\x18\x01 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x120\n" +
+	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
+	"\x05until\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x1a\n" +
+	"\boverlong\x18\x05 \x01(\bR\boverlong\"j\n" +
+	"\x04Span\x120\n" +
+	"\x05since\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
+	"\x05until\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"\x87\x01\n" +
+	"\x05Limit\x12\x1a\n" +
+	"\battempts\x18\x01 \x01(\rR\battempts\x12'\n" +
+	"\x06counts\x18\x02 \x03(\v2\x0f.conch.v1.CountR\x06counts\x12\x1e\n" +
+	"\n" +
+	"overflowed\x18\x03 \x01(\bR\n" +
+	"overflowed\x12\x19\n" +
+	"\blast_key\x18\x04 \x01(\tR\alastKey\"Y\n" +
+	"\x05Count\x12 \n" +
+	"\vfingerprint\x18\x01 \x01(\fR\vfingerprint\x12\x12\n" +
+	"\x04used\x18\x02 \x01(\rR\x04used\x12\x1a\n" +
+	"\battempts\x18\x03 \x01(\rR\battempts\"\xa1\x01\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"expression\x18\x01 \x01(\tR\n" +
 	"expression\x12\x12\n" +
 	"\x04zone\x18\x02 \x01(\tR\x04zone\x12/\n" +
 	"\x05grace\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05grace\x120\n" +
-	"\x05since\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\x9c\x01\n" +
+	"\x05since\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\xb6\x01\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12*\n" +
 	"\x02at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12-\n" +
 	"\x04took\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04took\x12\x18\n" +
-	"\aprogram\x18\x05 \x01(\tR\aprogram\"\xf3\x01\n" +
+	"\aprogram\x18\x05 \x01(\tR\aprogram\x12\x18\n" +
+	"\achecked\x18\x06 \x01(\bR\achecked\"\x89\x02\n" +
 	"\aAttempt\x12\x1f\n" +
 	"\x03run\x18\x01 \x01(\v2\r.conch.v1.RunR\x03run\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x1b\n" +
@@ -666,7 +1033,8 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x05error\x18\x04 \x01(\tR\x05error\x12\x1a\n" +
 	"\bfailures\x18\x05 \x01(\rR\bfailures\x120\n" +
 	"\x05since\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
-	"\x05after\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05after\"\xe2\x01\n" +
+	"\x05after\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05after\x12\x14\n" +
+	"\x05rerun\x18\b \x01(\bR\x05rerun\"\xe2\x01\n" +
 	"\tForgotten\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x124\n" +
 	"\ahorizon\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\ahorizon\x12\"\n" +
@@ -674,7 +1042,7 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x06cutoff\x18\x04 \x01(\fR\x06cutoff\x12\x19\n" +
 	"\blast_key\x18\x05 \x01(\tR\alastKey\x12\x16\n" +
 	"\x06newest\x18\x06 \x01(\fR\x06newest\x12\x1a\n" +
-	"\breopened\x18\a \x01(\fR\breopened\"\xac\x04\n" +
+	"\breopened\x18\a \x01(\fR\breopened\"\xd7\x05\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bschedule\x18\x02 \x01(\tR\bschedule\x12'\n" +
@@ -693,7 +1061,12 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x06missed\x18\x0e \x01(\rR\x06missed\x12;\n" +
 	"\vlast_missed\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"lastMissed\x12\x18\n" +
-	"\awarning\x18\x10 \x01(\tR\awarningB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
+	"\awarning\x18\x10 \x01(\tR\awarning\x12\x14\n" +
+	"\x05state\x18\x11 \x01(\tR\x05state\x12%\n" +
+	"\x05pause\x18\x12 \x01(\v2\x0f.conch.v1.PauseR\x05pause\x12\x1a\n" +
+	"\battempts\x18\x13 \x01(\rR\battempts\x12#\n" +
+	"\rattempts_used\x18\x14 \x01(\rR\fattemptsUsed\x12+\n" +
+	"\tunchecked\x18\x15 \x01(\v2\r.conch.v1.RunR\tuncheckedB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
 
 var (
 	file_conch_v1_memo_proto_rawDescOnce sync.Once
@@ -707,43 +1080,57 @@ func file_conch_v1_memo_proto_rawDescGZIP() []byte {
 	return file_conch_v1_memo_proto_rawDescData
 }
 
-var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_conch_v1_memo_proto_goTypes = []any{
 	(*Memo)(nil),                  // 0: conch.v1.Memo
-	(*Schedule)(nil),              // 1: conch.v1.Schedule
-	(*Run)(nil),                   // 2: conch.v1.Run
-	(*Attempt)(nil),               // 3: conch.v1.Attempt
-	(*Forgotten)(nil),             // 4: conch.v1.Forgotten
-	(*Job)(nil),                   // 5: conch.v1.Job
-	(*durationpb.Duration)(nil),   // 6: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 7: google.protobuf.Timestamp
+	(*Pause)(nil),                 // 1: conch.v1.Pause
+	(*Span)(nil),                  // 2: conch.v1.Span
+	(*Limit)(nil),                 // 3: conch.v1.Limit
+	(*Count)(nil),                 // 4: conch.v1.Count
+	(*Schedule)(nil),              // 5: conch.v1.Schedule
+	(*Run)(nil),                   // 6: conch.v1.Run
+	(*Attempt)(nil),               // 7: conch.v1.Attempt
+	(*Forgotten)(nil),             // 8: conch.v1.Forgotten
+	(*Job)(nil),                   // 9: conch.v1.Job
+	(*timestamppb.Timestamp)(nil), // 10: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 11: google.protobuf.Duration
 }
 var file_conch_v1_memo_proto_depIdxs = []int32{
-	2,  // 0: conch.v1.Memo.runs:type_name -> conch.v1.Run
-	3,  // 1: conch.v1.Memo.begun:type_name -> conch.v1.Attempt
-	3,  // 2: conch.v1.Memo.failed:type_name -> conch.v1.Attempt
-	4,  // 3: conch.v1.Memo.forgotten:type_name -> conch.v1.Forgotten
-	1,  // 4: conch.v1.Memo.schedule:type_name -> conch.v1.Schedule
-	6,  // 5: conch.v1.Schedule.grace:type_name -> google.protobuf.Duration
-	7,  // 6: conch.v1.Schedule.since:type_name -> google.protobuf.Timestamp
-	7,  // 7: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
-	6,  // 8: conch.v1.Run.took:type_name -> google.protobuf.Duration
-	2,  // 9: conch.v1.Attempt.run:type_name -> conch.v1.Run
-	7,  // 10: conch.v1.Attempt.since:type_name -> google.protobuf.Timestamp
-	7,  // 11: conch.v1.Attempt.after:type_name -> google.protobuf.Timestamp
-	7,  // 12: conch.v1.Forgotten.horizon:type_name -> google.protobuf.Timestamp
-	2,  // 13: conch.v1.Job.success:type_name -> conch.v1.Run
-	3,  // 14: conch.v1.Job.failure:type_name -> conch.v1.Attempt
-	2,  // 15: conch.v1.Job.running:type_name -> conch.v1.Run
-	7,  // 16: conch.v1.Job.due:type_name -> google.protobuf.Timestamp
-	6,  // 17: conch.v1.Job.grace:type_name -> google.protobuf.Duration
-	7,  // 18: conch.v1.Job.next:type_name -> google.protobuf.Timestamp
-	7,  // 19: conch.v1.Job.last_missed:type_name -> google.protobuf.Timestamp
-	20, // [20:20] is the sub-list for method output_type
-	20, // [20:20] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	6,  // 0: conch.v1.Memo.runs:type_name -> conch.v1.Run
+	7,  // 1: conch.v1.Memo.begun:type_name -> conch.v1.Attempt
+	7,  // 2: conch.v1.Memo.failed:type_name -> conch.v1.Attempt
+	8,  // 3: conch.v1.Memo.forgotten:type_name -> conch.v1.Forgotten
+	5,  // 4: conch.v1.Memo.schedule:type_name -> conch.v1.Schedule
+	1,  // 5: conch.v1.Memo.pause:type_name -> conch.v1.Pause
+	2,  // 6: conch.v1.Memo.past_pauses:type_name -> conch.v1.Span
+	3,  // 7: conch.v1.Memo.limit:type_name -> conch.v1.Limit
+	10, // 8: conch.v1.Pause.since:type_name -> google.protobuf.Timestamp
+	10, // 9: conch.v1.Pause.until:type_name -> google.protobuf.Timestamp
+	10, // 10: conch.v1.Span.since:type_name -> google.protobuf.Timestamp
+	10, // 11: conch.v1.Span.until:type_name -> google.protobuf.Timestamp
+	4,  // 12: conch.v1.Limit.counts:type_name -> conch.v1.Count
+	11, // 13: conch.v1.Schedule.grace:type_name -> google.protobuf.Duration
+	10, // 14: conch.v1.Schedule.since:type_name -> google.protobuf.Timestamp
+	10, // 15: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
+	11, // 16: conch.v1.Run.took:type_name -> google.protobuf.Duration
+	6,  // 17: conch.v1.Attempt.run:type_name -> conch.v1.Run
+	10, // 18: conch.v1.Attempt.since:type_name -> google.protobuf.Timestamp
+	10, // 19: conch.v1.Attempt.after:type_name -> google.protobuf.Timestamp
+	10, // 20: conch.v1.Forgotten.horizon:type_name -> google.protobuf.Timestamp
+	6,  // 21: conch.v1.Job.success:type_name -> conch.v1.Run
+	7,  // 22: conch.v1.Job.failure:type_name -> conch.v1.Attempt
+	6,  // 23: conch.v1.Job.running:type_name -> conch.v1.Run
+	10, // 24: conch.v1.Job.due:type_name -> google.protobuf.Timestamp
+	11, // 25: conch.v1.Job.grace:type_name -> google.protobuf.Duration
+	10, // 26: conch.v1.Job.next:type_name -> google.protobuf.Timestamp
+	10, // 27: conch.v1.Job.last_missed:type_name -> google.protobuf.Timestamp
+	1,  // 28: conch.v1.Job.pause:type_name -> conch.v1.Pause
+	6,  // 29: conch.v1.Job.unchecked:type_name -> conch.v1.Run
+	30, // [30:30] is the sub-list for method output_type
+	30, // [30:30] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_memo_proto_init() }
@@ -757,7 +1144,7 @@ func file_conch_v1_memo_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_memo_proto_rawDesc), len(file_conch_v1_memo_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

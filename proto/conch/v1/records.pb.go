@@ -344,6 +344,238 @@ func (x *ForgetResponse) GetFound() bool {
 	return false
 }
 
+type PauseJobRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
+	Length        *durationpb.Duration   `protobuf:"bytes,2,opt,name=length,proto3" json:"length,omitempty"` // at most 366 days; until ResumeJob if absent
+	Author        *Author                `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"` // It is shown with the pause.
+	Token         uint64                 `protobuf:"varint,4,opt,name=token,proto3" json:"token,omitempty"`  // as in ForgetRequest
+	Wait          *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`     // as in ForgetRequest
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseJobRequest) Reset() {
+	*x = PauseJobRequest{}
+	mi := &file_conch_v1_records_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseJobRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseJobRequest) ProtoMessage() {}
+
+func (x *PauseJobRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_records_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseJobRequest.ProtoReflect.Descriptor instead.
+func (*PauseJobRequest) Descriptor() ([]byte, []int) {
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *PauseJobRequest) GetLock() string {
+	if x != nil {
+		return x.Lock
+	}
+	return ""
+}
+
+func (x *PauseJobRequest) GetLength() *durationpb.Duration {
+	if x != nil {
+		return x.Length
+	}
+	return nil
+}
+
+func (x *PauseJobRequest) GetAuthor() *Author {
+	if x != nil {
+		return x.Author
+	}
+	return nil
+}
+
+func (x *PauseJobRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *PauseJobRequest) GetWait() *durationpb.Duration {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+type PauseJobResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Known         bool                   `protobuf:"varint,1,opt,name=known,proto3" json:"known,omitempty"` // the lock has a record of a run; the job is paused either way
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseJobResponse) Reset() {
+	*x = PauseJobResponse{}
+	mi := &file_conch_v1_records_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseJobResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseJobResponse) ProtoMessage() {}
+
+func (x *PauseJobResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_records_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseJobResponse.ProtoReflect.Descriptor instead.
+func (*PauseJobResponse) Descriptor() ([]byte, []int) {
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *PauseJobResponse) GetKnown() bool {
+	if x != nil {
+		return x.Known
+	}
+	return false
+}
+
+type ResumeJobRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
+	Author        *Author                `protobuf:"bytes,2,opt,name=author,proto3" json:"author,omitempty"`
+	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"` // as in ForgetRequest
+	Wait          *durationpb.Duration   `protobuf:"bytes,4,opt,name=wait,proto3" json:"wait,omitempty"`    // as in ForgetRequest
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeJobRequest) Reset() {
+	*x = ResumeJobRequest{}
+	mi := &file_conch_v1_records_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeJobRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeJobRequest) ProtoMessage() {}
+
+func (x *ResumeJobRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_records_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeJobRequest.ProtoReflect.Descriptor instead.
+func (*ResumeJobRequest) Descriptor() ([]byte, []int) {
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ResumeJobRequest) GetLock() string {
+	if x != nil {
+		return x.Lock
+	}
+	return ""
+}
+
+func (x *ResumeJobRequest) GetAuthor() *Author {
+	if x != nil {
+		return x.Author
+	}
+	return nil
+}
+
+func (x *ResumeJobRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *ResumeJobRequest) GetWait() *durationpb.Duration {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+type ResumeJobResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Found         bool                   `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"` // the job was paused
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeJobResponse) Reset() {
+	*x = ResumeJobResponse{}
+	mi := &file_conch_v1_records_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeJobResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeJobResponse) ProtoMessage() {}
+
+func (x *ResumeJobResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_records_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeJobResponse.ProtoReflect.Descriptor instead.
+func (*ResumeJobResponse) Descriptor() ([]byte, []int) {
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ResumeJobResponse) GetFound() bool {
+	if x != nil {
+		return x.Found
+	}
+	return false
+}
+
 type GetNoteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Lock  string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
@@ -357,7 +589,7 @@ type GetNoteRequest struct {
 
 func (x *GetNoteRequest) Reset() {
 	*x = GetNoteRequest{}
-	mi := &file_conch_v1_records_proto_msgTypes[5]
+	mi := &file_conch_v1_records_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -369,7 +601,7 @@ func (x *GetNoteRequest) String() string {
 func (*GetNoteRequest) ProtoMessage() {}
 
 func (x *GetNoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[5]
+	mi := &file_conch_v1_records_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -382,7 +614,7 @@ func (x *GetNoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNoteRequest.ProtoReflect.Descriptor instead.
 func (*GetNoteRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{5}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetNoteRequest) GetLock() string {
@@ -415,7 +647,7 @@ type GetNoteResponse struct {
 
 func (x *GetNoteResponse) Reset() {
 	*x = GetNoteResponse{}
-	mi := &file_conch_v1_records_proto_msgTypes[6]
+	mi := &file_conch_v1_records_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -427,7 +659,7 @@ func (x *GetNoteResponse) String() string {
 func (*GetNoteResponse) ProtoMessage() {}
 
 func (x *GetNoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[6]
+	mi := &file_conch_v1_records_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -440,7 +672,7 @@ func (x *GetNoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNoteResponse.ProtoReflect.Descriptor instead.
 func (*GetNoteResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{6}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetNoteResponse) GetNote() []byte {
@@ -463,7 +695,7 @@ type PutNoteRequest struct {
 
 func (x *PutNoteRequest) Reset() {
 	*x = PutNoteRequest{}
-	mi := &file_conch_v1_records_proto_msgTypes[7]
+	mi := &file_conch_v1_records_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -475,7 +707,7 @@ func (x *PutNoteRequest) String() string {
 func (*PutNoteRequest) ProtoMessage() {}
 
 func (x *PutNoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[7]
+	mi := &file_conch_v1_records_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -488,7 +720,7 @@ func (x *PutNoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNoteRequest.ProtoReflect.Descriptor instead.
 func (*PutNoteRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{7}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PutNoteRequest) GetLock() string {
@@ -534,7 +766,7 @@ type PutNoteResponse struct {
 
 func (x *PutNoteResponse) Reset() {
 	*x = PutNoteResponse{}
-	mi := &file_conch_v1_records_proto_msgTypes[8]
+	mi := &file_conch_v1_records_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -546,7 +778,7 @@ func (x *PutNoteResponse) String() string {
 func (*PutNoteResponse) ProtoMessage() {}
 
 func (x *PutNoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[8]
+	mi := &file_conch_v1_records_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -559,7 +791,7 @@ func (x *PutNoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNoteResponse.ProtoReflect.Descriptor instead.
 func (*PutNoteResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{8}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{12}
 }
 
 // SavedMemo is what one lock remembers, as it is stored.
@@ -573,7 +805,7 @@ type SavedMemo struct {
 
 func (x *SavedMemo) Reset() {
 	*x = SavedMemo{}
-	mi := &file_conch_v1_records_proto_msgTypes[9]
+	mi := &file_conch_v1_records_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -585,7 +817,7 @@ func (x *SavedMemo) String() string {
 func (*SavedMemo) ProtoMessage() {}
 
 func (x *SavedMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[9]
+	mi := &file_conch_v1_records_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -598,7 +830,7 @@ func (x *SavedMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SavedMemo.ProtoReflect.Descriptor instead.
 func (*SavedMemo) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{9}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SavedMemo) GetLock() string {
@@ -625,7 +857,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_conch_v1_records_proto_msgTypes[10]
+	mi := &file_conch_v1_records_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -637,7 +869,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[10]
+	mi := &file_conch_v1_records_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -650,7 +882,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{10}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *BackupRequest) GetAuthor() *Author {
@@ -678,7 +910,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_conch_v1_records_proto_msgTypes[11]
+	mi := &file_conch_v1_records_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -690,7 +922,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[11]
+	mi := &file_conch_v1_records_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -703,7 +935,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{11}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BackupResponse) GetMemos() []*SavedMemo {
@@ -738,7 +970,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_conch_v1_records_proto_msgTypes[12]
+	mi := &file_conch_v1_records_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -750,7 +982,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[12]
+	mi := &file_conch_v1_records_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -763,7 +995,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{12}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RestoreRequest) GetAuthor() *Author {
@@ -788,18 +1020,20 @@ func (x *RestoreRequest) GetMemos() []*SavedMemo {
 }
 
 type RestoreResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Changed       uint32                 `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`     // how many locks have got something
-	Unchanged     uint32                 `protobuf:"varint,2,opt,name=unchanged,proto3" json:"unchanged,omitempty"` // how many lacked nothing
-	Kept          []string               `protobuf:"bytes,3,rep,name=kept,proto3" json:"kept,omitempty"`            // the locks that have another note than the backup, and keep it
-	Busy          []string               `protobuf:"bytes,4,rep,name=busy,proto3" json:"busy,omitempty"`            // the locks that lack something, and were held by others for too long
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Changed   uint32                 `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`     // how many locks have got something
+	Unchanged uint32                 `protobuf:"varint,2,opt,name=unchanged,proto3" json:"unchanged,omitempty"` // how many lacked nothing
+	Kept      []string               `protobuf:"bytes,3,rep,name=kept,proto3" json:"kept,omitempty"`            // the locks that have another note than the backup, and keep it
+	Busy      []string               `protobuf:"bytes,4,rep,name=busy,proto3" json:"busy,omitempty"`            // the locks that lack something, and were held by others for too long
+	// The peer restores pauses and counts of attempts. An older one drops them if a lock has any already.
+	RestoresPauses bool `protobuf:"varint,5,opt,name=restores_pauses,json=restoresPauses,proto3" json:"restores_pauses,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RestoreResponse) Reset() {
 	*x = RestoreResponse{}
-	mi := &file_conch_v1_records_proto_msgTypes[13]
+	mi := &file_conch_v1_records_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -811,7 +1045,7 @@ func (x *RestoreResponse) String() string {
 func (*RestoreResponse) ProtoMessage() {}
 
 func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[13]
+	mi := &file_conch_v1_records_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -824,7 +1058,7 @@ func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreResponse.ProtoReflect.Descriptor instead.
 func (*RestoreResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{13}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RestoreResponse) GetChanged() uint32 {
@@ -855,6 +1089,13 @@ func (x *RestoreResponse) GetBusy() []string {
 	return nil
 }
 
+func (x *RestoreResponse) GetRestoresPauses() bool {
+	if x != nil {
+		return x.RestoresPauses
+	}
+	return false
+}
+
 var File_conch_v1_records_proto protoreflect.FileDescriptor
 
 const file_conch_v1_records_proto_rawDesc = "" +
@@ -883,6 +1124,21 @@ const file_conch_v1_records_proto_rawDesc = "" +
 	"\x05token\x18\x04 \x01(\x04R\x05token\x12-\n" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"&\n" +
 	"\x0eForgetResponse\x12\x14\n" +
+	"\x05found\x18\x01 \x01(\bR\x05found\"\xc7\x01\n" +
+	"\x0fPauseJobRequest\x12\x12\n" +
+	"\x04lock\x18\x01 \x01(\tR\x04lock\x121\n" +
+	"\x06length\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06length\x12(\n" +
+	"\x06author\x18\x03 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x14\n" +
+	"\x05token\x18\x04 \x01(\x04R\x05token\x12-\n" +
+	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"(\n" +
+	"\x10PauseJobResponse\x12\x14\n" +
+	"\x05known\x18\x01 \x01(\bR\x05known\"\x95\x01\n" +
+	"\x10ResumeJobRequest\x12\x12\n" +
+	"\x04lock\x18\x01 \x01(\tR\x04lock\x12(\n" +
+	"\x06author\x18\x02 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12-\n" +
+	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\")\n" +
+	"\x11ResumeJobResponse\x12\x14\n" +
 	"\x05found\x18\x01 \x01(\bR\x05found\"i\n" +
 	"\x0eGetNoteRequest\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x14\n" +
@@ -910,15 +1166,18 @@ const file_conch_v1_records_proto_rawDesc = "" +
 	"\x0eRestoreRequest\x12(\n" +
 	"\x06author\x18\x01 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12)\n" +
-	"\x05memos\x18\x03 \x03(\v2\x13.conch.v1.SavedMemoR\x05memos\"q\n" +
+	"\x05memos\x18\x03 \x03(\v2\x13.conch.v1.SavedMemoR\x05memos\"\x9a\x01\n" +
 	"\x0fRestoreResponse\x12\x18\n" +
 	"\achanged\x18\x01 \x01(\rR\achanged\x12\x1c\n" +
 	"\tunchanged\x18\x02 \x01(\rR\tunchanged\x12\x12\n" +
 	"\x04kept\x18\x03 \x03(\tR\x04kept\x12\x12\n" +
-	"\x04busy\x18\x04 \x03(\tR\x04busy2\x90\x03\n" +
+	"\x04busy\x18\x04 \x03(\tR\x04busy\x12'\n" +
+	"\x0frestores_pauses\x18\x05 \x01(\bR\x0erestoresPauses2\x99\x04\n" +
 	"\aRecords\x12F\n" +
 	"\bListJobs\x12\x19.conch.v1.ListJobsRequest\x1a\x1a.conch.v1.ListJobsResponse\"\x03\x90\x02\x01\x12;\n" +
-	"\x06Forget\x12\x17.conch.v1.ForgetRequest\x1a\x18.conch.v1.ForgetResponse\x12C\n" +
+	"\x06Forget\x12\x17.conch.v1.ForgetRequest\x1a\x18.conch.v1.ForgetResponse\x12A\n" +
+	"\bPauseJob\x12\x19.conch.v1.PauseJobRequest\x1a\x1a.conch.v1.PauseJobResponse\x12D\n" +
+	"\tResumeJob\x12\x1a.conch.v1.ResumeJobRequest\x1a\x1b.conch.v1.ResumeJobResponse\x12C\n" +
 	"\aGetNote\x12\x18.conch.v1.GetNoteRequest\x1a\x19.conch.v1.GetNoteResponse\"\x03\x90\x02\x01\x12>\n" +
 	"\aPutNote\x12\x18.conch.v1.PutNoteRequest\x1a\x19.conch.v1.PutNoteResponse\x12;\n" +
 	"\x06Backup\x12\x17.conch.v1.BackupRequest\x1a\x18.conch.v1.BackupResponse\x12>\n" +
@@ -936,57 +1195,70 @@ func file_conch_v1_records_proto_rawDescGZIP() []byte {
 	return file_conch_v1_records_proto_rawDescData
 }
 
-var file_conch_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_conch_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_conch_v1_records_proto_goTypes = []any{
 	(*ListJobsRequest)(nil),       // 0: conch.v1.ListJobsRequest
 	(*ListJobsResponse)(nil),      // 1: conch.v1.ListJobsResponse
 	(*Author)(nil),                // 2: conch.v1.Author
 	(*ForgetRequest)(nil),         // 3: conch.v1.ForgetRequest
 	(*ForgetResponse)(nil),        // 4: conch.v1.ForgetResponse
-	(*GetNoteRequest)(nil),        // 5: conch.v1.GetNoteRequest
-	(*GetNoteResponse)(nil),       // 6: conch.v1.GetNoteResponse
-	(*PutNoteRequest)(nil),        // 7: conch.v1.PutNoteRequest
-	(*PutNoteResponse)(nil),       // 8: conch.v1.PutNoteResponse
-	(*SavedMemo)(nil),             // 9: conch.v1.SavedMemo
-	(*BackupRequest)(nil),         // 10: conch.v1.BackupRequest
-	(*BackupResponse)(nil),        // 11: conch.v1.BackupResponse
-	(*RestoreRequest)(nil),        // 12: conch.v1.RestoreRequest
-	(*RestoreResponse)(nil),       // 13: conch.v1.RestoreResponse
-	(*timestamppb.Timestamp)(nil), // 14: google.protobuf.Timestamp
-	(*Job)(nil),                   // 15: conch.v1.Job
-	(*Silent)(nil),                // 16: conch.v1.Silent
-	(*durationpb.Duration)(nil),   // 17: google.protobuf.Duration
+	(*PauseJobRequest)(nil),       // 5: conch.v1.PauseJobRequest
+	(*PauseJobResponse)(nil),      // 6: conch.v1.PauseJobResponse
+	(*ResumeJobRequest)(nil),      // 7: conch.v1.ResumeJobRequest
+	(*ResumeJobResponse)(nil),     // 8: conch.v1.ResumeJobResponse
+	(*GetNoteRequest)(nil),        // 9: conch.v1.GetNoteRequest
+	(*GetNoteResponse)(nil),       // 10: conch.v1.GetNoteResponse
+	(*PutNoteRequest)(nil),        // 11: conch.v1.PutNoteRequest
+	(*PutNoteResponse)(nil),       // 12: conch.v1.PutNoteResponse
+	(*SavedMemo)(nil),             // 13: conch.v1.SavedMemo
+	(*BackupRequest)(nil),         // 14: conch.v1.BackupRequest
+	(*BackupResponse)(nil),        // 15: conch.v1.BackupResponse
+	(*RestoreRequest)(nil),        // 16: conch.v1.RestoreRequest
+	(*RestoreResponse)(nil),       // 17: conch.v1.RestoreResponse
+	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
+	(*Job)(nil),                   // 19: conch.v1.Job
+	(*Silent)(nil),                // 20: conch.v1.Silent
+	(*durationpb.Duration)(nil),   // 21: google.protobuf.Duration
 }
 var file_conch_v1_records_proto_depIdxs = []int32{
-	14, // 0: conch.v1.ListJobsResponse.at:type_name -> google.protobuf.Timestamp
-	15, // 1: conch.v1.ListJobsResponse.jobs:type_name -> conch.v1.Job
-	16, // 2: conch.v1.ListJobsResponse.silent:type_name -> conch.v1.Silent
+	18, // 0: conch.v1.ListJobsResponse.at:type_name -> google.protobuf.Timestamp
+	19, // 1: conch.v1.ListJobsResponse.jobs:type_name -> conch.v1.Job
+	20, // 2: conch.v1.ListJobsResponse.silent:type_name -> conch.v1.Silent
 	2,  // 3: conch.v1.ForgetRequest.author:type_name -> conch.v1.Author
-	17, // 4: conch.v1.ForgetRequest.wait:type_name -> google.protobuf.Duration
-	17, // 5: conch.v1.GetNoteRequest.wait:type_name -> google.protobuf.Duration
-	2,  // 6: conch.v1.PutNoteRequest.author:type_name -> conch.v1.Author
-	17, // 7: conch.v1.PutNoteRequest.wait:type_name -> google.protobuf.Duration
-	2,  // 8: conch.v1.BackupRequest.author:type_name -> conch.v1.Author
-	9,  // 9: conch.v1.BackupResponse.memos:type_name -> conch.v1.SavedMemo
-	2,  // 10: conch.v1.RestoreRequest.author:type_name -> conch.v1.Author
-	9,  // 11: conch.v1.RestoreRequest.memos:type_name -> conch.v1.SavedMemo
-	0,  // 12: conch.v1.Records.ListJobs:input_type -> conch.v1.ListJobsRequest
-	3,  // 13: conch.v1.Records.Forget:input_type -> conch.v1.ForgetRequest
-	5,  // 14: conch.v1.Records.GetNote:input_type -> conch.v1.GetNoteRequest
-	7,  // 15: conch.v1.Records.PutNote:input_type -> conch.v1.PutNoteRequest
-	10, // 16: conch.v1.Records.Backup:input_type -> conch.v1.BackupRequest
-	12, // 17: conch.v1.Records.Restore:input_type -> conch.v1.RestoreRequest
-	1,  // 18: conch.v1.Records.ListJobs:output_type -> conch.v1.ListJobsResponse
-	4,  // 19: conch.v1.Records.Forget:output_type -> conch.v1.ForgetResponse
-	6,  // 20: conch.v1.Records.GetNote:output_type -> conch.v1.GetNoteResponse
-	8,  // 21: conch.v1.Records.PutNote:output_type -> conch.v1.PutNoteResponse
-	11, // 22: conch.v1.Records.Backup:output_type -> conch.v1.BackupResponse
-	13, // 23: conch.v1.Records.Restore:output_type -> conch.v1.RestoreResponse
-	18, // [18:24] is the sub-list for method output_type
-	12, // [12:18] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	21, // 4: conch.v1.ForgetRequest.wait:type_name -> google.protobuf.Duration
+	21, // 5: conch.v1.PauseJobRequest.length:type_name -> google.protobuf.Duration
+	2,  // 6: conch.v1.PauseJobRequest.author:type_name -> conch.v1.Author
+	21, // 7: conch.v1.PauseJobRequest.wait:type_name -> google.protobuf.Duration
+	2,  // 8: conch.v1.ResumeJobRequest.author:type_name -> conch.v1.Author
+	21, // 9: conch.v1.ResumeJobRequest.wait:type_name -> google.protobuf.Duration
+	21, // 10: conch.v1.GetNoteRequest.wait:type_name -> google.protobuf.Duration
+	2,  // 11: conch.v1.PutNoteRequest.author:type_name -> conch.v1.Author
+	21, // 12: conch.v1.PutNoteRequest.wait:type_name -> google.protobuf.Duration
+	2,  // 13: conch.v1.BackupRequest.author:type_name -> conch.v1.Author
+	13, // 14: conch.v1.BackupResponse.memos:type_name -> conch.v1.SavedMemo
+	2,  // 15: conch.v1.RestoreRequest.author:type_name -> conch.v1.Author
+	13, // 16: conch.v1.RestoreRequest.memos:type_name -> conch.v1.SavedMemo
+	0,  // 17: conch.v1.Records.ListJobs:input_type -> conch.v1.ListJobsRequest
+	3,  // 18: conch.v1.Records.Forget:input_type -> conch.v1.ForgetRequest
+	5,  // 19: conch.v1.Records.PauseJob:input_type -> conch.v1.PauseJobRequest
+	7,  // 20: conch.v1.Records.ResumeJob:input_type -> conch.v1.ResumeJobRequest
+	9,  // 21: conch.v1.Records.GetNote:input_type -> conch.v1.GetNoteRequest
+	11, // 22: conch.v1.Records.PutNote:input_type -> conch.v1.PutNoteRequest
+	14, // 23: conch.v1.Records.Backup:input_type -> conch.v1.BackupRequest
+	16, // 24: conch.v1.Records.Restore:input_type -> conch.v1.RestoreRequest
+	1,  // 25: conch.v1.Records.ListJobs:output_type -> conch.v1.ListJobsResponse
+	4,  // 26: conch.v1.Records.Forget:output_type -> conch.v1.ForgetResponse
+	6,  // 27: conch.v1.Records.PauseJob:output_type -> conch.v1.PauseJobResponse
+	8,  // 28: conch.v1.Records.ResumeJob:output_type -> conch.v1.ResumeJobResponse
+	10, // 29: conch.v1.Records.GetNote:output_type -> conch.v1.GetNoteResponse
+	12, // 30: conch.v1.Records.PutNote:output_type -> conch.v1.PutNoteResponse
+	15, // 31: conch.v1.Records.Backup:output_type -> conch.v1.BackupResponse
+	17, // 32: conch.v1.Records.Restore:output_type -> conch.v1.RestoreResponse
+	25, // [25:33] is the sub-list for method output_type
+	17, // [17:25] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_records_proto_init() }
@@ -1002,7 +1274,7 @@ func file_conch_v1_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_records_proto_rawDesc), len(file_conch_v1_records_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

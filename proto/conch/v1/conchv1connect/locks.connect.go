@@ -216,7 +216,7 @@ type LocksClient interface {
 	// Begin says whether a job is still to be done under a lock that the session holds. If so, it
 	// records that the run has begun, and reserves the room for its result: run the job, and then
 	// call Complete or Fail. After an error, do not run it. Begin may be repeated. The errors are
-	// those of SetNote.
+	// those of SetNote, and FAILED_PRECONDITION with the name NO_JOB for a rerun without a record.
 	Begin(context.Context, *v1.BeginRequest) (*v1.BeginResponse, error)
 	// Fail records that the run that this hold has begun has failed, or was told to stop. Its key
 	// stays open. It may be repeated. The errors are those of SetNote.
@@ -318,7 +318,7 @@ type LocksHandler interface {
 	// Begin says whether a job is still to be done under a lock that the session holds. If so, it
 	// records that the run has begun, and reserves the room for its result: run the job, and then
 	// call Complete or Fail. After an error, do not run it. Begin may be repeated. The errors are
-	// those of SetNote.
+	// those of SetNote, and FAILED_PRECONDITION with the name NO_JOB for a rerun without a record.
 	Begin(context.Context, *v1.BeginRequest) (*v1.BeginResponse, error)
 	// Fail records that the run that this hold has begun has failed, or was told to stop. Its key
 	// stays open. It may be repeated. The errors are those of SetNote.

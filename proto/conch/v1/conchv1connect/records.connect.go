@@ -30,6 +30,10 @@ const (
 	RecordsListJobsProcedure = "/conch.v1.Records/ListJobs"
 	// RecordsForgetProcedure is the procedure name of the Records's Forget RPC.
 	RecordsForgetProcedure = "/conch.v1.Records/Forget"
+	// RecordsPauseJobProcedure is the procedure name of the Records's PauseJob RPC.
+	RecordsPauseJobProcedure = "/conch.v1.Records/PauseJob"
+	// RecordsResumeJobProcedure is the procedure name of the Records's ResumeJob RPC.
+	RecordsResumeJobProcedure = "/conch.v1.Records/ResumeJob"
 	// RecordsGetNoteProcedure is the procedure name of the Records's GetNote RPC.
 	RecordsGetNoteProcedure = "/conch.v1.Records/GetNote"
 	// RecordsPutNoteProcedure is the procedure name of the Records's PutNote RPC.
@@ -54,6 +58,20 @@ var (
 			StreamType: connect.StreamTypeUnary,
 			Schema:     v1.File_conch_v1_records_proto.Services().ByName("Records").Methods().ByName("Forget"),
 			Procedure:  RecordsForgetProcedure,
+		}
+	})
+	recordsPauseJobSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     v1.File_conch_v1_records_proto.Services().ByName("Records").Methods().ByName("PauseJob"),
+			Procedure:  RecordsPauseJobProcedure,
+		}
+	})
+	recordsResumeJobSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     v1.File_conch_v1_records_proto.Services().ByName("Records").Methods().ByName("ResumeJob"),
+			Procedure:  RecordsResumeJobProcedure,
 		}
 	})
 	recordsGetNoteSpec = sync.OnceValue(func() connect.Spec {
@@ -96,6 +114,11 @@ type RecordsClient interface {
 	// voters have not confirmed the change. FAILED_PRECONDITION: no hold has the token, or it shares
 	// the lock.
 	Forget(context.Context, *v1.ForgetRequest) (*v1.ForgetResponse, error)
+	// PauseJob makes every machine skip the starts of a job. It replaces an earlier pause. The errors
+	// are those of Forget.
+	PauseJob(context.Context, *v1.PauseJobRequest) (*v1.PauseJobResponse, error)
+	// ResumeJob ends the pause of a job. The errors are those of Forget.
+	ResumeJob(context.Context, *v1.ResumeJobRequest) (*v1.ResumeJobResponse, error)
 	// GetNote returns the note of a lock without taking the lock. UNAVAILABLE: too few voters answer.
 	// FAILED_PRECONDITION: no hold has the token.
 	GetNote(context.Context, *v1.GetNoteRequest) (*v1.GetNoteResponse, error)
@@ -124,6 +147,11 @@ type RecordsHandler interface {
 	// voters have not confirmed the change. FAILED_PRECONDITION: no hold has the token, or it shares
 	// the lock.
 	Forget(context.Context, *v1.ForgetRequest) (*v1.ForgetResponse, error)
+	// PauseJob makes every machine skip the starts of a job. It replaces an earlier pause. The errors
+	// are those of Forget.
+	PauseJob(context.Context, *v1.PauseJobRequest) (*v1.PauseJobResponse, error)
+	// ResumeJob ends the pause of a job. The errors are those of Forget.
+	ResumeJob(context.Context, *v1.ResumeJobRequest) (*v1.ResumeJobResponse, error)
 	// GetNote returns the note of a lock without taking the lock. UNAVAILABLE: too few voters answer.
 	// FAILED_PRECONDITION: no hold has the token.
 	GetNote(context.Context, *v1.GetNoteRequest) (*v1.GetNoteResponse, error)
@@ -143,6 +171,8 @@ func RegisterRecordsHandler(server *connect.Server, svc RecordsHandler) {
 	server.Register(
 		connect.Method{Spec: recordsListJobsSpec(), Handler: adapter.listJobs},
 		connect.Method{Spec: recordsForgetSpec(), Handler: adapter.forget},
+		connect.Method{Spec: recordsPauseJobSpec(), Handler: adapter.pauseJob},
+		connect.Method{Spec: recordsResumeJobSpec(), Handler: adapter.resumeJob},
 		connect.Method{Spec: recordsGetNoteSpec(), Handler: adapter.getNote},
 		connect.Method{Spec: recordsPutNoteSpec(), Handler: adapter.putNote},
 		connect.Method{Spec: recordsBackupSpec(), Handler: adapter.backup},
@@ -159,6 +189,14 @@ func (UnimplementedRecordsHandler) ListJobs(context.Context, *v1.ListJobsRequest
 
 func (UnimplementedRecordsHandler) Forget(context.Context, *v1.ForgetRequest) (*v1.ForgetResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Records.Forget is not implemented")
+}
+
+func (UnimplementedRecordsHandler) PauseJob(context.Context, *v1.PauseJobRequest) (*v1.PauseJobResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Records.PauseJob is not implemented")
+}
+
+func (UnimplementedRecordsHandler) ResumeJob(context.Context, *v1.ResumeJobRequest) (*v1.ResumeJobResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Records.ResumeJob is not implemented")
 }
 
 func (UnimplementedRecordsHandler) GetNote(context.Context, *v1.GetNoteRequest) (*v1.GetNoteResponse, error) {
@@ -192,6 +230,22 @@ func (c *recordsClient) ListJobs(ctx context.Context, req *v1.ListJobsRequest) (
 func (c *recordsClient) Forget(ctx context.Context, req *v1.ForgetRequest) (*v1.ForgetResponse, error) {
 	var res v1.ForgetResponse
 	if err := c.client.CallUnary(ctx, recordsForgetSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *recordsClient) PauseJob(ctx context.Context, req *v1.PauseJobRequest) (*v1.PauseJobResponse, error) {
+	var res v1.PauseJobResponse
+	if err := c.client.CallUnary(ctx, recordsPauseJobSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *recordsClient) ResumeJob(ctx context.Context, req *v1.ResumeJobRequest) (*v1.ResumeJobResponse, error) {
+	var res v1.ResumeJobResponse
+	if err := c.client.CallUnary(ctx, recordsResumeJobSpec(), req, &res); err != nil {
 		return nil, err
 	}
 	return &res, nil
@@ -249,6 +303,30 @@ func (h recordsHandler) forget(ctx context.Context, _ connect.Spec, stream conne
 		return err
 	}
 	res, err := h.svc.Forget(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h recordsHandler) pauseJob(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req v1.PauseJobRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.PauseJob(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h recordsHandler) resumeJob(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req v1.ResumeJobRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.ResumeJob(ctx, &req)
 	if err != nil {
 		return err
 	}

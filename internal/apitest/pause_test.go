@@ -1,0 +1,154 @@
+package apitest
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/view"
+)
+
+func fail(context.Context, conch.Token) error { return exitError(2) }
+
+// wantSkip demands that every way to acquire a lock for a key gives this error, and no other kind.
+func wantSkip(t *testing.T, m *conch.Mutex, key string, want error) {
+	t.Helper()
+	m = m.With(conch.Once(key))
+	_, locked := m.Lock(t.Context())
+	_, tried := m.TryLock(t.Context())
+	_, all := conch.LockAll(t.Context(), m)
+	for _, err := range []error{locked, tried, all} {
+		skip, _ := errors.AsType[*conch.SkipError](err)
+		if !errors.Is(err, want) || errors.Is(err, conch.ErrDone) || errors.Is(err, conch.ErrNotAcquired) || skip.Key != key {
+			t.Fatalf("got %v, want %v", err, want)
+		}
+	}
+}
+
+func TestPauseAndResume(t *testing.T) {
+	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
+		if known, err := k.PauseJob(t.Context(), "job", 0, time.Minute, operator); known || err != nil {
+			t.Fatalf("before the first run: %t, %v", known, err)
+		}
+		wantSkip(t, c.Client("b").Mutex("job"), "1", conch.ErrPaused)
+		if list, _ := jobsOf(t, k, ""); len(list.Jobs) != 1 || list.Jobs[0].State != view.JobPaused || list.Jobs[0].Pause.By != operator.By {
+			t.Errorf("the list has %+v", list.Jobs)
+		}
+		<-time.After(time.Minute)
+		hold := holdOf(t, c.Peer("b").Mutex("job").With(conch.Once("1")))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := k.PauseJob(ctx, "job", 0, 0, operator); !errors.Is(err, conch.ErrNotAcquired) {
+			t.Errorf("while the job runs: %v", err)
+		}
+		if known, err := k.PauseJob(t.Context(), "job", hold.Token(), time.Hour, conch.Request{By: "the job", Reason: "no paper"}); !known || err != nil {
+			t.Fatalf("within the hold: %t, %v", known, err)
+		}
+		if err := errors.Join(hold.Complete(t.Context()), hold.Unlock()); err != nil {
+			t.Fatal(err)
+		}
+		wantSkip(t, k.Mutex("job"), "1", conch.ErrPaused)
+		list, _ := jobsOf(t, k, "")
+		if j := list.Jobs[0]; j.Pause.By != "the job" || j.Pause.Reason != "no paper" || j.Pause.Until.Sub(j.Pause.Since) != time.Hour || j.Unchecked != nil {
+			t.Errorf("the list has %+v, %+v", j, j.Pause)
+		}
+		if found, err := k.ResumeJob(t.Context(), "job", 0, operator); !found || err != nil || !runs(t, k, "job", "2") {
+			t.Errorf("resumed: %t, %v", found, err)
+		}
+	})
+}
+
+func TestAttemptsAndRerun(t *testing.T) {
+	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
+		if _, err := k.Mutex("job").TryLock(t.Context(), conch.Rerun()); !errors.Is(err, conch.ErrNoJob) {
+			t.Errorf("a rerun without a job: %v", err)
+		}
+		var begun atomic.Int32
+		var all sync.WaitGroup
+		for _, at := range []conch.Locks{k, c.Peer("b"), c.Peer("c"), c.Client("d")} {
+			all.Go(func() {
+				if hold, err := at.Mutex("job").Lock(t.Context(), conch.Once("1"), conch.WithAttempts(2)); err == nil {
+					begun.Add(1)
+					_ = hold.Unlock() // The run leaves no result.
+				}
+			})
+		}
+		all.Wait()
+		wantSkip(t, k.Mutex("job"), "1", conch.ErrNoAttempts)
+		<-time.After(2 * time.Second)
+		if list, _ := jobsOf(t, k, ""); begun.Load() != 2 || list.Jobs[0].State != view.JobFailed || list.Jobs[0].AttemptsUsed != 2 {
+			t.Errorf("%d runs have begun, and the list has %+v", begun.Load(), list.Jobs)
+		}
+		m := k.Mutex("job")
+		if err := m.Do(t.Context(), succeed, conch.Rerun()); err != nil {
+			t.Errorf("the rerun: %v", err)
+		}
+		if err := m.Do(t.Context(), fail, conch.Rerun()); !errors.Is(err, conch.ErrDone) {
+			t.Errorf("the second rerun: %v", err)
+		}
+		if err := m.Do(t.Context(), fail, conch.ForceRerun()); !errors.Is(err, exitError(2)) || runs(t, k, "job", "1") {
+			t.Errorf("the forced rerun: %v", err)
+		}
+		for _, options := range [][]conch.Option{{conch.WithAttempts(1)}, {conch.Once("2"), conch.WithAttempts(0)}} {
+			if _, err := m.Lock(t.Context(), options...); err == nil || !strings.Contains(err.Error(), "ttempts") {
+				t.Errorf("wrong options: %v", err)
+			}
+		}
+	})
+}
+
+// restrict pauses one job, and uses up the attempts of another.
+func restrict(t *testing.T, k editor) {
+	t.Helper()
+	if _, err := k.PauseJob(t.Context(), "paused", 0, 0, operator); err != nil {
+		t.Fatal(err)
+	}
+	if err := k.Mutex("limited").Do(t.Context(), fail, conch.Once("1"), conch.WithAttempts(1)); !errors.Is(err, exitError(2)) {
+		t.Fatal(err)
+	}
+}
+
+func wantRestricted(t *testing.T, at conch.Locks) {
+	t.Helper()
+	wantSkip(t, at.Mutex("paused"), "1", conch.ErrPaused)
+	wantSkip(t, at.Mutex("limited"), "1", conch.ErrNoAttempts)
+}
+
+func TestPausesAndAttemptsSurviveCrashesAndBackups(t *testing.T) {
+	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
+		old := conchtest.New(t, 3)
+		restrict(t, old.Peer("a"))
+		for _, name := range []string{"a", "b", "c"} {
+			old.Crash(name)
+		}
+		for _, name := range []string{"a", "b", "c"} {
+			old.Restart(name)
+		}
+		wantRestricted(t, old.Peer("b"))
+		if _, err := k.Restore(t.Context(), strings.NewReader(backupOf(t, old.Peer("c"))), operator); err != nil {
+			t.Fatal(err)
+		}
+		wantRestricted(t, c.Peer("b"))
+	})
+}
+
+func TestPausesAndAttemptsSurviveNewVoters(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := conchtest.New(t, 1, func(cfg *conch.Config) { cfg.Voters, cfg.Managed = []string{"a"}, true })
+		restrict(t, c.Peer("a"))
+		change := conch.Change{Add: "b", Addr: c.Add("b").Addr(), Remove: "a"}
+		if _, err := c.Peer("a").ChangeVoters(t.Context(), change, operator, nil); err != nil {
+			t.Fatal(err)
+		}
+		c.Stop("a")
+		wantRestricted(t, c.Peer("b"))
+	})
+}
