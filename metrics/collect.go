@@ -37,7 +37,8 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 		c.Describe(to)
 	}
 	for _, d := range []*prometheus.Desc{ready, tolerance, voterState, abstaining, held, wanted, waiting, peerUp, ends, roundTrip, storeUsed, storeLimit, storeFault,
-		jobsKnown, jobOverdue, jobFailing, jobMissed, jobMissedAt, jobNext, jobSucceeded, jobTook} {
+		jobsKnown, jobState, jobFailures, jobFailedAt, jobPausedAt, jobOverlong,
+		jobOverdue, jobFailing, jobMissed, jobMissedAt, jobNext, jobSucceeded, jobTook} {
 		to <- d
 	}
 }

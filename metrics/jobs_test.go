@@ -128,3 +128,44 @@ func TestJobMetricsWithManyLocksInUse(t *testing.T) {
 		wantSeries(t, m, `conch_job_failing{lock="other"} 0`, `conch_job_failing{lock="running"} 0`, `conch_job_failing{lock="without-result"} 1`, "conch_jobs_known 1")
 	})
 }
+
+type exitCode int
+
+func (exitCode) Error() string   { return "it has failed" }
+func (e exitCode) ExitCode() int { return int(e) }
+
+// The metrics have the state of a job and the facts for its alert. A pause silences the alert, and is
+// reported itself after seven days.
+func TestMetricsOfAFailedAndPausedJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := metrics.New(metrics.Options{})
+		peer := conchtest.New(t, 1, func(cfg *conch.Config) { cfg.Observer, cfg.TTL = m, time.Hour }).Peer("a")
+		now := float64(time.Now().Unix())
+		for range 2 {
+			err := peer.Mutex("export").Do(t.Context(), func(context.Context, conch.Token) error { return exitCode(2) },
+				conch.Schedule("@daily", ""), conch.WithLabel("deploy@web2 (process 7, export)"))
+			if !errors.Is(err, exitCode(2)) {
+				t.Fatal(err)
+			}
+		}
+		states := func(state string) (series []string) {
+			for _, s := range []string{"failed", "hung", "ok", "overdue", "paused", "running"} {
+				series = append(series, fmt.Sprintf(`conch_job_state{lock="other"}{state=%q} 0`, s))
+			}
+			return slices.Insert(series, 0, fmt.Sprintf(`conch_job_state{lock="export"}{state=%q} 1`, state))
+		}
+		wantSeries(t, m, states("failed")...)
+		wantSeries(t, m, `conch_job_consecutive_failures{lock="export"} 2`, `conch_job_consecutive_failures{lock="other"} 0`,
+			`conch_job_last_failure_timestamp_seconds{exit_code=""}{host=""}{lock="other"} 0`,
+			fmt.Sprint(`conch_job_last_failure_timestamp_seconds{exit_code="2"}{host="web2"}{lock="export"} `, now))
+		if _, err := peer.PauseJob(t.Context(), "export", 0, 0, conch.Request{By: "the operator"}); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(7 * 24 * time.Hour)
+		wantSeries(t, m, states("paused")...)
+		wantSeries(t, m, `conch_job_failing{lock="export"} 0`, `conch_job_failing{lock="other"} 0`,
+			`conch_job_overdue{lock="export"} 0`, `conch_job_overdue{lock="other"} 0`,
+			`conch_job_pause_overlong{lock="export"} 1`, `conch_job_pause_overlong{lock="other"} 0`,
+			`conch_job_paused_timestamp_seconds{by=""}{lock="other"} 0`, fmt.Sprint(`conch_job_paused_timestamp_seconds{by="the operator"}{lock="export"} `, now))
+	})
+}

@@ -32,7 +32,7 @@ type Options struct {
 	// first ones seen since the program started. All others are counted together, under
 	// the label Other. Each lock takes about 60 time series. The default is
 	// DefaultLocks. If Locks is negative, no lock has a label of its own, and no lock
-	// name leaves the program. The same number of jobs has a label, with four series each.
+	// name leaves the program. The same number of jobs has a label, with about ten series each.
 	Locks int
 }
 

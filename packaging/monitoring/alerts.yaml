@@ -81,21 +81,43 @@ groups:
 
       # Every voter reports the jobs of the whole cluster. The lock "other" counts those beyond
       # --admin-locks.
+      # The alerts about jobs leave out paused jobs, since voters of earlier releases know no pauses.
       - alert: ConchJobOverdue
-        expr: max by (job, lock) (conch_job_overdue) > 0
+        expr: >-
+          max by (job, lock) (conch_job_overdue) > 0
+          unless on (job, lock) conch_job_state{lock!="other", state=~"hung|paused"}
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: Job {{ $labels.lock }} is overdue.
-          description: conch jobs shows its last success and failure. If the job is no longer wanted, use conch jobs forget.
+          description: &failure >-
+            {{ $of := printf "{job=%q, lock=%q, lock!='other'}" $labels.job $labels.lock }}
+            {{- with printf "conch_job_consecutive_failures%s > 0" $of | query }}
+            {{- $count := . | first | value }}
+            {{- with printf "topk(1, conch_job_last_failure_timestamp_seconds%s)" $of | query }}{{ with first . -}}
+            {{ $labels.lock }} failed{{ if gt $count 1.0 }} {{ $count }} times, last{{ end }} on {{ .Labels.host }}
+            at {{ .Value | humanizeTimestamp }}{{ with .Labels.exit_code }} (exit code {{ . }}){{ end }}.
+            {{- end }}{{ end }}
+            {{- else }}conch jobs shows its last success and failure. Check that its scheduler starts it.{{ end }}
+            {{ if eq $labels.lock "other" }}The name "other" stands for all jobs without a label.
+            {{- else }}To run it again: conch lock {{ $labels.lock }} --rerun -- COMMAND{{ end }}
 
-      # A job that starts again soon is never overdue for long, and one that hangs is not overdue at
-      # all. This alert lasts for an hour after the missed run was noticed.
+      - alert: ConchJobHung
+        expr: max by (job, lock) (conch_job_state{state="hung"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A run of job {{ $labels.lock }} has lasted so long that the next one is overdue.
+          description: "conch jobs shows where it runs. To end it: conch unlock {{ $labels.lock }} --force. To limit its runs, use --max-time."
+
+      # A job that starts again soon is never overdue for long. This alert lasts for an hour after the
+      # missed run was noticed.
       - alert: ConchJobMissed
         expr: >-
           max by (job, lock) (conch_job_last_missed_timestamp_seconds)
           > max by (job, lock) (min_over_time(conch_job_last_missed_timestamp_seconds[1h]))
           unless max by (job, lock) (conch_job_overdue) > 0
+          unless on (job, lock) conch_job_state{lock!="other", state="paused"}
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -104,12 +126,25 @@ groups:
 
       # Another machine often repeats a failed run at once, and succeeds.
       - alert: ConchJobFailing
-        expr: max by (job, lock) (conch_job_failing) > 0
+        expr: >-
+          max by (job, lock) (conch_job_failing) > 0
+          unless on (job, lock) conch_job_state{lock!="other", state="paused"}
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: The last run of job {{ $labels.lock }} has failed.
-          description: conch jobs shows where it ran, and its exit code.
+          description: *failure
+
+      - alert: ConchJobPausedLong
+        expr: max by (job, lock) (conch_job_pause_overlong) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Job {{ $labels.lock }} has been paused for more than seven days.
+          description: >-
+            {{ with printf "conch_job_paused_timestamp_seconds{job=%q, lock=%q, by!=''}" $labels.job $labels.lock | query }}
+            {{- with first . }}It was paused by {{ .Labels.by }} at {{ .Value | humanizeTimestamp }}. {{ end }}{{ end -}}
+            To resume it: conch jobs resume {{ $labels.lock }}
 
       # The alerts about jobs rest on these metrics. ConchNoMajority covers the usual cause.
       - alert: ConchJobsUnknown

@@ -167,6 +167,66 @@ tests:
           - {labels: '{alertname="ConchJobOverdue", job="conch", lock="report"}', value: 1}
           - {labels: '{alertname="ConchJobFailing", job="conch", lock="backup"}', value: 1}
 
+  - name: the alert of a failed job says what happened and what to do
+    interval: 1m
+    input_series:
+      - {series: 'conch_job_failing{job="conch", instance="a", lock="export"}', values: 1x30}
+      - {series: 'conch_job_consecutive_failures{job="conch", instance="a", lock="export"}', values: 3x30}
+      - {series: 'conch_job_last_failure_timestamp_seconds{job="conch", instance="a", lock="export", host="web2", exit_code="2"}', values: 10800x30}
+      - {series: 'conch_job_overdue{job="conch", instance="a", lock="report"}', values: 1x30}
+      - {series: 'conch_job_overdue{job="conch", instance="a", lock="other"}', values: 2x30}
+    alert_rule_test:
+      - alertname: ConchJobFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: conch, lock: export}
+            exp_annotations:
+              summary: The last run of job export has failed.
+              description: "export failed 3 times, last on web2 at 1970-01-01 03:00:00 +0000 UTC (exit code 2). To run it again: conch lock export --rerun -- COMMAND"
+      - alertname: ConchJobOverdue
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: conch, lock: report}
+            exp_annotations:
+              summary: Job report is overdue.
+              description: "conch jobs shows its last success and failure. Check that its scheduler starts it. To run it again: conch lock report --rerun -- COMMAND"
+          - exp_labels: {severity: critical, job: conch, lock: other}
+            exp_annotations:
+              summary: Job other is overdue.
+              description: conch jobs shows its last success and failure. Check that its scheduler starts it. The name "other" stands for all jobs without a label.
+
+  - name: one job hangs, and two are paused, of which voter b knows nothing
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
+      - {series: 'conch_job_state{job="conch", instance="a", lock="sync", state="hung"}', values: 1x30}
+      - {series: 'conch_job_overdue{job="conch", instance="a", lock="sync"}', values: 1x30}
+      - {series: 'conch_job_state{job="conch", instance="a", lock="export", state="paused"}', values: 1x30}
+      - {series: 'conch_job_overdue{job="conch", instance="b", lock="export"}', values: 1x30}
+      - {series: 'conch_job_failing{job="conch", instance="b", lock="export"}', values: 1x30}
+      - {series: 'conch_job_state{job="conch", instance="a", lock="mail", state="paused"}', values: 1x30}
+      - {series: 'conch_job_last_missed_timestamp_seconds{job="conch", instance="b", lock="mail"}', values: 0x4 240x25}
+      - {series: 'conch_job_pause_overlong{job="conch", instance="a", lock="mail"}', values: 1x20 0x9}
+      - {series: 'conch_job_paused_timestamp_seconds{job="conch", instance="a", lock="mail", by="root@web1"}', values: 60x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="ConchJobHung", job="conch", lock="sync"}', value: 1}
+          - {labels: '{alertname="ConchJobPausedLong", job="conch", lock="mail"}', value: 1}
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="ConchJobHung", job="conch", lock="sync"}', value: 1}
+    alert_rule_test:
+      - alertname: ConchJobPausedLong
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: conch, lock: mail}
+            exp_annotations:
+              summary: Job mail has been paused for more than seven days.
+              description: "It was paused by root@web1 at 1970-01-01 00:01:00 +0000 UTC. To resume it: conch jobs resume mail"
+
   - name: one job misses a run and goes on, and one has missed a run long ago
     interval: 1m
     input_series:
