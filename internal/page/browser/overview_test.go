@@ -128,7 +128,8 @@ func TestOverview(t *testing.T) {
 	o.says("#jobs", "exit code 3")
 	o.says("#jobs", " missed, the last ")
 	o.says("#jobs", "every day in UTC; next in ")
-	o.says("#health", "1 job is overdue.\n1 job is failing.")
+	o.says("#health", "1 job is overdue.\n1 job has failed.")
+	o.says("#jobs", "To run it again: conch lock invoices --rerun -- COMMAND")
 	o.wait(`!document.querySelector("#markup")`)
 	o.picture("overview.png")
 
@@ -142,7 +143,7 @@ func TestOverview(t *testing.T) {
 	}
 	o.says("#health", "3 voters (2 can vote), not encrypted, survives no failure.\nVoter c is down")
 	o.narrow("overview-390-dark.png")
-	o.do(chromedp.SendKeys(chromedp.CSS("#filter"), "Failing cron"))
+	o.do(chromedp.SendKeys(chromedp.CSS("#filter"), "Failed cron"))
 	o.lists("jobs", "invoices")
 	o.says("#locks", "None matches the filter.")
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -32,6 +33,8 @@ type News struct {
 	// Why has the result of view.Lock.Explain for each lock of the latest view. It comes with
 	// the view, and again by itself when the passing time has changed it.
 	Why map[string]string `json:"why,omitempty"`
+	// Advice comes with Jobs. It says, by the name of a job, what has happened and what to do.
+	Advice map[string][]string `json:"advice,omitempty"`
 }
 
 const (
@@ -142,6 +145,22 @@ func again(ctx context.Context, i int, tell func(News) error, ask func() error) 
 	}
 }
 
+// advise returns what conch jobs says about the jobs that need attention.
+func advise(list *view.Jobs) map[string][]string {
+	advice, now := make(map[string][]string), list.At.Local()
+	for i := range list.Jobs {
+		j := &list.Jobs[i]
+		lines := j.Warnings(now)
+		if text := j.Explain(now); text != "" {
+			lines = slices.Insert(lines, 0, text)
+		}
+		if len(lines) > 0 {
+			advice[j.Name] = lines
+		}
+	}
+	return advice
+}
+
 // pollJobs tells the jobs until the context ends: the more there are, the less often. A source
 // that cannot list them, such as an older peer, may still tell of locks.
 func pollJobs(ctx context.Context, i int, s Source, tell func(News) error) {
@@ -156,7 +175,7 @@ func pollJobs(ctx context.Context, i int, s Source, tell func(News) error) {
 		} else {
 			rest = max(rest, 10*time.Since(began))
 		}
-		if tell(News{Source: i, Jobs: &jobs}) != nil {
+		if tell(News{Source: i, Jobs: &jobs, Advice: advise(&jobs)}) != nil {
 			return
 		}
 		select {

@@ -60,11 +60,17 @@ export interface Job {
   next?: string;
   missed?: number;
   last_missed?: string;
-  warning?: string;
+  state: JobState;
+  pause?: { overlong?: boolean };
+  attempts?: number;
+  attempts_used?: number;
 }
+
+export type JobState = "hung" | "failed" | "overdue" | "paused" | "running" | "ok";
 
 export interface Jobs {
   jobs: Job[] | null;
+  warning?: string;
   incomplete?: string;
 }
 
@@ -103,6 +109,7 @@ export interface News {
   jobs?: Jobs;
   gone?: string;
   why?: Record<string, string>; // by the name of the lock
+  advice?: Record<string, string[]>; // by the name of the job
 }
 
 // holders lists all holders of a lock, whether they share it or not.

@@ -12,6 +12,7 @@ export class Live {
 
   private came = 0; // the clock of this machine when the view came
   private why = new Map<string, string>();
+  private advice = new Map<string, string[]>();
   private readonly said: Status[] = []; // by source
   private readonly away: string[] = []; // by source: why it does not answer; empty if it does
   private readonly stream = new EventSource("api/live");
@@ -63,6 +64,11 @@ export class Live {
     return this.why.get(lock) ?? this.view?.blocked ?? "";
   }
 
+  // advise says what has happened to a job and what to do, in the words of conch jobs.
+  advise(job: string): string[] {
+    return this.advice.get(job) ?? [];
+  }
+
   // choose shows another lock in detail.
   choose(lock: string): void {
     this.lock = lock;
@@ -94,7 +100,10 @@ export class Live {
   }
 
   private believe(n: News): void {
-    this.jobs = n.jobs ?? this.jobs;
+    if (n.jobs) {
+      this.jobs = n.jobs;
+      this.advice = new Map(Object.entries(n.advice ?? {}));
+    }
     if (n.view || n.why) {
       this.why = new Map(Object.entries(n.why ?? {}));
     }

@@ -8,6 +8,7 @@ export class Live {
     gone = "";
     came = 0;
     why = new Map();
+    advice = new Map();
     said = [];
     away = [];
     stream = new EventSource("api/live");
@@ -45,6 +46,9 @@ export class Live {
     explain(lock) {
         return this.why.get(lock) ?? this.view?.blocked ?? "";
     }
+    advise(job) {
+        return this.advice.get(job) ?? [];
+    }
     choose(lock) {
         this.lock = lock;
         this.changed();
@@ -71,7 +75,10 @@ export class Live {
         this.refreshSoon();
     }
     believe(n) {
-        this.jobs = n.jobs ?? this.jobs;
+        if (n.jobs) {
+            this.jobs = n.jobs;
+            this.advice = new Map(Object.entries(n.advice ?? {}));
+        }
         if (n.view || n.why) {
             this.why = new Map(Object.entries(n.why ?? {}));
         }

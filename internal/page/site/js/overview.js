@@ -39,7 +39,7 @@ export class Overview {
         const words = this.filter.value.toLowerCase().split(/\s+/).filter(Boolean);
         const unlisted = live.view?.more ? `At least ${count(live.view.more, "more lock is", "more locks are")} in use, and not listed.` : "";
         const unknown = live.unknown && `Locks may be held that are not shown: ${live.unknown}.`;
-        const incomplete = live.jobs?.incomplete ? `Jobs or runs may be missing: ${live.view?.blocked || live.jobs.incomplete}.` : "";
+        const incomplete = live.jobs?.incomplete ? `Jobs or runs may be missing: ${live.view?.blocked || live.jobs.incomplete}.` : capital(live.jobs?.warning ?? "");
         const jobs = [...(live.jobs?.jobs ?? [])].sort((a, b) => urgency(a) - urgency(b));
         const others = live.locks.filter((l) => !isLead(l));
         this.jobs.show(jobs.map((j) => jobRow(j, live)), words, live.lock, live.jobs ? incomplete : "Loading");
@@ -66,10 +66,15 @@ function health(live) {
     for (const warning of live.view?.warnings ?? []) {
         troubles.push(`Voter ${warning.peer}: ${warning.text}.`);
     }
-    for (const state of ["overdue", "failing"]) {
-        const n = live.jobs?.jobs?.filter((j) => j[state]).length ?? 0;
+    const jobs = live.jobs?.jobs ?? [];
+    for (const [n, one, many] of [
+        [jobs.filter((j) => j.state === "hung").length, "job hangs", "jobs hang"],
+        [jobs.filter((j) => j.state === "overdue").length, "job is overdue", "jobs are overdue"],
+        [jobs.filter((j) => j.state === "failed").length, "job has failed", "jobs have failed"],
+        [jobs.filter((j) => j.pause?.overlong === true).length, "job has been paused for over a week", "jobs have been paused for over a week"],
+    ]) {
         if (n > 0) {
-            troubles.push(`${count(n, "job is", "jobs are")} ${state}.`);
+            troubles.push(`${count(n, one, many)}.`);
         }
     }
     return { tone: !ready ? "bad" : troubles.length > 0 ? "warn" : "good", text, troubles };

@@ -39,25 +39,32 @@ function waitersCell(lock, noun, live) {
     return [count(lock.waiters.length + lock.more, noun), h("small", {}, at + longest)];
 }
 export function jobRow(job, live) {
-    const states = [job.overdue && "overdue", job.failing && "failing", job.running && "running", job.missed && "missed"].filter((s) => typeof s === "string");
-    const words = [...states, job.schedule, job.success?.by, job.failure?.by, job.running?.by].join(" ");
-    return { name: job.name, isLock: true, words, cells: () => [stateCell(job, states, live), successCell(job, live), failureCell(job, live)] };
+    const words = [job.state, job.missed && "missed", job.schedule, job.success?.by, job.failure?.by, job.running?.by].filter(Boolean).join(" ");
+    return { name: job.name, isLock: true, words, cells: () => [stateCell(job, live), successCell(job, live), failureCell(job, live)] };
 }
+const jobStates = {
+    hung: { urgency: 0, tone: "bad" },
+    overdue: { urgency: 0, tone: "bad" },
+    failed: { urgency: 1, tone: "bad" },
+    paused: { urgency: 2, tone: "plain" },
+    running: { urgency: 4, tone: "good" },
+    ok: { urgency: 5, tone: "good" },
+};
 export function urgency(job) {
-    return job.overdue ? 0 : job.failing ? 1 : job.missed ? 2 : job.running ? 3 : 4;
+    return Math.min(jobStates[job.state]?.urgency ?? 0, job.missed ? 3 : Infinity);
 }
-function stateCell(job, states, live) {
-    const tones = { overdue: "bad", failing: "warn", missed: "warn" };
+function stateCell(job, live) {
     const facts = [
-        job.running && `for ${duration(live.age(job.running.at))}, by ${job.running.by}`,
+        job.running && `running for ${duration(live.age(job.running.at))}, by ${job.running.by}`,
         job.schedule && (job.cron ? job.schedule : `every ${job.schedule}`),
         job.overdue && job.due && `${duration(live.age(job.due))} late`,
         job.missed && job.last_missed && `${count(job.missed, "run")} missed, the last ${duration(live.age(job.last_missed))} ago`,
-        job.next && `next in ${duration(-live.age(job.next))}`,
-        job.warning,
+        job.next && !job.pause && `next in ${duration(-live.age(job.next))}`,
+        job.attempts && job.attempts_used && `${job.attempts_used} of ${count(job.attempts, "attempt")} used`,
     ].filter(Boolean);
-    const badges = (states.length > 0 ? states : ["ok"]).map((s) => badge(tones[s] ?? "good", s));
-    return [...badges, h("small", {}, facts.join("; "))];
+    const tone = job.pause?.overlong ? "warn" : jobStates[job.state]?.tone ?? "warn";
+    const advice = live.advise(job.name).map((line) => h("small", { class: "advice" }, line));
+    return [badge(tone, job.state), ...(job.missed ? [badge("warn", "missed")] : []), h("small", {}, facts.join("; ")), ...advice];
 }
 function successCell({ success }, live) {
     if (!success) {
