@@ -125,9 +125,10 @@ func (c *Cluster) Add(name string) *conch.Peer {
 		addrs[other] = virtual.Addr(other)
 	}
 	if c.invited {
-		addrs = nil
+		addrs = nil // A machine that has tried to join before keeps its key.
+	} else {
+		c.world.Wipe(name)
 	}
-	c.world.Wipe(name)
 	c.create(name, addrs)
 	return c.Peer(name)
 }
