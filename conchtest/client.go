@@ -36,15 +36,16 @@ func (c *Cluster) Client(name string, configure ...func(*client.Config)) *client
 	}
 	conns := new(connSet)
 	dial := func(ctx context.Context, _, path string) (net.Conn, error) {
-		p := c.process(strings.TrimPrefix(path, dir))
-		conn, err := p.listener.Dial(ctx)
+		peer := strings.TrimPrefix(path, dir)
+		p := c.process(peer)
+		conn, err := c.world.DialService(ctx, peer)
 		if err != nil {
 			return nil, err
 		}
 		if !conns.add(conn) || !p.conns.add(conn) {
 			return nil, errors.Join(errors.New("connection refused"), conn.Close())
 		}
-		return conn, nil
+		return c.world.Delayed(peer, conn), nil
 	}
 	remote, err := client.New(env.On(cfg, env.Client{Clock: c.world.Now, Dial: dial}))
 	if err != nil {

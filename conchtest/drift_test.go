@@ -23,7 +23,7 @@ func TestDriftCoversClients(t *testing.T) {
 		program, err := client.New(env.On(client.Config{Addr: local.UnixPrefix + "a", TTL: time.Minute}, env.Client{
 			Clock: func() algo.Instant { return cluster.world.Now() / 100 * 99 },
 			Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-				conn, err := cluster.process("a").listener.Dial(ctx)
+				conn, err := cluster.world.DialService(ctx, "a")
 				if err == nil && !conns.add(conn) {
 					return nil, errors.Join(errors.New("connection refused"), conn.Close())
 				}

@@ -5,17 +5,15 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/service"
-	"github.com/conchlock/conch/internal/virtual"
 )
 
 // process is one run of a peer together with its service, like one run of conch peer.
 type process struct {
-	peer     *conch.Peer
-	listener *virtual.Listener
-	conns    connSet
-	kill     context.CancelFunc // It closes the peer without waiting for the service.
-	stop     context.CancelFunc // It begins an orderly stop.
-	closed   chan struct{}      // It is closed when the next run can start.
+	peer   *conch.Peer
+	conns  connSet
+	kill   context.CancelFunc // It closes the peer without waiting for the service.
+	stop   context.CancelFunc // It begins an orderly stop.
+	closed chan struct{}      // It is closed when the next run can start.
 }
 
 // start starts the next run of a peer.
@@ -30,9 +28,9 @@ func (c *Cluster) start(name string) {
 	}
 	running, stop := context.WithCancel(context.Background())
 	alive, kill := context.WithCancel(context.Background())
-	p := &process{peer: peer, listener: virtual.NewListener(), kill: kill, stop: stop, closed: make(chan struct{})}
-	server := service.New(peer)
-	server.Serve(p.listener)
+	p := &process{peer: peer, kill: kill, stop: stop, closed: make(chan struct{})}
+	server := service.NewInMemory(peer, func() { c.world.AwaitNetwork(name) })
+	server.Serve(c.world.ServicePort(name))
 
 	// An orderly stop closes the service, which waits for the holds of its clients, and
 	// then the peer. After a crash the peer does not wait for the service.

@@ -33,6 +33,10 @@ type World struct {
 	cuts    map[route]bool
 	watches map[*watch]bool
 	ahead   map[algo.PeerName]time.Duration // See SkewClock.
+
+	services    map[string]*Listener            // See ServicePort.
+	backlogs    map[string]time.Duration        // See SetBacklog.
+	clientDelay func(peer string) time.Duration // See DelayClients.
 }
 
 // route leads from one peer to another.
@@ -51,6 +55,9 @@ func NewWorld() *World {
 		cuts:    make(map[route]bool),
 		watches: make(map[*watch]bool),
 		ahead:   make(map[algo.PeerName]time.Duration),
+
+		services: make(map[string]*Listener),
+		backlogs: make(map[string]time.Duration),
 	}
 }
 
@@ -164,14 +171,29 @@ func (w *World) SetCut(a, b string, cut bool) {
 	w.breakWatches()
 }
 
+// CutOneWay breaks the connections that one peer makes to another, as a firewall does. If it is
+// silent, they are not reset, but carry nothing. SetCut restores them.
+func (w *World) CutOneWay(from, to string, silent bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r := route{algo.PeerName(from), algo.PeerName(to)}
+	if w.cuts[r] = true; silent {
+		w.links.Stall(r.from, r.to)
+	} else {
+		w.links.Cut(r.from, r.to)
+	}
+	w.breakWatches()
+}
+
 // Delay makes each frame between two peers take from lo to hi.
 func (w *World) Delay(lo, hi time.Duration) { w.links.SetDelay(lo, hi) }
 
-// Reaches reports whether two peers run and no cut separates them.
+// Reaches reports whether two peers run and no cut separates them, in either direction.
 func (w *World) Reaches(a, b string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.across(route{algo.PeerName(a), algo.PeerName(b)}) != nil
+	x, y := algo.PeerName(a), algo.PeerName(b)
+	return w.across(route{x, y}) != nil && w.across(route{y, x}) != nil
 }
 
 // across returns the peer at the end of a route, or nil if it cannot be reached. The
