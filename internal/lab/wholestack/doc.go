@@ -7,10 +7,16 @@
 //	holds      no two conflict, Unlock tells the truth, and a forced end takes effect
 //	tokens     they grow
 //	notes      no read returns an overwritten note, with or without the lock
-//	jobs       a finished job does not run again, and an unfinished one is not skipped
+//	jobs       a finished job does not run again, and an unfinished one is not skipped, even
+//	           if the clocks of the machines that start it differ
 //	lists      a job list or a backup is either complete or says that it is not
 //	readiness  a peer that is ready grants locks, and survives as many failures as it claims
-//	progress   once all faults are repaired, every peer is ready and every program gets its lock
+//	progress   a new client gets a free lock if any peer can grant it; once all faults are repaired,
+//	           every peer is ready and every program gets its lock
+//
+// Peers crash, lose their disks, are overloaded, and are cut off in one direction or both. The
+// connections of clients break, stall and fall silent. Many faults are aimed at a peer that has just
+// had a certain event, such as an entry or the arrival of a token.
 //
 // TestInvitedStack does the same in clusters that machines join by invitation. There machines also
 // join and rejoin, and votes move automatically. Those changes must come to rest, at the wanted
@@ -21,5 +27,11 @@
 //
 //	CONCH_TESTS=deep go test ./internal/lab/wholestack -run 'TestWholeStack/seed=17$' -count 20
 //
-// A failed run prints everything that its programs and its operator did.
+// A failed run prints everything that its programs and its operator did. Add its seed to those that
+// the test always plays. This plays the seeds from 1000 to 1999:
+//
+//	CONCH_TESTS=deep go test ./internal/lab/wholestack -run 'TestWholeStack/seed=1...$' -timeout 0
+//
+// Each test counts the events in the peers' traces, its faults and its verdicts. Above the quick
+// level, it fails if its seeds have never reached one of the mechanisms in coverage_test.go.
 package wholestack

@@ -142,15 +142,17 @@ func (s *holds) unlock(h *hold, mustLast bool) {
 	}
 }
 
-// victim returns a hold of a lock that the operator is about to end, or nil.
-func (s *holds) victim(lock string) *hold {
+// victim returns a hold that the operator is about to end, from the first of the locks that has one, or nil.
+func (s *holds) victim(locks []string) *hold {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.inside[lock]) == 0 {
-		return nil
+	for _, lock := range locks {
+		if inside := s.inside[lock]; len(inside) > 0 {
+			inside[0].forced = true
+			return inside[0]
+		}
 	}
-	s.inside[lock][0].forced = true
-	return s.inside[lock][0]
+	return nil
 }
 
 // superseded reports whether an exclusive hold has begun after the hold with a token.

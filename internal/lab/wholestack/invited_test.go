@@ -28,7 +28,7 @@ const (
 func (r *run) foundCluster(t *testing.T, peers int) {
 	r.wanted = pick(r.rng, []int{3, 3, 3, 5})
 	logger := slog.New(slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	r.cluster = conchtest.NewInvited(t, peers, func(c *conch.Config) {
+	r.cluster = conchtest.NewInvited(t, peers, r.observe, func(c *conch.Config) {
 		c.TTL, c.VoterCount, c.ReplaceAfter, c.Logger = firstTTL, r.wanted, replaceAfter, logger
 	})
 	var err error

@@ -2,6 +2,7 @@ package wholestack
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"sync"
 	"testing"
@@ -46,11 +47,20 @@ func (j *journal) count(what string) {
 	j.counts[what]++
 }
 
-// report fails the test if a promise was broken.
+func (j *journal) totals() map[string]int {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return maps.Clone(j.counts)
+}
+
+// report fails the test if a promise was broken, and prints the journal of a test that has failed.
 func (j *journal) report(t *testing.T) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if len(j.broken) > 0 {
-		t.Errorf("%s\n\n%s", j.broken[0], strings.Join(j.lines, "\n"))
+		t.Error(j.broken[0])
+	}
+	if t.Failed() {
+		t.Log("\n" + strings.Join(j.lines, "\n"))
 	}
 }

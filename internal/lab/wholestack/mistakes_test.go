@@ -14,6 +14,8 @@ func TestMistakes(t *testing.T) {
 		{"a voter trusts its disk after a start", "../../../Peer.setup", "CatchUp:     true", "CatchUp: false"},
 		{"a voter that has lost its disk is ready", "../../voters/Survey.Health", "case own.State == view.MemberWiped:", "case false:"},
 		{"a voter that has lost its disk counts as up", "../../voters/Survey.missing", "s.state(m) == view.MemberUp", "s.Peers[m.Name].Up"},
+		{"an eager hold needs no ticket", "../../../client/hold.prepare", "return prepared", "return true"},
+		{"a client stays at a full peer", "../../failover/Machine.overloaded", "true, true", "true, false"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^TestWholeStack$", "10m")
 	}

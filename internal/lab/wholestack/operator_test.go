@@ -3,7 +3,6 @@ package wholestack
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -25,8 +24,9 @@ type operator struct {
 	change     *conch.Change // the change that this episode has begun
 	changed    error         // its result, once background is done
 	snapshot   *snapshot
+	crowded    string // the peer that is overloaded
+	relieve    func() // ends that
 	probes     int
-	visits     int
 }
 
 // snapshot is a copy of the disk of a running peer.
@@ -47,17 +47,30 @@ const (
 	cuts
 	clientCuts
 	forcedEnds
+	oneWayCuts
+	silences
+	stalls
+	overloads
 	fullDisks
 )
 
 // newOperator draws how often each kind of fault occurs. Each run leaves out some kinds, because one
 // fault often prevents the state in which another does harm.
 func newOperator(r *run) *operator {
-	o := &operator{run: r, down: make(map[string]bool), kinds: []faultKind{restarts, restarts, wipes}}
+	o := &operator{run: r, down: make(map[string]bool), relieve: func() {}, kinds: []faultKind{restarts, restarts, wipes}}
 	for kind := restarts; kind <= fullDisks; kind++ {
 		o.kinds = append(o.kinds, slices.Repeat([]faultKind{kind}, pick(r.rng, []int{0, 0, 1, 2}))...)
 	}
+	if r.gentle { // Such a run has few faults, and an isolated peer is the hardest one to leave.
+		o.kinds = append(o.kinds, slices.Repeat([]faultKind{isolations}, len(o.kinds)/2)...)
+	}
 	return o
+}
+
+// leave ends the operator's goroutines.
+func (o *operator) leave() {
+	o.relieve()
+	o.background.Wait()
 }
 
 // episode causes faults, judges what the peers say about them, and repairs them.
@@ -74,8 +87,14 @@ func (o *operator) episode() {
 		faults--
 	}
 	for range faults {
-		o.fault()
-		o.wait(upTo(o.rng, 16*time.Second))
+		peer := o.fault()
+		longest := 16 * time.Second
+		if o.crowded != "" { // A crowd takes much CPU time.
+			longest = 4 * time.Second
+		}
+		o.wait(upTo(o.rng, longest))
+		o.sendNewcomer(peer)
+		o.relieve()
 		o.visit()
 	}
 	if o.rng.IntN(3) == 0 {
@@ -94,12 +113,29 @@ func (o *operator) episode() {
 
 func (o *operator) wait(d time.Duration) { <-time.After(d) }
 
-// fault causes one random fault, or starts a peer that is down. Most faults hit voters.
-func (o *operator) fault() {
-	peer, other := pick(o.rng, o.names), pick(o.rng, o.names)
-	if voters := o.voters(); len(voters) > 0 && o.rng.IntN(4) > 0 {
-		peer = pick(o.rng, voters)
+// aim returns the peer that the next fault hits. That is often a peer in the middle of an exchange,
+// since a fault at a random time would rarely meet one. Otherwise it is usually a voter.
+func (o *operator) aim() string {
+	if o.gentle || o.rng.IntN(2) == 0 {
+		event := clientEntry
+		if o.rng.IntN(2) == 0 {
+			event = pick(o.rng, []string{entry, resume, "token", "check", "admit", "fetch", "accept"})
+		}
+		if peer := o.tracer.await(event, longestTTL); slices.Contains(o.names, peer) {
+			o.count("aimed fault")
+			o.logf("* %s at %s", event, peer)
+			return peer
+		}
 	}
+	if voters := o.voters(); len(voters) > 0 && o.rng.IntN(4) > 0 {
+		return pick(o.rng, voters)
+	}
+	return pick(o.rng, o.names)
+}
+
+// fault causes one random fault, or starts a peer that is down. It returns the peer that it has chosen.
+func (o *operator) fault() string {
+	peer, other := o.aim(), pick(o.rng, o.names)
 	canLoseDisk := o.wiped == "" && o.change == nil && o.snapshot == nil
 	switch kind := pick(o.rng, o.kinds); {
 	case peer == o.empty:
@@ -114,7 +150,17 @@ func (o *operator) fault() {
 		o.logf("* cut %s from %s", peer, other)
 		o.world.SetCut(peer, other, true)
 	case kind == clientCuts && !o.gentle:
-		o.cutClient(o.rng.IntN(len(o.clients)))
+		o.cutClient(pick(o.rng, o.clients))
+	case kind == oneWayCuts && peer != other:
+		o.cutOneWay(peer, other)
+	case kind == silences:
+		o.silence(peer)
+	case kind == stalls:
+		o.count("stall")
+		o.logf("* stall the client connections of %s", peer)
+		o.wires.stall(peer)
+	case kind == overloads && !o.down[peer]:
+		o.overload(peer)
 	case kind == forcedEnds:
 		o.endHold(peer)
 	case kind == fullDisks:
@@ -125,16 +171,30 @@ func (o *operator) fault() {
 	default:
 		o.stop(peer)
 	}
+	return peer
+}
+
+// cutOneWay cuts one direction between a peer and another one, or between that peer and all others.
+func (o *operator) cutOneWay(peer, other string) {
+	others, inbound, silent := []string{other}, o.rng.IntN(2) == 0, o.rng.IntN(2) == 0
+	if o.rng.IntN(2) == 0 {
+		others = slices.DeleteFunc(slices.Clone(o.names), func(name string) bool { return name == peer })
+	}
+	o.count("one-way cut")
+	for _, other := range others {
+		from, to := peer, other
+		if inbound {
+			from, to = to, from
+		}
+		o.logf("* cut the way from %s to %s, silent %v", from, to, silent)
+		o.world.CutOneWay(from, to, silent)
+	}
 }
 
 // visit checks a backup at one peer, and edits a record at another. So every fault meets a read and a
 // write, however rarely the programs act.
 func (o *operator) visit() {
-	at := func(peer string) *program {
-		o.visits++
-		name := fmt.Sprintf("operator%d@%s", o.visits, peer)
-		return &program{run: o.run, name: name, rng: o.fork(), api: func() api { return o.cluster.Peer(peer) }}
-	}
+	at := func(peer string) *program { return o.inPeer("operator", peer, nil, 0) }
 	running := slices.DeleteFunc(slices.Clone(o.names), func(peer string) bool { return o.down[peer] })
 	if len(running) == 0 {
 		return
@@ -194,19 +254,9 @@ func (o *operator) rollBack() {
 	o.awaitReady()
 }
 
-func (o *operator) cutClient(i int) {
-	lasts := upTo(o.rng, 8*time.Second)
-	o.logf("* cut off client%d for %v", i, lasts)
-	o.cluster.CutClient(o.clients[i])
-	o.background.Go(func() {
-		o.wait(lasts)
-		o.cluster.HealClient(o.clients[i])
-	})
-}
-
 // endHold ends a hold by force. If that succeeds, the holder must notice within a lease.
 func (o *operator) endHold(peer string) {
-	h := o.holds.victim(pick(o.rng, busyLocks()))
+	h := o.holds.victim(shuffled(o.rng, append(busyLocks(), clientLock)))
 	if h == nil {
 		return
 	}
@@ -294,6 +344,7 @@ func (o *operator) insist(c conch.Change) {
 func (o *operator) repair() {
 	o.logf("* repair")
 	o.cluster.Heal()
+	o.wires.heal()
 	for _, peer := range o.names {
 		if o.world.SetFull(peer, false); peer != o.empty && (o.down[peer] || o.cluster.Peer(peer).Err() != nil) {
 			o.start(peer)

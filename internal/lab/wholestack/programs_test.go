@@ -16,6 +16,7 @@ import (
 // record shows in the second kind, because the next holder of a busy lock would repair it.
 const (
 	semaphore  = "pool"
+	clientLock = "remote" // Only clients use it.
 	quietLocks = 12
 	keys       = 3  // of each job
 	manyLocks  = 20 // With that many holds, a peer renews them in bundles.
@@ -45,25 +46,53 @@ type program struct {
 	name     string
 	rng      *rand.Rand
 	api      func() api // A peer is replaced when it restarts.
-	task     func(*program, context.Context)
+	task     task
 	interval time.Duration // the longest pause between two tasks
 	mustLast bool          // No fault of this run may cost it a hold.
 	written  int
 }
 
+// task is what a program does again and again.
+type task func(*program, context.Context)
+
+func (r *run) newProgram(kind, place string, t task, interval time.Duration) *program {
+	r.started++
+	return &program{run: r, name: fmt.Sprintf("%s%d@%s", kind, r.started, place), rng: r.fork(), task: t, interval: interval}
+}
+
+// atClient returns a program that uses a client.
+func (r *run) atClient(kind string, c remote, t task, interval time.Duration) *program {
+	p := r.newProgram(kind, c.name, t, interval)
+	p.mustLast, p.api = c.mustLast, func() api { return c.Client }
+	return p
+}
+
+// inPeer returns a program that runs in the process of a peer.
+func (r *run) inPeer(kind, peer string, t task, interval time.Duration) *program {
+	p := r.newProgram(kind, peer, t, interval)
+	p.api = func() api { return r.cluster.Peer(peer) }
+	return p
+}
+
 // programs returns the programs of a run. Each kind of task runs at a client and in a peer.
 func (r *run) programs() (list []*program) {
-	add := func(kind string, task func(*program, context.Context), interval time.Duration) {
-		i, peer := r.rng.IntN(len(r.clients)), pick(r.rng, r.names)
-		remote := program{run: r, name: fmt.Sprintf("%s%d@client%d", kind, len(list), i), task: task, interval: interval}
-		local := remote
-		remote.rng, remote.mustLast, remote.api = r.fork(), r.gentle, func() api { return r.clients[i] }
-		local.rng, local.name, local.api = r.fork(), fmt.Sprintf("%s%d@%s", kind, len(list), peer), func() api { return r.cluster.Peer(peer) }
-		list = append(list, &remote, &local)
+	if r.rng.IntN(2) == 0 {
+		list = r.schedulers()
 	}
-	for range 1 + r.rng.IntN(2) {
+	add := func(kind string, t task, interval time.Duration) {
+		list = append(list, r.atClient(kind, pick(r.rng, r.clients), t, interval), r.inPeer(kind, pick(r.rng, r.names), t, interval))
+	}
+	add("holder", (*program).compete, 4*time.Second)
+	switch r.rng.IntN(3) {
+	case 0:
 		add("holder", (*program).compete, 4*time.Second)
+	case 1:
+		for _, peer := range r.names {
+			list = append(list, r.inPeer("reader", peer, (*program).share, time.Second))
+		}
+		add("reader", (*program).share, time.Second)
 	}
+	list = append(list, r.atClient("worker", r.clients[0], (*program).keep, time.Second))
 	add("job", (*program).runJob, 12*time.Second)
 	add("editor", (*program).edit, 20*time.Second)
 	add("auditor", (*program).audit, 8*time.Second)
@@ -123,11 +152,33 @@ func (p *program) acquire(ctx context.Context, lock string, shared, try bool, op
 	return h, nil
 }
 
-// compete takes a busy lock or a slot of the semaphore, and works with its note.
+// compete takes a busy lock or a slot of the semaphore.
 func (p *program) compete(ctx context.Context) {
+	p.occupy(ctx, pick(p.rng, append(busyLocks(), semaphore)), p.rng.IntN(3) == 0)
+}
+
+// share is like compete, but mostly reads one lock. All readers ask at the same times, because the
+// owner of a token admits only those that wait together.
+func (p *program) share(ctx context.Context) {
+	const round = 6 * time.Second
+	if pause(ctx, time.Until(time.Now().Truncate(round).Add(round))) {
+		p.occupy(ctx, pick(p.rng, []string{"x", "x", "x", "x", semaphore}), p.rng.IntN(12) > 0)
+	}
+}
+
+// keep holds a lock for up to a whole lease, so that most faults meet a hold that has to move.
+func (p *program) keep(ctx context.Context) {
+	if h, err := p.acquire(ctx, clientLock, false, false); err == nil {
+		pause(h.Context(), time.Duration(p.rng.Int64N(int64(longestTTL))))
+		p.holds.unlock(h, p.mustLast)
+	}
+}
+
+// occupy takes a lock, and works with its note.
+func (p *program) occupy(ctx context.Context, lock string, shared bool) {
 	waiting, cancel := p.timeout(ctx)
 	defer cancel()
-	h, err := p.acquire(waiting, pick(p.rng, append(busyLocks(), semaphore)), p.rng.IntN(3) == 0, p.rng.IntN(5) == 0)
+	h, err := p.acquire(waiting, lock, shared, p.rng.IntN(5) == 0)
 	if err != nil {
 		return
 	}
@@ -196,29 +247,44 @@ func (p *program) writeLate(ctx context.Context, h *hold) {
 	}
 }
 
-// runJob runs a job unless it is done. Some runs fail, and some leave no result.
+// runJob runs one of the jobs whose records the editors change.
 func (p *program) runJob(ctx context.Context) {
+	r := register{quietLock(p.rng.IntN(quietLocks)), key(p.rng.IntN(keys))}
+	p.runOnce(ctx, r, conch.Once(r.key))
+}
+
+// runOnce runs a job unless it is done.
+func (p *program) runOnce(ctx context.Context, r register, options ...conch.Option) {
 	ctx, cancel := p.timeout(ctx)
 	defer cancel()
-	r, began := register{quietLock(p.rng.IntN(quietLocks)), key(p.rng.IntN(keys))}, p.records.now()
-	h, err := p.acquire(ctx, r.lock, false, false, conch.Once(r.key), conch.WithWarnings(func(string) {}))
+	began := p.records.now()
+	h, err := p.acquire(ctx, r.lock, false, false, append(options, noWarnings())...)
 	if errors.Is(err, conch.ErrDone) {
+		p.count("skipped job")
 		p.records.readInHold(p.name, r, done, began)
 	}
 	if err != nil {
 		return
 	}
-	defer p.holds.unlock(h, p.mustLast)
 	p.count("job")
 	p.records.readInHold(p.name, r, "", began)
+	p.conclude(ctx, h, r, p.rng.IntN(4) > 0)
+}
+
+// conclude works on a run that has begun, and unlocks. A run that does not succeed records its failure
+// or leaves no result.
+func (p *program) conclude(ctx context.Context, h *hold, r register, succeeds bool) {
+	defer p.holds.unlock(h, p.mustLast)
 	pause(h.Context(), upTo(p.rng, time.Second))
-	switch result := p.rng.IntN(8); {
-	case result == 0:
-		_ = h.Fail(ctx, errTest) // The run stays open whether or not the failure is recorded.
-	case result > 1:
+	switch {
+	case succeeds:
 		p.records.write(p.name, r, done, inHold, func() error { return h.Complete(ctx) })
+	case p.rng.IntN(2) == 0:
+		_ = h.Fail(ctx, errTest) // The run stays open whether or not the failure is recorded.
 	}
 }
+
+func noWarnings() conch.Option { return conch.WithWarnings(func(string) {}) }
 
 // edit changes a record without holding its lock, as conch note and conch jobs forget do.
 func (p *program) edit(ctx context.Context) {

@@ -72,11 +72,17 @@ func (o *operator) probe(mayStop bool) {
 	}
 }
 
-// lockOnce takes and releases a lock that nobody has used before.
-func (o *operator) lockOnce(peer string) error {
+// freshLock returns the name of a lock that nobody has used before.
+func (o *operator) freshLock() string {
 	o.probes++
+	return fmt.Sprintf("probe/%d", o.probes)
+}
+
+// lockOnce takes and releases a fresh lock.
+func (o *operator) lockOnce(peer string) error {
+	lock := o.freshLock()
 	return within(3*longestTTL, func(ctx context.Context) error {
-		h, err := o.cluster.Peer(peer).Mutex(fmt.Sprintf("probe/%d", o.probes)).Lock(ctx)
+		h, err := o.cluster.Peer(peer).Mutex(lock).Lock(ctx)
 		if err != nil {
 			return err
 		}

@@ -5,15 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/testkit/longtest"
@@ -27,41 +26,53 @@ const (
 )
 
 func TestWholeStack(t *testing.T) {
-	playSeeds(t, longtest.Pick(4, 40, 3000), false, "rollback")
+	playSeeds(t, seeds(longtest.Pick(3, 32, 3000), 371), false, reachedWithLists())
 }
 
 func TestInvitedStack(t *testing.T) {
-	playSeeds(t, longtest.Pick(1, 12, 1000), true, "join", "rejoin", "automatic replacement")
+	playSeeds(t, seeds(longtest.Pick(1, 12, 1100), 107), true, reachedByInvitation())
 }
 
-// playSeeds plays runs, and checks that they have judged all the usual things and some further ones.
-func playSeeds(t *testing.T, seeds int, invited bool, further ...string) {
-	var mu sync.Mutex
-	played, total := 0, make(map[string]int)
-	t.Cleanup(func() {
-		t.Log(total)
-		if played < seeds || !longtest.Wanted() {
-			return
+// seeds returns the first n seeds. Above the quick level, it adds those that have failed before.
+func seeds(n int, failed ...int) (list []int) {
+	for seed := range n {
+		list = append(list, seed)
+	}
+	for _, seed := range failed {
+		if seed >= n && longtest.Wanted() {
+			list = append(list, seed)
 		}
-		for _, what := range append(further, "hold", "note", "job", "job list", "backup", "ready peer", "survival", "wipe", "change") {
-			if total[what] == 0 {
-				t.Errorf("no run has judged a %s", what)
-			}
+	}
+	return list
+}
+
+// TestMain trades memory for time: the runs make much garbage, and keep little.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400)
+	m.Run()
+}
+
+// playSeeds plays runs, and checks that they have reached the usual mechanisms and some further ones.
+func playSeeds(t *testing.T, seeds []int, invited bool, further []string) {
+	reached := newCoverage()
+	t.Cleanup(func() {
+		if reached.log(t); reached.played == len(seeds) && longtest.Wanted() {
+			reached.require(t, append(further, reachedEverywhere()...))
 		}
 	})
-	for seed := range seeds {
+	for _, seed := range seeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
+			defer func() { // A goroutine that is left behind would end all other runs.
+				if stuck := recover(); stuck != nil {
+					t.Error(stuck)
+				}
+			}()
 			synctest.Test(t, func(t *testing.T) {
 				r := newRun(t, uint64(seed), invited)
+				defer r.journal.report(t)
 				r.play()
-				r.journal.report(t)
-				mu.Lock()
-				defer mu.Unlock()
-				played++
-				for what, n := range r.journal.counts {
-					total[what] += n
-				}
+				reached.add(r)
 			})
 		})
 	}
@@ -74,7 +85,10 @@ type run struct {
 	cluster *conchtest.Cluster
 	world   *virtual.World
 	names   []string
-	clients []*client.Client
+	clients []remote
+	wires   *wires
+	tracer  *tracer
+	started int // programs
 	managed bool
 	gentle  bool // Only one peer fails at a time, so no client may lose a hold.
 	holds   *holds
@@ -87,7 +101,7 @@ type run struct {
 
 func newRun(t *testing.T, seed uint64, invited bool) *run {
 	r := &run{journal: newJournal(), rng: rand.New(rand.NewPCG(seed, 1)), managed: invited || seed%2 == 1, gentle: seed/2%4 == 1}
-	r.holds, r.records = newHolds(r.journal), newRecords(r.journal)
+	r.holds, r.records, r.tracer = newHolds(r.journal), newRecords(r.journal), newTracer()
 	peers := 3 + r.rng.IntN(3)
 	r.names = slices.Sorted(maps.Keys(virtual.Peers(peers)))
 	voters := r.names[:3]
@@ -97,21 +111,21 @@ func newRun(t *testing.T, seed uint64, invited bool) *run {
 	if invited {
 		r.foundCluster(t, peers)
 	} else {
-		r.cluster = conchtest.New(t, peers, func(c *conch.Config) { c.Managed, c.TTL, c.Voters = r.managed, firstTTL, voters })
+		r.cluster = conchtest.New(t, peers, r.observe, func(c *conch.Config) { c.Managed, c.TTL, c.Voters = r.managed, firstTTL, voters })
 	}
 	r.world = env.Open(r.cluster)
 	delay := 16 * time.Millisecond >> r.rng.IntN(4)
 	r.world.Delay(delay/4, delay)
 	r.logf("peers %v, voters %v, managed %v, gentle %v, delay up to %v", r.names, r.voters(), r.managed, r.gentle, delay)
-	for i := range 2 {
-		order := slices.Clone(r.names)
-		r.rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
-		eager := r.gentle || r.rng.IntN(2) == 0
-		r.clients = append(r.clients, r.cluster.Client(strings.Join(order, ","), func(c *client.Config) { c.Eager = eager }))
-		r.logf("client%d uses %v, eager %v", i, order, eager)
-	}
+	r.wires = newWires(r.fork())
+	r.world.DelayClients(r.wires.delay)
+	r.addClient(shuffled(r.rng, r.names)...)
+	r.addClient(shuffled(r.rng, r.names)...)
 	return r
 }
+
+// observe lets the tracer follow a peer.
+func (r *run) observe(c *conch.Config) { c.Observer = observer{r.tracer, c.Name} }
 
 // invited reports whether machines join the cluster by invitation.
 func (r *run) invited() bool { return r.wanted > 0 }
@@ -120,11 +134,14 @@ func (r *run) invited() bool { return r.wanted > 0 }
 func (r *run) play() {
 	ctx, stop := context.WithCancel(context.Background())
 	var working sync.WaitGroup
+	defer working.Wait()
+	defer stop() // Package conchtest may end this goroutine with Fatal.
 	programs := r.programs()
 	for _, p := range programs {
 		working.Go(func() { p.work(ctx) })
 	}
 	o := newOperator(r)
+	defer o.leave()
 	for range episodes {
 		if o.episode(); r.failed() {
 			break
@@ -146,6 +163,13 @@ func (r *run) fork() *rand.Rand { return rand.New(rand.NewPCG(r.rng.Uint64(), 2)
 
 // pick returns a random element of a list.
 func pick[T any](rng *rand.Rand, list []T) T { return list[rng.IntN(len(list))] }
+
+// shuffled returns a copy of a list in random order.
+func shuffled(rng *rand.Rand, list []string) []string {
+	list = slices.Clone(list)
+	rng.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return list
+}
 
 // upTo draws a duration. Short ones are likelier, so that races occur as well as timeouts.
 func upTo(rng *rand.Rand, longest time.Duration) time.Duration {
