@@ -32,7 +32,7 @@ func TestMistakes(t *testing.T) {
 		{"a removed peer keeps its connection as a client", "RemovedMemberIsShutOut", "../service/direct.call", "d.locks.peer); err != nil {", "d.locks.peer); false {"},
 		{"a managed voter with a damaged note is taken for a new one", "DamagedNoteIsRepaired", "../../Peer.setup", `damage(kept) != ""`, "false"},
 		{"the others copy from a damaged voter", "NobodyCopiesFromADamagedVoter", "../../algo/relay/internal/voter/Store.copyMemos", " && !s.sources[v].damaged", ""},
-		{"a recovered voter does not answer again", "RecoveredVoterAnswersAgain", "../../algo/relay/internal/voter/Store.receiveFetch", "owed = s.blank", "owed = s.blank && s.site.Config == nil"},
+		{"a recovered voter does not answer again", "RecoveredVoterAnswersAgain", "../../algo/relay/internal/voter/Store.answerAgain", "sent.blank && ", "sent.blank && s.site.Config == nil && "},
 		{"the only voter drops a damaged note unasked", "OnlyVoterNeedsConsentToLoseANote", "../../Peer.checkDamage", "len(voters) > 1", "len(voters) > 0"},
 		{"a stream keeps its heartbeat", "HeartbeatsFollowTheTTL", "../transport/link/incoming.hello", "in.beat.Store(int64(beatOf(h.TTL)))", "in.beat.Store(int64(beatOf(t.cfg.TTL)))"},
 	} {
