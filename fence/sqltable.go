@@ -18,12 +18,12 @@ const Schema = `CREATE TABLE IF NOT EXISTS conch_fence (
 	token BIGINT NOT NULL
 )`
 
+// ErrSecondFence is the error of CheckTable for a role that seems to guard the same data with another
+// table.
+var ErrSecondFence = errors.New("another role uses another fence")
+
 // CreateTable creates the table conch_fence, unless Check already finds one: in PostgreSQL,
-// anywhere on the search path.
-//
-// By default, PostgreSQL first searches the schema that has the name of the role. So two roles can
-// end up with a fence each, and neither would see the other's tokens. CreateTable fails if it finds
-// such a second fence, and both roles may write to a table in a shared schema.
+// anywhere on the search path. CheckTable looks for a second such table.
 func CreateTable(ctx context.Context, db *sql.DB) error {
 	conn, err := db.Conn(ctx) // The search path belongs to a connection.
 	if err == nil {
@@ -32,6 +32,28 @@ func CreateTable(ctx context.Context, db *sql.DB) error {
 	}
 	if err != nil {
 		return fmt.Errorf("fence: table conch_fence cannot be set up: %w", err)
+	}
+	return nil
+}
+
+// CheckTable looks for a second table conch_fence in PostgreSQL. It finds none in other databases.
+//
+// By default, PostgreSQL first searches the schema that has the name of the role. So two roles can
+// end up with a fence each, and neither would see the other's tokens. CheckTable returns
+// ErrSecondFence if another role has a fence that this one does not use, and both may write to a
+// table in a shared schema.
+//
+// That is a guess. Unrelated applications may share a table that no lock guards, such as a log, and
+// roles can share data in ways that CheckTable does not see. So the caller decides whether to stop
+// or to warn.
+func CheckTable(ctx context.Context, db *sql.DB) error {
+	conn, err := db.Conn(ctx)
+	if err == nil {
+		defer conn.Close()
+		err = checkTable(ctx, conn)
+	}
+	if err != nil {
+		return fmt.Errorf("fence: table conch_fence: %w", err)
 	}
 	return nil
 }
@@ -48,19 +70,25 @@ func createTable(ctx context.Context, conn *sql.Conn) error {
 	return failed
 }
 
-// findTable reports whether the name conch_fence leads to a table. It fails if other writers have
-// another one.
+// findTableSQL works only in PostgreSQL. Unlike reading the table, it needs no privileges.
+const findTableSQL = `SELECT to_regclass('conch_fence') IS NOT NULL`
+
+// findTable reports whether the name conch_fence leads to a table.
 func findTable(ctx context.Context, conn *sql.Conn) (found bool, err error) {
-	// Unlike reading the table, this needs no privileges.
-	if conn.QueryRowContext(ctx, "SELECT to_regclass('conch_fence') IS NOT NULL").Scan(&found) == nil {
-		return found, checkSingleFence(ctx, conn)
+	if conn.QueryRowContext(ctx, findTableSQL).Scan(&found) == nil {
+		return found, nil
 	}
-	// The database is not PostgreSQL, or the connection has failed.
 	var n int64
 	if conn.QueryRowContext(ctx, "SELECT COUNT(*) FROM conch_fence WHERE lock = ''").Scan(&n) == nil {
 		return true, nil
 	}
-	return false, conn.QueryRowContext(ctx, "SELECT 1").Scan(&n)
+	return false, answers(ctx, conn)
+}
+
+// answers returns an error if a connection has failed. Otherwise, the database does not know the
+// statement that has just failed.
+func answers(ctx context.Context, conn *sql.Conn) error {
+	return conn.QueryRowContext(ctx, "SELECT 1").Scan(new(int64))
 }
 
 // otherFenceSQL finds a fence that the current role does not use, because one of the two is in the
@@ -79,8 +107,11 @@ AND has_table_privilege(t.oid, 'INSERT, UPDATE, DELETE')
 AND has_table_privilege(COALESCE(r.oid, f.relowner), t.oid, 'INSERT, UPDATE, DELETE')
 LIMIT 1`
 
-// checkSingleFence returns an error if otherFenceSQL finds something.
-func checkSingleFence(ctx context.Context, conn *sql.Conn) error {
+// checkTable returns an error if otherFenceSQL finds something.
+func checkTable(ctx context.Context, conn *sql.Conn) error {
+	if conn.QueryRowContext(ctx, findTableSQL).Scan(new(bool)) != nil {
+		return answers(ctx, conn)
+	}
 	var other, shared string
 	switch err := conn.QueryRowContext(ctx, otherFenceSQL).Scan(&other, &shared); {
 	case errors.Is(err, sql.ErrNoRows):
@@ -88,6 +119,6 @@ func checkSingleFence(ctx context.Context, conn *sql.Conn) error {
 	case err != nil:
 		return err
 	}
-	return fmt.Errorf("another role that may write to the table %s uses another fence, %s, so stale tokens could be accepted: "+
-		"keep a single conch_fence, with the highest token of each lock, in a schema that both roles search", shared, other)
+	return fmt.Errorf("%w, %s, and may also write to the table %s. If a lock guards that table, stale tokens could be accepted: "+
+		"keep a single conch_fence, with the highest token of each lock, in a schema that both roles search", ErrSecondFence, other, shared)
 }

@@ -24,7 +24,7 @@ var mistakes = []struct{ what, run, in, old, new string }{
 	{"a refused transaction is committed", "/SQLite", "../InTx", "\tif err := Check(ctx, tx, lock, token); err != nil {", "\tif err := Check(ctx, tx, lock, token); err != nil {\n\t\twrite(tx)\n\t\ttx.Commit()"},
 	{"a failed write is committed", "/SQLite", "../InTx", "\tif err := write(tx); err != nil {", "\tif err := write(tx); err != nil {\n\t\ttx.Commit()"},
 	{"a fence hides the one later on the search path", "/PostgreSQL", "../createTable", "if found, err := findTable(ctx, conn); found || err != nil {\n\t\treturn err\n\t}\n\t_, failed", "_, failed"},
-	{"two roles may have a fence each", "/PostgreSQL", "../findTable", "return found, checkSingleFence(ctx, conn)", "return found, nil"},
+	{"a second fence goes unnoticed", "/PostgreSQL", "../CheckTable", "err = checkTable(ctx, conn)", "err = nil"},
 	{"the check is not in the transaction", "/PostgreSQL", "../InTx", "\tif err := Check(ctx, tx, lock, token); err != nil {", "\tapart, err := db.BeginTx(ctx, options)\n\tif err != nil {\n\t\treturn err\n\t}\n\terr = Check(ctx, apart, lock, token)\n\tapart.Commit()\n\tif err != nil {"},
 }
 

@@ -23,12 +23,18 @@ func TestOneFenceForAllRoles(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		// create calls CreateTable as a role, and wants an error that names a fence, or none.
+		// create calls CreateTable as a role. Before and after that, CheckTable has to name another fence, or none.
 		create := func(role, other string) {
 			t.Helper()
 			run("SET ROLE " + role)
-			if err := fence.CreateTable(t.Context(), db); (err == nil) != (other == "") || err != nil && !strings.Contains(err.Error(), other) {
-				t.Errorf("as %s: %v; want an error about %q", role, err, other)
+			before := fence.CheckTable(t.Context(), db)
+			if err := fence.CreateTable(t.Context(), db); err != nil {
+				t.Errorf("as %s: %v", role, err)
+			}
+			for _, err := range []error{before, fence.CheckTable(t.Context(), db)} {
+				if other == "" && err != nil || other != "" && (!errors.Is(err, fence.ErrSecondFence) || !strings.Contains(err.Error(), other)) {
+					t.Errorf("as %s: %v; want an error about %q", role, err, other)
+				}
 			}
 			run("RESET ROLE; DISCARD PLANS")
 		}
@@ -55,10 +61,49 @@ func TestOneFenceForAllRoles(t *testing.T) {
 		create("batch", "")
 		create("conch", "batch.conch_fence")
 
-		run("REVOKE ALL ON account FROM batch") // Unrelated applications may have a fence each.
+		// Unrelated applications may have a fence each.
+		run("DROP TABLE public.conch_fence; REVOKE ALL ON account FROM batch")
 		create("conch", "")
 		create("batch", "")
 	})
+}
+
+// Two applications have a schema, tables and a fence each. Both may also add rows to a common log, which
+// no lock guards. They call CreateTable at every start.
+func TestUnrelatedApplicationsStart(t *testing.T) {
+	db := openPostgres(t)
+	db.SetMaxOpenConns(1) // SET ROLE then applies to all that follows.
+	run := func(statements string) {
+		t.Helper()
+		if _, err := db.ExecContext(t.Context(), statements); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run("CREATE TABLE request_log (line TEXT); GRANT INSERT ON request_log TO PUBLIC")
+	roles := []string{"billing", "reports"}
+	for _, role := range roles {
+		run("CREATE ROLE " + role + "; CREATE SCHEMA AUTHORIZATION " + role + "; SET ROLE " + role + "; CREATE TABLE own (x BIGINT); " + fence.Schema + "; RESET ROLE")
+	}
+	for _, role := range roles {
+		run("SET ROLE " + role)
+		if err := fence.CreateTable(t.Context(), db); err != nil {
+			t.Errorf("%s does not start: %v", role, err)
+		}
+	}
+}
+
+// A database without schemas has no second fence. One that cannot be asked gives no such answer.
+func TestCheckTableInSQLite(t *testing.T) {
+	db := openSQLite(t)
+	if err := fence.CheckTable(t.Context(), db); err != nil {
+		t.Error(err)
+	}
+	if err := db.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if err := fence.CheckTable(t.Context(), db); err == nil || errors.Is(err, fence.ErrSecondFence) {
+		t.Errorf("with a closed database: %v", err)
+	}
 }
 
 func TestFenceInAttachedDatabaseIsUsed(t *testing.T) {
