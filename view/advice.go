@@ -20,7 +20,7 @@ func (j *Job) Explain(now time.Time) string {
 	case j.State == JobPaused && j.Pause != nil:
 		return fmt.Sprintf("%s is paused %s. To resume it: conch jobs resume %s", j.Name, j.Pause.Describe(now), name)
 	case j.State == JobHung && j.Running != nil:
-		return fmt.Sprintf("%s hangs: it has been running on %s for %s, so its next run is overdue. To end it: conch unlock %s --force. To limit its runs, use --max-time.",
+		return fmt.Sprintf("%s hangs: it has been running on %s for %s, so its next run is overdue. To end it: conch unlock %s --force --reason 'it hangs'. To limit its runs, use --max-time.",
 			j.Name, j.Running.Host(), age.Format(j.Running.Took), name)
 	case j.State.Alarming() && j.Running != nil:
 		return fmt.Sprintf("%s It has been running again on %s for %s.", j.trouble(now), j.Running.Host(), age.Format(j.Running.Took))

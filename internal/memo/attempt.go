@@ -156,10 +156,10 @@ func (m *Memo) begin(s Start, token algo.Token) error {
 	}
 	a := &conchv1.Attempt{Run: encodeRun(s.Run), Token: uint64(token), After: m.newest().GetAt(), Rerun: s.Rerun}
 	a.Run.Checked = m.restricted() && !s.Unchecked
-	if s.Force && m.Check(s.Run).Done != "" {
+	m.kept.Failed = m.lastFailure(0)
+	if s.Force && !m.failing(m.kept.GetFailed()) && m.Check(s.Run).Done != "" {
 		a.After = nil // The success stands, so a failure of this run does not make the job fail.
 	}
-	m.kept.Failed = m.lastFailure(0)
 	m.kept.Begun = a
 	return m.reserve(s.Run, token)
 }

@@ -133,6 +133,16 @@ func TestRerun(t *testing.T) {
 	}
 }
 
+func TestRerunHidesNoFailure(t *testing.T) {
+	l := newLock(t)
+	l.try(once("a", 0), hours(1), 0)
+	l.try(once("b", 0), hours(2), 2)
+	l.try(memo.Start{Run: memo.Run{Key: "a"}, Rerun: true, Force: true}, hours(3), 2)
+	if j := l.job(hours(3)); j.State != view.JobFailed || l.try(once("a", 0), hours(3), 0).Done == "" {
+		t.Errorf("%+v", j)
+	}
+}
+
 func TestRerunOfPeriodsAndKeys(t *testing.T) {
 	l := newLock(t)
 	l.try(following(l.every("24h", "")), hours(23), 2)
@@ -187,6 +197,18 @@ func TestManyPausesMissNothing(t *testing.T) {
 		l.Pause(hours(float64(4*i)+0.5), 3*time.Hour, "me", "")
 	}
 	l.expect(hours(120), "overdue false, due Wed 01:00, next Wed 01:00, missed 0")
+}
+
+// The day begins at a time that the clocks skip, and the pause ends just before that.
+func TestPauseThatEndsWhenTheClocksChange(t *testing.T) {
+	s, err := period.Calendar(period.Day, "America/New_York", 150*time.Minute)
+	l, change := newLock(t), time.Date(2027, 3, 14, 7, 0, 0, 0, time.UTC)
+	l.must(err)
+	l.try(following(s), change.Add(-3*day), 0)
+	l.Pause(change.Add(-3*day), 3*day-time.Minute, "me", "")
+	if j := l.job(change); j.State != view.JobOK || j.Missed != 0 {
+		t.Errorf("%+v", j)
+	}
 }
 
 func TestLongPause(t *testing.T) {
@@ -278,7 +300,7 @@ func TestStates(t *testing.T) {
 	l.try(daily, hours(29), -1)
 	l.explain(hours(51.9), view.JobRunning, "")
 	l.explain(hours(52), view.JobHung, "x hangs: it has been running on web1 for 23h0m, so its next run is overdue. "+
-		"To end it: conch unlock x --force. To limit its runs, use --max-time.")
+		"To end it: conch unlock x --force --reason 'it hangs'. To limit its runs, use --max-time.")
 	l.must(l.Fail(l.token, hours(52), 124, "it took too long"))
 	l.explain(hours(52), view.JobFailed, "x failed on web1 on Jan 9 at 05:00 (exit code 124: it took too long). To run it again: conch lock x --rerun -- COMMAND")
 	l.try(daily, hours(52), -1)

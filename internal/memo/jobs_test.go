@@ -196,8 +196,7 @@ func TestRoom(t *testing.T) {
 	}
 	longest, err := period.Cron(strings.Repeat("1,", period.MaxExpression/2-5)+"10 * * * *", "America/Argentina/ComodRivadavia")
 	l.must(err)
-	_, err = l.BeginStart(memo.Start{Run: memo.Run{Key: key(898), At: l.now}, Schedule: &longest, Started: l.now, Grace: period.Longest - 1}, l.token)
-	l.must(err)
+	l.SetSchedule(memo.Start{Run: memo.Run{At: l.now}, Schedule: &longest, Started: l.now, Grace: period.Longest - 1})
 	for i := range 20 {
 		l.Forget(l.key("1m", began.Add(time.Duration(i-1000)*time.Minute)))
 	}

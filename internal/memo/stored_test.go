@@ -3,10 +3,20 @@ package memo_test
 import (
 	"bytes"
 	"encoding/hex"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/conchlock/conch/internal/memo"
+	"github.com/conchlock/conch/view"
+	// storedPause has a daily job with a pause on Saturday, two failed attempts out of two on Sunday, a
+	// failed rerun, and a pause from 05:00 to 06:00 on Sunday.
+	storedPause = "122a0a16323032372d30312d30385430333a30305a2f63726f6e1204776562311a0608b0a281da06220030012a6c0a2a0a16" +
+		"323032372d30312d31305430333a30305a2f63726f6e1204776562321a0608c0848cda062200300110041803222674686520" +
+		"636f6d6d616e642068617320656e6465642077697468206578697420636f646520332803320608b0e88bda063a0608b0a281" +
+		"da064001421d0a09302033202a202a202a12035554431a0308901c220608b0a281da064a260a09726f6f7440776562311209" +
+		"6469736b20737761701a0608d0a08cda06220608e0bc8cda0652100a0608c0be81da06120608c0e186da065a280802120c0a" +
+		"06fb72e3b078c7100218022216323032372d30312d31305430333a30305a2f63726f6e"
 )
 
 const (
@@ -75,5 +85,25 @@ func TestStoredSchedule(t *testing.T) {
 	}
 	if l.run(l.every("6h", "America/Chicago"), friday().Add(-7*day)).Done == "" {
 		t.Error("a period in a zone runs again")
+	}
+}
+
+func TestStoredPause(t *testing.T) {
+	l := newLock(t)
+	stored, err := hex.DecodeString(storedPause)
+	l.must(err)
+	l.Memo, err = memo.Decode(stored)
+	l.must(err)
+	daily := following(l.cron("0 3 * * *", ""))
+	l.explain(hours(53), view.JobPaused, "x is paused by root@web1 since 05:00, until 06:00: disk swap. To resume it: conch jobs resume x")
+	l.expect(hours(54), "overdue true, due Sun 04:00, next Mon 03:00, missed 1 until Sun 03:00")
+	if during, after := l.try(daily, hours(53), 0), l.try(daily, hours(54), 0); during.Paused == "" || !strings.HasSuffix(after.Exhausted, "2 of 2") {
+		t.Errorf("during the pause: %+v; after it: %+v", during, after)
+	}
+	if j := l.job(hours(54)); j.Attempts != 2 || j.Unchecked != nil || j.Failure.Count != 3 {
+		t.Errorf("the job: %+v", j)
+	}
+	if encoded, err := l.Encode(); err != nil || !bytes.Equal(encoded, stored) {
+		t.Errorf("it is written back as %x, %v", encoded, err)
 	}
 }

@@ -109,7 +109,7 @@ func (t *timetable) required(p period.Period) period.Period {
 		if !paused && !p.Optional() {
 			return p
 		}
-		if p = p.Next(); paused && s.until.After(p.Start()) {
+		if p = p.Next(); paused && t.At(s.until).Start().After(p.Start()) {
 			p = t.At(s.until)
 		}
 	}
@@ -214,7 +214,7 @@ func (t *timetable) countMissed(j *view.Job) {
 				j.LastMissed = printableTime(start)
 			}
 		}
-		if p = p.Previous(); paused && s.since.Before(p.Start()) {
+		if p = p.Previous(); paused && t.At(s.since).Start().Before(p.Start()) {
 			p = t.At(s.since)
 		}
 	}

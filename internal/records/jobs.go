@@ -15,8 +15,8 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// maxJobs bounds the jobs of one answer. A job takes up to 2 KB, and gRPC's clients accept 4 MiB.
-const maxJobs = 2000
+// maxJobs bounds the jobs of one answer. A job takes up to 2.5 KB, and gRPC's clients accept 4 MiB.
+const maxJobs = 1600
 
 // AllJobs lists the jobs whose locks' names begin with a prefix.
 func AllJobs(ctx context.Context, from Source, prefix string) (view.Jobs, error) {

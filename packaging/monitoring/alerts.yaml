@@ -108,7 +108,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A run of job {{ $labels.lock }} has lasted so long that the next one is overdue.
-          description: "conch jobs shows where it runs. To end it: conch unlock {{ $labels.lock }} --force. To limit its runs, use --max-time."
+          description: "conch jobs shows where it runs. To end it: conch unlock {{ $labels.lock }} --force --reason 'it hangs'. To limit its runs, use --max-time."
 
       # A job that starts again soon is never overdue for long. This alert lasts for an hour after the
       # missed run was noticed.

@@ -39,6 +39,8 @@ func faults() map[string][]series {
 		"ConchPeerNotScraped":    {{"up", b, "1", "0"}},
 		"ConchJobOverdue":        {{"conch_job_overdue", a + `, lock="x"`, "0", "1"}},
 		"ConchJobFailing":        {{"conch_job_failing", a + `, lock="x"`, "0", "1"}},
+		"ConchJobHung":           {{"conch_job_state", a + `, lock="x", state="hung"`, "0", "1"}},
+		"ConchJobPausedLong":     {{"conch_job_pause_overlong", a + `, lock="x"`, "0", "1"}},
 		"ConchJobsUnknown":       {{"conch_jobs_known", a, "1", "0"}},
 		"ConchStoreNearlyFull":   {{"conch_store_used_bytes", a, "10", "90"}, {"conch_store_limit_bytes", a, "100", "100"}},
 		"ConchDiskNearlyFull":    {{"conch_store_trouble", a + `, kind="disk_low"`, "0", "1"}},
