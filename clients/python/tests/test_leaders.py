@@ -96,3 +96,14 @@ def test_a_peer_that_is_cut_off_does_not_say_that_nobody_leads(new_cluster, conn
         conch.Silent, match="cannot tell whether the lock is held: no answer from b"
     ):
         watcher.leader("x")
+
+
+def test_polling_for_the_leader_outlives_a_failover(new_cluster, connect):
+    cluster = new_cluster("abc", "--ttl", "60s")
+    follower, candidate = connect(cluster.addr["b"]), connect(cluster.addr["a"])
+    with contextlib.suppress(conch.ConchError), candidate.lock("x"):
+        until(lambda: follower.leader("x"))
+        cluster.signal("a", signal.SIGKILL)
+    until(lambda: not cluster.why("x", "b").get("holder"))
+    assert cluster.why("x", "b")["lent"]
+    assert follower.leader("x") is None

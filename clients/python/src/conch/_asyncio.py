@@ -90,7 +90,11 @@ class AsyncConch(BaseConch):
                     raise
 
     async def leader(self, name: str) -> Leader | None:
-        """Return who holds a lock, or None if nobody does. Raise Silent if that is not known."""
+        """Return who holds a lock, or None if nobody does at a peer that answers.
+
+        So None also stands for a failover, in which the lease of the old leader may still run.
+        Raise Silent if too few voters answer.
+        """
         return await _loop.run_async(functools.partial(_leaders.leader, self._client, name))
 
     async def watch_leader(self, name: str) -> AsyncGenerator[Leader | None, None]:

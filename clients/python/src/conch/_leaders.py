@@ -37,9 +37,8 @@ class Leader:
 
 
 def _leader_in(answer: Message) -> Leader | None:
-    """Return the holder in a view of one lock. Raise Silent if there may be one that it lacks."""
+    """Return the holder in a view of one lock. Raise Silent if too few voters have answered."""
     view = answer.get("view", {})
-    unknown = view.get("incomplete")
     for lock in view.get("locks", []):
         if holder := lock.get("holder"):
             memo = lock.get("memo", {})
@@ -47,11 +46,17 @@ def _leader_in(answer: Message) -> Leader | None:
             note = base64.b64decode(memo.get("note", "")) if own else b""
             label, silent = holder.get("label", ""), holder.get("silent", False)
             return Leader(holder["peer"], int(holder["token"]), label, note, silent)
-        if lent := lock.get("lent"):
-            unknown = f"no answer from {lent['peer']}"
-    if unknown:
+    if unknown := view.get("incomplete"):
         raise Silent(f"cannot tell whether the lock is held: {unknown}")
     return None
+
+
+def _is_unknown(answer: Message) -> bool:
+    """Report whether a view has no holder, but a peer that does not answer may hold the lock."""
+    view = answer.get("view", {})
+    locks = view.get("locks", [])
+    hidden = view.get("incomplete") or any(lock.get("lent") for lock in locks)
+    return bool(hidden) and not any(lock.get("holder") for lock in locks)
 
 
 def _check(client: Client, lock: str) -> None:
@@ -88,12 +93,12 @@ async def watch(client: Client, lock: str, tell: Callable[[Leader | None], None]
     pauses = backoff(1.0)
 
     def receive(answer: Message) -> None:
-        try:
+        if not _is_unknown(answer):
             leader = _leader_in(answer)
-        except Silent:
-            if not told or not told[0]:
-                return
+        elif told and told[0]:
             leader = replace(told[0], silent=True)
+        else:
+            return
         if told != [leader]:
             told[:] = [leader]
             tell(leader)
