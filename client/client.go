@@ -79,8 +79,8 @@ type Config struct {
 	// overloaded.
 	Addr string
 	// Credential is the secret that conch invite --client prints. It replaces TLS, and it has the
-	// addresses of the peers. Unless Addr is set, the client uses these, and learns later ones
-	// from the peers.
+	// addresses of the peers. Unless Addr is set, the client tries these in a random order, and
+	// learns later ones from the peers.
 	//
 	// The default is $CONCH_CREDENTIAL, or the file that $CONCH_CREDENTIAL_FILE names. $CONCH_ADDR
 	// overrides the addresses of such a credential only with HOST:PORT. The default does not

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"errors"
+	"hash/maphash"
 	"os"
 	"slices"
 	"strings"
@@ -58,12 +59,21 @@ func hasTCP(list string) bool {
 	return list != "" && (err != nil || slices.ContainsFunc(addrs, local.IsTCP))
 }
 
+// arrange returns the addresses of a credential in an order that is random, but fixed for one client.
+// So clients spread over the peers, and those of a peer that fails spread over the others.
+func (d *directory) arrange(addrs []string) []string {
+	return slices.SortedFunc(slices.Values(addrs), func(a, b string) int {
+		return cmp.Compare(maphash.String(d.seed, a), maphash.String(d.seed, b))
+	})
+}
+
 // learn replaces the addresses of a credential with those that a peer with a majority has told. It
 // reports whether they have changed.
 func (d *directory) learn(addrs []string) bool {
 	if !d.learns || len(addrs) == 0 {
 		return false
 	}
+	addrs = d.arrange(addrs)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if slices.Equal(addrs, d.addrs) || slices.ContainsFunc(addrs, func(addr string) bool { return local.CheckTCP(addr, true) != nil || !local.IsTCP(addr) }) {

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"hash/maphash"
 	"net"
 	"net/netip"
 	"slices"
@@ -21,7 +22,8 @@ type directory struct {
 	on    env.Client
 	certs *certs.Source
 
-	invited, learns bool // See access.
+	invited, learns bool         // See access.
+	seed            maphash.Seed // See arrange.
 
 	mu         sync.Mutex
 	addrs      []string            // The slice is replaced, never changed.
@@ -41,7 +43,10 @@ func newDirectory(ctx context.Context, a access, on env.Client) (*directory, err
 		return nil, err
 	}
 	d := &directory{ctx: ctx, on: on, addrs: addrs, ips: make(map[string][]string), shared: make(map[target]*link)}
-	d.invited, d.learns = a.invited, a.learns
+	d.invited, d.learns, d.seed = a.invited, a.learns, maphash.MakeSeed()
+	if d.learns {
+		d.addrs = d.arrange(addrs)
+	}
 	d.surveyed = a.invited // The CA of a credential is that of one cluster.
 	if a.tls != (conch.TLS{}) && slices.ContainsFunc(addrs, local.IsTCP) {
 		if d.certs, err = certs.Open(certs.Settings(a.tls), nil); err != nil {

@@ -12,5 +12,8 @@ func OpenSession(ctx context.Context, c *Client) error {
 	return err
 }
 
+// Learn gives a client the addresses that a peer has told, and reports whether they are new to it.
+func Learn(c *Client, addrs ...string) bool { return c.peers.learn(addrs) }
+
 // EnvOf returns what a client runs on.
 func EnvOf(c *Client) env.Client { return c.peers.on }

@@ -114,3 +114,20 @@ def test_cluster_that_got_its_id_unseen(name, may_be_ours):
     with pytest.raises(conch.OtherCluster) as error:
         cluster.admit(_cluster.Member("d:1", roll))
     assert ("restart this program" in str(error.value)) == may_be_ours
+
+
+def test_clients_of_a_credential_spread():
+    addrs = ["unix:/b", "unix:/c", "unix:/a"]
+
+    def orders(cluster):
+        return {tuple(target.addr for target in cluster()._list()) for _ in range(200)}
+
+    def learned():
+        cluster, told = _cluster.Cluster(["x:1"], None, learns=True), ["a:1", "b:1", "c:1"]
+        assert cluster.learn(told) and not cluster.learn(told)
+        cluster._ips = dict.fromkeys(told, ["127.0.0.1"])
+        return cluster
+
+    assert len(orders(lambda: _cluster.Cluster(addrs, None, learns=True))) == 6
+    assert len(orders(learned)) == 6
+    assert orders(lambda: _cluster.Cluster(addrs, None)) == {tuple(addrs)}

@@ -44,7 +44,7 @@ MISTAKES = [
     ("lock_through_another_peer", "_tenure", "if self.ticket and not lost", "if False"),
     ("two_clusters", "_cluster", "if known and not member.succeeds(known):", "if False:"),
     ("strangers_are_refused", "_tls", "raise ssl.SSLError(0, objection)", "pass"),
-    ("outlives_the_peers_in", "_cluster", "        self._addrs = addrs\n", ""),
+    ("outlives_the_peers_in", "_cluster", "        self._addrs = self._arrange(addrs)\n", ""),
     ("a_revoked_credential", "_link", "if invited and (", "if False and ("),
     ("a_loss_cancels", "_asyncio", "self._cancelled = self._block.cancel()", "pass"),
     ("a_run_that_fails", "_jobs", "if failure is None:", "if True:"),

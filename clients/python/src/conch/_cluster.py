@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import hashlib
+import os
 
 from ._address import UNIX, host_and_port
 from ._errors import ConchError, NoPeer, OtherCluster
@@ -90,7 +92,8 @@ class Cluster:
     """The addresses of a client, and what it has learned about them."""
 
     def __init__(self, addrs: list[str], credentials: Credentials | None, learns: bool = False):
-        self._addrs, self._credentials, self._learns = addrs, credentials, learns
+        self._credentials, self._learns, self._seed = credentials, learns, os.urandom(16)
+        self._addrs = self._arrange(addrs) if learns else addrs
         self._ips: dict[str, list[str]] = {}
         self._lookups: dict[str, asyncio.Task[None]] = {}
         self._known: Member | None = None
@@ -98,16 +101,23 @@ class Cluster:
         self._confirming: asyncio.Task[None] | None = None
         self.has_choice = False  # There is more than one target.
 
+    def _arrange(self, addrs: list[str]) -> list[str]:
+        """Return the addresses of a credential in an order that is random, but fixed for a client.
+
+        So clients spread over the peers, and those of a peer that fails spread over the others.
+        """
+        return sorted(addrs, key=lambda addr: hashlib.sha256(self._seed + addr.encode()).digest())
+
     def learn(self, addrs: list[str]) -> bool:
         """Replace the addresses of a credential with later ones. Report whether they differ."""
-        if not self._learns or not addrs or addrs == self._addrs:
+        if not self._learns or not addrs or sorted(addrs) == sorted(self._addrs):
             return False
         try:
             for addr in addrs:
                 host_and_port(addr)
         except ConchError:
             return False
-        self._addrs = addrs
+        self._addrs = self._arrange(addrs)
         return True
 
     async def targets(self) -> list[Target]:
