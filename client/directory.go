@@ -26,15 +26,15 @@ type directory struct {
 	seed            maphash.Seed // See arrange.
 
 	mu         sync.Mutex
-	addrs      []string            // The slice is replaced, never changed.
-	ips        map[string][]string // These are the latest results for the addresses with a host name.
-	lookedUp   chan struct{}       // It is closed when the current lookup ends, and nil without one.
-	known      *member             // Other peers must be of its cluster.
-	confirming bool                // The goroutine of confirm runs.
-	last       target              // It has answered last.
-	surveyed   bool                // The targets have been compared, and no two are of different clusters.
-	choosing   *choice             // It is nil unless pick is waiting for one.
-	shared     map[target]*link    // These serve the calls that need no session.
+	addrs      []string                 // The slice is replaced, never changed.
+	ips        map[string][]string      // These are the latest results for the addresses with a host name.
+	lookups    map[string]chan struct{} // Each is closed when the lookup of its address ends.
+	known      *member                  // Other peers must be of its cluster.
+	confirming bool                     // The goroutine of confirm runs.
+	last       target                   // It has answered last.
+	surveyed   bool                     // The targets have been compared, and no two are of different clusters.
+	choosing   *choice                  // It is nil unless pick is waiting for one.
+	shared     map[target]*link         // These serve the calls that need no session.
 }
 
 func newDirectory(ctx context.Context, a access, on env.Client) (*directory, error) {
@@ -42,7 +42,8 @@ func newDirectory(ctx context.Context, a access, on env.Client) (*directory, err
 	if err != nil {
 		return nil, err
 	}
-	d := &directory{ctx: ctx, on: on, addrs: addrs, ips: make(map[string][]string), shared: make(map[target]*link)}
+	d := &directory{ctx: ctx, on: on, addrs: addrs, shared: make(map[target]*link)}
+	d.ips, d.lookups = make(map[string][]string), make(map[string]chan struct{})
 	d.invited, d.learns, d.seed = a.invited, a.learns, maphash.MakeSeed()
 	if d.learns {
 		d.addrs = d.arrange(addrs)
@@ -89,49 +90,49 @@ func (d *directory) targets() (list []target, err error) {
 // A lookup goes on in the background after these times. The outage that makes a hold move
 // may affect the name server, too, so earlier results are soon good enough.
 const (
-	firstLookupTime = time.Second
+	firstLookupTime = 1500 * time.Millisecond // enough to get past a silent name server
 	nextLookupTime  = 50 * time.Millisecond
 )
 
-// resolve looks up the host names among the addresses.
+// resolve looks up the host names among the addresses. A lookup that hangs delays no other.
 func (d *directory) resolve() {
+	var running []chan struct{}
 	d.mu.Lock()
-	if d.lookedUp == nil {
-		d.lookedUp = make(chan struct{})
-		go d.lookUp(d.addrs)
-	}
-	done, limit := d.lookedUp, nextLookupTime
-	if len(d.ips) == 0 && d.known == nil {
-		limit = firstLookupTime
-	}
-	d.mu.Unlock()
-	select {
-	case <-done:
-	case <-time.After(limit):
-	case <-d.ctx.Done():
-	}
-}
-
-func (d *directory) lookUp(addrs []string) {
-	var all sync.WaitGroup
-	for _, addr := range addrs {
+	for _, addr := range d.addrs {
 		host, _, _ := net.SplitHostPort(addr)
 		if _, err := netip.ParseAddr(host); err == nil || host == "localhost" || !local.IsTCP(addr) {
 			continue
 		}
-		all.Go(func() {
-			if ips, err := d.on.Lookup(d.ctx, host); err == nil { // Otherwise dialing reports it.
-				d.mu.Lock()
-				defer d.mu.Unlock()
-				d.ips[addr] = ips
-			}
-		})
+		if d.lookups[addr] == nil {
+			d.lookups[addr] = make(chan struct{})
+			go d.lookUp(addr, host)
+		}
+		running = append(running, d.lookups[addr])
 	}
-	all.Wait()
+	limit := nextLookupTime
+	if len(d.ips) == 0 && d.known == nil {
+		limit = firstLookupTime
+	}
+	d.mu.Unlock()
+	ctx, cancel := context.WithTimeout(d.ctx, limit)
+	defer cancel()
+	for _, done := range running {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (d *directory) lookUp(addr, host string) {
+	ips, err := d.on.Lookup(d.ctx, host)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	close(d.lookedUp)
-	d.lookedUp = nil
+	if err == nil { // Otherwise dialing reports it.
+		d.ips[addr] = ips
+	}
+	close(d.lookups[addr])
+	delete(d.lookups, addr)
 }
 
 // prune closes the shared links to all but the given targets.

@@ -189,3 +189,25 @@ func TestWaiterAfterOutage(t *testing.T) {
 		})
 	}
 }
+
+// The lookup of one name hangs, while the address of another one changes.
+func TestHungLookupDelaysNoOther(t *testing.T) {
+	inNetwork(t, "moved", func(t *testing.T, n *network) {
+		var peer atomic.Value
+		peer.Store("a")
+		lookup := func(ctx context.Context, host string) ([]string, error) {
+			if host == "hung" {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return []string{peer.Load().(string)}, nil
+		}
+		n.drop(time.Hour, "hung")
+		c := must(client.New(env.On(client.Config{Addr: "conch:1,hung:1", Eager: true}, env.Client{Clock: n.on.Clock, Dial: n.dial, Lookup: lookup})))
+		defer c.Close()
+		hold := must(c.Mutex("x").Lock(t.Context()))
+		peer.Store("b")
+		n.Crash("a")
+		lasts(t, hold)
+	})
+}

@@ -94,7 +94,7 @@ type seams struct {
 // complete gives everybody else what it was not given.
 func (s *seams) complete() {
 	if s.lookup == nil {
-		s.lookup = resolve.IPs
+		s.lookup = resolve.New().IPs
 	}
 	if s.listen == nil {
 		s.listen, s.dial = listenNet, dialNet

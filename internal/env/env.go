@@ -101,7 +101,7 @@ func RealPeer() Peer {
 
 // RealClient returns the machine's clock and network.
 func RealClient() Client {
-	return Client{Clock: clock.Now, Dial: new(net.Dialer).DialContext, Lookup: resolve.Host}
+	return Client{Clock: clock.Now, Dial: new(net.Dialer).DialContext, Lookup: resolve.New().Host}
 }
 
 // tcp is the Network of a real peer.

@@ -30,16 +30,20 @@ type Host struct {
 }
 
 // Machine returns the real network, without a disk.
-func Machine() Host { return Host{Dial: dialTCP, Bind: resolve.Listen} }
+func Machine() Host {
+	names := resolve.New()
+	dial := func(ctx context.Context, addr string) (net.Conn, error) { return dialTCP(ctx, names, addr) }
+	return Host{Dial: dial, Bind: resolve.Listen}
+}
 
 // dialTCP tries the IP addresses of a host in turn. It looks them up at every call, because those of
 // containers change.
-func dialTCP(ctx context.Context, addr string) (conn net.Conn, err error) {
+func dialTCP(ctx context.Context, names *resolve.Resolver, addr string) (conn net.Conn, err error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, err
 	}
-	ips, err := resolve.Host(ctx, host)
+	ips, err := names.Host(ctx, host)
 	for _, ip := range ips {
 		dialer := net.Dialer{Timeout: askTime / time.Duration(len(ips))}
 		if conn, err = dialer.DialContext(ctx, "tcp", net.JoinHostPort(ip, port)); err == nil {

@@ -2,7 +2,6 @@ package resolve
 
 import (
 	"context"
-	"errors"
 	"net"
 	"slices"
 	"sync"
@@ -30,7 +29,7 @@ type entry struct {
 	pending chan struct{} // closed when the current lookup ends; nil without one
 }
 
-// NewCache returns a cache that uses lookup, which is usually Host.
+// NewCache returns a cache that uses lookup, which is usually Resolver.Host.
 func NewCache(lookup Lookup) *Cache {
 	c := &Cache{lookup: lookup, hosts: make(map[string]*entry)}
 	c.open, c.shut = context.WithCancel(context.Background())
@@ -81,7 +80,7 @@ func (c *Cache) refresh(host string) *entry {
 		ips, err := c.lookup(c.open, host)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if failure, ok := errors.AsType[*net.DNSError](err); err == nil || ok && failure.IsNotFound {
+		if isAnswer(err) {
 			e.ips = ips
 		}
 		close(e.pending)

@@ -76,7 +76,7 @@ var _ node.Transport = (*Transport)(nil)
 
 // New binds the listener and returns a transport that is not yet started.
 func New(cfg Config) (*Transport, error) {
-	t := &Transport{self: cfg.Self, peers: cfg.Peers, listen: cfg.Listen, certs: cfg.Certs, pins: cfg.Pins, dialer: dialer{new(net.Dialer).DialContext, resolve.NewCache(resolve.Host)}}
+	t := &Transport{self: cfg.Self, peers: cfg.Peers, listen: cfg.Listen, certs: cfg.Certs, pins: cfg.Pins, dialer: dialer{new(net.Dialer).DialContext, resolve.NewCache(resolve.New().Host)}}
 	links, err := link.New(linkConfig(cfg), t)
 	if err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ from ._errors import ConchError, NoPeer, OtherCluster
 from ._http import Target
 from ._link import Link, Message
 from ._loop import spawn
-from ._resolve import look_up
+from ._resolve import Resolver
 from ._tls import Credentials
 
 _FIRST_LOOKUP_TIME = 5.0
@@ -94,6 +94,7 @@ class Cluster:
     def __init__(self, addrs: list[str], credentials: Credentials | None, learns: bool = False):
         self._credentials, self._learns, self._seed = credentials, learns, os.urandom(16)
         self._addrs = self._arrange(addrs) if learns else addrs
+        self._resolver = Resolver()
         self._ips: dict[str, list[str]] = {}
         self._lookups: dict[str, asyncio.Task[None]] = {}
         self._known: Member | None = None
@@ -150,7 +151,7 @@ class Cluster:
         ]
 
     async def _look_up(self, addr: str) -> None:
-        if ips := await look_up(host_and_port(addr)[0]):
+        if ips := await self._resolver.look_up(host_and_port(addr)[0]):
             self._ips[addr] = ips
 
     async def _survey(self, targets: list[Target]) -> None:
