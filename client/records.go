@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
@@ -83,6 +84,21 @@ func authorOf(by records.Author) *conchv1.Author {
 	return &conchv1.Author{By: by.By, Reason: by.Reason}
 }
 
+// recordsCall is a method of the service Records.
+type recordsCall[R, A any] func(conchv1connect.RecordsClient, context.Context, *R) (*A, error)
+
+// recent wraps a method that a peer may lack although it has the service. Such a peer is then reported
+// like one without the service.
+func recent[R, A any](method recordsCall[R, A]) recordsCall[R, A] {
+	return func(c conchv1connect.RecordsClient, ctx context.Context, r *R) (*A, error) {
+		answer, err := method(c, ctx, r)
+		if connect.CodeOf(err) == connect.CodeUnimplemented && !refusedWith(err, fault.ErrNotesUnsupported) {
+			err = connect.NewError(connect.CodeUnimplemented, err.Error())
+		}
+		return answer, err
+	}
+}
+
 func (s remoteRecords) Jobs(ctx context.Context, prefix, after string) (view.Jobs, string, error) {
 	answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.ListJobs, &conchv1.ListJobsRequest{Prefix: prefix, After: after})
 	return viewcodec.DecodeJobs(answer), answer.GetNext(), err
@@ -98,11 +114,11 @@ func (s remoteRecords) Edit(ctx context.Context, e records.Edit, by records.Auth
 		return records.Result{}, err
 	case records.Pause:
 		request := &conchv1.PauseJobRequest{Lock: e.Lock, Length: durationpb.New(e.Length), Author: authorOf(by), Token: token, Wait: waits(ctx)}
-		answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.PauseJob, request)
+		answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, recent(conchv1connect.RecordsClient.PauseJob), request)
 		return records.Result{Found: answer.GetKnown()}, err
 	case records.Resume:
 		request := &conchv1.ResumeJobRequest{Lock: e.Lock, Author: authorOf(by), Token: token, Wait: waits(ctx)}
-		answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.ResumeJob, request)
+		answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, recent(conchv1connect.RecordsClient.ResumeJob), request)
 		return records.Result{Found: answer.GetFound()}, err
 	default:
 		answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.Forget, &conchv1.ForgetRequest{Lock: e.Lock, Key: e.Key, Author: authorOf(by), Token: token, Wait: waits(ctx)})

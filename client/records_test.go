@@ -6,15 +6,16 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 )
 
-// A peer without the calls for records is there all the same, and the error says what it lacks.
-func TestRecordsOfAnOlderPeer(t *testing.T) {
-	t.Parallel()
+// olderPeer returns a client of a server that answers every call with a handler.
+func olderPeer(t *testing.T, handler http.Handler) *client.Client {
+	t.Helper()
 	dir, err := os.MkdirTemp("", "conch") // The path of a socket must be short.
 	if err != nil {
 		t.Fatal(err)
@@ -24,17 +25,40 @@ func TestRecordsOfAnOlderPeer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	older := &http.Server{Handler: http.NotFoundHandler(), Protocols: new(http.Protocols)}
+	older := &http.Server{Handler: handler, Protocols: new(http.Protocols)}
 	older.Protocols.SetHTTP1(true)
 	older.Protocols.SetUnencryptedHTTP2(true)
 	go func() { _ = older.Serve(l) }()
-	defer older.Close()
+	t.Cleanup(func() { _ = older.Close() })
 	c, err := client.New(client.Config{Addr: "unix:" + l.Addr().String()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close()
+	t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+// A peer without the calls for records is there all the same, and the error says what it lacks.
+func TestRecordsOfAnOlderPeer(t *testing.T) {
+	t.Parallel()
+	c := olderPeer(t, http.NotFoundHandler())
 	if _, err := c.Jobs(t.Context(), ""); !errors.Is(err, conch.ErrNotesUnsupported) || errors.Is(err, client.ErrNoPeer) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestPauseAtAnOlderPeer(t *testing.T) {
+	t.Parallel()
+	c := olderPeer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/grpc")
+		w.Header().Set("Grpc-Status", "12") // unimplemented
+		w.Header().Set("Grpc-Message", "procedure not registered")
+	}))
+	_, paused := c.PauseJob(t.Context(), "x", 0, 0, conch.Request{By: "me"})
+	_, resumed := c.ResumeJob(t.Context(), "x", 0, conch.Request{By: "me"})
+	for _, err := range []error{paused, resumed} {
+		if !errors.Is(err, conch.ErrNotesUnsupported) || !strings.Contains(err.Error(), "earlier version") {
+			t.Errorf("got %v", err)
+		}
 	}
 }

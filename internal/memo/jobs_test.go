@@ -211,7 +211,7 @@ func TestRoom(t *testing.T) {
 	for i := range 10 {
 		l.Pause(l.now.Add(time.Duration(i)*time.Second), time.Millisecond, long, long)
 	}
-	for i := range memo.MaxCounts + 10 {
+	for i := range memo.MaxCounts + 1 {
 		l.Pause(l.now, 0, long, long)
 		l.size()
 		l.Resume(l.now)

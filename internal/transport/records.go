@@ -152,13 +152,14 @@ func (s remoteStore) Edit(ctx context.Context, e records.Edit) (records.Result, 
 			Party: p, Lock: e.Lock, Token: uint64(e.Token), Kind: wire.EditRequest_Kind(e.Kind), Note: e.Note, Key: e.Key,
 			LengthNs: int64(e.Length), By: e.By, Reason: e.Reason,
 		})
+		if status.Code(err) == codes.InvalidArgument && e.Kind >= records.Pause { // The edit is checked, so its kind is unknown there.
+			return status.Error(codes.Unimplemented, err.Error())
+		}
 		return err
 	})
 	switch {
 	case errors.Is(err, errNoRecords):
 		return records.Result{}, fmt.Errorf("peer %s holds it, and %w", s.peer, err)
-	case status.Code(err) == codes.InvalidArgument && e.Kind >= records.Pause:
-		return records.Result{}, fault.Errorf(fault.ErrNotesUnsupported, "peer %s holds it, and runs an earlier release that cannot pause jobs: upgrade it", s.peer)
 	case err != nil:
 		return records.Result{}, fmt.Errorf("%w: %s: %w", fault.ErrSilent, s.peer, err)
 	case answer.GetFailure() != "":
