@@ -28,7 +28,7 @@ type end struct {
 func (e *end) Contact(c node.Contact)                                      { e.link = c.Link }
 func (e *end) Receive(_ algo.PeerName, _ node.Link, packets []node.Packet) { e.receive(packets) }
 func (e *end) Up(algo.PeerName)                                            { e.once.Do(func() { close(e.up) }) }
-func (e *end) Down(algo.PeerName, string)                                  {}
+func (e *end) Down(algo.PeerName, string, bool)                            {}
 func (e *end) Dropped(algo.PeerName, []node.Packet)                        {}
 func (e *end) BeforeSend()                                                 {}
 

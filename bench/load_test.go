@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -20,6 +21,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/internal/testkit/certstest"
@@ -31,10 +33,31 @@ import (
 // holdings counts what becomes of the holds of a process.
 type holdings struct {
 	lost, entries, failed atomic.Int64
+	handshakes            atomic.Int64 // connections that clients have begun to use
 	explain               sync.Once
 
 	mu    sync.Mutex
 	holds []*conch.Hold
+}
+
+// dial connects to a peer, and counts a handshake when the client first writes.
+func (h *holdings) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+	if err != nil || network != "tcp" {
+		return conn, err
+	}
+	return greeted{conn, sync.OnceFunc(func() { h.handshakes.Add(1) })}, nil
+}
+
+// greeted is a connection that reports each write.
+type greeted struct {
+	net.Conn
+	writes func()
+}
+
+func (c greeted) Write(p []byte) (int, error) {
+	c.writes()
+	return c.Conn.Write(p)
 }
 
 // keep takes a lock and keeps it.
@@ -83,7 +106,7 @@ func (h *holdings) churn(mutex *conch.Mutex) {
 func (h *holdings) count() Counts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	c := Counts{Held: int64(len(h.holds)), Lost: h.lost.Load(), Entries: h.entries.Load(), Failed: h.failed.Load()}
+	c := Counts{Held: int64(len(h.holds)), Lost: h.lost.Load(), Entries: h.entries.Load(), Failed: h.failed.Load(), Handshakes: h.handshakes.Load()}
 	for _, hold := range h.holds {
 		if cause := context.Cause(hold.Context()); cause != nil {
 			c.Lost++
@@ -166,10 +189,13 @@ func programsChild(in io.Reader, out io.Writer) error {
 	// possible from the peers, and not all stand still for one garbage collector.
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(200)
+	var h holdings
+	on := env.RealClient()
+	on.Dial = h.dial
 	clients := make([]*client.Client, task.Programs)
 	for i := range clients {
 		var err error
-		if cfg := (client.Config{Addr: task.Addr, TLS: task.TLS}); task.Pause > 0 {
+		if cfg := env.On(client.Config{Addr: task.Addr, TLS: task.TLS}, on); task.Pause > 0 {
 			clients[i], err = client.New(cfg)
 		} else {
 			clients[i], err = client.Dial(context.Background(), cfg)
@@ -178,7 +204,6 @@ func programsChild(in io.Reader, out io.Writer) error {
 			return err
 		}
 	}
-	var h holdings
 	return answerCommands(in, out, func(command string) error {
 		name := func(i int) string { return fmt.Sprint(command, "-", os.Getpid(), "-", i) }
 		if command == "hold" {
