@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -109,67 +108,6 @@ func contents(tx *bbolt.Tx) (Contents, error) {
 		Name: name, Managed: s.managed, Record: s.record, Floor: max(algo.Token(floor), s.record.Configuration.Floor), Bound: algo.Duration(bound),
 		Memos: intact, Blank: blank || len(damaged) > 0, Damage: cmp.Or(describe(damaged), damage),
 	}, err
-}
-
-// Recovery is what is left of a cluster that has lost its majority for good.
-type Recovery struct {
-	// Configuration has the members and the TTL of the new cluster. Its only voter is the peer of
-	// the directory. Its Version is at least 1, and Recover sets the rest.
-	Configuration algo.Configuration
-	Memos         []algo.LockMemo // Of each lock the newest is kept, these or the directory's.
-	Floor         algo.Token      // above all tokens of the old cluster
-	Bound         algo.Duration   // for how long a lease of the old cluster may last
-}
-
-// Recover makes a directory that of the only voter of a new cluster, which refuses the peers of
-// the old one. It changes all or nothing. The next start is as after a crash.
-func Recover(dir string, r Recovery) error {
-	if _, err := os.Stat(filepath.Join(dir, File)); err != nil {
-		return err
-	}
-	return change(dir, func(tx *bbolt.Tx) error {
-		old, err := contents(tx)
-		if err != nil {
-			return err
-		}
-		record, err := r.record(old)
-		if err != nil {
-			return err
-		}
-		stored, err := openMemos(tx)
-		for _, m := range r.Memos {
-			if err == nil {
-				err = stored.storeNewer(m)
-			}
-		}
-		b := tx.Bucket(bucket)
-		former := readFormer(b)
-		for _, m := range old.Record.Configuration.Members {
-			if _, stays := record.Configuration.Member(m.Name); !stays && !slices.Contains(former, m.Name) {
-				former = append(former, m.Name)
-			}
-		}
-		return errors.Join(err, putRecord(b, record), putFormer(b, former),
-			put(b, keyFloor, uint64(record.Configuration.Floor)), put(b, keyBound, uint64(max(old.Bound, r.Bound))),
-			b.Delete(keyBlank), b.Delete(keyStop), b.Delete(keyOutlived))
-	})
-}
-
-// record returns the first record of the new cluster.
-func (r *Recovery) record(old Contents) (membership.Record, error) {
-	id, c := NewID(), r.Configuration
-	c.Version, c.Before, c.Floor = cmp.Or(c.Version, 1), c.TTL, max(old.Floor, r.Floor)
-	c.Cluster, c.Recovered, c.Members = uint64(NewID()), true, nil
-	for _, m := range r.Configuration.Members {
-		if m.ID = 0; m.Votes {
-			m.ID = id
-		}
-		c.Members = append(c.Members, m)
-	}
-	if len(c.Voters()) != 1 || !c.HasVote(old.Name, id) {
-		return membership.Record{}, fmt.Errorf("its peer, %s, has to be the only voter", old.Name)
-	}
-	return membership.Record{ID: id, Configuration: c}, membership.Check(c)
 }
 
 // openExisting is openFile for a directory that has a database.

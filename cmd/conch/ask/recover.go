@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"slices"
 	"strings"
@@ -105,23 +104,34 @@ type recovery struct {
 	Abstains  time.Duration `json:"abstains"` // in nanoseconds
 	Done      bool          `json:"done"`
 
-	merged    state.Recovery
-	damaged   []string // for each directory with damaged records, a sentence that names them
-	undecided uint64   // a version that a directory has accepted and none knows to be in force, or 0
+	plan *state.Plan
+}
+
+func describeRecovery(plan *state.Plan) *recovery {
+	r := &recovery{Peer: string(plan.Peer), Survivors: []string{}, Lost: []string{}, Floor: plan.Floor, Abstains: time.Duration(plan.Bound), plan: plan}
+	for _, voter := range plan.Survivors {
+		r.Survivors = append(r.Survivors, string(voter))
+	}
+	for _, voter := range plan.Lost {
+		r.Lost = append(r.Lost, string(voter))
+	}
+	for _, m := range plan.Memos {
+		if m.Text != "" {
+			r.Locks++
+		}
+	}
+	return r
 }
 
 func (o *recoverOptions) run(cmd *cobra.Command, dirs []string) error {
 	if o.dryRun {
 		exit.Ignored(cmd, "with --dry-run", "by", "reason")
 	}
-	left, err := inspectAll(dirs)
+	plan, err := state.PlanRecovery(dirs, algo.Token(o.floor), time.Now())
 	if err != nil {
 		return err
 	}
-	if err := checkSurvivor(left); err != nil {
-		return err
-	}
-	r := planRecovery(left, algo.Token(max(o.floor, uint64(time.Now().UnixMicro()))))
+	r := describeRecovery(plan)
 	if o.dryRun {
 		return exit.Result(cmd, r, "%s", r.risks())
 	}
@@ -141,7 +151,7 @@ func (o *recoverOptions) run(cmd *cobra.Command, dirs []string) error {
 	}
 	r.Done = true
 	then := "start them, and use conch voters add"
-	if r.merged.Configuration.PinsKeys() {
+	if r.plan.Configuration.PinsKeys() {
 		then = "and let them join again with conch invite and conch join"
 	}
 	return exit.Result(cmd, r, "%s is the only voter. Start it. Then empty the directories of the other peers, %s.\n", r.Peer, then)
@@ -149,106 +159,14 @@ func (o *recoverOptions) run(cmd *cobra.Command, dirs []string) error {
 
 // apply records a recovery in the audit log of a directory, and carries it out.
 func (o *recoverOptions) apply(r *recovery, dir string) error {
-	next := r.merged.Configuration
+	next := r.plan.Configuration
 	if err := audit.New(r.Peer, dir, slog.New(slog.DiscardHandler)).Change("recovery asked for", audit.Change{
 		Version: next.Version, Step: r.Peer + " becomes the only voter of a new cluster", Voters: []string{r.Peer},
 		TTL: time.Duration(next.TTL).String(), By: o.request.By, Reason: o.request.Reason,
 	}); err != nil {
 		return err
 	}
-	return state.Recover(dir, r.merged)
-}
-
-// inspectAll reads managed directories of different peers of one cluster.
-func inspectAll(dirs []string) (left []state.Contents, err error) {
-	for _, dir := range dirs {
-		c, err := state.Inspect(dir)
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
-			return nil, fmt.Errorf("%s is not the directory of a peer: it has no %s", dir, state.File)
-		case err != nil:
-			return nil, err
-		case !c.Managed:
-			return nil, fmt.Errorf("%s is not managed, so it needs no recovery: start the lost voters again, with empty directories", dir)
-		}
-		for i, earlier := range left {
-			if a, b := earlier.Record.Configuration.Cluster, c.Record.Configuration.Cluster; a != b && a != 0 && b != 0 {
-				return nil, fmt.Errorf("%s and %s belong to different clusters, or one of them was recovered already", dirs[i], dir)
-			}
-			if earlier.Name == c.Name {
-				return nil, fmt.Errorf("%s and %s both belong to peer %s", dirs[i], dir, c.Name)
-			}
-		}
-		left = append(left, c)
-	}
-	return left, nil
-}
-
-// checkSurvivor refuses a first directory whose key or CA a later version has withdrawn.
-func checkSurvivor(left []state.Contents) error {
-	own := left[0].Record.Configuration
-	self, _ := own.Member(left[0].Name)
-	if own.PinsKeys() && self.Name == "" {
-		return fmt.Errorf("%s was removed from the cluster: give the directory of a member first", left[0].Name)
-	}
-	for _, c := range left {
-		switch later := c.Record.Configuration; {
-		case later.PinsKeys() != own.PinsKeys():
-			return fmt.Errorf("the directories of %s and %s belong to different clusters", left[0].Name, c.Name)
-		case own.PinsKeys() && later.Version > own.Version && (later.CA != own.CA || !later.Pins(algo.MemberKey, string(self.Name), self.Key)):
-			return fmt.Errorf("%s has missed version %d, in which its key or its CA is no longer valid: recover at %s instead", self.Name, later.Version, c.Name)
-		}
-	}
-	return nil
-}
-
-// planRecovery merges directories into the first one. Later tokens are above floor.
-func planRecovery(left []state.Contents, floor algo.Token) *recovery {
-	self, latest := left[0], left[0].Record.Configuration
-	newest, bound := make(map[string]algo.Memo), algo.Duration(0)
-	r := &recovery{Peer: string(self.Name), Survivors: []string{}, Lost: []string{}}
-	for _, c := range left {
-		if c.Damage != "" {
-			r.damaged = append(r.damaged, fmt.Sprintf("The records of %s are damaged at %s, and are left out.", c.Damage, c.Name))
-		}
-		known := c.Record.Configuration
-		if known.Version > latest.Version || latest.TTL == 0 {
-			latest = known
-		}
-		floor, bound = max(floor, c.Floor, known.Floor), max(bound, c.Bound)
-		if accepted := c.Record.Value; accepted != nil { // It may have come into force.
-			floor, bound = max(floor, accepted.Floor), max(bound, accepted.TTL+accepted.TTL/5) // That is the largest drift.
-			r.undecided = max(r.undecided, accepted.Version)
-		}
-		for _, m := range c.Memos {
-			if floor = max(floor, m.Number); m.Number > newest[m.Lock].Number {
-				newest[m.Lock] = m.Memo
-			}
-		}
-	}
-	if r.undecided <= latest.Version {
-		r.undecided = 0
-	}
-	for lock, m := range newest {
-		if r.merged.Memos = append(r.merged.Memos, algo.LockMemo{Lock: lock, Memo: m}); m.Text != "" {
-			r.Locks++
-		}
-	}
-	for _, voter := range latest.Voters() {
-		if slices.ContainsFunc(left, func(c state.Contents) bool { return c.Name == voter && latest.HasVote(voter, c.Record.ID) }) {
-			r.Survivors = append(r.Survivors, string(voter))
-		} else {
-			r.Lost = append(r.Lost, string(voter))
-		}
-	}
-	now, _ := latest.Member(self.Name)
-	before, _ := self.Record.Configuration.Member(self.Name)
-	only := algo.Member{Name: self.Name, Addr: cmp.Or(now.Addr, before.Addr), Votes: true, Key: now.Key, ClientAddr: now.ClientAddr}
-	// The lost voters may have seen the other invitations used.
-	latest.Invitations = slices.DeleteFunc(slices.Clone(latest.Invitations), func(i algo.Invitation) bool { return !i.Reusable })
-	r.merged.Configuration = algo.Configuration{Version: latest.Version + 1, Members: []algo.Member{only}, TTL: latest.TTL, Policy: latest.Policy}
-	r.merged.Floor, r.merged.Bound, r.Floor, r.Abstains = floor, bound, floor, time.Duration(bound)
-	return r
+	return state.Recover(dir, r.plan.Recovery)
 }
 
 // risks describes a recovery to the operator who has to vouch for it.
@@ -258,9 +176,9 @@ func (r *recovery) risks() string {
 	fmt.Fprintf(&text, "Surviving voters: %s. Lost voters: %s.\n", list(r.Survivors), list(r.Lost))
 	switch {
 	case len(r.Survivors) <= len(r.Lost):
-	case r.undecided > 0:
+	case r.plan.Undecided > 0:
 		fmt.Fprintf(&text, "THE SURVIVORS ARE A MAJORITY, but version %d is undecided. Start them and try conch voters replace first. "+
-			"If it is refused because that version would have no majority, and the lost voters cannot come back, only a recovery helps.\n", r.undecided)
+			"If it is refused because that version would have no majority, and the lost voters cannot come back, only a recovery helps.\n", r.plan.Undecided)
 	default:
 		text.WriteString("THE SURVIVORS ARE A MAJORITY. Start them and use conch voters replace, which risks nothing.\n")
 	}
@@ -271,11 +189,11 @@ func (r *recovery) risks() string {
 		"- It can also have two if these directories have missed a rise of the TTL. If they may have, wait for the longest TTL that was ever set before you start the peer.\n"+
 		"- Notes and job records that only the lost voters had are gone, so a job may run again.\n"+
 		"- Tokens go on above %d. If a resource has seen a higher one, because a clock was wrong, give that as --floor.\n", r.Floor)
-	if r.merged.Configuration.PinsKeys() {
+	if r.plan.Configuration.PinsKeys() {
 		text.WriteString("- Clients and reusable invitations stay valid, even if only the lost voters knew that they were revoked. Check them with conch invite --list.\n")
 	}
-	for _, sentence := range r.damaged {
-		fmt.Fprintf(&text, "- %s\n", sentence)
+	for _, c := range r.plan.Damaged {
+		fmt.Fprintf(&text, "- The records of %s are damaged at %s, and are left out.\n", c.Damage, c.Name)
 	}
 	return text.String()
 }
