@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -66,6 +67,9 @@ type arena struct {
 	travelers *travelers
 	managed   bool       // Five peers change their voters and their TTL all the time.
 	operators *operators // They make these changes.
+
+	invited    bool // The first peer founds the cluster, and the others join it.
+	wantVoters int  // how many voters such a cluster keeps
 }
 
 // TestChaos puts peers under fire and judges what became of it.
@@ -80,6 +84,9 @@ func TestChaos(t *testing.T) {
 	})
 	t.Run("tls", func(t *testing.T) {
 		(&arena{t: t, tls: true}).run(longtest.Pick(0, 8*time.Second, 5*time.Minute))
+	})
+	t.Run("invited", func(t *testing.T) {
+		(&arena{t: t, invited: true}).run(longtest.Pick(0, 25*time.Second, 10*time.Minute))
 	})
 	if longtest.Deep() {
 		t.Run("voters", func(t *testing.T) { (&arena{t: t, managed: true}).run(10 * time.Minute) })
@@ -107,6 +114,12 @@ func (a *arena) run(atMost time.Duration) {
 	voters := len(names) // There are never fewer.
 	if a.managed {
 		names, voters = []string{"a", "b", "c", "d", "e"}, 3
+	}
+	if a.invited {
+		if len(names) == 4 || random.IntN(2) == 0 {
+			voters = 3 // The others are spares.
+		}
+		a.wantVoters = voters
 	}
 	a.open(names)
 	rounds := plan(random, atMost, voters, a.locks, place{cuts: a.ground.cuts, disks: a.ground.disks, gossip: a.gossip, jobs: a.jobs})
@@ -180,6 +193,7 @@ func (a *arena) say(format string, args ...any) {
 // it should be.
 func (a *arena) play(rounds []*round, atMost time.Duration) {
 	a.began = time.Now()
+	up := a.began
 	ctx, cancel := context.WithTimeout(a.t.Context(), endsWithin)
 	defer cancel()
 	for _, p := range a.peers {
@@ -188,7 +202,15 @@ func (a *arena) play(rounds []*round, atMost time.Duration) {
 			return
 		}
 	}
-	if err := a.settle(a.began); err != nil {
+	if a.invited { // A new cluster needs some seconds to find its voters.
+		if err := a.complete(ctx); err != nil {
+			a.t.Errorf("at the start: %v", err)
+			return
+		}
+		atMost += time.Since(a.began)
+		up = time.Now()
+	}
+	if err := a.settle(up); err != nil {
 		a.t.Errorf("at the start: %v", err)
 		return
 	}
@@ -235,7 +257,7 @@ func (a *arena) round(r *round) error {
 	if err := r.heal(ctx, a, r); err != nil {
 		return err
 	}
-	if err := a.operators.repaired(ctx); err != nil {
+	if err := errors.Join(a.operators.repaired(ctx), a.complete(ctx)); err != nil {
 		return err
 	}
 	r.healed = time.Now()

@@ -27,13 +27,15 @@ import (
 
 // task is what a peer's process is to do. It comes as JSON in taskEnv.
 type task struct {
-	Config conch.Config
-	Index  int // which peer it is
-	Locks  []string
-	Socket string // the resource
-	Seed   uint64
-	Jobs   bool         // See arena.
-	Gossip *serf.Source // how it finds the others; nil: they are in Config
+	Config     conch.Config
+	Index      int // which peer it is
+	Locks      []string
+	Socket     string // the resource
+	Seed       uint64
+	Jobs       bool         // See arena.
+	Founds     bool         // It calls conch.Init first, which changes nothing after the first time.
+	Invitation string       // Config keeps its own out of JSON.
+	Gossip     *serf.Source // how it finds the others; nil: they are in Config
 }
 
 // taskEnv makes the test binary behave as a peer.
@@ -56,7 +58,7 @@ func peerMain(text string) error {
 	o.Config.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer cancel()
-	peer, err := conch.Join(ctx, o.Config)
+	peer, err := o.join(ctx)
 	if err != nil {
 		return err
 	}
@@ -114,6 +116,17 @@ func peerMain(text string) error {
 	cancel()
 	using.Wait()
 	return errors.Join(err, server.Close(), peer.Close())
+}
+
+// join starts the peer.
+func (o *task) join(ctx context.Context) (*conch.Peer, error) {
+	if o.Founds {
+		if _, err := conch.Init(ctx, o.Config); err != nil {
+			return nil, err
+		}
+	}
+	o.Config.Invitation = o.Invitation
+	return conch.Join(ctx, o.Config)
 }
 
 // giveOrders orders whoever holds a lock to leave it, all the time from one signal to the

@@ -8,11 +8,13 @@
 // is linearizable. All peers also come for a job in each period, which must never run twice, or not
 // at all, in silence.
 //
-//	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos -v              a minute, with a report
-//	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos -v -timeout 0  twenty minutes
-//	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos/gossip -seed 7  one of list, gossip and tls
+//	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos -v              two minutes, with a report
+//	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos -v -timeout 0  fifty minutes
+//	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos/gossip -seed 7  one of list, gossip, tls and invited
 //	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos/jobs -v        jobs under full disks and long partitions
 //	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos/voters -v -timeout 0  while the voters and the TTL change
+//
+// The run "invited" makes its cluster as conch init and conch join do, and leaves the voters to it.
 //
 // The seed decides the number of peers and the order and details of the faults.
 // The moments at which messages meet are the machine's, so a seed repeats a

@@ -58,6 +58,10 @@ func (a *arena) newProcess(i int) (*process, error) {
 	if a.certs != nil {
 		p.task.Config.TLS.Cert = a.certs.Peer(a.t, name)
 	}
+	if a.invited {
+		a.joins(p)
+		return p, nil
+	}
 	// Peer and cluster are new: numbers start at 0, and are easy to read.
 	return p, state.Create(p.task.Config.Dir, algo.PeerName(name))
 }
@@ -74,6 +78,9 @@ func (a *arena) gossips(p *process) {
 
 // start starts the peer's process, again if it has ended.
 func (a *arena) start(p *process) error {
+	if err := a.invite(p); err != nil {
+		return err
+	}
 	text, err := json.Marshal(p.task)
 	if err != nil {
 		return err

@@ -133,6 +133,7 @@ func wipe(_ context.Context, a *arena, r *round) error {
 	p := a.peers[r.victims[0]]
 	err := a.kill(p)
 	a.readOrders(p) // The directory has them.
+	p.task.Founds, p.task.Invitation = false, ""
 	return errors.Join(err, os.RemoveAll(p.task.Config.Dir))
 }
 
