@@ -99,6 +99,10 @@ need_test_tools() {
 		need systemd-analyze systemd
 		need_promtool
 	fi
+	need_grpcurl
+}
+
+need_grpcurl() {
 	go build -modfile=tools/go.mod -o "$tools/grpcurl/" github.com/fullstorydev/grpcurl/cmd/grpcurl
 	PATH=$tools/grpcurl:$PATH
 }
