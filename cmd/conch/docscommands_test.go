@@ -68,3 +68,21 @@ func hasFlag(cmd *cobra.Command, name string) bool {
 	cmd.InitDefaultHelpFlag()
 	return cmd.Flags().Lookup(name) != nil
 }
+
+// The lines that readers copy into cron and systemd also work on a bad day.
+func TestDocsJobsAreSafe(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ page, want, otherwise string }{
+		{"README.md", `(?m)^0 3 .* --max-time `, "a run that hangs blocks all later ones"},
+		{"docs/tutorial.md", `(?m)^MAILTO=.*\n0 3 .* --max-time `, "the job may hang, or its output goes to nobody"},
+		{"docs/jobs.md", `(?m)^After=conch\.service\n[^#]*^ExecStart=.* --wait `, "the timer fires at boot before the peer is up"},
+	} {
+		text, err := os.ReadFile("../../" + c.page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !regexp.MustCompile(c.want).Match(text) {
+			t.Errorf("%s does not match %s, so %s", c.page, c.want, c.otherwise)
+		}
+	}
+}

@@ -32,7 +32,7 @@ const (
 	jobCommands  = "lock x|hold x|lead y"
 	peerCommands = "peer --config a.toml|config check a.toml"
 	viewCommands = "locks|why x|peers|leader x"
-	editCommands = "jobs forget z|note set z text|note rm z"
+	editCommands = "jobs forget z|jobs pause z|jobs resume z|note set z text|note rm z"
 	// changeCommands need a managed cluster, which the fixture is not.
 	changeCommands = "voters add d|voters remove a|voters replace a d|voters address a=$FREE|voters ttl 1m|voters replace-after 1m"
 )
@@ -48,6 +48,7 @@ var alwaysUsed = map[string]string{
 	"status":     "addr json",
 	editCommands: "addr by reason wait json",
 	"jobs":       "addr json check",
+	"jobs pause": "for",
 	"note get":   "addr wait json",
 	"backup":     "addr by reason",
 	"restore":    "addr by reason json",
@@ -108,6 +109,7 @@ var flagCases = []flagCase{
 	{commands: "leader z|ask z|unlock z --force --reason r", args: tlsArgs, warned: tlsFlags, code: exit.False},
 	{commands: jobCommands + "|status|locks|why x|peers|ui --no-browser|leader z|ask z|unlock z --force --reason r", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
 	{commands: "jobs|note set y text|note rm y|backup saved|restore saved", args: tlsArgs, warned: tlsFlags},
+	{commands: "jobs pause p|jobs resume p", args: tlsArgs, warned: tlsFlags},
 	{commands: "jobs forget z|note get z", args: tlsArgs, warned: tlsFlags, code: exit.False},
 	{commands: editCommands + "|jobs|note get z|backup saved|restore saved", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
 	{commands: "unlock z --force --reason r", args: "--token 0", warned: "token", code: exit.False},
@@ -139,6 +141,11 @@ var flagCases = []flagCase{
 	{commands: "lock x|hold x", args: "--grace 5m", refused: "grace"},
 	{commands: "lock x|hold x", args: "--max-time -1s", refused: "max-time"},
 	{commands: "lock x|hold x", args: "--program report", warned: "program"},
+	{commands: "lock x|hold x", args: "--force", refused: "force"},
+	{commands: "lock x|hold x", args: "--attempts 2", refused: "attempts"},
+	{commands: "lock x|hold x", args: "--rerun --shared", refused: "rerun"},
+	{commands: "lock never|hold never", args: "--rerun --attempts 2 --program report", warned: "attempts program", code: exit.NotAcquired},
+	{commands: "jobs pause z|jobs resume z", args: "--check", refused: "check"},
 	{commands: "lock x|hold x", args: "--take 2", refused: "take"},
 	{commands: "lock x|hold x", args: "--exclusive --shared", refused: "exclusive shared"},
 

@@ -59,6 +59,8 @@ func TestJSONResults(t *testing.T) {
 		{"note get n", exit.OK, `"note":"\"é\""`},
 		{"backup saved", exit.OK, `{"file":"saved","locks":2}`},
 		{"note rm n", exit.OK, `"note":""`},
+		{"jobs pause job", exit.OK, `{"known":true,"lock":"job"}`},
+		{"jobs resume job", exit.OK, `{"lock":"job"}`},
 		{"jobs forget job first", exit.OK, `{"key":"first","lock":"job"}`},
 		{"ui --no-browser", exit.OK, `{"url":"http://127.0.0.1:`},
 		{"play --no-browser", exit.OK, `{"url":"http://127.0.0.1:`},

@@ -77,6 +77,10 @@ func TestTutorial(t *testing.T) {
 
 	web1.run(0, page.block("script"))
 	page.shows("job", web1.run(0, page.block("job")))
+	quoted := regexp.MustCompile("In a terminal, it says [^`]*`([^`]+)`").FindStringSubmatch(page.text)
+	if said := web2.run(0, `script -qefc "`+page.block("job")+`" /dev/null`); quoted == nil || !strings.Contains(said, quoted[1]) {
+		t.Errorf("the tutorial says %q, but a terminal shows:\n%s", quoted, said)
+	}
 	alerts := page.cronJobs("alerts")
 	for _, line := range []string{page.block("job"), page.cronJobs("nightly")[0], alerts[0], alerts[1] + " || true"} {
 		if said := web2.run(0, line); said != "" {
@@ -89,7 +93,7 @@ func TestTutorial(t *testing.T) {
 	web1.await(alerts[1])
 	page.shows("stop", web1.run(0, page.block("status")))
 	web1.run(1, "conch jobs forget nightly-report >/dev/null; echo 'exit 1' >>report.sh; "+page.block("job"))
-	web2.says(exit.False, alerts[0], "job nightly-report")
+	web2.says(exit.False, alerts[0], "nightly-report failed on web1")
 	web3.peer("peer")
 	web1.awaitStatus(healthy)
 }

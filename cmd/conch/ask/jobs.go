@@ -4,7 +4,10 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,7 +28,8 @@ const listTime = time.Minute
 // jobsOptions are the flags of conch jobs.
 type jobsOptions struct {
 	viewOptions
-	check bool
+	check   bool
+	ifEmpty error // If it is set, it takes the place of an empty list.
 }
 
 // Jobs returns conch jobs.
@@ -34,15 +38,22 @@ func Jobs() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "jobs [PREFIX]",
 		Short: "List the jobs of the cluster, and how their last runs went",
-		Long: "List each job that has run with --schedule, --every or --once: its last success and failure,\n" +
-			"its next run, how many runs it has missed, and whether it is running or overdue. With\n" +
-			"PREFIX, list only the jobs whose lock names begin with it. The command takes no locks.\n\n" +
-			"A job with --schedule is overdue if it has not succeeded within --grace of its scheduled\n" +
-			"time, unless it is still running. A job with --every is overdue if a whole period has passed\n" +
-			"without a success.\n\n" +
-			"With --check, the exit code is 1 if a job's last run has failed, a job is overdue, or no job\n" +
-			"begins with PREFIX. The exit code is 2 if the list may be incomplete, because too few voters\n" +
-			"answer. It is 69 if no peer answers.",
+		Long: "List each job that has run with --schedule, --every or --once: its state, its next run, how\n" +
+			"many runs it has missed, and its last failure and success. With PREFIX, list only the jobs\n" +
+			"whose lock names begin with it. The command takes no locks. A job has the first state that\n" +
+			"applies:\n\n" +
+			"  paused   conch jobs pause has stopped its starts\n" +
+			"  hung     a run has lasted so long that the next one is overdue\n" +
+			"  failed   no run has succeeded since the last failure\n" +
+			"  overdue  it has not succeeded within --grace, or for a whole period of --every\n" +
+			"  running  a run has begun\n" +
+			"  ok       none of these\n\n" +
+			"Conch stores neither a job's command nor its output. Look for both on the machine that ran\n" +
+			"the job: in the crontab and cron's mail, or in the journal. To run a job again, use\n" +
+			"conch lock --rerun.\n\n" +
+			"With --check, the exit code is 1 if a job is hung, failed or overdue, or if no job begins\n" +
+			"with PREFIX. Standard error then says what to do. The exit code is 2 if the list may be\n" +
+			"incomplete, because too few voters answer. It is 69 if no peer answers.",
 		Example: "  conch jobs\n  conch jobs billing/ --json\n  conch jobs --check",
 		Args: cobra.MatchAll(exit.ArgsUpTo(1), func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -54,8 +65,8 @@ func Jobs() *cobra.Command {
 	}
 	o.local.Add(cmd)
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
-	cmd.Flags().BoolVar(&o.check, "check", false, "exit with 1 if a job has failed or is overdue, for monitoring")
-	cmd.AddCommand(forgetCommand())
+	cmd.Flags().BoolVar(&o.check, "check", false, "exit with 1 if a job is hung, failed or overdue, for monitoring")
+	cmd.AddCommand(pauseCommand(), resumeCommand(), forgetCommand())
 	return cmd
 }
 
@@ -69,42 +80,56 @@ func (o *jobsOptions) runJobs(cmd *cobra.Command, c *client.Client) error {
 		}
 		return recordsFailed(cmd, c, err, exit.False)
 	}
-	out := bufio.NewWriter(cmd.OutOrStdout())
+	if len(list.Jobs) == 0 && o.ifEmpty != nil {
+		return o.ifEmpty
+	}
+	alarms, advice := show.Advice(&list)
+	if !o.check || list.Stale { // A stale list may show trouble that is over.
+		alarms, advice = nil, append(alarms, advice...)
+	}
+	if err := o.printList(cmd.OutOrStdout(), &list, advice); err != nil {
+		return err
+	}
+	for _, warning := range show.JobWarnings(&list) {
+		exit.Warn(cmd, "%s", warning)
+	}
+	if len(alarms) > 0 {
+		return exit.With(exit.False, errors.New(strings.Join(show.FirstFew(alarms), "\n")))
+	}
+	return o.doubt(&list)
+}
+
+// printList prints a list, and for people the lines of advice below it.
+func (o *jobsOptions) printList(to io.Writer, list *view.Jobs, advice []string) (err error) {
+	out := bufio.NewWriter(to)
 	switch {
 	case o.json:
-		err = o.encode(out, &list)
+		return cmp.Or(o.encode(out, list), out.Flush())
 	case len(list.Jobs) == 0 && o.lock != "":
 		fmt.Fprintf(out, "no job is known whose name begins with %q\n", o.lock)
 	case len(list.Jobs) == 0:
 		fmt.Fprintln(out, "no job is known")
 	default:
-		err = show.Jobs(out, &list)
+		err = show.Jobs(out, list)
 	}
-	if !o.json && list.Incomplete == "" {
+	for _, line := range advice {
+		fmt.Fprintln(out, line)
+	}
+	if list.Incomplete == "" {
 		show.Silent(out, &view.View{At: list.At, Silent: list.Silent})
 	}
-	if err = cmp.Or(err, out.Flush()); err != nil {
-		return err
-	}
-	return o.verdict(&list)
+	return cmp.Or(err, out.Flush())
 }
 
-// verdict returns the error with which the command ends after it has printed a list.
-func (o *jobsOptions) verdict(list *view.Jobs) error {
-	var troubles, unknown []string
+// doubt returns why a list without an alarm does not prove that all is well, or nil.
+func (o *jobsOptions) doubt(list *view.Jobs) error {
+	var unknown []string
 	for i := range list.Jobs {
-		switch j := &list.Jobs[i]; {
-		case j.Overdue:
-			troubles = append(troubles, j.Name+" is overdue")
-		case j.Failing:
-			troubles = append(troubles, j.Name+" has failed")
-		case lacksSchedule(j):
+		if j := &list.Jobs[i]; lacksSchedule(j) {
 			unknown = append(unknown, j.Name)
 		}
 	}
 	switch {
-	case o.check && len(troubles) > 0 && !list.Stale:
-		return exit.With(exit.False, fmt.Errorf("job %s", firstFew(troubles)))
 	case list.Incomplete != "":
 		return exit.With(exit.Unknown, fmt.Errorf("the list may be incomplete: %s", list.Incomplete))
 	case o.check && len(unknown) > 0:
@@ -113,6 +138,20 @@ func (o *jobsOptions) verdict(list *view.Jobs) error {
 		return exit.With(exit.False, fmt.Errorf("no job whose name begins with %q has ever run", o.lock))
 	}
 	return nil
+}
+
+// jobsBeside returns the jobs for a command that mainly shows something else: all of them, or that of
+// one lock. If the peer cannot list them, the list says why.
+func jobsBeside(ctx context.Context, c *client.Client, lock string) *view.Jobs {
+	list, err := exit.Within(ctx, func(ctx context.Context) (view.Jobs, error) { return c.Jobs(ctx, lock) })
+	if err != nil {
+		list = view.Jobs{Jobs: []view.Job{}, Silent: []view.Silent{}}
+	}
+	if err != nil && !errors.Is(err, conch.ErrNotesUnsupported) {
+		list.Incomplete, list.Stale = exit.Unprefixed(err).Error(), true
+	}
+	list.Jobs = slices.DeleteFunc(list.Jobs, func(j view.Job) bool { return lock != "" && j.Name != lock })
+	return &list
 }
 
 // lacksSchedule reports whether a job has run on a schedule that the peer does not understand.
@@ -141,7 +180,8 @@ func forgetCommand() *cobra.Command {
 		Short: "Let a job run again, or remove its record",
 		Long: "Forget that the run with KEY has succeeded, so that it can run again. conch why NAME lists\n" +
 			"the keys. Without KEY, remove the whole record of the job: conch jobs no longer lists it, and\n" +
-			"the voters free its storage. The lock's note stays.\n\n" + editHelp +
+			"the voters free its storage. Both reset the count of --attempts. The lock's note and a\n" +
+			"pause stay. To run a job again right now, use conch lock --rerun instead.\n\n" + editHelp +
 			"It is 1 if there was nothing to forget.",
 		Example: "  conch jobs forget invoices 2026-12 --reason 'the prices were wrong'",
 		Args: cobra.MatchAll(exit.ArgsUpTo(2, "a lock"), o.check, func(_ *cobra.Command, args []string) error {

@@ -59,8 +59,9 @@ func Why() *cobra.Command {
 		Long: "Print who holds a lock, since when, with which token, and when its lease ends. Then\n" +
 			"print who is waiting, in the order in which they will get the lock, as far as it is\n" +
 			"known. If no majority of the voters is connected, say so. Peers that do not answer\n" +
-			"are listed, too. With --watch, print this again whenever something changes, until\n" +
-			"interrupted. The exit code is 69 if no peer answers.",
+			"are listed, too. For a job, print its latest successes, its last failure and its state.\n" +
+			"With --watch, print this again whenever the holders or waiters change, until interrupted.\n" +
+			"The exit code is 69 if no peer answers.",
 		Args: oneLock(&o.lock),
 		RunE: o.local.Asking(o.runView),
 	}
@@ -75,12 +76,13 @@ func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 		watch := func(ctx context.Context, tell func(view.View) error) error { return c.Watch(ctx, o.lock, tell) }
 		s := newScreen(out)
 		return again(cmd, c, watch, func(v view.View) error {
+			seen := o.complete(ctx, c, &v)
 			if o.json {
-				return o.encode(out, &v)
+				return o.encode(out, seen)
 			}
 			var key, text strings.Builder
-			o.write(&key, still(&v), o.lock)
-			o.write(&text, &v, o.lock)
+			o.print(&key, sight{still(&v), stillJobs(seen.Jobs)})
+			o.print(&text, seen)
 			s.show(key.String(), text.String())
 			return nil
 		})
@@ -89,11 +91,33 @@ func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 	if err != nil {
 		return exit.NoAnswer(c, err)
 	}
+	seen := o.complete(ctx, c, &v)
 	if o.json {
-		return o.encode(out, &v)
+		return o.encode(out, seen)
 	}
-	o.write(show.Fit(out), &v, o.lock)
+	o.print(show.Fit(out), seen)
 	return nil
+}
+
+// sight is what conch locks and conch why show.
+type sight struct {
+	*view.View
+	Jobs *view.Jobs `json:"jobs,omitempty"` // Only conch why has it, with at most one job.
+}
+
+// complete adds the job to the view of a single lock.
+func (o *viewOptions) complete(ctx context.Context, c *client.Client, v *view.View) sight {
+	if o.lock == "" {
+		return sight{View: v}
+	}
+	return sight{v, jobsBeside(ctx, c, o.lock)}
+}
+
+func (o *viewOptions) print(out io.Writer, seen sight) {
+	o.write(out, seen.View, o.lock)
+	if seen.Jobs != nil {
+		show.WhyJob(out, seen.Jobs)
+	}
 }
 
 // encode prints JSON, in one line if more will follow.

@@ -78,6 +78,21 @@ func still(v *view.View) *view.View {
 	return &s
 }
 
+// stillJobs is a list of jobs, or nil, without what changes as time passes.
+func stillJobs(list *view.Jobs) *view.Jobs {
+	if list == nil {
+		return nil
+	}
+	s := view.Jobs{At: time.Unix(0, 0), Incomplete: list.Incomplete}
+	for _, j := range list.Jobs {
+		if j.Running != nil {
+			j.Running = &view.Run{Key: j.Running.Key, By: j.Running.By}
+		}
+		s.Jobs = append(s.Jobs, j)
+	}
+	return &s
+}
+
 // stillStatus is a status without what changes while peers stay up or down.
 func stillStatus(s conch.Status) *conch.Status {
 	then := time.Unix(0, 0)

@@ -16,11 +16,12 @@ func Status() *cobra.Command {
 	var o viewOptions
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the health of the cluster, its peers and its locks",
+		Short: "Show the health of the cluster, its peers, locks and jobs",
 		Long: "Print whether the peer on this machine is ready, how many more failures the cluster\n" +
-			"survives, the other peers, and the locks of the whole cluster. Warnings name the voters\n" +
-			"that have lost their vote, and those that cannot keep notes and jobs, or soon will not.\n" +
-			"The exit code is 0 if the peer is ready, 1 if not, and 69 if no peer answers.",
+			"survives, the other peers, the locks of the whole cluster, and the states of its jobs.\n" +
+			"Warnings name the voters that have lost their vote, and those that cannot keep notes and\n" +
+			"jobs, or soon will not. The exit code is 0 if the peer is ready, 1 if not, and 69 if no\n" +
+			"peer answers. To monitor jobs, use conch jobs --check.",
 		Args: exit.Args(),
 		RunE: o.local.Asking(o.runStatus),
 	}
@@ -39,13 +40,16 @@ func (o *viewOptions) runStatus(cmd *cobra.Command, c *client.Client) error {
 	if err != nil {
 		return exit.NoAnswer(c, err)
 	}
+	jobs := jobsBeside(ctx, c, "")
 	if o.json {
 		err = o.encode(out, struct {
 			Roll show.Roll  `json:"peers"`
 			View *view.View `json:"view"`
-		}{show.RollOf(&s, v.At), &v})
+			Jobs *view.Jobs `json:"jobs"`
+		}{show.RollOf(&s, v.At), &v, jobs})
 	} else {
 		err = show.Status(show.Fit(out), &s, &v)
+		show.JobSummary(show.Fit(out), jobs)
 	}
 	if err == nil && !s.Health.Ready {
 		return exit.With(exit.False, nil)

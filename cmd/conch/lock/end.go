@@ -25,6 +25,8 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	case ctx.Err() != nil:
 		return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q", name))
 	case errors.Is(err, errItself):
+	case errors.Is(err, conch.ErrNoJob):
+		return exit.With(exit.NotAcquired, fmt.Errorf("%w; conch jobs lists the names of the jobs", text))
 	case errors.Is(err, conch.ErrNotAcquired) && errors.Is(err, conch.ErrNoRecord): // Nobody else runs it.
 	case errors.Is(err, conch.ErrNotAcquired) && o.codeNotAcquired == exit.OK && !errors.Is(err, conch.ErrCannotTell):
 		return exit.With(exit.OK, nil) // The user expects that another one has it.

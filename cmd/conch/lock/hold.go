@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -36,10 +35,11 @@ func Hold() *cobra.Command {
 			"exits. The program must then stop its work. Others get the lock when the program has\n" +
 			"closed standard input, or when the lease has ended.\n\n" +
 			"With --schedule, --every or --once, the program reports success by writing the line \"" + doneLine + "\"\n" +
-			"before it closes standard input. If the job has already run, the only line has the event\n" +
-			"\"done\".\n\n" +
+			"before it closes standard input. If the job is not to run, the only line has the event\n" +
+			"\"done\", \"paused\" or, if no attempts are left, \"exhausted\".\n\n" +
 			"The exit code is 69 if no peer answers, 73 if the lock was not acquired, 74 if it was lost,\n" +
-			"and 124 after --max-time.",
+			"and 124 after --max-time. It is also 73 if a job has no attempts left, or has --once and is\n" +
+			"paused.",
 		Example: "  conch hold nightly-report --wait 10m",
 		Args:    exit.Args("a lock"),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runHold(cmd, &o, args[0]) },
@@ -91,8 +91,8 @@ func runHold(cmd *cobra.Command, o *lockOptions, typed string) error {
 	defer cancel(nil)
 	defer context.AfterFunc(in.closed, func() { time.AfterFunc(orphanTime, func() { cancel(errInputClosed) }) })()
 	hold, err := o.acquire(waiting, from, name)
-	if errors.Is(err, conch.ErrDone) {
-		show.Event{Kind: "done", Lock: name, Key: o.once.key, Message: exit.Unprefixed(err).Error()}.Print(cmd.OutOrStdout())
+	if event, skipped := o.once.skipEvent(name, err); skipped {
+		event.Print(cmd.OutOrStdout())
 	}
 	if err != nil {
 		return o.without(cmd.Context(), from, name, err)
@@ -198,7 +198,7 @@ func (o *lockOptions) reportLoss(hold *held, err error) error {
 
 // recordInput records the result of the job, if the lock was acquired for one.
 func (o *lockOptions) recordInput(hold *held, done bool) {
-	if o.once.key == "" {
+	if !o.once.isJob() {
 		return
 	}
 	var err error

@@ -21,7 +21,7 @@ func TestJobIsToldTheHolder(t *testing.T) {
 	conchtest.Holding(t, addr)
 	var o lockOptions
 	o.local.Add(new(cobra.Command))
-	o.local.Addr, o.once.key, o.codeNotAcquired = addr, "2026-12", exit.NotAcquired
+	o.local.Addr, o.codeNotAcquired = addr, exit.NotAcquired
 	failed := &conch.LockError{Lock: "x", Err: fmt.Errorf("%w (waits for b)", conch.ErrNotAcquired), WaitsFor: []string{"b"}}
 	if got := o.notAcquired(t.Context(), "x", failed).Error(); !strings.Contains(got, "; held by ") || strings.Contains(got, "waits for") {
 		t.Error(got)

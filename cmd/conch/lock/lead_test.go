@@ -71,7 +71,7 @@ func TestLeadPassesOn(t *testing.T) {
 func TestOnceWithoutVoter(t *testing.T) {
 	t.Parallel()
 	r := child.Start(t, child.Self("lock", "x", "--once", "k", "--addr", conchtest.TwoOfThree(t), "--", "true"))
-	if line := r.ErrLine(); !strings.Contains(line, `conch lock: waiting for a majority of the voters to say whether "k" has already run`) {
+	if line := r.ErrLine(); !strings.Contains(line, `conch lock: waiting for a majority of the voters to say whether the job has already run`) {
 		t.Errorf("it says %q", line)
 	}
 	r.Process.Signal(syscall.SIGTERM)

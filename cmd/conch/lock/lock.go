@@ -71,18 +71,21 @@ func Lock() *cobra.Command {
 			"fencing token in $" + tokenEnv + ". It keeps the lock if the peer restarts quickly. If the lock\n" +
 			"is lost, the command and its children are ended before anybody else can get the lock.\n\n" +
 			"With --schedule, --every or --once, the command is skipped if it has already succeeded on\n" +
-			"any machine. Conch does not start jobs: use cron or a timer on each machine.\n\n" +
+			"any machine. Conch does not start jobs: use cron or a timer on each machine. To run a failed\n" +
+			"job again, give --rerun and the job's usual command, as its user. The schedule is not needed.\n\n" +
 			"The exit code is that of the command. Otherwise it is 64 for bad usage, 69 if no peer\n" +
-			"answers, 73 if the lock was not acquired, 74 if it was lost, and 124 after --max-time.",
+			"answers, 73 if the lock was not acquired, 74 if it was lost, and 124 after --max-time. It is\n" +
+			"also 73 if a job has no attempts left, or has --once and is paused.",
 		Example: "  conch lock nightly-report -- ./report.sh\n" +
 			"  conch lock nightly-report --schedule '0 3 * * 1-5' --zone Europe/Berlin -- ./report.sh\n" +
+			"  conch lock nightly-report --rerun -- ./report.sh\n" +
 			"  conch lock deploy --wait 10m -c 'git pull && make deploy'",
 		Args: exit.ArgsUpTo(exit.Many, "a lock"),
 		RunE: func(cmd *cobra.Command, args []string) error { return runLock(cmd, &o, args) },
 	}
 	o.addJob(cmd)
 	o.addRequest(cmd)
-	cmd.Annotations = map[string]string{exit.Everyday: "wait try shell schedule zone once max-time shared label"}
+	cmd.Annotations = map[string]string{exit.Everyday: "wait try shell schedule zone once max-time rerun shared label"}
 	return cmd
 }
 
@@ -139,8 +142,8 @@ func (o *lockOptions) check(cmd *cobra.Command, typed string, wrongArgs error) (
 		return "", exit.Usage("--try and --wait contradict each other: use only one")
 	case o.peer.Name == "" && o.peer.TTL != 0 && (o.peer.TTL < time.Second || o.peer.TTL > time.Hour):
 		return "", exit.Usage("--ttl %s: use 1s to 1h", o.peer.TTL)
-	case o.once.key != "" && o.share.partly():
-		return "", exit.Usage("--schedule, --every and --once need an exclusive lock: omit --shared and --slots")
+	case o.once.isJob() && o.share.partly():
+		return "", exit.Usage("--schedule, --every, --once and --rerun need an exclusive lock: omit --shared and --slots")
 	case o.maxTime < 0:
 		return "", exit.Usage("--max-time %s: it cannot be negative; omit it for no limit", o.maxTime)
 	case o.killAfter < 0:
@@ -164,9 +167,6 @@ func (o *lockOptions) check(cmd *cobra.Command, typed string, wrongArgs error) (
 		}
 	}
 	o.share.warnTwice(cmd, name)
-	if o.once.wrongZone != "" {
-		o.say(fmt.Sprintf("lock %q: %s", name, o.once.wrongZone))
-	}
 	if o.peer.Name != "" {
 		o.local.Ignore(cmd, "with --name: the command takes part in the cluster itself")
 	} else {
@@ -201,16 +201,6 @@ func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 		return o.notAcquired(cmd.Context(), name, result.Err)
 	}
 	return o.end(hold, result, unlocked)
-}
-
-// without ends a command that has not got the lock, or need not run.
-func (o *lockOptions) without(ctx context.Context, from conch.Locks, name string, err error) error {
-	if !errors.Is(err, conch.ErrDone) {
-		return errors.Join(o.notAcquired(ctx, name, err), from.Close())
-	}
-	from.Close()
-	o.record(show.Event{Kind: "done", Lock: name, Key: o.once.key, Message: exit.Unprefixed(err).Error()})
-	return o.once.done(o.terminal(), err)
 }
 
 const (
@@ -308,7 +298,7 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 		options = append(options, conch.WithProgress(line.tell))
 	}
 	first := o.share.mutex(from, name).With(options...)
-	if o.once.key != "" {
+	if o.once.isJob() {
 		slow, end := o.once.slow(o.say)
 		defer end()
 		first = first.With(o.once.options(name, o.say)...).With(slow)

@@ -16,6 +16,8 @@ func TestMistakes(t *testing.T) {
 	for _, m := range []struct{ what, tests, in, old, new string }{
 		{"conch hold releases a lock while its program may be at work", "TestHoldEnds", "runHold", "in.consents(hold.Deadline())", "true"},
 		{"conch hold takes a crash for a success", "TestHoldOnce", "runHold", "hold, in.done", "hold, true"},
+		{"a deployment goes on without its paused migration", "TestPausedStart", "lockOptions.without", `o.once.once != ""`, "false"},
+		{"conch lock ignores --attempts", "TestAttempts", "onceFlags.check", "WithAttempts(o.attempts)", "WithAttempts(conch.MaxAttempts)"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")
 	}

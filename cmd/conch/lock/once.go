@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"strings"
 	"time"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
 	"github.com/conchlock/conch/internal/period"
 	"github.com/conchlock/conch/view"
@@ -34,11 +32,15 @@ type onceFlags struct {
 	once     string
 	program  string
 	codeDone int
+	attempts int
+	rerun    bool
+	force    bool
 
-	key       string         // of the run; empty: the command runs however often
-	run       []conch.Option // They select the run with that key.
-	wrongZone string         // It warns that cron seems to follow another zone than the schedule.
+	run []conch.Option // what the flags amount to
 }
+
+// isJob reports whether the command's result is recorded. Otherwise it runs at every start.
+func (o *onceFlags) isJob() bool { return len(o.run) > 0 }
 
 func (o *onceFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
@@ -49,17 +51,47 @@ func (o *onceFlags) add(cmd *cobra.Command) {
 	f.Var(&o.at, "at", "with --every: the time of day at which periods begin")
 	f.StringVar(&o.once, "once", "", "run only if no run with this `key` has succeeded")
 	f.StringVar(&o.program, "program", "", "the job's `name`, to detect two jobs that use one lock")
-	f.IntVar(&o.codeDone, "code-done", exit.OK, "exit code if the job has already run")
+	f.IntVar(&o.codeDone, "code-done", exit.OK, "exit code if the job has already run, or its schedule is paused")
+	f.IntVar(&o.attempts, "attempts", 0, "begin at most `N` runs for each key, in the whole cluster (default: no limit)")
+	f.BoolVar(&o.rerun, "rerun", false, "run the job's latest key again, unless it has succeeded")
+	f.BoolVar(&o.force, "force", false, "with --rerun: run the job even if it has succeeded")
 }
 
-// check finds what is wrong with the flags, and fixes the period: whoever waits until the
-// next one has begun does not run in that.
+// check finds what is wrong with the flags, and turns them into options.
 func (o *onceFlags) check(cmd *cobra.Command) error {
 	f := cmd.Flags()
-	if err := o.checkCombination(f); err != nil {
+	if err := cmp.Or(o.checkCombination(f), o.selectRun(cmd)); err != nil {
 		return err
 	}
-	switch now := time.Now(); {
+	if !o.isJob() && o.rerun {
+		exit.Ignored(cmd, "with --rerun, which takes it from the job's record", "program")
+	}
+	switch {
+	case o.force && !o.rerun:
+		return exit.Usage("--force lets --rerun repeat a success, but --rerun is missing")
+	case f.Changed("attempts") && (o.attempts < 1 || o.attempts > conch.MaxAttempts):
+		return exit.Usage("--attempts %d: use 1 to %d, or omit it for no limit", o.attempts, conch.MaxAttempts)
+	case o.rerun:
+		exit.Ignored(cmd, "with --rerun, which makes one extra attempt", "attempts")
+		rerun := conch.Rerun()
+		if o.force {
+			rerun = conch.ForceRerun()
+		}
+		o.run = append(o.run, rerun)
+	case f.Changed("attempts") && !o.isJob():
+		return exit.Usage("--attempts limits the runs of a job, but --schedule, --every or --once is missing")
+	case f.Changed("attempts"):
+		o.run = append(o.run, conch.WithAttempts(o.attempts))
+	case !o.isJob():
+		exit.Ignored(cmd, "without --schedule, --every or --once", "code-done", "program")
+	}
+	return nil
+}
+
+// selectRun sets the options for --schedule, --every or --once. They fix the time of the start: a
+// command that waits until the next period has begun does not run in that.
+func (o *onceFlags) selectRun(cmd *cobra.Command) error {
+	switch f, now := cmd.Flags(), time.Now(); {
 	case f.Changed("schedule"):
 		return o.useSchedule(now, cmd.ArgsLenAtDash() > 1)
 	case f.Changed("every"):
@@ -68,9 +100,7 @@ func (o *onceFlags) check(cmd *cobra.Command) error {
 		if err := conch.CheckKey(o.once); err != nil {
 			return exit.Usage("--once: %w", err)
 		}
-		o.key, o.run = o.once, []conch.Option{conch.Once(o.once)}
-	default:
-		exit.Ignored(cmd, "without --schedule, --every or --once", "code-done", "program")
+		o.run = []conch.Option{conch.Once(o.once)}
 	}
 	return nil
 }
@@ -102,17 +132,13 @@ func (o *onceFlags) checkCombination(f *pflag.FlagSet) error {
 
 // useSchedule selects the run of --schedule. Stray says that there are too many arguments before --.
 func (o *onceFlags) useSchedule(now time.Time, stray bool) error {
-	s, err := period.Cron(o.schedule, o.zone)
+	_, err := period.Cron(o.schedule, o.zone)
 	if err != nil && stray {
 		return exit.Usage("--schedule %.40q: put the whole expression in quotes, as in: --schedule '0 3 * * 1-5'", o.schedule)
 	} else if err != nil {
 		return exit.Usage("--schedule %.40q: %w", o.schedule, err)
 	}
-	o.key = s.At(now).Key()
 	o.run = []conch.Option{conch.Schedule(o.schedule, o.zone), conch.WithGrace(o.grace), conch.WithStart(now)}
-	if s.FiresLocally(now) {
-		o.wrongZone = fmt.Sprintf("this start matches the schedule in this machine's time zone, but not in %s, so it counts as the run of %s: set --zone to the zone that cron follows", cmp.Or(o.zone, "UTC"), o.key)
-	}
 	return nil
 }
 
@@ -128,7 +154,7 @@ func (o *onceFlags) useEvery(now time.Time) error {
 	if s.Length() == 0 {
 		every = conch.Each(conch.Unit(o.every), o.zone, at)
 	}
-	o.key, o.run = s.At(now).Key(), []conch.Option{every, conch.WithStart(now)}
+	o.run = []conch.Option{every, conch.WithStart(now)}
 	return nil
 }
 
@@ -164,7 +190,7 @@ func isOurs(l *view.Lock) bool { return l.Holder != nil && l.Holder.Peer == "" }
 // until end is called. Others cannot get the lock meanwhile.
 func (o *onceFlags) slow(say func(string)) (_ conch.Option, end func()) {
 	timer := time.AfterFunc(time.Hour, func() {
-		say(fmt.Sprintf("waiting for a majority of the voters to say whether %q has already run; conch status shows which are down", o.key))
+		say("waiting for a majority of the voters to say whether the job has already run; conch status shows which are down")
 	})
 	timer.Stop()
 	return conch.WithProgress(func(_ int, l view.Lock) {
@@ -172,14 +198,6 @@ func (o *onceFlags) slow(say func(string)) (_ conch.Option, end func()) {
 			timer.Reset(slowTime)
 		}
 	}), func() { timer.Stop() }
-}
-
-// done ends a command that was not run since there is nothing left to do.
-func (o *onceFlags) done(out io.Writer, err error) error {
-	if show.IsTerminal(out) {
-		fmt.Fprintln(out, exit.Unprefixed(err).Error())
-	}
-	return exit.With(o.codeDone, nil)
 }
 
 // failure is the reason why a command's run is not done.
@@ -196,7 +214,7 @@ func (f failure) ExitCode() int { return f.code }
 // record records the result of a command. It says whether that was in vain: the command has done
 // its work, or not, whatever becomes of the hold.
 func (o *onceFlags) record(hold *held, r command.Result, say func(string)) (failed bool) {
-	if o.key == "" || r.Lost { // A run that leaves no result counts as a failure.
+	if !o.isJob() || r.Lost { // A run that leaves no result counts as a failure.
 		return false
 	}
 	var err error

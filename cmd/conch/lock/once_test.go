@@ -129,6 +129,9 @@ func TestLockOnceBadInput(t *testing.T) {
 		"x --schedule @daily --zone Berlin -- true":          `the zone "Berlin" is not known`,
 		"x --schedule @daily --grace -1s -- true":            "--grace -1s is out of range",
 		"x --every day --grace 1h -- true":                   "--schedule is missing",
+		"x --once k --attempts 0 -- true":                    "--attempts 0: use 1 to 1000",
+		"x --attempts 1 -- true":                             "--once is missing",
+		"x --once k --force -- true":                         "--rerun is missing",
 		"x --max-time -1s -- true":                           "cannot be negative",
 		"x --zone Europe/Berlin -- true":                     "--every is missing",
 	} {
@@ -150,19 +153,23 @@ func TestLockSchedule(t *testing.T) {
 		}
 	}
 	lock := func(grace, zone, command string) *child.Process {
-		return conchtest.StartLock(t, addr, "x", "--schedule", schedule, "--zone", zone, "--grace", grace, "--program", "job", "--shell", "--", command)
+		return conchtest.StartLock(t, addr, "x", "--schedule", schedule, "--zone", zone, "--grace", grace, "--program", "job", "--label", "in "+zone, "--shell", "--", command)
 	}
 	check("", exit.OK, "no job is known")
 	check("x", exit.False, "has ever run")
 	lock("5h", "UTC", "exit 3").Wait()
-	check("", exit.False, "job x has failed")
+	check("", exit.False, "x failed on ")
 	lock("1h", "UTC", "exit 3").Wait()
-	check("", exit.False, "job x is overdue")
+	check("", exit.False, "x failed 2 times, last on ")
 	for _, c := range [][2]string{{"UTC", ":00Z/cron\n"}, {"Etc/UTC", ""}} {
 		r := lock("1h", c[0], "printenv CONCH_KEY")
 		if r.Wait() != 0 || !strings.HasSuffix(r.Out.String(), c[1]) || (r.Out.Len() == 0) != (c[1] == "") || r.Err.Len() > 0 {
 			t.Errorf("in %s: %q, %q", c[0], r.Out.String(), r.Err.String())
 		}
+	}
+	// A second late start on one machine is a sign that the crontab has other times.
+	if r := lock("1h", "UTC", "echo ran"); r.Wait() != 0 || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "this start is skipped") {
+		t.Errorf("an extra start: %q, %q", r.Out.String(), r.Err.String())
 	}
 	check("x", exit.OK, schedule+" in UTC  ok     in 2")
 }

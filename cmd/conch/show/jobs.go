@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -12,7 +14,7 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// Jobs writes a table of jobs, and why those that are failing have failed.
+// Jobs writes a table of jobs.
 func Jobs(out io.Writer, list *view.Jobs) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	if len(list.Jobs) > 0 {
@@ -26,33 +28,114 @@ func Jobs(out io.Writer, list *view.Jobs) error {
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", j.Name, cmp.Or(Text(j.Schedule), "-"), jobState(j, list.At), nextAndMissed(j, list.At), lastFailure(j.Failure, list.At), success)
 	}
-	for i := range list.Jobs {
-		j := &list.Jobs[i]
-		if j.Warning != "" {
-			fmt.Fprintf(w, "%s: %s\n", j.Name, Text(j.Warning))
-		}
-		if j.Failing {
-			fmt.Fprintf(w, "%s: %s by %s has failed: %s\n", j.Name, Text(j.Failure.Key), Text(j.Failure.By), Text(j.Failure.Error))
-		}
-	}
 	return w.Flush()
 }
 
+// Advice says what has happened and what to do, in one line for each job that needs that. Alarms are
+// about the jobs that need an operator, and others about the rest.
+func Advice(list *view.Jobs) (alarms, others []string) {
+	for i := range list.Jobs {
+		switch j, text := &list.Jobs[i], Text(list.Jobs[i].Explain(list.At.Local())); {
+		case j.State.Alarming():
+			alarms = append(alarms, text)
+		case text != "":
+			others = append(others, text)
+		}
+	}
+	return alarms, others
+}
+
+// JobWarnings returns what an operator should know about a list, although it is no alarm.
+func JobWarnings(list *view.Jobs) (warnings []string) {
+	if list.Warning != "" && len(list.Jobs) > 0 {
+		warnings = append(warnings, Text(list.Warning))
+	}
+	for i := range list.Jobs {
+		for _, text := range list.Jobs[i].Warnings(list.At.Local()) {
+			warnings = append(warnings, Text(text))
+		}
+	}
+	return warnings
+}
+
+// FirstFew shortens lines about jobs to what fits on a screen.
+func FirstFew(lines []string) []string {
+	const most = 10
+	if len(lines) <= most {
+		return lines
+	}
+	return append(lines[:most:most], fmt.Sprintf("and %d more; conch jobs lists them all", len(lines)-most))
+}
+
+// JobSummary writes how many jobs are in each state, and what is wrong with them. It writes nothing
+// if the cluster has no jobs.
+func JobSummary(out io.Writer, list *view.Jobs) {
+	if len(list.Jobs) == 0 && list.Incomplete == "" {
+		return
+	}
+	fmt.Fprintln(out)
+	counts := make(map[view.JobState]int)
+	for i := range list.Jobs {
+		counts[list.Jobs[i].State]++
+	}
+	var parts []string
+	for _, state := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprintf("%d %s", counts[state], Text(string(state))))
+	}
+	if len(parts) > 0 {
+		fmt.Fprintf(out, "jobs: %s\n", strings.Join(parts, ", "))
+	}
+	jobRemarks(out, list)
+}
+
+// WhyJob writes the state and the last failure of the job in a list that has at most one.
+func WhyJob(out io.Writer, list *view.Jobs) {
+	for i := range list.Jobs {
+		j := &list.Jobs[i]
+		if f := j.Failure; f != nil {
+			title := "last failed run"
+			if f.Count > 1 {
+				title = fmt.Sprintf("last of %d failed runs in a row", f.Count)
+			}
+			fmt.Fprintf(out, "%s:\n  %s  %s ago  took %s  by %s: %s\n", title, Text(f.Key), Age(list.At.Sub(f.At)), Precise(f.Took), Text(f.By), Text(f.Error))
+		}
+		fmt.Fprintf(out, "state of the job: %s\n", jobState(j, list.At))
+	}
+	jobRemarks(out, list)
+}
+
+// jobRemarks writes the advice and the warnings about a list, and why it may be wrong.
+func jobRemarks(out io.Writer, list *view.Jobs) {
+	alarms, others := Advice(list)
+	for _, line := range FirstFew(slices.Concat(alarms, JobWarnings(list), others)) {
+		fmt.Fprintln(out, line)
+	}
+	if list.Incomplete != "" {
+		fmt.Fprintf(out, "the records of jobs may be missing or out of date: %s\n", Text(list.Incomplete))
+	}
+}
+
+// jobState returns the state of a job, followed by its details.
 func jobState(j *view.Job, at time.Time) string {
-	var states []string
-	if j.Running != nil {
-		states = append(states, "running for "+Age(j.Running.Took))
+	text := Text(string(j.State))
+	switch {
+	case j.State == view.JobFailed && j.Failure != nil && j.Failure.Count > 1:
+		text += fmt.Sprintf(" %d times", j.Failure.Count)
+	case j.State == view.JobOverdue:
+		text += " by " + Age(at.Sub(j.Due))
+	case j.State == view.JobPaused && j.Pause != nil:
+		text += " by " + Text(j.Pause.By)
 	}
 	switch {
-	case j.Failing && j.Failure.Count > 1:
-		states = append(states, fmt.Sprintf("failed %d times", j.Failure.Count))
-	case j.Failing:
-		states = append(states, "failed")
+	case j.Running != nil && j.State == view.JobRunning:
+		text += " for " + Age(j.Running.Took)
+	case j.Running != nil:
+		text += ", running for " + Age(j.Running.Took)
 	}
-	if j.Overdue {
-		states = append(states, "overdue by "+Age(at.Sub(j.Due)))
+	if j.AttemptsUsed > 0 && j.Attempts > 0 {
+		text += fmt.Sprintf(", attempt %d of %d", j.AttemptsUsed, j.Attempts)
 	}
-	return cmp.Or(strings.Join(states, ", "), "ok")
+	return text
 }
 
 // nextAndMissed returns two columns. They are unknown for a job without a schedule, and at a peer of an

@@ -1,0 +1,115 @@
+package ask
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/age"
+	"github.com/conchlock/conch/internal/period"
+)
+
+// pauseCommand returns conch jobs pause.
+func pauseCommand() *cobra.Command {
+	var o editOptions
+	var length time.Duration
+	cmd := &cobra.Command{
+		Use:   "pause NAME",
+		Short: "Make every machine skip the starts of a job",
+		Long: "Make every machine skip the starts of a job, until conch jobs resume, or for the time given\n" +
+			"with --for. A run that has begun goes on. A skipped start exits with 0 if the job has\n" +
+			"--schedule or --every, and with 73 if it has --once. conch lock --rerun still runs the job.\n\n" +
+			"A paused job raises no alarm. Without --for, conch jobs warns of the pause after seven days.\n\n" + editHelp,
+		Example: "  conch jobs pause export --for 2h --reason 'the database is being moved'",
+		Args: cobra.MatchAll(exit.Args("a job"), o.check, func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("for") && (length < time.Second || length > period.Longest) {
+				return fmt.Errorf("--for %s is out of range: use 1s to 366 days, or omit it to pause the job until you resume it", length)
+			}
+			return nil
+		}),
+		RunE: o.running(func(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
+			known, err := c.PauseJob(ctx, o.lock, o.token, length, o.request)
+			if err != nil {
+				return err
+			}
+			if !known {
+				exit.Warn(cmd, "no job named %q has run yet: check the name with conch jobs", o.lock)
+			}
+			limit := ""
+			if length != 0 {
+				limit = " for " + age.Exact(length)
+			}
+			return exit.Result(cmd, map[string]any{"lock": o.lock, "known": known}, "%s is paused%s. To resume it: conch jobs resume %s\n", o.lock, limit, show.ShellWord(o.lock))
+		}),
+	}
+	o.add(cmd)
+	o.addAuthor(cmd)
+	cmd.Flags().DurationVar(&length, "for", 0, "end the pause after this time, such as 2h (default: when the job is resumed)")
+	cmd.Flag("reason").Usage = "the reason, shown with the job and recorded in the audit log"
+	cmd.Flag("by").Usage = "your name, shown with the job and recorded in the audit log (default: user and machine)"
+	exit.AddJSON(cmd, "lock, and known, which is false if the job has never run")
+	return o.orPrefix(cmd)
+}
+
+// resumeCommand returns conch jobs resume.
+func resumeCommand() *cobra.Command {
+	var o editOptions
+	cmd := &cobra.Command{
+		Use:   "resume NAME",
+		Short: "End the pause of a job",
+		Long: "End the pause of a job, so that its next start runs. Conch does not make up for the starts\n" +
+			"that were skipped; to run the job now, use conch lock --rerun.\n\n" + editHelp +
+			"It is 1 if the job is not paused.",
+		Example: "  conch jobs resume export",
+		Args:    cobra.MatchAll(exit.Args("a job"), o.check),
+		RunE: o.running(func(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
+			paused, err := c.ResumeJob(ctx, o.lock, o.token, o.request)
+			switch {
+			case err != nil:
+				return err
+			case !paused:
+				return exit.With(exit.False, fmt.Errorf("%q is not paused; conch jobs lists the jobs and their states", o.lock))
+			}
+			return exit.Result(cmd, map[string]any{"lock": o.lock}, "%s is no longer paused\n", o.lock)
+		}),
+	}
+	o.add(cmd)
+	o.addAuthor(cmd)
+	exit.AddJSON(cmd, "lock")
+	return o.orPrefix(cmd)
+}
+
+// orPrefix keeps the name of a subcommand usable as a prefix, as in conch jobs resume --check. It counts
+// as one if it has no argument, and if --check is given or a job begins with it.
+func (o *editOptions) orPrefix(cmd *cobra.Command) *cobra.Command {
+	var list jobsOptions
+	check, run := cmd.Args, cmd.RunE
+	cmd.Flags().BoolVar(&list.check, "check", false, "")
+	cmd.Flag("check").Hidden = true
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case len(args) == 0 && !slices.ContainsFunc([]string{"for", "reason", "by", "wait"}, cmd.Flags().Changed):
+			return nil
+		case list.check:
+			return fmt.Errorf("--check is a flag of conch jobs, not of %s", cmd.CommandPath())
+		}
+		return check(cmd, args)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			return run(cmd, args)
+		}
+		list.lock, list.json = cmd.Name(), exit.JSON(cmd)
+		if !list.check {
+			list.ifEmpty = exit.Usage("%w", check(cmd, args))
+		}
+		return o.local.Asking(list.runJobs)(cmd, args)
+	}
+	return cmd
+}

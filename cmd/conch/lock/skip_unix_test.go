@@ -1,0 +1,122 @@
+//go:build unix
+
+package lock
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/exit"
+)
+
+// step is a command line, with its exit code and a part of each stream. An empty part stands for an
+// empty stream.
+type step struct {
+	line     string
+	code     int
+	out, err string
+}
+
+// follow runs steps in order, at a new peer.
+func follow(t *testing.T, steps ...step) {
+	t.Helper()
+	_, addr := conchtest.Alone(t)
+	has := func(text, want string) bool { return strings.Contains(text, want) && (text == "") == (want == "") }
+	for _, s := range steps {
+		p := conchtest.Start(t, addr, strings.Fields(s.line)...)
+		if code := p.Wait(); code != s.code || !has(p.Out.String(), s.out) || !has(p.Err.String(), s.err) {
+			t.Errorf("conch %s: got exit %d, %q, %q; want %d, %q, %q", s.line, code, p.Out.String(), p.Err.String(), s.code, s.out, s.err)
+		}
+	}
+}
+
+// The alert leads to a rerun, which needs no schedule and repeats a success only by force.
+func TestRerun(t *testing.T) {
+	t.Parallel()
+	const job = "lock x --schedule @yearly --label web2 --program job -- "
+	follow(t,
+		step{"lock x --rerun -E 0 -- echo ran", exit.NotAcquired, "", "there is no job to run again"},
+		step{job + "false", 1, "", ""},
+		step{"lock x --rerun --label web2 -- false", 1, "", ""},
+		step{"jobs --check", exit.False, "failed 2 times", "x failed 2 times, last on web2 "},
+		step{"jobs --check --json", exit.False, `"state": "failed"`, "(exit code 1). To run it again: conch lock x --rerun -- COMMAND\n"},
+		step{"why x", exit.OK, "by web2: the command has ended with exit code 1\nstate of the job: failed 2 times\nx failed", ""},
+		step{"why x --json", exit.OK, `"exit_code": 1`, ""},
+		step{"status", exit.OK, "\njobs: 1 failed\nx failed 2 times", ""},
+		step{"lock x --rerun -- printenv CONCH_KEY", exit.OK, "-01-01T00:00Z/cron\n", ""},
+		step{"lock x --rerun -- echo ran", exit.OK, "", "add --force"},
+		step{"lock x --rerun --force -- false", 1, "", ""},
+		step{"jobs --check", exit.OK, "  ok  ", ""},
+		step{"why x", exit.OK, "last failed run:", ""},
+		step{"lock x --rerun --force -- echo ran", exit.OK, "ran", ""},
+	)
+}
+
+// A paused start runs nothing, and does not let a deployment go on.
+func TestPausedStart(t *testing.T) {
+	t.Parallel()
+	follow(t,
+		step{"lock x --every 366d -- false", 1, "", ""},
+		step{"jobs pause x --by alice --reason repairs", exit.OK, "x is paused. To resume it: conch jobs resume x", ""},
+		step{"lock x --every 366d -- echo ran", exit.OK, "", ""},
+		step{"lock x --schedule @yearly --code-done 9 --json -- echo ran", 9, "", `"event":"paused"`},
+		step{"lock x --once k -E 0 -- echo ran", exit.NotAcquired, "", "the job is paused by alice"},
+		step{"hold x --once k", exit.NotAcquired, `"event":"paused","lock":"x","key":"k"`, "repairs"},
+		step{"jobs --check", exit.OK, "paused by alice", ""},
+		step{"why x", exit.OK, "state of the job: paused by alice", ""},
+		step{"status", exit.OK, "jobs: 1 paused\nx is paused by alice", ""},
+		step{"lock x --rerun -- echo ran", exit.OK, "ran", ""},
+		step{"jobs resume x", exit.OK, "x is no longer paused", ""},
+		step{"jobs resume x", exit.False, "", "is not paused"},
+		step{"lock x --once k -- echo ran", exit.OK, "ran", ""},
+		step{"jobs pause typo --for 2h", exit.OK, "typo is paused for 2h.", `no job named "typo" has run yet`},
+	)
+}
+
+// A key that has used up its attempts is not run, and does not pass for done.
+func TestAttempts(t *testing.T) {
+	t.Parallel()
+	follow(t,
+		step{"lock x --every 366d --attempts 2 -- false", 1, "", ""},
+		step{"jobs", exit.OK, "failed, attempt 1 of 2", ""},
+		step{"hold x --every 366d --attempts 2", exit.OK, `"event":"acquired"`, "counts as failed"},
+		step{"lock x --every 366d --attempts 2 -E 0 -- echo ran", exit.NotAcquired, "", "has used 2 of 2. Nothing was run"},
+		step{"hold x --every 366d --attempts 2", exit.NotAcquired, `"event":"exhausted"`, "add --rerun"},
+		step{"jobs --check", exit.False, "attempt 2 of 2", "It has no attempts left."},
+		step{"lock x --every 366d --attempts 2 --rerun -- echo ran", exit.OK, "ran", "--attempts has no effect"},
+		step{"jobs --check", exit.OK, "  ok  ", ""},
+	)
+}
+
+func TestHoldRerun(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	conchtest.StartLock(t, addr, "x", "--once", "k", "--", "false").Exits(1)
+	p := startHold(t, addr, "x", "--rerun")
+	if e := nextEvent(t, p, "acquired"); e.Key != "k" {
+		t.Errorf("the key is %q", e.Key)
+	}
+	fmt.Fprintln(p.In, doneLine)
+	hangUp(p, exit.OK)
+	p = startHold(t, addr, "x", "--rerun")
+	if e := nextEvent(t, p, "done"); e.Key != "k" {
+		t.Errorf("the key is %q", e.Key)
+	}
+	p.Exits(exit.OK)
+}
+
+// Scripts may have used pause and resume as prefixes of conch jobs.
+func TestSubcommandAsPrefix(t *testing.T) {
+	t.Parallel()
+	follow(t,
+		step{"jobs pause", exit.Misused, "", "name a job: conch jobs pause NAME"},
+		step{"jobs resume --check", exit.False, "no job is known", "has ever run"},
+		step{"lock resume-parser --once k -- true", exit.OK, "", ""},
+		step{"jobs resume --check", exit.OK, "resume-parser", ""},
+		step{"jobs resume --json", exit.OK, `"name": "resume-parser"`, ""},
+		step{"jobs resume --reason r", exit.Misused, "", "name a job"},
+		step{"jobs pause x --for 0", exit.Misused, "", "--for 0s is out of range"},
+	)
+}
