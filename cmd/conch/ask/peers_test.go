@@ -73,23 +73,6 @@ func TestPeers(t *testing.T) {
 	}
 }
 
-// Whoever sees a peer of another machine refuse connections is told what to look at.
-func TestRefused(t *testing.T) {
-	t.Parallel()
-	for addr, want := range map[string]bool{"web2:7400": true, "10.0.0.2:7400": true, "127.0.0.1:7400": false, "[::1]:7400": false} {
-		for _, reason := range []string{"connect: connection refused", "it said goodbye"} {
-			var out strings.Builder
-			s := &conch.Status{Name: "a", Peers: []conch.PeerStatus{{Name: "b", Addr: addr, Reason: reason}}}
-			if err := show.Peers(&out, s, conchtest.Noon()); err != nil {
-				t.Fatal(err)
-			}
-			if got := strings.Contains(out.String(), "listens only on its loopback address"); got != (want && reason != "it said goodbye") {
-				t.Errorf("%s, %s:\n%s", addr, reason, &out)
-			}
-		}
-	}
-}
-
 // Programs read what --json prints, so it stays as it is.
 func TestPeersJSON(t *testing.T) {
 	t.Parallel()

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"net/netip"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -91,7 +90,7 @@ func Peers(out io.Writer, s *conch.Status, at time.Time) error {
 		if p.Up {
 			state = "up"
 		} else if p.Reason != "" {
-			remarks = append(remarks, p.Reason+refusedHint(&p))
+			remarks = append(remarks, p.Reason)
 		}
 		if p.Suspected != "" {
 			remarks = append(remarks, "suspected: "+p.Suspected)
@@ -126,15 +125,6 @@ func until(p *conch.PeerStatus) string {
 func everybody(s *conch.Status) []conch.PeerStatus {
 	self := conch.PeerStatus{Name: s.Name, Addr: s.Addr, Voter: s.Voter, Incarnation: s.Incarnation, Up: true, Since: s.Since, CertificateEnds: s.CertificateEnds}
 	return append([]conch.PeerStatus{self}, s.Peers...)
-}
-
-// refusedHint says, behind the reason why a peer on another machine is down, what to look at.
-func refusedHint(p *conch.PeerStatus) string {
-	at, err := netip.ParseAddrPort(p.Addr)
-	if err == nil && at.Addr().IsLoopback() || !strings.HasSuffix(p.Reason, "connection refused") {
-		return ""
-	}
-	return " (it is not running, or listens only on its loopback address: see its messages at start)"
 }
 
 func role(voter bool) string {
