@@ -132,6 +132,9 @@ func notRenewed(silent, term algo.Duration) string {
 // errLostThere is the cause of a hold that the peer has ended without giving a reason.
 var errLostThere = fault.Lost("the peer has lost it")
 
+// errLetGoThere is the cause of a hold that its peer has let go, and that has found no other peer.
+var errLetGoThere = fault.Lost("its peer has stopped, or cannot renew it")
+
 // report passes on who has asked for the lock and why the hold has ended, if either happened.
 func (h *hold) report(by, reason string, cause error) {
 	if by != "" || reason != "" {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/failover"
-	"github.com/conchlock/conch/internal/fault"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -91,7 +90,7 @@ func (s *session) hear(call int, answer *reply) {
 		case end == nil:
 			h.why = errLostThere
 		case end.GetLetGo():
-			h.why = fault.DecodeLoss(end.GetReason())
+			h.why = errLetGoThere
 			h.report(end.GetAskedBy(), end.GetAskedReason(), nil)
 		default:
 			h.ending, e.Over = end, append(e.Over, h.number)

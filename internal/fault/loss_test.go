@@ -10,7 +10,6 @@ func TestDecodeLoss(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		Lost("its lease has ended").Error(): "its lease has ended",
-		ErrLetGo.Error():                    "its peer has stopped, or cannot renew it",
 		ErrClosed.Error():                   ErrClosed.Error(),
 	} {
 		err := DecodeLoss(text)

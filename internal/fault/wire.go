@@ -52,9 +52,6 @@ func Decode(err error) *Error {
 // DecodeLoss returns the cause of a hold that a peer has ended. On the wire it is the whole text of
 // the peer's error.
 func DecodeLoss(text string) error {
-	if text == ErrLetGo.Error() { // That text is advice for the authors of clients.
-		return Lost("its peer has stopped, or cannot renew it")
-	}
 	return Lost("%s", strings.TrimPrefix(text, ErrLost.Error()+": "))
 }
 

@@ -65,9 +65,10 @@ func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, er
 		conn, err := open(ctx, network, target)
 		switch {
 		case err != nil:
+			w.refused.Store(nil)
 			return nil, unsent{err}
 		case source == nil && network == "tcp" && protocol == "h2":
-			return &first{Conn: conn, wire: w}, nil
+			return &first{Conn: conn, wire: w, http2: true}, nil
 		case source == nil:
 			return conn, nil
 		}
@@ -80,7 +81,7 @@ func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, er
 			return nil, source.Explain(err)
 		}
 		w.Progress()
-		return &first{Conn: secure, wire: w}, nil
+		return &first{Conn: secure, wire: w, http2: protocol == "h2"}, nil
 	}
 	w.direct, w.http = &direct{negotiate: w.negotiate}, &http.Transport{
 		// Connections are encrypted here, so to net/http they are plain ones.
@@ -144,6 +145,7 @@ func (c owned) Close() error {
 type first struct {
 	net.Conn
 	wire  *Wire
+	http2 bool // This side speaks HTTP/2.
 	heard bool
 }
 
@@ -155,6 +157,8 @@ func (c *first) Read(b []byte) (int, error) {
 	switch {
 	case bytes.HasPrefix(b[:n], []byte(needsTLS[:len("HTTP/1.1 426")])):
 		n, err = 0, errNeedsTLS
+	case c.http2 && (n == 0 && err == io.EOF || bytes.HasPrefix(b[:n], []byte("HTTP/1."))):
+		n, err = 0, errNoHTTP2
 	case err != nil && err != io.EOF && c.wire.certs != nil:
 		err = c.wire.certs.Explain(err)
 	}
@@ -183,7 +187,11 @@ func (w *Wire) NewClientStream(ctx context.Context, spec connect.Spec) (connect.
 			return &unary{ctx: ctx, client: client, procedure: spec.Procedure}, nil
 		}
 	}
-	return w.standard(ctx).NewClientStream(ctx, spec)
+	stream, err := w.standard(ctx).NewClientStream(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	return probing{stream, ctx, w}, nil
 }
 
 // unsent is why there is no connection for a call.
@@ -210,7 +218,8 @@ type answered struct {
 
 func (a answered) Is(target error) bool { return target == a.is || errors.Is(a.error, target) }
 
-// UnknownCall is how the answer of a peer begins that does not know a call.
+// UnknownCall is how the answer of a peer begins that does not know a call. It is a constant of the
+// protocol, and never changes: released peers say this in no other way.
 const UnknownCall = "this peer does not know the call "
 
 // Answer returns the code and the words with which the peer has refused a call. The code is 0
@@ -222,19 +231,22 @@ func Answer(err error) (code connect.Code, text string) {
 	return 0, ""
 }
 
-const (
-	// unknownService begins the answer of a gRPC server that has no API for clients.
-	unknownService = "unknown service conch."
-	// clientPort is the advice for an address at which another kind of server answers.
-	clientPort = "use the peer's socket or its --serve address"
-)
+// clientPort is the advice for an address at which another kind of server answers.
+const clientPort = "use the peer's socket or its --serve address"
 
 // speaksNoGRPC reports whether an error is one of those that a server of plain HTTP causes. Which one
-// it is depends on timing, and those of net/http have no type.
+// it is depends on timing.
 func speaksNoGRPC(err error) bool {
-	signs := []string{"has HTTP status 404", "looked like an HTTP/1.1 header", "client conn could not be established"}
-	return errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) ||
-		slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(err.Error(), sign) })
+	signs := []error{errNoHTTP2, statusError(http.StatusNotFound), syscall.EPIPE, syscall.ECONNRESET}
+	return slices.ContainsFunc(signs, func(sign error) bool { return errors.Is(err, sign) })
+}
+
+// lastRefusal returns why the last connection was of no use, or nil.
+func (w *Wire) lastRefusal() error {
+	if why := w.refused.Load(); why != nil {
+		return *why
+	}
+	return nil
 }
 
 // Explain says what is to be done about a call that failed.
@@ -254,14 +266,14 @@ func (w *Wire) Explain(err error) error {
 		return answered{fmt.Errorf("the peer at %s: %s", w.addr, text), ErrDenied}
 	case strings.HasPrefix(text, UnknownCall):
 		return fmt.Errorf("the peer at %s runs an earlier version of Conch, which cannot do that: restart it with the current version", w.addr)
-	case code == connect.CodeUnimplemented && strings.HasPrefix(text, unknownService):
-		return w.unusable(err)
+	case code == connect.CodeUnimplemented && w.lastRefusal() == errNoAPI:
+		return w.unusable(errNoAPI)
 	case code != 0:
 		return fmt.Errorf("the peer at %s: %s", w.addr, text)
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
 	case errors.As(err, new(*connect.Error)) || err == io.EOF: // whatever is there, it is no peer, or not any more
-		if why := w.refused.Load(); why != nil && *why != nil && *why != io.EOF && !errors.Is(*why, net.ErrClosed) {
-			err = *why
+		if why := w.lastRefusal(); why != nil && why != io.EOF && !errors.Is(why, net.ErrClosed) {
+			err = why
 		}
 		return w.unusable(err)
 	}
@@ -276,7 +288,7 @@ func (w *Wire) unusable(why error) error {
 		return answered{fmt.Errorf("the peer at %s %w", w.addr, credential.ErrForeign), ErrDenied}
 	case w.Invited && errors.Is(why, certs.ErrRefused):
 		return answered{fmt.Errorf("the peer at %s %w", w.addr, credential.ErrRevoked), ErrDenied}
-	case strings.Contains(why.Error(), unknownService):
+	case errors.Is(why, errNoAPI):
 		return fmt.Errorf("%w at %s: it may be the port that peers use among themselves; %s", ErrNoPeer, w.addr, clientPort)
 	case IsTCP(w.addr) && speaksNoGRPC(why):
 		return fmt.Errorf("%w at %s: it has closed the connection, or is another kind of server. If this is the admin port of a peer, %s", ErrNoPeer, w.addr, clientPort)

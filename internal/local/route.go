@@ -3,6 +3,7 @@ package local
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"connectrpc.com/connect/v2"
 	"connectrpc.com/connect/v2/connecthttp"
 
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/mux"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -69,8 +71,11 @@ func (w *Wire) probe(ctx context.Context) error {
 	switch code, text := Answer(err); {
 	case r.untried && err == nil:
 		w.setHost(r.host, false)
-	case r.untried && strings.HasPrefix(text, wrongHost):
+	case r.untried && strings.HasPrefix(text, fault.WrongHost):
 		w.setHost("localhost", false)
+	case code == connect.CodeUnimplemented: // Every release has this call.
+		w.refused.Store(new(errNoAPI))
+		return errNoAPI
 	case code != connect.CodePermissionDenied:
 		return err
 	}
@@ -159,21 +164,45 @@ func ask(conn net.Conn, in *bufio.Reader, host string) error {
 	case answer.StatusCode == http.StatusUpgradeRequired && strings.HasPrefix(to, "TLS/"):
 		return errNeedsTLS
 	case answer.StatusCode == http.StatusTooManyRequests:
-		if text, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)); strings.Contains(string(text), tooManyConns) {
-			return unsent{errors.New(tooManyConns)}
+		var refusal struct{ Code, Message string } // A proxy's answer has no such code.
+		if json.NewDecoder(io.LimitReader(answer.Body, 1<<10)).Decode(&refusal) == nil && refusal.Code == connect.CodeResourceExhausted.String() {
+			return unsent{errors.New(refusal.Message)}
 		}
 	case answer.StatusCode == http.StatusForbidden:
-		if text, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)); strings.Contains(string(text), wrongHost) {
+		if text, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)); strings.Contains(string(text), fault.WrongHost) {
 			return errHost
 		}
 	}
-	return fmt.Errorf("the answer to the first request has HTTP status %d", answer.StatusCode)
+	return statusError(answer.StatusCode)
 }
 
-// wrongHost is how peers of all versions word their refusal of a host. A proxy's refusal differs.
-const wrongHost = "the request asks for host "
+// statusError is an HTTP status with which no peer answers the request for the upgrade.
+type statusError int
+
+func (e statusError) Error() string {
+	return fmt.Sprintf("the answer to the first request has HTTP status %d", int(e))
+}
+
+// probing is a call over standard gRPC. If the server does not know the call, a probe finds out
+// whether that is a peer of an earlier release or no server for clients at all.
+type probing struct {
+	connect.ClientStream
+	ctx  context.Context
+	wire *Wire
+}
+
+// Receive implements connect.ClientStream.
+func (p probing) Receive(msg any) error {
+	err := p.ClientStream.Receive(msg)
+	if code, _ := Answer(err); code == connect.CodeUnimplemented && fault.Decode(err).Kind == nil {
+		_ = p.wire.probe(p.ctx) // It leaves its finding for Explain.
+	}
+	return err
+}
 
 var (
+	errNoAPI    = errors.New("it has no API for clients")
+	errNoHTTP2  = errors.New("it does not answer with HTTP/2")
 	errHost     = errors.New("it refuses the host that the request names")
 	errNeedsTLS = errors.New("it insists on TLS: give this side a certificate, too (--tls-cert, $CONCH_TLS_CERT, or client.Config.TLS) or, if conch init has made the cluster, a credential ($CONCH_CREDENTIAL)")
 )

@@ -3,12 +3,16 @@ package local_test
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"log"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/http/httputil"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -54,6 +58,32 @@ func dialNamed(t *testing.T, addr string, source *certs.Source) *connect.Client 
 	}, named, source))
 	t.Cleanup(w.Close)
 	return connect.NewClient(w)
+}
+
+// The port that peers use among themselves is told from a peer that lacks a call by the codes of the
+// answers, whatever their words.
+func TestUnknownCalls(t *testing.T) {
+	for want, knows := range map[string]string{"the port that peers use among themselves": "", "the peer at": conchv1connect.LocksCloseProcedure} {
+		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			code := connect.CodeUnimplemented
+			if r.URL.Path == knows {
+				code = connect.CodePermissionDenied
+			}
+			w.Header().Set("Content-Type", "application/grpc")
+			w.Header().Set("Grpc-Status", strconv.Itoa(int(code)))
+			w.Header().Set("Grpc-Message", "no")
+		}))
+		server.Config.Protocols = new(http.Protocols)
+		server.Config.Protocols.SetUnencryptedHTTP2(true)
+		server.Start()
+		t.Cleanup(server.Close)
+		w := must(local.Dial(server.Listener.Addr().String(), nil))
+		t.Cleanup(w.Close)
+		_, err := conchv1connect.NewRecordsClient(connect.NewClient(w)).ListJobs(t.Context(), new(conchv1.ListJobsRequest))
+		if err = w.Explain(err); err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, local.ErrNoPeer) != (knows == "") {
+			t.Errorf("a server that knows %q: %v, want %q", knows, err, want)
+		}
+	}
 }
 
 func openSession(t *testing.T, c *connect.Client) {

@@ -32,7 +32,13 @@ DEFAULT_TTL = 15.0
 OPEN_TIME = 5.0
 # With more holds than this, their events are planned for together, after so long for each hold.
 _MANY_HOLDS, _PLAN_DELAY_NS = 32, 20_000
-_NO_BETTER = "no peer that answers reaches a majority of the voters"
+
+
+class _NoBetter(NoPeer):
+    """A peer has answered, but is of no more use than the present one."""
+
+    def __init__(self) -> None:
+        super().__init__("no peer that answers reaches a majority of the voters")
 
 
 @dataclass(frozen=True)
@@ -238,13 +244,13 @@ class Client:
                 raise copy.copy(self._failure)
             answer = await self._look_for(named, link, action.open) if named else None
             if named and answer is not None:
-                self._offer, self._failures[action.addr] = (link, named), NoPeer(_NO_BETTER)
+                self._offer, self._failures[action.addr] = (link, named), _NoBetter()
                 self._hear(action.call, named, answer)
             else:
                 opened = await self._open(link)
                 session = Session(action.call, link, opened, self._step, self.changes)
                 event = await self._meet(session, opened)
-                self._offer, self._failures[action.addr] = (link, session), NoPeer(_NO_BETTER)
+                self._offer, self._failures[action.addr] = (link, session), _NoBetter()
                 self._conclude(event)
         except ConchError as error:
             if action.call in self._calls:
@@ -345,7 +351,8 @@ class Client:
                 hold.obstacle = f"it cannot move to another peer: {failure}"
             hold.miss_peers()
         is_final = isinstance(failure, (OtherCluster, Refused))
-        if self.current and is_final and _NO_BETTER not in texts:
+        answered = any(isinstance(error, _NoBetter) for error in failures.values())
+        if self.current and is_final and not answered:
             self._step(Event("stopping", session=self.current.number))  # So its waiters learn it.
         self._rounds += 1
         self.changes.announce()

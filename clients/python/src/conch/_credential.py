@@ -23,6 +23,7 @@ ENV, FILE_ENV = "CONCH_CREDENTIAL", "CONCH_CREDENTIAL_FILE"
 
 _FAMILY = "conch-client-"
 _PREFIX = _FAMILY + "1"
+_BAD_CERTIFICATE = "SSLV3_ALERT_BAD_CERTIFICATE"  # OpenSSL's code, in every version of TLS
 _MAKE_ONE = "conch invite --client NAME"
 _DAMAGED = (
     f"the credential is damaged; copy it again, without quotes, or get a new one with {_MAKE_ONE}"
@@ -139,7 +140,7 @@ def refusal(addr: str, error: object) -> Refused | None:
             "cluster has replaced its CA; check the address, or get a new credential with "
             + _MAKE_ONE
         )
-    if isinstance(error, ssl.SSLError) and "ALERT_BAD_CERTIFICATE" in str(error):
+    if isinstance(error, ssl.SSLError) and getattr(error, "reason", None) == _BAD_CERTIFICATE:
         return Refused(
             f"the peer at {addr} refuses this credential: it was revoked, unless it is so new that "
             f"the peer has not heard of it; get a new one with {_MAKE_ONE}"

@@ -23,8 +23,18 @@ _LAST_MESSAGE = 2
 _OLDER = "the peer runs an older version of Conch, which cannot do that; upgrade it"
 _OTHER_PORT = "it is not the client port of a peer; use the peer's socket or its --serve address"
 
+# Constants of the protocol: released peers name a missing field or call only in these words.
+_UNKNOWN_FIELD = re.compile(r'unknown field "(\w+)"')
+_UNKNOWN_CALL = "not registered"
+
 # Older peers refuse these fields, and the client works without them.
-_NEWER_FIELD = re.compile(r'unknown field "(alone|leads|lost|moves|process|punctual|sequence)"')
+_NEWER_FIELDS = ("alone", "leads", "lost", "moves", "process", "punctual", "sequence")
+
+
+def unknown_field(error: ConchError) -> str | None:
+    """Return the field of a request that a peer has refused because it does not know it."""
+    found = _UNKNOWN_FIELD.search(str(error)) if error.code == "invalid_argument" else None
+    return found[1] if found else None
 
 
 class Link:
@@ -71,10 +81,10 @@ class Link:
             try:
                 return await self._send(method, json.dumps(known).encode())
             except ConchError as error:
-                newer = _NEWER_FIELD.search(str(error))
-                if error.code != "invalid_argument" or not newer or newer[1] not in known:
+                field = unknown_field(error)
+                if not field or field not in _NEWER_FIELDS or field not in known:
                     raise
-                self._unknown.add((method, newer[1]))
+                self._unknown.add((method, field))
 
     async def _send(self, method: str, body: bytes) -> Message:
         for _ in range(_MAX_DETOURS):
@@ -199,7 +209,7 @@ def _decode(error: Message) -> ConchError:
     except ValueError:  # The code is enough to go on.
         failure = {}
     message = error.get("message") or error["code"]
-    if error["code"] == "unimplemented" and message.endswith("not registered"):
+    if error["code"] == "unimplemented" and message.endswith(_UNKNOWN_CALL):
         message = f"{_OLDER} ({message})"
     name, outcome = failure.get(_detail.NAME), failure.get(_detail.OUTCOME, "")
     return refusal(error["code"], message, name, outcome)
