@@ -147,6 +147,7 @@ func reachedWithLists() []string {
 	return []string{
 		loss, "admit", "behind", "renew-all", "renewed-all", "newborn",
 		"change", "rollback", "forced end", "full peer", "one-way cut", "silence", "stall",
+		"limited attempt", "start without attempts", "paused start", "rerun",
 	}
 }
 

@@ -9,6 +9,7 @@
 //	notes      no read returns an overwritten note, with or without the lock
 //	jobs       a finished job does not run again, and an unfinished one is not skipped, even
 //	           if the clocks of the machines that start it differ
+//	attempts   no key gets more than its limit, and nothing runs during a pause, apart from reruns
 //	lists      a job list or a backup is either complete or says that it is not
 //	readiness  a peer that is ready grants locks, and survives as many failures as it claims
 //	progress   a new client gets a free lock if any peer can grant it; once all faults are repaired,

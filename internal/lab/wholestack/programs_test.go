@@ -36,6 +36,8 @@ type api interface {
 	Note(ctx context.Context, lock string, token conch.Token) ([]byte, error)
 	SetNote(ctx context.Context, lock string, token conch.Token, note []byte, r conch.Request) error
 	Forget(ctx context.Context, lock string, token conch.Token, key string, r conch.Request) (bool, error)
+	PauseJob(ctx context.Context, lock string, token conch.Token, length time.Duration, r conch.Request) (bool, error)
+	ResumeJob(ctx context.Context, lock string, token conch.Token, r conch.Request) (bool, error)
 	Jobs(ctx context.Context, prefix string) (view.Jobs, error)
 	Backup(ctx context.Context, w io.Writer, r conch.Request) (int, error)
 }
@@ -96,6 +98,10 @@ func (r *run) programs() (list []*program) {
 	add("job", (*program).runJob, 12*time.Second)
 	add("editor", (*program).edit, 20*time.Second)
 	add("auditor", (*program).audit, 8*time.Second)
+	if r.rng.IntN(2) == 0 {
+		add("starter", (*program).attempt, 8*time.Second)
+		add("controller", (*program).control, 30*time.Second)
+	}
 	if r.rng.IntN(3) == 0 {
 		add("hoarder", (*program).holdMany, 60*time.Second)
 	}

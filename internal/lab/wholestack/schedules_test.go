@@ -11,13 +11,14 @@ import (
 type schedule struct {
 	lock   string
 	every  time.Duration
+	early  time.Duration // A start may be that early.
 	option conch.Option
 }
 
 func schedules() []schedule {
 	return []schedule{
-		{"cron", time.Minute, conch.Schedule("* * * * *", "Europe/Berlin")},
-		{"periodic", 20 * time.Second, conch.Every(20*time.Second, 0)},
+		{"cron", time.Minute, 5 * time.Second, conch.Schedule("* * * * *", "Europe/Berlin")},
+		{"periodic", 20 * time.Second, 0, conch.Every(20*time.Second, 0)},
 	}
 }
 
@@ -44,12 +45,16 @@ func (r *run) schedulers() (list []*program) {
 	return list
 }
 
-// startOnTime waits for the next scheduled time by a clock that is ahead, and starts the job a little
-// later. The judge knows the run by that time, whichever key Conch gives it.
+// startOnTime waits for the next scheduled time by a clock that is ahead, and starts the job at about
+// that time. The judge knows the run by that time, whichever key Conch gives it.
 func (p *program) startOnTime(ctx context.Context, s schedule, ahead time.Duration) {
 	clock := func() time.Time { return time.Now().Add(ahead) }
 	due := clock().Truncate(s.every).Add(s.every)
-	if !pause(ctx, due.Sub(clock())+upTo(p.rng, s.every/2)) {
+	late := upTo(p.rng, s.every/2)
+	if s.early > 0 && p.rng.IntN(3) == 0 {
+		late = -upTo(p.rng, s.early)
+	}
+	if !pause(ctx, due.Sub(clock())+late) {
 		return
 	}
 	if ahead != 0 {

@@ -2,6 +2,7 @@ package wholestack
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -54,7 +55,7 @@ func TestMain(m *testing.M) {
 
 // playSeeds plays runs, and checks that they have reached the usual mechanisms and some further ones.
 func playSeeds(t *testing.T, seeds []int, invited bool, further []string) {
-	reached := newCoverage()
+	parent, reached := t, newCoverage()
 	t.Cleanup(func() {
 		if reached.log(t); reached.played == len(seeds) && longtest.Wanted() {
 			reached.require(t, append(further, reachedEverywhere()...))
@@ -63,6 +64,9 @@ func playSeeds(t *testing.T, seeds []int, invited bool, further []string) {
 	for _, seed := range seeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
+			if parent.Failed() && flag.Lookup("test.failfast").Value.String() == "true" {
+				t.Skip("another seed has failed") // By itself, -failfast does not stop parallel tests.
+			}
 			defer func() { // A goroutine that is left behind would end all other runs.
 				if stuck := recover(); stuck != nil {
 					t.Error(stuck)
@@ -81,18 +85,19 @@ func playSeeds(t *testing.T, seeds []int, invited bool, further []string) {
 // run is one cluster with its programs and its operator.
 type run struct {
 	*journal
-	rng     *rand.Rand
-	cluster *conchtest.Cluster
-	world   *virtual.World
-	names   []string
-	clients []remote
-	wires   *wires
-	tracer  *tracer
-	started int // programs
-	managed bool
-	gentle  bool // Only one peer fails at a time, so no client may lose a hold.
-	holds   *holds
-	records *records
+	rng      *rand.Rand
+	cluster  *conchtest.Cluster
+	world    *virtual.World
+	names    []string
+	clients  []remote
+	wires    *wires
+	tracer   *tracer
+	started  int // programs
+	managed  bool
+	gentle   bool // Only one peer fails at a time, so no client may lose a hold.
+	holds    *holds
+	records  *records
+	attempts *attempts
 
 	// These are set if machines join by invitation.
 	invitation string // reusable
@@ -117,6 +122,7 @@ func newRun(t *testing.T, seed uint64, invited bool) *run {
 	delay := 16 * time.Millisecond >> r.rng.IntN(4)
 	r.world.Delay(delay/4, delay)
 	r.logf("peers %v, voters %v, managed %v, gentle %v, delay up to %v", r.names, r.voters(), r.managed, r.gentle, delay)
+	r.attempts = newAttempts(r.journal, 1+r.rng.IntN(3))
 	r.wires = newWires(r.fork())
 	r.world.DelayClients(r.wires.delay)
 	r.addClient(shuffled(r.rng, r.names)...)
