@@ -130,6 +130,8 @@ func TestOverview(t *testing.T) {
 	o.says("#jobs", "every day in UTC; next in ")
 	o.says("#health", "1 job is overdue.\n1 job has failed.")
 	o.says("#jobs", "To run it again: conch lock invoices --rerun -- COMMAND")
+	o.background("jobs", "pause", "backup", "--addr", "unix:"+filepath.Join(o.dir, "b"), "--by", "the operator", "--reason", "<b id=markup>disk swap")
+	o.says("#jobs", "backup is paused by the operator since ")
 	o.wait(`!document.querySelector("#markup")`)
 	o.picture("overview.png")
 
