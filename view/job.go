@@ -41,7 +41,7 @@ type Job struct {
 	// how many have begun for the key of the latest run, unless that key has succeeded.
 	Attempts     int `json:"attempts,omitempty"`
 	AttemptsUsed int `json:"attempts_used,omitempty"`
-	// Unchecked is a recent run by a client of an earlier release, which has ignored Pause or Attempts.
+	// Unchecked is a recent run by a client of an earlier release, which has ignored a pause or Attempts.
 	Unchecked *Run `json:"unchecked,omitempty"`
 }
 

@@ -38,7 +38,8 @@ type Peer interface {
 }
 
 // Task returns a task that calls f as conch.Mutex.Do does. With conch.Each or conch.Every, f succeeds
-// once in each period, on one of the schedulers; for the others the task returns nil.
+// once in each period, on one of the schedulers; for the others the task returns nil. If the job is
+// paused or has no attempts left, the task logs and returns the error.
 //
 // The context of f ends when the lock is lost, and when the scheduler stops or removes the job. The
 // run is then not done, even if f returns nil. The job needs no Locker, and must not have one that

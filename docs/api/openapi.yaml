@@ -909,7 +909,7 @@ components:
           description: "what has run, the same on every machine: at most 48 bytes"
           type: string
         checked:
-          description: "Set while the job has a pause or a limit, unless the run's client has ignored them."
+          description: "Set if the job has a limit or has had a pause, unless the run's client has ignored them."
           type: boolean
     Attempt:
       type: object

@@ -155,7 +155,7 @@ func (m *Memo) begin(s Start, token algo.Token) error {
 		m.useAttempt(s)
 	}
 	a := &conchv1.Attempt{Run: encodeRun(s.Run), Token: uint64(token), After: m.newest().GetAt(), Rerun: s.Rerun}
-	a.Run.Checked = m.restricted() && !s.Unchecked
+	a.Run.Checked = m.marksRuns() && !s.Unchecked
 	m.kept.Failed = m.lastFailure(0)
 	if s.Force && !m.failing(m.kept.GetFailed()) && m.Check(s.Run).Done != "" {
 		a.After = nil // The success stands, so a failure of this run does not make the job fail.

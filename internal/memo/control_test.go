@@ -265,6 +265,22 @@ func TestEarlierClientIsReported(t *testing.T) {
 	}
 }
 
+func TestEarlierClientIsReportedAfterThePause(t *testing.T) {
+	for hour, want := range map[float64]bool{1: true, 3: false} {
+		l := newLock(t)
+		l.try(once("before", 0), friday(), 0)
+		l.Pause(friday(), 2*time.Hour, "me", "")
+		l.now = hours(hour)
+		if l.addAsBefore("k", "old"); (l.job(hours(9)).Unchecked != nil) != want {
+			t.Errorf("a run after %g hours: %+v", hour, l.job(hours(9)))
+		}
+		l.Resume(hours(9))
+		if l.try(once("by a slow clock", 0), hours(1.99), 0); l.job(hours(9)).Unchecked != nil {
+			t.Error("a run of this release is reported")
+		}
+	}
+}
+
 func TestRestoreOfPausesAndCounts(t *testing.T) {
 	l, saved := newLock(t), new(memo.Memo)
 	l.try(once("k", 2), friday(), 2)

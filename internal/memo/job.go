@@ -47,9 +47,7 @@ func (m *Memo) job(name string, holder algo.Token, now time.Time, successes []su
 		j.Running, latest = &r, &r
 	}
 	j.Pause, j.Attempts = decodePause(m.pause(now), now), int(m.kept.GetLimit().GetAttempts())
-	if j.Pause != nil || j.Attempts != 0 {
-		j.Unchecked = m.unchecked()
-	}
+	j.Unchecked = m.unchecked(now)
 	if latest != j.Success {
 		j.AttemptsUsed = int(m.count(latest.Key).GetUsed())
 	}

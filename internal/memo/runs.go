@@ -35,7 +35,7 @@ func (m *Memo) Runs() []Run {
 
 // Add remembers a successful run, in place of an earlier one with the same key. If that makes
 // more than MaxRuns, another one is dropped from the list.
-func (m *Memo) Add(r Run) error { return m.add(r, m.restricted()) }
+func (m *Memo) Add(r Run) error { return m.add(r, m.marksRuns()) }
 
 // add is Add, for a run that is to be marked as checked or not.
 func (m *Memo) add(r Run, checked bool) (err error) {

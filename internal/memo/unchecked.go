@@ -1,19 +1,25 @@
 package memo
 
 import (
+	"slices"
+	"time"
+
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
 // Earlier releases keep a job's pause and limit, but do not read them. To tell their runs from others,
-// all other runs are marked as checked while the job has a pause or a limit.
+// all other runs are marked as checked if the job has a limit, or has had a pause.
 
 // restricted reports whether the lock has recorded a pause or a limit.
 func (m *Memo) restricted() bool {
 	return m.kept.GetPause() != nil || m.kept.GetLimit().GetAttempts() != 0
 }
 
-// acceptRuns is called before a job gets a pause or a limit. If it had neither, then no run so far
-// has ignored one.
+// marksRuns reports whether a new run is to be marked.
+func (m *Memo) marksRuns() bool { return m.restricted() || len(m.kept.GetPastPauses()) > 0 }
+
+// acceptRuns is called before a job gets a pause or a limit. If it has neither now, the runs so far
+// are not held against the new one.
 func (m *Memo) acceptRuns() {
 	if m.restricted() {
 		return
@@ -25,15 +31,20 @@ func (m *Memo) acceptRuns() {
 	}
 }
 
-// unchecked returns a recent run that is not marked, or nil. A failure is recent until another key
-// succeeds, and a success until the next one.
-func (m *Memo) unchecked() *Run {
+// unchecked returns a recent run that has ignored a pause or a limit, or nil. A failure is recent until
+// another key succeeds, and a success until the next one.
+func (m *Memo) unchecked(now time.Time) *Run {
+	if !m.marksRuns() {
+		return nil
+	}
+	inForce := m.pause(now) != nil || m.kept.GetLimit().GetAttempts() != 0
 	recent := []*conchv1.Run{m.kept.GetBegun().GetRun(), m.newest()}
 	if a := m.kept.GetFailed(); m.failing(a) || sameKey(a.GetRun().GetKey(), m.newest().GetKey()) {
 		recent = append(recent, a.GetRun())
 	}
 	for _, r := range recent {
-		if r != nil && !r.GetChecked() {
+		during := func(s span) bool { return r.GetAt().AsTime().After(s.since) && r.GetAt().AsTime().Before(s.until) }
+		if r != nil && !r.GetChecked() && (inForce || slices.ContainsFunc(m.pauses(now), during)) {
 			return new(decodeRun(r))
 		}
 	}

@@ -487,7 +487,7 @@ type Run struct {
 	At      *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`   // when it began
 	Took    *durationpb.Duration   `protobuf:"bytes,4,opt,name=took,proto3" json:"took,omitempty"`
 	Program string                 `protobuf:"bytes,5,opt,name=program,proto3" json:"program,omitempty"` // what has run, the same on every machine: at most 48 bytes
-	// Set while the job has a pause or a limit, unless the run's client has ignored them.
+	// Set if the job has a limit or has had a pause, unless the run's client has ignored them.
 	Checked       bool `protobuf:"varint,6,opt,name=checked,proto3" json:"checked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
