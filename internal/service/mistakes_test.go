@@ -39,6 +39,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"anybody lists the invitations", "PinnedClientCannot", "members.List", "checkOwner(ctx)", "checkNamed(ctx)"},
 	{"a caller without a user passes for root", "PinnedClientCannot", "access.checkOwner", "ok && owns(", "!ok || owns("},
 	{"every user owns the peer", "OnlyRootAndItsUser", "owns", "uid == 0 ||", "uid >= 0 ||"},
+	{"no caller is told of a pause", "PausesAndAttempts", "readStart", "!r.GetPausable() && ", ""},
 	{"a certificate says nothing", "CertifiedProgram", "conn.identity", "c.who = certified(secure)", "_ = certified(secure)"},
 	{"a peer passes for a program", "CertifiedProgram", "certified", "return rules.Peer(id.Name)", "return rules.Program(id.Name)"},
 	{"a hold lapses before its lease ends", "TestSilentHolder", "../session/Session.lapses", "return r.leaseEnd\n", "return r.leaseEnd - 1e6\n"},
