@@ -101,7 +101,7 @@ func (o *editOptions) running(call func(context.Context, *cobra.Command, *client
 		case o.token != 0 && (errors.Is(err, conch.ErrNotHeld) || errors.Is(err, conch.ErrLost)):
 			return exit.With(exit.Lost, fmt.Errorf("lock %q: the job that started this command no longer holds it; to act outside that job, unset %s", o.lock, settings.HeldByEnv))
 		case errors.Is(err, conch.ErrNotAcquired) || o.changes && o.token == 0 && errors.Is(err, errUnconfirmed):
-			return exit.With(exit.NotAcquired, fmt.Errorf("lock %q was not changed, because it could not be acquired within %s; conch why shows the cause", o.lock, o.wait))
+			return exit.With(exit.NotAcquired, fmt.Errorf("lock %q was not changed, because it could not be acquired within %s; conch why shows the cause. If a job is running, give a longer --wait", o.lock, o.wait))
 		case !o.changes: // A script must not take a note that cannot be read for none.
 			return recordsFailed(cmd, c, err, exit.Unknown)
 		}

@@ -42,11 +42,11 @@ func Jobs() *cobra.Command {
 			"many runs it has missed, and its last failure and success. With PREFIX, list only the jobs\n" +
 			"whose lock names begin with it. The command takes no locks. A job has the first state that\n" +
 			"applies:\n\n" +
-			"  paused   conch jobs pause has stopped its starts\n" +
+			"  paused   its starts are skipped, until conch jobs resume\n" +
 			"  hung     a run has lasted so long that the next one is overdue\n" +
 			"  failed   no run has succeeded since the last failure\n" +
 			"  overdue  it has not succeeded within --grace, or for a whole period of --every\n" +
-			"  running  a run has begun\n" +
+			"  running  a run is in progress\n" +
 			"  ok       none of these\n\n" +
 			"Conch stores neither a job's command nor its output. Look for both on the machine that ran\n" +
 			"the job: in the crontab and cron's mail, or in the journal. To run a job again, use\n" +
@@ -55,7 +55,7 @@ func Jobs() *cobra.Command {
 			"with PREFIX. Standard error then says what to do. The exit code is 2 if the list may be\n" +
 			"incomplete, because too few voters answer. It is 69 if no peer answers.",
 		Example: "  conch jobs\n  conch jobs billing/ --json\n  conch jobs --check",
-		Args: cobra.MatchAll(exit.ArgsUpTo(1), func(_ *cobra.Command, args []string) error {
+		Args: cobra.MatchAll(pointToRerun, exit.ArgsUpTo(1), func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				o.lock = args[0]
 			}
@@ -68,6 +68,14 @@ func Jobs() *cobra.Command {
 	cmd.Flags().BoolVar(&o.check, "check", false, "exit with 1 if a job is hung, failed or overdue, for monitoring")
 	cmd.AddCommand(pauseCommand(), resumeCommand(), forgetCommand())
 	return cmd
+}
+
+// pointToRerun answers those who expect a subcommand that runs a job.
+func pointToRerun(_ *cobra.Command, args []string) error {
+	if len(args) > 1 && slices.Contains([]string{"rerun", "retry", "run"}, args[0]) {
+		return fmt.Errorf("conch jobs runs nothing: use conch lock %s --rerun -- CMD ARGS", show.ShellWord(args[1]))
+	}
+	return nil
 }
 
 func (o *jobsOptions) runJobs(cmd *cobra.Command, c *client.Client) error {
@@ -177,7 +185,7 @@ func forgetCommand() *cobra.Command {
 	var key string
 	cmd := &cobra.Command{
 		Use:   "forget NAME [KEY]",
-		Short: "Let a job run again, or remove its record",
+		Short: "Forget a run of a job, or its whole record",
 		Long: "Forget that the run with KEY has succeeded, so that it can run again. conch why NAME lists\n" +
 			"the keys. Without KEY, remove the whole record of the job: conch jobs no longer lists it, and\n" +
 			"the voters free its storage. Both reset the count of --attempts. The lock's note and a\n" +

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/command"
 	"github.com/conchlock/conch/internal/label"
@@ -60,6 +61,8 @@ func (o *lockOptions) checkJob(cmd *cobra.Command, args []string) (name string, 
 	case dash < 0 && len(args) == 2 && o.shell: // as in flock
 	case dash < 0 && len(args) > 1:
 		err = missingDashes(cmd, args[0])
+	case len(args) == 1 && o.once.rerun:
+		err = exit.Usage("a job's command is not stored, so write it after --, as in: conch lock %s --rerun -- CMD ARGS", show.ShellWord(args[0]))
 	case dash != 1 || len(args) == dash:
 		err = exit.Usage("write the command after --, as in: conch %s %s -- CMD ARGS", cmd.Name(), args[0])
 	}

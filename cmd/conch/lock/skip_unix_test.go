@@ -38,6 +38,8 @@ func TestRerun(t *testing.T) {
 	const job = "lock x --schedule @yearly --label web2 --program job -- "
 	follow(t,
 		step{"lock x --rerun -E 0 -- echo ran", exit.NotAcquired, "", "there is no job to run again"},
+		step{"lock x --rerun", exit.Misused, "", "conch lock x --rerun -- CMD"},
+		step{"jobs rerun x", exit.Misused, "", "conch lock x --rerun -- CMD"},
 		step{job + "false", 1, "", ""},
 		step{"lock x --rerun --label web2 -- false", 1, "", ""},
 		step{"jobs --check", exit.False, "failed 2 times", "x failed 2 times, last on web2 "},
