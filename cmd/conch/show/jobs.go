@@ -110,7 +110,10 @@ func jobRemarks(out io.Writer, list *view.Jobs) {
 	for _, line := range FirstFew(slices.Concat(alarms, JobWarnings(list), others)) {
 		fmt.Fprintln(out, line)
 	}
-	if list.Incomplete != "" {
+	switch {
+	case list.Stale && len(list.Silent) > 0: // The lines above say why each of them is silent.
+		fmt.Fprintln(out, "the records of jobs may be missing or out of date: too few voters answer")
+	case list.Incomplete != "":
 		fmt.Fprintf(out, "the records of jobs may be missing or out of date: %s\n", Text(list.Incomplete))
 	}
 }
