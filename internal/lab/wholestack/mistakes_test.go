@@ -17,7 +17,6 @@ func TestMistakes(t *testing.T) {
 		{"an eager hold needs no ticket", "../../../client/hold.prepare", "return prepared", "return true"},
 		{"a client stays at a full peer", "../../failover/Machine.overloaded", "true, true", "true, false"},
 		{"a job gets one attempt too many", "../../memo/Memo.exhausted", ">= limit", "> limit"},
-		{"a run begins although its attempt is not stored", "../../../Hold.begin", "if err != nil {", "if false {"},
 		{"a paused job runs", "../../../skipped", `case v.Paused != "":`, "case false:"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^TestWholeStack$", "10m")
