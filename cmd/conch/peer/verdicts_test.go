@@ -13,9 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/state"
 )
 
 var rewrite = flag.Bool("rewrite", false, "record the verdicts in testdata again")
@@ -34,6 +36,11 @@ func TestVerdicts(t *testing.T) {
 		"gossip":  {"name": `"a"`, "join": `["127.0.0.1:7946"]`, "voters": `["a"]`},
 		"invited": {"dir": `"new"`, "invitation-file": `"invitation"`},
 		"joined":  {"dir": `"member"`},
+	}
+	for kind, file := range kinds {
+		if verdict := verdictOn(t, file); verdict != "exit 0" {
+			t.Fatalf("the file of the kind %q is wrong by itself: %s", kind, verdict)
+		}
 	}
 	values := map[string][]string{
 		"string": {`"x"`, `"X y"`, `"127.0.0.1:7"`}, "duration": {`"1s"`, `"5s"`, `"-1s"`, `"25h"`}, "bool": {"true"},
@@ -91,12 +98,13 @@ func writeMember(t *testing.T) {
 	}
 	keys, err := json.Marshal(map[string]any{
 		"format": 1, "state": join.Joined, "name": "a", "addr": "127.0.0.1:7400",
-		"ca": certs.Fingerprint(key.Public()), "key": scalar, "authorities": [][]byte{scalar},
+		"ca": algo.Key(certs.Fingerprint(key.Public())), "key": scalar, "authorities": [][]byte{scalar},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	writeFile(t, filepath.Join("member", join.File), string(keys))
+	writeFile(t, filepath.Join("member", state.File), "")
 	founding, err := invite.NewCluster([]string{"127.0.0.1:7411"}, time.Now())
 	if err != nil {
 		t.Fatal(err)
