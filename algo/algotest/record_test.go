@@ -33,17 +33,14 @@ func TestRecordings(t *testing.T) {
 	if err := overlay.Check(mistake{also: unchecked}.edits()[1:]); err != nil {
 		t.Errorf("no run could be recorded: %v", err)
 	}
+	if rewrite {
+		recordAll(t)
+	}
 	var list []listed
 	for _, r := range rules {
 		algorithm, _, _ := strings.Cut(r.run, "/")
 		list = append(list, listed{r.id, algorithm, r.title, r.text})
-		t.Run(r.id, func(t *testing.T) {
-			if rewrite {
-				t.Parallel()
-				r.record(t)
-			}
-			r.check(t)
-		})
+		t.Run(r.id, r.check)
 	}
 	index, err := json.MarshalIndent(list, "", "\t")
 	if err != nil {
@@ -67,18 +64,40 @@ func TestRecordings(t *testing.T) {
 
 func (r rule) file() string { return filepath.Join(recordings, r.id+".json") }
 
-// record makes the mistake, and looks for the shortest run that shows it.
-func (r rule) record(t *testing.T) {
+// recordAll replaces the recordings when all are made. The code that makes them embeds the page, so
+// its files must not change meanwhile.
+func recordAll(t *testing.T) {
+	dir := t.TempDir()
+	made := t.Run("record", func(t *testing.T) {
+		for _, r := range rules {
+			t.Run(r.id, func(t *testing.T) {
+				t.Parallel()
+				r.record(t, filepath.Join(dir, r.id))
+			})
+		}
+	})
+	if !made {
+		t.FailNow()
+	}
+	for _, r := range rules {
+		text, err := os.ReadFile(filepath.Join(dir, r.id))
+		if err == nil {
+			err = os.WriteFile(r.file(), text, 0o644)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// record makes the mistake, and writes the shortest run that shows it to a file.
+func (r rule) record(t *testing.T, file string) {
 	i := slices.IndexFunc(everyMistake(), func(m mistake) bool { return m.what == r.what })
 	if i < 0 {
 		t.Fatalf("there is no mistake %q", r.what)
 	}
 	m := everyMistake()[i]
 	m.also = slices.Concat(m.also, unchecked)
-	file, err := filepath.Abs(r.file())
-	if err != nil {
-		t.Fatal(err)
-	}
 	out, err := overlay.Test(m.edits(), "-v", "-run", "^TestFind$", "../../internal/lab/play",
 		"-args", r.run, r.want, fmt.Sprint(r.faults), file)
 	if err != nil {

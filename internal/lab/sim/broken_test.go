@@ -83,6 +83,13 @@ func TestFindsGreed(t *testing.T) {
 	}
 }
 
+// Two holders are reported as such, even if their tokens are wrong, too.
+func TestSecondHolderOutranksItsToken(t *testing.T) {
+	create := func(s algo.Setup) algo.Process { return &greedy{self: s.Self} }
+	config := sim.Config{Algorithm: "greedy", New: create, Peers: sim.Names(2), Clock: []algo.Time{7, 7}}
+	check(t, sim.Explorer{Config: config, Requests: 1}.Run().Failure, 2, "BROKEN: b enters while a is inside\n")
+}
+
 func check(t *testing.T, f *sim.Failure, steps int, told string) {
 	t.Helper()
 	switch {

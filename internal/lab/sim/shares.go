@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -113,7 +114,7 @@ func (p *local) disbandAll(locks []string) {
 // and a resource refuses nobody who is inside.
 func (n *Network) enter(p *local, place int, o algo.Output, above algo.Token) error {
 	if err := n.judgeToken(p, place, o.Token, above); err != nil {
-		return err
+		return cmp.Or(n.secondHolder(p, place), err) // That is the graver fault, and mostly the cause.
 	}
 	for l := range places(n.locks, place) {
 		n.lowest[l] = max(n.lowest[l], o.Lowest)
@@ -134,6 +135,17 @@ func (n *Network) enter(p *local, place int, o algo.Output, above algo.Token) er
 	}
 	if !own.Whole() && taken > uint64(own.Of) {
 		return fmt.Errorf("%s enters while there is no room: %d of %d parts are taken", p.name, taken, own.Of)
+	}
+	return nil
+}
+
+// secondHolder returns an error if a caller enters while somebody else excludes it. Unlike enter, it
+// does not tell holders apart by their tokens.
+func (n *Network) secondHolder(p *local, place int) error {
+	for _, h := range n.holders(nil, place) {
+		if h.peer != p.name && !h.outlives && (h.share.Whole() || p.share[place].Whole()) {
+			return fmt.Errorf("%s enters while %s is inside", p.name, h.peer)
+		}
 	}
 	return nil
 }
