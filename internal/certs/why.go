@@ -115,11 +115,14 @@ func (s *Source) Explain(err error) error {
 		return ErrPlain
 	case errors.As(err, &remote) && remote.Op == "remote error":
 		return s.refused(remote.Err)
-	case strings.HasSuffix(err.Error(), "client didn't provide a certificate"): // it has no type
+	case strings.HasSuffix(err.Error(), noCertificateText):
 		return errNoCertificate
 	}
 	return err
 }
+
+// noCertificateText ends an error of crypto/tls that has no type. It only selects a clearer message.
+const noCertificateText = "client didn't provide a certificate"
 
 // ErrPlain says that the other end does not speak TLS.
 var ErrPlain = errors.New("it answers without TLS")

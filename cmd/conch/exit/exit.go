@@ -53,13 +53,16 @@ func With(code int, err error) error { return Error{Code: code, Err: err} }
 // Usage returns an error in the arguments that cobra cannot see.
 func Usage(format string, args ...any) error { return With(Misused, fmt.Errorf(format, args...)) }
 
+// prefix begins the errors of the library and the messages of the command.
+const prefix = "conch: "
+
 // Unprefixed returns the error that the library has wrapped under its name, because commands begin
 // their messages with that name, too. It returns other errors unchanged.
 func Unprefixed(err error) error {
 	if failed, ok := errors.AsType[*conch.LockError](err); ok {
 		return fmt.Errorf("lock %q: %w", failed.Lock, failed.Err)
 	}
-	if inner := errors.Unwrap(err); inner != nil && strings.HasPrefix(err.Error(), "conch: ") {
+	if inner := errors.Unwrap(err); inner != nil && strings.HasPrefix(err.Error(), prefix) {
 		return inner
 	}
 	return err
@@ -106,7 +109,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 		return exit.Code, exit.Signal
 	}
 	if exit.Err != nil {
-		fmt.Fprintf(show.Fit(stderr), "conch: %s\n", redact(exit.Err.Error()))
+		fmt.Fprintf(show.Fit(stderr), prefix+"%s\n", redact(exit.Err.Error()))
 	}
 	if exit.Code == Misused {
 		fmt.Fprintf(stderr, "Try '%s --help'.\n", cmd.CommandPath())
