@@ -12,7 +12,10 @@ from peers import LONG, until
 
 
 class Call:
-    """One request. A rule decides whether and when the peer gets it."""
+    """One request. A rule decides whether and when the peer gets it.
+
+    In protobuf, the fields and a successful answer stay bytes.
+    """
 
     def __init__(self, path, fields, upstream):
         self.path, self.fields, self.upstream = path, fields, upstream
@@ -21,10 +24,19 @@ class Call:
     def forward(self):
         """Send it to the peer, and return the status and the answer."""
         with contextlib.closing(http.client.HTTPConnection(self.upstream, timeout=LONG)) as peer:
-            headers = {"Content-Type": "application/json"}
-            peer.request("POST", self.path, json.dumps(self.fields), headers)
+            is_protobuf = isinstance(self.fields, bytes)
+            headers = {"Content-Type": "application/proto" if is_protobuf else "application/json"}
+            peer.request("POST", self.path, _encode(self.fields), headers)
             response = peer.getresponse()
-            return response.status, json.loads(response.read())
+            return response.status, _decode(response.headers, response.read())
+
+
+def _encode(message):
+    return message if isinstance(message, bytes) else json.dumps(message).encode()
+
+
+def _decode(headers, body):
+    return body if headers["Content-Type"] == "application/proto" else json.loads(body)
 
 
 class Proxy(http.server.ThreadingHTTPServer):
@@ -105,7 +117,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         return not self.server.closing.is_set()
 
     def do_POST(self):
-        fields = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        fields = _decode(self.headers, self.rfile.read(int(self.headers["Content-Length"])))
         call, rules = Call(self.path, fields, self.upstream), self.server.rules
         rule = rules.get(call.method) or rules.get("*") or Call.forward
         self.server.calls.append(call)
@@ -113,7 +125,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if answer is None or not self.is_alive():
             self.close_connection = True
             return
-        body = json.dumps(answer[1]).encode()
+        body = _encode(answer[1])
         self.send_response(answer[0])
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()

@@ -48,6 +48,19 @@ MISTAKES = [
     ("a_revoked_credential", "_link", "if invited and (", "if False and ("),
     ("a_loss_cancels", "_asyncio", "self._cancelled = self._block.cancel()", "pass"),
     ("a_run_that_fails", "_jobs", "if failure is None:", "if True:"),
+    ("a_paused_job_is_not_done", "_jobs", '"pausable": True', '"pausable": False'),
+    ("code_that_knows_only_done", "_errors", "class Paused(Skipped)", "class Paused(Done)"),
+    ("limited_attempts", "_jobs", '"attempts": _limit(attempts)', '"attempts": None'),
+    ("used_up_attempts", "_errors", "class NoAttempts(Skipped)", "class NoAttempts(Done)"),
+    ("bad_limits_and_reruns", "_jobs", "not 1 <= attempts", "not 0 <= attempts"),
+    ("bad_limits_and_reruns", "_jobs", 'if rerun and "" in (once, every):', "if False:"),
+    ("bad_pauses", "_records", "not 0.001 <= seconds", "not 0 <= seconds"),
+    ("a_pause_holds_at_an_older", "_jobs", "if paused:", "if False:"),
+    ("a_pause_ends_at_an_older", "_restrictions", "_time(clock) if clock else ", ""),
+    ("an_older_peer_cannot_limit", "_jobs", "if limited:", "if False:"),
+    ("an_older_peer_cannot_limit", "_jobs", "if request[argument]:", "if False:"),
+    ("an_early_start", "_jobs", " + _EARLY", ""),
+    ("exit_with_zero", "_base", "tenure.run.warn_of_exit(self.lock, error)", "pass"),
 ]
 
 

@@ -33,14 +33,19 @@ from ._errors import (
     Denied,
     Done,
     Lost,
+    NoAttempts,
+    NoJob,
     NoPeer,
     NotAcquired,
     OtherCluster,
+    Paused,
     Silent,
+    Skipped,
     Taken,
 )
 from ._grant import Asked
 from ._leaders import Leader
+from ._records import Job, Jobs, Pause
 from ._tls import TLS
 
 __all__ = [
@@ -55,13 +60,20 @@ __all__ = [
     "Denied",
     "Done",
     "Hold",
+    "Job",
+    "Jobs",
     "Leader",
     "LockRequest",
     "Lost",
+    "NoAttempts",
+    "NoJob",
     "NoPeer",
     "NotAcquired",
     "OtherCluster",
+    "Pause",
+    "Paused",
     "Silent",
+    "Skipped",
     "Taken",
     "default_addr",
     "now_ns",

@@ -12,13 +12,14 @@ from datetime import date, time, tzinfo
 from types import TracebackType
 from typing import Any, TypeVar
 
-from . import _jobs, _leaders, _loop
+from . import _jobs, _leaders, _loop, _records
 from ._arguments import Duration, wait_time
 from ._base import UNFINISHED, BaseConch, BaseHold, leave, request_for
 from ._errors import Lost
 from ._jobs import WAIT
 from ._leaders import Leader
 from ._link import Message
+from ._records import Jobs
 from ._tenure import Tenure
 from ._tls import TLS
 
@@ -60,12 +61,26 @@ class AsyncConch(BaseConch):
         zone: str | tzinfo | None = None,
         schedule: str | None = None,
         grace: Duration | None = None,
+        attempts: int | None = None,
+        rerun: bool = False,
+        force: bool = False,
     ) -> LockRequest:
         """Wait for a lock, as `Conch.lock` does. Use the result with `async with` or `await`.
 
         A task that is cancelled while it waits leaves no request and no hold behind.
         """
-        run = _jobs.run_of(once, every, at, zone, label, schedule=schedule, grace=grace)
+        run = _jobs.run_of(
+            once,
+            every,
+            at,
+            zone,
+            label,
+            schedule=schedule,
+            grace=grace,
+            attempts=attempts,
+            rerun=rerun,
+            force=force,
+        )
         return LockRequest(self._lock(request_for(name, label, shared, slots, take), wait, run))
 
     async def _lock(self, want: Message, wait: Duration | None, run: _jobs.Run | None) -> AsyncHold:
@@ -75,6 +90,29 @@ class AsyncConch(BaseConch):
             if run:
                 run.log_warnings()
         return AsyncHold(self, tenure)
+
+    async def jobs(self, prefix: str = "") -> Jobs:
+        """List the jobs whose names begin with the prefix, with their states. It takes no locks."""
+        return await _loop.run_async(functools.partial(_records.list_jobs, self._client, prefix))
+
+    async def pause_job(
+        self,
+        name: str,
+        length: Duration | None = None,
+        *,
+        reason: str = "",
+        token: int = 0,
+        wait: Duration = WAIT,
+    ) -> bool:
+        """Make every machine skip the starts of a job, as `Conch.pause_job` does."""
+        pausing = _records.pausing(self._client, name, length, reason, token, wait)
+        return await _loop.run_async(pausing)
+
+    async def resume_job(
+        self, name: str, *, reason: str = "", token: int = 0, wait: Duration = WAIT
+    ) -> bool:
+        """End the pause of a job, and report whether it had one."""
+        return await _loop.run_async(_records.resuming(self._client, name, reason, token, wait))
 
     async def lead(
         self, name: str, work: Callable[[AsyncHold], Awaitable[T]], *, label: str = ""
@@ -233,6 +271,6 @@ class AsyncHold(BaseHold):
         if self._cancelled and sys.version_info >= (3, 11) and (task := asyncio.current_task()):
             only_ours = task.uncancel() <= self._cancelling
         with contextlib.suppress(*[Lost] if error else []):
-            await self._leave(_jobs.failure_of(error))
+            await self._leave(self._judge_block(error))
         if only_ours and isinstance(error, asyncio.CancelledError):
             raise self._tenure.error() from error

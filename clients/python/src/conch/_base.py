@@ -18,7 +18,7 @@ from ._client import DEFAULT_TTL, Client, Settings
 from ._clock import now
 from ._errors import ConchError, Lost
 from ._grant import Asked
-from ._jobs import Run, complete
+from ._jobs import Run, complete, failure_of, warn_if_nested
 from ._link import Message
 from ._tenure import CLOSED, RELEASED, Tenure
 from ._tls import TLS, Credentials
@@ -104,7 +104,9 @@ class BaseConch:
         self, want: Message, wait: Duration | None, run: Run | None
     ) -> Callable[[], Awaitable[Tenure]]:
         if run and want["share"]:
-            raise ValueError("once, every and schedule need the whole lock: omit shared and slots")
+            raise ValueError("a job needs the whole lock: omit shared and slots")
+        if run:
+            warn_if_nested(want["lock"])
         client, end = self._client, math.inf if wait is None else now() + _arguments.wait_time(wait)
 
         async def take() -> Tenure:
@@ -113,7 +115,7 @@ class BaseConch:
                 tenure.owner, tenure.run = self, run
                 try:
                     if run:
-                        await run.begin(tenure.memo, end)
+                        await run.begin(tenure.memo, tenure.token, end)
                     return tenure
                 except ConchError as error:
                     await tenure.release()
@@ -179,8 +181,15 @@ class BaseHold:
 
     @property
     def key(self) -> str | None:
-        """The key of the run, if the lock was acquired with once, every or schedule."""
+        """The key of the run, if the lock was acquired with once, every, schedule or rerun."""
         return self._tenure.run.key if self._tenure.run else None
+
+    def _judge_block(self, error: BaseException | None) -> str | None:
+        """Return why the run has failed, given the exception that has ended its with block."""
+        tenure = self._tenure
+        if tenure.run and not tenure.lease.is_inherited():
+            tenure.run.warn_of_exit(self.lock, error)
+        return failure_of(error)
 
     def _is_lost(self) -> bool:
         return self._tenure.lease.cause() not in (None, RELEASED)

@@ -11,13 +11,14 @@ from datetime import date, time, tzinfo
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import _arguments, _executor, _jobs, _leaders, _loop
+from . import _arguments, _executor, _jobs, _leaders, _loop, _records
 from ._arguments import Duration, wait_time
 from ._base import UNFINISHED, BaseConch, BaseHold, leave, request_for
 from ._errors import Lost
 from ._jobs import WAIT
 from ._leaders import Leader
 from ._link import Message
+from ._records import Jobs
 from ._tenure import Tenure
 from ._tls import TLS
 
@@ -82,6 +83,9 @@ class Conch(BaseConch):
         zone: str | tzinfo | None = None,
         schedule: str | None = None,
         grace: Duration | None = None,
+        attempts: int | None = None,
+        rerun: bool = False,
+        force: bool = False,
     ) -> Hold:
         """Wait for a lock, and return the hold. It lasts until it is released or lost.
 
@@ -106,13 +110,33 @@ class Conch(BaseConch):
                 "0 3 * * 1-5" or "@daily". Conch starts nothing: call lock from a scheduler.
             grace: How long after its scheduled time the job is reported as overdue, unless it
                 has succeeded or is running: seconds or a timedelta. The default is an hour.
+            attempts: How many runs may begin for each key, in the whole cluster: 1 to 1000. A run
+                without a result uses one up. With 1, the job runs at most once.
+            rerun: Makes one extra attempt, even if the job is paused or has no attempts left.
+                Without once, every or schedule, it is for the job's latest key; see `Hold.key`.
+            force: With rerun, runs the job even if its key has succeeded. If this run fails, the
+                key stays done.
 
         Raises:
             NotAcquired: The wait has timed out. After any exception, the lock is not held.
             NoPeer: The wait has timed out, and no peer answers.
             Done: The run has succeeded before.
+            Paused: The job is paused.
+            NoAttempts: The key has used up its attempts.
+            NoJob: There is no job to run again.
         """
-        run = _jobs.run_of(once, every, at, zone, label, schedule=schedule, grace=grace)
+        run = _jobs.run_of(
+            once,
+            every,
+            at,
+            zone,
+            label,
+            schedule=schedule,
+            grace=grace,
+            attempts=attempts,
+            rerun=rerun,
+            force=force,
+        )
         return self._lock(request_for(name, label, shared, slots, take), wait, run)
 
     def _lock(self, want: Message, wait: Duration | None, run: _jobs.Run | None) -> Hold:
@@ -131,6 +155,43 @@ class Conch(BaseConch):
             if tenure:
                 _loop.post(functools.partial(leave, tenure))
             raise
+
+    def jobs(self, prefix: str = "") -> Jobs:
+        """List the jobs whose names begin with the prefix, with their states. It takes no locks."""
+        return _loop.run(functools.partial(_records.list_jobs, self._client, prefix))
+
+    def pause_job(
+        self,
+        name: str,
+        length: Duration | None = None,
+        *,
+        reason: str = "",
+        token: int = 0,
+        wait: Duration = WAIT,
+    ) -> bool:
+        """Make every machine skip the starts of a job. That replaces an earlier pause.
+
+        Args:
+            name: The name of the job's lock.
+            length: How long the pause lasts, at most 366 days. The default is until `resume_job`.
+            reason: It is shown with the pause, as is the client's label.
+            token: The token of the hold within which to act. Without one, the lock is taken.
+            wait: How long to wait for the lock and the voters, at least a second.
+
+        Returns:
+            Whether the lock has a record of a run. If not, the name may be misspelled. The job is
+            paused either way.
+
+        Raises:
+            NotAcquired: The wait has timed out, for example because the job is running.
+        """
+        return _loop.run(_records.pausing(self._client, name, length, reason, token, wait))
+
+    def resume_job(
+        self, name: str, *, reason: str = "", token: int = 0, wait: Duration = WAIT
+    ) -> bool:
+        """End the pause of a job, and report whether it had one. See `pause_job`."""
+        return _loop.run(_records.resuming(self._client, name, reason, token, wait))
 
     def lead(self, name: str, work: Callable[[Hold], T], *, label: str = "") -> T:
         """Call work whenever this program leads, that is, holds the lock.
@@ -267,7 +328,7 @@ class Hold(BaseHold):
     ) -> None:
         # The exception that ends the block says more than the loss.
         with contextlib.suppress(*[Lost] if error else []):
-            self._leave(_jobs.failure_of(error))
+            self._leave(self._judge_block(error))
 
     if not TYPE_CHECKING:
 

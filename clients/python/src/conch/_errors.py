@@ -71,8 +71,35 @@ class Lost(ConchError):
     token: int | None = None
 
 
-class Done(ConchError):
+class Skipped(ConchError):
+    """This start of a job must not run. The lock is not held.
+
+    Only Done means that the work has been done.
+
+    Attributes:
+        key: The key of the start.
+    """
+
+    key: str | None = None
+
+
+class Done(Skipped):
     """The run for which the lock was wanted has succeeded before. The lock is not held."""
+
+
+class Paused(Skipped):
+    """The job is paused. The message says by whom, and why."""
+
+
+class NoAttempts(Skipped):
+    """The key has used up its attempts without a success."""
+
+
+class NoJob(ConchError):
+    """With rerun=True alone: the lock has no record of a run, so there is none to repeat."""
+
+    code = "failed_precondition"
+    name = "NO_JOB"
 
 
 def refusal(code: str, message: str, name: str | None = None, outcome: str = "") -> ConchError:

@@ -9,12 +9,12 @@ import os
 import re
 import sys
 
-from . import _arguments
+from . import _arguments, _restrictions
 from ._arguments import Duration
 from ._clock import format_duration, now
-from ._errors import ConchError, Done
+from ._errors import ConchError, Done, NoAttempts, NoJob, Paused, refusal
 from ._label import default_label
-from ._link import Message
+from ._link import Message, unknown_field
 from ._memo import Memo
 
 WAIT = 30.0  # By default, the voters have this long to confirm a note or a run.
@@ -22,7 +22,15 @@ _FAIL_WAIT = 2.0  # A program that has failed should not be held up for long.
 # Others cannot get the lock while a run waits to begin, but a voter may have to reboot. A lock that
 # is granted at the last moment still gets its answer.
 _MIN_BEGIN_WAIT, _MAX_BEGIN_WAIT = 5.0, 60.0
-_MAX_GRACE = 366 * 24 * 3600
+LONGEST = 366 * 24 * 3600  # of a grace period or a pause
+_MAX_ATTEMPTS = 1000
+_EARLY = datetime.timedelta(seconds=5)  # A start may precede its scheduled time by this much.
+# These fields of the answer to Begin forbid the run.
+_SKIPS = (
+    ("paused", Paused, "the job is paused "),
+    ("done", Done, "done already: "),
+    ("exhausted", NoAttempts, "no attempts are left: "),
+)
 _TIME_OF_DAY = re.compile(r"([01]?[0-9]|2[0-3]):([0-5][0-9])")
 
 
@@ -35,6 +43,9 @@ def run_of(
     *,
     schedule: str | None = None,
     grace: float | datetime.timedelta | None = None,
+    attempts: int | None = None,
+    rerun: bool = False,
+    force: bool = False,
 ) -> Run | None:
     """Return the run that the arguments of lock describe, or None if they describe none."""
     if every is None and at is not None:
@@ -46,7 +57,13 @@ def run_of(
     given = sum(argument is not None for argument in (once, every, schedule))
     if given > 1:
         raise ValueError("once, every and schedule contradict each other: use only one")
-    if given == 0:
+    if force and not rerun:
+        raise ValueError("force applies to a rerun, but rerun is missing")
+    if rerun and "" in (once, every):  # The peer would run the latest key instead.
+        raise ValueError("once or every is empty: omit it to rerun the latest key")
+    if given == 0 and not rerun:
+        if attempts is not None:
+            raise ValueError("attempts applies only to a job with once, every or schedule")
         return None
     if every is not None and not isinstance(every, str):
         every = f"{_arguments.seconds('every', every):.6f}s"
@@ -61,7 +78,15 @@ def run_of(
     request: Message = {"run": run, "every": every, "offset": _offset(at), "zone": zone}
     if schedule is not None:  # An older peer refuses fields that it does not know.
         request |= _cron_fields(schedule, grace)
+    request |= {"attempts": _limit(attempts), "rerun": bool(rerun), "force": bool(force)}
     return Run(request)
+
+
+def _limit(attempts: int | None) -> int | None:
+    # To the peer, 0 means no limit.
+    if attempts is not None and (type(attempts) is not int or not 1 <= attempts <= _MAX_ATTEMPTS):
+        raise ValueError(f"attempts={attempts!r}: give a number from 1 to {_MAX_ATTEMPTS}, or None")
+    return attempts
 
 
 def _cron_fields(schedule: str, grace: float | datetime.timedelta | None) -> Message:
@@ -70,7 +95,7 @@ def _cron_fields(schedule: str, grace: float | datetime.timedelta | None) -> Mes
     if grace is None:
         return {"schedule": schedule}
     seconds = grace.total_seconds() if isinstance(grace, datetime.timedelta) else grace
-    if not isinstance(seconds, (int, float)) or not 0 <= seconds <= _MAX_GRACE:
+    if not isinstance(seconds, (int, float)) or not 0 <= seconds <= LONGEST:
         raise ValueError(f"grace={grace!r}: give seconds or a timedelta, from 0 to 366 days")
     return {"schedule": schedule, "grace": f"{seconds:.6f}s"}
 
@@ -96,7 +121,7 @@ def _cut(text: str, size: int) -> str:
 
 
 class Run:
-    """The work for which a lock is acquired with once, every or schedule."""
+    """The work for which a lock is acquired with once, every, schedule or rerun."""
 
     def __init__(self, request: Message):
         self.key = ""
@@ -104,28 +129,64 @@ class Run:
         self._warnings: list[str] = []
         self._completed = False
 
-    async def begin(self, memo: Memo, end: float) -> None:
-        """Record that the run has begun, or raise Done."""
+    async def begin(self, memo: Memo, token: int, end: float) -> None:
+        """Record that the hold with the token has begun the run, or raise Skipped."""
         wait = min(max(end - now(), _MIN_BEGIN_WAIT), _MAX_BEGIN_WAIT)
         try:
-            answer = await memo.change("Begin", wait, lambda: self._request)
+            answer = await memo.change("Begin", wait, lambda: {**self._request, "pausable": True})
         except ConchError as error:
-            key = self._request["run"]["key"]
-            if "schedule" in self._request and "unknown field" in str(error):
-                error.args = (f"the peer is too old for schedule, so upgrade it: {error}",)
-            if error.code != "unimplemented" or not key:
+            if error.name == NoJob.name:
+                raise NoJob(f"lock {memo.lock!r}: {error}") from None
+            if not unknown_field(error) and not _lacks_call(error):
                 raise
-            # An older peer only lists the latest successful runs.
-            answer = {"key": key, "done": await is_done(memo, key, wait) and key}
+            answer = await self._begin_at_older_peer(memo, token, wait)
         self.key = answer["key"]
         self._warnings += [f"lock {memo.lock!r}: {text}" for text in answer.get("warnings", [])]
-        if why := answer.get("done"):
-            raise Done(f"lock {memo.lock!r}: done already: {why}")
+        for field, kind, text in _SKIPS:
+            if why := answer.get(field):
+                skip = kind(f"lock {memo.lock!r}: {text}{why}")
+                skip.key = self.key or None
+                raise skip
+
+    async def _begin_at_older_peer(self, memo: Memo, token: int, wait: float) -> Message:
+        """Return the answer that a current peer would give, or raise an error if it is unknown."""
+        request, run = self._request, self._request["run"]
+        for argument in "attempts", "rerun":
+            if request[argument]:
+                raise _too_old(memo, argument)
+        paused, limited = await _restrictions.recall(memo, token, wait)
+        if paused:
+            return {"key": run["key"], "paused": paused}
+        if limited:
+            raise _too_old(memo, "a job whose attempts are limited")
+        if "schedule" in request:  # The peer does not allow for an early start.
+            at = datetime.datetime.fromisoformat(run["at"]) + _EARLY
+            request = {**request, "run": {**run, "at": at.isoformat()}}
+        try:
+            return await memo.change("Begin", wait, lambda: request)
+        except ConchError as error:
+            if "schedule" in request and unknown_field(error):
+                error.args = (f"the peer is too old for schedule, so upgrade it: {error}",)
+            if not _lacks_call(error) or not run["key"]:
+                raise
+        # A peer without Begin only lists the latest successful runs.
+        return {"key": run["key"], "done": await is_done(memo, run["key"], wait) and run["key"]}
 
     def log_warnings(self) -> None:
         """Log what the peer has warned of. A handler may block, so the caller's thread does it."""
         for warning in self._warnings:
-            logging.getLogger("conch").warning("%s", warning)
+            _warn(warning)
+
+    def warn_of_exit(self, lock: str, error: BaseException | None) -> None:
+        """Warn if the exception that has ended a with block hides the failure of the run.
+
+        An exit with 0 is no success, because a handler of SIGTERM may do the same.
+        """
+        if isinstance(error, SystemExit) and error.code in (None, 0) and not self._completed:
+            _warn(
+                f"lock {lock!r}: the run counts as failed, because sys.exit(0) has ended its with"
+                " block. To record a success, exit after the block, or call hold.complete() first"
+            )
 
     async def complete(self, memo: Memo, wait: float) -> None:
         """Record that the run has succeeded."""
@@ -145,6 +206,28 @@ class Run:
         elif not self._completed:
             with contextlib.suppress(ConchError):  # The run then shows as interrupted.
                 await memo.change("Fail", _FAIL_WAIT, lambda: {"error": _cut(failure, 160)})
+
+
+def _lacks_call(error: ConchError) -> bool:
+    return error.code == "unimplemented" and error.name is None
+
+
+def _too_old(memo: Memo, what: str) -> ConchError:
+    text = f"lock {memo.lock!r}: the peer is too old for {what}, so upgrade it"
+    return refusal("unimplemented", text)
+
+
+def _warn(text: str) -> None:
+    logging.getLogger("conch").warning("%s", text)
+
+
+def warn_if_nested(lock: str) -> None:
+    """Warn if a `conch lock` that has started this program holds the lock of its job."""
+    if lock in os.environ.get("CONCH_HELD", "").splitlines():
+        _warn(
+            f"lock {lock!r}: this program runs inside conch lock for the same lock, and may wait"
+            " for it forever: start the program directly"
+        )
 
 
 def failure_of(error: BaseException | None) -> str | None:

@@ -8,6 +8,7 @@ import os
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
+from ._calls import ask
 from ._client import OPEN_TIME, Client
 from ._clock import backoff
 from ._errors import ConchError, Silent, is_temporary
@@ -68,23 +69,7 @@ def _check(client: Client, lock: str) -> None:
 async def leader(client: Client, lock: str) -> Leader | None:
     """Return who holds a lock now."""
     _check(client, lock)
-    session = await client.session()
-    link = session.link
-    try:
-        return await _get(client, session, lock)
-    except ConchError as error:
-        if isinstance(error, Silent) or not is_temporary(error):
-            raise
-        await session.refresh()
-        session = await client.session()
-        if session.link is link:
-            raise
-    return await _get(client, session, lock)
-
-
-async def _get(client: Client, session: Session, lock: str) -> Leader | None:
-    asking = session.link.call("Views/Get", OPEN_TIME, lock=lock)
-    return _leader_in(await client.changes.unless(lambda: session.retired, asking))
+    return _leader_in(await ask(client, "Views/Get", OPEN_TIME, lock=lock))
 
 
 async def watch(client: Client, lock: str, tell: Callable[[Leader | None], None]) -> None:

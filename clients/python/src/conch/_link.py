@@ -2,24 +2,28 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import re
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from typing import Any
 
-from . import _credential, _detail
+from . import _credential
 from ._errors import ConchError, NoPeer, refusal
 from ._http import BROKEN, Connection, Target
+from ._protobuf import Fields
 from ._tls import Credentials
 from ._waiting import Interrupted, within
 
 Message = dict[str, Any]
+Parser = Callable[[bytes], Message]
 
 MAX_PARALLEL = 16  # A session makes so many calls of one method at a time, apart from Acquire.
 _MAX_DETOURS = 12  # So many connections may lead to other peers behind a load balancer.
 _ENVELOPE = struct.Struct(">BI")  # Each message of a stream begins with flags and its length.
 _LAST_MESSAGE = 2
+_NAME, _OUTCOME = 1, 5  # the numbers of fields in failure.proto
 _OLDER = "the peer runs an older version of Conch, which cannot do that; upgrade it"
 _OTHER_PORT = "it is not the client port of a peer; use the peer's socket or its --serve address"
 
@@ -67,8 +71,17 @@ class Link:
         """Call a method, such as "Locks/Open". It may be sent twice, so it must be repeatable."""
         if timeout is None:
             return await self._call(method, fields)
+        return await self._within(timeout, self._call(method, fields))
+
+    async def call_protobuf(
+        self, method: str, timeout: float, request: bytes, parse: Parser
+    ) -> Message:
+        """Like call, for fields that an older peer leaves out of JSON."""
+        return await self._within(timeout, self._send(method, "proto", request, parse))
+
+    async def _within(self, timeout: float, calling: Coroutine[Any, Any, Message]) -> Message:
         try:
-            return await within(timeout, self._call(method, fields))
+            return await within(timeout, calling)
         except Interrupted:
             self._drop_idle()  # They may be just as dead.
             raise self._no_peer("the call has timed out") from None
@@ -79,18 +92,19 @@ class Link:
         while True:
             known = {key: v for key, v in fields.items() if (method, key) not in self._unknown}
             try:
-                return await self._send(method, json.dumps(known).encode())
+                return await self._send(method, "json", json.dumps(known).encode(), _parse)
             except ConchError as error:
                 field = unknown_field(error)
                 if not field or field not in _NEWER_FIELDS or field not in known:
                     raise
                 self._unknown.add((method, field))
 
-    async def _send(self, method: str, body: bytes) -> Message:
+    async def _send(self, method: str, codec: str, body: bytes, parse: Parser) -> Message:
         for _ in range(_MAX_DETOURS):
             reused = self._idle.pop() if self._idle else None
             try:
-                return await self._exchange(reused or await self._connect(), method, body)
+                connection = reused or await self._connect()
+                return await self._exchange(connection, method, codec, body, parse)
             except BROKEN as error:
                 self._drop_idle()
                 if not reused:  # Otherwise the peer may only have closed an idle connection.
@@ -100,14 +114,16 @@ class Link:
                     raise
         raise self._no_peer("its connections lead to other peers than that of the session")
 
-    async def _exchange(self, connection: Connection, method: str, body: bytes) -> Message:
+    async def _exchange(
+        self, connection: Connection, method: str, codec: str, body: bytes, parse: Parser
+    ) -> Message:
         reusable = False
         self._busy.add(connection)
         try:
-            status = await connection.post("/conch.v1." + method, "application/json", body)
+            status = await connection.post("/conch.v1." + method, "application/" + codec, body)
             text = await connection.read()
             if status == 200:
-                answer = _parse(text)
+                answer = parse(text)
                 reusable = True
                 return answer
             error = _failure(method, status, text)
@@ -204,12 +220,12 @@ def _failure(method: str, status: int, text: bytes) -> ConchError:
 
 def _decode(error: Message) -> ConchError:
     details = [d for d in error.get("details", []) if d.get("type") == "conch.v1.Failure"]
-    try:
-        failure = _detail.strings(details[0].get("value", "")) if details else {}
+    value = details[0].get("value", "") if details else ""
+    try:  # The detail is protobuf even in JSON, and Connect omits its padding.
+        failure = Fields(base64.b64decode(value + "==", altchars="-_"))
     except ValueError:  # The code is enough to go on.
-        failure = {}
+        failure = Fields(b"")
     message = error.get("message") or error["code"]
     if error["code"] == "unimplemented" and message.endswith(_UNKNOWN_CALL):
         message = f"{_OLDER} ({message})"
-    name, outcome = failure.get(_detail.NAME), failure.get(_detail.OUTCOME, "")
-    return refusal(error["code"], message, name, outcome)
+    return refusal(error["code"], message, failure.text(_NAME) or None, failure.text(_OUTCOME))

@@ -84,7 +84,7 @@ class Memo:
             memo = await self._try_recall() if hold.roams else None
             hold.kept, before = share, self.sequence
             try:
-                await self._follow(self._send_downgrade, hold.leg.session.ttl)
+                await self.follow(self._send_downgrade, hold.leg.session.ttl)
             except ConchError as error:
                 once = self.sequence == before + 1 and hold.leg.share is None
                 if once and error.code in _WITHOUT_EFFECT:
@@ -109,7 +109,7 @@ class Memo:
         async def attempt(leg: Leg, left: float) -> Message:
             return await self._send(leg, method, wait=format_duration(left), **fields())
 
-        return await self._follow(attempt, wait)
+        return await self.follow(attempt, wait)
 
     async def call(self, method: str, wait: float, fields: Message) -> Message:
         """Make a call once, in the present leg."""
@@ -120,7 +120,7 @@ class Memo:
         timeout = max(session.term, _GRACE)  # Then the call is repeated over a new connection.
         return await session.call(method, timeout, lock=hold.lock, token=str(hold.token), **fields)
 
-    async def _follow(self, attempt: Attempt, wait: float) -> Message:
+    async def follow(self, attempt: Attempt, wait: float) -> Message:
         """Repeat a call until it is answered within one leg, the hold ends or the time is over."""
         hold, end, pauses = self._hold, now() + wait, backoff(1.0)
         while True:

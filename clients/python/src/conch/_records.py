@@ -1,0 +1,151 @@
+"""Lists, pauses and resumes jobs."""
+
+from __future__ import annotations
+
+import datetime
+import re
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+
+from . import _arguments
+from ._arguments import Duration
+from ._calls import ask
+from ._client import OPEN_TIME, Client
+from ._clock import format_duration
+from ._errors import refusal
+from ._jobs import LONGEST, WAIT
+from ._label import label_or_default
+from ._link import Message
+
+
+@dataclass(frozen=True)
+class Pause:
+    """Why the starts of a job are skipped.
+
+    Attributes:
+        by: Who has paused the job.
+        reason: The reason that was given, or "".
+        since: When the pause began.
+        until: When it ends, or None if it lasts until the job is resumed.
+    """
+
+    by: str
+    reason: str
+    since: datetime.datetime
+    until: datetime.datetime | None
+
+
+@dataclass(frozen=True)
+class Job:
+    """How a job is doing. `conch jobs --json` has the details of its runs.
+
+    Attributes:
+        name: The name of its lock.
+        state: The first that applies of "paused", "hung", "failed", "overdue", "running" and "ok".
+        schedule: Such as "0 3 * * 1-5 in UTC", or "" if the job has none.
+        pause: The pause that is in force, or None.
+        attempts: How many runs may begin for each key, or None if there is no limit.
+        attempts_used: How many have begun for the key of the latest run, unless it has succeeded.
+        warning: Why the state may be wrong, such as a run that is dated in the future, or "".
+    """
+
+    name: str
+    state: str
+    schedule: str
+    pause: Pause | None
+    attempts: int | None
+    attempts_used: int
+    warning: str
+
+    @property
+    def alarming(self) -> bool:
+        """Whether the job needs an operator, as `conch jobs --check` judges it."""
+        return self.state in ("hung", "failed", "overdue")
+
+
+@dataclass(frozen=True)
+class Jobs:
+    """The jobs of a cluster.
+
+    Attributes:
+        jobs: The jobs, sorted by name.
+        incomplete: Why jobs or their latest runs may be missing, or "" if none are.
+    """
+
+    jobs: list[Job]
+    incomplete: str
+
+
+async def list_jobs(client: Client, prefix: str) -> Jobs:
+    """Return the jobs whose names begin with the prefix."""
+    jobs: list[Job] = []
+    after, incomplete = "", ""
+    while True:
+        answer = await ask(client, "Records/ListJobs", WAIT, prefix=prefix, after=after)
+        jobs += map(_job, answer.get("jobs", []))
+        incomplete = incomplete or answer.get("incomplete", "")
+        if not (after := answer.get("next", "")):
+            return Jobs(jobs, incomplete)
+
+
+def _job(job: Message) -> Job:
+    if "state" not in job:  # Such a peer would show a job that is paused or hangs as healthy.
+        raise refusal("unimplemented", "the peer is too old for the states of jobs, so upgrade it")
+    return Job(
+        name=job["name"],
+        state=job["state"],
+        schedule=job.get("schedule", ""),
+        pause=_pause(job["pause"]) if "pause" in job else None,
+        attempts=job.get("attempts"),
+        attempts_used=job.get("attemptsUsed", 0),
+        warning=job.get("warning", ""),
+    )
+
+
+def _pause(pause: Message) -> Pause:
+    until = _time(pause["until"]) if "until" in pause else None
+    return Pause(pause.get("by", ""), pause.get("reason", ""), _time(pause["since"]), until)
+
+
+def _time(text: str) -> datetime.datetime:
+    # Before Python 3.11, fromisoformat reads neither nanoseconds nor Z.
+    return datetime.datetime.fromisoformat(re.sub(r"(\.\d{6})\d*", r"\1", text)[:-1] + "+00:00")
+
+
+def pausing(
+    client: Client, name: str, length: Duration | None, reason: str, token: int, wait: Duration
+) -> Callable[[], Awaitable[bool]]:
+    """Check the arguments of pause_job, and return its work."""
+    fields = _fields(client, name, reason, token)
+    if length is not None:
+        seconds = _arguments.seconds("length", length)
+        if not 0.001 <= seconds <= LONGEST:  # To the peer, 0 means no end.
+            raise ValueError(f"length={length!r}: give more than 0 and at most 366 days, or None")
+        fields["length"] = format_duration(seconds)
+    return _editing(client, "PauseJob", fields, wait, "known")
+
+
+def resuming(
+    client: Client, name: str, reason: str, token: int, wait: Duration
+) -> Callable[[], Awaitable[bool]]:
+    """Check the arguments of resume_job, and return its work."""
+    return _editing(client, "ResumeJob", _fields(client, name, reason, token), wait, "found")
+
+
+def _fields(client: Client, name: str, reason: str, token: int) -> Message:
+    author = {"by": label_or_default(client.settings.label), "reason": reason}
+    return {"lock": name, "author": author, "token": str(token)}
+
+
+def _editing(
+    client: Client, method: str, fields: Message, wait: Duration, result: str
+) -> Callable[[], Awaitable[bool]]:
+    # Even a lock that is free takes the voters some time.
+    seconds = max(_arguments.wait_time(wait), 1.0)
+    fields = {**fields, "wait": format_duration(seconds)}
+
+    async def edit() -> bool:
+        answer = await ask(client, "Records/" + method, seconds + OPEN_TIME, **fields)
+        return bool(answer.get(result))
+
+    return edit

@@ -1,0 +1,309 @@
+"""Pauses, reruns, limited attempts and the warnings about jobs, beside the command."""
+
+import asyncio
+import datetime
+import sys
+import time
+
+import pytest
+from peers import output
+from proxy import lose_answer
+
+import conch
+from conch import _jobs
+from conch._protobuf import encode
+
+UTC = datetime.timezone.utc
+
+
+def fail(client, name, **job):
+    """Make a run that fails, and return its key."""
+    with pytest.raises(KeyError), client.lock(name, **job) as hold:
+        raise KeyError
+    return hold.key
+
+
+def succeed(client, name, **job):
+    with client.lock(name, **job) as hold:
+        return hold.key
+
+
+def skip(kind, client, name, **job):
+    with pytest.raises(kind) as caught:
+        client.lock(name, **job)
+    return caught.value
+
+
+def listed(client, name):
+    (job,) = client.jobs(name).jobs
+    return job
+
+
+def refuse_new_fields(call):
+    """A rule for Begin: the peer knows no pauses, limits and reruns."""
+    for field in "pausable", "attempts", "rerun", "force":
+        if field in call.fields:
+            return 400, {"code": "invalid_argument", "message": f'unknown field "{field}"'}
+    return call.forward()
+
+
+@pytest.fixture
+def older(proxy, connect):
+    """A client whose peer runs an earlier release."""
+    proxy.rules["Begin"] = refuse_new_fields
+    return connect(proxy.addr)
+
+
+@pytest.fixture
+def start_at(monkeypatch):
+    """Set the time at which the package believes that the job was started."""
+    run_of = _jobs.run_of
+
+    def set_time(when):
+        def started(*args, **options):
+            run = run_of(*args, **options)
+            run._request["run"]["at"] = when.isoformat()
+            return run
+
+        monkeypatch.setattr(_jobs, "run_of", started)
+
+    return set_time
+
+
+def daily_job():
+    """Return the arguments for a job that was due two to three hours ago, and that time."""
+    due = datetime.datetime.now(UTC) - datetime.timedelta(hours=2)
+    return {"schedule": f"0 {due.hour} * * *"}, due.replace(minute=0, second=0, microsecond=0)
+
+
+def test_a_paused_job_is_not_done(cluster, connect, other, name):
+    alice = connect(cluster.addr["a"], label="alice")
+    succeed(other, name, once="old")
+    assert alice.pause_job(name, datetime.timedelta(hours=2), reason="disk swap")
+    job = listed(other, name)
+    pause = job.pause
+    assert (job.state, job.alarming) == ("paused", False)
+    assert (pause.by, pause.reason) == ("alice", "disk swap")
+    assert pause.until - pause.since == datetime.timedelta(hours=2)
+    for key in "old", "new":
+        error = skip(conch.Paused, other, name, once=key)
+        assert error.key == key
+        assert str(error) == (
+            f"lock {name!r}: the job is paused by alice since {pause.since:%FT%TZ}, "
+            f"until {pause.until:%FT%TZ}: disk swap"
+        )
+    assert cluster.run("lock", name, "--once", "new", "--", "true").returncode == 73
+    other.lock(name).release()  # A plain lock ignores the pause.
+    assert alice.resume_job(name) and not alice.resume_job(name)
+    assert succeed(other, name, once="new") == "new"
+
+
+def test_code_that_knows_only_done_does_not_go_on_without_its_migration(cluster, one, name):
+    assert cluster.run("jobs", "pause", name).returncode == 0
+    with pytest.raises(conch.Paused):
+        try:
+            succeed(one, name, once="migration")
+        except (conch.Done, conch.NotAcquired):
+            pass
+
+
+def test_a_pause_waits_for_the_lock_unless_it_has_the_token(one, other, name):
+    assert not one.pause_job(name, wait=0)  # No run is recorded under that name.
+    with one.lock(name, once="k", rerun=True) as hold:
+        with pytest.raises(conch.NotAcquired):
+            other.resume_job(name, wait=0)
+        assert other.resume_job(name, token=hold.token)
+        assert one.pause_job(name, token=hold.token)
+    assert listed(one, name).pause.until is None
+
+
+@pytest.mark.parametrize("length", [0, -1, 1e-9, float("inf"), datetime.timedelta(days=367)])
+def test_bad_pauses(one, name, length):
+    with pytest.raises(ValueError, match="366 days"):
+        one.pause_job(name, length)
+
+
+def test_limited_attempts(cluster, one, other, name):
+    fail(one, name, once="k", attempts=2)
+    other.lock(name, once="k", attempts=2).release()
+    for limit in 2, None:
+        error = skip(conch.NoAttempts, one, name, once="k", attempts=limit)
+        assert str(error) == f'lock {name!r}: no attempts are left: "k" has used 2 of 2'
+    job = listed(one, name)
+    assert (job.state, job.alarming, job.attempts, job.attempts_used) == ("failed", True, 2, 2)
+    assert cluster.run("lock", name, "--once", "k", "--", "true").returncode == 73
+    succeed(one, name, once="next", attempts=2)
+
+
+def test_used_up_attempts_are_not_done(cluster, one, name):
+    cluster.run("lock", name, "--once", "k", "--attempts", "1", "--", "false")
+    assert not isinstance(skip(conch.Skipped, one, name, once="k"), conch.Done)
+
+
+def test_a_repeated_call_uses_one_attempt(proxy, connect, name):
+    proxy.once("Begin", lose_answer)
+    assert succeed(connect(proxy.addr), name, once="k", attempts=1) == "k"
+
+
+def test_rerun(one, other, name):
+    with pytest.raises(conch.NoJob, match="there is no job to run again"):
+        one.lock(name, rerun=True)
+    key = fail(one, name, attempts=1, **daily_job()[0])
+    one.pause_job(name)
+    assert fail(other, name, rerun=True) == succeed(other, name, rerun=True) == key
+    assert skip(conch.Done, one, name, rerun=True).key == key
+    assert fail(one, name, rerun=True, force=True) == key
+    one.resume_job(name)
+    skip(conch.Done, one, name, rerun=True)
+    assert listed(one, name).state == "ok"
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        *({"once": "k", "attempts": n} for n in (0, -1, 1001, False, 1.5, "1")),
+        {"attempts": 1},
+        {"once": "k", "force": True},
+        {"rerun": True, "once": ""},
+        {"rerun": True, "every": ""},
+        {"rerun": True, "shared": True},
+    ],
+)
+def test_bad_limits_and_reruns(one, name, arguments):
+    with pytest.raises(ValueError):
+        one.lock(name, **arguments)
+
+
+def test_asyncio(cluster, name, caplog):
+    async def main():
+        async with conch.AsyncConch(cluster.addr["a"]) as client:
+            with pytest.raises(SystemExit):
+                async with client.lock(name, once="k", attempts=1):
+                    sys.exit(0)
+            assert "hold.complete()" in caplog.text
+            with pytest.raises(conch.NoAttempts):
+                await client.lock(name, once="k")
+            assert await client.pause_job(name, 3600, reason="why")
+            with pytest.raises(conch.Paused, match="why"):
+                await client.lock(name, once="k")
+            for force in False, True:
+                async with client.lock(name, rerun=True, force=force) as hold:
+                    assert hold.key == "k"
+            assert await client.resume_job(name)
+            assert [job.state for job in (await client.jobs(name)).jobs] == ["ok"]
+
+    asyncio.run(main())
+
+
+def test_a_long_list_of_jobs(proxy, connect, name):
+    def one_at_a_time(call):
+        status, answer = call.forward()
+        first, *rest = answer["jobs"]
+        more = {"next": first["name"], "incomplete": "b is silent"} if rest else {}
+        return status, {**answer, "jobs": [first], **more}
+
+    proxy.rules["ListJobs"] = one_at_a_time
+    client = connect(proxy.addr)
+    succeed(client, name + "/a", once="k")
+    with client.lock(name + "/b", once="k"):
+        found = client.jobs(name)
+    assert ([job.state for job in found.jobs], found.incomplete) == (
+        ["ok", "running"],
+        "b is silent",
+    )
+
+
+@pytest.mark.parametrize("peer", ["one", "older"])
+@pytest.mark.parametrize(("early", "days"), [(2, 0), (6, 1)])
+def test_an_early_start(request, proxy, name, start_at, peer, early, days):
+    def without_tolerance(call):
+        run = call.fields["run"]
+        run["at"] = (datetime.datetime.fromisoformat(run["at"]) - 5 * second).isoformat()
+        return refuse_new_fields(call)
+
+    client, second = request.getfixturevalue(peer), datetime.timedelta(seconds=1)
+    proxy.rules["Begin"] = without_tolerance
+    job, due = daily_job()
+    start_at(due - early * second)
+    assert succeed(client, name, **job) == f"{due - datetime.timedelta(days):%FT%R}Z/cron"
+
+
+def test_a_start_that_its_schedule_does_not_name_gets_a_warning(one, name, caplog):
+    job = daily_job()[0]
+    succeed(one, name, label="web1", **job)
+    skip(conch.Done, one, name, label="web2", **job)
+    assert caplog.text == ""
+    skip(conch.Done, one, name, label="web1", **job)
+    assert "this start is skipped, because this machine has already done the run" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("code", "completes", "warns"),
+    [(0, False, True), (None, False, True), (0, True, False), (2, False, False)],
+)
+def test_exit_with_zero(one, name, caplog, code, completes, warns):
+    with pytest.raises(SystemExit), one.lock(name, once="k") as hold:
+        if completes:
+            hold.complete()
+        sys.exit(code)
+    assert ("hold.complete()" in caplog.text) == warns
+    assert listed(one, name).state == ("ok" if completes else "failed")
+
+
+def test_the_exit_of_a_forked_child_gets_no_warning(cluster, name):
+    code = """
+import conch, os, sys
+with conch.Conch(sys.argv[1]).lock(sys.argv[2], once="k"):
+    if not os.fork():
+        sys.exit(0)
+    print(os.wait()[1])
+"""
+    assert output(code, cluster.addr["a"], name) == "0\n"
+
+
+def test_a_job_inside_conch_lock_gets_a_warning(one, name, caplog, monkeypatch):
+    monkeypatch.setenv("CONCH_HELD", f"other\n{name}")
+    succeed(one, name + "-2", once="k")
+    assert caplog.text == ""
+    succeed(one, name, once="k")
+    assert "start the program directly" in caplog.text
+
+
+@pytest.mark.parametrize("pause", [{}, {"length": 3600, "reason": "é" * 100}])
+def test_a_pause_holds_at_an_older_peer(one, older, name, pause):
+    one.pause_job(name, **pause)
+    for job in {"once": "k"}, daily_job()[0]:
+        assert str(skip(conch.Paused, older, name, **job)) == str(
+            skip(conch.Paused, one, name, **job)
+        )
+    one.resume_job(name)
+    succeed(older, name, once="k")
+    skip(conch.Done, older, name, once="k")
+
+
+def test_a_pause_ends_at_an_older_peer_by_the_clock_of_the_voters(proxy, one, older, name):
+    def two_hours_later(call):
+        status, answer = call.forward()
+        return status, answer + encode({12: encode({1: int(time.time()) + 7200})})
+
+    one.pause_job(name, 3600)
+    proxy.rules["Recall"] = two_hours_later
+    succeed(older, name, once="k")
+
+
+def test_an_older_peer_cannot_limit_or_rerun(one, older, name):
+    def is_refused(**job):
+        error = skip(conch.ConchError, older, name, **job)
+        return error.code == "unimplemented" and "upgrade it" in str(error)
+
+    assert is_refused(once="k", attempts=1) and is_refused(once="k", rerun=True)
+    fail(one, name, once="k", attempts=1)
+    assert is_refused(once="k")
+
+
+def test_an_older_peer_cannot_pause_or_show_states(proxy, older, name):
+    proxy.rules["PauseJob"] = proxy.rules["ResumeJob"] = lambda call: (404, b"404 page not found")
+    proxy.rules["ListJobs"] = lambda call: (200, {"jobs": [{"name": name}]})
+    for method in older.pause_job, older.resume_job, older.jobs:
+        with pytest.raises(conch.ConchError, match="upgrade it"):
+            method(name)
