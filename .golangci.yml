@@ -155,6 +155,7 @@ linters:
             - github.com/conchlock/conch/internal/certs
             - github.com/conchlock/conch/internal/clock
             - github.com/conchlock/conch/internal/command
+            - github.com/conchlock/conch/internal/daemon
             - github.com/conchlock/conch/internal/fault
             - github.com/conchlock/conch/internal/credential
             - github.com/conchlock/conch/internal/invite
@@ -167,7 +168,6 @@ linters:
             - github.com/conchlock/conch/internal/period
             - github.com/conchlock/conch/internal/plain
             - github.com/conchlock/conch/internal/rules
-            - github.com/conchlock/conch/internal/service
             - github.com/conchlock/conch/internal/state
             - github.com/conchlock/conch/internal/tomlfile
             - github.com/conchlock/conch/internal/trace
@@ -184,8 +184,18 @@ linters:
         # Only programs that ask for gossip or metrics link their dependencies.
         gossip-and-metrics-are-optional:
           list-mode: lax
-          files: ["!$test", "!${base-path}/{bench,cmd,discovery/serf}/**"]
+          files: ["!$test", "!${base-path}/{bench,cmd,discovery/serf,internal/daemon,serve}/**"]
           deny: [pkg: github.com/conchlock/conch/discovery/serf, pkg: github.com/conchlock/conch/metrics]
+        # Only programs that import package serve link the daemon, with its page and its metrics.
+        serving-is-optional:
+          list-mode: lax
+          files: ["!$test", "!${base-path}/{bench,cmd,examples,serve}/**"]
+          deny: [pkg: github.com/conchlock/conch/internal/daemon, pkg: github.com/conchlock/conch/serve]
+        # The daemon runs inside programs, too, which may not want gossip or profiles.
+        daemon-adds-little:
+          list-mode: lax
+          files: ["!$test", "${base-path}/{internal/daemon,serve}/**"]
+          deny: [pkg: github.com/conchlock/conch/discovery/serf, pkg: net/http/pprof]
         # Only programs that ask for spans link OpenTelemetry, and they choose the SDK.
         tracing-is-optional:
           list-mode: lax
@@ -229,8 +239,7 @@ linters:
   exclusions:
     generated: strict
     rules:
-      # lock may run a peer for its jobs, and ask and study show peers in the playground.
-      - {text: "conch/peer'.*'subcommands-stand-alone'", path: ^cmd/conch/lock/}
+      # ask and study show peers in the playground.
       - {text: "conch/playground'.*'subcommands-stand-alone'", path: ^cmd/conch/(ask|study)/}
       # The home of each outside module. docs/dependencies.md says why it is there.
       - {text: "codeberg.org/go-pdf/fpdf.*'homes'", path: ^internal/lab/report/document/}
@@ -241,8 +250,8 @@ linters:
       - {text: "github.com/cockroachdb/datadriven.*'homes'", path: ^algo/algotest/}
       - {text: "github.com/hashicorp/memberlist.*'homes'", path: ^discovery/serf/}
       - {text: "github.com/hashicorp/serf.*'homes'", path: ^discovery/serf/}
-      - {text: "github.com/pelletier/go-toml.*'homes'", path: ^(cmd/conch/peer|internal/rules|internal/tomlfile)/}
-      - {text: "github.com/prometheus/client_golang.*'homes'", path: ^(metrics|cmd/conch/peer)/}
+      - {text: "github.com/pelletier/go-toml.*'homes'", path: ^(cmd/conch/(settings|setup)|internal/rules|internal/tomlfile)/}
+      - {text: "github.com/prometheus/client_golang.*'homes'", path: ^(metrics|internal/daemon)/}
       - {text: "github.com/spf13/cobra.*'homes'", path: ^cmd/conch/}
       - {text: "github.com/spf13/pflag.*'homes'", path: ^cmd/conch/}
       - {text: "go.etcd.io/bbolt.*'homes'", path: ^internal/state/}

@@ -8,6 +8,7 @@
 //     with [github.com/conchlock/conch/client], which gives them the [Mutex] and [Hold] of
 //     this package.
 //   - A program can also be a peer itself, and then needs no other process. See [Join].
+//     With [github.com/conchlock/conch/serve], the conch command can use that peer, too.
 //   - To run a job once in the whole cluster, or once in each period, pass [Once] or [Every]
 //     to [Mutex.Do]. To keep a task running on one machine, use [Mutex.Lead].
 //   - Code that takes a [Locks] works with both a client and a peer. Test it with
@@ -51,14 +52,10 @@
 package conch
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
-	"net"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -207,7 +204,8 @@ type Tuning struct {
 	// Linger is how long an unused lock stays with the peer that held it last. Until
 	// then that peer can take the lock again without sending a message. This does not
 	// delay other peers: they get the lock as soon as they ask. The default is TTL/4,
-	// the maximum TTL/3.
+	// the maximum TTL/3. A peer that has joined by invitation lowers a longer Linger to
+	// that maximum, because the cluster may change its TTL.
 	Linger time.Duration
 
 	// Drift is the largest difference between the clock rates of two machines, in parts
@@ -288,163 +286,4 @@ func Join(ctx context.Context, cfg Config) (*Peer, error) {
 		p.observer.Joined(p)
 	}
 	return p, nil
-}
-
-// ConfigError reports which field of a Config is invalid. The errors of Join and
-// Config.Check wrap it:
-//
-//	var wrong *conch.ConfigError
-//	if errors.As(err, &wrong) { ... }
-type ConfigError struct {
-	Field string // as written in Go, for example TTL or Tuning.Linger
-	Err   error  // what is wrong with it
-}
-
-// Error returns the name of the field and what is wrong with it.
-func (e *ConfigError) Error() string { return "Config." + e.Field + ": " + e.Err.Error() }
-
-// Unwrap returns e.Err.
-func (e *ConfigError) Unwrap() error { return e.Err }
-
-// wrong is a ConfigError with a text.
-func wrong(field, format string, args ...any) error {
-	return &ConfigError{field, fmt.Errorf(format, args...)}
-}
-
-// Check reports the first error that Join would find in the configuration itself, as a
-// *ConfigError. It starts nothing and does not check addresses or directories. If
-// Discovery reads a file, Check reads it too, and so it does with the files of TLS.
-// It also looks whether Dir has joined a cluster by invitation.
-func (c Config) Check() error {
-	if invited, _ := c.invited(); invited { // Join reports a directory that cannot be read.
-		_, _, err := c.joining()
-		return prefixed(err)
-	}
-	if _, err := c.complete(); err != nil {
-		return fmt.Errorf("conch: %w", err)
-	}
-	if c.Managed && c.Dir == "" && slices.Contains(c.Voters, c.Name) {
-		return fmt.Errorf("conch: %w", needsDir())
-	}
-	return nil
-}
-
-// complete checks the configuration, fills in the defaults, and returns the
-// peers.
-func (c *Config) complete() (Peers, error) {
-	if err := algo.PeerName(c.Name).Check(); err != nil {
-		return nil, &ConfigError{"Name", err}
-	}
-	source, field := c.Discovery, "Discovery"
-	switch {
-	case source == nil && len(c.Peers) == 0:
-		return nil, wrong("Peers", "no peers are given, and no Discovery to find them")
-	case source != nil && len(c.Peers) > 0:
-		return nil, wrong("Discovery", "Peers is set, too; set only one of them")
-	case source == nil:
-		source, field = discovery.Static(c.Peers), "Peers"
-	}
-	peers, err := source.Peers()
-	if err != nil {
-		return nil, &ConfigError{field, err}
-	}
-	if err := c.completeAddrs(peers); err != nil {
-		return nil, err
-	}
-	c.Cluster = cmp.Or(c.Cluster, defaultCluster)
-	if len(c.Cluster) > clusterMax {
-		return nil, wrong("Cluster", "it has %d bytes, at most %d are allowed", len(c.Cluster), clusterMax)
-	}
-	c.Algorithm = cmp.Or(c.Algorithm, roster.Default)
-	if _, err := roster.New(c.Algorithm); err != nil {
-		return nil, &ConfigError{"Algorithm", err}
-	}
-	if err := cmp.Or(c.completeVoters(peers), c.checkManaged()); err != nil {
-		return nil, err
-	}
-	c.TTL = cmp.Or(c.TTL, DefaultTTL)
-	if c.TTL < MinTTL {
-		return nil, wrong("TTL", "%s is too short, the minimum is %s", c.TTL, MinTTL)
-	}
-	if c.TTL > MaxTTL {
-		return nil, wrong("TTL", "%s is too long, the maximum is %s", c.TTL, MaxTTL)
-	}
-	if err := c.Tuning.complete(c.TTL); err != nil {
-		return nil, err
-	}
-	if _, err := c.openTLS(len(peers), nil); err != nil {
-		return nil, err
-	}
-	return peers, nil
-}
-
-// finder returns what finds the peers while they run; nil if all are known.
-func (c *Config) finder() discovery.Finder {
-	f, _ := c.Discovery.(discovery.Finder)
-	return f
-}
-
-// completeAddrs checks this peer's own addresses.
-func (c *Config) completeAddrs(peers Peers) error {
-	own, ok := peers[c.Name]
-	switch {
-	case c.finder() != nil:
-		own = cmp.Or(c.Listen, net.JoinHostPort("", defaultPort))
-	case !ok:
-		return wrong("Name", "%s is not among the peers (%s)", c.Name, strings.Join(slices.Sorted(maps.Keys(peers)), ", "))
-	}
-	c.Listen = cmp.Or(c.Listen, own)
-	if c.Advertise == "" && c.finder() != nil {
-		return nil // once it listens, there is more to say
-	}
-	c.Advertise = cmp.Or(c.Advertise, own)
-	if err := discovery.CheckAddr(c.Advertise); err != nil {
-		return &ConfigError{"Advertise", err}
-	}
-	return nil
-}
-
-// completeVoters checks the voters, and sorts them. Where peers are found, the voters are all
-// that is known of the cluster beforehand.
-func (c *Config) completeVoters(peers Peers) error {
-	found, names := c.finder() != nil, slices.Sorted(maps.Keys(peers))
-	if len(c.Voters) == 0 {
-		if found {
-			return wrong("Voters", "no voters are given: if peers are found at run time, name those whose votes count, the same at every peer")
-		}
-		c.Voters = names
-	}
-	c.Voters = slices.Sorted(slices.Values(c.Voters))
-	for i, name := range c.Voters {
-		switch err := algo.PeerName(name).Check(); {
-		case found && err != nil:
-			return &ConfigError{"Voters", err}
-		case !found && !slices.Contains(names, name):
-			return wrong("Voters", "%q is not among the peers (%s)", name, strings.Join(names, ", "))
-		case i > 0 && name == c.Voters[i-1]:
-			return wrong("Voters", "%s is named twice", name)
-		}
-	}
-	switch {
-	case roster.Leases(c.Algorithm): // a majority is enough
-	case found && !slices.Contains(c.Voters, c.Name):
-		return wrong("Voters", "%s needs every peer, so only the voters (%s) can take part, and %s is not one of them: "+
-			"add it to the voters at every peer, or use relay", c.Algorithm, strings.Join(c.Voters, ", "), c.Name)
-	case !found && len(c.Voters) < len(names):
-		return wrong("Voters", "%s needs every peer, so all of them must vote: name no voters, or all peers", c.Algorithm)
-	}
-	return nil
-}
-
-// complete does the same for its part.
-func (t *Tuning) complete(ttl time.Duration) error {
-	t.Linger = cmp.Or(t.Linger, ttl/4)
-	if t.Linger < 0 || t.Linger > ttl/3 {
-		return wrong("Tuning.Linger", "%s; it must be positive and at most a third of the TTL, %s", t.Linger, ttl/3)
-	}
-	t.Drift = cmp.Or(t.Drift, defaultDrift)
-	if t.Drift < 0 || t.Drift > MaxDrift {
-		return wrong("Tuning.Drift", "%d parts per million; it must be positive and at most %d", t.Drift, MaxDrift)
-	}
-	return nil
 }

@@ -28,7 +28,7 @@ const goneCheck = time.Second
 
 // find makes this peer known, and begins to hear of others.
 func (p *Peer) find(ctx context.Context, cfg Config, finder discovery.Finder, logger *slog.Logger) error {
-	addr, err := p.reachable(cfg)
+	addr, err := cfg.reachable(p.listen)
 	if err != nil {
 		return err
 	}
@@ -56,17 +56,26 @@ func (p *Peer) find(ctx context.Context, cfg Config, finder discovery.Finder, lo
 	return nil
 }
 
-// reachable says at which address the others reach this peer.
-func (p *Peer) reachable(cfg Config) (string, error) {
-	if cfg.Advertise != "" {
-		return cfg.Advertise, nil
+// checkReachable fails if a peer that is to be found on all addresses of its machine cannot choose
+// one of them. That is known before the peer creates any state.
+func (c *Config) checkReachable() (err error) {
+	if host, _, _ := net.SplitHostPort(c.Listen); c.finder() != nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		_, err = c.reachable(c.Listen)
 	}
-	host, port, err := net.SplitHostPort(p.listen)
+	return err
+}
+
+// reachable says at which address the others reach a peer that listens at an address.
+func (c *Config) reachable(listen string) (string, error) {
+	if c.Advertise != "" {
+		return c.Advertise, nil
+	}
+	host, port, err := net.SplitHostPort(listen)
 	if err != nil {
 		return "", err
 	}
 	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsUnspecified() {
-		return p.listen, nil
+		return listen, nil
 	}
 	hosts, err := ownHosts()
 	if err != nil {

@@ -98,6 +98,10 @@ func (c *Config) enter(ctx context.Context) (*join.Member, error) {
 	info, settings := member.Info(), member.Settings()
 	c.Name, c.Listen, c.Advertise, c.Peers, c.Managed = info.Name, info.Listen, info.Addr, Peers{info.Name: info.Addr}, true
 	c.Cluster, c.Tuning.Drift, c.TTL = settings.Cluster, settings.Drift, time.Duration(member.Configuration().TTL)
+	if most := c.TTL / 3; c.Tuning.Linger > most {
+		o.Logger.Warn("linger is longer than a third of the cluster's TTL, so it is lowered", "linger", c.Tuning.Linger, "used", most)
+		c.Tuning.Linger = most
+	}
 	return member, nil
 }
 
@@ -106,9 +110,10 @@ func (c Config) joining() (host join.Host, o join.Options, err error) {
 	if host = c.host(); host.Disk == nil {
 		return host, o, wrong("Dir", "a member needs a directory for its keys")
 	}
-	if err := c.checkInvited(); err != nil {
+	if err := c.checkSecret(); err != nil {
 		return host, o, err
 	}
+	unfit := c.checkInvited()
 	o = join.Options{
 		Name: c.Name, Listen: c.Listen, Advertise: c.Advertise, ClientAddr: c.ClientAddr, NoVote: c.NoVote, Invitation: c.Invitation,
 		Logger: cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
@@ -117,12 +122,27 @@ func (c Config) joining() (host join.Host, o join.Options, err error) {
 			ReplaceAfter: algo.Duration(max(0, cmp.Or(c.ReplaceAfter, voters.DefaultReplaceAfter))),
 		},
 	}
-	// The rest is checked as for a cluster of one. A joiner does not know the TTL that bounds Linger yet.
-	c.Name, c.Advertise, c.Tuning.Linger = cmp.Or(c.Name, "any"), "", 0
-	c.Peers = Peers{c.Name: net.JoinHostPort("localhost", defaultPort)}
-	_, err = c.complete()
-	o.TTL, o.Settings = c.TTL, join.Settings{Cluster: c.Cluster, Drift: c.Tuning.Drift}
-	return host, o, err
+	o.TTL, o.Settings = cmp.Or(c.TTL, DefaultTTL), join.Settings{Cluster: cmp.Or(c.Cluster, defaultCluster), Drift: cmp.Or(c.Tuning.Drift, defaultDrift)}
+	// A member has defaults for its name and its port, and the cluster's TTL bounds its Linger.
+	c.Name, c.Tuning.Linger = cmp.Or(c.Name, "any"), min(c.Tuning.Linger, 0)
+	if host, port, _ := net.SplitHostPort(c.Advertise); port == "0" {
+		c.Advertise = host
+	}
+	if c.Advertise != "" {
+		c.Advertise = invite.WithPort(c.Advertise, defaultPort)
+	}
+	return host, o, errors.Join(unfit, c.checkValues())
+}
+
+// checkSecret refuses an invitation in a field whose errors would quote it.
+func (c *Config) checkSecret() error {
+	switch {
+	case invite.Looks(c.Name):
+		return wrong("Name", "it is an invitation, not a name")
+	case invite.Looks(c.Advertise + c.Listen + c.ClientAddr):
+		return wrong("Advertise", "an invitation was given in place of an address")
+	}
+	return nil
 }
 
 // checkInvited refuses what does not fit a cluster that machines join by invitation.
@@ -143,10 +163,6 @@ func (c *Config) checkInvited() error {
 		return wrong("VoterCount", "a cluster keeps 3 or 5 voters, not %d", c.VoterCount)
 	case c.ReplaceAfter > 0 && c.ReplaceAfter < voters.MinReplaceAfter:
 		return wrong("ReplaceAfter", "%s is too short, the minimum is %s", c.ReplaceAfter, voters.MinReplaceAfter)
-	case invite.Looks(c.Name):
-		return wrong("Name", "it is an invitation, not a name")
-	case invite.Looks(c.Advertise + c.Listen + c.ClientAddr):
-		return wrong("Advertise", "an invitation was given in place of an address")
 	}
 	if _, err := invite.Parse(c.Invitation); err != nil && c.Invitation != "" {
 		return &ConfigError{"Invitation", err}

@@ -66,6 +66,9 @@ type Peer struct {
 // start opens what the peer consists of, from the bottom up. What was opened
 // when it fails is in p.release.
 func (p *Peer) start(ctx context.Context, cfg Config) error {
+	if err := cfg.checkReachable(); err != nil {
+		return err
+	}
 	kept, err := p.openState(cfg)
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/peer"
 	"github.com/conchlock/conch/cmd/conch/playground"
 	"github.com/conchlock/conch/cmd/conch/secure"
+	"github.com/conchlock/conch/cmd/conch/setup"
 	"github.com/conchlock/conch/cmd/conch/study"
 	"github.com/conchlock/conch/internal/command"
 )
@@ -20,7 +21,7 @@ import (
 func main() {
 	lock.KeepJob(os.Args[1:])
 	peer.UseOneCore(os.Args[1:])
-	peer.ServeJobs(os.Args[1:])
+	lock.ServeJobs(os.Args[1:])
 	root := rootCommand()
 	if os.Getpid() == 1 && runsJob(root, os.Args[1:]) {
 		command.BecomeInit()
@@ -51,7 +52,7 @@ func rootCommand() *cobra.Command {
 		root.AddCommand(commands...)
 	}
 	add("Start here",
-		peer.Init(), peer.Join(), lock.Lock(), ask.Status(), ask.Jobs())
+		setup.Init(peer.Run), setup.Join(peer.Run), lock.Lock(), ask.Status(), ask.Jobs())
 	add("Use locks",
 		lock.Hold(), lock.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
 	add("Manage the cluster",

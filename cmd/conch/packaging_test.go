@@ -43,10 +43,11 @@ func TestPackagedCommands(t *testing.T) {
 	lines = append(lines, strings.Fields(strings.NewReplacer("%S", "/var/lib", "%t", "/run").Replace(start[1])))
 	dir := t.TempDir()
 	nothing, pods := filepath.Join(dir, "nothing.toml"), filepath.Join(dir, "pods.toml")
-	invitation := filepath.Join(dir, "invitation")
+	listed, invitation := filepath.Join(dir, "listed.toml"), filepath.Join(dir, "invitation")
 	_, founding, _ := runConch(t, "invite", "--new-cluster", "conch-0.conch", "conch-1.conch", "conch-2.conch")
 	for file, text := range map[string]string{
 		invitation: founding,
+		listed:     "name = 'a'\npeer = ['a=a.example.org:7400']\n",
 		nothing:    "", // flags say all
 		pods:       regexp.MustCompile(`(?s) conch\.toml: \|\n(.*?)\n---`).FindStringSubmatch(packaged(t, "kubernetes/conch.yaml"))[1],
 	} {
@@ -76,7 +77,7 @@ func TestPackagedCommands(t *testing.T) {
 		}
 		config := nothing
 		if i := slices.Index(args, "--config"); i >= 0 {
-			config, args = packaging+"conch.toml", slices.Delete(args, i, i+2)
+			config, args = listed, slices.Delete(args, i, i+2)
 			if slices.Contains(args, "conch-0") {
 				config = pods
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/conchlock/conch/cmd/conch/peer"
+	"github.com/conchlock/conch/cmd/conch/lock"
 	"github.com/conchlock/conch/cmd/conch/settings"
 )
 
@@ -35,7 +35,7 @@ func topics() []topic {
 			"  conch lock report --name a --peers-file peers.txt -- ./report.sh\n\n" +
 			"Without --name, the commands use the running peer, and refuse flags that describe another\n" +
 			"cluster.",
-		flags: peer.EmbeddedFlags(),
+		flags: lock.EmbeddedFlags(),
 	}, {
 		name: "values", short: "How to write durations and paths",
 		text: "A duration is a number of seconds, or has units: 500ms, 30s, 10m, 2h, 7d, 1h30m. A day has\n" +
@@ -47,19 +47,21 @@ func topics() []topic {
 	}}
 }
 
-// covers reports whether the help of a command leaves a flag to this topic.
+// covers reports whether the help of a command leaves a flag to this topic. Only a client command with
+// all of the topic's flags does: in another command, a flag of the same name means something else.
 func (t topic) covers(cmd *cobra.Command, f *pflag.Flag) bool {
-	return cmd.Flag("addr") != nil && cmd.Flag("tls-cert") != nil && slices.Contains(t.flags, f.Name)
+	lacks := func(name string) bool { return cmd.Flag(name) == nil }
+	return slices.Contains(t.flags, f.Name) && !lacks("addr") && !slices.ContainsFunc(t.flags, lacks)
 }
 
 // page returns the whole text of the topic, with the flags as conch lock has them.
 func (t topic) page(root *cobra.Command) string {
 	text := fit(t.text, helpWidth()) + "\n"
-	lock, _, err := root.Find([]string{"lock"})
+	cmd, _, err := root.Find([]string{"lock"})
 	if err != nil || len(t.flags) == 0 {
 		return text
 	}
-	return text + "\nFlags:\n" + pick(lock, t.flags).FlagUsagesWrapped(helpWidth())
+	return text + "\nFlags:\n" + pick(cmd, t.flags).FlagUsagesWrapped(helpWidth())
 }
 
 // topicList lists the topics that belong to a command. The root has all of them.

@@ -1,5 +1,7 @@
 package audit
 
+import "github.com/conchlock/conch/internal/trace"
+
 // Change is one step in a change of the voters, of an address or of the TTL.
 type Change struct {
 	Version  uint64   `json:"version"` // that the step makes
@@ -11,9 +13,16 @@ type Change struct {
 	Reason   string   `json:"reason,omitempty"`
 }
 
+// Requested is the event of a step that is about to be taken.
+const Requested = "asked for"
+
 // Change records, for good, that a step was asked for, or what has become of it.
 func (l *Log) Change(what string, c Change) error {
-	l.logger.Warn("a change of the voters was "+what, "version", c.Version, "step", c.Step, "by", c.By, "identity", c.Identity, "reason", c.Reason)
+	attrs := []any{"version", c.Version, "step", c.Step, "by", c.By, "identity", c.Identity, "reason", c.Reason}
+	if what == Requested { // Its outcome follows.
+		attrs = append(attrs, trace.Routine())
+	}
+	l.logger.Warn("a change of the voters was "+what, attrs...)
 	return l.write(struct {
 		entry
 		Change

@@ -169,11 +169,8 @@ func (e *entrant) prepare() error {
 
 // listen opens the port, and completes the address with it. Options.Advertise is set.
 func (e *entrant) listen(invitation *invite.Invitation) error {
-	_, port, err := net.SplitHostPort(e.Listen)
+	_, port, _ := net.SplitHostPort(e.Listen)
 	addr := invite.WithPort(e.Advertise, cmp.Or(port, invite.DefaultPort))
-	if err != nil && e.Listen != "" {
-		return refuse("Listen", "address %q: write HOST:PORT or :PORT", e.Listen)
-	}
 	if e.vacancy == nil {
 		if err := e.openPort(cmp.Or(e.Listen, listenFor(addr)), invitation); err != nil {
 			return err

@@ -311,7 +311,7 @@ func (n *Node) fail(err error) {
 	}
 	n.failure = fmt.Errorf("%w: %w", fault.ErrClosed, err)
 	n.end()
-	n.cfg.Logger.Error("this peer can take no more steps", "error", err)
+	n.cfg.Logger.Error("this peer can take no more steps", "error", err, trace.Routine()) // Err has it, too.
 	for _, l := range n.locks {
 		for _, h := range l.holds() {
 			if h.carried != nil {

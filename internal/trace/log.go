@@ -137,6 +137,9 @@ func (l *Log) Record(e *Event) {
 	if e.Reason != "" && e.Kind != Note {
 		attrs = append(attrs, slog.String("reason", e.Reason))
 	}
+	if e.Kind == LinkDown || e.Kind == Drop {
+		attrs = append(attrs, Routine())
+	}
 	r.AddAttrs(attrs...)
 	l.put(l.logger.Handler(), r)
 }

@@ -215,7 +215,7 @@ func (c *Cluster) await(ctx context.Context, holds func(*Survey) bool) error {
 // if another change comes first. A step that cannot be recorded is not proposed.
 func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by records.Author, progress func(view.Step)) (bool, error) {
 	entry := entryOf(step.Next, step.Text, by)
-	if err := c.Audit.Change("asked for", entry); err != nil {
+	if err := c.Audit.Change(audit.Requested, entry); err != nil {
 		return false, refuse("%v", err)
 	}
 	chosen, err := c.Node.Propose(ctx, membership.Change{

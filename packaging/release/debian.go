@@ -32,11 +32,11 @@ func writeDebian(root, dir, folder, arch string, v version) error {
 	packaging, scripts := filepath.Join(root, "packaging"), filepath.Join(root, "packaging/release/debian")
 	contents := files.Contents{
 		{Destination: "/usr/bin/conch", Source: filepath.Join(folder, "conch"), FileInfo: &files.ContentFileInfo{Mode: 0o755}},
-		// If this file changes, dpkg interrupts each upgrade to ask which version the operator wants.
-		{Destination: "/etc/conch/conch.toml", Source: filepath.Join(packaging, "conch.toml"), Type: files.TypeConfigNoReplace},
+		{Destination: "/etc/conch", Type: files.TypeDir, FileInfo: &files.ContentFileInfo{Mode: 0o755}},
 	}
 	for to, from := range map[string]string{
 		"/usr/lib/systemd/system/conch.service":           filepath.Join(packaging, "systemd/conch.service"),
+		"/usr/share/conch/conch.toml": filepath.Join(packaging, "conch.toml"), // postinst copies it to /etc/conch.
 		"/usr/lib/sysusers.d/conch.conf":                  filepath.Join(packaging, "systemd/conch.sysusers.conf"),
 		"/usr/share/bash-completion/completions/conch":    filepath.Join(folder, "completions/conch.bash"),
 		"/usr/share/zsh/vendor-completions/_conch":        filepath.Join(folder, "completions/_conch"),

@@ -74,8 +74,10 @@ func testDebian(t *testing.T, source, dir, tarball string) {
 	run(t, root, "mv", "addr", "etc/conch/addr")
 
 	dpkg("--remove", "conch")
-	checkFiles(t, root, false, "usr/bin/conch", "etc/systemd/system/multi-user.target.wants/conch.service")
+	checkFiles(t, root, false, "usr/bin/conch")
 	checkFiles(t, root, true, "etc/conch/conch.toml", "var/lib/conch/votes")
+	dpkg("--install", "conch_1.2.4_"+runtime.GOARCH+".deb")
+	run(t, "", "systemctl", "--quiet", "--root="+root, "is-enabled", "conch.service")
 	if said := dpkg("--purge", "conch"); !strings.Contains(said, "rm -rf /var/lib/conch") {
 		t.Errorf("purging does not say how to remove the peer's memory:\n%s", said)
 	}

@@ -16,7 +16,7 @@ func TestMain(m *testing.M) {
 	conchtest.Main(m, func() {
 		lock.KeepJob(os.Args[1:])
 		peer.UseOneCore(os.Args[1:])
-		peer.ServeJobs(os.Args[1:])
+		lock.ServeJobs(os.Args[1:])
 		exit.Main(program())
 	})
 }

@@ -2,7 +2,6 @@ package ask
 
 import (
 	"cmp"
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -21,7 +20,7 @@ import (
 // the peer could not open the new files, so they are given to the peer's user: the owner of the
 // state file or, if there is none yet, of the directory.
 func changeStateDir(cmd *cobra.Command, dir string, change func() error) error {
-	owner, created := outfile.OwnerOf(filepath.Join(dir, state.File)), missingDirs(dir)
+	owner, created := outfile.OwnerOf(filepath.Join(dir, state.File)), outfile.MissingDirs(dir)
 	var kept []fs.FileInfo // The peer's user may have given these their names, to get hold of them.
 	for path, info := range stateFiles(dir) {
 		if err := outfile.CheckLink(path); err != nil {
@@ -41,17 +40,6 @@ func changeStateDir(cmd *cobra.Command, dir string, change func() error) error {
 		exit.Warn(cmd, "the files in %s belong to root: if the peer runs as another user, run chown -R USER: %[1]s", dir)
 	}
 	return err
-}
-
-// missingDirs lists the directories that have to be created for dir, including itself.
-func missingDirs(dir string) (missing []string) {
-	for dir = filepath.Clean(dir); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
-			break
-		}
-		missing = append(missing, dir)
-	}
-	return missing
 }
 
 // stateFiles returns the state file, the audit logs and their temporary files, by their paths.

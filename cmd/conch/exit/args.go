@@ -64,8 +64,8 @@ const (
 	exclusive   = "cobra_annotation_mutually_exclusive"
 )
 
-// Conflict returns flags that were given although they are marked as mutually exclusive, or nil.
-func Conflict(cmd *cobra.Command) []string {
+// conflict returns flags that were given although they are marked as mutually exclusive, or nil.
+func conflict(cmd *cobra.Command) []string {
 	for _, group := range groups(cmd, exclusive) {
 		if given := slices.DeleteFunc(group, func(name string) bool { return !cmd.Flags().Changed(name) }); len(given) > 1 {
 			return given
@@ -97,7 +97,7 @@ func checkMarks(cmd *cobra.Command) error {
 			return Usage("%s needs %s", cmd.CommandPath(), enumerate(group, "--", "or"))
 		}
 	}
-	if given := Conflict(cmd); given != nil {
+	if given := conflict(cmd); given != nil {
 		return Usage("%s contradict each other: use only one", enumerate(given, "--", "and"))
 	}
 	return nil

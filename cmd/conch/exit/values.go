@@ -52,7 +52,7 @@ func addReader(f *pflag.Flag) {
 	case "int", "int64", "uint", "uint64":
 		read = readNumber
 	case "string":
-		if read = readText; IsPath(f.Name) {
+		if read = readText; IsPath(f) {
 			read = readPath
 		}
 	default:
@@ -61,11 +61,18 @@ func addReader(f *pflag.Flag) {
 	f.Value = &value{Value: f.Value, read: read}
 }
 
-// IsPath reports whether the flags with this name take a file or a directory.
-func IsPath(flag string) bool {
-	return strings.HasSuffix(flag, "dir") || strings.HasSuffix(flag, "file") || slices.Contains([]string{
-		"ca", "chart", "config", "critical-section", "html", "key", "keyring", "output", "rules", "site", "socket", "tls-ca", "tls-cert", "tls-key",
-	}, flag)
+const pathAnnotation = "path"
+
+// MarkPath notes that a flag takes a file or a directory.
+func MarkPath(flags *pflag.FlagSet, name string) {
+	_ = flags.SetAnnotation(name, pathAnnotation, nil) // A command need not have the flag.
+}
+
+// IsPath reports whether a flag takes a file or a directory.
+func IsPath(f *pflag.Flag) bool {
+	_, marked := f.Annotations[pathAnnotation]
+	return marked || strings.HasSuffix(f.Name, "dir") || strings.HasSuffix(f.Name, "file") ||
+		slices.Contains([]string{"ca", "chart", "html", "key", "output", "site"}, f.Name)
 }
 
 func readDuration(text string) (string, string, error) {

@@ -16,7 +16,6 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/cmd/conch/peer"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
@@ -40,7 +39,7 @@ const lockTTL = 10 * time.Second
 
 // lockOptions are the flags of conch lock, conch hold and conch lead.
 type lockOptions struct {
-	peer            peer.Options // to take part itself
+	peer            settings.Flags // to take part itself
 	local           settings.Client
 	wait            time.Duration
 	began           time.Time // --wait counts from then.
@@ -230,7 +229,7 @@ func (o *lockOptions) open(cmd *cobra.Command, name string) (conch.Locks, error)
 		return nil, err
 	}
 	status := func(addr string) (conch.Status, error) { return o.local.Status(ctx, addr) }
-	if err := o.peer.Agree(cmd, c.Addr(), status); err != nil {
+	if err := agree(cmd, &o.peer, c.Addr(), status); err != nil {
 		if cmd.Context().Err() != nil {
 			err = exit.Interrupted(cmd.Context(), errors.New("interrupted"))
 		}

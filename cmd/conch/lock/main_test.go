@@ -16,7 +16,7 @@ func TestMain(m *testing.M) {
 	conchtest.Main(m, func() {
 		KeepJob(os.Args[1:])
 		peer.UseOneCore(os.Args[1:])
-		peer.ServeJobs(os.Args[1:])
+		ServeJobs(os.Args[1:])
 		exit.Main(program())
 	})
 }

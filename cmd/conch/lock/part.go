@@ -12,14 +12,13 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/cmd/conch/peer"
 	"github.com/conchlock/conch/internal/backoff"
 )
 
 // part is a session with a peer that this job shares with others.
 type part struct {
 	*client.Client
-	shared *peer.Part
+	shared *attachment
 }
 
 // Close returns when the peer has ended, unless other jobs need it.
@@ -39,21 +38,23 @@ const takenPause = time.Second
 // takePart takes part in the cluster, for as long as the job lasts. Where another process has
 // the peer's name, it waits for its turn.
 func (o *lockOptions) takePart(ctx context.Context, cmd *cobra.Command, name string) (conch.Locks, error) {
-	if err := o.peer.VerifyCluster(cmd); err != nil {
+	s, err := loadForJobs(cmd)
+	if err != nil {
 		return nil, err
 	}
-	place, err := o.peer.Place(cmd)
+	s.Warn(cmd)
+	at, err := placeFor(s)
 	if err != nil { // nothing can be shared
-		p, err := o.peer.Join(ctx)
+		p, err := conch.Join(ctx, s.Peer)
 		if err != nil && cmd.Context().Err() != nil {
 			return nil, exit.Interrupted(cmd.Context(), errors.New("interrupted"))
 		} else if err != nil {
-			return nil, exit.With(exit.NoPeer, err)
+			return nil, exit.With(exit.NoPeer, s.Explain(err))
 		}
 		return p, nil
 	}
 	for said := false; ; said = true {
-		p, err := o.joinJobs(ctx, cmd, place)
+		p, err := o.joinJobs(ctx, cmd, at)
 		switch {
 		case err == nil:
 			return p, nil
@@ -62,7 +63,7 @@ func (o *lockOptions) takePart(ctx context.Context, cmd *cobra.Command, name str
 		case ctx.Err() != nil:
 			o.local.Addr = "" // Asking who holds the lock would take even longer.
 			return nil, o.notAcquired(cmd.Context(), name, fmt.Errorf("lock %q: %w: the peer in the background: %w", name, conch.ErrNotAcquired, context.Cause(ctx)))
-		case !errors.Is(err, peer.ErrNameTaken):
+		case !errors.Is(err, errNameTaken):
 			return nil, exit.With(exit.NoPeer, err)
 		case !said && !o.try:
 			o.say(fmt.Sprintf("waiting until the peer's address is free: %v", err))
@@ -74,8 +75,8 @@ func (o *lockOptions) takePart(ctx context.Context, cmd *cobra.Command, name str
 }
 
 // joinJobs gets a part in the peer at a place, and begins a session with it.
-func (o *lockOptions) joinJobs(ctx context.Context, cmd *cobra.Command, place *peer.Place) (*part, error) {
-	shared, err := place.Join(ctx, o.log())
+func (o *lockOptions) joinJobs(ctx context.Context, cmd *cobra.Command, at *place) (*part, error) {
+	shared, err := at.Join(ctx, o.log())
 	if err != nil {
 		return nil, err
 	}

@@ -183,6 +183,7 @@ func TestAdminConnections(t *testing.T) {
 		t.Cleanup(func() { c.Close() })
 		return c
 	}
+	const adminConns = 64
 	var open []net.Conn
 	for i := range adminConns {
 		open = append(open, dial())
@@ -211,13 +212,13 @@ func TestAdminBadUsage(t *testing.T) {
 		code  int
 		want  string
 	}{
-		{"--admin 7430", exit.Misused, `--admin "7430": write HOST:PORT`},
-		{"--admin 127.0.0.1:", exit.Misused, `--admin "127.0.0.1:": write HOST:PORT`},
-		{"--admin 127.0.0.1:65536", exit.Misused, `--admin "127.0.0.1:65536": write HOST:PORT`},
-		{"--admin 127.0.0.1:http", exit.Misused, `--admin "127.0.0.1:http": write HOST:PORT`},
-		{"--admin ::1:7430", exit.Misused, `--admin "::1:7430": write HOST:PORT`},
+		{"--admin 7430", exit.Misused, `--admin: address "7430": write HOST:PORT`},
+		{"--admin 127.0.0.1:", exit.Misused, `--admin: address "127.0.0.1:": write HOST:PORT`},
+		{"--admin 127.0.0.1:65536", exit.Misused, `--admin: address "127.0.0.1:65536": write HOST:PORT`},
+		{"--admin 127.0.0.1:http", exit.Misused, `--admin: address "127.0.0.1:http": write HOST:PORT`},
+		{"--admin ::1:7430", exit.Misused, `--admin: address "::1:7430": write HOST:PORT`},
 		{"--admin-locks 5", exit.Misused, "--admin-locks needs an address to serve: --admin HOST:PORT"},
-		{"--admin 127.0.0.1:0 --admin-locks -1", exit.Misused, "--admin-locks -1: it cannot be negative"},
+		{"--admin 127.0.0.1:0 --admin-locks -1", exit.Misused, "--admin-locks: -1 is negative"},
 		{"--admin 203.0.113.1:1", exit.False, "--admin: listen tcp 203.0.113.1:1: bind"}, // an address that this machine has not, or not yet
 		{"--admin " + taken.Addr().String(), exit.False, "--admin: listen tcp " + taken.Addr().String()},
 	} {

@@ -1,19 +1,12 @@
 package peer
 
 import (
-	"bytes"
-	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/spf13/pflag"
-
-	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/plain"
 	"github.com/conchlock/conch/internal/tomlfile"
 )
 
@@ -30,92 +23,6 @@ func writeConfig(t *testing.T, text string) string {
 // placed puts the path of a file where a text has F.
 func placed(text, path string) string {
 	return strings.NewReplacer("F:", path+":", "F is", path+" is").Replace(text)
-}
-
-// another is a value for a flag of this kind that is not its default: as on the
-// command line, and as in a file.
-func another(t *testing.T, flag *pflag.Flag) (arg, inFile string) {
-	switch kind := flag.Value.Type(); kind {
-	case "string":
-		return "x y=#", `"x y=#"`
-	case "duration":
-		return "1m30s", `"90s"`
-	case "bool":
-		return "true", "true"
-	case "int", "int64", "uint64":
-		return "12345", "12_345"
-	case "stringArray", "stringSlice":
-		return "x", `["x"]`
-	default:
-		t.Fatalf("--%s is a %s: say how such a flag is written in a file", flag.Name, kind)
-		return "", ""
-	}
-}
-
-// Every flag of conch peer has its key, which does the same.
-func TestConfigKeys(t *testing.T) {
-	t.Parallel()
-	names := 0
-	command(new(Options)).Flags().VisitAll(func(flag *pflag.Flag) {
-		arg, inFile := another(t, flag)
-		given, read := command(new(Options)).Flags(), command(new(Options)).Flags()
-		c := config{path: "f"}
-		wrong := c.parse(fmt.Appendf(nil, "%s = %s\n", flag.Name, inFile), read)
-		if notInFile(flag.Name) {
-			if len(wrong) != 1 || !strings.Contains(wrong[0].Error(), "f:1: "+flag.Name+": it can only be given on the command line") {
-				t.Errorf("%s: %v", flag.Name, wrong)
-			}
-			return
-		}
-		names++
-		if err := given.Set(flag.Name, arg); err != nil {
-			t.Fatal(err)
-		}
-		want, got := given.Lookup(flag.Name), read.Lookup(flag.Name)
-		if len(wrong) > 0 || got.Value.String() != want.Value.String() || !got.Changed || got.Value.String() == got.DefValue {
-			t.Errorf("%s = %s in a file: %v, errors %v; on the command line: %v", flag.Name, inFile, got.Value, wrong, want.Value)
-		}
-		if len(c.lines) != 1 || c.lines[flag.Name] != 1 {
-			t.Errorf("%s is in lines %v", flag.Name, c.lines)
-		}
-		if wrong := c.parse([]byte(flag.Name+" = 2020-01-02\n"), command(new(Options)).Flags()); len(wrong) != 1 || !strings.HasPrefix(wrong[0].Error(), "f:1: "+flag.Name+": write ") {
-			t.Errorf("a date as %s: %v", flag.Name, wrong)
-		}
-	})
-	if names < 20 {
-		t.Errorf("only %d flags were tried", names)
-	}
-}
-
-// What conch config print prints has all keys, and is right when it is put in force.
-func TestConfigPrint(t *testing.T) {
-	t.Parallel()
-	code, printed, stderr := runConch(t, "config", "print")
-	if code != 0 || stderr != "" {
-		t.Fatalf("exit %d, %s", code, stderr)
-	}
-	none := config{path: "printed"}
-	if wrong := none.parse([]byte(printed), command(new(Options)).Flags()); len(wrong) > 0 || len(none.lines) > 0 {
-		t.Errorf("as it is printed: %v, errors %v", none.lines, wrong)
-	}
-	key := regexp.MustCompile(`(?m)^# ([a-z-]+ = |\[peers\])`)
-	inForce := key.ReplaceAllString(printed, "$1")
-	inForce = strings.Replace(inForce, "peer = []\n", "", 1) // [peers] says so
-	var o Options
-	cmd := command(&o)
-	all := config{path: "printed"}
-	if wrong := all.parse([]byte(inForce), cmd.Flags()); len(wrong) > 0 {
-		t.Errorf("in force: %v\n%s", wrong, inForce)
-	}
-	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
-		if !notInFile(flag.Name) && all.lines[flag.Name] == 0 {
-			t.Errorf("there is no %s", flag.Name)
-		}
-	})
-	o.Name, o.section.every = "a", 1 // defaults go with everything else, but not with each other
-	if err := o.check(cmd); err != nil {
-		t.Errorf("the defaults are wrong: %v", err)
-	}
 }
 
 // right is a configuration with nothing wrong.
@@ -146,7 +53,7 @@ func TestConfigCheck(t *testing.T) {
 		{"all at once",
 			"nmae = \"a\"\nttl = \"1ms\"\nvoters = \"a\"\ndrift = 1.5\ntrace = \"yes\"\n[peers]\na = \"127.0.0.1\"\nB = 7\n[tls]\nkey = 1\n", "--name a",
 			"F:1: nmae: there is no such key; did you mean name?\n" +
-				"F:2: ttl 1ms: the minimum is 100ms\n" +
+				"F:2: ttl: 1ms is too short, the minimum is 100ms\n" +
 				"F:3: voters: write a list of strings, as in [\"a\", \"b\"]\n" +
 				"F:4: drift: write a whole number, without quotes\n" +
 				"F:5: trace: write true or false, without quotes\n" +
@@ -160,13 +67,12 @@ func TestConfigCheck(t *testing.T) {
 		{"values", "ttl = \"soon\"\nseed = -1\nlisten = \"here\"\nlog-level = \"loud\"\nsocket-mode = \"0777\"\nkeyring = \"k\"\n" + right, "",
 			"F:1: ttl: \"soon\": write a duration in quotes, such as \"5s\", or a number of seconds\n" +
 				"F:2: seed: \"-1\": write a whole number that is not negative, without quotes\n" +
-				"F:3: listen \"here\": write HOST:PORT\n" +
+				"F:3: listen: address \"here\": write HOST:PORT or :PORT\n" +
 				"F:4: log-level \"loud\": use info, warn, error, or off\n" +
-				"F:5: socket-mode: \"0777\": use 0600, 0660 or 0666\n" +
+				"F:5: socket-mode: 0777: use 0600, 0660 or 0666\n" +
 				"F:6: keyring goes with --join or --serf-addr"},
 		{"peers exclude each other", "peers-file = \"x\"\n" + right, "",
-			"F:1: peers-file cannot be combined with peer: use only one\n" +
-				"F:1: peers-file: peers file: stat x: no such file or directory"},
+			"F:1: peers-file cannot be combined with peer: use only one"},
 		{"peers twice", "peer = [\"a=127.0.0.1:1\"]\n" + right, "", "F:3: peers: peer in line 1 also lists the peers: remove one of the two"},
 		{"peers by flag", right, "--peer a=127.0.0.1:7 --peer c=127.0.0.1:8 --voters c", "F is correct: peer a of cluster conch"},
 		{"peers as an inline table", "name = \"a\"\npeers = {a = \"127.0.0.1:1\", \"b.c\" = \"127.0.0.1:1\"}\n", "", "F:2: peer \"b.c=127.0.0.1:1\": peers a and b.c have the same address 127.0.0.1:1"},
@@ -185,12 +91,12 @@ func TestConfigCheck(t *testing.T) {
 func TestConfigCheckPlaces(t *testing.T) {
 	t.Parallel()
 	checkAll(t, []checked{
-		{"a negative ttl", "ttl = \"-5s\"\n" + right, "", "F:1: ttl -5s: the minimum is 100ms"},
+		{"a negative ttl", "ttl = \"-5s\"\n" + right, "", "F:1: ttl: -5s is too short, the minimum is 100ms"},
 		{"pairs", "log-level = \"loud\"\nlog-format = \"xml\"\nadmin = \"here\"\nadmin-locks = -1\n" + right, "",
 			"F:1: log-level \"loud\": use info, warn, error, or off\n" +
 				"F:2: log-format \"xml\": use text or json\n" +
-				"F:3: admin \"here\": write HOST:PORT, as in 127.0.0.1:7430; port 0 takes a free one\n" +
-				"F:4: admin-locks -1: it cannot be negative"},
+				"F:3: admin: address \"here\": write HOST:PORT, as in 127.0.0.1:7430; port 0 takes a free one\n" +
+				"F:4: admin-locks: -1 is negative"},
 		{"an empty list of peers", "name = \"a\"\npeer = []\n", "", "F:2: peer: name at least one, including this one, as in a=10.0.0.1:7400"},
 		{"an empty peers file", "name = \"a\"\npeers-file = \"\"\n", "", "F:2: peers-file: name the file"},
 		{"peers as an inline table of several lines", "name = \"a\"\npeers = {a = \"127.0.0.1:1\",\n\n  b = 7,\n}\n", "", "F:4: peers: b: write the address in quotes, as in \"10.0.0.1:7400\"; a name with dots needs quotes, too"},
@@ -230,8 +136,8 @@ func TestConfigOfPeer(t *testing.T) {
 		want       string
 	}{
 		{"nme = \"a\"\n" + peers, "", exit.Misused, "F:1: nme: there is no such key"},
-		{"ttl = \"1ms\"\n" + peers, "", exit.Misused, "F:1: ttl 1ms: the minimum is 100ms"},
-		{"ttl = \"1s\"\n" + peers, "--ttl 1ms", exit.Misused, "conch: --ttl 1ms: the minimum is 100ms"},
+		{"ttl = \"1ms\"\n" + peers, "", exit.Misused, "F:1: ttl: 1ms is too short, the minimum is 100ms"},
+		{"ttl = \"1s\"\n" + peers, "--ttl 1ms", exit.Misused, "conch: --ttl: 1ms is too short, the minimum is 100ms"},
 		{"voters = [\"b\"]\n" + peers, "", exit.Misused, "F:1: voters: \"b\" is not among the peers (a)"},
 		{"cluster = \"" + strings.Repeat("x", 201) + "\"\n" + peers, "", exit.Misused, "F:1: cluster: it has 201 bytes"},
 		{"voters = [\"b\"]\n" + peers, "--voters c", exit.Misused, "conch: --voters: \"c\" is not among the peers (a)"},
@@ -239,7 +145,7 @@ func TestConfigOfPeer(t *testing.T) {
 		{"", "--name a", exit.Misused, "F: the peers are missing: "},
 		{"dir = \"/dev/null\"\n" + peers, "", exit.False, "F:1: dir: directory for the peer's state: "},
 		{peers, "--dir /dev/null", exit.False, "conch: --dir: directory for the peer's state: "},
-		{peers, "--join 127.0.0.1:1 --voters a", exit.Misused, "F:2: peer cannot be combined with --join"},
+		{peers, "--join 127.0.0.1:1 --voters a", exit.Misused, "conch: --join cannot be combined with a list of peers"},
 	} {
 		path := writeConfig(t, tt.text)
 		code, stdout, stderr := runConch(t, append([]string{"peer", "--config", path}, strings.Fields(tt.args)...)...)
@@ -259,65 +165,5 @@ func TestConfigOfPeer(t *testing.T) {
 		{"config check nowhere.toml", exit.Misused, "nowhere.toml: no such file"},
 		{"config check x --config y", exit.Misused, "--config: give only the file"},
 		{"config print x", exit.Misused, "unexpected argument"},
-	})
-}
-
-// Each field that the library may find wrong has a flag by which it is named.
-func TestFlagOf(t *testing.T) {
-	t.Parallel()
-	o := Options{Config: conch.Config{Listen: "127.0.0.1:0"}}
-	flags := command(new(Options)).Flags()
-	for _, field := range []string{"Name", "Voters", "Listen", "Advertise", "Cluster", "Algorithm", "TTL", "Dir", "TraceDir", "Tuning.Linger", "Tuning.Drift"} {
-		if flag := o.flagOf(field); flags.Lookup(flag) == nil {
-			t.Errorf("there is no --%s for %s", flag, field)
-		}
-	}
-}
-
-// To look for the places of keys takes no longer for each of many: else this would take
-// hours.
-func TestPlacesOfMany(t *testing.T) {
-	t.Parallel()
-	var keys strings.Builder
-	for i := range 300_000 {
-		fmt.Fprintf(&keys, "k%d=1\n", i)
-	}
-	for name, text := range map[string]string{"keys": keys.String(), "dots": "a" + strings.Repeat(".a", 500_000) + "=1\n"} {
-		at := placesIn([]byte(text))
-		if want := strings.Count(text, "\n"); len(at.keys) != want || name == "keys" && at.keys["k299999"] != want {
-			t.Errorf("%s: %d keys, the last in line %d", name, len(at.keys), at.keys["k299999"])
-		}
-	}
-}
-
-// FuzzConfig holds that no text makes a peer panic, that errors name a place in it, and
-// that each error is about something of the file.
-func FuzzConfig(f *testing.F) {
-	var printed bytes.Buffer
-	if err := printConfig(&printed, command(new(Options)).Flags()); err != nil {
-		f.Fatal(err)
-	}
-	f.Add(printed.Bytes())
-	f.Add([]byte("name = \"a\"\nttl = \"1ms\"\nvoters = [\"a\", 1]\n[peers]\na = \"10.0.0.1:7400\"\n\"b.c\" = 1\n"))
-	f.Add([]byte("peers = {a = \"x\"}\npeer.a.b = [[1, 2.0]]\n[[join]]\n"))
-	f.Add([]byte("ttl = \"1s\"\r0"))
-	f.Fuzz(func(t *testing.T, text []byte) {
-		var o Options
-		cmd := command(&o)
-		cmd.SetErr(&bytes.Buffer{})
-		o.config.path = "f"
-		lines := bytes.Count(plain.Text(text), []byte("\n")) + 1
-		wrong := o.config.parse(text, cmd.Flags())
-		if len(wrong) == 0 {
-			wrong = single(o.config.locate(o.complete(cmd)))
-		}
-		for _, err := range wrong {
-			var line int
-			if strings.HasPrefix(err.Error(), "f:") {
-				if _, scan := fmt.Sscanf(err.Error(), "f:%d:", &line); scan != nil || line < 1 || line > lines {
-					t.Errorf("%q: %v", text, err)
-				}
-			}
-		}
 	})
 }

@@ -26,7 +26,7 @@ help          show this list`
 // once.
 type console struct {
 	peer *conch.Peer
-	out  *lines
+	out  *show.Lines
 	quit func() // ends the peer
 
 	mu    sync.Mutex
@@ -46,7 +46,7 @@ func (c *console) read(ctx context.Context, in io.Reader) {
 		c.do(ctx, scanner.Text())
 	}
 	if err := scanner.Err(); err != nil && ctx.Err() == nil {
-		c.out.printf("no more commands are read: %v", err)
+		c.out.Printf("no more commands are read: %v", err)
 	}
 }
 
@@ -58,9 +58,9 @@ func (c *console) do(ctx context.Context, line string) {
 	switch {
 	case verb == "":
 	case named && name == "":
-		c.out.printf("%s what? Write %s NAME", verb, verb)
+		c.out.Printf("%s what? Write %s NAME", verb, verb)
 	case named && err != nil:
-		c.out.printf("%v", err)
+		c.out.Printf("%v", err)
 	case verb == "lock":
 		c.lock(ctx, name)
 	case verb == "unlock":
@@ -72,9 +72,9 @@ func (c *console) do(ctx context.Context, line string) {
 	case verb == "quit", verb == "exit":
 		c.quit()
 	case verb == "help":
-		c.out.printf("%s", consoleHelp)
+		c.out.Printf("%s", consoleHelp)
 	default:
-		c.out.printf("unknown command %q; type help for the commands", verb)
+		c.out.Printf("unknown command %q; type help for the commands", verb)
 	}
 }
 
@@ -83,13 +83,13 @@ func (c *console) lock(ctx context.Context, name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.locks[name] != nil {
-		c.out.printf("%s: you already hold it or wait for it", name)
+		c.out.Printf("%s: you already hold it or wait for it", name)
 		return
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	l := &typedLock{cancel: cancel}
 	c.locks[name] = l
-	c.out.tell(show.Event{Kind: "waiting", Lock: name}, "%s: waiting", name)
+	c.out.Tell(show.Event{Kind: "waiting", Lock: name}, "%s: waiting", name)
 	go c.wait(ctx, name, l)
 }
 
@@ -100,16 +100,16 @@ func (c *console) wait(ctx context.Context, name string, l *typedLock) {
 	defer c.mu.Unlock()
 	switch {
 	case errors.Is(err, context.Canceled):
-		c.out.tell(show.Event{Kind: "cancelled", Lock: name}, "%s: gave up", name)
+		c.out.Tell(show.Event{Kind: "cancelled", Lock: name}, "%s: gave up", name)
 	case err != nil:
-		c.out.tell(show.Event{Kind: "cancelled", Lock: name}, "%v", err)
+		c.out.Tell(show.Event{Kind: "cancelled", Lock: name}, "%v", err)
 	case ctx.Err() != nil: // entered and given up at the same moment
 		hold.Unlock()
-		c.out.tell(show.Event{Kind: "cancelled", Lock: name}, "%s: gave up", name)
+		c.out.Tell(show.Event{Kind: "cancelled", Lock: name}, "%s: gave up", name)
 	default:
 		l.hold = hold
 		context.AfterFunc(hold.Context(), func() { c.ended(name, l) })
-		c.out.tell(eventOf("acquired", hold), "%s: entered after %s, token %d", name, time.Since(asked).Round(100*time.Microsecond), hold.Token())
+		c.out.Tell(eventOf("acquired", hold), "%s: entered after %s, token %d", name, time.Since(asked).Round(100*time.Microsecond), hold.Token())
 		return
 	}
 	delete(c.locks, name)
@@ -127,7 +127,7 @@ func (c *console) ended(name string, l *typedLock) {
 	defer c.mu.Unlock()
 	if err := l.hold.Unlock(); c.locks[name] == l && errors.Is(err, conch.ErrLost) {
 		delete(c.locks, name)
-		c.out.tell(eventOf("lost", l.hold), "%s: %v", name, err)
+		c.out.Tell(eventOf("lost", l.hold), "%s: %v", name, err)
 	}
 }
 
@@ -137,17 +137,17 @@ func (c *console) unlock(name string) {
 	l := c.locks[name]
 	switch {
 	case l == nil:
-		c.out.printf("%s: you neither hold it nor wait for it", name)
+		c.out.Printf("%s: you neither hold it nor wait for it", name)
 	case l.hold == nil:
 		l.cancel() // wait says the rest
 	default:
 		delete(c.locks, name)
 		l.cancel()
 		if err := l.hold.Unlock(); err != nil {
-			c.out.tell(eventOf("lost", l.hold), "%s: %v", name, err)
+			c.out.Tell(eventOf("lost", l.hold), "%s: %v", name, err)
 			return
 		}
-		c.out.tell(eventOf("released", l.hold), "%s: left", name)
+		c.out.Tell(eventOf("released", l.hold), "%s: left", name)
 	}
 }
 
@@ -155,7 +155,7 @@ func (c *console) unlock(name string) {
 func (c *console) show(ctx context.Context, verb, name string) {
 	v, err := c.peer.Look(ctx, name)
 	if err != nil {
-		c.out.printf("%v", err)
+		c.out.Printf("%v", err)
 		return
 	}
 	var text strings.Builder
@@ -169,5 +169,5 @@ func (c *console) show(ctx context.Context, verb, name string) {
 		show.Why(&text, &v, name)
 	}
 	e := show.Event{Kind: verb, Lock: name, Peers: new(show.RollOf(&s, v.At)), View: &v}
-	c.out.tell(e, "%s", strings.TrimSuffix(text.String(), "\n"))
+	c.out.Tell(e, "%s", strings.TrimSuffix(text.String(), "\n"))
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/tomlfile"
 )
 
@@ -24,7 +25,7 @@ func reloads(ctx context.Context) <-chan os.Signal {
 
 // answerReloads logs what each request to reload amounts to, until ctx ends. The peer follows
 // the files of its rules and certificates anyway, and keeps no log file open.
-func (c *config) answerReloads(ctx context.Context, requests <-chan os.Signal, logger *slog.Logger) {
+func answerReloads(ctx context.Context, c settings.File, requests <-chan os.Signal, logger *slog.Logger) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -35,13 +36,13 @@ func (c *config) answerReloads(ctx context.Context, requests <-chan os.Signal, l
 			continue
 		}
 		logger.Warn("got SIGHUP and goes on: rules and certificates are reloaded whenever their files change")
-		if c.path == "" {
+		if c.Path == "" {
 			continue
 		}
-		if text, err := tomlfile.Read(c.path); err != nil {
+		if text, err := tomlfile.Read(c.Path); err != nil {
 			logger.Warn("the configuration cannot be read, so the next start will fail", "error", err)
-		} else if !bytes.Equal(text, c.text) {
-			logger.Warn(c.path + " has changed: restart the peer to apply it")
+		} else if !bytes.Equal(text, c.Text) {
+			logger.Warn(c.Path + " has changed: restart the peer to apply it")
 		}
 	}
 }

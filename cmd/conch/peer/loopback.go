@@ -9,6 +9,9 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/conchlock/conch/discovery/serf"
+	"github.com/conchlock/conch/internal/daemon"
 )
 
 // lookupHost finds the addresses of a host.
@@ -20,24 +23,25 @@ const lookupTime = 10 * time.Second
 // onLoopback returns a warning if a peer that listens at an address, IP:PORT, is reached
 // from its own machine only, and there are peers elsewhere; else "". Debian, for one, gives
 // the machine's own name the address 127.0.1.1.
-func (o *Options) onLoopback(ctx context.Context, listens string, lookup lookupHost) string {
+func onLoopback(ctx context.Context, c daemon.Config, listens string, lookup lookupHost) string {
 	at, err := netip.ParseAddrPort(listens)
-	if err != nil || !at.Addr().IsLoopback() || o.member.on { // The cluster has reached a member at its address.
+	if err != nil || !at.Addr().IsLoopback() || c.Member { // The cluster has reached a member at its address.
 		return ""
 	}
-	peers, err := o.Discovery.Peers()
+	peers, err := c.Peer.Discovery.Peers()
 	if err != nil {
 		return "" // the file has changed meanwhile
 	}
-	asked, _, _ := net.SplitHostPort(cmp.Or(o.Listen, peers[o.Name]))
+	asked, _, _ := net.SplitHostPort(cmp.Or(c.Peer.Listen, peers[c.Peer.Name]))
 	_, notIP := netip.ParseAddr(asked)
-	if o.Listen != "" && (notIP == nil || asked == "localhost") {
+	if c.Peer.Listen != "" && (notIP == nil || asked == "localhost") {
 		return "" // it is meant
 	}
-	delete(peers, o.Name)
+	delete(peers, c.Peer.Name)
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
-	others := slices.AppendSeq(slices.Clone(o.gossip.Join), maps.Values(peers))
+	gossip, _ := c.Peer.Discovery.(serf.Source)
+	others := slices.AppendSeq(slices.Clone(gossip.Join), maps.Values(peers))
 	if !slices.ContainsFunc(others, func(addr string) bool { return elsewhere(ctx, addr, lookup) }) {
 		return ""
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/discovery/serf"
+	"github.com/conchlock/conch/internal/daemon"
 )
 
 // A peer whose own name leads to the loopback, as on Debian, says so, and what to set. One
@@ -40,17 +41,16 @@ func TestOnLoopback(t *testing.T) {
 		{"everywhere", "[::]:7400", ":7400", "web1:7400", "web2:7400", "", ""},
 		{"alone", "127.0.1.1:7400", "", "web1:7400", "", "", ""},
 	} {
-		o := &Options{Config: conch.Config{Name: "a", Listen: tt.asked}}
+		o := daemon.Config{Peer: conch.Config{Name: "a", Listen: tt.asked}}
 		peers := discovery.Peers{"a": tt.own}
 		if tt.other != "" {
 			peers["b"] = tt.other
 		}
-		o.Discovery = discovery.Static(peers)
+		o.Peer.Discovery = discovery.Static(peers)
 		if tt.join != "" {
-			o.gossip.Join = []string{tt.join}
-			o.Discovery = serf.Source{}
+			o.Peer.Discovery = serf.Source{Join: []string{tt.join}}
 		}
-		if got := o.onLoopback(t.Context(), tt.listens, lookup); !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+		if got := onLoopback(t.Context(), o, tt.listens, lookup); !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", tt.what, got, tt.want)
 		}
 	}

@@ -16,7 +16,6 @@ import (
 func TestMain(m *testing.M) {
 	conchtest.Main(m, func() {
 		UseOneCore(os.Args[1:])
-		ServeJobs(os.Args[1:])
 		exit.Main(program())
 	})
 }
@@ -70,7 +69,7 @@ func TestBadPeerUsage(t *testing.T) {
 		{"peer --name a --peer a=127.0.0.1:1 --enter-every 1s --linger-at 3", exit.Misused, "--linger-at goes with --critical-section"},
 		{"peer --name A --peer a=127.0.0.1:1", exit.Misused, `--name: peer name "A"`},
 		{"peer --name a --peer a=127.0.0.1:1 --enter-every 1s --lock \x01", exit.Misused, "--lock: lock name"},
-		{"peer --name a --peer a=127.0.0.1:1 --listen here", exit.Misused, `--listen "here": write HOST:PORT`},
+		{"peer --name a --peer a=127.0.0.1:1 --listen here", exit.Misused, `--listen: address "here": write HOST:PORT or :PORT`},
 		{"peer --name a --peer a=127.0.0.1:1 --advertise here", exit.Misused, "--advertise: address"},
 		{"peer --name a --peer a=127.0.0.1:1 --log-format xml", exit.Misused, "--log-format"},
 		{"peer --name a --peer a=127.0.0.1:1 --log-level loud", exit.Misused, "--log-level"},
@@ -92,9 +91,9 @@ func TestBadPeerUsage(t *testing.T) {
 		{"peer --name a --join 127.0.0.1:1 --voters a --serf-advertise :1", exit.Misused, "--serf-advertise: address \":1\" has no host"},
 		{"peer --name a --peer a=127.0.0.1:1 --keyring keys", exit.Misused, "--keyring goes with --join or --serf-addr"},
 		{"peer --name a --peers-file peers.txt --network wan", exit.Misused, "--network goes with --join or --serf-addr"},
-		{"peer --name a --peer a=127.0.0.1:1 --ttl 1ms", exit.Misused, "--ttl 1ms: the minimum is 100ms"},
-		{"peer --name a --peer a=127.0.0.1:1 --linger 2s", exit.Misused, "--linger 2s: at most a third of the TTL, 1.66"},
-		{"peer --name a --peer a=127.0.0.1:1 --drift -3", exit.Misused, "--drift -3: from 1 to 100000"},
+		{"peer --name a --peer a=127.0.0.1:1 --ttl 1ms", exit.Misused, "--ttl: 1ms is too short, the minimum is 100ms"},
+		{"peer --name a --peer a=127.0.0.1:1 --linger 2s", exit.Misused, "--linger: 2s is too long, the maximum is a third of the TTL, 1.66"},
+		{"peer --name a --peer a=127.0.0.1:1 --drift -3", exit.Misused, "--drift: -3 is not between 1 and 100000"},
 		{"peer --name a --peer a=127.0.0.1:1 --algorithm luck", exit.Misused, `no algorithm is called "luck"`},
 		{"peer --name a --peer a=127.0.0.1:1 --algorithm raymond:binary", exit.Misused, "of other shapes, raymond:line, raymond:star"},
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/internal/daemon"
 	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
@@ -26,7 +27,7 @@ func TestFullStoreFitsPod(t *testing.T) {
 		t.Run(fmt.Sprint(size, " bytes"), func(t *testing.T) {
 			dir := t.TempDir()
 			fillStore(t, dir, size)
-			p, _ := conchtest.Alone(t, "--dir", dir, "--socket", noSocket)
+			p, _ := conchtest.Alone(t, "--dir", dir, "--socket", daemon.NoSocket)
 			memory, disk := mebibytes(t, fmt.Sprintf("/proc/%d/status", p.Process.Pid), "VmHWM:"), 0
 			files, err := filepath.Glob(filepath.Join(dir, "*"))
 			if err != nil {

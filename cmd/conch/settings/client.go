@@ -19,14 +19,14 @@ import (
 type Client struct {
 	Addr       string
 	credential credentialFlag
-	all        *pflag.FlagSet // of the command, with those of AddTLS
+	all        *pflag.FlagSet // of the command, with those of addTLS
 }
 
 // Add adds the flags to a command.
 func (f *Client) Add(cmd *cobra.Command) {
 	f.all = cmd.Flags()
 	if f.all.Lookup("tls-cert") == nil { // else the command can be a peer itself
-		AddTLS(f.all, new(conch.TLS))
+		addTLS(f.all, new(conch.TLS))
 	}
 	f.credential.add(f.all)
 	cmd.Flags().StringVar(&f.Addr, "addr", "", "the peer to use: unix:PATH, HOST:PORT, or a list with commas (default: $CONCH_ADDR, or this machine's peer)")
@@ -57,10 +57,10 @@ func (f *Client) DialAt(flag, addr string) (*client.Client, error) {
 
 // Config returns where a client finds the peer, and how it proves who it is there.
 func (f *Client) Config(addr string) (cfg client.Config, err error) {
-	if err := CompleteTLS(f.all); err != nil {
+	if err := completeTLS(f.all); err != nil {
 		return cfg, err
 	}
-	cfg.Addr, cfg.TLS = addr, TLSOf(f.all)
+	cfg.Addr, cfg.TLS = addr, tlsOf(f.all)
 	if f.credential.given() { // It has addresses of its own.
 		cfg.Credential, err = f.credential.read()
 		return cfg, err

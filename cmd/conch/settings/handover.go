@@ -45,7 +45,7 @@ func (f *Client) route() []string {
 	f.all.Visit(func(flag *pflag.Flag) {
 		// Apart from --addr, the flags that have a variable are those that identify a client.
 		if value := flag.Value.String(); exit.Variable(flag) != "" && flag.Name != "addr" && slices.ContainsFunc(list, local.IsTCP) {
-			if abs, err := filepath.Abs(value); err == nil && value != "" && exit.IsPath(flag.Name) {
+			if abs, err := filepath.Abs(value); err == nil && value != "" && exit.IsPath(flag) {
 				value = abs
 			}
 			with.Set(flag.Name, value)

@@ -1,8 +1,12 @@
 package settings
 
 import (
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 )
 
@@ -37,4 +41,53 @@ func (p *Problems) Check(flag string, err error) {
 	if err != nil {
 		p.Add(flag, ": %w", err)
 	}
+}
+
+// names reports whether one of the problems is about a flag.
+func (p Problems) names(flag string) bool {
+	return slices.ContainsFunc(p, func(err error) bool {
+		wrong, ok := errors.AsType[*FlagError](err)
+		return ok && wrong.Flag == flag
+	})
+}
+
+// fieldErrors returns every *conch.ConfigError in the tree of an error.
+func fieldErrors(err error) (all []*conch.ConfigError) {
+	switch err := err.(type) { //nolint:errorlint // It walks the tree itself.
+	case *conch.ConfigError:
+		return []*conch.ConfigError{err}
+	case interface{ Unwrap() error }:
+		return fieldErrors(err.Unwrap())
+	case interface{ Unwrap() []error }:
+		for _, err := range err.Unwrap() {
+			all = append(all, fieldErrors(err)...)
+		}
+	}
+	return all
+}
+
+// flagOf returns the flag that gives a field of conch.Config or daemon.Config. It returns "" if there is
+// none, or if the user has left the choice of a name or an address to the peer.
+func (p Peer) flagOf(field string) string {
+	for _, r := range table() {
+		if slices.Contains(strings.Fields(r.fields), field) {
+			if !p.Given.Has(r.flag) && slices.Contains([]string{"name", "listen", "advertise"}, r.flag) {
+				return ""
+			}
+			return r.flag
+		}
+	}
+	return ""
+}
+
+// Explain words an error of the peer's start in terms of its flags and its file.
+func (p Peer) Explain(err error) error {
+	wrong, ok := errors.AsType[*conch.ConfigError](err)
+	if !ok {
+		return errors.New(exit.Unprefixed(err).Error())
+	}
+	if flag := p.flagOf(wrong.Field); flag != "" {
+		return p.File.place(&FlagError{Flag: flag, What: fmt.Errorf(": %w", wrong.Err)})
+	}
+	return wrong.Err
 }

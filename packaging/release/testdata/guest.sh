@@ -30,10 +30,10 @@ others() { other b others.toml "$@"; other c others.toml "$@"; }
 # change WORDS runs conch voters with words that the manual has, too.
 change() { ok "grep -qF '\`conch voters $1\`' /manual/voters; conch voters $1"; }
 
-# The names in the packaged configuration lead to this machine, so it needs no edit, and apt asks nothing.
+# The names in the manual's list of peers lead to this machine, the editor writes that list, and apt asks nothing.
 printf '127.0.0.1 localhost\n127.0.0.11 a.example.org\n127.0.0.12 b.example.org\n127.0.0.13 c.example.org\n' >/etc/hosts
 printf '127.0.0.14 d.example.org\n127.0.0.15 e.example.org\n127.0.0.22 b2.example.org\n' >>/etc/hosts
-ln -s /bin/true /usr/local/bin/editor
+printf '#!/bin/sh\ncat /manual/list >>"$1"\n' | install /dev/stdin /usr/local/bin/editor
 echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false";' >/etc/apt/apt.conf.d/yes
 useradd -m anna
 useradd -m bob
@@ -47,7 +47,13 @@ echo web1 >/proc/sys/kernel/hostname
 printf '#!/bin/sh\nexec "$@"\n' | install /dev/stdin /usr/local/bin/sudo
 useradd -m dora
 USER=dora manual package
+exits 1 'systemctl start conch'
+ok 'sleep 3; journalctl -u conch -o cat | tail; [ "$(systemctl show conch -P NRestarts)" = 0 ] && [ -z "$(ls -A /var/lib/conch)" ]'
+said 'run conch init or conch join'
 exits 64 'conch join conch-invite-cutshort'
+printf '[[rule]]\nwho = "user:root"\nlocks = "*"\nmay = "take"\n' >/tmp/rules.toml
+exits 64 'conch init --rules /tmp/rules.toml'
+said 'systemd hides /tmp'
 ok 'script -qec "$(cat /manual/init)" /dev/null | tee init.txt'
 said 'web1 has started a new cluster'
 ok 'systemctl is-enabled conch; systemctl is-active conch; systemctl reload conch; conch config check /etc/conch/conch.toml; cat /etc/conch/conch.toml'
@@ -89,6 +95,8 @@ healthy
 ok 'grep ^admin /etc/conch/conch.toml; journalctl -u conch -o cat | grep 127.0.0.1:7430; conch jobs nightly-report --check'
 manual upgrade
 healthy
+ok 'apt remove conch; ! systemctl is-active conch; apt install ./conch_1.2.4_amd64.deb; systemctl is-enabled conch; systemctl start conch'
+healthy
 ok 'systemctl stop web2 web3'
 manual purge
 
@@ -104,9 +112,6 @@ manual install
 grep -v '^name' /etc/conch/conch.toml >others.toml
 others
 ready
-exits 1 'conch init'
-said 'in use by another process'
-echo '# With this line, the file is no longer the example.' >>/etc/conch/conch.toml
 exits 64 'conch init'
 said 'set up by hand'
 manual user

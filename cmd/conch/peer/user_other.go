@@ -1,8 +1,0 @@
-//go:build !linux
-
-package peer
-
-import "errors"
-
-// asUser is needed only for systemd.
-func asUser(int, int, func() error) error { return errors.ErrUnsupported }

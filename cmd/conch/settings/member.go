@@ -1,0 +1,93 @@
+package settings
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/plain"
+)
+
+// MaxInvitation is the most bytes that are read as an invitation.
+const MaxInvitation = 64 << 10
+
+// readMember reads the settings that only a member has, or that mean something else to it.
+func (l *loader) readMember(wrong *Problems) {
+	l.TLS = conch.TLS{} // The table has refused its flags.
+	if l.has("name") && l.Name == "" {
+		wrong.Add("name", " is empty: give a name, or leave it out to use the host name")
+	}
+	if len(l.Voters) > 0 {
+		count, err := strconv.Atoi(l.Voters[0])
+		if len(l.Voters) > 1 || err != nil || count == 0 {
+			wrong.Add("voters", ": write 3 or 5. The cluster chooses which machines vote")
+		}
+		l.VoterCount, l.Voters = count, nil
+	}
+	switch {
+	case l.replaceAfter == "off":
+		l.ReplaceAfter = -1
+	case l.has("replace-after"):
+		if l.ReplaceAfter, _ = period.ParseDuration(l.replaceAfter); l.ReplaceAfter <= 0 {
+			wrong.Add("replace-after", " %q: write a duration, such as 10m, or off", l.replaceAfter)
+		}
+	}
+	text := l.Request.Invitation
+	if !l.Enrolls && l.has("invitation-file") {
+		var err error
+		// A member needs the invitation only if all the members that it knew are gone.
+		if text, err = ReadInvitation(l.invitationFile); err != nil && l.peer.Info.State != join.Joined {
+			*wrong = append(*wrong, err)
+		}
+	}
+	if invitation, err := invite.Parse(text); err == nil {
+		l.Config.Invitation, l.peer.Invitation = text, invitation
+	}
+}
+
+// ReadInvitation reads the file of --invitation-file.
+func ReadInvitation(file string) (string, error) {
+	data, err := plain.ReadFile(file, MaxInvitation)
+	if err != nil { // This is no bad usage, because the file may come yet.
+		return "", &FlagError{Flag: "invitation-file", What: fmt.Errorf(": %w", err)}
+	}
+	text := string(plain.Text(data))
+	if _, err := invite.Parse(text); err != nil {
+		return "", WrongFlag("invitation-file", ": %w", err)
+	}
+	return text, nil
+}
+
+// NoInvitation accepts no arguments, and does not quote an invitation in its error.
+func NoInvitation(cmd *cobra.Command, args []string) error {
+	if slices.ContainsFunc(args, invite.Looks) {
+		return fmt.Errorf("%s takes no invitation as an argument: use conch join", cmd.CommandPath())
+	}
+	return cmp.Or(exit.Args()(cmd, args), MisplacedInvitation(cmd.Flags()))
+}
+
+// MisplacedInvitation refuses an invitation as the value of a flag, before another error quotes it.
+func MisplacedInvitation(flags *pflag.FlagSet) (err error) {
+	flags.Visit(func(f *pflag.Flag) {
+		const longestName = 64 // A file may be named like an invitation.
+		switch value := filepath.Base(f.Value.String()); {
+		case !invite.Looks(value) || len(value) <= longestName:
+		case f.Name == "invitation-file":
+			err = errors.New("--invitation-file takes the name of a file, not the invitation itself")
+		default:
+			err = fmt.Errorf("--%s has taken the invitation as its value; give it a value of its own", f.Name)
+		}
+	})
+	return err
+}

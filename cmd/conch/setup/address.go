@@ -1,0 +1,116 @@
+package setup
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+)
+
+// machineAddr is an address of this machine.
+type machineAddr struct {
+	ip     netip.Addr
+	device string
+}
+
+// machineAddrs returns the addresses at which other machines may reach this one.
+func machineAddrs() (all []machineAddr, err error) {
+	devices, err := net.Interfaces()
+	if err != nil {
+		return nil, err
+	}
+	for _, device := range devices {
+		if device.Flags&net.FlagRunning == 0 {
+			continue
+		}
+		addrs, err := device.Addrs()
+		if err != nil {
+			return nil, err
+		}
+		for _, addr := range addrs {
+			if prefix, err := netip.ParsePrefix(addr.String()); err == nil && prefix.Addr().IsGlobalUnicast() {
+				all = append(all, machineAddr{prefix.Addr(), device.Name})
+			}
+		}
+	}
+	return all, nil
+}
+
+// chooseHost returns the address of the first machine of a cluster. It asks if there are several.
+func chooseHost(cmd *cobra.Command) (string, error) {
+	addrs, err := machineAddrs()
+	switch {
+	case err != nil:
+		return "", exit.Usage("cannot list the addresses of this machine (%w): give one with --advertise HOST", err)
+	case len(addrs) == 0:
+		exit.Warn(cmd, "this machine has no network address, so only peers on this machine can join")
+		return "127.0.0.1", nil
+	case len(addrs) == 1:
+		return addrs[0].ip.String(), nil
+	case isTerminal(cmd.InOrStdin()) && show.IsTerminal(cmd.ErrOrStderr()):
+		return askHost(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), addrs)
+	}
+	var list []string
+	for _, a := range addrs {
+		list = append(list, fmt.Sprintf("%s (%s)", a.ip, a.device))
+	}
+	return "", exit.Usage("this machine has several addresses: %s. Choose the one that the other machines reach, as in --advertise %s",
+		strings.Join(list, ", "), addrs[0].ip)
+}
+
+// askHost lets the user choose an address, by its number in a list or by typing it.
+func askHost(ctx context.Context, in io.Reader, out io.Writer, addrs []machineAddr) (string, error) {
+	fmt.Fprintln(out, "This machine has several addresses:")
+	for i, a := range addrs {
+		fmt.Fprintf(out, "  %d) %s (%s)\n", i+1, a.ip, a.device)
+	}
+	lines := bufio.NewReader(in)
+	for {
+		fmt.Fprintf(out, "Which one do the other machines reach? [1-%d] ", len(addrs))
+		answer, err := unlessInterrupted(ctx, func() (string, error) { return lines.ReadString('\n') })
+		if err != nil {
+			fmt.Fprintln(out)
+			return "", exit.Usage("no address was chosen: give one with --advertise HOST")
+		}
+		answer = strings.TrimSpace(answer)
+		for i, a := range addrs {
+			if answer == strconv.Itoa(i+1) || answer == a.ip.String() {
+				return a.ip.String(), nil
+			}
+		}
+	}
+}
+
+// unlessInterrupted returns what read returns, or the error of ctx if that ends first. A read of
+// the standard input cannot be interrupted, so it is then left behind until the process exits.
+func unlessInterrupted(ctx context.Context, read func() (string, error)) (string, error) {
+	var text string
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		text, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return text, err
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}
+
+// isTerminal reports whether somebody may type at an input.
+func isTerminal(in io.Reader) bool {
+	file, ok := in.(*os.File)
+	return ok && show.IsTerminal(file)
+}

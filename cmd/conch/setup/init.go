@@ -1,0 +1,100 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+	"net"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/join"
+)
+
+// Init returns conch init.
+func Init(run Runner) *cobra.Command {
+	s := setup{run: run, founds: true}
+	cmd := &cobra.Command{
+		Use:   "init",
+		Short: "Start a new cluster on this machine",
+		Long: "Start a new cluster with this machine as its first member, and print the command that the other\n" +
+			"machines run to join. That command contains a secret, so it is printed only to a terminal;\n" +
+			"conch invite prints another one.\n\n" + whereItRuns,
+		Example: "  conch init\n  conch init --advertise 10.0.0.1 --voters 5",
+		Args:    settings.NoInvitation,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return s.runInit(cmd) },
+	}
+	s.addFlags(cmd, map[string]string{
+		"advertise":     "address at which the other machines reach this one, HOST or HOST:PORT (default: this machine's address, port 7400)",
+		"voters":        "`number` of machines that vote, 3 or 5; three survive one failure, five survive two (default 3)",
+		"replace-after": "how long a voter may be down before a spare takes its vote, or off; see conch voters to change it later (default 10m)",
+		"ttl":           "how long the lock of a dead holder stays taken (default 5s)",
+		"cluster":       "name of the cluster (default conch)",
+	})
+	cmd.Annotations = map[string]string{exit.Everyday: "name advertise voters replace-after dir"}
+	return cmd
+}
+
+func (s *setup) runInit(cmd *cobra.Command) error {
+	if err := s.prepare(cmd); err != nil {
+		return err
+	}
+	founded := s.info.State == join.Joined
+	if founded && !settings.InitUnfinished(s.dir, s.request.Given) {
+		return fmt.Errorf("%s. To add a machine, run conch invite. If the peer is not running, start it with %s. "+
+			"To start a new cluster, run conch leave first", s.alreadyMember(), s.startCommand(cmd))
+	}
+	if err := s.load(cmd); err != nil {
+		return err
+	}
+	defer s.releasePorts()
+	var invitation string // That of an interrupted run is not stored.
+	if !founded {
+		var err error
+		if invitation, err = s.found(cmd); err != nil {
+			return err
+		}
+	}
+	s.announce("%s has started a new cluster at %s.")
+	s.printInvitation(cmd, invitation)
+	return s.start(cmd)
+}
+
+// found makes the machine the first member of a cluster, and returns the invitation for the others.
+func (s *setup) found(cmd *cobra.Command) (invitation string, err error) {
+	cfg := &s.settings.Peer
+	if host, _ := settings.SplitAddr(cfg.Listen); cfg.Advertise == "" && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		if cfg.Advertise, err = chooseHost(cmd); err != nil {
+			return "", err
+		}
+	}
+	err = s.enroll(cmd, func(ctx context.Context) error {
+		if err := settings.BeginInit(s.dir, s.request.Given); err != nil {
+			return err
+		}
+		s.out.Printf("Checking that no cluster expects a peer at this address. This takes 5 seconds.")
+		invitation, err = conch.Init(ctx, *cfg)
+		return err
+	})
+	return invitation, err
+}
+
+// printInvitation tells how to add machines. Output that is not a terminal may end up in a log.
+func (s *setup) printInvitation(cmd *cobra.Command, invitation string) {
+	if invitation == "" || s.out.JSON || !show.IsTerminal(cmd.OutOrStdout()) {
+		s.out.Printf("To add a machine, run conch invite here, and conch join there.")
+		return
+	}
+	others, sudo := "two", ""
+	if s.settings.Peer.VoterCount == 5 {
+		others = "four"
+	}
+	if s.service != nil {
+		sudo = "sudo "
+	}
+	s.out.Printf("To add %s more machines, run this on each of them within an hour:", others)
+	fmt.Fprintf(cmd.OutOrStdout(), "\n    %sconch join %s\n\n", sudo, invitation) // It must stay on one line.
+}

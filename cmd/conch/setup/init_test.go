@@ -1,0 +1,82 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
+	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+)
+
+// initLine returns a command line of conch init with a setting that later starts need.
+func initLine(t *testing.T) (dir string, args []string) {
+	t.Helper()
+	addrs, err := loopback.Free(2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir = filepath.Join(t.TempDir(), "parent", "state")
+	return dir, []string{"init", "--dir", dir, "--name", "a", "--advertise", addrs[0], "--serve", addrs[1], "--socket", "none", "--admin", "127.0.0.1:0"}
+}
+
+// onWrite calls a function whenever a command prints something.
+type onWrite func()
+
+func (f onWrite) Write(p []byte) (int, error) {
+	f()
+	return len(p), nil
+}
+
+// The settings are on disk before the machine can be a member, and an init that gives up takes them back.
+func TestSettingsComeBeforeMembership(t *testing.T) {
+	t.Parallel()
+	dir, args := initLine(t)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var saved []byte
+	exit.Run(ctx, program(), args, strings.NewReader(""), onWrite(func() { // Its first line announces that it listens.
+		saved, _ = os.ReadFile(filepath.Join(dir, settings.FileName))
+		interrupt()
+	}), io.Discard)
+	if !strings.Contains(string(saved), "admin = ") {
+		t.Errorf("when init began to found the cluster, its settings were %q", saved)
+	}
+	if _, err := os.Stat(filepath.Dir(dir)); err == nil {
+		t.Error("the interrupted init has left its directory")
+	}
+}
+
+func TestRepeatedInitStartsThePeer(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	_, args := initLine(t)
+	try := func(want int, says string, more ...string) (started *settings.Peer) {
+		t.Helper()
+		root := &cobra.Command{Use: "conch"}
+		root.AddCommand(Init(func(_ *cobra.Command, s settings.Peer) error {
+			started = &s
+			return errors.New("killed before the peer ran")
+		}))
+		if code, stdout, stderr := conchtest.Run(t, root, append(args, more...)...); code != want || !strings.Contains(stdout+stderr, says) {
+			t.Fatalf("conch init %s: exit %d, want %d and %q:\n%s%s", more, code, want, says, stdout, stderr)
+		}
+		return started
+	}
+	try(exit.False, "killed")
+	try(exit.False, "nothing was changed", "--ttl", "9s") // The cluster has another TTL.
+	if s := try(exit.False, "has started a new cluster"); s == nil || s.Admin == "" {
+		t.Errorf("the repeated init starts the peer with %+v", s)
+	}
+	try(exit.OK, "Start its peer with", "--no-start")
+	try(exit.False, "nothing was changed")
+}

@@ -1,0 +1,186 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
+	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/local"
+)
+
+// Join returns conch join.
+func Join(run Runner) *cobra.Command {
+	s := setup{run: run}
+	cmd := &cobra.Command{
+		Use:   "join INVITATION | - | --invitation-file FILE",
+		Short: "Join a cluster with an invitation",
+		Long: "Make this machine a member of a cluster. The invitation comes from conch init or conch invite.\n" +
+			"With -, it is read from the standard input. A reusable invitation must come from there or from\n" +
+			"a file, because other users can see arguments. It is safe to repeat the command.\n\n" + whereItRuns,
+		Example: "  conch join INVITATION\n  ssh web1 conch invite | conch join -\n  conch join --invitation-file invitation.txt --no-vote",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return errors.New("give one invitation. It has no spaces, so check that it was copied as one line")
+			}
+			return settings.MisplacedInvitation(cmd.Flags())
+		},
+		RunE: s.runJoin,
+	}
+	s.addFlags(cmd, map[string]string{
+		"advertise":       "address at which the other machines reach this one, HOST or HOST:PORT (default: the address that leads to the cluster, port 7400)",
+		"invitation-file": "read the invitation from this file",
+		"no-vote":         "never become a voter, for example on a laptop",
+	})
+	cmd.Flags().DurationVar(&s.wait, "wait", time.Minute, "how long to keep trying if the cluster does not answer; 0 means no limit")
+	cmd.Annotations = map[string]string{exit.Everyday: "invitation-file name advertise no-vote dir"}
+	return cmd
+}
+
+func (s *setup) runJoin(cmd *cobra.Command, args []string) error {
+	invitation, err := takeInvitation(cmd, args)
+	if err != nil {
+		return err
+	}
+	if s.wait < 0 {
+		return settings.WrongFlag("wait", " %s: it cannot be negative", s.wait)
+	}
+	if err := s.prepare(cmd); err != nil {
+		return err
+	}
+	s.request.Invitation = invitation
+	if err := s.load(cmd); err != nil {
+		return err
+	}
+	defer s.releasePorts()
+	if s.info.State == join.Joined {
+		return s.joinAgain(cmd)
+	}
+	if err := s.enroll(cmd, s.join); err != nil {
+		return err
+	}
+	s.announce("%s has joined the cluster, at %s.")
+	return s.start(cmd)
+}
+
+// catchUpTime is how long a member that is given an invitation looks for the cluster with it.
+const catchUpTime = 15 * time.Second
+
+// join runs the peer until it is a member.
+func (s *setup) join(ctx context.Context) error {
+	if s.wait > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, s.wait, fmt.Errorf("gave up after %s", s.wait))
+		defer cancel()
+	}
+	peer, err := conch.Join(ctx, s.settings.Peer)
+	if err != nil {
+		return err
+	}
+	if s.info.State == join.Joined { // All the members that it knew may be gone.
+		awaitMajority(ctx, peer)
+	}
+	return peer.Close()
+}
+
+// awaitMajority waits for catchUpTime at most. The peer is started even if it has no majority then.
+func awaitMajority(ctx context.Context, peer *conch.Peer) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
+	defer cancel()
+	for changed := peer.PeersChanged(); !peer.Health().Majority; changed = peer.PeersChanged() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// joinAgain handles a machine that is a member already. An earlier conch join may have been
+// interrupted before it started the peer.
+func (s *setup) joinAgain(cmd *cobra.Command) error {
+	switch {
+	case s.info.CA != s.settings.Invitation.CA:
+		return fmt.Errorf("%s, and the invitation is from another one. To change clusters, run conch leave first", s.alreadyMember())
+	case s.settings.Name != s.info.Name:
+		return fmt.Errorf("%s. For a second peer on this machine, give it a state directory of its own with --dir", s.alreadyMember())
+	}
+	s.announce("%s is already a member of this cluster, at %s.")
+	if s.service != nil && local.Serves(serviceSocket) || s.service == nil && local.Serves(s.settings.SocketPath()) {
+		s.out.Printf("Its peer is running, so nothing was changed. If the peer cannot find the cluster, stop it and repeat this command.")
+		return nil
+	}
+	if err := s.enroll(cmd, s.join); err != nil {
+		return err
+	}
+	return s.start(cmd)
+}
+
+// takeInvitation reads the invitation from where the command line says.
+func takeInvitation(cmd *cobra.Command, args []string) (string, error) {
+	file := cmd.Flag("invitation-file")
+	switch {
+	case file.Changed && len(args) > 0:
+		return "", exit.Usage("give the invitation as an argument or with --invitation-file, not both")
+	case file.Changed && file.Value.String() != "-":
+		text, err := settings.ReadInvitation(file.Value.String())
+		return text, badInvitation(err)
+	case len(args) == 0 && !file.Changed && isTerminal(cmd.InOrStdin()):
+		return "", exit.Usage("give an invitation: conch join INVITATION. To get one, run conch invite at a member of the cluster")
+	case len(args) == 0 || args[0] == "-":
+		text, err := readSecret(cmd)
+		if err != nil {
+			return "", err
+		}
+		_, err = invite.Parse(text)
+		return text, badInvitation(err)
+	}
+	invitation, err := invite.Parse(args[0])
+	if _, noFile := os.Stat(args[0]); err != nil && noFile == nil {
+		return "", exit.Usage("%[1]s is a file: use conch join --invitation-file %[1]s", args[0])
+	}
+	if err == nil && (invitation.Reusable() || invitation.Founds()) {
+		return "", exit.Usage("this invitation is reusable, and other users can see arguments: give it with --invitation-file FILE, or on the standard input")
+	}
+	return args[0], badInvitation(err)
+}
+
+func badInvitation(err error) error {
+	if err != nil {
+		return exit.With(exit.Misused, err)
+	}
+	return nil
+}
+
+// readSecret reads an invitation from the standard input.
+func readSecret(cmd *cobra.Command) (string, error) {
+	in := io.LimitReader(cmd.InOrStdin(), settings.MaxInvitation)
+	text, err := unlessInterrupted(cmd.Context(), func() (line string, err error) {
+		if isTerminal(cmd.InOrStdin()) {
+			fmt.Fprint(cmd.ErrOrStderr(), "Invitation: ")
+			_, err = fmt.Fscan(in, &line)
+			return line, err
+		}
+		all, err := io.ReadAll(in)
+		return string(all), err
+	})
+	switch {
+	case cmd.Context().Err() != nil:
+		return "", exit.Interrupted(cmd.Context(), errors.New("interrupted"))
+	case err != nil && !errors.Is(err, io.EOF):
+		return "", fmt.Errorf("read the invitation: %w", err)
+	case strings.TrimSpace(text) == "":
+		return "", exit.Usage("the standard input has no invitation. To get one, run conch invite at a member of the cluster")
+	}
+	return text, nil
+}

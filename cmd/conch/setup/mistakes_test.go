@@ -1,0 +1,27 @@
+package setup
+
+import (
+	"os"
+	"testing"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+// TestMistakes lets the commands expose a secret, and demands that a test catches it:
+//
+//	CONCH_TESTS=deep go test ./cmd/conch/setup -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	t.Setenv(conchtest.AsConch, "") // The tests that it starts must run as tests.
+	for _, m := range []struct{ what, in, old, new string }{
+		{"a reusable invitation is taken as an argument", "takeInvitation", "invitation.Reusable() || invitation.Founds()", "invitation.Founds()"},
+		{"an error quotes an invitation", "../settings/MisplacedInvitation", "len(value) <= longestName", "len(value) > longestName"},
+	} {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "SetupRefuses", "2m", ".")
+	}
+	if os.Geteuid() == 0 {
+		edit := overlay.Edit{In: "../settings/loader.checkOwner", Old: "owner.LockedOut()", New: "false"}
+		overlay.Mistake(t, longtest.Deep(), "root writes through another user's link", edit, "RootKeepsOut", "2m", ".")
+	}
+}

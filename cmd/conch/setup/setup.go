@@ -1,0 +1,186 @@
+// Package setup has conch init and conch join. Both make the machine a member first, and then start its
+// peer in the same way as every later start.
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/local"
+)
+
+// Runner runs a peer in the foreground, as conch peer does.
+type Runner func(*cobra.Command, settings.Peer) error
+
+// setup is a run of conch init or conch join.
+type setup struct {
+	run     Runner
+	founds  bool
+	noStart bool
+	wait    time.Duration
+
+	out      *show.Lines
+	service  *systemService // nil if the peer runs in the foreground
+	dir      string
+	info     join.Info // what dir says
+	request  settings.Request
+	settings settings.Peer
+}
+
+const whereItRuns = "If you are root and the systemd service of Conch is installed, the command enables and starts\n" +
+	"that service. Otherwise, or with --dir, the peer runs in the foreground until you stop it, and\n" +
+	"conch peer starts it again."
+
+// addFlags gives a command its flags of conch peer, with descriptions that fit a new member.
+func (s *setup) addFlags(cmd *cobra.Command, usages map[string]string) {
+	usages["name"] = "this machine's name in the cluster (default: its host name)"
+	usages["dir"] = "state directory; give each peer its own to run several on one machine, and they pick free ports (default: ~/.conch/HOSTNAME, or " + settings.ServiceDir + " for the service)"
+	usages["listen"] = "address to listen on for other peers, if it differs from --advertise, as in :7400"
+	usages["serve"] = "address to listen on for clients on other machines, HOST:PORT (default: port 7420)"
+	usages["socket"] = "Unix socket for clients on this machine (default: conch.sock in the state directory)"
+	usages["admin"] = "serve /metrics, /healthz, /readyz and the page /ui/ at this address, HOST:PORT (default: off)"
+	usages["log-level"] = "what to log: info (every event), warn, error, or off"
+	for _, flag := range settings.SetupFlags(s.founds) {
+		flag.Usage = cmp.Or(usages[flag.Name], flag.Usage)
+		cmd.Flags().AddFlag(flag)
+	}
+	cmd.Flags().BoolVar(&s.noStart, "no-start", false, "only make this machine a member, and do not start its peer")
+	exit.AddEvents(cmd, "print events on stdout, one JSON object per line")
+}
+
+// prepare finds the service and the state directory.
+func (s *setup) prepare(cmd *cobra.Command) (err error) {
+	s.out = &show.Lines{Out: cmd.OutOrStdout(), JSON: exit.JSON(cmd)}
+	s.request = settings.From(cmd)
+	s.request.Enrolls = true
+	if s.dir = s.request.Given.Value("dir"); s.dir == "" {
+		if s.service, err = findService(cmd); err != nil {
+			return err
+		}
+	}
+	if s.service != nil {
+		s.dir, s.request.File = settings.ServiceDir, settings.ServiceFile
+	}
+	s.dir, s.info, err = settings.Inspect(s.dir)
+	s.request.Given["dir"] = []string{s.dir}
+	return err
+}
+
+// load reads and checks the settings, with the rights that the peer will have.
+func (s *setup) load(cmd *cobra.Command) error {
+	err := s.service.asItsUser(func() (err error) {
+		if s.settings, err = settings.Load(s.request); err != nil {
+			return err
+		}
+		return s.settings.CheckStart()
+	})
+	if err != nil {
+		return err
+	}
+	if s.service != nil {
+		return s.service.checkSandbox(cmd.Context(), s.settings)
+	}
+	if err := local.CheckSocket(s.settings.SocketPath()); err != nil {
+		return exit.Usage("%w with --dir or --socket", err)
+	}
+	return nil
+}
+
+// enroll lets enter make the state directory a member's. The settings that later starts need are saved
+// first, so that no interruption leaves a member without them, and are taken back if enter fails.
+func (s *setup) enroll(cmd *cobra.Command, enter func(context.Context) error) error {
+	if err := s.service.asItsUser(func() (err error) {
+		s.settings, err = s.settings.WithPorts(s.service == nil && (cmd.Flags().Changed("dir") || cmd.Flags().Changed("name")))
+		return err
+	}); err != nil {
+		return err
+	}
+	undo, err := s.keepSettings()
+	if err != nil {
+		return errors.Join(fmt.Errorf("nothing was changed, because the settings cannot be saved: %w", err), undo())
+	}
+	wasMember := s.info.State == join.Joined
+	err = s.service.asItsUser(func() (err error) {
+		if err = join.Reuse(s.dir, func() error { return enter(cmd.Context()) }); err != nil {
+			err = s.settings.Explain(err)
+		}
+		info, unreadable := join.Inspect(s.dir)
+		if s.info = info; info.State != join.Joined {
+			settings.FinishInit(s.dir)
+		}
+		return cmp.Or(err, unreadable)
+	})
+	if err != nil && cmd.Context().Err() != nil {
+		err = exit.Interrupted(cmd.Context(), fmt.Errorf("interrupted; it is safe to run conch %s again", cmd.Name()))
+	}
+	if err != nil && (wasMember || s.info.State != join.Joined) {
+		return errors.Join(err, undo())
+	}
+	return err
+}
+
+func (s *setup) releasePorts() {
+	if s.settings.Reserved != nil {
+		_ = s.settings.Reserved.Close() // The peer may have closed it.
+	}
+}
+
+// announce says that the machine is a member. The format takes its name and its address.
+func (s *setup) announce(format string) {
+	info := s.info
+	s.out.Tell(show.Event{Kind: "member", Peer: info.Name, Addr: info.Addr}, format, info.Name, info.Addr)
+}
+
+func (s *setup) alreadyMember() string {
+	return fmt.Sprintf("nothing was changed: this machine is already the member %s of a cluster, with its state in %s", s.info.Name, s.dir)
+}
+
+// startCommand returns the command that starts the peer later.
+func (s *setup) startCommand(cmd *cobra.Command) string {
+	switch {
+	case s.service != nil:
+		return "systemctl enable --now conch"
+	case cmd.Flags().Changed("dir"):
+		return "conch peer --dir " + s.dir
+	}
+	return "conch peer"
+}
+
+// start starts the peer of a member, as a service or in the foreground.
+func (s *setup) start(cmd *cobra.Command) error {
+	switch {
+	case s.noStart:
+		s.out.Printf("Start its peer with: %s", s.startCommand(cmd))
+		settings.FinishInit(s.dir)
+		return nil
+	case s.service != nil:
+		s.releasePorts()
+		if err := s.service.start(cmd.Context()); err != nil {
+			return err
+		}
+		s.out.Printf("The service conch is running, and starts at boot. To see the cluster, run conch status.")
+		return nil
+	}
+	s.out.Printf("The peer runs until you press Ctrl-C. Start it again with: %s", s.startCommand(cmd))
+	if path := s.settings.SocketPath(); path != "" && !local.IsDefault(path) {
+		if abs, err := filepath.Abs(path); err == nil {
+			s.out.Printf("Commands reach it after: export CONCH_ADDR=%s%s", local.UnixPrefix, abs)
+		}
+	}
+	later, err := settings.Load(settings.Request{Given: settings.Given{"dir": {s.dir}}, JSON: s.request.JSON, Log: s.request.Log})
+	if err != nil {
+		return err
+	}
+	later.Reserved = s.settings.Reserved
+	return s.run(cmd, later)
+}

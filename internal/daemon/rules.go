@@ -1,0 +1,76 @@
+package daemon
+
+import (
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/audit"
+	"github.com/conchlock/conch/internal/rules"
+	"github.com/conchlock/conch/internal/service"
+)
+
+// ruleKeeper has the rules for programs, and keeps what they refuse. A nil one has none:
+// everybody may do everything.
+type ruleKeeper struct {
+	file     *rules.File
+	refusals *audit.Refusals
+}
+
+// openRules reads the rules, and follows their file until Close.
+func (c *Config) openRules() (*ruleKeeper, error) {
+	if c.Rules == "" {
+		return nil, nil
+	}
+	file, warnings, err := c.ReadRules()
+	if err != nil {
+		return nil, err
+	}
+	logger := c.Notices.With("peer", c.name())
+	for _, warning := range warnings {
+		logger.Warn(warning)
+	}
+	file.Follow(func(text string) { logger.Warn(text) })
+	return &ruleKeeper{file, audit.New(c.name(), c.Peer.Dir, logger).Refusals()}, nil
+}
+
+// ReadRules reads the rules as this peer applies them. The warnings say which are of no use, and
+// whether they can be bypassed.
+func (c *Config) ReadRules() (file *rules.File, warnings []string, err error) {
+	file, warnings, err = rules.Open(c.Rules, rules.OnMachine, rules.Proofs{
+		Socket:       c.Socket != NoSocket,
+		Certificates: c.Member || c.Peer.TLS.Cert != "" && (c.Serve != "" || c.Admin != ""),
+	})
+	if err != nil {
+		return nil, nil, &conch.ConfigError{Field: "Rules", Err: err}
+	}
+	const bypass = "the rules can be bypassed: anyone who can reach the port for peers, including every user of this machine, can read notes and end holds there"
+	switch {
+	case file == nil || c.Member:
+	case c.Peer.TLS.Cert == "":
+		warnings = append(warnings, bypass+"; give all peers certificates (--tls-cert, see conch tls)")
+	case c.Peer.TLS.Optional:
+		warnings = append(warnings, bypass+"; remove --tls-optional when all peers have certificates")
+	}
+	return file, warnings, nil
+}
+
+// Close ends what Open has begun, after the services that ask for the rules.
+func (k *ruleKeeper) Close() {
+	if k != nil {
+		k.file.Close()
+		k.refusals.Close()
+	}
+}
+
+// inForce returns the present rules, or nil if there are none.
+func (k *ruleKeeper) inForce() *rules.Set {
+	if k == nil {
+		return nil
+	}
+	return k.file.Rules()
+}
+
+// govern has a server obey the rules.
+func (k *ruleKeeper) govern(s *service.Server) {
+	if k != nil {
+		s.Obey(k.file.Rules, k.refusals.Add)
+	}
+}
