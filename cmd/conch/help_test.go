@@ -82,3 +82,20 @@ func TestHelpStartsWithCommonCommands(t *testing.T) {
 		t.Errorf("the help starts with %s", got)
 	}
 }
+
+// A command's help leaves a flag only to a topic whose flags the command accepts.
+func TestHelpShowsOwnFlags(t *testing.T) {
+	t.Parallel()
+	walk(rootCommand(), func(cmd *cobra.Command) {
+		help := cmd.UsageString()
+		for _, topic := range topics() {
+			for _, name := range topic.flags {
+				if named := strings.Contains(help, "conch help "+topic.name); named && cmd.HasParent() && cmd.Flag(name) == nil {
+					t.Errorf("%s refers to the topic %s, but has no --%s", cmd.CommandPath(), topic.name, name)
+				} else if f := cmd.Flag(name); !named && f != nil && !f.Hidden && !strings.Contains(help, "--"+name+" ") {
+					t.Errorf("the help of %s lacks --%s", cmd.CommandPath(), name)
+				}
+			}
+		}
+	})
+}
