@@ -154,7 +154,7 @@ func goTool(t *testing.T, verb, code string, env ...string) (out string, err err
 func TestGoPage(t *testing.T) {
 	t.Parallel()
 	var texts []string
-	for _, path := range []string{"docs/go.md", "examples/worker/main.go", "client/example_test.go", "example_invite_test.go"} {
+	for _, path := range []string{"docs/go.md", "examples/worker/main.go", "client/example_test.go", "serve/example_test.go"} {
 		text, err := os.ReadFile(filepath.Join(root, path))
 		if err != nil {
 			t.Fatal(err)

@@ -1,0 +1,68 @@
+//go:build unix
+
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/serve"
+)
+
+// The commands of an operator work with a cluster whose only peer is part of a Go program.
+func TestCommandsReachAnEmbeddedPeer(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	dir, err := os.MkdirTemp("", "conch") // A socket's path is short.
+	addrs, busy := loopback.Free(2)
+	if err := errors.Join(err, busy); err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	founding, err := invite.NewCluster(addrs[:1], time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg := conch.Config{Name: "a", Dir: dir, Advertise: addrs[0], Invitation: founding.Encode(), TTL: 3 * time.Second}
+	peer, err := serve.Join(t.Context(), cfg, serve.Config{Serve: addrs[1]})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer peer.Close()
+	hold, err := peer.Mutex("migrate").Lock(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := func(want string, args ...string) string {
+		t.Helper()
+		code, stdout, stderr := runConch(t, args...)
+		if code != exit.OK || !strings.Contains(stdout+stderr, want) {
+			t.Fatalf("conch %s: exit %d, want %q:\n%s%s", args[0], code, want, stdout, stderr)
+		}
+		return stdout
+	}
+	at, credential := "--addr=unix:"+filepath.Join(dir, "conch.sock"), filepath.Join(dir, "credential")
+	run("encrypted", "status", at)
+	run("held", "why", "migrate", at)
+	run("conch-invite-", "invite", at)
+	run("", "backup", filepath.Join(dir, "backup"), at)
+	if err := os.WriteFile(credential, []byte(run("conch-client-", "invite", "--client", "billing", at)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	run("migrate", "locks", "--credential-file", credential)
+	go func() {
+		<-hold.Context().Done()
+		_ = hold.Unlock() // It reports the loss.
+	}()
+	run("migrate", "unlock", "migrate", "--force", "--reason", "test", at)
+	<-hold.Context().Done()
+}
