@@ -33,31 +33,11 @@ import (
 // holdings counts what becomes of the holds of a process.
 type holdings struct {
 	lost, entries, failed atomic.Int64
-	handshakes            atomic.Int64 // connections that clients have begun to use
+	handshakes            handshakes
 	explain               sync.Once
 
 	mu    sync.Mutex
 	holds []*conch.Hold
-}
-
-// dial connects to a peer, and counts a handshake when the client first writes.
-func (h *holdings) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
-	if err != nil || network != "tcp" {
-		return conn, err
-	}
-	return greeted{conn, sync.OnceFunc(func() { h.handshakes.Add(1) })}, nil
-}
-
-// greeted is a connection that reports each write.
-type greeted struct {
-	net.Conn
-	writes func()
-}
-
-func (c greeted) Write(p []byte) (int, error) {
-	c.writes()
-	return c.Conn.Write(p)
 }
 
 // keep takes a lock and keeps it.
@@ -139,15 +119,17 @@ func voterChild(in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	door := local.Door{Logger: slog.Default()}
+	tcp, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	var h holdings
 	if task.Cert != "" {
+		door := local.Door{Logger: slog.Default(), Plain: true}
 		if door.Certs, err = certs.Open(certs.Settings{Cert: task.Cert}, nil); err != nil {
 			return err
 		}
-	}
-	tcp, err := local.ListenTCP("127.0.0.1:0", door)
-	if err != nil {
-		return err
+		tcp = local.Secure(watchedListener{tcp, &h.handshakes}, door)
 	}
 	server := service.New(peer)
 	server.Serve(socket)
@@ -158,7 +140,6 @@ func voterChild(in io.Reader, out io.Writer) error {
 	if _, err := fmt.Fprintln(out, tcp.Addr()); err != nil {
 		return err
 	}
-	var h holdings
 	return answerCommands(in, out, func(command string) error {
 		n, err := strconv.Atoi(command)
 		if err != nil {
@@ -191,7 +172,7 @@ func programsChild(in io.Reader, out io.Writer) error {
 	debug.SetGCPercent(200)
 	var h holdings
 	on := env.RealClient()
-	on.Dial = h.dial
+	on.Dial = h.handshakes.dial
 	clients := make([]*client.Client, task.Programs)
 	for i := range clients {
 		var err error
