@@ -23,4 +23,10 @@ func TestMistakes(t *testing.T) {
 	} {
 		overlay.Mistake(t, longtest.Deep(), what, edit, "TestSimulation", "1m")
 	}
+	for what, edit := range map[string]overlay.Edit{
+		"a crowd waits in two queues": {In: "Machine.connected", Old: "m.withdraw(a.addr)", New: ""},
+		"an answer earns no time":     {In: "Machine.turn", Old: "answered+(until-answered)/3", New: "answered"},
+	} {
+		overlay.Mistake(t, longtest.Deep(), what, edit, "TestCrowd", "1m")
+	}
 }

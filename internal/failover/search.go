@@ -40,6 +40,7 @@ type attempt struct {
 	addr          *address
 	began, active Time // These are the times of its start and of its latest progress.
 	connected     bool
+	answered      bool // The other side has answered a step of the handshake.
 }
 
 // want shortens the back-off, so that a new caller finds a peer that has just come back.
@@ -89,14 +90,29 @@ func (m *Machine) connected(call int) {
 	switch {
 	case i < 0:
 	case m.attempts[i].connected:
-		m.attempts[i].active = m.now
+		m.attempts[i].active, m.attempts[i].answered = m.now, true
 	case m.now < m.attempts[i].addr.handshake+m.gap():
 		m.do(Action{Kind: Abort, Call: call})
 		m.attempts = slices.Delete(m.attempts, i, i+1)
 	default:
 		a := &m.attempts[i]
 		a.connected, a.active, a.addr.handshake = true, m.now, m.now
+		m.withdraw(a.addr)
 	}
+}
+
+// withdraw is called when a handshake begins at an address. If the client is part of a crowd, it
+// aborts those at other addresses that have had no answer for half of the lease. A peer skips a
+// connection that is closed before its turn, so the crowd changes queues instead of being served twice.
+func (m *Machine) withdraw(to *address) {
+	until, grace := m.stake()
+	m.attempts = slices.DeleteFunc(m.attempts, func(a attempt) bool {
+		if grace == 0 || a.addr == to || !a.connected || a.answered || m.now < a.began+(until-a.began)/2 {
+			return false
+		}
+		m.do(Action{Kind: Abort, Call: a.call})
+		return true
+	})
 }
 
 // finish removes an attempt. If the search goes on, its address has failed, unless an older attempt
@@ -241,15 +257,19 @@ func (m *Machine) stake() (until, grace Time) {
 // turn returns when the next attempt may begin. An attempt with a connection may only be slow: when a
 // busy peer fails, all its clients connect to the next one at once, and more handshakes would make
 // that one slower still. So the pause doubles with each such attempt, and progress restarts it.
-// But a part of the lease is always left for the next address.
+// But a part of the lease is always left for the next address. That part is smaller after an answer,
+// which shows that the peer does not hang.
 func (m *Machine) turn() Time {
 	if len(m.attempts) == 0 {
 		return m.now
 	}
-	began, active, connected := m.attempts[len(m.attempts)-1].began, -Never, 0
+	began, active, answered, connected := m.attempts[len(m.attempts)-1].began, -Never, -Never, 0
 	for _, a := range m.attempts {
 		if active = max(active, a.active); a.connected {
 			connected++
+		}
+		if a.answered {
+			answered = max(answered, a.active)
 		}
 	}
 	until, grace := m.stake()
@@ -259,7 +279,8 @@ func (m *Machine) turn() Time {
 		if m.last != "" && grace == 0 { // The client is known not to be part of a crowd, or cannot wait.
 			pause = min(pause, maxPause)
 		}
-		turn = min(active+pause, began+(until-began)/Time(1+connected))
+		latest := max(began+(until-began)/Time(1+connected), answered+(until-answered)/3)
+		turn = min(active+pause, latest)
 	}
 	return max(turn, began+m.stagger())
 }

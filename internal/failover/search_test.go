@@ -72,7 +72,7 @@ func TestCrowdWaitsForNextPeer(t *testing.T) {
 	p.step(Event{Kind: TicketIssued, Hold: 1, Until: 3 * time.Second})
 	p.dials = nil
 	p.step(Event{Kind: Ended, Session: 1})
-	if p.runUntil(2 * time.Second); !slices.Equal(p.dials, []Time{0, 1500 * ms, 2000 * ms}) {
+	if p.runUntil(2250 * ms); !slices.Equal(p.dials, []Time{0, 1500 * ms, 2250 * ms}) {
 		t.Errorf("the dials are at %v", p.dials)
 	}
 }
@@ -86,6 +86,25 @@ func TestIdleClientSparesBusyPeer(t *testing.T) {
 		}
 		if p.step(Event{Kind: Requested, Session: 1}); p.wake != defaultTerm/2 {
 			t.Errorf("with a grace of %s and a request, the keep-alive is due at %s", grace, p.wake)
+		}
+	}
+}
+
+// An attempt that is only a little slow keeps its chance. So does one whose successor would wait in
+// the same queue.
+func TestSlowAttemptIsNotWithdrawn(t *testing.T) {
+	for grace, addrs := range map[Time][]string{20 * ms: {"a", "b"}, time.Second: {"a"}} {
+		p := searchAmong(addrs...)
+		p.step(Event{Kind: Opened, Call: 1, TTL: 3 * defaultTerm, Term: defaultTerm, Grace: grace, Serves: true, Moves: true})
+		p.step(Event{Kind: Granted, Hold: 1, Until: defaultTerm, Eager: true})
+		p.step(Event{Kind: TicketIssued, Hold: 1, Until: defaultTerm})
+		p.dials = nil
+		p.step(Event{Kind: Ended, Session: 1})
+		for len(p.dials) < 2 {
+			p.runUntil(p.wake)
+		}
+		if n := len(p.machine.attempts); n != 2 {
+			t.Errorf("with a grace of %s, %d attempts are under way at %q", grace, n, addrs)
 		}
 	}
 }

@@ -397,23 +397,48 @@ func simulate(t *testing.T, seed uint64) []byte {
 		}
 	}
 	s.failOnce(peers)
+	if seed%4 == 2 {
+		s.moveInCrowd(peers)
+	}
 	if seed%4 == 3 { // With the longest term, minutes take few steps.
 		s.leaveOverloaded(peers)
 	}
 	return s.record
 }
 
-// leaveOverloaded lets the client's peer refuse requests. The client must stay while it holds a lock,
-// and leave when it holds none.
-func (s *sim) leaveOverloaded(peers []*simPeer) {
+// moveInCrowd crashes a peer with many clients, while the next one hangs and the third is healthy.
+func (s *sim) moveInCrowd(peers []*simPeer) {
+	s.start(peers, s.term/5)
+	s.lock()
+	s.run(s.term / 2)
+	h, first := s.holds[s.lastHold], slices.Index(peers, s.sessions[s.current].peer)
+	if !h.ticket || len(s.addrs) < 3 {
+		return
+	}
+	s.set(peers[(first+1)%3], hung)
+	s.set(peers[first], crashed)
+	if s.run(3 * s.term / 2); h.over || h.until <= s.now {
+		s.Fatalf("at %s, hold %d is lost: %+v", s.now, s.lastHold, h)
+	}
+}
+
+// start heals all peers and drops all holds.
+func (s *sim) start(peers []*simPeer, grace Time) {
 	for _, p := range peers {
+		p.grace, p.denies = grace, false
 		s.set(p, healthy)
 	}
 	clear(s.holds)
 	for id := range s.lastHold {
 		s.step(Event{Kind: Forget, Hold: id + 1})
 	}
-	s.run(s.term)
+	s.run(2 * s.term)
+}
+
+// leaveOverloaded lets the client's peer refuse requests. The client must stay while it holds a lock,
+// and leave when it holds none.
+func (s *sim) leaveOverloaded(peers []*simPeer) {
+	s.start(peers, 0)
 	full := s.sessions[s.current].peer
 	refuse := func() {
 		s.step(Event{Kind: Overloaded, Session: s.current})

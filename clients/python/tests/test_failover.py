@@ -38,5 +38,5 @@ def test_no_modules_import_each_other():
             if isinstance(node, ast.ImportFrom) and node.level
             for alias in node.names
         }
-    assert imports["_failover"] == {"_events", "_failover_state"}
+    assert imports["_failover"] == {"_events", "_failover_pauses", "_failover_state"}
     graphlib.TopologicalSorter(imports).prepare()

@@ -8,21 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from . import _failover_pauses as pauses
 from ._events import NEVER, Action, Event
+from ._failover_pauses import MS
 from ._failover_state import Address, Attempt, Hold, Session
 
-_MS = 1_000_000
-_DEFAULT_TERM = 5000 * _MS
-_SHORT_HOLD = 50 * _MS  # Most holds are shorter than this, and do not pay for a ticket.
-_MIN_PAUSE, _MAX_PAUSE = 20 * _MS, 1000 * _MS
-_MIN_INTERVAL = 5 * _MS  # It lies between two keep-alives of a session.
-_ATTEMPT_TIME = 10_000 * _MS
-_SPARE_TIME = 60_000 * _MS  # It lies between two attempts at one address because of overload.
-_HANDSHAKE_COST = 20  # So many keep-alives cost a peer as much as a new connection and a move.
-
-
-def _backoff(tries: int, limit: int) -> int:
-    return min(_MIN_PAUSE << min(tries - 1, 10), limit)
+_DEFAULT_TERM = 5000 * MS
+_SHORT_HOLD = 50 * MS  # Most holds are shorter than this, and do not pay for a ticket.
+_MIN_INTERVAL = 5 * MS  # It lies between two keep-alives of a session.
+_ATTEMPT_TIME = 10_000 * MS
+_SPARE_TIME = 60_000 * MS  # It lies between two attempts at one address because of overload.
 
 
 class Machine:
@@ -95,12 +90,6 @@ class Machine:
         if time > self._now:
             self._wake = min(self._wake, time)
         return time <= self._now
-
-    def _stagger(self) -> int:
-        return min(self.term // 10, 100 * _MS)
-
-    def _gap(self) -> int:
-        return min(self.term // 10, 250 * _MS)
 
     # One deadline says whether a session is late.
 
@@ -183,7 +172,9 @@ class Machine:
             self._finish(call)
 
     def _is_silent(self, s: Session) -> bool:
-        return s.broken or s.call != 0 and self._reached(s.sent + s.wait + self._stagger())
+        return (
+            s.broken or s.call != 0 and self._reached(s.sent + s.wait + pauses.stagger(self.term))
+        )
 
     def _deadline(self, s: Session) -> int:
         if s.broken or not s.serves:
@@ -198,9 +189,11 @@ class Machine:
             elif h.ticket:
                 deadline = min(deadline, h.renewed + renewal)
         if not holds and not s.requests and s.prompted < s.heard:
-            grace = max(grace, min(_HANDSHAKE_COST * grace, (s.ttl - s.term) // 3))
+            grace = max(grace, min(pauses.HANDSHAKE_COST * grace, (s.ttl - s.term) // 3))
         if s.call:
-            deadline = min(deadline, s.sent + max(s.term // 4, s.wait + self._stagger()) + grace)
+            deadline = min(
+                deadline, s.sent + max(s.term // 4, s.wait + pauses.stagger(self.term)) + grace
+            )
         return deadline
 
     def _plan_sessions(self) -> None:
@@ -220,7 +213,7 @@ class Machine:
     def _next_keep_alive(self, s: Session) -> tuple[int, int]:
         if s.prompted >= s.heard:
             return s.sent, 0
-        due = s.sent + min(s.ttl // 3, s.term // 2 + _HANDSHAKE_COST * s.grace)
+        due = s.sent + min(s.ttl // 3, s.term // 2 + pauses.HANDSHAKE_COST * s.grace)
         if s.requests:
             due = min(due, max(s.sent, s.requested) + s.term // 2)
         for h in filter(self._is_live, self._holds_of(s)):
@@ -249,7 +242,7 @@ class Machine:
             h.asking, h.ticket, h.refused, h.renewed, h.tries = False, True, False, self._now, 0
             self._accept(h, e.until)
         elif e.kind == "ticket-failed":
-            h.asking, h.retry = False, self._now + _backoff(h.tries, self._gap())
+            h.asking, h.retry = False, self._now + pauses.backoff(h.tries, pauses.gap(self.term))
         elif e.kind == "ticket-refused":
             h.asking, h.refused, h.retry = False, True, self._now + h.session.term // 4
             if h.state == "stranded":
@@ -296,7 +289,7 @@ class Machine:
         if not h.roams or h.refused:
             return self._end(h)
         if h.state == "resuming":
-            h.retry = self._now + _backoff(h.tries, self._gap())
+            h.retry = self._now + pauses.backoff(h.tries, pauses.gap(self.term))
         else:
             h.renewed = self._now
         h.state = "stranded"
@@ -346,18 +339,28 @@ class Machine:
         old = {a.name: a for a in self._addrs + self._former}
         kept = dict.fromkeys([*names, *(s.addr for s in self._sessions.values())])
         self._addrs = [old.pop(name, Address(name)) for name in kept]
-        oldest = self._now - _ATTEMPT_TIME - _MAX_PAUSE
+        oldest = self._now - _ATTEMPT_TIME - pauses.MAX_PAUSE
         self._former = [a for a in old.values() if a.dialed >= oldest]
 
     def _connected(self, call: int) -> None:
         a = self._attempts.get(call)
         if a and a.connected:
-            a.active = self._now
-        elif a and self._now < a.addr.handshake + self._gap():
+            a.active, a.answered = self._now, True
+        elif a and self._now < a.addr.handshake + pauses.gap(self.term):
             self._do(Action("abort", call))
             del self._attempts[call]
         elif a:
             a.connected, a.active, a.addr.handshake = True, self._now, self._now
+            self._withdraw(a.addr)
+
+    def _withdraw(self, to: Address) -> None:
+        """In a crowd, abort the handshakes elsewhere that have had no answer for half the lease."""
+        until, grace = self._stake()
+        for call, a in list(self._attempts.items()):
+            waits = a.addr is not to and a.connected and not a.answered
+            if grace and waits and self._now >= a.began + (until - a.began) // 2:
+                self._do(Action("abort", call))
+                del self._attempts[call]
 
     def _finish(self, call: int) -> Attempt | None:
         a = self._attempts.pop(call, None)
@@ -390,7 +393,7 @@ class Machine:
             self._do(Action("abort", call))
             self._finish(call)
         if not self._addrs:
-            if not self._resolving and self._reached(self._resolved + self._gap()):
+            if not self._resolving and self._reached(self._resolved + pauses.gap(self.term)):
                 self._resolve()
             return
         if late and all(a.failed for a in self._addrs):
@@ -430,7 +433,7 @@ class Machine:
                 s = self._current
                 if a.is_socket() and not self._is_silent(s):
                     continue
-            if not self._reached(self._rest(a)):
+            if not self._reached(pauses.rest(a, self.term, *self._stake())):
                 continue
             if alternative:
                 a.spared = self._now + _SPARE_TIME
@@ -440,7 +443,7 @@ class Machine:
             self._attempts[self.calls] = attempt
             a.dialed, a.tries = self._now, a.tries + 1
             self._do(Action("dial", self.calls, attempt.session, addr=a.name, open=opens))
-            if not self._resolving and self._now >= self._resolved + self._gap():
+            if not self._resolving and self._now >= self._resolved + pauses.gap(self.term):
                 self._resolve()
             return True
         return False
@@ -452,29 +455,9 @@ class Machine:
         return min((h.until for h in holds), default=NEVER), 0 if hurried else self._grace
 
     def _turn(self) -> int:
-        """Return when the next attempt may begin."""
         if not self._attempts:
             return self._now
-        attempts = self._attempts.values()
-        began, active = max(a.began for a in attempts), max(a.active for a in attempts)
-        until, grace = self._stake()
-        turn = began + min(grace, (until - began) // 10)
-        if connected := sum(a.connected for a in attempts):
-            doubled = max(self._gap(), _HANDSHAKE_COST * grace) << min(connected - 1, 10)
-            pause = min(doubled, self.term // 2)
-            if self._last and grace == 0:
-                pause = min(pause, _MAX_PAUSE)
-            turn = min(active + pause, began + (until - began) // (1 + connected))
-        return max(turn, began + self._stagger())
-
-    def _rest(self, a: Address) -> int:
-        """Return when an address may be dialed again."""
-        until, grace = self._stake()
-        limit = _MAX_PAUSE
-        if until != NEVER:
-            limit = min(limit, max(self.term // 50, self._stagger()))
-        rest = a.handshake + self._gap() + min(grace, (until - a.handshake) // 10)
-        return max(rest, a.dialed + _backoff(max(a.tries, 1), limit))
+        return pauses.turn(self._attempts.values(), self.term, *self._stake(), bool(self._last))
 
     # A client without holds leaves a peer that is overloaded.
 

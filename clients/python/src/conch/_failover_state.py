@@ -87,3 +87,4 @@ class Attempt:
     began: int
     active: int  # It last made progress then.
     connected: bool = False
+    answered: bool = False  # The other side has answered a step of the handshake.
