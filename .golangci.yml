@@ -158,6 +158,7 @@ linters:
             - github.com/conchlock/conch/internal/daemon
             - github.com/conchlock/conch/internal/fault
             - github.com/conchlock/conch/internal/credential
+            - github.com/conchlock/conch/internal/inbound
             - github.com/conchlock/conch/internal/invite
             - github.com/conchlock/conch/internal/join
             - github.com/conchlock/conch/internal/lab/
@@ -196,6 +197,11 @@ linters:
           list-mode: lax
           files: ["!$test", "${base-path}/{internal/daemon,serve}/**"]
           deny: [pkg: github.com/conchlock/conch/discovery/serf, pkg: net/http/pprof]
+        # A client only dials.
+        clients-do-not-listen:
+          list-mode: lax
+          files: ["!$test", "${base-path}/{client,internal/local}/**"]
+          deny: [pkg: github.com/conchlock/conch/internal/inbound]
         # Only programs that ask for spans link OpenTelemetry, and they choose the SDK.
         tracing-is-optional:
           list-mode: lax
@@ -258,7 +264,7 @@ linters:
       - {text: "go.opentelemetry.io/otel.*'homes'", path: ^tracing/}
       - {text: "golang.org/x/image.*'homes'", path: ^internal/lab/report/document/}
       - {text: "golang.org/x/net.*'homes'", path: ^internal/transport/}
-      - {text: "golang.org/x/sys.*'homes'", path: ^(internal/clock|internal/command|internal/local|internal/testkit/nameserver)/}
+      - {text: "golang.org/x/sys.*'homes'", path: ^(internal/clock|internal/command|internal/inbound|internal/testkit/nameserver)/}
       - {text: "golang.org/x/term.*'homes'", path: ^cmd/conch/show/}
       - {text: "golang.org/x/text.*'homes'", path: ^(internal/lockname|internal/plain|internal/lab/report/document)/}
       - {text: "google.golang.org/genproto.*'homes'", path: ^fence/fencegrpc/}

@@ -22,6 +22,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/internal/testkit/certstest"
@@ -115,7 +116,7 @@ func voterChild(in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	socket, err := local.ListenUnix(task.Socket)
+	socket, err := inbound.ListenUnix(task.Socket)
 	if err != nil {
 		return err
 	}
@@ -125,11 +126,11 @@ func voterChild(in io.Reader, out io.Writer) error {
 	}
 	var h holdings
 	if task.Cert != "" {
-		door := local.Door{Logger: slog.Default(), Plain: true}
+		door := inbound.Door{Logger: slog.Default(), Plain: true}
 		if door.Certs, err = certs.Open(certs.Settings{Cert: task.Cert}, nil); err != nil {
 			return err
 		}
-		tcp = local.Secure(watchedListener{tcp, &h.handshakes}, door)
+		tcp = inbound.Secure(watchedListener{tcp, &h.handshakes}, door)
 	}
 	server := service.New(peer)
 	server.Serve(socket)

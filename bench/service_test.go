@@ -17,6 +17,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/internal/testkit/child"
@@ -42,7 +43,7 @@ func serve(config conch.Config) (*served, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := local.ListenUnix(path)
+	l, err := inbound.ListenUnix(path)
 	if err != nil {
 		return nil, err
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/mutextest"
@@ -68,7 +68,7 @@ func socketDir(t testing.TB) string {
 func servePeer(t testing.TB, peer *conch.Peer) (addr string) {
 	t.Helper()
 	path := filepath.Join(socketDir(t), "s")
-	l, err := local.ListenUnix(path)
+	l, err := inbound.ListenUnix(path)
 	if err != nil {
 		t.Fatal(err)
 	}

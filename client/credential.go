@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/credential"
 	"github.com/conchlock/conch/internal/local"
 )
@@ -76,7 +77,7 @@ func (d *directory) learn(addrs []string) bool {
 	addrs = d.arrange(addrs)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if slices.Equal(addrs, d.addrs) || slices.ContainsFunc(addrs, func(addr string) bool { return local.CheckTCP(addr, true) != nil || !local.IsTCP(addr) }) {
+	if slices.Equal(addrs, d.addrs) || slices.ContainsFunc(addrs, func(addr string) bool { return discovery.CheckAddr(addr) != nil || !local.IsTCP(addr) }) {
 		return false
 	}
 	d.addrs = addrs

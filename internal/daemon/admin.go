@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/metrics"
 )
@@ -63,7 +63,7 @@ const (
 
 // listenAdmin takes the address, so that the peer does not start where it is taken, and
 // makes the peer count what it does; nil if nobody has asked for that.
-func (c *Config) listenAdmin(door local.Door) (*admin, error) {
+func (c *Config) listenAdmin(door inbound.Door) (*admin, error) {
 	if c.Admin == "" {
 		return nil, nil
 	}
@@ -87,7 +87,7 @@ func (c *Config) listenAdmin(door local.Door) (*admin, error) {
 	a.exposed = !loopback && (!a.secure || c.Peer.TLS.Optional)
 	if a.secure {
 		door.Anyone, door.Plain = true, c.Peer.TLS.Optional || loopback
-		a.listener = local.Secure(l, door)
+		a.listener = inbound.Secure(l, door)
 	}
 	a.registry.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return a, nil
@@ -112,7 +112,7 @@ func (all observers) Observe(e conch.Event) {
 func (a *admin) pin(programs *service.Server, logger *slog.Logger) {
 	if door, ok := programs.Door(logger); ok && a != nil {
 		door.Anyone, door.Plain = true, true
-		a.listener, a.secure, a.pinned, a.exposed = local.Secure(a.listener, door), true, true, false
+		a.listener, a.secure, a.pinned, a.exposed = inbound.Secure(a.listener, door), true, true, false
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/service"
 )
 
@@ -70,7 +70,7 @@ func (c *Config) Check() error {
 		check("SocketMode", fmt.Errorf("%#o: use 0600, 0660 or 0666", uint32(c.SocketMode)))
 	}
 	if c.Serve != "" {
-		check("Serve", local.CheckTCP(c.Serve, c.Member || c.Peer.TLS != (conch.TLS{})))
+		check("Serve", inbound.CheckTCP(c.Serve, c.Member || c.Peer.TLS != (conch.TLS{})))
 	}
 	if c.Admin != "" {
 		check("Admin", checkAdmin(c.Admin))

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/inbound"
 )
 
 // This file tells a peer without a state directory whether clients may have outlived its last run.
@@ -24,7 +24,7 @@ func (c *Config) outlived() bool {
 	left := c.jobsOutlived()
 	c.forget(left)
 	if path := c.SocketPath(); path != "" {
-		return len(left) > 0 || local.LeftBehind(path)
+		return len(left) > 0 || inbound.LeftBehind(path)
 	}
 	return len(left) > 0 || c.Serve != ""
 }
@@ -43,7 +43,7 @@ func JobsPlace(name string, id []byte) (string, error) {
 // suffix .sock. Call the returned function when the peer has ended.
 func (c *Config) NotePort() (remove func(), err error) {
 	return func() {
-		if !local.LeftBehind(c.Socket) { // as it is if the peer ends before it has outlasted a crash
+		if !inbound.LeftBehind(c.Socket) { // as it is if the peer ends before it has outlasted a crash
 			_ = os.Remove(portFile(c.Socket)) // Without its socket, the file means nothing.
 		}
 	}, os.WriteFile(portFile(c.Socket), []byte(c.port()), 0o600)
@@ -81,7 +81,7 @@ func (c *Config) jobsOutlived() []string {
 	sockets, _ := filepath.Glob(filepath.Join(folder, jobsPrefix(c.Peer.Name)+"*.sock"))
 	return slices.DeleteFunc(sockets, func(socket string) bool {
 		port, _ := os.ReadFile(portFile(socket))
-		return own != "" && len(port) > 0 && string(port) != own || !local.LeftBehind(socket)
+		return own != "" && len(port) > 0 && string(port) != own || !inbound.LeftBehind(socket)
 	})
 }
 
@@ -96,7 +96,7 @@ func (c *Config) forget(sockets []string) {
 			if port, _ := os.ReadFile(portFile(socket)); len(port) == 0 || string(port) != c.port() {
 				continue // it may be another cluster's, with a longer TTL
 			}
-			if l, err := local.ListenUnix(socket); err == nil {
+			if l, err := inbound.ListenUnix(socket); err == nil {
 				os.Remove(portFile(socket))
 				l.Close()
 			}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 )
 
@@ -17,19 +17,19 @@ func (c *Config) Role() certs.Role { return certs.Role{Peer: c.Peer.Name, Serves
 
 // door says whom the peer lets in over TCP: with a certificate of its own, whoever has one of
 // an authority that it trusts.
-func (c *Config) door() (local.Door, error) {
+func (c *Config) door() (inbound.Door, error) {
 	if c.Peer.TLS == (conch.TLS{}) {
-		return local.Door{}, nil
+		return inbound.Door{}, nil
 	}
 	source, err := certs.OpenAs(c.Role(), certs.Settings(c.Peer.TLS), c.Notices)
 	if err != nil {
-		return local.Door{}, &conch.ConfigError{Field: "TLS", Err: err}
+		return inbound.Door{}, &conch.ConfigError{Field: "TLS", Err: err}
 	}
-	return local.Door{Certs: source, Logger: c.Notices}, nil
+	return inbound.Door{Certs: source, Logger: c.Notices}, nil
 }
 
 // serveRemote opens the port for remote clients, if there is one.
-func (c *Config) serveRemote(server *service.Server, door local.Door) error {
+func (c *Config) serveRemote(server *service.Server, door inbound.Door) error {
 	c.release()
 	addr := c.Serve
 	if pinned, ok := server.Door(c.Notices); ok {
@@ -45,7 +45,7 @@ func (c *Config) serveRemote(server *service.Server, door local.Door) error {
 	if addr == "" {
 		return nil
 	}
-	l, err := local.ListenTCP(addr, door)
+	l, err := inbound.ListenTCP(addr, door)
 	if err != nil {
 		return &conch.ConfigError{Field: "Serve", Err: err}
 	}

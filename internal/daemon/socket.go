@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 )
@@ -49,7 +50,7 @@ func (c *Config) serveSocket(peer *conch.Peer, server *service.Server) error {
 	if path == "" {
 		return nil
 	}
-	l, err := local.ListenUnixMode(path, mode)
+	l, err := inbound.ListenUnixMode(path, mode)
 	switch {
 	case err != nil && c.Socket == "" && c.OptionalSocket:
 		c.warn(fmt.Sprintf("programs on this machine cannot reach this peer: %v (use --socket PATH, or --socket none)", err))
@@ -76,7 +77,7 @@ func serveAtHome(server *service.Server, mode os.FileMode, warn func(string)) {
 	if path == "" {
 		return
 	}
-	l, err := local.ListenUnixMode(path, mode)
+	l, err := inbound.ListenUnixMode(path, mode)
 	if err != nil {
 		warn(fmt.Sprintf("cron jobs will find this peer only with CONCH_ADDR=%s%s: %v", local.UnixPrefix, local.DefaultSocket(), err))
 		return

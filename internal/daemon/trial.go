@@ -11,15 +11,15 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/invite"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/resolve"
 	"github.com/conchlock/conch/internal/state"
 )
 
 // tryStart opens and closes what the peer will open, if its directory has no state yet. A first start
 // that fails must create no state, because conch init and conch join refuse a directory that has some.
-func (c *Config) tryStart(door local.Door) error {
+func (c *Config) tryStart(door inbound.Door) error {
 	if _, err := os.Stat(filepath.Join(c.Peer.Dir, state.File)); c.Peer.Dir == "" || !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -35,13 +35,13 @@ func (c *Config) tryStart(door local.Door) error {
 			listen = ":" + invite.DefaultPort
 		}
 		trials = append(trials, trial{"Listen", cmp.Or(c.Peer.Listen, listen), tcp},
-			trial{"Serve", c.Serve, func(addr string) (io.Closer, error) { return local.ListenTCP(addr, door) }},
+			trial{"Serve", c.Serve, func(addr string) (io.Closer, error) { return inbound.ListenTCP(addr, door) }},
 			trial{"Discovery", c.Gossip, tcp})
 	}
 	// The state directory comes before the socket, which would make it with a narrower mode.
 	trials = append(trials, trial{"Dir", c.Peer.Dir, makeDir}, trial{"TraceDir", c.Peer.TraceDir, tryFile})
 	if c.Socket != "" || !c.OptionalSocket {
-		trials = append(trials, trial{"Socket", c.SocketPath(), func(path string) (io.Closer, error) { return local.ListenUnixMode(path, c.socketMode()) }})
+		trials = append(trials, trial{"Socket", c.SocketPath(), func(path string) (io.Closer, error) { return inbound.ListenUnixMode(path, c.socketMode()) }})
 	}
 	for _, t := range trials {
 		if t.place == "" {

@@ -1,5 +1,5 @@
-// Package local is about where a peer serves the programs on its machine, and the
-// way to it.
+// Package local is a client's side of the connection to a peer: where the peer is, and how to reach it.
+// Package inbound is the peer's side.
 package local
 
 import (

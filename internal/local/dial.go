@@ -95,7 +95,7 @@ func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, er
 		w.http.HTTP2 = nil // The kernel reports the end of such a connection.
 		w.setHost("localhost", false)
 	} else {
-		w.setHost(addr, source == nil && !isLoopback(addr))
+		w.setHost(addr, source == nil && !IsLoopback(addr))
 	}
 	return w, nil
 }
@@ -125,17 +125,18 @@ func (w *Wire) dialHTTP2(ctx context.Context, _, _ string) (net.Conn, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	return owned{conn, context.AfterFunc(w.open, func() { _ = conn.Close() })}, nil
+	return Owned{conn, context.AfterFunc(w.open, func() { _ = conn.Close() })}, nil
 }
 
-// owned is a connection that is also closed when a context ends.
-type owned struct {
+// Owned is a connection that is also closed when a context ends.
+type Owned struct {
 	net.Conn
-	disown func() bool
+	Disown func() bool // It undoes the context.AfterFunc that would close the connection.
 }
 
-func (c owned) Close() error {
-	c.disown()
+// Close closes the connection, and lets go of the context.
+func (c Owned) Close() error {
+	c.Disown()
 	return c.Conn.Close()
 }
 
@@ -155,7 +156,7 @@ func (c *first) Read(b []byte) (int, error) {
 		return n, err
 	}
 	switch {
-	case bytes.HasPrefix(b[:n], []byte(needsTLS[:len("HTTP/1.1 426")])):
+	case bytes.HasPrefix(b[:n], []byte("HTTP/1.1 426")):
 		n, err = 0, errNeedsTLS
 	case c.http2 && (n == 0 && err == io.EOF || bytes.HasPrefix(b[:n], []byte("HTTP/1."))):
 		n, err = 0, errNoHTTP2
@@ -297,4 +298,10 @@ func (w *Wire) unusable(why error) error {
 		why = dialing.Err // The rest repeats the address.
 	}
 	return fmt.Errorf("%w at %s: %w", ErrNoPeer, w.addr, why)
+}
+
+// IsRefused says that nobody listens at a socket that is there.
+func IsRefused(err error) bool {
+	const onWindows = syscall.Errno(10061) // WSAECONNREFUSED
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, onWindows)
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/internal/testkit/certstest"
 	"github.com/conchlock/conch/internal/testkit/longtest"
@@ -87,7 +87,7 @@ func takeTurns(ctx context.Context, t *testing.T, mutexes ...*conch.Mutex) {
 func (in ingress) cluster(t *testing.T) (*conch.Peer, client.Config) {
 	t.Helper()
 	var tlsA, tlsB conch.TLS
-	door := local.Door{Logger: slog.New(slog.DiscardHandler)}
+	door := inbound.Door{Logger: slog.New(slog.DiscardHandler)}
 	if strings.Contains(in.config, "-sni") {
 		authority := certstest.New(t, t.TempDir())
 		tlsA.Cert, tlsB.Cert = authority.Peer(t, "a"), authority.Peer(t, "b")
@@ -97,7 +97,7 @@ func (in ingress) cluster(t *testing.T) (*conch.Peer, client.Config) {
 	peers := conch.Peers{"a": in.before(t, listen[0]), "b": in.before(t, listen[1])}
 	a := must(conch.Join(t.Context(), conch.Config{Name: "a", Peers: peers, Listen: listen[0], TLS: tlsA}))
 	b := must(conch.Join(t.Context(), conch.Config{Name: "b", Peers: peers, Listen: listen[1], TLS: tlsB}))
-	l, server := must(local.ListenTCP("127.0.0.1:0", door)), service.New(a)
+	l, server := must(inbound.ListenTCP("127.0.0.1:0", door)), service.New(a)
 	server.Serve(l)
 	t.Cleanup(func() { _, _, _ = server.Close(), a.Close(), b.Close() })
 	return b, client.Config{Addr: in.before(t, l.Addr().String()), TLS: tlsB}

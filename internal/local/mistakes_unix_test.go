@@ -9,7 +9,7 @@ import (
 	"github.com/conchlock/conch/internal/testkit/overlay"
 )
 
-// TestMistakes lets a program use another cluster than its user means, or a stranger keep it out,
+// TestMistakes lets a program use another cluster than its user means,
 // and demands that a test catches it:
 //
 //	CONCH_TESTS=deep go test ./internal/local -run TestMistakes -v
@@ -21,12 +21,5 @@ func TestMistakes(t *testing.T) {
 		{"a peer of another environment stands in", "places.addr", "inSession || p.reserved", "inSession"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "AddrFile|TwoPeers|OwnPeer", "2m", ".")
-	}
-	for _, m := range []struct{ what, in, old, new string }{
-		{"a stranger fills the door", "secured.awaitRoom", "s.evictStrangers()", ""},
-		{"a crowd of clients is evicted", "secured.evictStrangers", "!s.proven[host]", `host != ""`},
-		{"strangers fill the log", "secured.refused", " && s.warnings < maxWarnings", ""},
-	} {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "Stranger", "2m", ".")
 	}
 }

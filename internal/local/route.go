@@ -57,8 +57,8 @@ func (w *Wire) Inherit(old *Wire) {
 	w.direct.unknown, w.probed = old.direct.unknown, old.probed
 }
 
-// isLoopback reports whether HOST:PORT names the loopback.
-func isLoopback(addr string) bool {
+// IsLoopback reports whether HOST:PORT names the loopback.
+func IsLoopback(addr string) bool {
 	host, _, _ := net.SplitHostPort(addr)
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/rules"
 )
 
@@ -29,7 +29,7 @@ func (c *conn) identity() rules.Identity {
 	c.asked.Do(func() {
 		if secure, ok := c.Conn.(*tls.Conn); ok {
 			c.who = certified(secure)
-		} else if uid, groups, ok := local.UserOf(c.Conn); ok {
+		} else if uid, groups, ok := inbound.UserOf(c.Conn); ok {
 			c.who = rules.User(uid, groups)
 		}
 	})

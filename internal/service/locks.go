@@ -16,7 +16,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/session"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -101,12 +101,12 @@ func (l *locks) Open(ctx context.Context, r *conchv1.OpenRequest) (*conchv1.Open
 	// process over an upgraded connection.
 	punctual := r.GetPunctual() || conn.upgrade != 0 && r.GetProcess() != ""
 	s, err := l.sessions.Open(session.Options{
-		Owner: l.access.who(ctx), Origin: local.Origin(conn.Conn), Label: label, TTL: ttl, Punctual: punctual, Moves: r.GetMoves(),
+		Owner: l.access.who(ctx), Origin: inbound.Origin(conn.Conn), Label: label, TTL: ttl, Punctual: punctual, Moves: r.GetMoves(),
 	})
 	if err != nil {
 		return nil, refuse(err)
 	}
-	if process := local.CallerOf(conn.Conn, r.GetProcess()); process != nil {
+	if process := inbound.CallerOf(conn.Conn, r.GetProcess()); process != nil {
 		s.Bind(process, r.GetAlone())
 	} else {
 		l.access.pins.bind(s, conn)

@@ -8,8 +8,8 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/internal/audit"
+	"github.com/conchlock/conch/internal/inbound"
 	joining "github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -26,7 +26,7 @@ type members struct {
 // read the peer's keys anyway. No rule gives this right, because an invitation grants full control.
 func (a *access) checkOwner(ctx context.Context) error {
 	c := connOf(ctx)
-	if uid, _, ok := local.UserOf(c.Conn); ok && owns(uid, os.Geteuid()) {
+	if uid, _, ok := inbound.UserOf(c.Conn); ok && owns(uid, os.Geteuid()) {
 		return nil
 	}
 	name := c.identity().String()

@@ -24,7 +24,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a removed peer comes back as a client", "RemovedPeerIsNoClient", "access.onlyMembers", "; !isPeer {", "; isPeer {"},
 	{"a removed peer keeps its connection", "RemovedPeerLosesItsUpgradedConnection", "direct.ServeHTTP", "; isPeer {", "; isPeer && false {"},
 	{"a rule for anyone lets a removed peer in", "RemovedPeerIsNoClient", "CheckMember", "inForce.Mentions(who)", "inForce.Named(who)"},
-	{"a revoked client keeps its connection", "PinnedRevocationEnds", "../local/secured.handshake", "_ = socket.Close()", ""},
+	{"a revoked client keeps its connection", "PinnedRevocationEnds", "../inbound/secured.handshake", "_ = socket.Close()", ""},
 	{"a revocation is not noticed", "PinnedRevocationEnds", "pins.refresh", "pin.unlist()", ""},
 	{"a revoked client keeps its place in the queue", "PinnedRevocationEnds", "locks.Open", "l.access.pins.bind(s, conn)", ""},
 	{"a revoked client's lock is free at once", "PinnedRevocationWaits", "pins.bind", "end}, false)", "end}, true)"},

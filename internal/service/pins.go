@@ -11,8 +11,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/credential"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/inbound"
 	joining "github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/session"
 )
@@ -104,11 +104,11 @@ func (p *pins) listed(leaf *x509.Certificate) context.Context {
 
 // Door returns whom a peer of a cluster that pins keys lets in over TCP: those whose kind, name and
 // key the configuration lists, for as long as it does. It reports false in other clusters.
-func (s *Server) Door(logger *slog.Logger) (local.Door, bool) {
+func (s *Server) Door(logger *slog.Logger) (inbound.Door, bool) {
 	if s.access.pins == nil {
-		return local.Door{}, false
+		return inbound.Door{}, false
 	}
-	return local.Door{Certs: s.access.pins.member.Certs(), Listed: s.access.pins.listed, Logger: logger}, true
+	return inbound.Door{Certs: s.access.pins.member.Certs(), Listed: s.access.pins.listed, Logger: logger}, true
 }
 
 // bind lets a session end with the key of its client, as it does with a process that dies: requests

@@ -26,6 +26,7 @@ import (
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/credential"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/rules"
@@ -78,7 +79,7 @@ func (p *pinned) start(names ...string) *pinned {
 			server.Obey(func() *rules.Set { return p.rules }, func(audit.Refusal) {})
 		}
 		door, _ := server.Door(slog.New(slog.DiscardHandler))
-		server.Serve(local.Secure(l, door))
+		server.Serve(inbound.Secure(l, door))
 		p.ports.Store(addr, l)
 		p.peers[name], p.stops[name] = peer, sync.OnceFunc(func() { _, _ = server.Close(), peer.Close() })
 		p.t.Cleanup(p.stops[name])

@@ -8,7 +8,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/testkit/child"
 )
 
@@ -49,7 +49,7 @@ print("again")
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
-	l, err := local.ListenUnix(path)
+	l, err := inbound.ListenUnix(path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/testkit/certstest"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -36,7 +37,7 @@ func openCerts(t *testing.T, cert string) *certs.Source {
 }
 
 // serveTLS serves a peer's calls over TCP, as peer a of an authority, and returns where.
-func serveTLS(t *testing.T, authority *certstest.Authority, door local.Door, rules string) (addr string, log said) {
+func serveTLS(t *testing.T, authority *certstest.Authority, door inbound.Door, rules string) (addr string, log said) {
 	t.Helper()
 	log = make(said, 100)
 	door.Certs, door.Logger = openCerts(t, authority.Peer(t, "a")), slog.New(slog.NewTextHandler(log, nil))
@@ -46,7 +47,7 @@ func serveTLS(t *testing.T, authority *certstest.Authority, door local.Door, rul
 	}
 	s := New(join(t))
 	obey(t, s, rules)
-	s.Serve(local.Secure(l, door))
+	s.Serve(inbound.Secure(l, door))
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			t.Error(err)
@@ -71,7 +72,7 @@ func over(t *testing.T, addr string, source *certs.Source) (*connect.Client, *lo
 func TestCertifiedProgram(t *testing.T) {
 	t.Parallel()
 	authority := certstest.New(t, t.TempDir())
-	addr, _ := serveTLS(t, authority, local.Door{}, rule("program:report", "x", "take")+rule("peer:b", "y", "see"))
+	addr, _ := serveTLS(t, authority, inbound.Door{}, rule("program:report", "x", "take")+rule("peer:b", "y", "see"))
 	report, peer := openCerts(t, authority.Program(t, "report")), openCerts(t, authority.Peer(t, "b"))
 
 	c, _ := over(t, addr, report)
@@ -115,7 +116,7 @@ func TestCertifiedProgram(t *testing.T) {
 func TestDoor(t *testing.T) {
 	t.Parallel()
 	authority, elsewhere := certstest.New(t, t.TempDir()), certstest.New(t, t.TempDir())
-	addr, log := serveTLS(t, authority, local.Door{}, rule("anyone", "*", "take"))
+	addr, log := serveTLS(t, authority, inbound.Door{}, rule("anyone", "*", "take"))
 	program := func(name string) certs.Identity { return certs.Identity{Kind: certs.Program, Name: name} }
 	now := time.Now()
 	certstest.Write(t, filepath.Join(elsewhere.Dir, certs.AuthorityFile), append(elsewhere.PEM, authority.PEM...)) // it trusts this peer, and is not trusted

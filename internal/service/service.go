@@ -23,7 +23,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/mux"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/internal/session"
@@ -87,7 +87,7 @@ func newServer(peer *conch.Peer, adjust func(*session.Config)) *Server {
 		Drift:        env.Open(peer).Node.Drift(),
 		MayTake:      func(who rules.Identity, lock string) bool { return s.access.allows(who, rules.Take, lock) },
 		Refuse:       func(who rules.Identity, lock string) error { return s.access.refused(who, rules.Take, lock) },
-		AwaitNetwork: local.AwaitPoller, MaxSessions: maxSessions, MaxWaiting: maxWaiting,
+		AwaitNetwork: inbound.AwaitPoller, MaxSessions: maxSessions, MaxWaiting: maxWaiting,
 	}
 	adjust(&cfg)
 	s.sessions = session.New(cfg)
@@ -144,7 +144,7 @@ func (s *Server) Log(l *slog.Logger) {
 
 // Serve answers at a listener, until Close. It returns at once.
 func (s *Server) Serve(l net.Listener) {
-	l = local.Limit(l, s.warn)
+	l = inbound.Limit(l, s.warn)
 	s.serves.Go(func() {
 		if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			s.mu.Lock()

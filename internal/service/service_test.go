@@ -18,6 +18,7 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/session"
 	"github.com/conchlock/conch/internal/virtual"
@@ -55,7 +56,7 @@ func serve(t testing.TB, peer *conch.Peer, tell ...func(*Server)) (s *Server, pa
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	path = filepath.Join(dir, "s")
-	l, err := local.ListenUnix(path)
+	l, err := inbound.ListenUnix(path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/testkit/certstest"
@@ -48,7 +48,7 @@ func TestRemovedMemberIsShutOut(t *testing.T) {
 	defer a.Close()
 	server := service.New(a)
 	defer server.Close()
-	listener := must(local.ListenTCP("127.0.0.1:0", local.Door{Certs: must(certs.Open(certs.Settings{Cert: own}, nil))}))
+	listener := must(inbound.ListenTCP("127.0.0.1:0", inbound.Door{Certs: must(certs.Open(certs.Settings{Cert: own}, nil))}))
 	server.Serve(listener)
 	asClient := must(client.Dial(ctx, client.Config{Addr: listener.Addr().String(), TLS: conch.TLS{Cert: removed}}))
 	defer asClient.Close()

@@ -14,7 +14,7 @@ import (
 func TestMistakes(t *testing.T) {
 	t.Setenv(conchtest.AsConch, "") // The tests that it starts must run as tests.
 	for _, m := range []struct{ what, tests, in, old, new string }{
-		{"the client port takes plain text on the loopback", "TestInviteAndRevoke", "../../../internal/local/ListenTCP", " && door.Listed == nil", ""},
+		{"the client port takes plain text on the loopback", "TestInviteAndRevoke", "../../../internal/inbound/ListenTCP", " && door.Listed == nil", ""},
 		{"the admin port takes plain text", "TestInvitedPortsAndOwner", "../../../internal/daemon/admin.check", "a.pinned && len(who) == 0", "false"},
 		{"a job gets the secret", "TestInviteAndRevoke", "../settings/credentialFlag.environment", `credential.Env + "="}`, `"SECRET=" + c.text}`},
 	} {

@@ -23,7 +23,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/daemon"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -128,7 +128,7 @@ func jobsPeerMain(args []string) int {
 
 // serveJobs is a peer until no job needs it.
 func serveJobs(cmd *cobra.Command, place string) error {
-	l, err := local.ListenUnixMode(place+".jobs", 0o600)
+	l, err := inbound.ListenUnixMode(place+".jobs", 0o600)
 	if err != nil {
 		if conn, failed := net.Dial("unix", place+".jobs"); failed == nil {
 			conn.Close()

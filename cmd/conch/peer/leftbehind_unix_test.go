@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/testkit/child"
 )
 
@@ -32,14 +32,14 @@ func crashOutlivesAStop(t *testing.T, args ...string) {
 	}
 	socket := filepath.Join(dir, "s")
 	for _, end := range []os.Signal{os.Interrupt, os.Kill, os.Interrupt, os.Interrupt} {
-		before := local.LeftBehind(socket)
+		before := inbound.LeftBehind(socket)
 		cmd := child.Self("peer", "--name", "a", "--peer", "a="+addrs[0], "--socket", socket, "--ttl", "1h", "--log-level", "off")
 		cmd.Args = append(cmd.Args, args...)
 		peer := child.Start(t, cmd, "TMPDIR="+dir) // Other tests leave sockets of background peers in the shared one.
 		peer.Line()                                // It serves.
 		peer.Process.Signal(end)
 		peer.Wait()
-		if got, want := local.LeftBehind(socket), before || end == os.Kill; got != want {
+		if got, want := inbound.LeftBehind(socket), before || end == os.Kill; got != want {
 			t.Errorf("after %v: a crash is known: %t, want %t; the peer ended with %v:\n%s", end, got, want, peer.ProcessState, &peer.Err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/testkit/child"
@@ -55,7 +56,7 @@ func TestHoldOutlivesAStop(t *testing.T) {
 	_, err = calls.Ticket(ctx, &conchv1.TicketRequest{Session: session, Lock: "x", Token: held.GetLease().GetToken()})
 	must(err)
 	peer.Exits(0)
-	if !local.LeftBehind(socket) {
+	if !inbound.LeftBehind(socket) {
 		t.Error("the next run would not know that a hold goes on")
 	}
 }

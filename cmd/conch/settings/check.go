@@ -17,8 +17,8 @@ import (
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/daemon"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/invite"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/metrics"
 )
@@ -183,7 +183,7 @@ func (p Peer) CheckStart() error {
 	var wrong Problems
 	wrong.Check("listen", checkPort(p.Peer.Listen))
 	wrong.Check("serve", checkPort(p.Serve))
-	wrong.Check("socket", local.CheckSocket(p.Socket))
+	wrong.Check("socket", inbound.CheckSocket(p.Socket))
 	wrong.Check("dir", checkDir(p.Peer.Dir))
 	if p.Peer.TraceDir != p.Peer.Dir {
 		wrong.Check("trace-dir", checkDir(p.Peer.TraceDir))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/local"
 )
 
@@ -61,7 +62,7 @@ func absoluteAddr(addr string) string {
 		return addr
 	}
 	abs, err := filepath.Abs(path)
-	if err != nil || local.CheckSocket(abs) != nil {
+	if err != nil || inbound.CheckSocket(abs) != nil {
 		return addr
 	}
 	return local.UnixPrefix + abs

@@ -14,9 +14,9 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/local"
 )
 
 // Join returns conch join.
@@ -116,7 +116,7 @@ func (s *setup) joinAgain(cmd *cobra.Command) error {
 		return fmt.Errorf("%s. For a second peer on this machine, give it a state directory of its own with --dir", s.alreadyMember())
 	}
 	s.announce("%s is already a member of this cluster, at %s.")
-	if s.service != nil && local.Serves(serviceSocket) || s.service == nil && local.Serves(s.settings.SocketPath()) {
+	if s.service != nil && inbound.Serves(serviceSocket) || s.service == nil && inbound.Serves(s.settings.SocketPath()) {
 		s.out.Printf("Its peer is running, so nothing was changed. If the peer cannot find the cluster, stop it and repeat this command.")
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/local"
 )
@@ -90,7 +91,7 @@ func (s *setup) load(cmd *cobra.Command) error {
 	if s.service != nil {
 		return s.service.checkSandbox(cmd.Context(), s.settings)
 	}
-	if err := local.CheckSocket(s.settings.SocketPath()); err != nil {
+	if err := inbound.CheckSocket(s.settings.SocketPath()); err != nil {
 		return exit.Usage("%w with --dir or --socket", err)
 	}
 	return nil

@@ -21,7 +21,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery/serf"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/service"
 )
 
@@ -62,7 +62,7 @@ func peerMain(text string) error {
 	if err != nil {
 		return err
 	}
-	socket, err := local.ListenUnix(serviceSocket(filepath.Dir(o.Socket), o.Config.Name))
+	socket, err := inbound.ListenUnix(serviceSocket(filepath.Dir(o.Socket), o.Config.Name))
 	if err != nil {
 		return err
 	}

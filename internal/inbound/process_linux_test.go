@@ -1,4 +1,4 @@
-package local
+package inbound
 
 import (
 	"net"
@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/conchlock/conch/internal/local"
 )
 
 // connection returns the end at the peer of one that this process has made.
@@ -32,7 +34,7 @@ func connection(t *testing.T, network, addr string) net.Conn {
 // machines and namespaces that have the same number.
 func TestCallerOf(t *testing.T) {
 	conn := connection(t, "unix", filepath.Join(t.TempDir(), "s"))
-	caller := CallerOf(conn, Process())
+	caller := CallerOf(conn, local.Process())
 	if caller == nil {
 		t.Fatal("this process is not found")
 	}
@@ -44,15 +46,15 @@ func TestCallerOf(t *testing.T) {
 	}
 	for what, name := range map[string]string{
 		"nobody":           "",
-		"another process":  processName(os.Getppid()),
-		"another machine":  "0" + Process(),
+		"another process":  local.ProcessName(os.Getppid()),
+		"another machine":  "0" + local.Process(),
 		"no name of a one": "x",
 	} {
 		if CallerOf(conn, name) != nil {
 			t.Errorf("%s is taken for this one", what)
 		}
 	}
-	if CallerOf(connection(t, "tcp", "127.0.0.1:0"), Process()) != nil {
+	if CallerOf(connection(t, "tcp", "127.0.0.1:0"), local.Process()) != nil {
 		t.Error("somebody is found over TCP")
 	}
 }

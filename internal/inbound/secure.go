@@ -1,4 +1,4 @@
-package local
+package inbound
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/local"
 )
 
 const (
@@ -239,12 +240,12 @@ func (s *secured) handshake(socket net.Conn) (net.Conn, error) {
 		return nil, io.EOF
 	}
 	if isTLS {
-		below := &owned{conn, func() bool { return false }}
+		below := &local.Owned{Conn: conn, Disown: func() bool { return false }}
 		secure, err := s.inTurn(below, socket)
 		if chain := secure.ConnectionState().PeerCertificates; err == nil && len(chain) > 0 {
 			s.noteProven(socket)
 			if s.door.Listed != nil {
-				below.disown = context.AfterFunc(s.door.Listed(chain[0]), func() { _ = socket.Close() })
+				below.Disown = context.AfterFunc(s.door.Listed(chain[0]), func() { _ = socket.Close() })
 			}
 		}
 		return secure, s.door.Certs.Explain(err)

@@ -1,10 +1,11 @@
-package local
+package inbound
 
 import (
 	"errors"
 	"fmt"
 	"net"
 
+	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/resolve"
 )
 
@@ -16,7 +17,7 @@ func CheckTCP(addr string, secure bool) error {
 	if err != nil || port == "" {
 		return fmt.Errorf("address %q: write HOST:PORT, as in 127.0.0.1:7420", addr)
 	}
-	if secure || isLoopback(addr) {
+	if secure || local.IsLoopback(addr) {
 		return nil
 	}
 	return fmt.Errorf("address %q can be reached from other machines: anyone there could take locks, because this peer has no certificate for programs to trust; "+

@@ -1,4 +1,4 @@
-package local
+package inbound
 
 import (
 	"errors"
@@ -9,8 +9,9 @@ import (
 	"runtime"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
+
+	"github.com/conchlock/conch/internal/local"
 )
 
 const (
@@ -143,7 +144,7 @@ func removeLeft(path string) error {
 		return errors.New("there is another file with this name: choose another path, or remove it")
 	}
 	switch err := knock(path); {
-	case refused(err):
+	case local.IsRefused(err):
 		if err := os.Remove(path); !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
@@ -171,19 +172,13 @@ func knock(path string) error {
 	return err
 }
 
-// refused says that nobody listens at a socket that is there.
-func refused(err error) bool {
-	const onWindows = syscall.Errno(10061) // WSAECONNREFUSED
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, onWindows)
-}
-
 // LeftBehind says that a peer that served at this socket ended without closing it: it
 // was killed, or its machine was. Programs that it served may still hold locks. That is
 // known until somebody listens there again, even if the socket has been removed. An
 // abstract socket leaves nothing, so unless somebody serves there, it may have been so.
 func LeftBehind(path string) bool {
 	if abstract(path) {
-		return refused(knock(path))
+		return local.IsRefused(knock(path))
 	}
 	socket, err := os.Lstat(path)
 	_, noLock := os.Lstat(path + lockSuffix)
@@ -191,7 +186,7 @@ func LeftBehind(path string) bool {
 		return false
 	}
 	err = knock(path)
-	return refused(err) || errors.Is(err, os.ErrNotExist)
+	return local.IsRefused(err) || errors.Is(err, os.ErrNotExist)
 }
 
 // Accept implements net.Listener.

@@ -1,6 +1,6 @@
 //go:build darwin || freebsd
 
-package local
+package inbound
 
 import (
 	"net"

@@ -1,4 +1,4 @@
-package local
+package inbound
 
 import (
 	"bufio"
@@ -11,6 +11,7 @@ import (
 
 	"connectrpc.com/connect/v2"
 
+	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/mux"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -71,13 +72,13 @@ func TestOneClientLeavesDescriptors(t *testing.T) {
 
 func TestReservedDescriptorsAreRefused(t *testing.T) {
 	addr, _ := scarce(t, descriptors{each: 1}, func(string) {})
-	wire, err := Dial(addr, nil)
+	wire, err := local.Dial(addr, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer wire.Close()
 	_, err = conchv1connect.NewLocksClient(connect.NewClient(wire)).Open(t.Context(), new(conchv1.OpenRequest))
-	if err = wire.Explain(err); !Unsent(err) || !strings.Contains(err.Error(), "too many open files") {
+	if err = wire.Explain(err); !local.Unsent(err) || !strings.Contains(err.Error(), "too many open files") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package local
+package inbound
 
 import (
 	"crypto/tls"
