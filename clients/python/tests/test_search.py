@@ -38,9 +38,14 @@ def test_a_hold_follows_a_name_that_is_slow_to_resolve(
     old = new_proxy(cluster.tcp["a"])
     port = old.server_address[1]
     new = new_proxy(cluster.tcp["b"], place=("127.0.0.2", port))
+
+    def slow():
+        new.closing.wait(0.3)
+        return "127.0.0.2"
+
     system_resolver(lambda: "127.0.0.1")
     with connect(f"peers.test:{port}", eager=True).lock(name) as hold:
-        system_resolver(lambda: new.closing.wait(0.3) or "127.0.0.2")
+        system_resolver(slow)
         old.rules["*"] = lose_call
         hold.set_note(b"moved")
         assert new.seen("Resume")
@@ -225,17 +230,16 @@ def test_a_release_goes_before_the_next_keep_alive(proxy, connect, name):
     assert {call.method for call in proxy.calls[before:]} == {"Release"}
 
 
-def test_a_session_that_has_not_answered_resume_hears_of_the_end(
-    cluster, new_proxy, connect, name, background
-):
+def test_a_session_that_has_not_answered_resume_hears_of_the_end(cluster, new_proxy, connect, name):
     first, second, third = (new_proxy(addr) for addr in cluster.tcp.values())
     second.rules["Open"] = third.rules["Open"] = lose_call
-    client = connect([first.addr, second.addr, third.addr], eager=True)
+    client = connect([first.addr, second.addr, third.addr])
     hold = client.lock(name)
+    until(lambda: hold._tenure.ticket)
     second.rules = {"Resume": second.hang, "Ticket": lose_call}
     first.rules["*"] = lose_call
     second.await_call("Resume")
-    background(client.lock, name + "-stays")  # It gets no ticket, and keeps that session open.
+    client.lock(name + "-stays")  # It gets no ticket, and keeps that session open.
     second.await_call("Ticket")
     third.rules.clear()
     hold.set_note(b"at the third")
