@@ -108,3 +108,22 @@ func TestSlowAttemptIsNotWithdrawn(t *testing.T) {
 		}
 	}
 }
+
+// The next peer is late with its first renewals, before it knows of the crowd that is coming.
+func TestHoldBringsItsGrace(t *testing.T) {
+	p := searchAmong("a", "b")
+	p.step(Event{Kind: Opened, Call: 1, TTL: 3 * defaultTerm, Term: defaultTerm, Grace: time.Second, Serves: true, Moves: true})
+	p.step(Event{Kind: Granted, Hold: 1, Until: defaultTerm, Eager: true})
+	p.step(Event{Kind: TicketIssued, Hold: 1, Until: defaultTerm})
+	p.step(Event{Kind: Ended, Session: 1})
+	p.step(Event{Kind: Opened, Call: p.machine.calls, TTL: 3 * defaultTerm, Term: defaultTerm, Serves: true, Moves: true})
+	p.step(Event{Kind: Resumed, Hold: 1, Move: 1, Until: 3 * defaultTerm})
+	p.dials = nil
+	if p.runUntil(2 * time.Second); len(p.dials) > 0 {
+		t.Errorf("the client dials again at %v", p.dials)
+	}
+	p.runUntil(defaultTerm)
+	if p.step(Event{Kind: Answered, Call: p.machine.current.call, Term: defaultTerm, Serves: true}); p.machine.grace != 0 {
+		t.Errorf("after a term, the grace is still %s", p.machine.grace)
+	}
+}

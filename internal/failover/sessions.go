@@ -19,6 +19,9 @@ type session struct {
 	ttl, term, grace Time
 	moves, brief     bool
 
+	// Holds bring the grace of their last peer along for one term, because its crowd comes, too.
+	brought, broughtUntil Time
+
 	serves   bool
 	broken   bool // A keep-alive has failed, so the session needs a new connection.
 	stopping bool
@@ -115,6 +118,9 @@ func (m *Machine) opened(e Event) {
 		m.retire(m.current)
 	}
 	s := &session{id: a.call, addr: a.addr.name, ttl: e.TTL, moves: e.Moves, brief: e.Brief, sent: m.now, heard: a.call}
+	if until, grace := m.stake(); until != Never {
+		s.brought, s.broughtUntil = grace, m.now+e.Term
+	}
 	m.sessions, m.current = append(m.sessions, s), s
 	m.hear(s, e)
 	m.do(Action{Kind: Adopt, Call: a.call, Session: s.id})
@@ -145,8 +151,11 @@ func (m *Machine) answered(e Event) {
 
 // hear records what a peer says about itself.
 func (m *Machine) hear(s *session, e Event) {
-	changed := s.term != e.Term
-	s.serves, s.term, s.grace = e.Serves, e.Term, max(0, min(e.Grace, e.Term/5))
+	changed, grace := s.term != e.Term, e.Grace
+	if m.now < s.broughtUntil {
+		grace = max(grace, s.brought)
+	}
+	s.serves, s.term, s.grace = e.Serves, e.Term, max(0, min(grace, e.Term/5))
 	if s == m.current {
 		m.term, m.grace = s.term, s.grace
 	}

@@ -138,6 +138,9 @@ class Machine:
         if self._current:
             self._retire(self._current)
         s = Session(e.call, a.addr.name, e.ttl, e.moves, e.brief, sent=self._now, heard=e.call)
+        until, grace = self._stake()
+        if until != NEVER:
+            s.brought, s.brought_until = grace, self._now + e.term
         self._sessions[s.id] = self._current = s
         self._hear(s, e)
         self._do(Action("adopt", e.call, s.id))
@@ -161,7 +164,8 @@ class Machine:
         if s.term != e.term:
             for h in self._holds_of(s):
                 h.renewed = self._now
-        s.serves, s.term, s.grace = e.serves, e.term, max(0, min(e.grace, e.term // 5))
+        grace = max(e.grace, s.brought if self._now < s.brought_until else 0)
+        s.serves, s.term, s.grace = e.serves, e.term, min(grace, e.term // 5)
         if s is self._current:
             self.term, self._grace = s.term, s.grace
 

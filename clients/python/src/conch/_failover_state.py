@@ -20,6 +20,8 @@ class Session:
     heard: int  # It is the highest call that was answered.
     term: int = 0
     grace: int = 0
+    brought: int = 0  # Holds bring the grace of their last peer along for one term.
+    brought_until: int = 0
     serves: bool = False
     broken: bool = False
     stopping: bool = False
