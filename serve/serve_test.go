@@ -14,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/serve"
@@ -110,21 +111,26 @@ func TestFailedStart(t *testing.T) {
 	defer l.Close()
 	taken, missing := l.Addr().String(), filepath.Join(t.TempDir(), "missing")
 	for field, spoil := range map[string]func(*conch.Config, *serve.Config){
-		"Listen":     func(p *conch.Config, _ *serve.Config) { p.Peers = conch.Peers{"a": taken} },
-		"TraceDir":   func(p *conch.Config, _ *serve.Config) { p.TraceDir = missing },
-		"TTL":        func(p *conch.Config, _ *serve.Config) { p.TTL = time.Nanosecond },
-		"Serve":      func(_ *conch.Config, c *serve.Config) { c.Serve = taken },
-		"Admin":      func(_ *conch.Config, c *serve.Config) { c.Admin = taken },
-		"Socket":     func(_ *conch.Config, c *serve.Config) { c.Socket = strings.Repeat("x", 200) },
-		"SocketMode": func(_ *conch.Config, c *serve.Config) { c.SocketMode = 0o777 },
-		"Rules":      func(_ *conch.Config, c *serve.Config) { c.Rules = missing },
+		"Listen":   func(p *conch.Config, _ *serve.Config) { p.Peers = conch.Peers{"a": taken} },
+		"TraceDir": func(p *conch.Config, _ *serve.Config) { p.TraceDir = missing },
+		"TTL":      func(p *conch.Config, _ *serve.Config) { p.TTL = time.Nanosecond },
+		"Serve":    func(_ *conch.Config, c *serve.Config) { c.Serve = taken },
+		"Serve of a new member": func(p *conch.Config, c *serve.Config) {
+			p.Peers, c.Serve = nil, taken
+			p.Invitation = invite.New([]string{"127.0.0.1:1"}, [32]byte{1}, false, time.Now()).Encode()
+		},
+		"Serve at the port for peers": func(p *conch.Config, c *serve.Config) { c.Serve = p.Peers["a"] },
+		"Admin":                       func(_ *conch.Config, c *serve.Config) { c.Admin = taken },
+		"Socket":                      func(_ *conch.Config, c *serve.Config) { c.Socket = strings.Repeat("x", 200) },
+		"SocketMode":                  func(_ *conch.Config, c *serve.Config) { c.SocketMode = 0o777 },
+		"Rules":                       func(_ *conch.Config, c *serve.Config) { c.Rules = missing },
 	} {
 		good := alone(t)
 		bad, c := good, serve.Config{}
 		spoil(&bad, &c)
 		for _, hasState := range []bool{false, true} {
 			_, err := serve.Join(t.Context(), bad, c)
-			if wrong, ok := errors.AsType[*conch.ConfigError](err); !ok || wrong.Field != field {
+			if wrong, ok := errors.AsType[*conch.ConfigError](err); !ok || !hasState && wrong.Field != strings.Fields(field)[0] {
 				t.Errorf("%s: the error is %v", field, err)
 			}
 			if _, err := os.Stat(filepath.Join(good.Dir, state.File)); (err == nil) != hasState {

@@ -14,6 +14,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/inbound"
@@ -55,7 +56,11 @@ type Config struct {
 	Notices *slog.Logger
 }
 
-func (c *Config) name() string { return cmp.Or(c.Peer.Name, c.Name) }
+// PeerName returns the name that the peer will have. That of a new member is the host name by default.
+func (c *Config) PeerName() string {
+	host, _ := os.Hostname()
+	return cmp.Or(c.Peer.Name, c.Name, strings.ToLower(host))
+}
 
 // Check reports every field that is wrong, apart from those of Peer. It opens no port.
 func (c *Config) Check() error {

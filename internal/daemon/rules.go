@@ -23,12 +23,12 @@ func (c *Config) openRules() (*ruleKeeper, error) {
 	if err != nil {
 		return nil, err
 	}
-	logger := c.Notices.With("peer", c.name())
+	logger := c.Notices.With("peer", c.PeerName())
 	for _, warning := range warnings {
 		logger.Warn(warning)
 	}
 	file.Follow(func(text string) { logger.Warn(text) })
-	return &ruleKeeper{file, audit.New(c.name(), c.Peer.Dir, logger).Refusals()}, nil
+	return &ruleKeeper{file, audit.New(c.PeerName(), c.Peer.Dir, logger).Refusals()}, nil
 }
 
 // ReadRules reads the rules as this peer applies them. The warnings say which are of no use, and
@@ -52,7 +52,7 @@ func (c *Config) ReadRules() (file *rules.File, warnings []string, err error) {
 	return file, warnings, nil
 }
 
-// Close ends what Open has begun, after the services that ask for the rules.
+// Close ends what openRules has begun, after the services that ask for the rules.
 func (k *ruleKeeper) Close() {
 	if k != nil {
 		k.file.Close()

@@ -32,7 +32,7 @@ func (c *Config) SocketPath() string {
 
 func (c *Config) socketMode() fs.FileMode { return cmp.Or(c.SocketMode, 0o600) }
 
-func (c *Config) warn(text string) { c.Notices.Warn(text, "peer", c.name()) }
+func (c *Config) warn(text string) { c.Notices.Warn(text, "peer", c.PeerName()) }
 
 // newServer returns the service for clients, which has no listener yet.
 func (c *Config) newServer(peer *conch.Peer, rules *ruleKeeper) *service.Server {

@@ -29,14 +29,16 @@ func (c *Config) tryStart(door inbound.Door) error {
 	}
 	tcp := func(addr string) (io.Closer, error) { return resolve.Listen(addr) }
 	var trials []trial
-	if !c.Member { // A member opens its ports before it stores anything.
+	if c.Member && c.Reserved == nil { // A member opens the port for peers before it stores anything.
+		trials = append(trials, trial{"Serve", c.Serve, tcp})
+	} else if !c.Member {
 		listen := c.listedAddr()
 		if _, finds := c.Peer.Discovery.(discovery.Finder); finds {
 			listen = ":" + invite.DefaultPort
 		}
 		trials = append(trials, trial{"Listen", cmp.Or(c.Peer.Listen, listen), tcp},
 			trial{"Serve", c.Serve, func(addr string) (io.Closer, error) { return inbound.ListenTCP(addr, door) }},
-			trial{"Discovery", c.Gossip, tcp})
+			trial{"Discovery", c.Gossip, tryGossip})
 	}
 	// The state directory comes before the socket, which would make it with a narrower mode.
 	trials = append(trials, trial{"Dir", c.Peer.Dir, makeDir}, trial{"TraceDir", c.Peer.TraceDir, tryFile})
@@ -48,14 +50,20 @@ func (c *Config) tryStart(door inbound.Door) error {
 			continue
 		}
 		opened, err := t.open(t.place)
-		if err == nil {
-			err = opened.Close()
-		}
 		if err != nil {
 			return &conch.ConfigError{Field: t.field, Err: err}
 		}
+		defer opened.Close() // It stays open for now, because two of the peer's own ports may be the same.
 	}
 	return nil
+}
+
+func tryGossip(addr string) (io.Closer, error) {
+	l, err := resolve.Listen(addr)
+	if err != nil {
+		return nil, fmt.Errorf("gossip on %s: %w; is another peer there? Give each its own address (Source.Bind, --serf-addr)", addr, err)
+	}
+	return l, nil
 }
 
 func makeDir(dir string) (io.Closer, error) { return io.NopCloser(nil), os.MkdirAll(dir, 0o755) }

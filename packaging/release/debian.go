@@ -36,7 +36,7 @@ func writeDebian(root, dir, folder, arch string, v version) error {
 	}
 	for to, from := range map[string]string{
 		"/usr/lib/systemd/system/conch.service":           filepath.Join(packaging, "systemd/conch.service"),
-		"/usr/share/conch/conch.toml": filepath.Join(packaging, "conch.toml"), // postinst copies it to /etc/conch.
+		"/usr/share/conch/conch.toml":                     filepath.Join(packaging, "conch.toml"), // postinst copies it to /etc/conch.
 		"/usr/lib/sysusers.d/conch.conf":                  filepath.Join(packaging, "systemd/conch.sysusers.conf"),
 		"/usr/share/bash-completion/completions/conch":    filepath.Join(folder, "completions/conch.bash"),
 		"/usr/share/zsh/vendor-completions/_conch":        filepath.Join(folder, "completions/_conch"),

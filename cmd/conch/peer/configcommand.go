@@ -71,7 +71,7 @@ func checkConfig(cmd *cobra.Command, file string) error {
 	for _, warning := range warnings {
 		exit.Warn(cmd, "%s", warning)
 	}
-	v := verdict{File: file, Correct: true, Errors: []string{}, Peer: s.Name}
+	v := verdict{File: file, Correct: true, Errors: []string{}, Peer: s.PeerName()}
 	if s.Member {
 		return exit.Result(cmd, v, "%s is correct for the member in %s\n", file, s.Peer.Dir)
 	}

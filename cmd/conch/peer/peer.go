@@ -138,13 +138,13 @@ func start(ctx context.Context, s settings.Peer, manager *daemon.Notifier, notic
 	wrong, _ := errors.AsType[*conch.ConfigError](err)
 	switch {
 	case errors.Is(err, conch.ErrRemoved):
-		return nil, settings.Removed(s.Name)
+		return nil, settings.Removed(s.PeerName())
 	case s.Member && wrong != nil && (wrong.Field == "Invitation" || wrong.Field == "Name"): // A restart does not help.
 		return nil, exit.With(exit.Misused, s.Explain(err))
 	case err != nil:
 		return nil, s.Explain(err)
 	case s.Member:
-		settings.FinishInit(s.Peer.Dir)
+		settings.FinishSetup(s.Peer.Dir)
 	}
 	return d, nil
 }

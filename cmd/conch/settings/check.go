@@ -45,7 +45,7 @@ func (l *loader) check() error {
 			wrong.Add("trace", " needs --trace-dir or --dir")
 		}
 	}
-	p.Peer, p.Name, p.Section, p.Given = l.Config, nameOf(l.Name, p.Info), l.section, GivenIn(l.flags)
+	p.Peer, p.Name, p.Section, p.Given = l.Config, p.Info.Name, l.section, GivenIn(l.flags)
 	if err := errors.Join(append(wrong, l.checkValues(wrong)...)...); err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/join"
@@ -43,7 +42,7 @@ func (l *loader) recognize() (err error) {
 	switch state := p.Info.State; {
 	case l.Enrolls:
 	case state == join.Removed:
-		return Removed(nameOf(l.Name, p.Info))
+		return Removed(cmp.Or(l.Name, p.Info.Name))
 	case state == join.Joined || l.has("invitation-file"):
 	case state == join.Joining:
 		return exit.Usage("this machine has not finished joining its cluster: run conch join again")
@@ -99,12 +98,6 @@ func (l *loader) checkOwner() error {
 		return exit.Usage("%s belongs to user %d, and root does not run a member in another user's directory: run this command as that user, or give the directory to root", l.Dir, owner.UID)
 	}
 	return nil
-}
-
-// nameOf returns the name of a peer before it runs. A member need not be given one.
-func nameOf(given string, info join.Info) string {
-	host, _ := os.Hostname()
-	return cmp.Or(given, info.Name, strings.ToLower(host))
 }
 
 // Removed returns the error that ends the peer of a machine that is no longer a member.

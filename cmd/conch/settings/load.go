@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -38,7 +39,8 @@ func From(cmd *cobra.Command) Request {
 	return Request{Given: GivenIn(cmd.Flags()), JSON: exit.JSON(cmd), Log: cmd.ErrOrStderr()}
 }
 
-// Peer has the checked settings of a peer. It is passed by value, and Load alone decides what is in it.
+// Peer has the checked settings of a peer. It is passed by value, so a command that chooses an address
+// or a port changes only its own copy.
 type Peer struct {
 	Kind Kind
 	// Config lacks only what belongs to a running process: Notices, Profiles and Reserved.
@@ -90,7 +92,7 @@ func Load(r Request) (Peer, error) {
 	if err := l.recognize(); err != nil {
 		return Peer{}, err
 	}
-	if err := l.checkOwner(); err != nil {
+	if err := cmp.Or(l.checkOwner(), l.checkSaved()); err != nil {
 		return Peer{}, err
 	}
 	if err := l.check(); err != nil {

@@ -28,6 +28,9 @@ func (l *loader) readMember(wrong *Problems) {
 	if l.has("name") && l.Name == "" {
 		wrong.Add("name", " is empty: give a name, or leave it out to use the host name")
 	}
+	if _, port := SplitAddr(l.Advertise); port == "0" { // A member keeps its port, so it should not be a random one.
+		wrong.Add("advertise", " %s: the port must be a number from 1 to 65535", l.Advertise)
+	}
 	if len(l.Voters) > 0 {
 		count, err := strconv.Atoi(l.Voters[0])
 		if len(l.Voters) > 1 || err != nil || count == 0 {

@@ -1,30 +1,73 @@
 package settings
 
 import (
-	"bytes"
-	"fmt"
+	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/outfile"
 )
 
-// unfinishedFile is in a state directory from the moment at which conch init begins to change it, until
-// init has finished or a peer has run there. It has the settings that init was given.
-const unfinishedFile = "init.unfinished"
+// unfinishedFile is in a state directory from the moment at which conch init or conch join begins to
+// change it, until that command has finished or a peer has run there.
+const unfinishedFile = "setup.unfinished"
 
-func (g Given) encode() []byte { return fmt.Appendf(nil, "%q\n", map[string][]string(g)) }
-
-// BeginInit notes that conch init, with some settings, is about to found a cluster in a directory.
-func BeginInit(dir string, given Given) error {
-	return os.WriteFile(filepath.Join(dir, unfinishedFile), given.encode(), 0o600)
+// Unfinished describes a run of conch init or conch join that has not finished.
+type Unfinished struct {
+	Command string `json:"command"` // init or join
+	Given   Given  `json:"given"`
+	// Unsaved has the settings that are yet to be written into the configuration file. The peer does not
+	// start without them, because they may include its rules.
+	Unsaved map[string]string `json:"unsaved,omitempty"`
 }
 
-// InitUnfinished reports whether conch init, with the same settings, was interrupted in a directory.
-func InitUnfinished(dir string, given Given) bool {
-	text, err := os.ReadFile(filepath.Join(dir, unfinishedFile))
-	return err == nil && bytes.Equal(text, given.encode())
+// UnfinishedIn returns what a state directory says, or the zero value.
+func UnfinishedIn(dir string) (u Unfinished) {
+	if text, err := os.ReadFile(filepath.Join(dir, unfinishedFile)); err == nil {
+		_ = json.Unmarshal(text, &u) // Write replaces the file as a whole.
+	}
+	return u
 }
 
-// FinishInit ends what BeginInit has begun.
-func FinishInit(dir string) {
+// Write notes the run in a state directory.
+func (u Unfinished) Write(dir string) error {
+	file, err := outfile.Create(filepath.Join(dir, unfinishedFile), 0o600)
+	if err != nil {
+		return err
+	}
+	defer file.Discard()
+	if err := json.NewEncoder(file).Encode(u); err != nil {
+		return err
+	}
+	return file.Commit()
+}
+
+// Is reports whether two runs have the same command line.
+func (u Unfinished) Is(other Unfinished) bool {
+	return u.Command == other.Command && maps.EqualFunc(u.Given, other.Given, slices.Equal)
+}
+
+// FinishSetup removes what Unfinished.Write has written.
+func FinishSetup(dir string) {
 	_ = os.Remove(filepath.Join(dir, unfinishedFile)) // If the file stays, a repeated init starts the peer.
+}
+
+// checkSaved fails if the command that made this machine a member has not saved its settings.
+func (l *loader) checkSaved() error {
+	u := UnfinishedIn(l.Dir)
+	if l.Enrolls || l.peer.Info.State != join.Joined || len(u.Unsaved) == 0 {
+		return nil
+	}
+	var flags []string
+	for _, name := range slices.Sorted(maps.Keys(u.Given)) {
+		if name != "dir" || l.Dir != ServiceDir {
+			flags = append(flags, "--"+name+"="+u.Given.Value(name))
+		}
+	}
+	return exit.Usage("conch %s was interrupted before it saved its settings: run it again, with %s", u.Command, show.ShellWords(flags))
 }

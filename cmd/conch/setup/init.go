@@ -43,7 +43,7 @@ func (s *setup) runInit(cmd *cobra.Command) error {
 		return err
 	}
 	founded := s.info.State == join.Joined
-	if founded && !settings.InitUnfinished(s.dir, s.request.Given) {
+	if founded && !settings.UnfinishedIn(s.dir).Is(s.note) {
 		return fmt.Errorf("%s. To add a machine, run conch invite. If the peer is not running, start it with %s. "+
 			"To start a new cluster, run conch leave first", s.alreadyMember(), s.startCommand(cmd))
 	}
@@ -52,11 +52,14 @@ func (s *setup) runInit(cmd *cobra.Command) error {
 	}
 	defer s.releasePorts()
 	var invitation string // That of an interrupted run is not stored.
-	if !founded {
-		var err error
-		if invitation, err = s.found(cmd); err != nil {
-			return err
-		}
+	var err error
+	if founded {
+		err = s.keepSettings()
+	} else {
+		invitation, err = s.found(cmd)
+	}
+	if err != nil {
+		return err
 	}
 	s.announce("%s has started a new cluster at %s.")
 	s.printInvitation(cmd, invitation)
@@ -72,9 +75,6 @@ func (s *setup) found(cmd *cobra.Command) (invitation string, err error) {
 		}
 	}
 	err = s.enroll(cmd, func(ctx context.Context) error {
-		if err := settings.BeginInit(s.dir, s.request.Given); err != nil {
-			return err
-		}
 		s.out.Printf("Checking that no cluster expects a peer at this address. This takes 5 seconds.")
 		invitation, err = conch.Init(ctx, *cfg)
 		return err

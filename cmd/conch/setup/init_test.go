@@ -37,22 +37,46 @@ func (f onWrite) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// The settings are on disk before the machine can be a member, and an init that gives up takes them back.
-func TestSettingsComeBeforeMembership(t *testing.T) {
+func TestInterruptedInitLeavesNothing(t *testing.T) {
 	t.Parallel()
 	dir, args := initLine(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	var saved []byte
+	var noted settings.Unfinished
 	exit.Run(ctx, program(), args, strings.NewReader(""), onWrite(func() { // Its first line announces that it listens.
-		saved, _ = os.ReadFile(filepath.Join(dir, settings.FileName))
+		noted = settings.UnfinishedIn(dir)
 		interrupt()
 	}), io.Discard)
-	if !strings.Contains(string(saved), "admin = ") {
-		t.Errorf("when init began to found the cluster, its settings were %q", saved)
+	if noted.Unsaved["admin"] == "" {
+		t.Errorf("when init began to found the cluster, it had noted %+v", noted)
 	}
 	if _, err := os.Stat(filepath.Dir(dir)); err == nil {
 		t.Error("the interrupted init has left its directory")
+	}
+}
+
+// A member whose settings were not saved does not run without them, and the same init saves them.
+func TestRepeatedInitSavesTheSettings(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	dir, args := initLine(t)
+	args, file := append(args, "--no-start"), filepath.Join(dir, settings.FileName)
+	obstruct := onWrite(func() { _ = os.MkdirAll(filepath.Join(file, "in the way"), 0o700) })
+	if code, _ := exit.Run(t.Context(), program(), args, strings.NewReader(""), obstruct, io.Discard); code != exit.False {
+		t.Fatalf("conch init cannot save its settings, and exits with %d", code)
+	}
+	if err := os.RemoveAll(file); err != nil {
+		t.Fatal(err)
+	}
+	later := settings.Request{Given: settings.Given{"dir": {dir}}, Log: io.Discard}
+	if _, err := settings.Load(later); err == nil || !strings.Contains(err.Error(), "--admin=127.0.0.1:0") {
+		t.Errorf("the peer starts without its settings: %v", err)
+	}
+	if code, _, stderr := conchtest.Run(t, program(), args...); code != exit.OK {
+		t.Fatalf("the repeated init exits with %d: %s", code, stderr)
+	}
+	if s, err := settings.Load(later); err != nil || s.Admin == "" {
+		t.Errorf("after the repeated init, the peer has the admin port %q: %v", s.Admin, err)
 	}
 }
 

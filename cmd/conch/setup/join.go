@@ -1,11 +1,13 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -17,6 +19,7 @@ import (
 	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/local"
 )
 
 // Join returns conch join.
@@ -59,12 +62,12 @@ func (s *setup) runJoin(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	s.request.Invitation = invitation
-	if err := s.load(cmd); err != nil {
-		return err
-	}
 	defer s.releasePorts()
 	if s.info.State == join.Joined {
 		return s.joinAgain(cmd)
+	}
+	if err := s.load(cmd); err != nil {
+		return err
 	}
 	if err := s.enroll(cmd, s.join); err != nil {
 		return err
@@ -109,16 +112,24 @@ func awaitMajority(ctx context.Context, peer *conch.Peer) {
 // joinAgain handles a machine that is a member already. An earlier conch join may have been
 // interrupted before it started the peer.
 func (s *setup) joinAgain(cmd *cobra.Command) error {
-	switch {
-	case s.info.CA != s.settings.Invitation.CA:
+	invitation, _ := invite.Parse(s.request.Invitation) // takeInvitation has checked it.
+	switch name := s.request.Given.Value("name"); {
+	case s.info.CA != invitation.CA:
 		return fmt.Errorf("%s, and the invitation is from another one. To change clusters, run conch leave first", s.alreadyMember())
-	case s.settings.Name != s.info.Name:
+	case name != "" && name != s.info.Name:
 		return fmt.Errorf("%s. For a second peer on this machine, give it a state directory of its own with --dir", s.alreadyMember())
 	}
 	s.announce("%s is already a member of this cluster, at %s.")
-	if s.service != nil && inbound.Serves(serviceSocket) || s.service == nil && inbound.Serves(s.settings.SocketPath()) {
+	unfit, socket := s.load(cmd), serviceSocket // A peer that runs does not mind what has become of its files.
+	if s.service == nil {
+		socket = cmp.Or(s.settings.Socket, filepath.Join(s.dir, local.SocketName))
+	}
+	if inbound.Serves(socket) {
 		s.out.Printf("Its peer is running, so nothing was changed. If the peer cannot find the cluster, stop it and repeat this command.")
 		return nil
+	}
+	if unfit != nil {
+		return unfit
 	}
 	if err := s.enroll(cmd, s.join); err != nil {
 		return err

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"cmp"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,40 +14,20 @@ import (
 	"github.com/conchlock/conch/internal/outfile"
 )
 
-// keepSettings writes the flags that later starts need into the configuration file. The returned
-// function puts back what was there before, also after an error.
-func (s *setup) keepSettings() (undo func() error, err error) {
+// keepSettings writes the flags that later starts need into the configuration file.
+func (s *setup) keepSettings() (err error) {
 	path := cmp.Or(s.request.File, filepath.Join(s.dir, settings.FileName))
-	_, absent := os.Stat(path)
-	created, written := outfile.MissingDirs(s.dir), false
-	undo = func() (err error) {
-		switch {
-		case written && absent != nil:
-			err = os.Remove(path)
-		case written:
-			err = writeFile(path, s.settings.File.Text)
+	if len(s.note.Unsaved) > 0 || s.service != nil && s.settings.File.Path == "" { // The service needs a file.
+		var text []byte
+		if text, err = withSettings(s.settings.File.Text, s.note.Unsaved); err == nil {
+			err = writeFile(path, text)
 		}
-		for _, dir := range created {
-			_ = os.Remove(dir) // It stays if it has the key of a join that can be repeated.
-		}
-		return err
 	}
-	kept, err := s.request.Given.Kept()
 	if err != nil {
-		return undo, err
+		return fmt.Errorf("this machine is a member now, but its settings were not saved: %w. Correct that, and repeat the command", err)
 	}
-	if err := os.MkdirAll(s.dir, 0o755); err != nil { // Other users may need the socket in it.
-		return undo, err
-	}
-	if len(kept) == 0 && (s.service == nil || absent == nil) { // The service needs a file.
-		return undo, nil
-	}
-	text, err := withSettings(s.settings.File.Text, kept)
-	if err == nil {
-		err = writeFile(path, text)
-	}
-	written = err == nil
-	return undo, err
+	s.note.Unsaved = nil
+	return s.service.asItsUser(func() error { return s.note.Write(s.dir) })
 }
 
 // withSettings returns a configuration file that begins with some settings, followed by a text without their keys.

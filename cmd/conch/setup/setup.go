@@ -5,8 +5,8 @@ package setup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/outfile"
 )
 
 // Runner runs a peer in the foreground, as conch peer does.
@@ -36,6 +37,7 @@ type setup struct {
 	info     join.Info // what dir says
 	request  settings.Request
 	settings settings.Peer
+	note     settings.Unfinished // of this run
 }
 
 const whereItRuns = "If you are root and the systemd service of Conch is installed, the command enables and starts\n" +
@@ -73,7 +75,11 @@ func (s *setup) prepare(cmd *cobra.Command) (err error) {
 		s.dir, s.request.File = settings.ServiceDir, settings.ServiceFile
 	}
 	s.dir, s.info, err = settings.Inspect(s.dir)
-	s.request.Given["dir"] = []string{s.dir}
+	if s.request.Given["dir"] = []string{s.dir}; err != nil {
+		return err
+	}
+	s.note = settings.Unfinished{Command: cmd.Name(), Given: s.request.Given}
+	s.note.Unsaved, err = s.request.Given.Kept()
 	return err
 }
 
@@ -97,35 +103,38 @@ func (s *setup) load(cmd *cobra.Command) error {
 	return nil
 }
 
-// enroll lets enter make the state directory a member's. The settings that later starts need are saved
-// first, so that no interruption leaves a member without them, and are taken back if enter fails.
+// enroll lets enter make the state directory a member's, and saves the settings that later starts need.
 func (s *setup) enroll(cmd *cobra.Command, enter func(context.Context) error) error {
-	if err := s.service.asItsUser(func() (err error) {
-		s.settings, err = s.settings.WithPorts(s.service == nil && (cmd.Flags().Changed("dir") || cmd.Flags().Changed("name")))
-		return err
-	}); err != nil {
-		return err
-	}
-	undo, err := s.keepSettings()
-	if err != nil {
-		return errors.Join(fmt.Errorf("nothing was changed, because the settings cannot be saved: %w", err), undo())
-	}
-	wasMember := s.info.State == join.Joined
-	err = s.service.asItsUser(func() (err error) {
-		if err = join.Reuse(s.dir, func() error { return enter(cmd.Context()) }); err != nil {
-			err = s.settings.Explain(err)
+	wasMember, created := s.info.State == join.Joined, outfile.MissingDirs(s.dir)
+	err := s.service.asItsUser(func() (err error) {
+		if s.settings, err = s.settings.WithPorts(s.service == nil && (cmd.Flags().Changed("dir") || cmd.Flags().Changed("name"))); err != nil {
+			return err
 		}
-		info, unreadable := join.Inspect(s.dir)
-		if s.info = info; info.State != join.Joined {
-			settings.FinishInit(s.dir)
+		if err := os.MkdirAll(s.dir, 0o755); err != nil { // Other users may need the socket in it.
+			return err
 		}
-		return cmp.Or(err, unreadable)
+		if !wasMember { // A member can go on with its earlier settings.
+			if err := s.note.Write(s.dir); err != nil {
+				return err
+			}
+		}
+		if err := join.Reuse(s.dir, func() error { return enter(cmd.Context()) }); err != nil {
+			return s.settings.Explain(err)
+		}
+		_, s.info, err = settings.Inspect(s.dir)
+		return err
 	})
-	if err != nil && cmd.Context().Err() != nil {
-		err = exit.Interrupted(cmd.Context(), fmt.Errorf("interrupted; it is safe to run conch %s again", cmd.Name()))
+	if err == nil {
+		return s.keepSettings()
 	}
-	if err != nil && (wasMember || s.info.State != join.Joined) {
-		return errors.Join(err, undo())
+	if info, _ := join.Inspect(s.dir); info.State != join.Joined {
+		settings.FinishSetup(s.dir)
+		for _, dir := range created {
+			_ = os.Remove(dir) // It stays if it has the key of a join that can be repeated.
+		}
+	}
+	if cmd.Context().Err() != nil {
+		return exit.Interrupted(cmd.Context(), fmt.Errorf("interrupted; it is safe to run conch %s again", cmd.Name()))
 	}
 	return err
 }
@@ -162,7 +171,7 @@ func (s *setup) start(cmd *cobra.Command) error {
 	switch {
 	case s.noStart:
 		s.out.Printf("Start its peer with: %s", s.startCommand(cmd))
-		settings.FinishInit(s.dir)
+		settings.FinishSetup(s.dir)
 		return nil
 	case s.service != nil:
 		s.releasePorts()

@@ -50,6 +50,7 @@ func TestSetupRefuses(t *testing.T) {
 		"init --advertise 127.0.0.1 --replace-after 0": "or off",
 		"init --advertise 127.0.0.1 --name Web_1":      "--name",
 		"init --advertise 127.0.0.1 --name $ONCE":      "--name has taken the invitation",
+		"init --advertise 127.0.0.1:0":                 "--advertise",
 		"init --advertise 127.0.0.1:x":                 "--advertise",
 		"init --advertise 127.0.0.1 --rules $FILE":     "--rules",
 		"join":                               "has no invitation",

@@ -78,7 +78,7 @@ func (*systemService) checkSandbox(ctx context.Context, s settings.Peer) error {
 		return err
 	}
 	return s.CheckPaths(func(flag, path string) error {
-		if flag == "invitation-file" { // Only conch join reads it.
+		if flag == "invitation-file" || flag == "socket" { // The service uses neither.
 			return nil
 		}
 		return checkVisible(path, hiddenDirs(strings.Fields(properties)))
@@ -106,7 +106,8 @@ func checkVisible(path string, hidden []string) error {
 	target, _ := filepath.EvalSymlinks(path) // The file may not exist yet.
 	for _, dir := range hidden {
 		if strings.HasPrefix(path+"/", dir+"/") || strings.HasPrefix(target+"/", dir+"/") {
-			return fmt.Errorf("the service cannot see %s, because systemd hides %s from it: move the file to %s", path, dir, filepath.Dir(settings.ServiceFile))
+			return fmt.Errorf("the service cannot see %s, because systemd hides %s from it: keep files that the peer reads in %s, and those that it writes in %s",
+				path, dir, filepath.Dir(settings.ServiceFile), settings.ServiceDir)
 		}
 	}
 	return nil
