@@ -127,3 +127,18 @@ func TestHoldBringsItsGrace(t *testing.T) {
 		t.Errorf("after a term, the grace is still %s", p.machine.grace)
 	}
 }
+
+// A peer that has answered is only slow. It gets more than half of the lease, and keeps its attempt.
+func TestCrowdWaitsLongerAfterAnAnswer(t *testing.T) {
+	p := searchAmong("a", "b", "c")
+	p.step(Event{Kind: Opened, Call: 1, TTL: 3 * defaultTerm, Term: defaultTerm, Grace: time.Second, Serves: true, Moves: true})
+	p.step(Event{Kind: Granted, Hold: 1, Until: 4 * time.Second, Eager: true})
+	p.step(Event{Kind: TicketIssued, Hold: 1, Until: 4 * time.Second})
+	p.dials = nil
+	p.step(Event{Kind: Ended, Session: 1})
+	p.runUntil(1900 * ms)
+	p.step(Event{Kind: Connected, Call: p.machine.calls})
+	if p.runUntil(2600 * ms); !slices.Equal(p.dials, []Time{0, 2600 * ms}) || len(p.machine.attempts) != 2 {
+		t.Errorf("the dials are at %v, and %d are under way", p.dials, len(p.machine.attempts))
+	}
+}
