@@ -82,6 +82,7 @@ groups:
       # Every voter reports the jobs of the whole cluster. The lock "other" counts those beyond
       # --admin-locks.
       # The alerts about jobs leave out paused jobs, since voters of earlier releases know no pauses.
+      # In the commands that the alerts advise, reReplaceAll quotes the job's name for a shell.
       - alert: ConchJobOverdue
         expr: >-
           max by (job, lock) (conch_job_overdue) > 0
@@ -100,7 +101,9 @@ groups:
             {{- end }}{{ end }}
             {{- else }}conch jobs shows its last success and failure. Check that its scheduler starts it.{{ end }}
             {{ if eq $labels.lock "other" }}The name "other" stands for all jobs without a label.
-            {{- else }}To run it again: conch lock {{ $labels.lock }} --rerun -- COMMAND{{ end }}
+            {{- else }}To run it again: conch lock
+            {{ $labels.lock | reReplaceAll `'` `'\''` | reReplaceAll `.*[^\pL\pN_@%+=:,./-].*` `'$0'` }}
+            --rerun -- COMMAND{{ end }}
 
       - alert: ConchJobHung
         expr: max by (job, lock) (conch_job_state{state="hung"}) > 0
@@ -108,7 +111,10 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A run of job {{ $labels.lock }} has lasted so long that the next one is overdue.
-          description: "conch jobs shows where it runs. To end it: conch unlock {{ $labels.lock }} --force --reason 'it hangs'. To limit its runs, use --max-time."
+          description: >-
+            conch jobs shows where it runs. To end it: conch unlock
+            {{ $labels.lock | reReplaceAll `'` `'\''` | reReplaceAll `.*[^\pL\pN_@%+=:,./-].*` `'$0'` }}
+            --force --reason 'it hangs'. To limit its runs, use --max-time.
 
       # A job that starts again soon is never overdue for long. This alert lasts for an hour after the
       # missed run was noticed.
@@ -144,7 +150,8 @@ groups:
           description: >-
             {{ with printf "conch_job_paused_timestamp_seconds{job=%q, lock=%q, by!=''}" $labels.job $labels.lock | query }}
             {{- with first . }}It was paused by {{ .Labels.by }} at {{ .Value | humanizeTimestamp }}. {{ end }}{{ end -}}
-            To resume it: conch jobs resume {{ $labels.lock }}
+            To resume it: conch jobs resume
+            {{ $labels.lock | reReplaceAll `'` `'\''` | reReplaceAll `.*[^\pL\pN_@%+=:,./-].*` `'$0'` }}
 
       # The alerts about jobs rest on these metrics. ConchNoMajority covers the usual cause.
       - alert: ConchJobsUnknown

@@ -195,6 +195,35 @@ tests:
               summary: Job other is overdue.
               description: conch jobs shows its last success and failure. Check that its scheduler starts it. The name "other" stands for all jobs without a label.
 
+  - name: the commands in the alerts can be pasted into a shell, whatever the job's name is
+    interval: 1m
+    input_series:
+      - {series: 'conch_job_overdue{job="conch", instance="a", lock="daily report"}', values: 1x5}
+      - {series: 'conch_job_state{job="conch", instance="a", lock="today''s $(job)", state="hung"}', values: 1x5}
+      - {series: 'conch_job_pause_overlong{job="conch", instance="a", lock="a;b"}', values: 1x5}
+    alert_rule_test:
+      - alertname: ConchJobOverdue
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: conch, lock: daily report}
+            exp_annotations:
+              summary: Job daily report is overdue.
+              description: "conch jobs shows its last success and failure. Check that its scheduler starts it. To run it again: conch lock 'daily report' --rerun -- COMMAND"
+      - alertname: ConchJobHung
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: conch, lock: "today's $(job)"}
+            exp_annotations:
+              summary: A run of job today's $(job) has lasted so long that the next one is overdue.
+              description: "conch jobs shows where it runs. To end it: conch unlock 'today'\\''s $(job)' --force --reason 'it hangs'. To limit its runs, use --max-time."
+      - alertname: ConchJobPausedLong
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: conch, lock: a;b}
+            exp_annotations:
+              summary: Job a;b has been paused for more than seven days.
+              description: "To resume it: conch jobs resume 'a;b'"
+
   - name: one job hangs, and two are paused, of which voter b knows nothing
     interval: 1m
     input_series:
