@@ -41,7 +41,8 @@ func lockError(lock string, err error) error {
 }
 
 // ErrSelfDeadlock means that a call has asked for a lock with the context of a hold of that
-// same lock, so it would have waited for itself.
+// same lock, so it would have waited for itself. A job (see Once) also gets it if its program was
+// started by conch lock --rerun for the same lock.
 var ErrSelfDeadlock = errors.New("the caller holds it already, and would wait for itself: unlock it first")
 
 // Errors of Hold.Note, Hold.SetNote, Hold.Complete, Once and Every, to compare with errors.Is.

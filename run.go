@@ -63,6 +63,9 @@ func (m *Mutex) acquireForRun(ctx context.Context, o settings) (*Hold, error) {
 	if o.started.IsZero() { // A caller that waits into the next period must not repeat what was done in its own.
 		o.started = time.Now()
 	}
+	if err := m.checkNotRerun(ctx); err != nil {
+		return nil, err
+	}
 	for {
 		inner, err := m.from.Acquire(ctx, m.name, o.Request)
 		if err != nil {

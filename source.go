@@ -66,6 +66,11 @@ func (o *own) Resume(ctx context.Context, lock string, m locker.Move, r locker.R
 	return h, nil
 }
 
+// Look is Peer.Look.
+func (o *own) Look(ctx context.Context, lock string) (view.View, error) {
+	return (*Peer)(o).Look(ctx, lock)
+}
+
 // Movable implements locker.Queue.
 func (o *own) Movable() error { return o.node.Movable() }
 

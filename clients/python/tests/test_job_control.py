@@ -6,7 +6,7 @@ import sys
 import time
 
 import pytest
-from peers import output
+from peers import SOURCE, output
 from proxy import lose_answer
 
 import conch
@@ -261,12 +261,23 @@ with conch.Conch(sys.argv[1]).lock(sys.argv[2], once="k"):
     assert output(code, cluster.addr["a"], name) == "0\n"
 
 
-def test_a_job_inside_conch_lock_gets_a_warning(one, name, caplog, monkeypatch):
-    monkeypatch.setenv("CONCH_HELD", f"other\n{name}")
-    succeed(one, name + "-2", once="k")
-    assert caplog.text == ""
+@pytest.mark.parametrize("wait", [None, 0])
+def test_a_job_fails_inside_a_rerun_of_its_lock(cluster, one, name, wait, monkeypatch):
+    monkeypatch.setenv("PYTHONPATH", str(SOURCE))
+    code = f"import conch, sys; conch.Conch(sys.argv[1]).lock(sys.argv[2], once='k', wait={wait})"
+    fail(one, name, once="k")
+    program = sys.executable, "-c", code, cluster.addr["b"], name
+    rerun = cluster.run("lock", name, "--rerun", "--", *program)
+    assert rerun.returncode == 1
+    assert "start the program directly" in rerun.stderr
+
+
+def test_a_job_ignores_a_rerun_that_has_ended(one, name, monkeypatch):
+    with one.lock(name) as rerun:
+        monkeypatch.setenv("CONCH_RERUN", f"{rerun.token} {name}")
+    with one.lock(name):
+        skip(conch.Taken, one, name, once="k", wait=0)
     succeed(one, name, once="k")
-    assert "start the program directly" in caplog.text
 
 
 @pytest.mark.parametrize("pause", [{}, {"length": 3600, "reason": "é" * 100}])

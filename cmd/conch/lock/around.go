@@ -14,11 +14,12 @@ import (
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/view"
 )
 
 // environment tells a command of its hold, and of those around it.
-func environment(hold *held) []string {
+func environment(hold *held, rerun bool) []string {
 	var locks, around []string
 	for _, h := range hold.each {
 		locks = append(locks, h.Lock())
@@ -32,6 +33,9 @@ func environment(hold *held) []string {
 	}
 	if key := hold.Key(); key != "" {
 		env = append(env, keyEnv+"="+key)
+	}
+	if rerun {
+		env = append(env, fmt.Sprintf("%s=%d %s", locker.RerunEnv, hold.Token(), hold.Lock()))
 	}
 	switch _, around := os.LookupEnv(lowestEnv); {
 	case hold.Lowest() != hold.Token():

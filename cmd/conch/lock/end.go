@@ -25,6 +25,8 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	case ctx.Err() != nil:
 		return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q", name))
 	case errors.Is(err, errItself):
+	case errors.Is(err, conch.ErrSelfDeadlock): // With --code-not-acquired 0, the rerun around would succeed.
+		return exit.With(exit.NotAcquired, text)
 	case errors.Is(err, conch.ErrNoJob):
 		return exit.With(exit.NotAcquired, fmt.Errorf("%w; conch jobs lists the names of the jobs", text))
 	case errors.Is(err, conch.ErrNotAcquired) && errors.Is(err, conch.ErrNoRecord): // Nobody else runs it.

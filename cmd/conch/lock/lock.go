@@ -71,8 +71,8 @@ func Lock() *cobra.Command {
 			"is lost, the command and its children are ended before anybody else can get the lock.\n\n" +
 			"With --schedule, --every or --once, the command is skipped if it has already succeeded on\n" +
 			"any machine. Conch does not start jobs: use cron or a timer on each machine. To run a failed\n" +
-			"job again, give --rerun and the command from the crontab; the schedule is not needed. Do not\n" +
-			"use --rerun around a program that takes the lock itself: start that program directly.\n\n" +
+			"job again, give --rerun and the command from the crontab; the schedule is not needed. A\n" +
+			"program that takes the lock itself fails inside --rerun: start that program directly.\n\n" +
 			"The exit code is that of the command. Otherwise it is 64 for bad usage, 69 if no peer\n" +
 			"answers, 73 if the lock was not acquired, 74 if it was lost, and 124 after --max-time. It is\n" +
 			"also 73 if a job has no attempts left, or has --once and is paused.",

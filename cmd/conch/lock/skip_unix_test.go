@@ -4,6 +4,7 @@ package lock
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -120,5 +121,18 @@ func TestSubcommandAsPrefix(t *testing.T) {
 		step{"jobs resume --json", exit.OK, `"name": "resume-parser"`, ""},
 		step{"jobs resume --reason r", exit.Misused, "", "name a job"},
 		step{"jobs pause x --for 0", exit.Misused, "", "--for 0s is out of range"},
+	)
+}
+
+// A program that runs the job itself cannot get the lock from a rerun around it. If it took that for a
+// run on another machine and exited with 0, the rerun would record a success.
+func TestRerunAroundTheJobItself(t *testing.T) {
+	t.Parallel()
+	rerun := "lock x --rerun -- " + os.Args[0]
+	follow(t,
+		step{"lock x --once k -- false", 1, "", ""},
+		step{rerun + " lock x --once k --try -E 0 -- echo ran", exit.NotAcquired, "", "start the program directly"},
+		step{"jobs --check", exit.False, "failed 2 times", "x failed 2 times"},
+		step{rerun + " lock y --once k -- echo ran", exit.OK, "ran", ""},
 	)
 }

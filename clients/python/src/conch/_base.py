@@ -14,11 +14,12 @@ from datetime import date
 from . import _address, _arguments, _credential, _loop
 from ._acquiring import acquire
 from ._arguments import Duration
-from ._client import DEFAULT_TTL, Client, Settings
+from ._calls import ask
+from ._client import DEFAULT_TTL, OPEN_TIME, Client, Settings
 from ._clock import now
 from ._errors import ConchError, Lost
 from ._grant import Asked
-from ._jobs import Run, complete, failure_of, warn_if_nested
+from ._jobs import Run, complete, failure_of
 from ._link import Message
 from ._tenure import CLOSED, RELEASED, Tenure
 from ._tls import TLS, Credentials
@@ -105,11 +106,11 @@ class BaseConch:
     ) -> Callable[[], Awaitable[Tenure]]:
         if run and want["share"]:
             raise ValueError("a job needs the whole lock: omit shared and slots")
-        if run:
-            warn_if_nested(want["lock"])
         client, end = self._client, math.inf if wait is None else now() + _arguments.wait_time(wait)
 
         async def take() -> Tenure:
+            if run:
+                await _check_not_rerun(client, want["lock"])
             while True:
                 tenure = await acquire(client, want, end)
                 tenure.owner, tenure.run = self, run
@@ -126,6 +127,26 @@ class BaseConch:
                     raise
 
         return take
+
+
+async def _check_not_rerun(client: Client, lock: str) -> None:
+    """Raise an error if `conch lock --rerun` has started this program, and still holds the lock.
+
+    A daemon keeps its environment for longer than that, so the peers are asked. The error is not
+    Taken, because the program would then exit with 0, and the rerun would record a success.
+    """
+    if not (rerun := os.environ.get("CONCH_RERUN")):
+        return
+    try:
+        answer = await ask(client, "Views/Get", OPEN_TIME, lock=lock)
+    except ConchError:  # Without a view, the caller waits as any other does.
+        return
+    for seen in answer.get("view", {}).get("locks", []):
+        if "holder" in seen and rerun == f"{seen['holder']['token']} {seen['name']}":
+            raise ConchError(
+                f"lock {lock!r}: it is held by conch lock --rerun, which has started this program:"
+                " the program takes the lock itself, so start the program directly"
+            )
 
 
 def _close_later(clients: dict[int, Client]) -> None:

@@ -221,15 +221,6 @@ def _warn(text: str) -> None:
     logging.getLogger("conch").warning("%s", text)
 
 
-def warn_if_nested(lock: str) -> None:
-    """Warn if a `conch lock` that has started this program holds the lock of its job."""
-    if lock in os.environ.get("CONCH_HELD", "").splitlines():
-        _warn(
-            f"lock {lock!r}: this program runs inside conch lock for the same lock, and may wait"
-            " for it forever: start the program directly"
-        )
-
-
 def failure_of(error: BaseException | None) -> str | None:
     """Describe the exception that has ended a with block, if one has."""
     if error is None:
