@@ -43,9 +43,18 @@ func DecodeJob(j *conchv1.Job) view.Job {
 		to.Failure = &view.Failure{Run: *decodeRun(f.GetRun()), ExitCode: int(f.GetExitCode()), Error: f.GetError(), Count: int(f.GetFailures()), Since: DecodeTime(f.GetSince())}
 	}
 	if to.State == "" { // The peer runs an earlier release.
-		to.State = view.StateOf(&to)
+		to.State = earlierState(&to)
 	}
 	return to
+}
+
+// earlierState returns the state of a job from a peer that sends none. For such a peer, a job with a cron
+// schedule is never overdue while it runs, but the times that the run holds up count as missed.
+func earlierState(j *view.Job) view.JobState {
+	if j.Running != nil && j.LastMissed.After(j.Running.At) {
+		return view.JobHung
+	}
+	return view.StateOf(j)
 }
 
 func encodeRun(r *view.Run) *conchv1.Run {

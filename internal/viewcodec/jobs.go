@@ -20,7 +20,7 @@ func DecodeJobs(r *conchv1.ListJobsResponse) view.Jobs {
 	for _, j := range r.GetJobs() {
 		to.Jobs = append(to.Jobs, DecodeJob(j))
 		if j.GetState() == "" {
-			to.Warning = "peer " + to.Peer + " runs an earlier release, and cannot show pauses, limits and runs that hang: upgrade it, or ask another peer"
+			to.Warning = "peer " + to.Peer + " runs an earlier release, and cannot show pauses and limits, and may overlook a run that hangs: upgrade it, or ask another peer"
 		}
 	}
 	return to
