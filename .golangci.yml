@@ -165,10 +165,12 @@ linters:
             - github.com/conchlock/conch/internal/label
             - github.com/conchlock/conch/internal/local
             - github.com/conchlock/conch/internal/outfile
+            - github.com/conchlock/conch/internal/ownaddr
             - github.com/conchlock/conch/internal/page
             - github.com/conchlock/conch/internal/period
             - github.com/conchlock/conch/internal/plain
             - github.com/conchlock/conch/internal/rules
+            - github.com/conchlock/conch/internal/secret
             - github.com/conchlock/conch/internal/state
             - github.com/conchlock/conch/internal/tomlfile
             - github.com/conchlock/conch/internal/trace
@@ -264,8 +266,8 @@ linters:
       - {text: "go.opentelemetry.io/otel.*'homes'", path: ^tracing/}
       - {text: "golang.org/x/image.*'homes'", path: ^internal/lab/report/document/}
       - {text: "golang.org/x/net.*'homes'", path: ^internal/transport/}
-      - {text: "golang.org/x/sys.*'homes'", path: ^(internal/clock|internal/command|internal/inbound|internal/testkit/nameserver)/}
-      - {text: "golang.org/x/term.*'homes'", path: ^cmd/conch/show/}
+      - {text: "golang.org/x/sys.*'homes'", path: ^(cmd/conch/settings|internal/clock|internal/command|internal/inbound|internal/testkit/nameserver)/}
+      - {text: "golang.org/x/term.*'homes'", path: ^cmd/conch/(settings|show)/}
       - {text: "golang.org/x/text.*'homes'", path: ^(internal/lockname|internal/plain|internal/lab/report/document)/}
       - {text: "google.golang.org/genproto.*'homes'", path: ^fence/fencegrpc/}
       - {text: "google.golang.org/grpc.*'homes'", path: ^(internal/transport|internal/service|fence/fencegrpc)/}

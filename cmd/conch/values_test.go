@@ -85,6 +85,14 @@ func TestDoubtfulValues(t *testing.T) {
 		t.Errorf("an empty variable: %q", stderr)
 	}
 
+	t.Setenv("CONCH_CREDENTIAL", "")
+	for file, warns := range map[string]bool{"": true, "named-by-conch-lock": false} {
+		t.Setenv("CONCH_CREDENTIAL_FILE", file)
+		if _, stderr := parse(t, []string{"lock"}, "addr"); strings.Contains(stderr, "warning: $CONCH_CREDENTIAL is empty") != warns {
+			t.Errorf("an empty credential, with the file %q: %q", file, stderr)
+		}
+	}
+
 	// The keys of a configuration file are read in the same way.
 	text := "name = 'a'\ndir = '~/file'\nrules = ''\nttl = 10\nlinger = '2'\npeer = ['a=127.0.0.1:1']\n"
 	for name, content := range map[string]string{"a.toml": text, filepath.Join(home, "file"): ""} {

@@ -7,8 +7,7 @@
 //
 // The addresses are HOST:PORT, separated by commas. The certificates and the PKCS #8 key are in
 // DER. These four parts are in URL-safe base64 without padding. The checksum is the CRC-32 (IEEE)
-// of everything before its dot, as eight hexadecimal digits. White space is ignored, so a string
-// that a terminal or a mail has wrapped still works.
+// of everything before its dot, as eight hexadecimal digits.
 //
 // No error of this package contains a part of the string.
 package credential
@@ -25,11 +24,12 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/secret"
 )
 
 const (
 	// family begins the credentials of all releases, and prefix those in this format.
-	family = "conch-client-"
+	family = secret.Credential
 	prefix = family + "1"
 
 	makeOne = "conch invite --client NAME"
@@ -77,28 +77,34 @@ func (c Credential) Encode() string {
 
 func checksum(text string) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text))) }
 
-// In reports whether a text seems to contain a credential, so that it must not be shown.
-func In(text string) bool { return strings.Contains(text, prefix+".") && len(text) > 255 }
-
 var (
-	errNone      = errors.New("it is not a client credential, which begins with " + family + "; get one with " + makeOne)
-	errLater     = errors.New("the credential is from a later release of Conch; upgrade this client")
-	errTruncated = errors.New("the credential is truncated; copy all of it again or, where long values are cut off, as in a crontab, put it in a file and set " + FileEnv)
-	errDamaged   = errors.New("the credential is damaged; copy it again, without quotes, or get a new one with " + makeOne)
+	errNone       = errors.New("it is not a client credential, which begins with " + family + "; get one with " + makeOne)
+	errEmpty      = errors.New("it is empty; get a credential with " + makeOne)
+	errInvitation = errors.New("it is an invitation, with which a machine joins the cluster; get a client credential with " + makeOne)
+	errSeveral    = errors.New("it has several different credentials; give only one")
+	errLater      = errors.New("the credential is from a later release of Conch; upgrade this client")
+	errTruncated  = errors.New("the credential is truncated; copy all of it again or, where long values are cut off, as in a crontab, put it in a file and set " + FileEnv)
+	errDamaged    = errors.New("the credential is damaged; copy it again, or get a new one with " + makeOne)
 )
 
-// Parse decodes a string.
+// Parse decodes a string, in any form that secret.Find accepts.
 func Parse(text string) (Credential, error) {
-	text = strings.Join(strings.Fields(text), "")
-	parts := strings.Split(text, ".")
+	found, err := secret.Find(text, family, isWhole)
+	parts := strings.Split(found, ".")
 	switch {
-	case !strings.HasPrefix(text, family):
+	case errors.Is(err, secret.ErrEmpty):
+		return Credential{}, errEmpty
+	case errors.Is(err, secret.ErrSeveral):
+		return Credential{}, errSeveral
+	case err != nil && secret.In(text):
+		return Credential{}, errInvitation
+	case err != nil, strings.Trim(parts[0][min(len(parts[0]), len(family)):], "0123456789") != "":
 		return Credential{}, errNone
 	case len(parts) > 1 && parts[0] != prefix:
 		return Credential{}, errLater
 	case len(parts) < 6 || len(parts[5]) < 8:
 		return Credential{}, errTruncated
-	case len(parts) > 6 || parts[5] != checksum(strings.Join(parts[:5], ".")):
+	case !isWhole(found):
 		return Credential{}, errDamaged
 	}
 	var fields [4][]byte
@@ -109,6 +115,12 @@ func Parse(text string) (Credential, error) {
 		}
 	}
 	return Credential{Addrs: strings.FieldsFunc(string(fields[0]), func(r rune) bool { return r == ',' }), CA: fields[1], Cert: fields[2], Key: fields[3]}, nil
+}
+
+// isWhole reports whether a string has all its parts, and the right checksum.
+func isWhole(text string) bool {
+	dot := strings.LastIndexByte(text, '.')
+	return strings.Count(text, ".") == 5 && text[dot+1:] == checksum(text[:dot])
 }
 
 // PEM returns the certificate, the key and the CA's certificate, for tools such as Prometheus and

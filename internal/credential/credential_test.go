@@ -56,9 +56,20 @@ func TestEnvironment(t *testing.T) {
 	if err := os.WriteFile(file, []byte("\ufeff"+text+"\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	t.Setenv("HOME", filepath.Dir(file))
+	t.Setenv("USERPROFILE", filepath.Dir(file))
+	invitation := "conch-invite-" + strings.Repeat("secret", 20)
 	for _, c := range []struct{ name, value, file, want string }{
 		{"the value", text, "", ""},
 		{"a file", "", file, ""},
+		{"quotes", `"` + text + `"`, "", ""},
+		{"a file in quotes", "", `"` + file + `"`, ""},
+		{"a file in the home directory", "", "~/credential", ""},
+		{"a file as the value", file, "", "the name of a file goes into CONCH_CREDENTIAL_FILE"},
+		{"a missing file as the value", "/etc/conch-client-1.txt", "", "the name of a file goes into CONCH_CREDENTIAL_FILE"},
+		{"an empty file", "", os.DevNull, "it is empty"},
+		{"an invitation", invitation, "", "it is an invitation"},
+		{"an invitation as a file", "", invitation, "the name of a file"},
 		{"both", text, file, "both"},
 		{"a missing file", "", file + "x", "CONCH_CREDENTIAL_FILE: open "},
 		{"the value as a file", "", text, "the name of a file"},

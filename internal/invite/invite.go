@@ -22,7 +22,7 @@ import (
 
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/plain"
+	"github.com/conchlock/conch/internal/secret"
 )
 
 const (
@@ -33,9 +33,8 @@ const (
 	// MaxAddrs is the largest number of addresses in an invitation.
 	MaxAddrs = 9
 
-	prefix  = "conch-invite-"
+	prefix  = secret.Invitation
 	version = 1
-	maxText = 8 << 10
 )
 
 type kind byte
@@ -166,27 +165,36 @@ func Looks(text string) bool { return strings.Contains(text, prefix) }
 
 var errDamaged = errors.New("the invitation is truncated or damaged: copy the whole of it again")
 
-// Parse reads the result of Encode. It ignores white space, which mail and terminals add to long lines.
+// Parse reads the result of Encode, in any form that secret.Find accepts.
 func Parse(text string) (Invitation, error) {
-	text = strings.Join(strings.Fields(string(plain.Text([]byte(text)))), "")
-	encoded, ok := strings.CutPrefix(text, prefix)
+	const getOne = "get one with conch invite on a member"
+	found, err := secret.Find(text, prefix, func(s string) bool { return payload(s) != nil })
+	data := payload(found)
 	switch {
-	case text == "":
-		return Invitation{}, errors.New("the invitation is empty: get one with conch invite on a member")
-	case !ok && strings.HasPrefix(prefix, text):
+	case errors.Is(err, secret.ErrEmpty):
+		return Invitation{}, errors.New("the invitation is empty: " + getOne)
+	case errors.Is(err, secret.ErrSeveral):
+		return Invitation{}, errors.New("there are several different invitations: give only one")
+	case err != nil && secret.In(text):
+		return Invitation{}, errors.New("this is a client's credential, which goes into CONCH_CREDENTIAL. A machine joins with an invitation: " + getOne)
+	case err != nil:
+		return Invitation{}, errors.New("this is not an invitation, which is one word that begins with " + prefix + ": " + getOne)
+	case data == nil:
 		return Invitation{}, errDamaged
-	case !ok || len(text) > maxText:
-		return Invitation{}, errors.New("this is not an invitation, which is one word that begins with " + prefix + ": get one with conch invite on a member")
-	}
-	data, err := base64.RawURLEncoding.DecodeString(encoded)
-	end := len(data) - crc32.Size
-	if err != nil || end < 1 || crc32.ChecksumIEEE(data[:end]) != binary.BigEndian.Uint32(data[end:]) {
-		return Invitation{}, errDamaged
-	}
-	if data[0] != version {
+	case data[0] != version:
 		return Invitation{}, errors.New("the invitation is from a later release of Conch: upgrade this machine")
 	}
-	return decode(data[:end])
+	return decode(data)
+}
+
+// payload returns the bytes of an invitation before its checksum, or nil if the checksum is wrong.
+func payload(text string) []byte {
+	data, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(text, prefix))
+	end := len(data) - crc32.Size
+	if err != nil || end < 1 || crc32.ChecksumIEEE(data[:end]) != binary.BigEndian.Uint32(data[end:]) {
+		return nil
+	}
+	return data[:end]
 }
 
 func decode(data []byte) (Invitation, error) {

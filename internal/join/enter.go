@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -145,13 +144,10 @@ func errRemoved(name string) error {
 // may have admitted. A member that has lost its state gets a new one, so that its vote ends.
 func (e *entrant) prepare() error {
 	old := e.former
-	name := cmp.Or(e.Name, old.Name)
-	if name == "" {
-		host, _ := os.Hostname()
-		name = strings.ToLower(host)
-	}
-	if err := algo.PeerName(name).Check(); err != nil {
-		return refuse("Name", "%v", err)
+	host, _ := os.Hostname()
+	name, err := nameOrHost(cmp.Or(e.Name, old.Name), host)
+	if err != nil {
+		return err
 	}
 	e.keys = keys{Info: Info{Name: name}, Key: privateKey{certs.NewKey()}}
 	if old.Name == name && old.State == Joining {

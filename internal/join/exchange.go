@@ -78,6 +78,8 @@ type verifier func(chain []*x509.Certificate) error
 var (
 	errForeign  = errors.New("it belongs to another cluster, or the cluster's CA has been replaced")
 	errOtherKey = errors.New("another machine answers there")
+	errSilent   = errors.New("it does not answer")
+	errStalled  = errors.New("it accepts the connection, but then does not answer: its peer is frozen, or the network drops large packets, so check the MTU")
 )
 
 // issuedBy accepts any peer of the cluster with a CA.
@@ -108,9 +110,10 @@ func (h Host) exchange(ctx context.Context, addr string, as *tls.Certificate, ve
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	silence := errSilent
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("%s: %w", addr, explain(ctx, err))
+			err = fmt.Errorf("%s: %w", addr, explain(ctx, err, silence))
 		}
 	}()
 	socket, err := h.Dial(ctx, addr)
@@ -118,6 +121,9 @@ func (h Host) exchange(ctx context.Context, addr string, as *tls.Certificate, ve
 		return r, err
 	}
 	defer socket.Close()
+	if q.Join == nil { // A request to join waits for the voters.
+		silence = errStalled
+	}
 	defer context.AfterFunc(ctx, func() { _ = socket.Close() })()
 	host, _, _ := net.SplitHostPort(addr)
 	conn := tls.Client(socket, &tls.Config{
@@ -137,14 +143,15 @@ func (h Host) exchange(ctx context.Context, addr string, as *tls.Certificate, ve
 	return r, nil
 }
 
-// explain puts a failure into words that stay the same from one attempt to the next.
-func explain(ctx context.Context, err error) error {
+// explain puts a failure into words that stay the same from one attempt to the next. A timeout
+// becomes silence.
+func explain(ctx context.Context, err, silence error) error {
 	op, isOp := errors.AsType[*net.OpError](err)
 	switch {
 	case errors.Is(err, errForeign) || errors.Is(err, errOtherKey):
 		return err
 	case ctx.Err() != nil || isOp && op.Timeout():
-		return errors.New("it does not answer")
+		return silence
 	case errors.As(err, new(tls.RecordHeaderError)) || isOp && op.Op == "remote error":
 		return errors.New("what answers there is not a peer that takes invitations")
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):

@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/ownaddr"
 	"github.com/conchlock/conch/internal/state"
 )
 
@@ -201,7 +202,7 @@ func (j *joiner) foundFromFile(ctx context.Context, answers []func() greeting) e
 // joinAt asks one member for admission, unless it lists this machine already.
 func (j *joiner) joinAt(ctx context.Context, g greeting) error {
 	if j.keys.Addr == "" {
-		j.Advertise = g.local
+		j.Advertise = ownaddr.Fixed(g.local)
 		if err := j.listen(&j.invitation); err != nil {
 			return err
 		}

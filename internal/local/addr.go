@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/secret"
 )
 
 const (
@@ -26,8 +27,8 @@ func IsTCP(addr string) bool { return !strings.HasPrefix(addr, UnixPrefix) }
 // Split returns the addresses in a list, or what is wrong with one of them. A comma in the path
 // of a socket separates nothing, unless another address follows it and no file has that path.
 func Split(list string) (addrs []string, err error) {
-	if credential.In(list) {
-		return nil, errors.New("a credential is given in place of an address; put it into " + credential.Env)
+	if secret.In(list) {
+		return nil, errors.New("an invitation or a credential is given in place of an address; a credential goes into " + credential.Env)
 	}
 	for parts := strings.Split(list, ","); len(parts) > 0; {
 		parts[0] = strings.TrimLeft(parts[0], " ")

@@ -7,11 +7,13 @@ import signal
 import socket
 import subprocess
 import tempfile
+import warnings
 
 import pytest
-from peers import LONG, Cluster, until
+from peers import LONG, ROOT, Cluster, until
 
 import conch
+from conch import _credential
 
 
 class Invited(Cluster):
@@ -83,6 +85,39 @@ def test_the_ways_to_give_a_credential(single, credential, connect, monkeypatch,
     connect().lock("x").release()
 
 
+def test_the_forms_that_go_reads(single, credential):
+    text = credential.strip()
+    forms = json.loads((ROOT / "internal/secret/testdata/forms.json").read_text())
+    for name, form in forms.items():
+        given = form.replace("{1}", text[:6]).replace("{2}", text[6:72]).replace("{3}", text[72:])
+        assert _credential.extract(given) == text, name
+    with pytest.raises(conch.ConchError, match="several"):
+        _credential.extract(credential + single.invite("--client", "other"))
+
+
+def test_variables_that_no_shell_has_read(credential, connect, monkeypatch, tmp_path):
+    (tmp_path / "credential").write_text(credential, encoding="utf-16")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("CONCH_CREDENTIAL", str(tmp_path / "credential"))
+    with pytest.raises(conch.ConchError, match="goes into CONCH_CREDENTIAL_FILE"):
+        connect()
+    monkeypatch.setenv("CONCH_CREDENTIAL", f'"{credential}"')
+    connect().lock("x").release()
+    monkeypatch.setenv("CONCH_CREDENTIAL", "")
+    monkeypatch.setenv("CONCH_CREDENTIAL_FILE", '"~/credential"')
+    with warnings.catch_warnings():
+        warnings.simplefilter("error", RuntimeWarning)
+        connect().lock("x").release()
+
+
+@pytest.mark.parametrize("name", ["CONCH_CREDENTIAL", "CONCH_CREDENTIAL_FILE"])
+def test_an_empty_variable_gets_a_warning(single, connect, monkeypatch, name):
+    monkeypatch.setenv("CONCH_ADDR", single.addr["a"])
+    monkeypatch.setenv(name, "")
+    with pytest.warns(RuntimeWarning, match=f"{name} is empty"):
+        connect()
+
+
 def test_the_key_is_in_no_file_afterwards(credential, connect, monkeypatch, tmp_path):
     monkeypatch.delattr(os, "memfd_create", raising=False)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
@@ -96,6 +131,8 @@ def test_a_bad_credential_is_named_but_not_shown(credential, monkeypatch):
         ({"credential": credential[:50] + "é" + credential[51:]}, "damaged"),
         ({"credential": credential[5:]}, "not a client credential"),
         ({"credential": credential, "tls": conch.TLS("a.pem")}, "only one"),
+        ({"credential": " \n"}, "empty"),
+        ({"credential": "conch-invite-" + credential[100:200]}, "it is an invitation"),
         ({"addr": credential}, "as an address"),
     ):
         with pytest.raises(conch.ConchError, match=cause) as caught:

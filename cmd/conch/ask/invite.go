@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/credential"
 	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/secret"
 	"github.com/conchlock/conch/view"
 )
 
@@ -92,7 +93,7 @@ func (o *inviteOptions) check(cmd *cobra.Command, args []string) error {
 // noSecrets refuses arguments that errors and the audit log must not repeat.
 func noSecrets(args ...string) error {
 	for _, arg := range args {
-		if invite.Looks(arg) || credential.In(arg) {
+		if invite.Looks(arg) || secret.In(arg) {
 			return errors.New("an invitation or credential is given in place of a name; to use an invitation, run conch join")
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/secret"
 )
 
 // Codes. Bad usage is EX_USAGE of sysexits.h everywhere; a verdict has the first three.
@@ -103,13 +104,13 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	if events(cmd) {
 		last := show.Event{Kind: "exit", Code: &exit.Code}
 		if exit.Err != nil {
-			last.Message = redact(exit.Err.Error())
+			last.Message = secret.Hide(exit.Err.Error())
 		}
 		last.Print(stderr)
 		return exit.Code, exit.Signal
 	}
 	if exit.Err != nil {
-		fmt.Fprintf(show.Fit(stderr), prefix+"%s\n", redact(exit.Err.Error()))
+		fmt.Fprintf(show.Fit(stderr), prefix+"%s\n", secret.Hide(exit.Err.Error()))
 	}
 	if exit.Code == Misused {
 		fmt.Fprintf(stderr, "Try '%s --help'.\n", cmd.CommandPath())

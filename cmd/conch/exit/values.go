@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/conchlock/conch/internal/credential"
 	"github.com/conchlock/conch/internal/period"
 )
 
@@ -149,6 +150,10 @@ func warnValues(cmd *cobra.Command) {
 		case !f.Changed:
 			if inEnv && text == "" {
 				Warn(cmd, "$%s %s", Variable(f), emptyWarning)
+			}
+			// This flag has a second variable. A job that is given the file gets that one empty.
+			if value, set := os.LookupEnv(credential.Env); Variable(f) == credential.FileEnv && text == "" && set && value == "" {
+				Warn(cmd, "$%s %s", credential.Env, emptyWarning)
 			}
 		case Doubt(f) != "":
 			Warn(cmd, "--%s %s", f.Name, Doubt(f))

@@ -7,12 +7,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/secret"
 )
 
 // Warn prints a warning on stderr. It is for harmless mistakes, which change neither the
 // output nor the exit code. A mistake that would give a wrong result is an error: see [Usage].
 func Warn(cmd *cobra.Command, format string, args ...any) {
-	message := redact(fmt.Sprintf(format, args...))
+	message := secret.Hide(fmt.Sprintf(format, args...))
 	if events(cmd) {
 		show.Event{Kind: "warning", Message: message}.Print(cmd.ErrOrStderr())
 		return

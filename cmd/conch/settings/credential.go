@@ -3,6 +3,7 @@ package settings
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -31,13 +32,28 @@ func (c *credentialFlag) given() bool { return c.file != "" || credential.InEnvi
 // read returns the credential in the file, or "" without the flag.
 func (c *credentialFlag) read() (string, error) {
 	if c.file != "" && c.text == "" {
-		found, err := credential.Read(c.file)
-		if err != nil {
+		found, err := readCredential(c.file)
+		if errors.As(err, new(exit.Error)) {
+			return "", err
+		} else if err != nil {
 			return "", exit.Usage("--credential-file: %w", err)
 		}
 		c.text = found.Encode()
 	}
 	return c.text, nil
+}
+
+func readCredential(file string) (credential.Credential, error) {
+	terminal := terminalAt(file)
+	if terminal == nil {
+		return credential.Read(file)
+	}
+	defer terminal.Close()
+	text, err := AskSecret(context.Background(), terminal, os.Stderr, "Credential: ", credential.Parse)
+	if err != nil {
+		return credential.Credential{}, err
+	}
+	return credential.Parse(text)
 }
 
 // environment names the file to a job, so that the job's own conch commands use the same cluster.

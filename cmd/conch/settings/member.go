@@ -2,9 +2,10 @@ package settings
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
+	"os"
 	"slices"
 	"strconv"
 
@@ -17,10 +18,8 @@ import (
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/period"
 	"github.com/conchlock/conch/internal/plain"
+	"github.com/conchlock/conch/internal/secret"
 )
-
-// MaxInvitation is the most bytes that are read as an invitation.
-const MaxInvitation = 64 << 10
 
 // readMember reads the settings that only a member has, or that mean something else to it.
 func (l *loader) readMember(wrong *Problems) {
@@ -57,15 +56,25 @@ func (l *loader) readMember(wrong *Problems) {
 	if invitation, err := invite.Parse(text); err == nil {
 		l.Config.Invitation, l.peer.Invitation = text, invitation
 	}
+	if err := l.readInterface(); err != nil {
+		*wrong = append(*wrong, err)
+	}
 }
 
 // ReadInvitation reads the file of --invitation-file.
-func ReadInvitation(file string) (string, error) {
-	data, err := plain.ReadFile(file, MaxInvitation)
-	if err != nil { // This is no bad usage, because the file may come yet.
-		return "", &FlagError{Flag: "invitation-file", What: fmt.Errorf(": %w", err)}
+func ReadInvitation(file string) (text string, err error) {
+	if terminal := terminalAt(file); terminal != nil {
+		defer terminal.Close()
+		if text, err = AskSecret(context.Background(), terminal, os.Stderr, "Invitation: ", invite.Parse); err != nil {
+			return "", err
+		}
+	} else {
+		data, err := plain.ReadFile(file, secret.MaxText)
+		if err != nil { // This is no bad usage, because the file may come yet.
+			return "", &FlagError{Flag: "invitation-file", What: fmt.Errorf(": %w", err)}
+		}
+		text = string(data)
 	}
-	text := string(plain.Text(data))
 	if _, err := invite.Parse(text); err != nil {
 		return "", WrongFlag("invitation-file", ": %w", err)
 	}
@@ -83,9 +92,8 @@ func NoInvitation(cmd *cobra.Command, args []string) error {
 // MisplacedInvitation refuses an invitation as the value of a flag, before another error quotes it.
 func MisplacedInvitation(flags *pflag.FlagSet) (err error) {
 	flags.Visit(func(f *pflag.Flag) {
-		const longestName = 64 // A file may be named like an invitation.
-		switch value := filepath.Base(f.Value.String()); {
-		case !invite.Looks(value) || len(value) <= longestName:
+		switch value := f.Value.String(); {
+		case !invite.Looks(value) || !secret.In(value): // A file may be named like an invitation.
 		case f.Name == "invitation-file":
 			err = errors.New("--invitation-file takes the name of a file, not the invitation itself")
 		default:

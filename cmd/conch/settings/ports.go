@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/daemon"
 	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/ownaddr"
 )
 
 // The default ports of a member. Trial peers on one machine take the ones that follow.
@@ -91,7 +92,7 @@ func hostTowards(addrs []string) string {
 	}
 	defer conn.Close()
 	host, _ := SplitAddr(conn.LocalAddr().String())
-	return host
+	return ownaddr.Fixed(host)
 }
 
 // checkFree returns an error if nothing can listen at an address.

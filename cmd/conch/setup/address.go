@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/netip"
 	"os"
 	"strconv"
@@ -14,7 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/ownaddr"
 )
 
 // machineAddr is an address of this machine.
@@ -24,26 +25,14 @@ type machineAddr struct {
 }
 
 // machineAddrs returns the addresses at which other machines may reach this one.
-func machineAddrs() (all []machineAddr, err error) {
-	devices, err := net.Interfaces()
-	if err != nil {
-		return nil, err
-	}
-	for _, device := range devices {
-		if device.Flags&net.FlagRunning == 0 {
-			continue
-		}
-		addrs, err := device.Addrs()
-		if err != nil {
-			return nil, err
-		}
-		for _, addr := range addrs {
-			if prefix, err := netip.ParsePrefix(addr.String()); err == nil && prefix.Addr().IsGlobalUnicast() {
-				all = append(all, machineAddr{prefix.Addr(), device.Name})
-			}
+func machineAddrs() (addrs []machineAddr, err error) {
+	all, err := ownaddr.List()
+	for _, a := range all {
+		if !a.Temporary && !a.Addr().IsLoopback() {
+			addrs = append(addrs, machineAddr{a.Addr(), a.Device})
 		}
 	}
-	return all, nil
+	return addrs, err
 }
 
 // chooseHost returns the address of the first machine of a cluster. It asks if there are several.
@@ -77,7 +66,7 @@ func askHost(ctx context.Context, in io.Reader, out io.Writer, addrs []machineAd
 	lines := bufio.NewReader(in)
 	for {
 		fmt.Fprintf(out, "Which one do the other machines reach? [1-%d] ", len(addrs))
-		answer, err := unlessInterrupted(ctx, func() (string, error) { return lines.ReadString('\n') })
+		answer, err := settings.UnlessInterrupted(ctx, func() (string, error) { return lines.ReadString('\n') })
 		if err != nil {
 			fmt.Fprintln(out)
 			return "", exit.Usage("no address was chosen: give one with --advertise HOST")
@@ -88,24 +77,6 @@ func askHost(ctx context.Context, in io.Reader, out io.Writer, addrs []machineAd
 				return a.ip.String(), nil
 			}
 		}
-	}
-}
-
-// unlessInterrupted returns what read returns, or the error of ctx if that ends first. A read of
-// the standard input cannot be interrupted, so it is then left behind until the process exits.
-func unlessInterrupted(ctx context.Context, read func() (string, error)) (string, error) {
-	var text string
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		text, err = read()
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return text, err
-	case <-ctx.Done():
-		return "", ctx.Err()
 	}
 }
 

@@ -28,7 +28,7 @@ func Init(run Runner) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return s.runInit(cmd) },
 	}
 	s.addFlags(cmd, map[string]string{
-		"advertise":     "address at which the other machines reach this one, HOST or HOST:PORT (default: this machine's address, port 7400)",
+		"advertise":     "address at which the other machines reach this one, HOST, HOST:PORT or a network interface (default: this machine's address, port 7400)",
 		"voters":        "`number` of machines that vote, 3 or 5; three survive one failure, five survive two (default 3)",
 		"replace-after": "how long a voter may be down before a spare takes its vote, or off; see conch voters to change it later (default 10m)",
 		"ttl":           "how long the lock of a dead holder stays taken (default 5s)",
@@ -74,6 +74,7 @@ func (s *setup) found(cmd *cobra.Command) (invitation string, err error) {
 			return "", err
 		}
 	}
+	s.settings.WarnAddr(cmd)
 	err = s.enroll(cmd, func(ctx context.Context) error {
 		s.out.Printf("Checking that no cluster expects a peer at this address. This takes 5 seconds.")
 		invitation, err = conch.Init(ctx, *cfg)

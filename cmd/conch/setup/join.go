@@ -20,6 +20,7 @@ import (
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/secret"
 )
 
 // Join returns conch join.
@@ -33,15 +34,15 @@ func Join(run Runner) *cobra.Command {
 			"a file, because other users can see arguments. It is safe to repeat the command.\n\n" + whereItRuns,
 		Example: "  conch join INVITATION\n  ssh web1 conch invite | conch join -\n  conch join --invitation-file invitation.txt --no-vote",
 		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return errors.New("give one invitation. It has no spaces, so check that it was copied as one line")
+			if len(args) > 1 && !isOneInvitation(args) {
+				return errors.New("give one invitation, and no other argument. To paste it in any form, run conch join -")
 			}
 			return settings.MisplacedInvitation(cmd.Flags())
 		},
 		RunE: s.runJoin,
 	}
 	s.addFlags(cmd, map[string]string{
-		"advertise":       "address at which the other machines reach this one, HOST or HOST:PORT (default: the address that leads to the cluster, port 7400)",
+		"advertise":       "address at which the other machines reach this one, HOST, HOST:PORT or a network interface (default: the address that leads to the cluster, port 7400)",
 		"invitation-file": "read the invitation from this file",
 		"no-vote":         "never become a voter, for example on a laptop",
 	})
@@ -69,6 +70,7 @@ func (s *setup) runJoin(cmd *cobra.Command, args []string) error {
 	if err := s.load(cmd); err != nil {
 		return err
 	}
+	s.settings.WarnAddr(cmd)
 	if err := s.enroll(cmd, s.join); err != nil {
 		return err
 	}
@@ -137,6 +139,14 @@ func (s *setup) joinAgain(cmd *cobra.Command) error {
 	return s.start(cmd)
 }
 
+// isOneInvitation reports whether arguments are an invitation that was split at line breaks, or the
+// command that conch init prints. Any other word was meant to have an effect, and must not be dropped.
+func isOneInvitation(args []string) bool {
+	text := strings.TrimPrefix(strings.TrimPrefix(strings.Join(args, ""), "sudo"), "conchjoin")
+	invitation, err := invite.Parse(text)
+	return err == nil && invitation.Encode() == text
+}
+
 // takeInvitation reads the invitation from where the command line says.
 func takeInvitation(cmd *cobra.Command, args []string) (string, error) {
 	file := cmd.Flag("invitation-file")
@@ -147,7 +157,7 @@ func takeInvitation(cmd *cobra.Command, args []string) (string, error) {
 		text, err := settings.ReadInvitation(file.Value.String())
 		return text, badInvitation(err)
 	case len(args) == 0 && !file.Changed && isTerminal(cmd.InOrStdin()):
-		return "", exit.Usage("give an invitation: conch join INVITATION. To get one, run conch invite at a member of the cluster")
+		return "", exit.Usage("give an invitation: conch join INVITATION, or conch join - to paste it. To get one, run conch invite at a member of the cluster")
 	case len(args) == 0 || args[0] == "-":
 		text, err := readSecret(cmd)
 		if err != nil {
@@ -156,42 +166,39 @@ func takeInvitation(cmd *cobra.Command, args []string) (string, error) {
 		_, err = invite.Parse(text)
 		return text, badInvitation(err)
 	}
-	invitation, err := invite.Parse(args[0])
-	if _, noFile := os.Stat(args[0]); err != nil && noFile == nil {
-		return "", exit.Usage("%[1]s is a file: use conch join --invitation-file %[1]s", args[0])
+	text := strings.Clone(strings.Join(args, " "))
+	eraseArgs(args)
+	invitation, err := invite.Parse(text)
+	if _, noFile := os.Stat(text); err != nil && noFile == nil {
+		return "", exit.Usage("%[1]s is a file: use conch join --invitation-file %[1]s", text)
 	}
 	if err == nil && (invitation.Reusable() || invitation.Founds()) {
 		return "", exit.Usage("this invitation is reusable, and other users can see arguments: give it with --invitation-file FILE, or on the standard input")
 	}
-	return args[0], badInvitation(err)
+	return text, badInvitation(err)
 }
 
 func badInvitation(err error) error {
-	if err != nil {
+	if err != nil && !errors.As(err, new(exit.Error)) {
 		return exit.With(exit.Misused, err)
 	}
-	return nil
+	return err
 }
 
 // readSecret reads an invitation from the standard input.
-func readSecret(cmd *cobra.Command) (string, error) {
-	in := io.LimitReader(cmd.InOrStdin(), settings.MaxInvitation)
-	text, err := unlessInterrupted(cmd.Context(), func() (line string, err error) {
-		if isTerminal(cmd.InOrStdin()) {
-			fmt.Fprint(cmd.ErrOrStderr(), "Invitation: ")
-			_, err = fmt.Fscan(in, &line)
-			return line, err
-		}
-		all, err := io.ReadAll(in)
-		return string(all), err
-	})
+func readSecret(cmd *cobra.Command) (text string, err error) {
+	ctx, in := cmd.Context(), cmd.InOrStdin()
+	if file, ok := in.(*os.File); ok && isTerminal(file) {
+		return settings.AskSecret(ctx, file, cmd.ErrOrStderr(), "Invitation: ", invite.Parse)
+	}
+	data, err := settings.UnlessInterrupted(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(in, secret.MaxText)) })
 	switch {
-	case cmd.Context().Err() != nil:
-		return "", exit.Interrupted(cmd.Context(), errors.New("interrupted"))
-	case err != nil && !errors.Is(err, io.EOF):
+	case ctx.Err() != nil:
+		return "", exit.Interrupted(ctx, errors.New("interrupted"))
+	case err != nil:
 		return "", fmt.Errorf("read the invitation: %w", err)
-	case strings.TrimSpace(text) == "":
+	case strings.TrimSpace(string(data)) == "":
 		return "", exit.Usage("the standard input has no invitation. To get one, run conch invite at a member of the cluster")
 	}
-	return text, nil
+	return string(data), nil
 }

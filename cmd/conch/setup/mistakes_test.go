@@ -16,7 +16,7 @@ func TestMistakes(t *testing.T) {
 	t.Setenv(conchtest.AsConch, "") // The tests that it starts must run as tests.
 	for _, m := range []struct{ what, in, old, new string }{
 		{"a reusable invitation is taken as an argument", "takeInvitation", "invitation.Reusable() || invitation.Founds()", "invitation.Founds()"},
-		{"an error quotes an invitation", "../settings/MisplacedInvitation", "len(value) <= longestName", "len(value) > longestName"},
+		{"an invitation is taken as the value of a flag", "../settings/MisplacedInvitation", "!secret.In(value)", "secret.In(value)"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "SetupRefuses", "2m", ".")
 	}

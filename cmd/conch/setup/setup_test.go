@@ -38,6 +38,7 @@ func TestSetupRefuses(t *testing.T) {
 	once := invite.New([]string{"127.0.0.1:1"}, [32]byte{1}, false, time.Now()).Encode()
 	reusable := invite.New([]string{"127.0.0.1:1"}, [32]byte{1}, true, time.Now()).Encode()
 	vars := map[string]string{"ONCE": once, "REUSABLE": reusable, "CUT": once[:len(once)-9], "FILE": filepath.Join(files, "invitation"), "EMPTY": filepath.Join(files, "empty")}
+	vars["CREDENTIAL"] = "conch-client-1." + once[len("conch-invite-"):]
 	for name, text := range map[string]string{"FILE": once + "\n", "EMPTY": ""} {
 		if err := os.WriteFile(vars[name], []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -53,20 +54,24 @@ func TestSetupRefuses(t *testing.T) {
 		"init --advertise 127.0.0.1:0":                 "--advertise",
 		"init --advertise 127.0.0.1:x":                 "--advertise",
 		"init --advertise 127.0.0.1 --rules $FILE":     "--rules",
-		"join":                               "has no invitation",
-		"join $CUT":                          "invitation",
-		"join $ONCE $ONCE":                   "give one invitation",
-		"join $REUSABLE --wait 1s":           "--invitation-file",
-		"join $FILE":                         "is a file",
-		"join $ONCE --invitation-file $FILE": "not both",
-		"join --invitation-file $ONCE":       "name of a file",
-		"join --invitation-file $EMPTY":      "--invitation-file",
-		"join $ONCE --wait -1s":              "--wait",
-		"peer":                               "conch init",
-		"peer $ONCE":                         "use conch join",
-		"peer --invitation-file $EMPTY":      "--invitation-file",
-		"peer --invitation-file $ONCE":       "name of a file",
-		"peer --invitation-file $FILE --tls-optional":                   "makes its own certificates",
+		"join":                                        "has no invitation",
+		"join $CUT":                                   "invitation",
+		"join $ONCE web2":                             "give one invitation",
+		"join web2 $ONCE":                             "give one invitation",
+		"join sudo conch join $REUSABLE":              "--invitation-file",
+		"join $CREDENTIAL":                            "CONCH_CREDENTIAL",
+		"join $ONCE $ONCE":                            "give one invitation",
+		"join $REUSABLE --wait 1s":                    "--invitation-file",
+		"join $FILE":                                  "is a file",
+		"join $ONCE --invitation-file $FILE":          "not both",
+		"join --invitation-file $ONCE":                "name of a file",
+		"join --invitation-file $EMPTY":               "--invitation-file",
+		"join $ONCE --wait -1s":                       "--wait",
+		"peer":                                        "conch init",
+		"peer $ONCE":                                  "use conch join",
+		"peer --invitation-file $EMPTY":               "--invitation-file",
+		"peer --invitation-file $ONCE":                "name of a file",
+		"peer --invitation-file $FILE --tls-optional": "makes its own certificates",
 		"peer --invitation-file $FILE --name a --peer a=127.0.0.1:7400": "list of peers",
 	} {
 		dir := filepath.Join(files, "state")

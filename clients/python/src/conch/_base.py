@@ -11,7 +11,7 @@ import weakref
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import date
 
-from . import _address, _arguments, _credential, _loop
+from . import _address, _arguments, _credential, _loop, _secret
 from ._acquiring import acquire
 from ._arguments import Duration
 from ._calls import ask
@@ -31,8 +31,11 @@ def _access(
     addr: str | Sequence[str] | None, tls: TLS | ssl.SSLContext | None, credential: str | None
 ) -> tuple[list[str], bool, Credentials | None]:
     """Return the addresses, whether the peers tell later ones, and the certificate for them."""
-    if _credential.is_in(str(addr or os.environ.get("CONCH_ADDR"))):
-        raise ConchError(f"a credential is given as an address; put it into {_credential.ENV}")
+    if _secret.is_in(str(addr or os.environ.get("CONCH_ADDR"))):
+        raise ConchError(
+            "an invitation or a credential is given as an address; "
+            f"a credential goes into {_credential.ENV}"
+        )
     addrs = _address.split(addr) if addr else []
     if credential:
         found = _credential.parse(credential)
@@ -73,6 +76,10 @@ class BaseConch:
             _arguments.warn("credential is empty, so it is not used; give a credential, or None")
         if addr is None and os.environ.get("CONCH_ADDR") == "":
             _arguments.warn("$CONCH_ADDR is empty, so the default is used; set it, or unset it")
+        if credential is None and not _credential.in_environment():
+            for name in _credential.ENV, _credential.FILE_ENV:
+                if name in os.environ:
+                    _arguments.warn(f"${name} is empty, so it is not used; set it, or unset it")
         addrs, learns, credentials = _access(addr, tls, credential)
         ttl = None if ttl is None else _arguments.seconds("ttl", ttl)
         self.addr = ",".join(addrs)

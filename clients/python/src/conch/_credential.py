@@ -15,19 +15,19 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from . import _secret
 from ._address import UNIX, read_text, split
 from ._errors import ConchError, Denied
 from ._tls import new_context
 
 ENV, FILE_ENV = "CONCH_CREDENTIAL", "CONCH_CREDENTIAL_FILE"
 
-_FAMILY = "conch-client-"
+_FAMILY = _secret.CREDENTIAL
 _PREFIX = _FAMILY + "1"
 _BAD_CERTIFICATE = "SSLV3_ALERT_BAD_CERTIFICATE"  # OpenSSL's code, in every version of TLS
 _MAKE_ONE = "conch invite --client NAME"
-_DAMAGED = (
-    f"the credential is damaged; copy it again, without quotes, or get a new one with {_MAKE_ONE}"
-)
+_DAMAGED = f"the credential is damaged; copy it again, or get a new one with {_MAKE_ONE}"
+_LONGEST_PATH = 255  # Longer text is more likely a secret in another encoding.
 _NOT_YET_VALID, _EXPIRED = 9, 10  # These are OpenSSL's codes for a certificate.
 
 
@@ -37,11 +37,6 @@ class Credential:
 
     addrs: list[str]
     context: ssl.SSLContext = field(repr=False)
-
-
-def is_in(text: str) -> bool:
-    """Report whether a text seems to contain a credential, so that it must not be shown."""
-    return _PREFIX + "." in text and len(text) > 255
 
 
 def in_environment() -> bool:
@@ -54,18 +49,52 @@ def from_environment() -> Credential:
     text, path = os.environ.get(ENV, ""), os.environ.get(FILE_ENV, "")
     if text and path:
         raise ConchError(f"both {ENV} and {FILE_ENV} are set; unset one of them")
-    if is_in(path):
+    if _secret.is_in(path) and not os.path.lexists(path):
         raise ConchError(f"{FILE_ENV} takes the name of a file; the credential goes into {ENV}")
     try:
-        return parse(read_text(Path(path)) if path else text)
+        return parse(read_text(Path(_expand(path))) if path else text)
     except (OSError, ConchError) as error:
+        if text and _is_path(text):
+            raise ConchError(
+                f"{ENV} takes the credential itself; the name of a file goes into {FILE_ENV}"
+            ) from None
         raise ConchError(f"{FILE_ENV if path else ENV}: {error}") from None
 
 
-def parse(text: str) -> Credential:
-    """Decode a credential. White space is ignored."""
-    parts = "".join(text.split()).split(".")
-    if not parts[0].startswith(_FAMILY):
+def _is_path(text: str) -> bool:
+    """Report whether a text that is no credential seems to name a file."""
+    return os.path.exists(_expand(text)) or (
+        len(text) <= _LONGEST_PATH and ("/" in text or "\\" in text)
+    )
+
+
+def _expand(path: str) -> str:
+    """Remove quotes and replace a leading ~, as a shell would, unless the path exists."""
+    if os.path.lexists(path):
+        return path
+    path = path.strip().strip("\"'")
+    return os.path.expanduser(path) if path.startswith("~/") else path
+
+
+def _is_whole(text: str) -> bool:
+    body, _, checksum = text.rpartition(".")
+    return text.count(".") == 5 and checksum == f"{zlib.crc32(body.encode()):08x}"
+
+
+def extract(text: str) -> str:
+    """Return the one whole credential in a text, in any form that `_secret.find` accepts."""
+    found = _secret.find(text, _FAMILY, _is_whole)
+    parts = found[0].split(".") if found else []
+    if not text.lstrip("\ufeff").strip():
+        raise ConchError(f"it is empty; get a credential with {_MAKE_ONE}")
+    if len(found) > 1:
+        raise ConchError("it has several different credentials; give only one")
+    if not found and _secret.is_in(text):
+        raise ConchError(
+            "it is an invitation, with which a machine joins the cluster; "
+            f"get a client credential with {_MAKE_ONE}"
+        )
+    if not found or parts[0][len(_FAMILY) :].strip("0123456789"):
         raise ConchError(
             f"it is not a client credential, which begins with {_FAMILY}; get one with {_MAKE_ONE}"
         )
@@ -76,9 +105,14 @@ def parse(text: str) -> Credential:
             "the credential is truncated; copy all of it again or, where long values are cut off, "
             f"as in a crontab, put it in a file and set {FILE_ENV}"
         )
-    checksum = zlib.crc32(".".join(parts[:5]).encode(errors="replace"))
-    if parts[5:] != [f"{checksum:08x}"]:
+    if not _is_whole(found[0]):
         raise ConchError(_DAMAGED)
+    return found[0]
+
+
+def parse(text: str) -> Credential:
+    """Decode the credential in a text."""
+    parts = extract(text).split(".")
     try:
         addrs, ca, cert, key = (base64.urlsafe_b64decode(part + "==") for part in parts[1:5])
         return Credential(split(addrs.decode() or []), _load(ca, cert, key))
