@@ -2,12 +2,14 @@
 
 import base64
 import signal
+import threading
 
 import pytest
 from peers import LONG, SOON, until
 from proxy import lose_call
 
 import conch
+from conch import _acquiring
 
 
 def overloaded(call):
@@ -111,3 +113,22 @@ def test_thousands_of_holds_outlive_a_restart(new_cluster, connect):
     cluster.spawn("a")
     for hold in holds:
         until(lambda hold=hold: hold.check() or hold.end_ns > before[hold], "its lease is renewed")
+
+
+def test_a_refused_waiter_asks_as_soon_as_it_has_another_peer(
+    cluster, new_proxy, connect, name, monkeypatch, background
+):
+    first, second = new_proxy(cluster.tcp["a"]), new_proxy(cluster.tcp["b"])
+    second.rules["Open"] = lose_call
+    client = connect([first.addr, second.addr])
+    client.lock(name).release()
+    pausing = threading.Event()
+
+    def longest_pause(low, high):
+        pausing.set()
+        return 2 * LONG
+
+    monkeypatch.setattr(_acquiring.random, "uniform", longest_pause)
+    first.rules["Acquire"] = overloaded
+    second.rules["Open"] = lambda call: pausing.wait(LONG) and call.forward()
+    background(client.lock, name).result(SOON).release()

@@ -56,7 +56,12 @@ async def acquire(client: Client, want: Message, end: float) -> Tenure:
         if overloaded:  # Programs that were refused together must not come back together.
             pause += random.uniform(0, patience)
             patience = min(2 * patience, _OVERLOAD_MAX)
-        await client.changes.until(lambda: client.closing, min(pause, max(end - now(), 0.02)))
+        await _pause(client, session if overloaded else None, min(pause, max(end - now(), 0.02)))
+
+
+async def _pause(client: Client, overloaded: Session | None, seconds: float) -> None:
+    """Wait before the next request, but not after the client has left an overloaded peer."""
+    await client.changes.until(lambda: client.closing or overloaded and overloaded.retired, seconds)
 
 
 def _too_late(lock: str, error: ConchError) -> ConchError:
