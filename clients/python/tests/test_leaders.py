@@ -2,12 +2,19 @@
 
 import asyncio
 import contextlib
+import json
 import signal
 
 import pytest
 from peers import LONG, until
+from proxy import lose_call
 
 import conch
+
+
+def view(cluster, at):
+    """Return what a peer knows about the lock x, or nothing if it does not run."""
+    return json.loads(cluster.run("why", "x", "--json", at=at).stdout or "{}")
 
 
 def test_the_leader_and_its_note(one, other, name):
@@ -107,3 +114,52 @@ def test_polling_for_the_leader_outlives_a_failover(new_cluster, connect):
     until(lambda: not cluster.why("x", "b").get("holder"))
     assert cluster.why("x", "b")["lent"]
     assert follower.leader("x") is None
+
+
+def test_polling_for_the_leader_outlives_a_failover_while_a_voter_abstains(new_cluster, connect):
+    cluster = new_cluster("abc", "--ttl", "600s")
+    cluster.signal("c", signal.SIGKILL)
+    cluster.processes["c"].wait()
+    cluster.spawn("c")
+    until(lambda: not view(cluster, "b").get("silent") and view(cluster, "c"))
+    cluster.signal("a", signal.SIGKILL)
+    until(lambda: [peer["peer"] for peer in view(cluster, "b").get("silent") or []] == ["a"])
+    assert view(cluster, "b")["incomplete"]
+    assert connect(cluster.addr["b"]).leader("x") is None
+
+
+def test_polling_for_the_leader_outlives_a_peer_of_a_classic_algorithm(new_cluster, connect):
+    cluster = new_cluster("abc", "--algorithm", "lamport")
+    follower = connect(cluster.addr["b"])
+    assert follower.leader("x") is None
+    cluster.signal("a", signal.SIGKILL)
+    until(lambda: view(cluster, "b").get("incomplete"))
+    assert follower.leader("x") is None
+
+
+def test_a_client_of_a_cut_off_peer_asks_another_who_leads(cluster, new_proxy, connect, name):
+    def cut_off(call):
+        status, answer = call.forward()
+        if "view" in answer:
+            silent = [{"peer": "b"}, {"peer": "c"}]
+            return status, {"view": {"silent": silent, "incomplete": "no answer from b, c"}}
+        return status, {**answer, "noMajority": True}
+
+    first, second = new_proxy(cluster.tcp["a"]), new_proxy(cluster.tcp["b"])
+    second.rules["Open"] = lose_call
+    follower = connect([first.addr, second.addr], ttl=60)
+    with connect(cluster.addr["c"]).lock(name) as hold:
+        until(lambda: follower.leader(name))
+        first.rules["*"] = cut_off
+        second.rules.clear()
+        assert follower.leader(name).token == hold.token
+
+
+def test_a_client_of_a_peer_that_hangs_asks_another_who_leads(cluster, new_proxy, connect, name):
+    first, second = new_proxy(cluster.tcp["a"]), new_proxy(cluster.tcp["b"])
+    second.rules["Open"] = lose_call
+    follower = connect([first.addr, second.addr], ttl=6)
+    assert follower.leader(name) is None
+    first.rules = {"Get": lose_call, "*": first.hang}
+    second.rules.clear()
+    assert follower.leader(name) is None

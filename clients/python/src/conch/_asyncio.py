@@ -131,7 +131,7 @@ class AsyncConch(BaseConch):
         """Return who holds a lock, or None if nobody does at a peer that answers.
 
         So None also stands for a failover, in which the lease of the old leader may still run.
-        Raise Silent if too few voters answer.
+        Raise Silent if no majority of the voters answers within 2 seconds.
         """
         return await _loop.run_async(functools.partial(_leaders.leader, self._client, name))
 

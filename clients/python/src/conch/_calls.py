@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from ._client import Client
+import contextlib
+
+from ._client import OPEN_TIME, Client
 from ._errors import ConchError, is_temporary
 from ._link import Message
 from ._session import Session
+from ._waiting import Interrupted
 
 
 async def ask(client: Client, method: str, timeout: float, /, **fields: object) -> Message:
@@ -23,7 +26,9 @@ async def ask(client: Client, method: str, timeout: float, /, **fields: object) 
     except ConchError as error:
         if not is_temporary(error):
             raise
-        await session.refresh()
+        # The search only begins when the keep-alive is overdue, and then needs time, too.
+        with contextlib.suppress(Interrupted):
+            await client.changes.unless(lambda: session.retired, session.refresh(OPEN_TIME))
         session = await client.session()
         if session.link is link:
             raise

@@ -4,18 +4,22 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import math
 import os
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from ._calls import ask
 from ._client import OPEN_TIME, Client
-from ._clock import backoff
+from ._clock import backoff, now
 from ._errors import ConchError, Silent, is_temporary
 from ._link import Message
 from ._loop import post, start
 from ._session import Session
 from ._waiting import Interrupted
+
+# A peer that has just started reaches the voters in this time, or the client finds one that does.
+_MAJORITY_TIME = 2.0
 
 
 @dataclass(frozen=True)
@@ -38,17 +42,14 @@ class Leader:
 
 
 def _leader_in(answer: Message) -> Leader | None:
-    """Return the holder in a view of one lock. Raise Silent if too few voters have answered."""
-    view = answer.get("view", {})
-    for lock in view.get("locks", []):
+    """Return the holder in a view of one lock."""
+    for lock in answer.get("view", {}).get("locks", []):
         if holder := lock.get("holder"):
             memo = lock.get("memo", {})
             own = memo.get("noteToken") == holder["token"]
             note = base64.b64decode(memo.get("note", "")) if own else b""
             label, silent = holder.get("label", ""), holder.get("silent", False)
             return Leader(holder["peer"], int(holder["token"]), label, note, silent)
-    if unknown := view.get("incomplete"):
-        raise Silent(f"cannot tell whether the lock is held: {unknown}")
     return None
 
 
@@ -67,9 +68,27 @@ def _check(client: Client, lock: str) -> None:
 
 
 async def leader(client: Client, lock: str) -> Leader | None:
-    """Return who holds a lock now."""
+    """Return who holds a lock now. Raise Silent if no peer hears from a majority of the voters."""
     _check(client, lock)
-    return _leader_in(await ask(client, "Views/Get", OPEN_TIME, lock=lock))
+    end, pauses = math.inf, backoff(_MAJORITY_TIME / 8)
+    while True:
+        answer = await ask(client, "Views/Get", OPEN_TIME, lock=lock)
+        found, view = _leader_in(answer), answer.get("view", {})
+        if found or not view.get("incomplete") or await _has_majority(client, view):
+            return found
+        if now() >= end:
+            raise Silent(f"cannot tell whether the lock is held: {view['incomplete']}")
+        end = min(end, now() + _MAJORITY_TIME)
+        (await client.session()).prompt()  # The answer starts the search for another peer.
+        await asyncio.sleep(next(pauses))
+
+
+async def _has_majority(client: Client, view: Message) -> bool:
+    """Report whether most voters have answered for a view, including those that abstain."""
+    roll = (await ask(client, "Peers/Get", OPEN_TIME)).get("roll", {})
+    voters = {voter["name"] for voter in roll.get("health", {}).get("voters", [])}
+    silent = {peer["peer"] for peer in view.get("silent", [])}
+    return len(voters - silent) > len(voters) / 2
 
 
 async def watch(client: Client, lock: str, tell: Callable[[Leader | None], None]) -> None:

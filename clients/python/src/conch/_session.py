@@ -101,12 +101,13 @@ class Session:
         finally:
             self.step(Event("settled", session=self.number))
 
-    async def refresh(self) -> None:
-        """Ask for a keep-alive, and wait for its answer or until that is unlikely to come."""
+    async def refresh(self, extra: float = 0) -> None:
+        """Ask for a keep-alive, and wait for its answer until that is overdue by extra seconds."""
         before = self._sent
         self.prompt()
         await self._changes.until(
-            lambda: self._heard > before or self.broken or self.ended or self.closed, self.patience
+            lambda: self._heard > before or self.broken or self.ended or self.closed,
+            self.patience + extra,
         )
 
     def tell(self, method: str, **fields: object) -> asyncio.Future[Message]:
