@@ -20,6 +20,7 @@ type access struct {
 	tls     conch.TLS
 	invited bool // The certificate is that of a credential.
 	learns  bool // So are the addresses, and the peers tell later ones.
+	follows bool // The address is the default, and may change until a peer has run.
 }
 
 // access applies the environment and the defaults to Addr, TLS and Credential.
@@ -30,7 +31,7 @@ func (cfg *Config) access() (a access, err error) {
 	case cfg.Credential != "":
 		c, err = credential.Parse(cfg.Credential)
 	case !credential.InEnvironment() || a.addr != "" && (hasTLS || !hasTCP(a.addr)):
-		a.tls = cfg.TLS
+		a.tls, a.follows = cfg.TLS, a.addr == ""
 		a.addr, err = local.Addr(a.addr)
 		return a, err
 	default:

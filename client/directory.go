@@ -26,6 +26,7 @@ type directory struct {
 	seed            maphash.Seed // See arrange.
 
 	mu         sync.Mutex
+	follows    bool                     // See access.
 	addrs      []string                 // The slice is replaced, never changed.
 	ips        map[string][]string      // These are the latest results for the addresses with a host name.
 	lookups    map[string]chan struct{} // Each is closed when the lookup of its address ends.
@@ -48,6 +49,7 @@ func newDirectory(ctx context.Context, a access, on env.Client) (*directory, err
 	if d.learns {
 		d.addrs = d.arrange(addrs)
 	}
+	d.follows = a.follows && len(addrs) == 1
 	d.surveyed = a.invited // The CA of a credential is that of one cluster.
 	if a.tls != (conch.TLS{}) && slices.ContainsFunc(addrs, local.IsTCP) {
 		if d.certs, err = certs.Open(certs.Settings(a.tls), nil); err != nil {
@@ -69,6 +71,10 @@ func (d *directory) close() {
 func (d *directory) targets() (list []target, err error) {
 	d.resolve()
 	d.mu.Lock()
+	if d.follows {
+		addr, final := local.Follow(d.addrs[0])
+		d.addrs, d.follows = []string{addr}, !final
+	}
 	for _, addr := range d.addrs {
 		for _, ip := range d.ips[addr] {
 			list = append(list, target{addr, ip})

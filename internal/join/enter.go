@@ -97,7 +97,8 @@ type entrant struct {
 	vacancy *vacancy           // nil until it listens
 }
 
-// load reads the disk. Unless that is a member's, the entrant gets a name and a key.
+// load reads the disk. Unless that is a member's, the entrant gets a name and a key. A member whose
+// configuration lacks it is loaded, too, because it may still have to hand that version over.
 func load(host Host, o Options) (*entrant, error) {
 	k, err := readKeys(host.Disk)
 	if err != nil {
@@ -105,17 +106,17 @@ func load(host Host, o Options) (*entrant, error) {
 	}
 	record, used, err := host.Disk.Record()
 	e := &entrant{Host: host, Options: o, keys: k, former: k, config: record.Configuration}
-	switch {
+	switch unfit := k.checkAgainst(host.Disk, e.config); {
 	case err != nil:
 		return nil, refuse("Dir", "%v", err)
-	case k.State == Removed, k.State == Joined && e.config.PinsKeys() && !k.listedIn(e.config):
-		return nil, e.removed()
+	case k.State == Removed:
+		return nil, errRemoved(k.Name)
 	case !used:
 		return e, e.prepare()
 	case !e.config.PinsKeys():
 		return nil, refuse("Dir", "it has the state of a peer that was set up by hand, which cannot be converted: use an empty directory")
-	case !k.listedIn(e.config):
-		return nil, refuse("Dir", "%s is missing, or does not belong to %s: %s", File, state.File, startAgain)
+	case unfit != nil:
+		return nil, unfit
 	case o.Name != "" && o.Name != k.Name:
 		return nil, refuse("Name", "the directory belongs to the member %s, not to %s: give each peer its own directory", k.Name, o.Name)
 	case k.State == Joining: // It was interrupted just before its last step.
@@ -123,17 +124,6 @@ func load(host Host, o Options) (*entrant, error) {
 		return e, e.keys.write(e.Disk)
 	}
 	return e, nil
-}
-
-// removed notes that the member was removed, and returns the error for that.
-func (e *entrant) removed() error {
-	if e.keys.State != Removed {
-		e.keys.State = Removed
-		if err := e.keys.write(e.Disk); err != nil {
-			return err
-		}
-	}
-	return errRemoved(e.keys.Name)
 }
 
 func errRemoved(name string) error {
@@ -276,6 +266,7 @@ func (e *entrant) store(r membership.Record, ca privateKey, s Settings, used inv
 		return refuse("Dir", "%v", err)
 	}
 	k.State, e.config = Joined, r.Configuration
+	defer tidy(e.Disk)
 	return k.write(e.Disk)
 }
 

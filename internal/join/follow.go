@@ -21,8 +21,6 @@ const (
 	askMany    = 3 // members at a time
 	// catchUpTime is how long a member that has just started may need to learn the current version.
 	catchUpTime = 5 * askEvery
-	// lingerTime is how long a member that was removed still runs, so that its last replies get out.
-	lingerTime = time.Second
 )
 
 // current reports whether the member has links to a majority of the voters, and so hears of new versions.
@@ -42,7 +40,10 @@ func (m *Member) run() {
 	pauses := backoff.Backoff{Min: askEvery, Max: askLongest}
 	for turn := 0; ; turn += askMany { // In the first turn, no link is up yet.
 		c, k := m.Configuration(), m.ownKeys()
-		removed, pause := !k.listedIn(c), askEvery
+		if !k.listedIn(c) && !m.handOver(m.ctx, c) {
+			return
+		}
+		removed, pause := !k.listedIn(c) || m.abandoned(), askEvery
 		m.noteVersion(before, c)
 		before = c
 		if _, hasCA := k.authority(c.CA); !removed && (!hasCA || turn > 0 && !m.current()) {
@@ -151,8 +152,7 @@ func (m *Member) dropGuide() {
 	}
 }
 
-// learn takes what is new in the replies. It reports whether a later version than c lacks this
-// member's key, which is never listed again.
+// learn takes what is new in the replies. It reports whether they show that this member was removed.
 func (m *Member) learn(c algo.Configuration, replies []reply) (removed bool) {
 	for _, r := range replies {
 		if r.Configuration != nil {
@@ -164,19 +164,9 @@ func (m *Member) learn(c algo.Configuration, replies []reply) (removed bool) {
 				k.CA = r.Authority.fingerprint()
 			})
 		}
-		removed = removed || !r.Listed && r.Version > c.Version
+		removed = removed || r.excludes(c)
 	}
 	return removed
-}
-
-// retire stops the peer of a member that was removed.
-func (m *Member) retire() {
-	m.save(func(k *keys) { k.State = Removed })
-	for m.leaving.Load() > 0 && sleep(m.ctx, lingerTime/10) {
-	}
-	if sleep(m.ctx, lingerTime) {
-		m.cluster.Load().Node.Fail(errRemoved(m.ownKeys().Name))
-	}
 }
 
 // checkAddress warns if the cluster has recorded another address for this member. A peer that has
@@ -196,7 +186,7 @@ func (m *Member) checkAddress() {
 func (m *Member) announce() {
 	k, cluster := m.ownKeys(), m.cluster.Load()
 	own, _ := m.Configuration().Member(algo.PeerName(k.Name))
-	if own.ClientAddr == k.ClientAddr {
+	if own.ClientAddr == k.ClientAddr || own.Name == "" {
 		return
 	}
 	pauses := backoff.Backoff{Min: askEvery, Max: time.Minute}

@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/statedir"
 	"github.com/conchlock/conch/internal/virtual"
 )
 
@@ -173,7 +174,7 @@ func TestDirectory(t *testing.T) {
 		if mode := must(os.Stat(keys)).Mode(); mode != 0o600 && os.PathSeparator == '/' {
 			t.Errorf("the keys have mode %v", mode)
 		}
-		must(0, join.Reuse(dir, func() error { // It leaves a member's directory alone.
+		must(0, join.Reuse(must(statedir.Inspect(dir)), func() error { // It leaves a member's directory alone.
 			_, err := os.Stat(keys)
 			return err
 		}))
@@ -199,7 +200,7 @@ func TestDirectory(t *testing.T) {
 		wantRemoved(t, w.peers["d"])
 		w.stop("d")
 		rejoin := func(cfg conch.Config) error {
-			return join.Reuse(dir, func() error {
+			return join.Reuse(must(statedir.Inspect(dir)), func() error {
 				_, err := w.try(cfg)
 				return err
 			})

@@ -16,12 +16,11 @@ import (
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/outfile"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/statedir"
 )
 
 // File is the file in a state directory that has the member's key and that of the CA.
-const File = "member.json"
-
-const keysFormat = 1
+const File = statedir.KeysFile
 
 // State says how far a directory has come.
 type State string
@@ -53,6 +52,10 @@ type keys struct {
 	Key        privateKey `json:"key"`
 	// Authorities has the keys of the present CA, of earlier ones, and of those that this member has proposed.
 	Authorities []privateKey `json:"authorities,omitempty"`
+
+	// Package statedir reads these. Earlier releases ignore them, and leave them out when they write.
+	Machine  string `json:"machine,omitempty"`
+	Checksum string `json:"checksum,omitempty"`
 }
 
 // privateKey is a key on P-256. Its JSON form is the scalar in base64.
@@ -109,26 +112,31 @@ func readKeys(disk Disk) (k keys, err error) {
 	if data == nil {
 		return k, nil
 	}
-	err = json.Unmarshal(data, &k)
-	hasCA := false
-	if err == nil { // Otherwise a key may be half read.
-		_, hasCA = k.authority(k.CA)
+	switch d, err := statedir.Parse(data); {
+	case err != nil:
+		return k, refuse("Dir", "%v", err)
+	case d.State == statedir.Damaged:
+		return k, damaged(disk, d)
 	}
-	switch {
-	case k.Format > keysFormat:
-		return keys{}, refuse("Dir", "%s is from a later release of Conch: upgrade this machine", File)
-	case err != nil || k.Key.PrivateKey == nil || !slices.Contains([]State{Joining, Joined, Removed}, k.State) || k.State == Joined && !hasCA:
-		return keys{}, refuse("Dir", "%s is damaged: %s", File, startAgain)
+	if json.Unmarshal(data, &k) != nil || k.Key.PrivateKey == nil {
+		return keys{}, damaged(disk, statedir.Dir{}.WithDamage("a key or a setting is not valid"))
+	}
+	if _, hasCA := k.authority(k.CA); k.State == Joined && !hasCA {
+		return keys{}, damaged(disk, statedir.Dir{}.WithDamage("it lacks the key of its CA"))
 	}
 	return k, nil
 }
 
 func (k keys) write(disk Disk) error {
-	k.Format = keysFormat
+	k.Format, k.Machine = statedir.KeysFormat, statedir.MachineID()
 	if k.State == Removed { // Whoever gets the disk later could pose as the cluster.
 		k.Authorities = nil
 	}
-	data, err := json.MarshalIndent(k, "", "  ")
+	data, err := json.Marshal(k)
+	if err == nil {
+		k.Checksum = statedir.Checksum(data)
+		data, err = json.MarshalIndent(k, "", "  ")
+	}
 	if err == nil {
 		err = disk.WriteKeys(append(data, '\n'))
 	}
@@ -204,40 +212,4 @@ func Inspect(dir string) (Info, error) {
 		k.State = Joining
 	}
 	return k.Info, err
-}
-
-// Reuse lets enter make the directory of a member that was removed a member's again. The old keys
-// and state are set aside meanwhile, and are put back unless a cluster has or may have admitted the
-// machine. Other files, such as the audit log, stay. For any other directory, Reuse only calls enter.
-func Reuse(dir string, enter func() error) error {
-	switch info, err := Inspect(dir); {
-	case err != nil:
-		return err
-	case info.State != Removed:
-		return enter()
-	}
-	if _, used, err := Directory(dir).Record(); used && err != nil { // Its peer may still run.
-		return err
-	}
-	const aside = ".removed"
-	db, keys := filepath.Join(dir, state.File), filepath.Join(dir, File)
-	// After a crash at any point, the directory is either still a removed member's, or empty.
-	err := unlessMissing(os.Rename(db, db+aside))
-	if err == nil {
-		err = os.Rename(keys, keys+aside)
-	}
-	if err == nil {
-		err = enter()
-	}
-	if info, _ := Inspect(dir); info.State == Joining || info.State == Joined || err == nil {
-		return errors.Join(err, unlessMissing(os.Remove(keys+aside)), unlessMissing(os.Remove(db+aside)))
-	}
-	return errors.Join(err, unlessMissing(os.Rename(keys+aside, keys)), unlessMissing(os.Rename(db+aside, db)))
-}
-
-func unlessMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }

@@ -156,7 +156,7 @@ func (m *Member) Revoke(ctx context.Context, idOrName string, by records.Author)
 	return err
 }
 
-// Leave removes this member. Its peer stops a moment later.
+// Leave removes this member. Its peer stops once a majority of the voters has stored that.
 func (m *Member) Leave(ctx context.Context, by records.Author) (view.Removed, error) {
 	if m == nil {
 		return view.Removed{}, errUnpinned
@@ -174,7 +174,8 @@ func (m *Member) Remove(ctx context.Context, name string, compromised bool, by r
 	if invite.Looks(name) || removal.Name.Check() != nil { // A secret must not be repeated.
 		return view.Removed{}, refuseChange("that is not the name of a member: conch voters lists them")
 	}
-	switch self := name == m.ownKeys().Name; {
+	self := name == m.ownKeys().Name
+	switch {
 	case self && compromised:
 		return view.Removed{}, refuseChange("%s would make the new CA, and so would know its key: remove it at another member", name)
 	case self:
@@ -187,11 +188,19 @@ func (m *Member) Remove(ctx context.Context, name string, compromised bool, by r
 		}
 		removal.NewCA = ca.fingerprint()
 	}
-	if _, err := m.cluster.Load().Remove(ctx, removal, by, func(view.Step) {}); err != nil {
-		return view.Removed{}, err
+	if _, listed := m.Configuration().Member(removal.Name); listed || !self { // Leave may be repeated.
+		if _, err := m.cluster.Load().Remove(ctx, removal, by, func(view.Step) {}); err != nil {
+			return view.Removed{}, err
+		}
 	}
 	c := m.Configuration()
-	result := view.Removed{Name: name, Version: c.Version, NewCA: compromised, Unaware: m.unaware(ctx, c, compromised)}
+	patience, cancel := context.WithTimeout(ctx, handOverTime)
+	defer cancel()
+	if self && !m.handOver(patience, c) {
+		return view.Removed{}, fault.Errorf(fault.ErrUndecided, "%s is no member in version %d, but too few of the voters have confirmed that. "+
+			"Start the voters that are down, and leave this peer running: it stops by itself when they know", name, c.Version)
+	}
+	result := view.Removed{Name: name, Version: c.Version, NewCA: compromised, Unaware: m.unaware(ctx, m.others(c), c.Version, compromised)}
 	for _, i := range c.Invitations {
 		if i.Reusable {
 			result.Reusable = append(result.Reusable, i.Key.ID())
@@ -200,18 +209,17 @@ func (m *Member) Remove(ctx context.Context, name string, compromised bool, by r
 	return result, nil
 }
 
-// unaware returns the members that do not confirm a version within confirmTime. If it has a new CA,
+// unaware returns those of some members that do not confirm a version within confirmTime. If it has a new CA,
 // they have to have its key, too.
-func (m *Member) unaware(ctx context.Context, c algo.Configuration, newCA bool) []string {
+func (m *Member) unaware(ctx context.Context, others []algo.Member, version uint64, newCA bool) []string {
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
-	others := m.others(c)
 	names := make([]string, len(others))
 	var calls sync.WaitGroup
 	for i, other := range others {
 		calls.Go(func() {
 			for {
-				if r, ok := m.ask(ctx, other.Addr, hasKey(other.Key)); ok && r.Version >= c.Version && (!newCA || !r.LacksCA) {
+				if r, ok := m.ask(ctx, other.Addr, hasKey(other.Key)); ok && r.Version >= version && (!newCA || !r.LacksCA) {
 					return
 				}
 				if !sleep(ctx, confirmTime/10) {

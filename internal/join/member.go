@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/statedir"
 	"github.com/conchlock/conch/internal/voters"
 )
 
@@ -63,7 +64,7 @@ type Member struct {
 func (e *entrant) member(given *invite.Invitation) (*Member, error) {
 	k := e.keys
 	own, _ := e.config.Member(algo.PeerName(k.Name))
-	if e.vacancy == nil { // It has joined at an earlier start.
+	if e.vacancy == nil && k.listedIn(e.config) { // It has joined at an earlier start.
 		_, port, _ := net.SplitHostPort(own.Addr)
 		if k.Addr = own.Addr; e.Advertise != "" && !strings.HasSuffix(e.Advertise, ":0") {
 			k.Addr = invite.WithPort(e.Advertise, port)
@@ -159,7 +160,9 @@ func (d watchedDisk) KeepMembership(r membership.Record) error {
 
 // Start lets the member admit machines and follow the cluster, until Close.
 func (m *Member) Start(cluster *voters.Cluster) {
-	if m.moved { // Only now is it certain that the addresses work.
+	tidy(m.host.Disk)
+	// Only now is it certain that the addresses work, and that the directory is this machine's.
+	if k := m.ownKeys(); m.moved || k.Machine != statedir.MachineID() || k.Checksum == "" {
 		m.save(func(*keys) {})
 	}
 	m.cluster.Store(cluster)
@@ -208,7 +211,9 @@ func (m *Member) update(edit func(*keys)) error {
 	m.writing.Lock()
 	defer m.writing.Unlock()
 	k := m.ownKeys()
-	edit(&k)
+	if edit(&k); m.abandoned() {
+		k.State = Removed
+	}
 	if err := k.write(m.host.Disk); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/conchlock/conch/internal/plain"
+	"github.com/conchlock/conch/internal/statedir"
 )
 
 const (
@@ -59,6 +60,20 @@ func defaultAddr(file string, user places) (string, error) {
 	return addr, nil
 }
 
+// Follow returns the default address again, for a client that has got addr as the default. The first
+// conch init on a machine changes it. Final reports that a peer has its place there, after which the
+// client must stay with that address.
+func Follow(addr string) (now string, final bool) {
+	socket := DefaultSocket()
+	if addr != UnixPrefix+socket || exists(socket) {
+		return addr, true
+	}
+	if user := userPlaces(); user.settled && IsDefault(user.home) {
+		return UnixPrefix + user.home, true
+	}
+	return addr, false
+}
+
 // IsDefault reports whether clients with this environment find a socket without being told.
 func IsDefault(socket string) bool {
 	addr, err := Addr("")
@@ -73,30 +88,54 @@ func leadsTo(addrs []string, socket os.FileInfo) bool {
 	})
 }
 
+// DirOf returns the state directory that a peer with a socket usually has. It returns "" for any other address.
+func DirOf(addr string) string {
+	path, isSocket := strings.CutPrefix(addr, UnixPrefix)
+	switch {
+	case !isSocket || filepath.Base(path) != SocketName:
+		return ""
+	case path == statedir.ServiceSocket && exists(statedir.ServiceDir):
+		return statedir.ServiceDir
+	case path == DefaultSocket() && !userPlaces().settled:
+		dir, _ := statedir.Default() // Without a home directory there is none.
+		return dir
+	}
+	return filepath.Dir(path)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
 // advice says what to do if nobody serves at an address.
 func advice(addr string) string {
 	const start = "start one with conch peer, or give the socket of a running one, which is unix:DIR/" + SocketName + " for a peer with --dir DIR (--addr, $" + AddrEnv + ")"
-	const setUp = "run conch init or conch join to set this machine up, or set $CONCH_CREDENTIAL_FILE to use a cluster on other machines. " +
-		"If you have run conch peer --dir DIR, set $" + AddrEnv + " to unix:DIR/" + SocketName
+	const other = ". To use a cluster on other machines, set $CONCH_CREDENTIAL_FILE. If you have run conch peer --dir DIR, set $" + AddrEnv + " to unix:DIR/" + SocketName
 	if IsTCP(addr) {
 		return "start one with conch peer --serve, or check the host and the port"
 	}
-	if os.Getenv(AddrEnv) != "" {
-		return start
+	var dir statedir.Dir
+	known := false // Another user's directory says nothing.
+	if path := DirOf(addr); path != "" {
+		found, err := statedir.Inspect(path)
+		dir, known = found, err == nil
 	}
 	text, err := os.ReadFile(AddrFile)
 	user := userPlaces()
 	switch {
+	case dir.State != statedir.New || known && dir.Path == statedir.ServiceDir:
+		return dir.Advice()
+	case os.Getenv(AddrEnv) != "":
+		return start
 	case err == nil && addr == strings.TrimSpace(string(plain.Text(text))):
-		return "that is the address in " + AddrFile + "; see whether its peer is running (systemctl status conch), or set this machine up with conch init or conch join"
-	case addr == UnixPrefix+user.home && user.settled:
-		return "this machine's peer is not running: start it with conch peer"
+		return "that is the address in " + AddrFile + "; see why its peer is not running with sudo conch status or systemctl status conch, or set this machine up with sudo conch init or sudo conch join"
 	case addr != UnixPrefix+user.session && addr != UnixPrefix+user.home:
 		return start
 	case errors.Is(err, fs.ErrPermission):
 		return "to use the peer of this machine, join the group that may read " + AddrFile + " (gpasswd -a USER conch) and log in again; or " + start
 	default:
-		return setUp + elsewhere(strings.TrimPrefix(addr, UnixPrefix))
+		return dir.Advice() + other + elsewhere(strings.TrimPrefix(addr, UnixPrefix))
 	}
 }
 

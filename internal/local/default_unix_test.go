@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/statedir"
 )
 
 // machine returns the paths of a file with the default address and of a user's own socket.
@@ -94,7 +95,7 @@ func TestOwnPeer(t *testing.T) {
 	home := filepath.Dir(session)
 	t.Setenv("HOME", home)
 	t.Setenv("XDG_RUNTIME_DIR", loginRuntimeDir())
-	dir, err := DefaultDir()
+	dir, err := statedir.Default()
 	if host, _ := os.Hostname(); err != nil || dir != filepath.Join(home, ".conch", strings.ToLower(host)) {
 		t.Fatalf("the default directory is %q, %v", dir, err)
 	}

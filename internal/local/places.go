@@ -1,39 +1,15 @@
 package local
 
 import (
-	"errors"
 	"fmt"
 	"os"
-	"os/user"
 	"path/filepath"
-	"strings"
+
+	"github.com/conchlock/conch/internal/statedir"
 )
 
-const (
-	// serviceRuntimeDir has the socket of the systemd service.
-	serviceRuntimeDir = "/run/conch"
-	// stateFile is state.File. Clients do not link that package.
-	stateFile = "state.db"
-)
-
-// DefaultDir returns the state directory of a peer that is given none: ~/.conch/HOSTNAME. Cron
-// and a login shell agree on that path, and machines that share a home directory do not.
-func DefaultDir() (string, error) {
-	home, _ := os.UserHomeDir()
-	if home == "" {
-		if u, err := user.Current(); err == nil {
-			home = u.HomeDir
-		}
-	}
-	if !filepath.IsAbs(home) {
-		return "", errors.New("this user has no home directory")
-	}
-	host, err := os.Hostname()
-	if err != nil {
-		return "", err
-	}
-	return filepath.Join(home, ".conch", strings.ToLower(host)), nil
-}
+// serviceRuntimeDir has the socket of the systemd service.
+const serviceRuntimeDir = "/run/conch"
 
 // DefaultSocket is where a peer serves that has neither a state directory nor a socket of its
 // choice: in $XDG_RUNTIME_DIR, for root in /run, or else below the directory for temporary files.
@@ -60,8 +36,8 @@ func HomeSocket() string {
 // places has the paths at which a user's own peer may serve.
 type places struct {
 	session string // DefaultSocket
-	home    string // the socket in DefaultDir, or "" if there is no such directory
-	settled bool   // A peer keeps its state in DefaultDir.
+	home    string // the socket in statedir.Default, or "" if there is no such directory
+	settled bool   // A peer keeps its state in statedir.Default.
 	// reserved means that session is set aside for one peer, so that another must not stand in
 	// while that one restarts: it is the service's socket, or the user has chosen the directory.
 	reserved bool
@@ -69,8 +45,8 @@ type places struct {
 
 func userPlaces() places {
 	p := places{session: DefaultSocket()}
-	if dir, err := DefaultDir(); err == nil {
-		_, err := os.Stat(filepath.Join(dir, stateFile))
+	if dir, err := statedir.Default(); err == nil {
+		_, err := os.Stat(filepath.Join(dir, statedir.StateFile))
 		p.home, p.settled = filepath.Join(dir, SocketName), err == nil
 	}
 	if dir := os.Getenv("XDG_RUNTIME_DIR"); dir != "" {

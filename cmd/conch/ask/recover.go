@@ -1,11 +1,9 @@
 package ask
 
 import (
-	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -137,13 +135,8 @@ func (o *recoverOptions) run(cmd *cobra.Command, dirs []string) error {
 	}
 	fmt.Fprint(show.Fit(cmd.ErrOrStderr()), r.risks())
 	if !o.yes {
-		fmt.Fprint(cmd.ErrOrStderr(), "\nType yes to go on: ")
-		answer, err := bufio.NewReader(io.LimitReader(input(cmd), 100)).ReadString('\n')
-		if _, interrupted := errors.AsType[exit.Error](err); interrupted {
+		if err := askYes(cmd); err != nil {
 			return err
-		}
-		if strings.TrimSpace(answer) != "yes" {
-			return errors.New("nothing was changed")
 		}
 	}
 	if err := changeStateDir(cmd, dirs[0], func() error { return o.apply(r, dirs[0]) }); err != nil {

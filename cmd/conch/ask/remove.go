@@ -34,20 +34,29 @@ func (o *ownerOptions) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
 }
 
+// socket returns the address of the peer on this machine.
+func (o *ownerOptions) socket(cmd *cobra.Command) (string, error) {
+	addr, err := local.Addr(o.local.Addr)
+	if err != nil {
+		return "", exit.Usage("%w", err)
+	}
+	list, err := local.Split(addr)
+	switch {
+	case err != nil:
+		return "", exit.Usage("--addr: %w", err)
+	case len(list) > 1 || local.IsTCP(list[0]):
+		return "", exit.Usage("%s works only at the socket of one peer, not at %s: run it on a member, without --addr and $%s", cmd.CommandPath(), addr, local.AddrEnv)
+	}
+	return addr, nil
+}
+
 // owning returns the RunE of such a command. It uses the peer on this machine even if the
 // environment has a credential, which would never be enough.
 func (o *ownerOptions) owning(run func(*cobra.Command, *client.Client) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, _ []string) error {
-		addr, err := local.Addr(o.local.Addr)
+		addr, err := o.socket(cmd)
 		if err != nil {
-			return exit.Usage("%w", err)
-		}
-		list, err := local.Split(addr)
-		switch {
-		case err != nil:
-			return exit.Usage("--addr: %w", err)
-		case len(list) > 1 || local.IsTCP(list[0]):
-			return exit.Usage("%s works only at the socket of one peer, not at %s: run it on a member, without --addr and $%s", cmd.CommandPath(), addr, local.AddrEnv)
+			return err
 		}
 		c, err := client.New(client.Config{Addr: addr})
 		if err != nil {
@@ -96,33 +105,6 @@ func Remove() *cobra.Command {
 	}
 	o.add(cmd)
 	cmd.Flags().BoolVar(&removal.Compromised, "compromised", false, "also replace the CA, and revoke all invitations and client credentials; this works for a former member, too")
-	return cmd
-}
-
-// Leave returns conch leave.
-func Leave() *cobra.Command {
-	var o ownerOptions
-	cmd := &cobra.Command{
-		Use:   "leave",
-		Short: "Take this machine out of its cluster",
-		Long: "Take this machine out of its cluster. If it has a vote, a spare takes that first. The peer\n" +
-			"then stops, and does not start again until the machine joins a cluster. Jobs on this machine\n" +
-			"lose their locks, so stop them first.\n\n" + ownerHelp,
-		Args: cobra.MatchAll(func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return errors.New("conch leave takes no argument; to remove another machine, use conch remove NAME")
-			}
-			return nil
-		}, o.checkAuthor),
-		RunE: o.owning(func(cmd *cobra.Command, c *client.Client) error {
-			removed, err := c.Leave(cmd.Context(), o.request)
-			if err != nil {
-				return err
-			}
-			return o.tell(cmd, removed, "Its peer stops now. To come back, run conch join with a new invitation.\n")
-		}),
-	}
-	o.add(cmd)
 	return cmd
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/audit"
+	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/outfile"
 	"github.com/conchlock/conch/internal/state"
 )
@@ -42,12 +43,12 @@ func changeStateDir(cmd *cobra.Command, dir string, change func() error) error {
 	return err
 }
 
-// stateFiles returns the state file, the audit logs and their temporary files, by their paths.
+// stateFiles returns the keys, the state file, the audit logs and their temporary files, by their paths.
 func stateFiles(dir string) map[string]fs.FileInfo {
 	files := make(map[string]fs.FileInfo)
 	entries, _ := os.ReadDir(dir) // It may not exist yet.
 	for _, e := range entries {
-		if info, err := e.Info(); err == nil && (strings.HasPrefix(e.Name(), state.File) || strings.HasPrefix(e.Name(), audit.File)) {
+		if info, err := e.Info(); err == nil && (strings.HasPrefix(e.Name(), state.File) || strings.HasPrefix(e.Name(), audit.File) || e.Name() == join.File) {
 			files[filepath.Join(dir, e.Name())] = info
 		}
 	}

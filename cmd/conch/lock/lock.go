@@ -245,18 +245,18 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 	if err != nil {
 		return nil, err
 	}
-	cfg, err := o.local.Config(o.local.Addr)
-	if err != nil {
-		return nil, err
-	}
-	cfg.TTL, cfg.Label = ttl, o.label
-	cfg.Eager = o.peer.TTL == 0 || o.peer.Name != "" // It would override a short --ttl.
 	patience := o.wait
 	if o.service {
 		patience = peerStartTime
 	}
 	var failure error
 	for first, retry := true, exit.NewRetry(); ; first = false {
+		cfg, err := o.local.Config(o.local.Addr) // The first conch init changes the default address.
+		if err != nil {
+			return nil, err
+		}
+		cfg.TTL, cfg.Label = ttl, o.label
+		cfg.Eager = o.peer.TTL == 0 || o.peer.Name != "" // It would override a short --ttl.
 		c, err := exit.Within(ctx, func(ctx context.Context) (*client.Client, error) { return client.Dial(ctx, cfg) })
 		if err == nil {
 			return c, nil

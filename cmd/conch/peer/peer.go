@@ -113,7 +113,7 @@ func Run(cmd *cobra.Command, s settings.Peer) error {
 	select {
 	case <-ctx.Done():
 	case <-peer.Done():
-		err = ended(peer, manager, out)
+		err = ended(peer, s.Peer.Dir, manager, out)
 	case err = <-failed:
 	}
 	cancel()
@@ -138,7 +138,7 @@ func start(ctx context.Context, s settings.Peer, manager *daemon.Notifier, notic
 	wrong, _ := errors.AsType[*conch.ConfigError](err)
 	switch {
 	case errors.Is(err, conch.ErrRemoved):
-		return nil, settings.Removed(s.PeerName())
+		return nil, settings.Removed(s.Peer.Dir, s.PeerName())
 	case s.Member && wrong != nil && (wrong.Field == "Invitation" || wrong.Field == "Name"): // A restart does not help.
 		return nil, exit.With(exit.Misused, s.Explain(err))
 	case err != nil:
@@ -160,11 +160,11 @@ func announce(d *daemon.Daemon, out *show.Lines) {
 
 // ended returns why a peer has stopped by itself. The removal of a member is no failure, but a service
 // manager needs the exit code to know that a restart is useless.
-func ended(peer *conch.Peer, manager *daemon.Notifier, out *show.Lines) error {
+func ended(peer *conch.Peer, dir string, manager *daemon.Notifier, out *show.Lines) error {
 	if !errors.Is(peer.Err(), conch.ErrRemoved) {
 		return peer.Err()
 	}
-	removed := settings.Removed(peer.Name())
+	removed := settings.Removed(dir, peer.Name())
 	if manager != nil {
 		return removed
 	}

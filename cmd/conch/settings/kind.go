@@ -11,8 +11,8 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/outfile"
+	"github.com/conchlock/conch/internal/statedir"
 )
 
 func (l *loader) has(flags ...string) bool { return slices.ContainsFunc(flags, l.flags.Changed) }
@@ -36,21 +36,25 @@ func (l *loader) recognize() (err error) {
 		return exit.Usage("give this peer's name with --name NAME")
 	}
 	p.Kind = Joined
-	if l.Dir, p.Info, err = Inspect(l.Dir); err != nil {
+	d, err := Inspect(l.Dir, false)
+	if err != nil {
 		return err
 	}
-	switch state := p.Info.State; {
+	l.Dir = d.Path
+	p.Info, err = join.Inspect(l.Dir)
+	switch {
 	case l.Enrolls:
-	case state == join.Removed:
-		return Removed(cmp.Or(l.Name, p.Info.Name))
-	case state == join.Joined || l.has("invitation-file"):
-	case state == join.Joining:
-		return exit.Usage("this machine has not finished joining its cluster: run conch join again")
+	case err != nil || d.State == statedir.Damaged:
+		return cmp.Or(err, errors.New(d.Advice()))
+	case d.State == statedir.Removed:
+		return Removed(d.Path, d.Name)
+	case d.State == statedir.Member || l.has("invitation-file"):
+	case d.State != statedir.New && d.State != statedir.ByHand:
+		return exit.Usage("%s", d.Advice())
 	case file != "":
 		return exit.Usage(`%s: the peers are missing: run conch init or conch join first, or write [peers] and then one peer per line, as in a = "10.0.0.1:7400"`, file)
 	default:
-		return exit.Usage("%s is not the state directory of a cluster member. Start a cluster with conch init, join one with conch join INVITATION, "+
-			"or give --name and a list of peers: --peer, --peers-file or --join", l.Dir)
+		return exit.Usage("%s is not the state directory of a cluster member; %s. For a peer with a list of peers, give --name and --peer, --peers-file or --join", l.Dir, d.Advice())
 	}
 	err = l.readMemberFile()
 	if l.Enrolls || l.invitationFile != "" {
@@ -75,17 +79,21 @@ func (l *loader) readMemberFile() error {
 	return nil
 }
 
-// Inspect returns a state directory, which is the default one for "", and what it says about its member.
-func Inspect(dir string) (_ string, info join.Info, err error) {
+// Inspect returns the state of a directory, which is the default one for "". If thorough, it also checks
+// the keys against the state file, which takes seconds while the peer runs.
+func Inspect(dir string, thorough bool) (d statedir.Dir, err error) {
 	if dir == "" {
-		if dir, err = local.DefaultDir(); err != nil {
-			return "", info, exit.Usage("%w: name a state directory with --dir", err)
+		if dir, err = statedir.Default(); err != nil {
+			return d, exit.Usage("%w: name a state directory with --dir", err)
 		}
 	}
-	if info, err = join.Inspect(dir); err != nil {
-		return dir, info, &FlagError{Flag: "dir", What: fmt.Errorf(": %w", err)}
+	if d, err = statedir.Inspect(dir); err == nil && (thorough || d.State == statedir.ByHand) {
+		d, _, err = join.Examine(dir)
 	}
-	return dir, info, nil
+	if err != nil {
+		return d, &FlagError{Flag: "dir", What: fmt.Errorf(": %w", err)}
+	}
+	return d, nil
 }
 
 // checkOwner keeps a member that runs as root out of another user's directory. That user could take
@@ -101,7 +109,6 @@ func (l *loader) checkOwner() error {
 }
 
 // Removed returns the error that ends the peer of a machine that is no longer a member.
-func Removed(name string) error {
-	return exit.With(exit.Removed, fmt.Errorf("%s has left its cluster or was removed from it, so its peer does not run. "+
-		"To join again, get an invitation with conch invite at a member, and run conch join here", name))
+func Removed(dir, name string) error {
+	return exit.With(exit.Removed, errors.New(statedir.Dir{Path: dir, State: statedir.Removed, Name: name}.Advice()))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/internal/daemon"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/statedir"
 )
 
 // Request says where the settings of a peer come from.
@@ -104,7 +105,7 @@ func Load(r Request) (Peer, error) {
 // ServiceFile is the configuration file of the systemd service, and ServiceDir its state directory.
 const (
 	ServiceFile = "/etc/conch/conch.toml"
-	ServiceDir  = "/var/lib/conch"
+	ServiceDir  = statedir.ServiceDir
 )
 
 // CheckFile is Load for a peer that is not started. It goes on after errors in the file, and also finds

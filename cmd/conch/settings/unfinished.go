@@ -11,11 +11,8 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/outfile"
+	"github.com/conchlock/conch/internal/statedir"
 )
-
-// unfinishedFile is in a state directory from the moment at which conch init or conch join begins to
-// change it, until that command has finished or a peer has run there.
-const unfinishedFile = "setup.unfinished"
 
 // Unfinished describes a run of conch init or conch join that has not finished.
 type Unfinished struct {
@@ -28,7 +25,7 @@ type Unfinished struct {
 
 // UnfinishedIn returns what a state directory says, or the zero value.
 func UnfinishedIn(dir string) (u Unfinished) {
-	if text, err := os.ReadFile(filepath.Join(dir, unfinishedFile)); err == nil {
+	if text, err := os.ReadFile(filepath.Join(dir, statedir.UnfinishedFile)); err == nil {
 		_ = json.Unmarshal(text, &u) // Write replaces the file as a whole.
 	}
 	return u
@@ -36,7 +33,7 @@ func UnfinishedIn(dir string) (u Unfinished) {
 
 // Write notes the run in a state directory.
 func (u Unfinished) Write(dir string) error {
-	file, err := outfile.Create(filepath.Join(dir, unfinishedFile), 0o600)
+	file, err := outfile.Create(filepath.Join(dir, statedir.UnfinishedFile), 0o600)
 	if err != nil {
 		return err
 	}
@@ -54,7 +51,7 @@ func (u Unfinished) Is(other Unfinished) bool {
 
 // FinishSetup removes what Unfinished.Write has written.
 func FinishSetup(dir string) {
-	_ = os.Remove(filepath.Join(dir, unfinishedFile)) // If the file stays, a repeated init starts the peer.
+	_ = os.Remove(filepath.Join(dir, statedir.UnfinishedFile)) // If the file stays, a repeated init starts the peer.
 }
 
 // checkSaved fails if the command that made this machine a member has not saved its settings.

@@ -12,6 +12,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/statedir"
 )
 
 // Init returns conch init.
@@ -43,9 +44,8 @@ func (s *setup) runInit(cmd *cobra.Command) error {
 		return err
 	}
 	founded := s.info.State == join.Joined
-	if founded && !settings.UnfinishedIn(s.dir).Is(s.note) {
-		return fmt.Errorf("%s. To add a machine, run conch invite. If the peer is not running, start it with %s. "+
-			"To start a new cluster, run conch leave first", s.alreadyMember(), s.startCommand(cmd))
+	if err := s.mayFound(cmd); err != nil {
+		return err
 	}
 	if err := s.load(cmd); err != nil {
 		return err
@@ -64,6 +64,21 @@ func (s *setup) runInit(cmd *cobra.Command) error {
 	s.announce("%s has started a new cluster at %s.")
 	s.printInvitation(cmd, invitation)
 	return s.start(cmd)
+}
+
+// mayFound refuses a machine that belongs to a cluster, or may. A second cluster would hand out the same locks.
+func (s *setup) mayFound(cmd *cobra.Command) error {
+	switch d := s.state; {
+	case d.State == statedir.Member && !settings.UnfinishedIn(s.dir).Is(s.note):
+		next := "Its peer is not running: start it with " + d.Command("peer")
+		if s.running() {
+			next = "To add a machine, run " + d.Command("invite")
+		}
+		return fmt.Errorf("%s. %s. To start over, run %s first", s.alreadyMember(), next, d.Command("leave"))
+	case d.State == statedir.Joining, d.State == statedir.Stateless, d.State == statedir.Damaged, !cmd.Flags().Changed("dir") && len(d.Strays()) > 0:
+		return fmt.Errorf("nothing was changed: %s", d.Advice())
+	}
+	return nil
 }
 
 // found makes the machine the first member of a cluster, and returns the invitation for the others.

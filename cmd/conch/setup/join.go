@@ -1,13 +1,11 @@
 package setup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -16,11 +14,10 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/secret"
+	"github.com/conchlock/conch/internal/statedir"
 )
 
 // Join returns conch join.
@@ -64,8 +61,15 @@ func (s *setup) runJoin(cmd *cobra.Command, args []string) error {
 	}
 	s.request.Invitation = invitation
 	defer s.releasePorts()
-	if s.info.State == join.Joined {
-		return s.joinAgain(cmd)
+	parsed, _ := invite.Parse(invitation) // takeInvitation has checked it.
+	if err := s.noteRemoval(cmd, parsed); err != nil {
+		return err
+	}
+	switch {
+	case s.state.State == statedir.Member:
+		return s.joinAgain(cmd, parsed)
+	case s.state.State == statedir.Damaged && parsed.Founds(): // It could found a second cluster.
+		return fmt.Errorf("nothing was changed: %s", s.state.Advice())
 	}
 	if err := s.load(cmd); err != nil {
 		return err
@@ -109,34 +113,6 @@ func awaitMajority(ctx context.Context, peer *conch.Peer) {
 			return
 		}
 	}
-}
-
-// joinAgain handles a machine that is a member already. An earlier conch join may have been
-// interrupted before it started the peer.
-func (s *setup) joinAgain(cmd *cobra.Command) error {
-	invitation, _ := invite.Parse(s.request.Invitation) // takeInvitation has checked it.
-	switch name := s.request.Given.Value("name"); {
-	case s.info.CA != invitation.CA:
-		return fmt.Errorf("%s, and the invitation is from another one. To change clusters, run conch leave first", s.alreadyMember())
-	case name != "" && name != s.info.Name:
-		return fmt.Errorf("%s. For a second peer on this machine, give it a state directory of its own with --dir", s.alreadyMember())
-	}
-	s.announce("%s is already a member of this cluster, at %s.")
-	unfit, socket := s.load(cmd), serviceSocket // A peer that runs does not mind what has become of its files.
-	if s.service == nil {
-		socket = cmp.Or(s.settings.Socket, filepath.Join(s.dir, local.SocketName))
-	}
-	if inbound.Serves(socket) {
-		s.out.Printf("Its peer is running, so nothing was changed. If the peer cannot find the cluster, stop it and repeat this command.")
-		return nil
-	}
-	if unfit != nil {
-		return unfit
-	}
-	if err := s.enroll(cmd, s.join); err != nil {
-		return err
-	}
-	return s.start(cmd)
 }
 
 // isOneInvitation reports whether arguments are an invitation that was split at line breaks, or the

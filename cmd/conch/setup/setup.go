@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/outfile"
+	"github.com/conchlock/conch/internal/statedir"
 )
 
 // Runner runs a peer in the foreground, as conch peer does.
@@ -34,7 +35,8 @@ type setup struct {
 	out      *show.Lines
 	service  *systemService // nil if the peer runs in the foreground
 	dir      string
-	info     join.Info // what dir says
+	state    statedir.Dir // of dir, before the command has changed it
+	info     join.Info    // what dir says
 	request  settings.Request
 	settings settings.Peer
 	note     settings.Unfinished // of this run
@@ -74,13 +76,38 @@ func (s *setup) prepare(cmd *cobra.Command) (err error) {
 	if s.service != nil {
 		s.dir, s.request.File = settings.ServiceDir, settings.ServiceFile
 	}
-	s.dir, s.info, err = settings.Inspect(s.dir)
-	if s.request.Given["dir"] = []string{s.dir}; err != nil {
+	if err := s.inspect(); err != nil {
 		return err
 	}
 	s.note = settings.Unfinished{Command: cmd.Name(), Given: s.request.Given}
 	s.note.Unsaved, err = s.request.Given.Kept()
 	return err
+}
+
+// inspect reads the state of the machine.
+func (s *setup) inspect() (err error) {
+	if s.state, err = settings.Inspect(s.dir, !s.running()); err != nil {
+		return err
+	}
+	s.dir = s.state.Path
+	s.request.Given["dir"] = []string{s.dir}
+	s.info, _ = join.Inspect(s.dir) // The state tells of damage.
+	if s.state.State == statedir.Damaged {
+		s.info = join.Info{}
+	}
+	return nil
+}
+
+// running reports whether the machine's peer answers at its socket.
+func (s *setup) running() bool {
+	if s.service != nil {
+		return inbound.Serves(serviceSocket)
+	}
+	dir := s.dir
+	if dir == "" {
+		dir, _ = statedir.Default() // Inspect reports that error.
+	}
+	return inbound.Serves(cmp.Or(s.settings.Socket, filepath.Join(dir, local.SocketName)))
 }
 
 // load reads and checks the settings, with the rights that the peer will have.
@@ -89,6 +116,7 @@ func (s *setup) load(cmd *cobra.Command) error {
 		if s.settings, err = settings.Load(s.request); err != nil {
 			return err
 		}
+		s.settings.Info = s.info // It is empty if the keys cannot be trusted.
 		return s.settings.CheckStart()
 	})
 	if err != nil {
@@ -118,16 +146,16 @@ func (s *setup) enroll(cmd *cobra.Command, enter func(context.Context) error) er
 				return err
 			}
 		}
-		if err := join.Reuse(s.dir, func() error { return enter(cmd.Context()) }); err != nil {
+		if err := join.Reuse(s.state, func() error { return enter(cmd.Context()) }); err != nil {
 			return s.settings.Explain(err)
 		}
-		_, s.info, err = settings.Inspect(s.dir)
+		s.info, err = join.Inspect(s.dir)
 		return err
 	})
 	if err == nil {
 		return s.keepSettings()
 	}
-	if info, _ := join.Inspect(s.dir); info.State != join.Joined {
+	if info, _ := join.Inspect(s.dir); info.State != join.Joined || s.state.State == statedir.Damaged {
 		settings.FinishSetup(s.dir)
 		for _, dir := range created {
 			_ = os.Remove(dir) // It stays if it has the key of a join that can be repeated.
@@ -155,22 +183,11 @@ func (s *setup) alreadyMember() string {
 	return fmt.Sprintf("nothing was changed: this machine is already the member %s of a cluster, with its state in %s", s.info.Name, s.dir)
 }
 
-// startCommand returns the command that starts the peer later.
-func (s *setup) startCommand(cmd *cobra.Command) string {
-	switch {
-	case s.service != nil:
-		return "systemctl enable --now conch"
-	case cmd.Flags().Changed("dir"):
-		return "conch peer --dir " + s.dir
-	}
-	return "conch peer"
-}
-
 // start starts the peer of a member, as a service or in the foreground.
 func (s *setup) start(cmd *cobra.Command) error {
 	switch {
 	case s.noStart:
-		s.out.Printf("Start its peer with: %s", s.startCommand(cmd))
+		s.out.Printf("Start its peer with: %s", s.state.Command("peer"))
 		settings.FinishSetup(s.dir)
 		return nil
 	case s.service != nil:
@@ -181,7 +198,7 @@ func (s *setup) start(cmd *cobra.Command) error {
 		s.out.Printf("The service conch is running, and starts at boot. To see the cluster, run conch status.")
 		return nil
 	}
-	s.out.Printf("The peer runs until you press Ctrl-C. Start it again with: %s", s.startCommand(cmd))
+	s.out.Printf("The peer runs until you press Ctrl-C. Start it again with: %s", s.state.Command("peer"))
 	if path := s.settings.SocketPath(); path != "" && !local.IsDefault(path) {
 		if abs, err := filepath.Abs(path); err == nil {
 			s.out.Printf("Commands reach it after: export CONCH_ADDR=%s%s", local.UnixPrefix, abs)

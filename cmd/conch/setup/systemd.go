@@ -17,13 +17,14 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
+	"github.com/conchlock/conch/internal/statedir"
 )
 
 // These are the names and places that packaging/systemd/conch.service uses.
 const (
 	serviceUnit   = "conch.service"
 	serviceUser   = "conch"
-	serviceSocket = "/run/conch/conch.sock"
+	serviceSocket = statedir.ServiceSocket
 )
 
 // systemService is the installed systemd service. Where that matters, nil means that there is none.

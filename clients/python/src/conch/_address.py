@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import codecs
+import hashlib
 import ipaddress
+import json
 import os
 import re
 import socket
@@ -17,8 +19,10 @@ from ._errors import ConchError
 
 UNIX = "unix:"
 ADDR_FILE = Path("/etc/conch/addr")
+MACHINE_ID_FILE = Path("/etc/machine-id")
 
 _SOCKET = "conch.sock"
+_KEYS = "member.json"
 _HOST_PORT = re.compile(r"(?:\[([\w:.%-]+)\]|([\w.-]+)):([0-9]{1,5})")
 
 
@@ -52,10 +56,63 @@ def _user() -> int:
     return -1 if sys.platform == "win32" else os.getuid()
 
 
+def follow(addr: str) -> tuple[str, bool]:
+    """Return the default address again, and whether it is final.
+
+    The first conch init on a machine changes the default, so it is final only once a peer has its
+    place there.
+    """
+    session, home = _session_socket(), _default_dir()
+    if addr != UNIX + session or os.path.lexists(session):
+        return addr, True
+    if home and _is_settled(home) and default_addr() == f"{UNIX}{home / _SOCKET}":
+        return f"{UNIX}{home / _SOCKET}", True
+    return addr, False
+
+
 def _default_dir() -> Path | None:
-    """Return the state directory of a peer that is given none, or None without a home."""
+    """Return the state directory of a peer that is given none, or None without a home.
+
+    That is the one named after the host, unless that has no state and the machine certainly has its
+    state under an earlier host name.
+    """
     home = Path(os.path.expanduser("~"))
-    return home / ".conch" / socket.gethostname().lower() if home.is_absolute() else None
+    if not home.is_absolute():
+        return None
+    named, machine = home / ".conch" / socket.gethostname().lower(), _machine_id()
+    if not machine or _is_settled(named) or os.path.exists(named / _KEYS):
+        return named
+    try:
+        own = [d for d in named.parent.iterdir() if not d.is_symlink() and _is_own(d, machine)]
+    except OSError:
+        return named
+    return own[0] if len(own) == 1 else named
+
+
+def _machine_id() -> str:
+    """Return the hash of the machine's ID that its state has, or "" if the system has no ID."""
+    try:
+        text = MACHINE_ID_FILE.read_bytes().strip()
+    except OSError:
+        return ""
+    return hashlib.sha256(b"conch " + text).hexdigest()[:32] if len(text) == 32 else ""
+
+
+def _is_own(directory: Path, machine: str) -> bool:
+    """Report whether a member has this machine's ID and one of its IP addresses."""
+    try:
+        keys = json.loads((directory / _KEYS).read_bytes())
+        if keys["machine"] != machine:
+            return False
+        host = host_and_port(keys["addr"])[0]
+        family, kind, _, _, place = socket.getaddrinfo(
+            host, 0, type=socket.SOCK_DGRAM, flags=socket.AI_NUMERICHOST
+        )[0]
+        with socket.socket(family, kind) as probe:
+            probe.bind(place)
+    except (OSError, ValueError, LookupError, TypeError, ConchError):
+        return False
+    return True
 
 
 def _is_settled(directory: Path) -> bool:

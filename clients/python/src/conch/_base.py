@@ -86,7 +86,8 @@ class BaseConch:
         self.ttl = DEFAULT_TTL if ttl is None else ttl
         self.label = label
         self.closed = False
-        self._settings = Settings(addrs, credentials, ttl, label, alone, eager, learns)
+        follows = not (addr or credentials or os.environ.get("CONCH_ADDR")) and len(addrs) == 1
+        self._settings = Settings(addrs, credentials, ttl, label, alone, eager, learns, follows)
         self._clients: dict[int, Client] = {}
         self._closer: int | None = None  # It is the thread that has called close.
         # Every hold refers to its client, so a client is only collected when it holds nothing.

@@ -52,6 +52,7 @@ class Settings:
     alone: bool
     eager: bool
     learns: bool = False  # The addresses are those of a credential, and peers tell later ones.
+    follows: bool = False  # The address is the default, and may change until a peer has run.
 
 
 class Client:
@@ -66,7 +67,9 @@ class Client:
         self.session_id: str | None = None  # It outlasts its session, until there is another.
         self.closing = False  # No hold begins any more.
         self._stopped = False  # The machine takes no more steps.
-        self._cluster = Cluster(settings.addrs, settings.credentials, settings.learns)
+        self._cluster = Cluster(
+            settings.addrs, settings.credentials, settings.learns, settings.follows
+        )
         self._machine = Machine()
         self._events: collections.deque[Event] = collections.deque()
         self._stepping = False

@@ -7,7 +7,7 @@ import contextlib
 import hashlib
 import os
 
-from ._address import UNIX, host_and_port
+from ._address import UNIX, follow, host_and_port
 from ._errors import ConchError, NoPeer, OtherCluster
 from ._http import Target
 from ._link import Link, Message
@@ -91,7 +91,14 @@ class Member:
 class Cluster:
     """The addresses of a client, and what it has learned about them."""
 
-    def __init__(self, addrs: list[str], credentials: Credentials | None, learns: bool = False):
+    def __init__(
+        self,
+        addrs: list[str],
+        credentials: Credentials | None,
+        learns: bool = False,
+        follows: bool = False,
+    ):
+        self._follows = follows
         self._credentials, self._learns, self._seed = credentials, learns, os.urandom(16)
         self._addrs = self._arrange(addrs) if learns else addrs
         self._resolver = Resolver()
@@ -123,6 +130,9 @@ class Cluster:
 
     async def targets(self) -> list[Target]:
         """List the places to try. A host name stands for all its IP addresses."""
+        if self._follows:
+            addr, final = follow(self._addrs[0])
+            self._addrs, self._follows = [addr], not final
         hosts = [addr for addr in self._addrs if not addr.startswith(UNIX)]
         for addr in hosts:
             if addr not in self._lookups or self._lookups[addr].done():

@@ -1,0 +1,101 @@
+package statedir
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"net"
+	"net/netip"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Default returns the state directory of a peer that is given none: ~/.conch/HOSTNAME. Cron and a
+// login shell agree on that path, and machines that share a home directory do not. If that directory
+// has no state, and the machine certainly has its state under an earlier host name, Default returns
+// the earlier directory.
+func Default() (string, error) {
+	home, _ := os.UserHomeDir()
+	if home == "" {
+		if u, err := user.Current(); err == nil {
+			home = u.HomeDir
+		}
+	}
+	if !filepath.IsAbs(home) {
+		return "", errors.New("this user has no home directory")
+	}
+	host, err := os.Hostname()
+	if err != nil {
+		return "", err
+	}
+	return own(filepath.Join(home, ".conch", strings.ToLower(host)), MachineID()), nil
+}
+
+// own returns the directory of the machine with an ID, given the one that is named after its host. The
+// ID alone proves nothing, because copies of a machine may keep it.
+func own(named, id string) string {
+	if d := (Dir{Path: named}); id == "" || d.has(KeysFile) || d.has(StateFile) {
+		return named
+	}
+	found := slices.DeleteFunc(beside(named), func(d Dir) bool { return d.machine != id || !isOwnAddr(d.Addr) })
+	if len(found) != 1 {
+		return named
+	}
+	return found[0].Path
+}
+
+// beside returns the other directories with the same parent that have keys.
+func beside(path string) (dirs []Dir) {
+	parent := filepath.Dir(path)
+	entries, _ := os.ReadDir(parent) // It may not exist.
+	for _, e := range entries {
+		if d := (Dir{Path: filepath.Join(parent, e.Name())}); e.IsDir() && d.Path != path && d.has(KeysFile) {
+			if d, err := Inspect(d.Path); err == nil {
+				dirs = append(dirs, d)
+			}
+		}
+	}
+	return dirs
+}
+
+// Strays returns the members that a new machine may have been under another host name. They may also
+// be other machines that share the home directory. Only the default directory has strays.
+func (d Dir) Strays() []Dir {
+	if d.State != New || !d.isDefault() {
+		return nil
+	}
+	id := MachineID()
+	return slices.DeleteFunc(beside(d.Path), func(other Dir) bool {
+		return other.State != Member || id != "" && other.machine != "" && other.machine != id
+	})
+}
+
+func (d Dir) isDefault() bool {
+	path, err := Default()
+	return err == nil && path == d.Path
+}
+
+// isOwnAddr reports whether HOST:PORT has an IP address of this machine.
+func isOwnAddr(addr string) bool {
+	parsed, err := netip.ParseAddrPort(addr)
+	if err != nil {
+		return false
+	}
+	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(parsed.Addr(), 0)))
+	return err == nil && conn.Close() == nil
+}
+
+// MachineID returns a hash of /etc/machine-id, which is itself confidential, or "" if the system has no ID.
+func MachineID() string {
+	const length = 32 // see machine-id(5)
+	id, _ := os.ReadFile("/etc/machine-id")
+	if id = bytes.TrimSpace(id); len(id) != length {
+		return ""
+	}
+	sum := sha256.Sum256(append([]byte("conch "), id...))
+	return hex.EncodeToString(sum[:])[:length]
+}
