@@ -149,7 +149,7 @@ func TestInitAfterLostDisk(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.cluster("--ttl 2s")[0].Kill()
 	web1 := n.web(1)
-	web1.says(exit.False, "rm -r .conch/web1; conch init", "conch join")
+	web1.says(exit.False, "rm -r .conch/web1; conch init --dir .conch/web1", "is calling this address", "conch join")
 	web1.says(exit.Misused, "conch peer", "is not the state directory of a cluster member")
 	n.web(2).awaitStatus("WARNING: voter web1 is down")
 }

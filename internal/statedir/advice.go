@@ -43,7 +43,7 @@ func (d Dir) Advice() string {
 	if len(strays) == 1 {
 		old = quote(strays[0].Path)
 	}
-	return fmt.Sprintf("this machine has no state under its host name, but %s. If that is this machine under an earlier name, run ln -s %s %s. "+
+	return fmt.Sprintf("this machine has no state under its host name, but %s. If that is this machine under an earlier name, run ln -s %s %s and repeat this command. "+
 		"Otherwise run %s to join a cluster, or conch init --dir %[3]s to start another one",
 		strings.Join(members, ", and "), old, quote(d.Path), d.Command("join INVITATION"))
 }

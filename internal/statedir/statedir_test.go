@@ -1,0 +1,99 @@
+package statedir
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/internal/state"
+)
+
+func write(t *testing.T, dir string, files map[string]string) {
+	t.Helper()
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func keys(state, machine, addr string) string {
+	return fmt.Sprintf(`{"format":1,"state":%q,"name":"a","addr":%q,"machine":%q}`, state, addr, machine)
+}
+
+func TestStates(t *testing.T) {
+	joined, joining := keys("joined", "", ""), keys("joining", "", "")
+	for _, tt := range []struct {
+		files  map[string]string
+		want   State
+		advice string
+	}{
+		{nil, New, "conch init --dir"},
+		{map[string]string{UnfinishedFile: `{"command":"init"}`, KeysFile: joining}, Founding, "conch init --dir"},
+		{map[string]string{UnfinishedFile: `{"command":"join"}`, KeysFile: joining}, Joining, "conch join INVITATION --dir"},
+		{map[string]string{KeysFile: joined, state.File: ""}, Member, "conch peer --dir"},
+		{map[string]string{KeysFile: keys("removed", "", ""), state.File: ""}, Removed, "conch join"},
+		{map[string]string{KeysFile: joined}, Stateless, "conch join"},
+		{map[string]string{KeysFile: joined[1:], state.File: ""}, Damaged, "not valid JSON"},
+		{map[string]string{state.File: ""}, ByHand, "its own flags"},
+	} {
+		dir := t.TempDir()
+		write(t, dir, tt.files)
+		if d, err := Inspect(dir); err != nil || d.State != tt.want || !strings.Contains(d.Advice(), tt.advice) || strings.Contains(d.Advice(), "--force") {
+			t.Errorf("%v: state %d, %v: %s", tt.files, d.State, err, d.Advice())
+		}
+	}
+}
+
+// Only the name of the checksum is not covered: without it, the file is one of an earlier release.
+func TestEveryDamagedCharacterIsFound(t *testing.T) {
+	text := keys("joined", "id", "10.0.0.1:7400")
+	covered := len(text) - 1
+	text = fmt.Sprintf(`%s,"checksum":%q}`, text[:covered], Checksum([]byte(text)))
+	var spaced map[string]any
+	if err := json.Unmarshal([]byte(text), &spaced); err != nil {
+		t.Fatal(err)
+	}
+	sorted, err := json.MarshalIndent(spaced, "", " ")
+	if d, _ := Parse(sorted); err != nil || d.State != Member {
+		t.Fatalf("another layout gives %+v, %v", d, err)
+	}
+	for i := range covered {
+		damaged := []byte(text)
+		damaged[i] ^= 2
+		if d, err := Parse(damaged); d.State != Damaged {
+			t.Errorf("%s gives %+v, %v", damaged, d, err)
+		}
+	}
+}
+
+func TestOwnDirectory(t *testing.T) {
+	const here, elsewhere = "127.0.0.1:7400", "192.0.2.1:7400"
+	for what, tt := range map[string]struct {
+		dirs     map[string]string
+		id, want string
+	}{
+		"a new host name":          {map[string]string{"old": keys("joined", "id", here)}, "id", "old"},
+		"a removed machine":        {map[string]string{"old": keys("removed", "id", here)}, "id", "old"},
+		"state under the new name": {map[string]string{"old": keys("joined", "id", here), "new": keys("joined", "", here)}, "id", "new"},
+		"another machine":          {map[string]string{"old": keys("joined", "other", here)}, "id", "new"},
+		"a copy of the machine":    {map[string]string{"old": keys("joined", "id", elsewhere)}, "id", "new"},
+		"a name in the DNS":        {map[string]string{"old": keys("joined", "id", "localhost:7400")}, "id", "new"},
+		"no ID":                    {map[string]string{"old": keys("joined", "", here)}, "", "new"},
+		"two earlier names":        {map[string]string{"old": keys("joined", "id", here), "older": keys("joined", "id", here)}, "id", "new"},
+	} {
+		home := t.TempDir()
+		for name, text := range tt.dirs {
+			write(t, filepath.Join(home, name), map[string]string{KeysFile: text, StateFile: ""})
+		}
+		if got := own(filepath.Join(home, "new"), tt.id); got != filepath.Join(home, tt.want) {
+			t.Errorf("%s: got %s, want %s", what, got, tt.want)
+		}
+	}
+}
