@@ -58,7 +58,7 @@ const (
 
 	Requested  EventKind = "requested"  // A request for a lock begins: Session.
 	Settled    EventKind = "settled"    // It has been granted or refused, or was given up: Session.
-	Overloaded EventKind = "overloaded" // The peer has refused a request because of its load: Session.
+	Overloaded EventKind = "overloaded" // The peer has refused a request, now settled, because of its load: Session.
 
 	Granted       EventKind = "granted"        // A hold begins in the current session: Hold, Until, Eager.
 	TicketIssued  EventKind = "ticket-issued"  // AskTicket has succeeded: Hold, Until.

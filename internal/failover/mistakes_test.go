@@ -18,7 +18,7 @@ func TestMistakes(t *testing.T) {
 		"two moves have one number":              {In: "Machine.planMove", Old: "h.move++", New: "h.move = 1"},
 		"handshakes pile up":                     {In: "Machine.connected", Old: "+m.gap()", New: ""},
 		"a peer without a majority will do":      {In: "Machine.deadline", Old: " || !s.serves", New: ""},
-		"a refusal is no reason to leave":        {In: "Machine.overloaded", Old: "true, true", New: "true, false"},
+		"a refusal is no reason to leave":        {In: "Machine.overloaded", Old: "s.leaving = true", New: ""},
 		"holds leave an overloaded peer":         {In: "Machine.planLeaving", Old: "!m.has(s, m.live) && ", New: ""},
 	} {
 		overlay.Mistake(t, longtest.Deep(), what, edit, "TestSimulation", "1m")
@@ -29,4 +29,6 @@ func TestMistakes(t *testing.T) {
 	} {
 		overlay.Mistake(t, longtest.Deep(), what, edit, "TestCrowd", "1m")
 	}
+	edit := overlay.Edit{In: "Machine.overloaded", Old: "s.requests == 0", New: "true"}
+	overlay.Mistake(t, longtest.Deep(), "a refusal costs a waiter its place", edit, "TestWaiterKeepsItsPlaceInShortOverload", "1m")
 }

@@ -13,12 +13,19 @@ const spareTime = time.Minute
 func (m *Machine) Leaving() bool { return m.current != nil && m.current.leaving }
 
 // overloaded records a refusal. The session's own address may be that of a load balancer, so it is
-// tried, too, but only when the refusals have gone on for spareTime.
+// tried, too, but only when the refusals have gone on for spareTime. Requests that wait at the peer
+// would lose their places, so they keep the client there for just as long.
 func (m *Machine) overloaded(s *session) {
 	if i := indexOf(m.addrs, s.addr); i >= 0 && !s.refused {
 		m.addrs[i].spared = m.now + spareTime
 	}
-	s.refused, s.leaving = true, true
+	if !s.refused || m.now > s.lastRefusal+spareTime {
+		s.firstRefusal = m.now
+	}
+	s.refused, s.lastRefusal = true, m.now
+	if s.requests == 0 || m.now >= s.firstRefusal+spareTime {
+		s.leaving = true
+	}
 }
 
 // planLeaving keeps the client at its peer if it holds a lock, or has no other address to try.

@@ -56,3 +56,34 @@ func TestGrantEndsLeaving(t *testing.T) {
 		t.Errorf("got %+v, want the end of the attempt", actions)
 	}
 }
+
+// refuseBesideWaiter refuses a request at each interval while another one waits. It returns when the
+// client looks for another peer, or Never.
+func refuseBesideWaiter(interval Time) Time {
+	m := searchAmong("a", "b").machine
+	step := func(now Time, e Event) []Action {
+		actions, _ := m.Step(now, e)
+		for _, a := range actions {
+			if a.Kind == KeepAlive {
+				m.Step(now, Event{Kind: Answered, Call: a.Call, Term: defaultTerm, Serves: true})
+			}
+		}
+		return actions
+	}
+	step(0, Event{Kind: Opened, Call: 1, TTL: 3 * defaultTerm, Term: defaultTerm, Serves: true})
+	step(0, Event{Kind: Requested, Session: 1})
+	for now := Time(0); now < 10*spareTime; now += interval {
+		if slices.ContainsFunc(step(now, Event{Kind: Overloaded, Session: 1}), func(a Action) bool { return a.Kind == Dial }) {
+			return now
+		}
+	}
+	return Never
+}
+
+func TestWaiterKeepsItsPlaceInShortOverload(t *testing.T) {
+	for interval, want := range map[Time]Time{10 * time.Second: spareTime, 2 * spareTime: Never} {
+		if got := refuseBesideWaiter(interval); got != want {
+			t.Errorf("with a refusal every %s, the client leaves after %s, want %s", interval, got, want)
+		}
+	}
+}

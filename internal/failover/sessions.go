@@ -30,6 +30,8 @@ type session struct {
 	refused  bool // The peer has refused a request because of its load.
 	leaving  bool // The client looks for another peer because of that.
 
+	firstRefusal, lastRefusal Time // These bound the latest refusals that were at most spareTime apart.
+
 	call       int  // It is the keep-alive that is under way, or 0.
 	sent, wait Time // These describe the latest keep-alive.
 	heard      int  // It is the highest call that was answered.

@@ -314,10 +314,11 @@ func (s *sim) lock() {
 		if s.random.IntN(2) == 0 { // The call fails.
 			s.step(Event{Kind: Prompt, Session: s.current})
 		}
-		if s.random.IntN(4) == 0 {
-			s.step(Event{Kind: Overloaded, Session: s.current})
+		if request.Kind = Settled; s.random.IntN(4) == 0 {
+			s.step(request)
+			s.step(Event{Kind: Overloaded, Session: request.Session})
+			return
 		}
-		request.Kind = Settled
 		s.after(s.term, func() { s.step(request) })
 		return
 	}
@@ -436,7 +437,7 @@ func (s *sim) start(peers []*simPeer, grace Time) {
 }
 
 // leaveOverloaded lets the client's peer refuse requests. The client must stay while it holds a lock,
-// and leave when it holds none.
+// and leave when it holds none. A waiting request only delays that.
 func (s *sim) leaveOverloaded(peers []*simPeer) {
 	s.start(peers, 0)
 	full := s.sessions[s.current].peer
@@ -450,6 +451,9 @@ func (s *sim) leaveOverloaded(peers []*simPeer) {
 	}
 	s.step(Event{Kind: Forget, Hold: s.lastHold})
 	delete(s.holds, s.lastHold)
+	if s.random.IntN(2) == 0 {
+		s.step(Event{Kind: Requested, Session: s.current})
+	}
 	for end := s.now + 20*spareTime; s.sessions[s.current].peer == full; refuse() {
 		if s.now > end {
 			s.Fatalf("at %s, the client is still at the overloaded peer", s.now)

@@ -132,3 +132,23 @@ def test_a_refused_waiter_asks_as_soon_as_it_has_another_peer(
     first.rules["Acquire"] = overloaded
     second.rules["Open"] = lambda call: pausing.wait(LONG) and call.forward()
     background(client.lock, name).result(SOON).release()
+
+
+def test_a_refusal_does_not_cost_a_waiter_its_place(
+    cluster, new_proxy, connect, other, name, background
+):
+    def refuse_others(call):
+        return call.forward() if call.fields["lock"] == name else overloaded(call)
+
+    first, second = new_proxy(cluster.tcp["a"]), new_proxy(cluster.tcp["c"])
+    second.rules["Open"] = lose_call
+    client = connect([first.addr, second.addr], ttl=60)
+    with other.lock(name):
+        waiter = background(client.lock, name)
+        cluster.await_waiters(name, 1)
+        second.rules.clear()
+        first.rules["Acquire"] = refuse_others
+        with pytest.raises(conch.CannotTell):
+            client.lock(f"{name}-refused", 0)
+    waiter.result(SOON).release()
+    assert not second.seen("Acquire")

@@ -15,7 +15,7 @@ func TestMistakes(t *testing.T) {
 		{"a voter that has lost its disk is ready", "../../voters/Survey.Health", "case own.State == view.MemberWiped:", "case false:"},
 		{"a voter that has lost its disk counts as up", "../../voters/Survey.missing", "s.state(m) == view.MemberUp", "s.Peers[m.Name].Up"},
 		{"an eager hold needs no ticket", "../../../client/hold.prepare", "return prepared", "return true"},
-		{"a client stays at a full peer", "../../failover/Machine.overloaded", "true, true", "true, false"},
+		{"a client stays at a full peer", "../../failover/Machine.overloaded", "s.leaving = true", ""},
 		{"a job gets one attempt too many", "../../memo/Memo.exhausted", ">= limit", "> limit"},
 		{"a paused job runs", "../../../skipped", `case v.Paused != "":`, "case false:"},
 	} {

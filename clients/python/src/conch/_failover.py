@@ -473,7 +473,11 @@ class Machine:
         for a in self._addrs:
             if a.name == s.addr and not s.refused:
                 a.spared = self._now + _SPARE_TIME
-        s.refused = s.leaving = True
+        if not s.refused or self._now > s.last_refusal + _SPARE_TIME:
+            s.first_refusal = self._now
+        s.refused, s.last_refusal = True, self._now
+        if not s.requests or self._now >= s.first_refusal + _SPARE_TIME:
+            s.leaving = True
 
     def _plan_leaving(self) -> None:
         if (s := self._current) and s.leaving:

@@ -29,6 +29,8 @@ class Session:
     watched: bool = False
     refused: bool = False  # The peer has refused a request because of its load.
     leaving: bool = False  # The client looks for another peer because of that.
+    first_refusal: int = 0  # These bound the latest refusals that were at most a minute apart.
+    last_refusal: int = 0
     call: int = 0  # It is the keep-alive that is under way.
     wait: int = 0
     prompted: int = 0  # A call with a higher number than this is needed.
