@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/secret"
 	"github.com/conchlock/conch/internal/voters"
 )
 
@@ -134,13 +135,15 @@ func (c Config) joining() (host join.Host, o join.Options, err error) {
 	return host, o, errors.Join(unfit, c.checkValues())
 }
 
-// checkSecret refuses an invitation in a field whose errors would quote it.
+// checkSecret refuses a secret in a field whose errors would quote it.
 func (c *Config) checkSecret() error {
 	switch {
 	case invite.Looks(c.Name):
 		return wrong("Name", "it is an invitation, not a name")
 	case invite.Looks(c.Advertise + c.Listen + c.ClientAddr):
 		return wrong("Advertise", "an invitation was given in place of an address")
+	case secret.In(c.Advertise + c.Listen + c.ClientAddr):
+		return wrong("Advertise", "a credential was given in place of an address")
 	}
 	return nil
 }

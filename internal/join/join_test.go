@@ -88,6 +88,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 			{conch.Config{Invitation: foreign}, "Invitation", "not for the cluster,conch invite"},
 			{conch.Config{Invitation: good, Advertise: "nowhere.invalid"}, "Advertise", "cannot reach,nowhere.invalid:7400,firewall"},
 			{conch.Config{Invitation: good, Advertise: "0.0.0.0", Listen: ":7400"}, "Advertise", "no address"},
+			{conch.Config{Invitation: good, Advertise: strings.Replace(good, "invite-", "client-1.", 1)}, "Advertise", "a credential was given"},
 			{conch.Config{Invitation: good, Advertise: good}, "Advertise", "in place of an address"},
 			{conch.Config{Invitation: good, TLS: conch.TLS{Optional: true}}, "TLS", "always requires"},
 			{conch.Config{Invitation: good, Peers: virtual.Peers(1)}, "Peers", "no list"},

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"os"
+	"runtime"
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
@@ -19,6 +20,10 @@ func TestMistakes(t *testing.T) {
 		{"an invitation is taken as the value of a flag", "../settings/MisplacedInvitation", "!secret.In(value)", "secret.In(value)"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "SetupRefuses", "2m", ".")
+	}
+	if runtime.GOOS == "linux" {
+		edit := overlay.Edit{In: "takeInvitation", Old: "eraseArgs(args)", New: ""}
+		overlay.Mistake(t, longtest.Deep(), "ps shows the invitation", edit, "InvitationLeavesTheArguments", "2m", ".")
 	}
 	if os.Geteuid() == 0 {
 		edit := overlay.Edit{In: "../settings/loader.checkOwner", Old: "owner.LockedOut()", New: "false"}
