@@ -95,6 +95,11 @@ type Config struct {
 	VoterCount   int
 	ReplaceAfter time.Duration
 
+	// Local makes Init found a local cluster, for development and tests. It has one member, listens only
+	// on the loopback and admits no machines, so its locks exclude only the programs of this machine.
+	// Listen and Advertise must be unset, and Name defaults to "local". Join ignores this field.
+	Local bool
+
 	// Name is this peer's name. It must match [a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])? and
 	// be among the peers. No two processes may use the same name.
 	Name string

@@ -28,6 +28,7 @@ import (
 //
 // Init first listens for five seconds, and fails if the peers of an earlier cluster call this
 // address. If the directory is a member's already, Init changes nothing and returns "".
+// With cfg.Local, Init does not listen, and there is no invitation.
 func Init(ctx context.Context, cfg Config) (invitation string, err error) {
 	if cfg.Invitation != "" {
 		return "", prefixed(wrong("Invitation", "Init founds a new cluster; to use an invitation, call Join"))
@@ -116,7 +117,7 @@ func (c Config) joining() (host join.Host, o join.Options, err error) {
 	}
 	unfit := c.checkInvited()
 	o = join.Options{
-		Name: c.Name, Listen: c.Listen, Advertise: c.Advertise, ClientAddr: c.ClientAddr, NoVote: c.NoVote, Invitation: c.Invitation,
+		Name: c.Name, Listen: c.Listen, Advertise: c.Advertise, ClientAddr: c.ClientAddr, NoVote: c.NoVote, Invitation: c.Invitation, Local: c.Local,
 		Logger: cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
 		Policy: algo.Policy{
 			WantVoters:   uint32(cmp.Or(c.VoterCount, voters.DefaultVoters)),

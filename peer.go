@@ -103,6 +103,9 @@ func (p *Peer) start(ctx context.Context, cfg Config) error {
 		return err
 	}
 	p.links, p.listen, agreement.Links = links, links.Addr(), links
+	if p.isLocal() { // Its port changes at each start.
+		p.advertise = p.listen
+	}
 	p.incarnation, p.since = kept.Incarnation(), time.Now()
 	p.node, err = node.Start(node.Config{
 		Setup:     p.setup(cfg, kept, agreement.Record),
@@ -216,7 +219,7 @@ func (p *Peer) places() map[algo.PeerName]string {
 
 // setup says what this incarnation begins with.
 func (p *Peer) setup(cfg Config, kept env.State, record membership.Record) algo.Setup {
-	promises, good := kept.Kept()
+	promises, good := p.promises(cfg, kept)
 	memos, blank := kept.Memos()
 	voters := p.identity.Voters()
 	others := slices.Clone(voters)

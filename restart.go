@@ -24,6 +24,7 @@ func (p *Peer) openState(cfg Config) (env.State, error) {
 	if cfg.Dir == "" {
 		return p.env.State(at), nil
 	}
+	at.Claim = p.isLocal() // Machines that share a home directory may all take this one for their own.
 	s, err := state.Open(cfg.Dir, p.name, at)
 	if err != nil {
 		return nil, &ConfigError{"Dir", err}
@@ -35,6 +36,17 @@ func (p *Peer) openState(cfg Config) (env.State, error) {
 		return s.Close()
 	})
 	return s, nil
+}
+
+// isLocal reports whether the peer is the only member of a local cluster.
+func (p *Peer) isLocal() bool { return p.member != nil && p.member.Configuration().Local() }
+
+// promises returns what earlier incarnations have promised, and whether that is all of it. The peer of
+// a local cluster has promised only to itself. So unless it has crashed, or holds have outlived it,
+// nobody relies on a promise that it has forgotten in a reboot.
+func (p *Peer) promises(cfg Config, kept env.State) (_ []algo.Promise, all bool) {
+	promises, all := kept.Kept()
+	return promises, all || p.isLocal() && !kept.Crashed() && !cfg.Crashed
 }
 
 // damage names the locks whose notes or job records were damaged on disk, or returns "".

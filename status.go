@@ -54,7 +54,7 @@ type Status struct {
 // Summary describes the cluster in one line, as in "3 voters, encrypted, survives 1 failure".
 func (s Status) Summary() string {
 	h := s.Health
-	if len(h.Voters) == 0 {
+	if len(h.Voters) == 0 || h.Local {
 		return h.Summary()
 	}
 	voting := slices.DeleteFunc(slices.Clone(h.Voters), func(v view.Voter) bool { return !v.Votes })

@@ -59,6 +59,9 @@ type Client struct {
 // cluster that machines join by invitation, and never changes.
 func (p Policy) PinsKeys() bool { return p.CA != Key{} }
 
+// Local reports whether the cluster is for the programs of one machine. It then has one member for good.
+func (p Policy) Local() bool { return p.WantVoters == 1 }
+
 // Equal reports whether two policies are the same.
 func (p Policy) Equal(q Policy) bool {
 	return p.CA == q.CA && p.WantVoters == q.WantVoters && p.ReplaceAfter == q.ReplaceAfter &&

@@ -24,6 +24,9 @@ type Health struct {
 	// Warnings says which automatic changes of the voters are coming, and which ones lack a spare.
 	// Each is a sentence without a full stop.
 	Warnings []string `json:"warnings,omitempty"`
+	// Local means that the cluster is from conch init --local, so that its locks exclude only the
+	// programs of one machine.
+	Local bool `json:"local,omitempty"`
 }
 
 // Voter says whether a voter can vote.
@@ -39,6 +42,9 @@ type Voter struct {
 func (h Health) Summary() string {
 	if len(h.Voters) == 0 {
 		return "this peer runs an earlier release, which does not report how many voters can vote"
+	}
+	if h.Local {
+		return "a local cluster, whose locks exclude only this machine's programs"
 	}
 	voting := 0
 	for _, v := range h.Voters {

@@ -1161,6 +1161,9 @@ components:
           type: array
           items:
             type: string
+        local:
+          description: "conch init --local has made the cluster, so its locks exclude only the programs of one machine"
+          type: boolean
     Voter:
       type: object
       description: "Voter says whether a voter can vote."

@@ -83,6 +83,8 @@ func (c *Config) Check() error {
 			check("AdminLocks", fmt.Errorf("%d is negative", c.AdminLocks))
 		}
 	}
+	check("Serve", c.checkLocal(c.Serve))
+	check("Admin", c.checkLocal(c.Admin))
 	_, _, err := c.ReadRules()
 	return errors.Join(append(errs, err)...)
 }

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"cmp"
+	"fmt"
 	"net"
 	"net/netip"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
 )
 
@@ -26,6 +28,17 @@ func (c *Config) door() (inbound.Door, error) {
 		return inbound.Door{}, &conch.ConfigError{Field: "TLS", Err: err}
 	}
 	return inbound.Door{Certs: source, Logger: c.Notices}, nil
+}
+
+// checkLocal keeps the ports of a local cluster on the loopback.
+func (c *Config) checkLocal(addr string) error {
+	if addr == "" || c.Peer.Dir == "" || local.IsLoopback(addr) {
+		return nil
+	}
+	if info, _ := join.Inspect(c.Peer.Dir); !c.Peer.Local && (!info.Local || info.State != join.Joined) {
+		return nil // Join reports a directory that cannot be read.
+	}
+	return fmt.Errorf("%q: a local cluster listens only on the loopback: write 127.0.0.1:PORT", addr)
 }
 
 // serveRemote opens the port for remote clients, if there is one.

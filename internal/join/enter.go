@@ -56,6 +56,9 @@ func Found(ctx context.Context, host Host, o Options, ownHost func() (string, er
 	if e.former.State == Joined {
 		return "", refuse("Dir", lostState)
 	}
+	if e.Local {
+		return "", e.foundLocal()
+	}
 	if e.Advertise == "" {
 		if e.Advertise, err = ownHost(); err != nil {
 			return "", err
@@ -71,7 +74,7 @@ func Found(ctx context.Context, host Host, o Options, ownHost func() (string, er
 	e.keys.Key = privateKey{certs.NewKey()} // Another cluster may have admitted the one from before.
 	ca := privateKey{certs.NewKey()}
 	first := invite.New([]string{e.keys.Addr}, ca.fingerprint(), false, time.Now())
-	if err := e.found(ca, first, max(o.Policy.WantVoters-1, 1)); err != nil {
+	if err := e.found(ca, &first, max(o.Policy.WantVoters-1, 1)); err != nil {
 		return "", err
 	}
 	return first.Encode(), nil
@@ -133,8 +136,14 @@ func errRemoved(name string) error {
 // prepare chooses the name and the key. It keeps the key of an interrupted join, which the cluster
 // may have admitted. A member that has lost its state gets a new one, so that its vote ends.
 func (e *entrant) prepare() error {
+	if e.former.Local { // No other machine knows it.
+		e.former = keys{}
+	}
 	old := e.former
 	host, _ := os.Hostname()
+	if e.Local {
+		host = LocalName
+	}
 	name, err := nameOrHost(cmp.Or(e.Name, old.Name), host)
 	if err != nil {
 		return err
@@ -228,11 +237,15 @@ func isIP(host string) bool {
 
 func isWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
 
-// found writes version 1, which has this machine as its only voter and lists one invitation.
-func (e *entrant) found(ca privateKey, first invite.Invitation, uses uint32) error {
+// found writes version 1, which has this machine as its only voter and lists the first invitation, if any.
+func (e *entrant) found(ca privateKey, first *invite.Invitation, uses uint32) error {
 	id, ttl := state.NewID(), algo.Duration(e.TTL)
 	c := algo.Configuration{Version: 1, TTL: ttl, Before: ttl, Cluster: uint64(state.NewID()), Policy: e.Policy}
-	c.CA, c.Invitations = ca.fingerprint(), []algo.Invitation{listing(first, uses)}
+	c.CA = ca.fingerprint()
+	used := ""
+	if first != nil {
+		c.Invitations, used = []algo.Invitation{listing(*first, uses)}, first.ID()
+	}
 	c.Members = []algo.Member{{
 		Name: algo.PeerName(e.keys.Name), Addr: e.keys.Addr, ClientAddr: e.keys.ClientAddr, Votes: true, ID: id, Key: e.keys.Key.fingerprint(),
 	}}
@@ -242,7 +255,7 @@ func (e *entrant) found(ca privateKey, first invite.Invitation, uses uint32) err
 	if err := membership.Check(c); err != nil {
 		return fmt.Errorf("found the cluster: %w", err)
 	}
-	return e.store(membership.Record{ID: id, Configuration: c}, ca, e.Settings, first)
+	return e.store(membership.Record{ID: id, Configuration: c}, ca, e.Settings, used)
 }
 
 // listing returns what the configuration says about an invitation.
@@ -255,9 +268,9 @@ func listing(i invite.Invitation, uses uint32) algo.Invitation {
 
 // store makes the disk a member's. After a crash between its steps, load finds either a machine that
 // can ask again or a member.
-func (e *entrant) store(r membership.Record, ca privateKey, s Settings, used invite.Invitation) error {
+func (e *entrant) store(r membership.Record, ca privateKey, s Settings, invitationID string) error {
 	k := &e.keys
-	k.State, k.CA, k.Settings, k.Invitation = Joining, ca.fingerprint(), s, used.ID()
+	k.State, k.CA, k.Settings, k.Invitation = Joining, ca.fingerprint(), s, invitationID
 	k.addAuthority(ca)
 	if err := e.save(*k); err != nil {
 		return err

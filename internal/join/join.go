@@ -75,6 +75,7 @@ type Options struct {
 	// Only a founder uses the rest.
 
 	Settings
+	Local  bool
 	TTL    time.Duration
 	Policy algo.Policy // without keys
 }

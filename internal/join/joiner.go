@@ -196,7 +196,7 @@ func (j *joiner) foundFromFile(ctx context.Context, answers []func() greeting) e
 	if err := j.vacancy.awaitQuiet(ctx); err != nil {
 		return errors.New(err.Error())
 	}
-	return j.found(privateKey{j.invitation.Authority()}, j.invitation, 0)
+	return j.found(privateKey{j.invitation.Authority()}, &j.invitation, 0)
 }
 
 // joinAt asks one member for admission, unless it lists this machine already.
@@ -270,5 +270,5 @@ func (j *joiner) accept(g greeting) error {
 	if g.Authority == nil || g.Authority.fingerprint() != c.CA {
 		return fmt.Errorf("%s does not have the key of the cluster's CA yet", g.addr)
 	}
-	return j.store(membership.Record{ID: state.NewID(), Configuration: c}, *g.Authority, g.Settings, j.invitation)
+	return j.store(membership.Record{ID: state.NewID(), Configuration: c}, *g.Authority, g.Settings, j.invitation.ID())
 }

@@ -40,7 +40,8 @@ type Info struct {
 	Addr       string   `json:"addr"`
 	Listen     string   `json:"listen,omitempty"` // empty if it follows from Addr
 	ClientAddr string   `json:"client_addr,omitempty"`
-	CA         algo.Key `json:"ca,omitzero"` // the latest one whose key it has
+	CA         algo.Key `json:"ca,omitzero"`     // the latest one whose key it has
+	Local      bool     `json:"local,omitempty"` // See algo.Policy.Local.
 }
 
 // keys is the content of File.
@@ -129,6 +130,9 @@ func readKeys(disk Disk) (k keys, err error) {
 
 func (k keys) write(disk Disk) error {
 	k.Format, k.Machine = statedir.KeysFormat, statedir.MachineID()
+	if k.Local {
+		k.Format = statedir.LocalFormat
+	}
 	if k.State == Removed { // Whoever gets the disk later could pose as the cluster.
 		k.Authorities = nil
 	}

@@ -45,6 +45,8 @@ func (m *Member) Invite(ctx context.Context, o Invite, by records.Author) (strin
 	switch {
 	case m == nil:
 		return "", errUnpinned
+	case m.Configuration().Local():
+		return "", errLocal()
 	case o.Uses < 0 || o.Uses > membership.MaxMembers:
 		return "", refuseChange("an invitation admits 1 to %d machines, not %d", membership.MaxMembers, o.Uses)
 	case o.Reusable && o.Uses > 0:
@@ -83,6 +85,9 @@ func (m *Member) addrs(c algo.Configuration) []string {
 func (m *Member) InviteClient(ctx context.Context, name string, by records.Author) (string, error) {
 	if m == nil {
 		return "", errUnpinned
+	}
+	if info := m.Info(); info.Local && info.ClientAddr == "" {
+		return "", refuseChange("this cluster is local, and its programs need no credential. To try one, end the cluster with conch leave, and run conch init --local --serve 127.0.0.1:7420")
 	}
 	key, now := privateKey{certs.NewKey()}, time.Now()
 	var made credential.Credential

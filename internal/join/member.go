@@ -62,6 +62,9 @@ type Member struct {
 
 // member returns the Member of an entrant that has joined. Addresses that are given replace the stored ones.
 func (e *entrant) member(given *invite.Invitation) (*Member, error) {
+	if err := e.checkLocal(); err != nil {
+		return nil, err
+	}
 	k := e.keys
 	own, _ := e.config.Member(algo.PeerName(k.Name))
 	if e.vacancy == nil && k.listedIn(e.config) { // It has joined at an earlier start.

@@ -18,10 +18,11 @@ import (
 // file is the database in a peer's directory, whatever has happened to it. bbolt maps it
 // into memory: to read a page that is missing kills a process that does not see to it.
 type file struct {
-	path   string
-	mu     sync.Mutex // held by whoever uses db
-	db     *bbolt.DB
-	damage error // that was met in db: nothing more is done with it, since it may have locked itself for ever
+	path    string
+	claimed bool       // See ClaimFile.
+	mu      sync.Mutex // held by whoever uses db
+	db      *bbolt.DB
+	damage  error // that was met in db: nothing more is done with it, since it may have locked itself for ever
 }
 
 // openFile opens the database in a directory, and makes both if need be.
@@ -80,6 +81,9 @@ func makeFile(path string) error {
 const patience = 2 * time.Second
 
 func (f *file) open(readOnly bool) (err error) {
+	if _, err := checkClaim(filepath.Dir(f.path)); err != nil {
+		return err
+	}
 	f.db, err = bbolt.Open(f.path, 0o600, &bbolt.Options{Timeout: patience, ReadOnly: readOnly})
 	var errno syscall.Errno
 	switch {
@@ -167,5 +171,5 @@ func (f *file) close() error {
 	if f.damage != nil {
 		return nil // the process's end closes it
 	}
-	return f.db.Close()
+	return errors.Join(f.release(), f.db.Close())
 }

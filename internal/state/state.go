@@ -9,16 +9,18 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"go.etcd.io/bbolt"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/statedir"
 )
 
 // File is the name of the file in a peer's directory.
-const File = "state.db"
+const File = statedir.StateFile
 
 // step is by how much the ceiling is raised at a time. A restart skips what
 // was left of it; at a restart a second, that is safe for centuries below
@@ -59,6 +61,8 @@ type Moment struct {
 	Boot string       // names what Now counts from; empty if that does not outlive the process
 	// Bound is for how long a promise of this incarnation binds the next one.
 	Bound algo.Duration
+	// Claim keeps other machines out of the directory until Close; see ClaimFile.
+	Claim bool
 }
 
 var (
@@ -109,6 +113,13 @@ func Open(dir string, name algo.PeerName, at Moment) (*State, error) {
 	f, err := openFile(dir)
 	if err != nil {
 		return nil, err
+	}
+	if at.Claim {
+		if err := f.claim(); err != nil {
+			return nil, errors.Join(err, f.close())
+		}
+	} else {
+		_ = os.Remove(f.claimPath()) // An earlier cluster of this machine may have left one.
 	}
 	s := &State{file: f, boot: at.Boot}
 	err = f.update(func(tx *bbolt.Tx) error {

@@ -9,6 +9,9 @@ import (
 
 // Advice says which state the machine is in, and what makes it a member whose peer runs.
 func (d Dir) Advice() string {
+	if d.Local && d.State != Member {
+		return "this machine's local cluster has ended, or has lost its state. To start a new one, run " + d.Command("init --local")
+	}
 	join := "get an invitation with conch invite at a member, and run " + d.Command("join INVITATION")
 	switch d.State {
 	case Founding:

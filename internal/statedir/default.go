@@ -2,6 +2,7 @@ package statedir
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -38,14 +39,27 @@ func Default() (string, error) {
 // own returns the directory of the machine with an ID, given the one that is named after its host. The
 // ID alone proves nothing, because copies of a machine may keep it.
 func own(named, id string) string {
-	if d := (Dir{Path: named}); id == "" || d.has(KeysFile) || d.has(StateFile) {
+	if d := (Dir{Path: named}); d.has(KeysFile) || d.has(StateFile) {
 		return named
+	}
+	if id == "" {
+		return cmp.Or(onlyLocal(beside(named)), named)
 	}
 	found := slices.DeleteFunc(beside(named), func(d Dir) bool { return d.machine != id || !isOwnAddr(d.Addr) })
 	if len(found) != 1 {
 		return named
 	}
 	return found[0].Path
+}
+
+// onlyLocal returns the directory of a local cluster for a machine without an ID, or "" if the machine may
+// have another cluster. A wrong guess is harmless, because a local peer keeps other machines out while it runs.
+func onlyLocal(dirs []Dir) string {
+	dirs = slices.DeleteFunc(dirs, func(d Dir) bool { return d.State == Removed })
+	if len(dirs) != 1 || !dirs[0].Local || dirs[0].State != Member || dirs[0].machine != "" {
+		return ""
+	}
+	return dirs[0].Path
 }
 
 // beside returns the other directories with the same parent that have keys.

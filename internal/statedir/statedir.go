@@ -17,15 +17,18 @@ import (
 const (
 	// KeysFile has the keys of a member. Package join writes it.
 	KeysFile = "member.json"
-	// StateFile is state.File.
+	// StateFile has the state of a peer. Package state writes it.
 	StateFile = "state.db"
 	// UnfinishedFile exists from the moment at which conch init or conch join begins to change the
 	// directory, until that command has finished or a peer has run there.
 	UnfinishedFile = "setup.unfinished"
 )
 
-// KeysFormat is the latest format of KeysFile.
-const KeysFormat = 1
+// The formats of KeysFile. Only a local cluster has the second, so that earlier releases refuse to run it.
+const (
+	KeysFormat  = 1
+	LocalFormat = 2
+)
 
 // The places of the systemd service, as in packaging/systemd/conch.service.
 const (
@@ -54,6 +57,8 @@ type Dir struct {
 	State State
 	// Name and Addr are those of the member. They are empty unless KeysFile is intact.
 	Name, Addr string
+	// Local means that the cluster is from conch init --local.
+	Local bool
 	// Damage completes the sentence "member.json is ...", if the state is Damaged.
 	Damage string
 
@@ -108,6 +113,7 @@ func Parse(data []byte) (Dir, error) {
 	var k struct {
 		Format                               int
 		State, Name, Addr, Machine, Checksum string
+		Local                                bool
 	}
 	if err := json.Unmarshal(data, &k); err != nil {
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
@@ -119,12 +125,12 @@ func Parse(data []byte) (Dir, error) {
 	switch {
 	case k.Checksum != "" && k.Checksum != Checksum(data): // Earlier releases write none.
 		return Dir{}.WithDamage("its checksum does not match"), nil
-	case k.Format > KeysFormat:
+	case k.Format > LocalFormat:
 		return Dir{}, fmt.Errorf("%s is from a later release of Conch: upgrade this machine", KeysFile)
 	case !known:
 		return Dir{}.WithDamage("its state is not valid"), nil
 	}
-	return Dir{State: state, Name: k.Name, Addr: k.Addr, machine: k.Machine}, nil
+	return Dir{State: state, Name: k.Name, Addr: k.Addr, Local: k.Local, machine: k.Machine}, nil
 }
 
 // WithDamage returns the directory as it is if KeysFile is damaged, for a reason.

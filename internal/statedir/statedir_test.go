@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/conchlock/conch/internal/state"
 )
 
 func write(t *testing.T, dir string, files map[string]string) {
@@ -37,11 +35,12 @@ func TestStates(t *testing.T) {
 		{nil, New, "conch init --dir"},
 		{map[string]string{UnfinishedFile: `{"command":"init"}`, KeysFile: joining}, Founding, "conch init --dir"},
 		{map[string]string{UnfinishedFile: `{"command":"join"}`, KeysFile: joining}, Joining, "conch join INVITATION --dir"},
-		{map[string]string{KeysFile: joined, state.File: ""}, Member, "conch peer --dir"},
-		{map[string]string{KeysFile: keys("removed", "", ""), state.File: ""}, Removed, "conch join"},
+		{map[string]string{KeysFile: joined, StateFile: ""}, Member, "conch peer --dir"},
+		{map[string]string{KeysFile: keys("removed", "", ""), StateFile: ""}, Removed, "conch join"},
 		{map[string]string{KeysFile: joined}, Stateless, "conch join"},
-		{map[string]string{KeysFile: joined[1:], state.File: ""}, Damaged, "not valid JSON"},
-		{map[string]string{state.File: ""}, ByHand, "its own flags"},
+		{map[string]string{KeysFile: `{"local":true,` + joined[1:]}, Stateless, "conch init --local --dir"},
+		{map[string]string{KeysFile: joined[1:], StateFile: ""}, Damaged, "not valid JSON"},
+		{map[string]string{StateFile: ""}, ByHand, "its own flags"},
 	} {
 		dir := t.TempDir()
 		write(t, dir, tt.files)
@@ -75,18 +74,23 @@ func TestEveryDamagedCharacterIsFound(t *testing.T) {
 
 func TestOwnDirectory(t *testing.T) {
 	const here, elsewhere = "127.0.0.1:7400", "192.0.2.1:7400"
+	local := func(state, machine string) string { return `{"local":true,` + keys(state, machine, here)[1:] }
 	for what, tt := range map[string]struct {
 		dirs     map[string]string
 		id, want string
 	}{
-		"a new host name":          {map[string]string{"old": keys("joined", "id", here)}, "id", "old"},
-		"a removed machine":        {map[string]string{"old": keys("removed", "id", here)}, "id", "old"},
-		"state under the new name": {map[string]string{"old": keys("joined", "id", here), "new": keys("joined", "", here)}, "id", "new"},
-		"another machine":          {map[string]string{"old": keys("joined", "other", here)}, "id", "new"},
-		"a copy of the machine":    {map[string]string{"old": keys("joined", "id", elsewhere)}, "id", "new"},
-		"a name in the DNS":        {map[string]string{"old": keys("joined", "id", "localhost:7400")}, "id", "new"},
-		"no ID":                    {map[string]string{"old": keys("joined", "", here)}, "", "new"},
-		"two earlier names":        {map[string]string{"old": keys("joined", "id", here), "older": keys("joined", "id", here)}, "id", "new"},
+		"a new host name":                   {map[string]string{"old": keys("joined", "id", here)}, "id", "old"},
+		"a removed machine":                 {map[string]string{"old": keys("removed", "id", here)}, "id", "old"},
+		"state under the new name":          {map[string]string{"old": keys("joined", "id", here), "new": keys("joined", "", here)}, "id", "new"},
+		"another machine":                   {map[string]string{"old": keys("joined", "other", here)}, "id", "new"},
+		"a copy of the machine":             {map[string]string{"old": keys("joined", "id", elsewhere)}, "id", "new"},
+		"a name in the DNS":                 {map[string]string{"old": keys("joined", "id", "localhost:7400")}, "id", "new"},
+		"no ID":                             {map[string]string{"old": keys("joined", "", here)}, "", "new"},
+		"no ID, a local cluster":            {map[string]string{"old": local("joined", ""), "older": local("removed", "")}, "", "old"},
+		"no ID, perhaps a member":           {map[string]string{"old": local("joined", ""), "older": keys("joined", "", here)}, "", "new"},
+		"no ID, a local one that has ended": {map[string]string{"old": local("removed", "")}, "", "new"},
+		"no ID, another's local one":        {map[string]string{"old": local("joined", "other")}, "", "new"},
+		"two earlier names":                 {map[string]string{"old": keys("joined", "id", here), "older": keys("joined", "id", here)}, "id", "new"},
 	} {
 		home := t.TempDir()
 		for name, text := range tt.dirs {

@@ -8,7 +8,7 @@ import (
 // EncodeHealth returns the health of a peer as the service sends it. Its Reason goes into the
 // field unready of the Roll.
 func EncodeHealth(h view.Health) *conchv1.Health {
-	to := &conchv1.Health{Votes: h.Votes, Majority: h.Majority, Survives: int32(h.Survives), Warnings: h.Warnings}
+	to := &conchv1.Health{Votes: h.Votes, Majority: h.Majority, Survives: int32(h.Survives), Warnings: h.Warnings, Local: h.Local}
 	for _, v := range h.Voters {
 		to.Voters = append(to.Voters, &conchv1.Voter{Name: v.Name, State: string(v.State), Votes: v.Votes, Reason: v.Reason})
 	}
@@ -19,7 +19,7 @@ func EncodeHealth(h view.Health) *conchv1.Health {
 func DecodeHealth(r *conchv1.Roll) view.Health {
 	h := r.GetHealth()
 	to := view.Health{Ready: r.GetUnready() == "", Reason: r.GetUnready(), Votes: h.GetVotes(), Majority: h.GetMajority(), Survives: int(h.GetSurvives())}
-	to.Warnings = h.GetWarnings()
+	to.Warnings, to.Local = h.GetWarnings(), h.GetLocal()
 	for _, v := range h.GetVoters() {
 		to.Voters = append(to.Voters, view.Voter{Name: v.GetName(), State: view.MemberState(v.GetState()), Votes: v.GetVotes(), Reason: v.GetReason()})
 	}

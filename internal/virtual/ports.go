@@ -21,7 +21,7 @@ import (
 
 // Init founds a cluster, as conch.Init does. It needs Config.Name, and so does a Join with an invitation.
 func (w *World) Init(ctx context.Context, cfg conch.Config) (invitation string, err error) {
-	if cfg.Advertise == "" {
+	if cfg.Advertise == "" && !cfg.Local {
 		cfg.Advertise = Addr(cfg.Name)
 	}
 	return conch.Init(ctx, w.on(cfg))

@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/daemon"
+	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -124,6 +125,9 @@ func Run(cmd *cobra.Command, s settings.Peer) error {
 // start starts the daemon. A member with an invitation may have to wait for its cluster first, and
 // tells the service manager so.
 func start(ctx context.Context, s settings.Peer, manager *daemon.Notifier, notices *slog.Logger) (d *daemon.Daemon, err error) {
+	if s.Info.Local && inbound.Serves(s.SocketPath()) {
+		return nil, errors.New("this machine's local cluster is already running: see conch status")
+	}
 	if s.Member {
 		if s, err = s.WithPorts(true); err != nil {
 			return nil, err

@@ -34,6 +34,7 @@ func (l *loader) check() error {
 	l.applyTable(&wrong)
 	l.readLog(&wrong)
 	if p.Member = p.Kind >= Invited; p.Member {
+		l.readLocal(&wrong)
 		l.readMember(&wrong)
 	} else {
 		l.readTLS(&wrong)

@@ -30,6 +30,8 @@ type Request struct {
 	Enrolls    bool
 	Invitation string
 	File       string
+	// FoundsLocal is for conch init --local.
+	FoundsLocal bool
 
 	// ForJobs is for a peer that serves the jobs of conch lock. It is never a member.
 	ForJobs bool

@@ -25,9 +25,10 @@ const (
 
 // WithPorts returns the settings with the ports of a new member. Its client port stays open, as
 // Reserved, to keep other new peers off both ports. With trial, it looks for other ports if the default
-// ones are taken. The settings of a machine that has joined are returned as they are.
+// ones are taken. The settings of a machine that has joined, and those of a local cluster,
+// are returned as they are.
 func (p Peer) WithPorts(trial bool) (Peer, error) {
-	if p.Info.State == join.Joined {
+	if p.Info.State == join.Joined || p.Peer.Local {
 		return p, nil
 	}
 	cfg := &p.Peer

@@ -16,7 +16,7 @@ import (
 
 // Unfinished describes a run of conch init or conch join that has not finished.
 type Unfinished struct {
-	Command string `json:"command"` // init or join
+	Command string `json:"command"` // init, init --local or join
 	Given   Given  `json:"given"`
 	// Unsaved has the settings that are yet to be written into the configuration file. The peer does not
 	// start without them, because they may include its rules.

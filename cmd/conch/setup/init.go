@@ -18,15 +18,16 @@ import (
 // Init returns conch init.
 func Init(run Runner) *cobra.Command {
 	s := setup{run: run, founds: true}
+	var local bool
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Start a new cluster on this machine",
 		Long: "Start a new cluster with this machine as its first member, and print the command that the other\n" +
 			"machines run to join. That command contains a secret, so it is printed only to a terminal;\n" +
-			"conch invite prints another one.\n\n" + whereItRuns,
-		Example: "  conch init\n  conch init --advertise 10.0.0.1 --voters 5",
+			"conch invite prints another one.\n\n" + localHelp + "\n\n" + whereItRuns,
+		Example: "  conch init\n  conch init --advertise 10.0.0.1 --voters 5\n  conch init --local",
 		Args:    settings.NoInvitation,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return s.runInit(cmd) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return s.runInit(cmd, local) },
 	}
 	s.addFlags(cmd, map[string]string{
 		"advertise":     "address at which the other machines reach this one, HOST, HOST:PORT or a network interface (default: this machine's address, port 7400)",
@@ -35,13 +36,17 @@ func Init(run Runner) *cobra.Command {
 		"ttl":           "how long the lock of a dead holder stays taken (default 5s)",
 		"cluster":       "name of the cluster (default conch)",
 	})
-	cmd.Annotations = map[string]string{exit.Everyday: "name advertise voters replace-after dir"}
+	cmd.Flags().BoolVar(&local, "local", false, "make a cluster of only this machine, for development and CI")
+	cmd.Annotations = map[string]string{exit.Everyday: "local name advertise voters replace-after dir"}
 	return cmd
 }
 
-func (s *setup) runInit(cmd *cobra.Command) error {
+func (s *setup) runInit(cmd *cobra.Command, local bool) error {
 	if err := s.prepare(cmd); err != nil {
 		return err
+	}
+	if local {
+		return s.runLocal(cmd)
 	}
 	founded := s.info.State == join.Joined
 	if err := s.mayFound(cmd); err != nil {
@@ -71,7 +76,9 @@ func (s *setup) mayFound(cmd *cobra.Command) error {
 	switch d := s.state; {
 	case d.State == statedir.Member && !settings.UnfinishedIn(s.dir).Is(s.note):
 		next := "Its peer is not running: start it with " + d.Command("peer")
-		if s.running() {
+		if d.Local {
+			next = "That cluster is local, and admits no machines"
+		} else if s.running() {
 			next = "To add a machine, run " + d.Command("invite")
 		}
 		return fmt.Errorf("%s. %s. To start over, run %s first", s.alreadyMember(), next, d.Command("leave"))

@@ -38,6 +38,9 @@ func health(out io.Writer, s *conch.Status) {
 		fmt.Fprintf(out, "NOT READY: %s\n", h.Reason)
 	}
 	if !h.Ready && !h.Majority { // The reason names all voters that are missing.
+		if h.Local {
+			fmt.Fprintf(out, "this is %s\n", h.Summary())
+		}
 		return
 	}
 	fmt.Fprintf(out, "locks can be acquired: %s\n", s.Summary())

@@ -20,6 +20,8 @@ func Voters(out io.Writer, v *view.Voters) error {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", m.Name, role(m.Voter), m.State, cmp.Or(m.Addr, "-"), strings.Join(remarks(v, m), "; "))
 	}
 	switch {
+	case isLocal(v):
+		fmt.Fprintln(w, "\nThe cluster is local, and admits no machines.")
 	case v.ReplaceAfter > 0:
 		fmt.Fprintf(w, "\nThe cluster keeps %d voters if it can. A spare replaces one that is down for %s.\n", v.WantVoters, age.Exact(v.ReplaceAfter))
 	case v.WantVoters > 0:
@@ -51,8 +53,11 @@ func remarks(v *view.Voters, m view.Member) (list []string) {
 	case m.Version != v.Version:
 		list = append(list, fmt.Sprintf("at version %d", m.Version))
 	}
-	if m.ConfiguredAddr != "" && m.State != view.MemberDown {
+	if m.ConfiguredAddr != "" && m.State != view.MemberDown && !isLocal(v) {
 		list = append(list, fmt.Sprintf("new members are told %s; if that is wrong, run conch voters address %s=%s", m.ConfiguredAddr, m.Name, m.Addr))
 	}
 	return list
 }
+
+// isLocal reports whether the cluster is from conch init --local.
+func isLocal(v *view.Voters) bool { return v.WantVoters == 1 }

@@ -384,6 +384,7 @@ type Health struct {
 	Survives      int32                  `protobuf:"varint,3,opt,name=survives,proto3" json:"survives,omitempty"` // how many more voters may fail; negative without a majority
 	Voters        []*Voter               `protobuf:"bytes,4,rep,name=voters,proto3" json:"voters,omitempty"`      // sorted by name
 	Warnings      []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`  // which automatic changes of the voters are coming, and which lack a spare
+	Local         bool                   `protobuf:"varint,6,opt,name=local,proto3" json:"local,omitempty"`       // conch init --local has made the cluster, so its locks exclude only the programs of one machine
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -451,6 +452,13 @@ func (x *Health) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *Health) GetLocal() bool {
+	if x != nil {
+		return x.Local
+	}
+	return false
 }
 
 // Voter says whether a voter can vote.
@@ -856,13 +864,14 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"cluster_id\x18\x15 \x01(\x04R\tclusterId\x12*\n" +
 	"\bunlinked\x18: \x03(\v2\x0e.conch.v1.PeerR\bunlinked\x12(\n" +
 	"\x06health\x18\f \x01(\v2\x10.conch.v1.HealthR\x06health\x12!\n" +
-	"\fclient_addrs\x18, \x03(\tR\vclientAddrs\"\x9b\x01\n" +
+	"\fclient_addrs\x18, \x03(\tR\vclientAddrs\"\xb1\x01\n" +
 	"\x06Health\x12\x14\n" +
 	"\x05votes\x18\x01 \x01(\bR\x05votes\x12\x1a\n" +
 	"\bmajority\x18\x02 \x01(\bR\bmajority\x12\x1a\n" +
 	"\bsurvives\x18\x03 \x01(\x05R\bsurvives\x12'\n" +
 	"\x06voters\x18\x04 \x03(\v2\x0f.conch.v1.VoterR\x06voters\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"_\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x12\x14\n" +
+	"\x05local\x18\x06 \x01(\bR\x05local\"_\n" +
 	"\x05Voter\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +

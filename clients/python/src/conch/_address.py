@@ -80,13 +80,34 @@ def _default_dir() -> Path | None:
     if not home.is_absolute():
         return None
     named, machine = home / ".conch" / socket.gethostname().lower(), _machine_id()
-    if not machine or _is_settled(named) or os.path.exists(named / _KEYS):
+    if _is_settled(named) or os.path.exists(named / _KEYS):
         return named
     try:
-        own = [d for d in named.parent.iterdir() if not d.is_symlink() and _is_own(d, machine)]
+        others = [d for d in named.parent.iterdir() if not d.is_symlink()]
     except OSError:
         return named
+    own = [d for d in others if _is_own(d, machine)] if machine else _only_local(others)
     return own[0] if len(own) == 1 else named
+
+
+def _only_local(directories: list[Path]) -> list[Path]:
+    """Return the directory of a local cluster, unless a machine without an ID may have another."""
+    members = {d: _read_keys(d) for d in directories if os.path.exists(d / _KEYS)}
+    left = [d for d, keys in members.items() if keys.get("state") != "removed"]
+    if len(left) != 1 or not _is_settled(left[0]):
+        return []
+    keys = members[left[0]]
+    is_local = keys.get("local") and keys.get("state") == "joined" and not keys.get("machine")
+    return left if is_local else []
+
+
+def _read_keys(directory: Path) -> dict[str, object]:
+    """Return the fields of a member's file, or none if it cannot be read."""
+    try:
+        keys = json.loads((directory / _KEYS).read_bytes())
+    except (OSError, ValueError):
+        return {}
+    return keys if isinstance(keys, dict) else {}
 
 
 def _machine_id() -> str:

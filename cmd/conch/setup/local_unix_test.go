@@ -1,0 +1,88 @@
+//go:build unix
+
+package setup
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/view"
+)
+
+// says runs a command that does not start a peer.
+func says(t *testing.T, want int, text string, args ...string) {
+	t.Helper()
+	if code, stdout, stderr := conchtest.Run(t, program(), args...); code != want || !strings.Contains(strings.Join(strings.Fields(stdout+stderr), " "), text) {
+		t.Errorf("conch %s: exit %d, want %d and %q:\n%s%s", args, code, want, text, stdout, stderr)
+	}
+}
+
+// localStatus returns what conch status prints about the peer of a state directory.
+func localStatus(t *testing.T, dir string) string {
+	t.Helper()
+	c, err := client.Dial(t.Context(), client.Config{Addr: local.UnixPrefix + filepath.Join(dir, local.SocketName)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	s, err := c.Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	if err := show.Status(&out, &s, new(view.View)); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(out.String(), "exclude only this machine's programs") || strings.Contains(out.String(), "WARNING") || !local.IsLoopback(s.Listen) {
+		t.Errorf("the peer listens on %s, and its status is:\n%s", s.Listen, &out)
+	}
+	return out.String()
+}
+
+func TestLocalCanBeRepeated(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	line := []string{"init", "--local", "--dir", dir, "--ttl", "1h"} // After a crash, it abstains for the whole test.
+	start := func(ready bool, args ...string) *child.Process {
+		p := child.Start(t, child.Self(args...))
+		p.Await("listens on")
+		if status := localStatus(t, dir); strings.Contains(status, "NOT READY") == ready {
+			t.Errorf("after conch %s:\n%s", args, status)
+		}
+		return p
+	}
+	p := start(true, line...)
+	says(t, exit.OK, "already running", line...)
+	says(t, exit.False, "already running", "peer", "--dir", dir)
+	if err := p.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	p.Exits(exit.OK)
+	says(t, exit.Misused, "only on the loopback", "peer", "--dir", dir, "--admin", ":0")
+	says(t, exit.Misused, "only on the loopback", "peer", "--dir", dir, "--listen", ":0")
+	says(t, exit.False, "conch leave", "init", "--dir", dir)
+	start(true, line...).Kill()
+	start(false, "peer", "--dir", dir)
+}
+
+func TestLocalIsRefusedOnAMember(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("../../../internal/join/testdata/format-1")); err != nil {
+		t.Fatal(err)
+	}
+	says(t, exit.False, "nothing was changed", "init", "--local", "--dir", dir, "--no-start")
+	if info, err := join.Inspect(dir); err != nil || info.State != join.Joined || info.Local {
+		t.Errorf("the member is now %+v, %v", info, err)
+	}
+}
