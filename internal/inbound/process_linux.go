@@ -57,7 +57,7 @@ func watch(pid int) *Caller {
 		_ = unix.Close(fd)
 		return nil
 	}
-	unix.SetNonblock(fd, true) // so that no thread waits for it
+	_ = unix.SetNonblock(fd, true) // so that no thread waits for it
 	return &Caller{os.NewFile(uintptr(fd), "pidfd")}
 }
 

@@ -9,7 +9,7 @@ import (
 // Noon returns the time of View.
 func Noon() time.Time { return time.Date(2026, 11, 28, 12, 0, 0, 0, time.UTC) }
 
-// seen is a view with everything in it.
+// View returns a view with everything in it.
 func View() *view.View {
 	return &view.View{
 		Peer: "a", At: Noon(), More: 2,

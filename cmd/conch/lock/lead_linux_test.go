@@ -58,7 +58,7 @@ func TestLeadOutlivesPeer(t *testing.T) {
 	conchtest.Wait(t, "the first lead", led(1))
 	killPeer(t, addrs[0])
 	conchtest.Wait(t, "the next one", led(2))
-	r.Process.Signal(syscall.SIGTERM)
+	signalRun(t, r, syscall.SIGTERM)
 	if code := r.Wait(); code != 128+int(syscall.SIGTERM) {
 		t.Errorf("exit %d\n%s", code, r.Err.String())
 	}

@@ -47,7 +47,7 @@ func TestLeadPassesOn(t *testing.T) {
 		return strings.Count(string(text), "one ends") >= 2 && strings.Count(string(text), "two ends") >= 2
 	})
 	for _, r := range all {
-		r.Process.Signal(syscall.SIGTERM)
+		signalRun(t, r, syscall.SIGTERM)
 		if code := r.Wait(); code != 128+int(syscall.SIGTERM) && code != 3 { // it may come while the command runs
 			t.Errorf("exit %d\n%s", code, r.Err.String())
 		}
@@ -74,7 +74,7 @@ func TestOnceWithoutVoter(t *testing.T) {
 	if line := r.ErrLine(); !strings.Contains(line, `conch lock: waiting for a majority of the voters to say whether the job has already run`) {
 		t.Errorf("it says %q", line)
 	}
-	r.Process.Signal(syscall.SIGTERM)
+	signalRun(t, r, syscall.SIGTERM)
 	r.Wait()
 }
 
@@ -87,7 +87,7 @@ func TestLeadBeforeNote(t *testing.T) {
 	leads := filepath.Join(t.TempDir(), "leads")
 	r := conchtest.Start(t, addr, "lead", "x", "--note", "here", "--", "sh", "-c", "touch "+leads+"; exec sleep 1000")
 	conchtest.Wait(t, "the command to begin", func() bool { _, err := os.Stat(leads); return err == nil })
-	r.Process.Signal(syscall.SIGTERM)
+	signalRun(t, r, syscall.SIGTERM)
 	if code := r.Wait(); code != 128+int(syscall.SIGTERM) {
 		t.Errorf("exit %d\n%s", code, r.Err.String())
 	}
@@ -114,7 +114,7 @@ func TestLeader(t *testing.T) {
 	if _, stdout, _ := runConch(t, "leader", "x", "--addr", addr, "--json"); !strings.Contains(stdout, `"label":"the scheduler"`) {
 		t.Errorf("as JSON: %s", stdout)
 	}
-	r.Process.Signal(syscall.SIGTERM)
+	signalRun(t, r, syscall.SIGTERM)
 	if code := r.Wait(); code != 7 {
 		t.Errorf("exit %d\n%s", code, r.Err.String())
 	}

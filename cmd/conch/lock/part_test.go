@@ -48,7 +48,9 @@ func TestLockJobsOverlap(t *testing.T) {
 		t.Errorf("--try: exit %d, %s", code, r.Err.String())
 	}
 	first.Finish()
-	given.SetReadDeadline(time.Now().Add(time.Minute))
+	if err := given.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := io.ReadAll(given); err != nil {
 		t.Errorf("a file of the first job is still open: %v", err)
 	}

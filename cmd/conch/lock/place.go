@@ -54,7 +54,7 @@ func (p *place) Join(ctx context.Context, stderr io.Writer) (*attachment, error)
 		}
 		gone, end := context.WithCancel(context.Background())
 		go func() {
-			io.Copy(io.Discard, conn)
+			_, _ = io.Copy(io.Discard, conn) // However the connection ends, the peer is gone.
 			end()
 		}()
 		return &attachment{Addr: local.UnixPrefix + p.path + ".sock", Gone: gone, conn: conn}, nil
@@ -63,8 +63,9 @@ func (p *place) Join(ctx context.Context, stderr io.Writer) (*attachment, error)
 
 // Close gives the part back, and returns when the peer has ended, unless other jobs need it.
 func (p *attachment) Close() error {
-	p.conn.(*net.UnixConn).CloseWrite()
-	p.conn.SetReadDeadline(time.Now().Add(endTime))
+	// These calls fail only if the peer has ended already.
+	_ = p.conn.(*net.UnixConn).CloseWrite()
+	_ = p.conn.SetReadDeadline(time.Now().Add(endTime))
 	<-p.Gone.Done()
 	return p.conn.Close()
 }

@@ -63,7 +63,7 @@ func (o *Flags) AddCluster(cmd *cobra.Command) {
 	f.StringVar(&o.Dir, "dir", "", "directory for state that must survive a restart; each peer needs its own")
 	addTLS(f, &o.TLS)
 	f.BoolVar(&o.TLS.Optional, "tls-optional", false, "also talk to peers without TLS, while a running cluster changes to it")
-	cmd.RegisterFlagCompletionFunc("algorithm", cobra.FixedCompletions(roster.Names(), cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("algorithm", cobra.FixedCompletions(roster.Names(), cobra.ShellCompDirectiveNoFileComp))
 	cmd.MarkFlagsMutuallyExclusive("peers-file", "peer", "join")
 	cmd.MarkFlagsMutuallyExclusive("peers-file", "peer", "serf-addr")
 	markPaths(f)
@@ -74,7 +74,7 @@ func (o *Flags) AddPeer(cmd *cobra.Command) {
 	o.AddCluster(cmd)
 	f := cmd.Flags()
 	f.StringVar(&o.config, "config", "", "configuration file; its keys are the names of these flags, and flags take precedence (see conch config print)")
-	cmd.MarkFlagFilename("config", "toml")
+	_ = cmd.MarkFlagFilename("config", "toml")
 	f.StringVar(&o.invitationFile, "invitation-file", "", "file with an invitation, or with the output of conch invite --new-cluster; the peer joins with it unless it is a member already")
 	f.BoolVar(&o.NoVote, "no-vote", false, "when joining with an invitation: never become a voter")
 	f.StringVar(&o.replaceAfter, "replace-after", "", "when starting a new cluster: how long a voter may be down before a spare takes its vote, or off (default 10m)")
@@ -91,11 +91,11 @@ func (o *Flags) AddPeer(cmd *cobra.Command) {
 	f.StringVar(&o.logLevel, "log-level", "info", "what to log: info (every event), warn, error, or off; after conch init or conch join the default is warn")
 	o.section.add(cmd)
 	complete := func(flag string, values ...string) {
-		cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
+		_ = cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 	}
 	complete("log-format", "text", "json")
 	complete("log-level", "info", "warn", "error", "off")
-	cmd.MarkFlagFilename("rules", "toml")
+	_ = cmd.MarkFlagFilename("rules", "toml")
 	markPaths(f)
 }
 

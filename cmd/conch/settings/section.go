@@ -31,7 +31,7 @@ func (o *Section) add(cmd *cobra.Command) {
 	f.IntVar(&o.Linger, "linger-at", 0, "with --critical-section: after the enter line with this number, stay inside until the hold ends; used by demo --crash")
 	f.Uint64Var(&o.Seed, "seed", 0, "with --enter-every: random seed for the times of the requests (default: random)")
 	for _, name := range []string{"lock", "work", "linger-at", "seed"} {
-		f.MarkHidden(name)
+		_ = f.MarkHidden(name)
 	}
 }
 
