@@ -46,6 +46,9 @@ class Proxy(http.server.ThreadingHTTPServer):
     answer, or None to break the connection.
     """
 
+    # A client opens many connections at once. One that finds the queue full is delayed by seconds.
+    request_queue_size = 128
+
     def __init__(self, *upstreams, place=("127.0.0.1", 0)):
         super().__init__(place, _Handler)
         self.addr = "{}:{}".format(*self.server_address)

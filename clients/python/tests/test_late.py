@@ -7,7 +7,7 @@ from peers import LONG, SOON, until
 from proxy import Call, lose_answer, lose_call
 
 import conch
-from conch import _clock
+from conch import _clock, _loop
 
 
 def lose(proxy, method, n, rule=lose_call):
@@ -213,3 +213,14 @@ def test_an_eager_hold_is_not_returned_after_its_peer_has_lost_it(proxy, connect
     proxy.once("KeepAlive", later)
     with connect(proxy.addr, ttl=6, eager=True).lock(name, LONG) as hold:
         assert hold._tenure.ticket
+
+
+def test_a_keep_alive_does_not_wait_for_the_first_cancel(proxy, connect, other, name):
+    client = connect(proxy.addr, ttl=60)
+    proxy.rules["Cancel"] = proxy.hang
+    with other.lock(name), pytest.raises(conch.Taken):
+        client.lock(name, 0)
+    proxy.await_call("Cancel")
+    _loop.run(client._client.current.refresh)
+    assert proxy.seen("KeepAlive") and len(proxy.seen("Cancel")) == 1
+    proxy.rules.clear()

@@ -140,12 +140,11 @@ def test_calls_with_short_deadlines_get_past_a_silent_peer(cluster, proxy, name)
 
 def test_a_busy_program_keeps_its_lead_when_its_connections_die(proxy, name):
     async def serve(client, lock, end):
-        """Take a lock again and again with a short deadline, until that succeeds after the end."""
-        while True:
+        """Take a lock again and again with a short deadline. It must be free at the end."""
+        while time.monotonic() < end:
             with contextlib.suppress(asyncio.TimeoutError):
                 await (await asyncio.wait_for(client.lock(lock), 0.25)).release()
-                if time.monotonic() >= end:
-                    return
+        await (await client.lock(lock, SOON)).release()
 
     def serve_all(client, seconds):
         tasks = (serve(client, f"{name}-{i}", time.monotonic() + seconds) for i in range(4))

@@ -25,7 +25,8 @@ class Session:
     holds that it still has, and is closed after the last of them.
 
     A farewell is a call of Cancel or Release. Until the peer answers it, it goes ahead of each
-    keep-alive, which would otherwise renew the hold or count as the acceptance of its move.
+    keep-alive, which would otherwise renew the hold or count as the acceptance of its move. The
+    first attempt of a Cancel does not, because a busy program has many, and its holds cannot wait.
     """
 
     def __init__(
@@ -49,6 +50,7 @@ class Session:
         self._doubted = False  # A call has failed since that answer.
         self._listed: Message = {}  # It is the latest answer with a numbered list of leases.
         self._farewells: dict[object, tuple[str, Message]] = {}
+        self._cancelling: set[object] = set()  # Their first attempts are under way.
         self._watching: asyncio.Task[None] | None = None
         # Each method has a queue of its own, so that calls that wait for voters delay no others.
         self._queues = collections.defaultdict[str, asyncio.Semaphore](
@@ -114,12 +116,17 @@ class Session:
         """Send a farewell. The result is the answer to the first attempt, or empty without one."""
         key = object()
         self._farewells[key] = method, fields
+        if method == "Cancel":
+            self._cancelling.add(key)
 
         async def attempt() -> Message:
             if not self.ended and not self.closed:
                 with contextlib.suppress(ConchError):
-                    async with self._queues[method]:
-                        return await self._say(key, self.link, self.patience)
+                    try:
+                        async with self._queues[method]:
+                            return await self._say(key, self.link, self.patience)
+                    finally:
+                        self._cancelling.discard(key)
                 self._doubted = True
                 self.prompt()
             return {}
@@ -139,7 +146,8 @@ class Session:
         return answer
 
     async def _say_farewells(self, link: Link) -> None:
-        pending, size = list(self._farewells), 1  # The first call tests the connection.
+        pending = [key for key in self._farewells if key not in self._cancelling]
+        size = 1  # The first call tests the connection.
         while pending:
             batch = [start(self._say(key, link, None)) for key in pending[:size]]
             try:
