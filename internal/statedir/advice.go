@@ -1,7 +1,9 @@
 package statedir
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -33,6 +35,19 @@ func (d Dir) Advice() string {
 		return d.Path + " has the state of a peer that was set up by hand: start that peer with its own flags or configuration file"
 	case New:
 	}
+	if d.isDefault() { // The user may have left out sudo, or may not know of the service.
+		switch service, err := Inspect(ServiceDir); {
+		case errors.Is(err, fs.ErrPermission):
+			return "this machine has the service conch, whose state only root can see: run sudo conch status"
+		case service.State != New && service.State != ByHand:
+			return service.Advice()
+		}
+	}
+	return d.adviseNew()
+}
+
+// adviseNew is Advice for a directory without any state.
+func (d Dir) adviseNew() string {
 	setUp := fmt.Sprintf("%s to start a cluster, or %s to join one", d.Command("init"), d.Command("join INVITATION"))
 	strays := d.Strays()
 	if len(strays) == 0 {

@@ -1,5 +1,7 @@
 """Addresses, and what answers at them."""
 
+import asyncio
+import json
 import socket
 
 import pytest
@@ -67,6 +69,48 @@ def test_the_own_peer_is_found_in_every_environment(monkeypatch, tmp_path):
         peer.bind(session.name)
     with pytest.raises(conch.ConchError, match="two peers could be meant"):
         conch.default_addr()
+
+
+@pytest.mark.parametrize(
+    ("machine", "addr", "found"),
+    [
+        ("a" * 32, "127.0.0.1:7400", True),
+        ("b" * 32, "127.0.0.1:7400", False),
+        ("a" * 32, "192.0.2.1:7400", False),
+        ("a" * 32, "localhost:7400", False),
+    ],
+)
+def test_the_state_is_found_under_an_earlier_host_name(monkeypatch, tmp_path, machine, addr, found):
+    monkeypatch.setattr(_address, "ADDR_FILE", tmp_path / "addr")
+    monkeypatch.setattr(_address, "MACHINE_ID_FILE", tmp_path / "id")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
+    (tmp_path / "id").write_text(machine + "\n")
+    old = tmp_path / ".conch" / "earlier-name"
+    old.mkdir(parents=True)
+    (old / "state.db").touch()
+    keys = {"machine": "3f7b707a69fcf5af5843bdd203a0ed39", "addr": addr}  # the hash of the first ID
+    (old / "member.json").write_text(json.dumps(keys))
+    assert (conch.default_addr() == f"unix:{old}/conch.sock") == found
+
+
+def test_a_client_that_starts_before_init(monkeypatch, tmp_path):
+    monkeypatch.setattr(_address, "ADDR_FILE", tmp_path / "addr")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
+    early = _cluster.Cluster([conch.default_addr()], None, follows=True)
+    home = tmp_path / ".conch" / socket.gethostname().lower()
+    assert [t.addr for t in asyncio.run(early.targets())] == [f"unix:{tmp_path}/conch/conch.sock"]
+    home.mkdir(parents=True)
+    (home / "state.db").touch()
+    assert [t.addr for t in asyncio.run(early.targets())] == [f"unix:{home}/conch.sock"]
+
+
+def test_a_removed_machine_is_told_so(monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "member.json").write_text('{"state": "removed"}')
+    with pytest.raises(conch.NoPeer, match="was removed"):
+        conch.Conch("unix:conch.sock")
 
 
 def test_no_peer(tmp_path):

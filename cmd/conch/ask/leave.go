@@ -137,7 +137,7 @@ func (o *leaveOptions) leaveThrough(cmd *cobra.Command, c *client.Client, l leav
 		} else if err != nil {
 			return err
 		}
-		return o.tell(cmd, removed, "Its peer stops now. To come back, run conch join with a new invitation.\n")
+		return o.tell(cmd, removed, "Its peer stops now. To come back, run "+l.Command("join INVITATION")+" with a new invitation.\n")
 	}
 	usual, _ := statedir.Default() // Without a home directory there is none.
 	for _, path := range []string{l.Path, cmp.Or(o.dir, usual)} {

@@ -110,6 +110,12 @@ def _read_keys(directory: Path) -> dict[str, object]:
     return keys if isinstance(keys, dict) else {}
 
 
+def was_removed(addr: str) -> bool:
+    """Report whether a socket is in the state directory of a machine that is no member any more."""
+    directory = Path(addr.removeprefix(UNIX)).parent
+    return addr.startswith(UNIX) and _read_keys(directory).get("state") == "removed"
+
+
 def _machine_id() -> str:
     """Return the hash of the machine's ID that its state has, or "" if the system has no ID."""
     try:

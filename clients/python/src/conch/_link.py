@@ -10,6 +10,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from . import _credential
+from ._address import was_removed
 from ._errors import ConchError, NoPeer, refusal
 from ._http import BROKEN, Connection, Target
 from ._protobuf import Fields
@@ -173,6 +174,11 @@ class Link:
             return refused
         if invited and isinstance(why, ConnectionRefusedError):
             why = "connection refused; check that the peer runs, and that no firewall blocks it"
+        elif isinstance(why, OSError) and was_removed(self.target.addr):
+            why = (
+                "this machine has left its cluster or was removed from it. To join again, get an"
+                " invitation with conch invite at a member, and run conch join INVITATION"
+            )
         elif isinstance(why, (FileNotFoundError, ConnectionRefusedError)):
             why = (
                 "start one with conch peer, or give the address of a running one (CONCH_ADDR)."
