@@ -29,7 +29,7 @@ func livingCluster(t *testing.T) (web1, web2 *machine) {
 	longtest.Skip(t)
 	t.Parallel()
 	n := newNetwork(t, 2)
-	n.web(1).peer("init --dir living --ttl 1s")
+	n.web(1).peer("init --dir living --ttl 2s")
 	n.web(1).run(0, atWeb1+"invite --reusable >invitation")
 	return n.web(1), n.web(2)
 }
@@ -48,7 +48,7 @@ func (m *machine) attempt(line string) (*child.Process, string) {
 	return p, strings.Join(strings.Fields(p.Printed()), " ")
 }
 
-func (m *machine) works() bool { return m.start("conch lock x --wait 2s -- true").Wait() == exit.OK }
+func (m *machine) works() bool { return m.start("conch status").Wait() == exit.OK }
 
 // obey runs a command, and then what the messages advise. It returns the peers that the machine lists
 // once it works, or "" if the advice has led to a question.
@@ -64,7 +64,8 @@ func (m *machine) obey(first string) string {
 		}
 		next := advised.FindStringSubmatch(said)
 		switch {
-		case m.works():
+		case !p.Ended() || m.works():
+			m.await("conch lock x -- true")
 			return m.run(0, "conch voters")
 		case question.MatchString(said):
 			return ""

@@ -118,7 +118,7 @@ func advice(addr string) string {
 	var dir statedir.Dir
 	known := false // Another user's directory says nothing.
 	if path := DirOf(addr); path != "" {
-		found, err := statedir.Inspect(path)
+		found, err := statedir.Seen(path)
 		dir, known = found, err == nil
 	}
 	text, err := os.ReadFile(AddrFile)

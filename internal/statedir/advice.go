@@ -32,11 +32,15 @@ func (d Dir) Advice() string {
 		return fmt.Sprintf("%s is %s. If you have an intact copy, put it back. Otherwise %s. If the cluster has no other member, end it with %s",
 			filepath.Join(d.Path, KeysFile), d.Damage, join, d.Command("leave"))
 	case ByHand:
-		return d.Path + " has the state of a peer that was set up by hand: start that peer with its own flags or configuration file"
+		start := "its own flags or configuration file"
+		if d.Path == ServiceDir {
+			start = d.Command("peer")
+		}
+		return fmt.Sprintf("%s has the state of a peer, but no %s. If that peer was set up by hand, start it with %s. Otherwise %s", d.Path, KeysFile, start, join)
 	case New:
 	}
 	if d.isDefault() { // The user may have left out sudo, or may not know of the service.
-		switch service, err := Inspect(ServiceDir); {
+		switch service, err := Seen(ServiceDir); {
 		case errors.Is(err, fs.ErrPermission):
 			return "this machine has the service conch, whose state only root can see: run sudo conch status"
 		case service.State != New && service.State != ByHand:

@@ -30,16 +30,11 @@ const (
 	LocalFormat = 2
 )
 
-// The places of the systemd service, as in packaging/systemd/conch.service.
-const (
-	ServiceDir    = "/var/lib/conch"
-	ServiceSocket = "/run/conch/conch.sock"
-)
-
 // State is how far a machine has come.
 type State int
 
-// The states of a machine. One that was removed while it was off is a Member until it hears of that.
+// The states of a machine, whose numbers Publish stores. One that was removed while it was off is a
+// Member until it hears of that.
 const (
 	New      State = iota
 	Founding       // conch init has not finished.
@@ -53,14 +48,15 @@ const (
 
 // Dir is what a state directory says about its machine.
 type Dir struct {
-	Path  string
-	State State
+	Path  string `json:"path"`
+	State State  `json:"state"`
 	// Name and Addr are those of the member. They are empty unless KeysFile is intact.
-	Name, Addr string
+	Name string `json:"name"`
+	Addr string `json:"addr"`
 	// Local means that the cluster is from conch init --local.
-	Local bool
+	Local bool `json:"local"`
 	// Damage completes the sentence "member.json is ...", if the state is Damaged.
-	Damage string
+	Damage string `json:"damage"`
 
 	machine string // the MachineID of the last writer of KeysFile
 }

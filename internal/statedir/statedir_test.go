@@ -50,6 +50,18 @@ func TestStates(t *testing.T) {
 	}
 }
 
+func TestPublishedState(t *testing.T) {
+	dir, note := t.TempDir(), filepath.Join(t.TempDir(), "note")
+	for _, state := range []string{"joined", "removed"} {
+		write(t, dir, map[string]string{KeysFile: keys(state, "", ""), StateFile: ""})
+		publish(dir, note)
+		want, err := Inspect(dir)
+		if got, ok := published(note); !ok || err != nil || got != want {
+			t.Errorf("got %+v, want %+v, %v", got, want, err)
+		}
+	}
+}
+
 // Only the name of the checksum is not covered: without it, the file is one of an earlier release.
 func TestEveryDamagedCharacterIsFound(t *testing.T) {
 	text := keys("joined", "id", "10.0.0.1:7400")

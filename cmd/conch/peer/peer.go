@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/daemon"
 	"github.com/conchlock/conch/internal/inbound"
+	"github.com/conchlock/conch/internal/statedir"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -50,6 +51,9 @@ func command() *cobra.Command {
 			"  conch peer --config /etc/conch/conch.toml",
 		Args: settings.NoInvitation,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			dir := cmd.Flag("dir").Value.String()
+			statedir.Publish(dir)
+			defer statedir.Publish(dir)
 			s, err := settings.Load(settings.From(cmd))
 			if err != nil {
 				return err

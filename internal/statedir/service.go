@@ -1,0 +1,53 @@
+package statedir
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+)
+
+// The places of the systemd service, as in packaging/systemd/conch.service.
+const (
+	ServiceDir    = "/var/lib/conch"
+	ServiceSocket = "/run/conch/conch.sock"
+
+	// serviceNote has the state of the service for the users of its socket, who cannot read ServiceDir.
+	serviceNote = "/run/conch/state.json"
+)
+
+// Publish notes the state of the service beside its socket. It does nothing for any other directory.
+// A peer calls it when it starts and when it ends.
+func Publish(path string) {
+	if path == ServiceDir {
+		publish(path, serviceNote)
+	}
+}
+
+func publish(path, note string) {
+	_ = os.Remove(note) // Without a note, users are referred to root.
+	if d, err := Inspect(path); err == nil && d.State != New {
+		text, _ := json.Marshal(d) // It has only strings and a number.
+		if os.WriteFile(note, text, 0o600) == nil {
+			_ = os.Chmod(note, 0o644) // The service has a narrow umask.
+		}
+	}
+}
+
+// Seen is Inspect for advice. A user who cannot read the directory of the service gets the state that
+// its peer has last published, which may be out of date.
+func Seen(path string) (Dir, error) {
+	d, err := Inspect(path)
+	if path == ServiceDir && errors.Is(err, fs.ErrPermission) {
+		if noted, ok := published(serviceNote); ok {
+			return noted, nil
+		}
+	}
+	return d, err
+}
+
+func published(note string) (d Dir, ok bool) {
+	text, err := os.ReadFile(note)
+	ok = err == nil && json.Unmarshal(text, &d) == nil
+	return d, ok
+}
