@@ -77,6 +77,7 @@ var alwaysUsed = map[string]string{
 	"invite":                      "reusable client list revoke new-cluster json",
 	"remove|leave":                "addr by reason json",
 	"remove":                      "compromised",
+	"leave":                       "dir force yes",
 	"voters init":                 "json",
 	"voters recover":              "floor json",
 	"rules check":                 "json",
