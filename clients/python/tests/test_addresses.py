@@ -113,6 +113,27 @@ def test_a_removed_machine_is_told_so(monkeypatch, tmp_path):
         conch.Conch("unix:conch.sock")
 
 
+def test_a_local_cluster_is_found_without_a_machine_id(monkeypatch, tmp_path):
+    monkeypatch.setattr(_address, "ADDR_FILE", tmp_path / "addr")
+    monkeypatch.setattr(_address, "MACHINE_ID_FILE", tmp_path / "machine-id")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
+
+    def found_after(host, keys):
+        directory = tmp_path / ".conch" / host
+        directory.mkdir(parents=True, exist_ok=True)
+        (directory / "state.db").touch()
+        (directory / "member.json").write_text(keys)
+        return conch.default_addr() == f"unix:{tmp_path}/.conch/old.test/conch.sock"
+
+    assert not found_after("old.test", '{"state": "joined"}')
+    assert not found_after("old.test", '{"state": "removed", "local": true}')
+    assert not found_after("old.test", '{"state": "joined", "local": true, "machine": "other"}')
+    assert found_after("old.test", '{"state": "joined", "local": true}')
+    assert found_after("older.test", '{"state": "removed"}')
+    assert not found_after("older.test", '{"state": "joined"}')
+
+
 def test_no_peer(tmp_path):
     with pytest.raises(conch.NoPeer, match=r"no peer answers at unix:.*/a: .*/b: ") as caught:
         conch.Conch([f"unix:{tmp_path}/a", f"unix:{tmp_path}/b"])

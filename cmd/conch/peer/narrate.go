@@ -15,9 +15,13 @@ const calmTime = 3 * time.Second
 // narrate logs how the cluster is whenever that has changed, and which peers go down and come back.
 func narrate(ctx context.Context, peer daemon.Observed, logger *slog.Logger) {
 	n := narrator{down: make(map[string]bool)}
+	pause := calmTime
+	if peer.Status().Health.Local { // There are no other peers to wait for.
+		pause = 0
+	}
 	for {
 		select {
-		case <-time.After(calmTime):
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return
 		}
