@@ -28,10 +28,19 @@ func publish(path, note string) {
 	_ = os.Remove(note) // Without a note, users are referred to root.
 	if d, err := Inspect(path); err == nil && d.State != New {
 		text, _ := json.Marshal(d) // It has only strings and a number.
-		if os.WriteFile(note, text, 0o600) == nil {
-			_ = os.Chmod(note, 0o644) // The service has a narrow umask.
-		}
+		_ = createPublic(note, text)
 	}
+}
+
+// createPublic writes a new file that all users can read, whatever the umask. It follows no link, because
+// root may call it in a directory that belongs to the user of the service.
+func createPublic(path string, text []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(text)
+	return errors.Join(err, file.Chmod(0o644), file.Close())
 }
 
 // Seen is Inspect for advice. A user who cannot read the directory of the service gets the state that
