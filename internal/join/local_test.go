@@ -158,6 +158,22 @@ func TestLocalWithoutItsStateFile(t *testing.T) {
 	})
 }
 
+// The programs of a peer that has crashed may still hold its locks when a new cluster takes its place.
+func TestLocalAbstainsAfterACrashOfItsPredecessor(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		dir := t.TempDir()
+		path := filepath.Join(dir, state.ClaimFile)
+		w.startLocal(dir)
+		claim := must(os.ReadFile(path))
+		w.stop(join.LocalName)
+		must(0, os.WriteFile(path, claim, 0o600)) // A process that is killed leaves it behind.
+		must(0, os.Remove(filepath.Join(dir, state.File)))
+		if took := timeToLock(t, func() *conch.Peer { return w.startLocal(dir) }); took < conch.DefaultTTL {
+			t.Errorf("a lock is granted %s after the crash", took)
+		}
+	})
+}
+
 // Earlier releases would admit machines. They refuse every format but the first.
 func TestLocalFormat(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"go.etcd.io/bbolt"
+
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/statedir"
 )
@@ -54,13 +56,18 @@ func checkClaim(dir string) (own bool, err error) {
 		"Only if that peer does not run, remove %s", dir, where, path)
 }
 
-// claim takes the file's directory for this machine, until the file is closed.
+// claim takes the file's directory for this machine, until the file is closed. A claim that is still
+// there means that a peer has crashed. That may have been the peer of an earlier cluster, whose programs
+// still hold its locks, so the state is marked as crashed even if it is new.
 func (f *file) claim() error {
 	text, err := json.Marshal(thisMachine())
 	if err != nil {
 		return err
 	}
 	own, err := checkClaim(filepath.Dir(f.path))
+	if own {
+		err = f.update(forgetStop)
+	}
 	if err != nil {
 		return err
 	}
@@ -75,6 +82,14 @@ func (f *file) claim() error {
 	f.claimed = true
 	_, err = out.Write(append(text, '\n'))
 	return errors.Join(err, out.Sync(), out.Close())
+}
+
+// forgetStop deletes the record of a stop in good order.
+func forgetStop(tx *bbolt.Tx) error {
+	if b := tx.Bucket(bucket); b != nil {
+		return b.Delete(keyStop)
+	}
+	return nil
 }
 
 // release ends the claim. The file is still locked, so the claim is not that of a later peer.

@@ -31,7 +31,10 @@ func (s *setup) runLocal(cmd *cobra.Command) error {
 		return err
 	}
 	s.settings.Warn(cmd)
-	if exists && s.running() {
+	if s.running() {
+		if !exists {
+			return fmt.Errorf("nothing was changed: a peer still runs on %s. Its programs may hold locks, so stop it, and repeat this command", s.dir)
+		}
 		s.announceLocal("This machine's local cluster is already running, so nothing was changed.")
 		return nil
 	}

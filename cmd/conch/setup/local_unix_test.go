@@ -3,6 +3,7 @@
 package setup
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/statedir"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/view"
 )
@@ -73,6 +75,21 @@ func TestLocalCanBeRepeated(t *testing.T) {
 	says(t, exit.False, "conch leave", "init", "--dir", dir)
 	start(true, line...).Kill()
 	start(false, "peer", "--dir", dir)
+}
+
+func TestLocalKeepsTheKeysOfARunningPeer(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	line := []string{"init", "--local", "--dir", dir}
+	child.Start(t, child.Self(line...)).Await("listens on")
+	before, err := join.Inspect(dir)
+	if err := errors.Join(err, os.Remove(filepath.Join(dir, statedir.StateFile))); err != nil {
+		t.Fatal(err)
+	}
+	says(t, exit.False, "stop it", append(line, "--no-start")...)
+	if after, err := join.Inspect(dir); err != nil || after.CA != before.CA {
+		t.Errorf("the keys were replaced: %+v, %v", after, err)
+	}
 }
 
 func TestLocalIsRefusedOnAMember(t *testing.T) {
