@@ -98,7 +98,7 @@ func Reuse(d statedir.Dir, enter func() error) error {
 	db, keys := filepath.Join(d.Path, state.File), filepath.Join(d.Path, File)
 	oldDB := db + aside
 	if d.State == statedir.Damaged {
-		oldDB = db + ".damaged"
+		oldDB = filepath.Join(d.Path, statedir.DamagedStateFile)
 	}
 	// After a crash at any point, the directory either still has its keys, or is empty.
 	err := unlessMissing(os.Rename(db, oldDB))

@@ -59,7 +59,11 @@ func (d Dir) adviseNew() string {
 	}
 	var members []string
 	for _, s := range strays {
-		members = append(members, fmt.Sprintf("%s has the member %s at %s", s.Path, s.Name, s.Addr))
+		member := fmt.Sprintf("the member %s at %s", s.Name, s.Addr)
+		if s.State == Damaged {
+			member = "a damaged member"
+		}
+		members = append(members, s.Path+" has "+member)
 	}
 	old := "DIR"
 	if len(strays) == 1 {

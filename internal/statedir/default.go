@@ -42,14 +42,26 @@ func own(named, id string) string {
 	if d := (Dir{Path: named}); d.has(KeysFile) || d.has(StateFile) {
 		return named
 	}
+	dirs := beside(named)
 	if id == "" {
-		return cmp.Or(onlyLocal(beside(named)), named)
+		return cmp.Or(onlyLocal(dirs), named)
 	}
-	found := slices.DeleteFunc(beside(named), func(d Dir) bool { return d.machine != id || !isOwnAddr(d.Addr) })
+	found := slices.DeleteFunc(slices.Clone(dirs), func(d Dir) bool { return d.machine != id || !isOwnAddr(d.Addr) })
 	if len(found) != 1 {
 		return named
 	}
+	// A local cluster, or one that was left, must not stand in for a member whose address has changed.
+	isOther := func(d Dir) bool { return d.Path != found[0].Path && d.mayBeMemberOn(id) }
+	if (found[0].Local || found[0].State == Removed) && slices.ContainsFunc(dirs, isOther) {
+		return named
+	}
 	return found[0].Path
+}
+
+// mayBeMemberOn reports whether a cluster may count on the directory, and the directory may be that of the
+// machine with an ID.
+func (d Dir) mayBeMemberOn(id string) bool {
+	return d.State != Removed && (id == "" || d.machine == "" || d.machine == id)
 }
 
 // onlyLocal returns the directory of a local cluster for a machine without an ID, or "" if the machine may
@@ -83,9 +95,7 @@ func (d Dir) Strays() []Dir {
 		return nil
 	}
 	id := MachineID()
-	return slices.DeleteFunc(beside(d.Path), func(other Dir) bool {
-		return other.State != Member || id != "" && other.machine != "" && other.machine != id
-	})
+	return slices.DeleteFunc(beside(d.Path), func(other Dir) bool { return !other.mayBeMemberOn(id) })
 }
 
 func (d Dir) isDefault() bool {

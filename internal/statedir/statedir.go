@@ -19,6 +19,8 @@ const (
 	KeysFile = "member.json"
 	// StateFile has the state of a peer. Package state writes it.
 	StateFile = "state.db"
+	// DamagedStateFile is the StateFile that a damaged member has set aside in order to join again.
+	DamagedStateFile = StateFile + ".damaged"
 	// UnfinishedFile exists from the moment at which conch init or conch join begins to change the
 	// directory, until that command has finished or a peer has run there.
 	UnfinishedFile = "setup.unfinished"
@@ -82,6 +84,8 @@ func Inspect(path string) (Dir, error) {
 		d.State = ByHand
 	case (d.State == New || d.State == Joining) && d.unfinished() == "init":
 		d.State = Founding
+	case d.State == New && d.has(DamagedStateFile): // The join was killed, and the member's cluster may live.
+		d.State = Joining
 	}
 	return d, nil
 }

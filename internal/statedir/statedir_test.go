@@ -40,6 +40,7 @@ func TestStates(t *testing.T) {
 		{map[string]string{KeysFile: joined}, Stateless, "conch join"},
 		{map[string]string{KeysFile: `{"local":true,` + joined[1:]}, Stateless, "conch init --local --dir"},
 		{map[string]string{KeysFile: joined[1:], StateFile: ""}, Damaged, "not valid JSON"},
+		{map[string]string{DamagedStateFile: ""}, Joining, "conch join INVITATION --dir"},
 		{map[string]string{StateFile: ""}, ByHand, "its own flags"},
 	} {
 		dir := t.TempDir()
@@ -59,6 +60,19 @@ func TestPublishedState(t *testing.T) {
 		if got, ok := published(note); !ok || err != nil || got != want {
 			t.Errorf("got %+v, want %+v, %v", got, want, err)
 		}
+	}
+}
+
+func TestPublishingFollowsNoLink(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir, map[string]string{"private": "kept"})
+	link := filepath.Join(dir, "note")
+	if err := os.Symlink("private", link); err != nil {
+		t.Skip(err)
+	}
+	err := createPublic(link, []byte("{}"))
+	if text, _ := os.ReadFile(link); err == nil || string(text) != "kept" {
+		t.Errorf("the target of the link has %q, and the error is %v", text, err)
 	}
 }
 
@@ -102,6 +116,9 @@ func TestOwnDirectory(t *testing.T) {
 		"no ID, perhaps a member":           {map[string]string{"old": local("joined", ""), "older": keys("joined", "", here)}, "", "new"},
 		"no ID, a local one that has ended": {map[string]string{"old": local("removed", "")}, "", "new"},
 		"no ID, another's local one":        {map[string]string{"old": local("joined", "other")}, "", "new"},
+		"a local one beside a moved member": {map[string]string{"dev": local("joined", "id"), "old": keys("joined", "id", elsewhere)}, "id", "new"},
+		"an ended one beside a member":      {map[string]string{"older": keys("removed", "id", here), "old": keys("joined", "", here)}, "id", "new"},
+		"a local one beside another's":      {map[string]string{"old": local("joined", "id"), "far": keys("joined", "other", elsewhere)}, "id", "old"},
 		"two earlier names":                 {map[string]string{"old": keys("joined", "id", here), "older": keys("joined", "id", here)}, "id", "new"},
 	} {
 		home := t.TempDir()
@@ -110,6 +127,25 @@ func TestOwnDirectory(t *testing.T) {
 		}
 		if got := own(filepath.Join(home, "new"), tt.id); got != filepath.Join(home, tt.want) {
 			t.Errorf("%s: got %s, want %s", what, got, tt.want)
+		}
+	}
+}
+
+// A member that cannot start still has a cluster, so conch init must not overlook it.
+func TestStraysThatCannotStart(t *testing.T) {
+	for want, files := range map[State]map[string]string{
+		Damaged:   {KeysFile: "{", StateFile: ""},
+		Stateless: {KeysFile: keys("joined", "", "192.0.2.1:7400")},
+	} {
+		home := t.TempDir()
+		t.Setenv("HOME", home)
+		t.Setenv("USERPROFILE", home)
+		old := filepath.Join(home, ".conch", "earlier-name")
+		write(t, old, files)
+		path, err := Default()
+		d := Dir{Path: path}
+		if strays := d.Strays(); err != nil || len(strays) != 1 || strays[0].State != want || !strings.Contains(d.adviseNew(), old) {
+			t.Errorf("state %d: the strays are %+v, %v", want, strays, err)
 		}
 	}
 }

@@ -94,6 +94,20 @@ def test_the_state_is_found_under_an_earlier_host_name(monkeypatch, tmp_path, ma
     assert (conch.default_addr() == f"unix:{old}/conch.sock") == found
 
 
+def test_a_local_cluster_does_not_stand_in_for_a_member(monkeypatch, tmp_path):
+    monkeypatch.setattr(_address, "ADDR_FILE", tmp_path / "addr")
+    monkeypatch.setattr(_address, "_machine_id", lambda: "id")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
+    for name, addr, found in [("dev", "127.0.0.1:7400", True), ("old", "192.0.2.1:7400", False)]:
+        directory = tmp_path / ".conch" / name
+        directory.mkdir(parents=True)
+        (directory / "state.db").touch()
+        keys = {"state": "joined", "machine": "id", "addr": addr, "local": name == "dev"}
+        (directory / "member.json").write_text(json.dumps(keys))
+        assert (conch.default_addr() == f"unix:{tmp_path}/.conch/dev/conch.sock") == found
+
+
 def test_a_client_that_starts_before_init(monkeypatch, tmp_path):
     monkeypatch.setattr(_address, "ADDR_FILE", tmp_path / "addr")
     monkeypatch.setenv("HOME", str(tmp_path))

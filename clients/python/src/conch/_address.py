@@ -87,7 +87,16 @@ def _default_dir() -> Path | None:
     except OSError:
         return named
     own = [d for d in others if _is_own(d, machine)] if machine else _only_local(others)
-    return own[0] if len(own) == 1 else named
+    return own[0] if len(own) == 1 and not _hides_member(own[0], others, machine) else named
+
+
+def _hides_member(found: Path, directories: list[Path], machine: str) -> bool:
+    """Report whether a local cluster, or one that was left, may stand in for another member."""
+    keys = _read_keys(found)
+    if not keys.get("local") and keys.get("state") != "removed":
+        return False
+    others = [_read_keys(d) for d in directories if d != found and os.path.exists(d / _KEYS)]
+    return any(k.get("state") != "removed" and k.get("machine", machine) == machine for k in others)
 
 
 def _only_local(directories: list[Path]) -> list[Path]:
