@@ -188,3 +188,16 @@ func TestClientBeforeInitAndNewHostName(t *testing.T) {
 	web1.run(exit.OK, "conch lock y -- true")
 	web1.says(exit.False, "conch init", "already the member web1")
 }
+
+// All local clusters have the same name and address, so those do not identify a directory.
+func TestLeaveGuessesNoDirectory(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	web1 := newNetwork(t, 1).web(1)
+	web1.run(exit.OK, "conch init --local --no-start")
+	other := web1.peer("init --local --dir other --socket other.sock")
+	web1.says(exit.Misused, "conch leave --yes --addr unix:other.sock", "--dir DIR")
+	web1.says(exit.OK, "conch leave --yes --addr unix:other.sock --dir other", "has ended")
+	other.Exits(exit.OK)
+	web1.run(exit.OK, "grep -q authorities .conch/web1/member.json")
+}

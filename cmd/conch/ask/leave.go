@@ -139,23 +139,22 @@ func (o *leaveOptions) leaveThrough(cmd *cobra.Command, c *client.Client, l leav
 		}
 		return o.tell(cmd, removed, "Its peer stops now. To come back, run "+l.Command("join INVITATION")+" with a new invitation.\n")
 	}
-	usual, _ := statedir.Default() // Without a home directory there is none.
-	for _, path := range []string{l.Path, cmp.Or(o.dir, usual)} {
-		d, _ := statedir.Inspect(path) // What cannot be read is not this peer's.
-		isPeer := func(m view.Member) bool {
-			return m.Name == v.Peer && m.Name == d.Name && (m.Addr == d.Addr || m.ConfiguredAddr == d.Addr)
-		}
-		if l.Dir = d; path != "" && slices.ContainsFunc(v.Members, isPeer) {
-			return o.abandon(cmd, l, exit.False, func() error {
-				now, err := exit.Within(cmd.Context(), c.Voters)
-				if err == nil && len(now.Members) > len(v.Members) && !o.force {
-					return errors.New("nothing was changed, because a machine has joined meanwhile: repeat the command")
-				}
-				return err
-			})
-		}
+	// No other directory is tried, because the members of several clusters may have one name and address.
+	d, _ := statedir.Inspect(l.Path) // What cannot be read is not this peer's.
+	isPeer := func(m view.Member) bool {
+		return m.Name == v.Peer && m.Name == d.Name && (m.Addr == d.Addr || m.ConfiguredAddr == d.Addr)
 	}
-	return exit.Usage("the state directory of the peer at %s was not found intact: name it with --dir, or stop the peer and repeat the command", c.Addr())
+	if l.Dir = d; l.Path == "" || !slices.ContainsFunc(v.Members, isPeer) {
+		return exit.Usage("the state directory of the peer was not found intact: repeat the command with --addr %s --dir DIR, "+
+			"or stop the peer and repeat it with --dir DIR", c.Addr())
+	}
+	return o.abandon(cmd, l, exit.False, func() error {
+		now, err := exit.Within(cmd.Context(), c.Voters)
+		if err == nil && len(now.Members) > len(v.Members) && !o.force {
+			return errors.New("nothing was changed, because a machine has joined meanwhile: repeat the command")
+		}
+		return err
+	})
 }
 
 // losses describes what abandon does.
