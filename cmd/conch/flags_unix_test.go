@@ -72,7 +72,7 @@ var alwaysUsed = map[string]string{
 	changeCommands:                "addr dry-run json",
 	"voters":                      "addr json",
 	"init|join":                   "name advertise listen serve dir socket socket-mode rules admin log-format log-level no-start json",
-	"init":                        "voters replace-after ttl cluster",
+	"init":                        "voters replace-after ttl cluster local",
 	"join":                        "invitation-file no-vote wait",
 	"invite":                      "reusable client list revoke new-cluster json",
 	"remove|leave":                "addr by reason json",
