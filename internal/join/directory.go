@@ -110,6 +110,9 @@ func Reuse(d statedir.Dir, enter func() error) error {
 	}
 	if info, _ := Inspect(d.Path); info.State == Joining || info.State == Joined || err == nil {
 		tidy(Directory(d.Path))
+		if info.Local { // It would grant locks at once, while jobs of the earlier cluster may still hold theirs.
+			err = errors.Join(err, state.MarkCrashed(d.Path))
+		}
 		return err
 	}
 	return errors.Join(err, unlessMissing(os.Rename(keys+aside, keys)), unlessMissing(os.Rename(oldDB, db)))

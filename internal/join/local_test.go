@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/statedir"
 )
 
 // startLocal starts the peer of a local cluster, and founds that if need be. Dir may be empty.
@@ -170,6 +171,24 @@ func TestLocalAbstainsAfterACrashOfItsPredecessor(t *testing.T) {
 		must(0, os.Remove(filepath.Join(dir, state.File)))
 		if took := timeToLock(t, func() *conch.Peer { return w.startLocal(dir) }); took < conch.DefaultTTL {
 			t.Errorf("a lock is granted %s after the crash", took)
+		}
+	})
+}
+
+// The jobs of a cluster that has just ended may hold their locks until their leases end.
+func TestLocalAbstainsAfterItsPredecessorHasEnded(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		dir := t.TempDir()
+		w.startLocal(dir)
+		w.stop(join.LocalName)
+		must(0, join.Abandon(dir, join.LocalName))
+		found := func() error {
+			_, err := w.Init(t.Context(), conch.Config{Name: join.LocalName, Dir: dir, Local: true})
+			return err
+		}
+		must(0, join.Reuse(must(statedir.Inspect(dir)), found))
+		if took := timeToLock(t, func() *conch.Peer { return w.startLocal(dir) }); took < conch.DefaultTTL {
+			t.Errorf("a lock is granted %s after the earlier cluster has ended", took)
 		}
 	})
 }

@@ -37,6 +37,7 @@ func TestMistakes(t *testing.T) {
 		{"a founder does not listen first", "NoFoundingWhileOldPeersCall", "vacancy.awaitQuiet", "c != nil &&", "c != nil && false &&"},
 		{"every founder is local", "NoFoundingWhileOldPeersCall", "Found", "if e.Local {", "if true {"},
 		{"a local cluster votes at once after a crash", "LocalAbstainsOnlyAfterACrash", "../../Peer.promises", " && !kept.Crashed()", ""},
+		{"a local cluster votes at once after an earlier one has ended", "LocalAbstainsAfterItsPredecessorHasEnded", "Reuse", "if info.Local {", "if false {"},
 		{"every cluster votes at once after a reboot", "OnlyLocalStartsAtOnce", "../../Peer.promises", "p.isLocal() && ", ""},
 		{"a local cluster invites", "LocalAdmitsNoMachines", "Member.Invite", "m.Configuration().Local()", "false"},
 		{"a local cluster listens where it is told", "LocalStaysOnTheLoopback", "entrant.checkLocal", "e.refuseAddresses()", "nil"},

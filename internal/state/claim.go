@@ -84,6 +84,15 @@ func (f *file) claim() error {
 	return errors.Join(err, out.Sync(), out.Close())
 }
 
+// MarkCrashed makes the next peer that claims a directory start as after a crash.
+func MarkCrashed(dir string) error {
+	text, err := json.Marshal(thisMachine())
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, ClaimFile), append(text, '\n'), 0o600)
+}
+
 // forgetStop deletes the record of a stop in good order.
 func forgetStop(tx *bbolt.Tx) error {
 	if b := tx.Bucket(bucket); b != nil {
