@@ -152,7 +152,7 @@ func (m *Mutex) share() algo.Share { return m.settings(nil).Share }
 // peer holds the lock or waits for it, and after a round trip or two if it is held elsewhere. It
 // fails with ErrCannotTell if there is no answer within half a second, or before ctx ends. Both
 // wrap ErrNotAcquired. With Once, Every or Each, it then waits for the voters' disks to record
-// that the run begins.
+// that the run begins. An eager client may also wait half a second for the hold's ticket.
 func (m *Mutex) TryLock(ctx context.Context, options ...Option) (*Hold, error) {
 	hold, err := m.lock(ctx, options, true)
 	if err != nil {

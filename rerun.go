@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/period"
 	"github.com/conchlock/conch/view"
 )
 
@@ -17,7 +17,7 @@ import (
 // The error is not ErrTaken, because a program that tries a job's lock takes that for a run on another
 // machine. It would exit with 0, and the rerun would record a success.
 func (m *Mutex) checkNotRerun(ctx context.Context) error {
-	token, lock, _ := strings.Cut(os.Getenv(locker.RerunEnv), " ")
+	token, lock, _ := strings.Cut(os.Getenv(period.RerunEnv), " ")
 	peers, ok := m.from.(interface {
 		Look(ctx context.Context, lock string) (view.View, error)
 	})

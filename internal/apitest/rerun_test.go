@@ -8,7 +8,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
-	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/period"
 )
 
 // A job does not wait for the rerun that has started its program. When that rerun has ended, the
@@ -25,7 +25,7 @@ func TestJobInsideRerun(t *testing.T) {
 		}
 		for _, inner := range []conch.Locks{c.Peer("b"), c.Client("b")} {
 			job, rerun := inner.Mutex("x").With(conch.Once("k")), hold()
-			t.Setenv(locker.RerunEnv, fmt.Sprint(rerun.Token(), " x"))
+			t.Setenv(period.RerunEnv, fmt.Sprint(rerun.Token(), " x"))
 			if _, err := job.TryLock(t.Context()); !errors.Is(err, conch.ErrSelfDeadlock) || errors.Is(err, conch.ErrNotAcquired) {
 				t.Fatalf("TryLock inside the rerun: %v", err)
 			}

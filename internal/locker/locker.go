@@ -11,9 +11,6 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// RerunEnv tells the command of conch lock --rerun of the hold around it: the token, a space and the lock.
-const RerunEnv = "CONCH_RERUN"
-
 // Source grants locks. Its methods are safe for concurrent use.
 type Source interface {
 	// Acquire waits until the caller holds the lock, whose name has been checked. If ctx

@@ -135,3 +135,6 @@ func parseZoned(start, length string, zone *time.Location) (Period, bool) {
 	s.zone = zone
 	return s.At(t), true
 }
+
+// RerunEnv tells the command of conch lock --rerun of the hold around it: the token, a space and the lock.
+const RerunEnv = "CONCH_RERUN"

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
@@ -180,7 +179,7 @@ func (l *leaver) losses() string {
 
 // confirm asks whether the losses are wanted. Code is the exit code if nobody can be asked.
 func (o *leaveOptions) confirm(cmd *cobra.Command, losses string, code int) error {
-	if in, ok := cmd.InOrStdin().(*os.File); !o.yes && (!ok || !term.IsTerminal(int(in.Fd()))) {
+	if in, ok := cmd.InOrStdin().(*os.File); !o.yes && (!ok || !show.IsTerminal(in)) {
 		return exit.With(code, fmt.Errorf("nothing was changed: %s To go on, repeat the command with --yes", losses))
 	}
 	fmt.Fprintln(show.Fit(cmd.ErrOrStderr()), losses)

@@ -14,7 +14,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
-	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/period"
 	"github.com/conchlock/conch/view"
 )
 
@@ -35,7 +35,7 @@ func environment(hold *held, rerun bool) []string {
 		env = append(env, keyEnv+"="+key)
 	}
 	if rerun {
-		env = append(env, fmt.Sprintf("%s=%d %s", locker.RerunEnv, hold.Token(), hold.Lock()))
+		env = append(env, fmt.Sprintf("%s=%d %s", period.RerunEnv, hold.Token(), hold.Lock()))
 	}
 	switch _, around := os.LookupEnv(lowestEnv); {
 	case hold.Lowest() != hold.Token():
