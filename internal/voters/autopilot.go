@@ -100,8 +100,11 @@ func (a *autopilot) choose(s *Survey, now time.Time) move {
 	dead := slices.DeleteFunc(s.Voters(), func(name algo.PeerName) bool { return !lasted(a.down[name], now, delay) })
 	steady := slices.DeleteFunc(slices.Clone(spares), func(name algo.PeerName) bool { return !lasted(a.connected[name], now, min(steadyTime, delay)) })
 	owed := slices.ContainsFunc(spares, s.rejoined)
+	// Only the first voter begins a pair or gives one up. Over broken links, voters see different spares,
+	// and two of them would undo each other's steps for ever.
+	first := s.Voters()[0] == s.Self
 	switch {
-	case even && len(spares) > 0 && (n < want || owed), n < want && healthy && len(spares) >= 2:
+	case even && len(spares) > 0 && (n < want || owed), n < want && first && healthy && len(spares) >= 2:
 		return move{view.StepVote, spares[0], spares[0], fmt.Sprintf("the cluster has %d of %d voters", n, max(want, n+1))}
 	case delay > 0 && len(wiped) > 0:
 		return move{view.StepRemove, wiped[0], "", fmt.Sprintf("%s has lost its state directory", wiped[0])}
@@ -113,7 +116,7 @@ func (a *autopilot) choose(s *Survey, now time.Time) move {
 			return move{view.StepVote, steady[0], steady[0], reason}
 		}
 		return move{view.StepRemove, dead[0], steady[0], reason}
-	case healthy && lasted(a.even, now, delay):
+	case (first || n > want) && healthy && lasted(a.even, now, delay):
 		return move{view.StepRemove, s.Voters()[n-1], "", fmt.Sprintf("the cluster has had %d voters for %s, and %d survive as many failures", n, age.Exact(delay), n-1)}
 	case s.undecided():
 		return move{action: view.StepFinish, reason: fmt.Sprintf("version %d was left undecided", s.Version+1)}

@@ -76,6 +76,8 @@ func TestAutopilot(t *testing.T) {
 		"a minority":                       {usual, []scene{{"a b- c- d? e?", long}}, ""},
 		"time without a majority":          {usual, []scene{{"a b- c- d?", long}, {"a b c- d?", long}}, "1h10m2s: a b c? d?"},
 		"two voters remain":                {usual, []scene{{"a b", long}}, "10m2s: a b?"},
+		"only the first begins a pair":     {func(s *Survey) { five(s); at("b")(s) }, []scene{{"a b c d? e?", long}}, ""},
+		"only the first gives a pair up":   {at("b"), []scene{{"a b c?-", long}}, ""},
 		"a wiped voter":                    {usual, []scene{{"a b c*", long}}, "2s: a b c?+"},
 		"a voter has rejoined":             {usual, []scene{{"a b c? d?+", long}}, "2s: a b c? d"},
 		"it is down again":                 {usual, []scene{{"a b c? d?+-", long}}, "2s: a b c d?"},

@@ -31,7 +31,7 @@ func TestWholeStack(t *testing.T) {
 }
 
 func TestInvitedStack(t *testing.T) {
-	playSeeds(t, seeds(longtest.Pick(1, 12, 1100), 107), true, reachedByInvitation())
+	playSeeds(t, seeds(longtest.Pick(1, 12, 1100), 107, 924), true, reachedByInvitation())
 }
 
 // seeds returns the first n seeds. Above the quick level, it adds those that have failed before.
