@@ -88,7 +88,7 @@ func (f *file) open(readOnly bool) (err error) {
 	var errno syscall.Errno
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return fmt.Errorf("%s is in use by another process; stop that process, or give this one its own directory", f.path)
+		return fmt.Errorf("%s %w; stop that process, or give this one its own directory", f.path, errInUse)
 	case errors.As(err, &errno): // what the system refuses is no damage
 		return fmt.Errorf("%s: %w", f.path, err)
 	case err != nil:
@@ -172,4 +172,12 @@ func (f *file) close() error {
 		return nil // the process's end closes it
 	}
 	return errors.Join(f.release(), f.db.Close())
+}
+
+var errInUse = errors.New("is in use by another process")
+
+// InUse reports whether a process is known to have the state of a directory open.
+func InUse(dir string) bool {
+	_, err := Inspect(dir)
+	return errors.Is(err, errInUse)
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/statedir"
 	"github.com/conchlock/conch/view"
 )
@@ -136,7 +137,8 @@ func (o *leaveOptions) leaveThrough(cmd *cobra.Command, c *client.Client, l leav
 		} else if err != nil {
 			return err
 		}
-		return o.tell(cmd, removed, "Its peer stops now. To come back, run "+l.Command("join INVITATION")+" with a new invitation.\n")
+		l.awaitStop(cmd)
+		return o.tell(cmd, removed, "To come back, run "+l.Command("join INVITATION")+" with a new invitation.\n")
 	}
 	// No other directory is tried, because the members of several clusters may have one name and address.
 	d, _ := statedir.Inspect(l.Path) // What cannot be read is not this peer's.
@@ -154,6 +156,19 @@ func (o *leaveOptions) leaveThrough(cmd *cobra.Command, c *client.Client, l leav
 		}
 		return err
 	})
+}
+
+// awaitStop waits until the leaver's peer has given up its ports and its directory, so that the next
+// command can use them.
+func (l *leaver) awaitStop(cmd *cobra.Command) {
+	ctx, cancel := context.WithTimeout(cmd.Context(), stopTime)
+	defer cancel()
+	for retry := exit.NewRetry(); inbound.Serves(l.socket) || l.Path != "" && state.InUse(l.Path); {
+		if !retry.Wait(ctx) {
+			exit.Warn(cmd, "the peer still runs, as one of an earlier release may: stop it")
+			return
+		}
+	}
 }
 
 // losses describes what abandon does.
@@ -219,14 +234,7 @@ func (o *leaveOptions) abandon(cmd *cobra.Command, l leaver, code int, check fun
 	}); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), stopTime)
-	defer cancel()
-	for retry := exit.NewRetry(); inbound.Serves(l.socket); {
-		if !retry.Wait(ctx) {
-			exit.Warn(cmd, "the peer still runs, as one of an earlier release does: stop it")
-			break
-		}
-	}
+	l.awaitStop(cmd)
 	next := fmt.Sprintf("If its cluster still runs, it lists this machine until you run this at another member: conch remove %s", l.Name)
 	if l.alone() {
 		next = fmt.Sprintf("Its cluster has ended. To join another one, run %s. To start a new one, run %s.", l.Command("join INVITATION"), l.Command("init"))
