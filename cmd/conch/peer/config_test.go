@@ -145,7 +145,7 @@ func TestConfigOfPeer(t *testing.T) {
 		{"", "--name a", exit.Misused, "F: the peers are missing: "},
 		{"dir = \"/dev/null\"\n" + peers, "", exit.False, "F:1: dir: directory for the peer's state: "},
 		{peers, "--dir /dev/null", exit.False, "conch: --dir: directory for the peer's state: "},
-		{peers, "--join 127.0.0.1:1 --voters a", exit.Misused, "conch: --join cannot be combined with a list of peers"},
+		{peers, "--join 127.0.0.1:1 --voters a", exit.Misused, "conch: --join cannot be combined with --peer or --peers-file"},
 	} {
 		path := writeConfig(t, tt.text)
 		code, stdout, stderr := runConch(t, append([]string{"peer", "--config", path}, strings.Fields(tt.args)...)...)

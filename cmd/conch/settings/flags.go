@@ -43,6 +43,13 @@ func newFlags() (*Flags, *pflag.FlagSet) {
 
 // AddCluster adds the flags that say which peer this is, and of which cluster.
 func (o *Flags) AddCluster(cmd *cobra.Command) {
+	o.addCluster(cmd)
+	// Load finds these conflicts, too, but a command that uses a running peer does not call it.
+	cmd.MarkFlagsMutuallyExclusive("peers-file", "peer", "join")
+	cmd.MarkFlagsMutuallyExclusive("peers-file", "peer", "serf-addr")
+}
+
+func (o *Flags) addCluster(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&o.Name, "name", "", "this peer's name")
 	f.StringVar(&o.PeersFile, "peers-file", "", "file with one peer per line, NAME HOST:PORT")
@@ -64,14 +71,12 @@ func (o *Flags) AddCluster(cmd *cobra.Command) {
 	addTLS(f, &o.TLS)
 	f.BoolVar(&o.TLS.Optional, "tls-optional", false, "also talk to peers without TLS, while a running cluster changes to it")
 	_ = cmd.RegisterFlagCompletionFunc("algorithm", cobra.FixedCompletions(roster.Names(), cobra.ShellCompDirectiveNoFileComp))
-	cmd.MarkFlagsMutuallyExclusive("peers-file", "peer", "join")
-	cmd.MarkFlagsMutuallyExclusive("peers-file", "peer", "serf-addr")
 	markPaths(f)
 }
 
 // AddPeer adds all flags of conch peer.
 func (o *Flags) AddPeer(cmd *cobra.Command) {
-	o.AddCluster(cmd)
+	o.addCluster(cmd)
 	f := cmd.Flags()
 	f.StringVar(&o.config, "config", "", "configuration file; its keys are the names of these flags, and flags take precedence (see conch config print)")
 	_ = cmd.MarkFlagFilename("config", "toml")

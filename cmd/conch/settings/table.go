@@ -68,7 +68,7 @@ func table() []row {
 	var (
 		ok        = cell{effect: applies}
 		noList    = ignored("on a member: the cluster knows its members")
-		notBoth   = refused("cannot be combined with a list of peers: use only one")
+		notBoth   = refused("cannot be combined with --peer or --peers-file: use only one")
 		needsSerf = refused("goes with --join or --serf-addr")
 		ownCerts  = refused("needs a list of peers: a cluster from conch init makes its own certificates")
 		needsInit = refused("is for a cluster from conch init, and does not go with a list of peers or with --join")
