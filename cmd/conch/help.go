@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -29,6 +30,40 @@ func setHelp(root *cobra.Command) {
 	).Replace(root.UsageTemplate()))
 	root.SetHelpTemplate(strings.Replace(root.HelpTemplate(), "trimTrailingWhitespaces", "fit | trimTrailingWhitespaces", 1))
 	root.SetHelpCommand(helpCommand())
+	full := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		if cmd.HasParent() {
+			full(cmd, args)
+			return
+		}
+		fmt.Fprint(cmd.OutOrStdout(), overview(cmd))
+	})
+}
+
+// overview is the help of conch itself. It has the commands that most people need.
+func overview(root *cobra.Command) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "%s\n\nUsage:\n  conch COMMAND [flags]\n", fit(root.Long, helpWidth()))
+	for _, group := range []struct{ title, commands string }{
+		{"Set up a cluster", "init join invite remove status"},
+		{"Use locks", "lock lead jobs locks why unlock ui"},
+		{"Keep job records and notes safe", "backup restore"},
+		{"See how it works", "demo play"},
+	} {
+		fmt.Fprintf(&text, "\n%s:\n", group.title)
+		for name := range strings.FieldsSeq(group.commands) {
+			cmd, _, _ := root.Find([]string{name})
+			fmt.Fprintf(&text, "  %-8s %s\n", cmd.Name(), cmd.Short)
+		}
+	}
+	text.WriteString(`
+To try Conch on this machine alone, run conch init --local.
+
+More help:
+  conch help COMMAND  What a command does, and its flags
+  conch help all      All commands and topics
+`)
+	return text.String()
 }
 
 // maxHelpWidth is how long lines are where the terminal is wider: longer ones are hard to read.
@@ -98,9 +133,15 @@ func indented(text string) bool { return strings.HasPrefix(text, " ") || strings
 // helpCommand replaces cobra's. It also knows the topics, and treats an unknown name as bad usage.
 func helpCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "help [COMMAND | TOPIC]",
+		Use:   "help [COMMAND | TOPIC | all]",
 		Short: "Show the help of a command or a topic",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if slices.Equal(args, []string{"all"}) {
+				cmd.Root().InitDefaultHelpFlag()
+				cmd.Root().InitDefaultVersionFlag()
+				_, err := io.WriteString(cmd.OutOrStdout(), cmd.Root().UsageString())
+				return err
+			}
 			for _, t := range topics() {
 				if slices.Equal(args, []string{t.name}) {
 					_, err := io.WriteString(cmd.OutOrStdout(), t.page(cmd.Root()))
@@ -109,7 +150,7 @@ func helpCommand() *cobra.Command {
 			}
 			about, rest, err := cmd.Root().Find(args)
 			if err != nil || len(rest) > 0 {
-				return exit.Usage("there is no command %q; conch help lists them", strings.Join(args, " "))
+				return exit.Usage("there is no command %q; conch help all lists them", strings.Join(args, " "))
 			}
 			about.InitDefaultHelpFlag()
 			return about.Help()
@@ -123,6 +164,7 @@ func helpCommand() *cobra.Command {
 				}
 			}
 			if len(args) == 0 {
+				names = append(names, "all\tAll commands and topics")
 				for _, t := range topics() {
 					names = append(names, t.name+"\t"+t.short)
 				}

@@ -71,15 +71,23 @@ func TestLockHelp(t *testing.T) {
 	})
 }
 
-func TestHelpStartsWithCommonCommands(t *testing.T) {
+// The help of conch fits on one screen, and leads to a list of all commands.
+func TestOverview(t *testing.T) {
 	t.Parallel()
 	_, help, _ := runConch(t, "--help")
-	var names []string
-	for _, m := range regexp.MustCompile(`(?m)^  ([a-z]+)  `).FindAllStringSubmatch(help, 5) {
-		names = append(names, m[1])
+	if lines := strings.Count(help, "\n"); lines > 40 || !strings.Contains(help, "conch help all") || strings.Contains(help, "  conch  ") {
+		t.Errorf("the help has %d lines:\n%s", lines, help)
 	}
-	if got := strings.Join(names, " "); got != "init join lock status jobs" {
-		t.Errorf("the help starts with %s", got)
+	for _, args := range [][]string{nil, {"help"}, {"-h"}} {
+		if _, other, _ := runConch(t, args...); other != help {
+			t.Errorf("conch %s prints another help:\n%s", args, other)
+		}
+	}
+	_, all, _ := runConch(t, "help", "all")
+	for _, cmd := range rootCommand().Commands() {
+		if !cmd.Hidden && !strings.Contains(all, "\n  "+cmd.Name()+" ") {
+			t.Errorf("conch help all lacks %s", cmd.Name())
+		}
 	}
 }
 

@@ -74,7 +74,7 @@ func TestBadUsage(t *testing.T) {
 
 func TestHelp(t *testing.T) {
 	t.Parallel()
-	code, stdout, _ := runConch(t, "help")
+	code, stdout, _ := runConch(t, "help", "all")
 	if code != exit.OK {
 		t.Fatalf("exit %d", code)
 	}
