@@ -1,54 +1,3 @@
-// Package conch provides a mutex for programs on different machines, without a lock
-// server. The peers of a cluster agree among themselves, over gRPC, which of them may
-// enter the critical section.
-//
-// # Where to start
-//
-//   - Most programs use a peer that already runs on their machine (conch peer). They connect
-//     with [github.com/conchlock/conch/client], which gives them the [Mutex] and [Hold] of
-//     this package.
-//   - A program can also be a peer itself, and then needs no other process. See [Join].
-//     With [github.com/conchlock/conch/serve], the conch command can use that peer, too.
-//   - To run a job once in the whole cluster, or once in each period, pass [Once] or [Every]
-//     to [Mutex.Do]. To keep a task running on one machine, use [Mutex.Lead].
-//   - Code that takes a [Locks] works with both a client and a peer. Test it with
-//     [github.com/conchlock/conch/conchtest], which runs a cluster in memory.
-//
-// # Being a peer
-//
-// A program joins a cluster of peers that know each other's addresses, and then locks
-// named mutexes. Locks are independent of each other:
-//
-//	peer, err := conch.Join(ctx, conch.Config{Name: "a", Peers: conch.Peers{
-//		"a": "10.0.0.1:7400", "b": "10.0.0.2:7400", "c": "10.0.0.3:7400",
-//	}})
-//	if err != nil {
-//		return err
-//	}
-//	defer peer.Close()
-//
-//	hold, err := peer.Mutex("nightly-report").Lock(ctx)
-//	if err != nil {
-//		return err
-//	}
-//	defer hold.Unlock()
-//	work(hold.Context(), hold.Token())
-//
-// # Guarantees
-//
-// At any time, at most one peer in the cluster believes that it holds a given lock.
-// While a majority of the voters is connected, every waiter gets the lock, in a fair
-// order.
-//
-// A holder that falls silent loses the lock after a TTL. If its process is running, the
-// context of the hold ends before that. A process that was paused finds out only when
-// it runs again. For this case, every hold has a fencing token that is larger than
-// those of all earlier holds that exclude it; see [Token]. A resource that refuses a token
-// smaller than the largest it has seen is safe even from a program that wrongly believes it
-// still holds the lock. Package fence implements this check.
-//
-// The page docs/guarantees.md states the assumptions. The classic algorithms (see
-// Config.Algorithm) need every peer, and their holds have no leases.
 package conch
 
 import (
@@ -59,7 +8,6 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/discovery"
 )
@@ -67,9 +15,11 @@ import (
 // Peers maps the name of each peer of a cluster to its address, HOST:PORT.
 type Peers = discovery.Peers
 
-// Config describes a peer and the cluster it belongs to. To join by invitation, set
-// Invitation and Dir. For a cluster that you set up by hand, set Name and either Peers or
-// Discovery. The zero value of every other field is a good default.
+// Config describes a peer and the cluster it belongs to. Set Invitation and Dir; the zero value of
+// every other field is a good default.
+//
+// A cluster without invitations needs Name and either Peers or Discovery instead. Its traffic is not
+// encrypted unless TLS is set.
 type Config struct {
 	sealedEnv
 
@@ -192,7 +142,8 @@ type Config struct {
 	TraceDir string
 
 	// Logger receives the same events as log records at level Info, and problems at
-	// level Warn and above. By default nothing is logged.
+	// level Warn and above. By default, only warnings about joining by Invitation are logged, to
+	// slog.Default.
 	Logger *slog.Logger
 
 	// Observer is told what the peer does, for example to collect metrics; see package
@@ -232,11 +183,11 @@ const DefaultTTL = 5 * time.Second
 
 // MinTTL is the shortest TTL allowed. With a shorter one, heartbeats would be too
 // frequent.
-const MinTTL = time.Duration(membership.MinTTL) // 100 ms
+const MinTTL = 100 * time.Millisecond
 
 // MaxTTL is the longest TTL allowed. After a crash, a lock can stay unavailable for
 // this long.
-const MaxTTL = time.Duration(membership.MaxTTL) // 24 hours
+const MaxTTL = 24 * time.Hour
 
 // MaxDrift is the largest value of Tuning.Drift: ten percent. Clocks that differ by
 // more are broken.

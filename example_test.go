@@ -24,7 +24,8 @@ func join() *conch.Peer {
 	return peer
 }
 
-func ExampleJoin() {
+// A cluster without invitations lists its peers. Its traffic is not encrypted unless TLS is set.
+func ExampleJoin_peerList() {
 	peer, err := conch.Join(context.Background(), conch.Config{
 		Name:   "a",
 		Peers:  conch.Peers{"a": "127.0.0.1:7400"},

@@ -8,7 +8,7 @@ import (
 )
 
 // MaxNote is the maximum length of a note, in bytes.
-const MaxNote = memo.MaxNote
+const MaxNote = 4096
 
 // Note returns the note that a holder has left with the lock, or nil if there is none. No
 // later holder sees an older note.

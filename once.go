@@ -98,7 +98,7 @@ func (s *settings) checkJob() error {
 // needs an algorithm with leases; see Config.Algorithm.
 //
 // Schedule, Every, EveryIn and Each are Once with a key for the present time. All that is said about
-// Once applies to them, too.
+// Once applies to them, too. The package comment says which one to choose.
 func Once(key string) Option {
 	return func(o *settings) {
 		o.schedule = nil
@@ -135,7 +135,7 @@ func NextStart(t time.Time, expression, zone string) (time.Time, error) {
 }
 
 // DefaultGrace applies to a job with Schedule and without WithGrace.
-const DefaultGrace = memo.DefaultGrace
+const DefaultGrace = time.Hour
 
 // WithGrace sets how long after its scheduled time a job with Schedule becomes overdue, if it has
 // not succeeded and is not running. A late job runs all the same.
@@ -150,7 +150,7 @@ func WithStart(t time.Time) Option {
 }
 
 // MaxAttempts is the highest limit that WithAttempts accepts.
-const MaxAttempts = memo.MaxAttempts
+const MaxAttempts = 1000
 
 // WithAttempts lets at most n runs of a job (see Once) begin for each key, in the whole cluster. Later
 // callers get ErrNoAttempts, even if they lack this option. With 1, the job runs at most once.
@@ -219,9 +219,9 @@ type Unit string
 
 // The units of the calendar. Weeks begin on Mondays.
 const (
-	Day   Unit = period.Day
-	Week  Unit = period.Week
-	Month Unit = period.Month
+	Day   Unit = "day"
+	Week  Unit = "week"
+	Month Unit = "month"
 )
 
 // Each is like Every, for the days, weeks or months of a time zone; see CalendarPeriod.

@@ -58,7 +58,7 @@ func WithProgress(f func(place int, l view.Lock)) Option {
 }
 
 // MaxLabel is the maximum length of a label, in bytes.
-const MaxLabel = algo.MaxLockName
+const MaxLabel = 200
 
 // settings applies the options of the mutex, and then those of a call.
 func (m *Mutex) settings(options []Option) settings {

@@ -1,7 +1,10 @@
 // Command service shows a service that embeds a peer. All instances answer requests; one of
 // them at a time collects the data, and when it ends, another goes on.
 //
-//	service --name a --http :8081 --peer a=10.0.0.1:7400 --peer b=10.0.0.2:7400 --peer c=10.0.0.3:7400
+// Make one invitation that names the machines, copy it to each of them, and start the service there:
+//
+//	conch invite --new-cluster 10.0.0.1 10.0.0.2 10.0.0.3 >invitation
+//	service --invitation-file invitation --dir /var/lib/service/conch --http :8080
 package main
 
 import (
@@ -12,30 +15,27 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/conchlock/conch"
 )
 
 func main() {
-	cfg := conch.Config{Peers: conch.Peers{}}
-	flag.StringVar(&cfg.Name, "name", "", "this instance's name")
-	flag.Func("peer", "an instance, NAME=HOST:PORT; once for each", func(text string) error {
-		name, addr, found := strings.Cut(text, "=")
-		if !found {
-			return fmt.Errorf("write NAME=HOST:PORT")
-		}
-		cfg.Peers[name] = addr
-		return nil
-	})
+	dir := flag.String("dir", "conch", "this instance's state directory")
+	invitationFile := flag.String("invitation-file", "invitation", "the file with the invitation")
+	advertise := flag.String("advertise", "", "where the others reach this instance (default: found by itself)")
 	addr := flag.String("http", "127.0.0.1:8080", "where to answer requests")
 	flag.Parse()
+	invitation, err := os.ReadFile(*invitationFile)
+	if err != nil {
+		log.Fatal(err)
+	}
 
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	peer, err := conch.Join(ctx, cfg)
+	peer, err := conch.Join(ctx, conch.Config{Dir: *dir, Invitation: string(invitation), Advertise: *advertise})
 	if err != nil {
 		log.Fatal(err)
 	}

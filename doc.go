@@ -1,0 +1,77 @@
+// Package conch provides locks for programs on different machines, without a lock server. The peers
+// of a cluster agree among themselves, over gRPC, who holds a lock.
+//
+// # Take a lock
+//
+// Most programs use the peer that runs on their machine. Start one with conch init, or with
+// conch init --local for a trial, and connect with [github.com/conchlock/conch/client.Dial]. The
+// client returns the [Mutex] and [Hold] of this package:
+//
+//	locks, err := client.Dial(ctx, client.Config{})
+//	if err != nil {
+//		return err
+//	}
+//	defer locks.Close()
+//
+//	return locks.Mutex("migration").Do(ctx, func(ctx context.Context, token conch.Token) error {
+//		return migrate(ctx, token)
+//	})
+//
+// [Mutex.Do] waits for the lock, calls the function and releases the lock. The lock can be lost, for
+// example if the network fails, so the function must stop when its context ends.
+//
+// # Run a job once
+//
+// If every machine starts the same job, pass [Schedule] with the job's cron expression. One machine
+// runs the job, and the others get [ErrDone]. If the run fails, the next machine tries.
+//
+//	err := locks.Mutex("report").Do(ctx, report, conch.Schedule("0 3 * * *", "Europe/Berlin"))
+//	if errors.Is(err, conch.ErrDone) {
+//		return nil
+//	}
+//
+// Conch does not start jobs; it only decides whether a job that was started runs. Use Schedule if a
+// scheduler starts the job, and [Once] if the work has a name of its own, such as the version of a
+// migration. The other three options are for a program that tries at no fixed times, for example in a
+// loop:
+//
+//   - [Every] runs the job once in each period of the UTC clock, such as an hour.
+//   - [EveryIn] does the same by the clocks of a time zone.
+//   - [Each] runs the job once in each day, week or month of a time zone.
+//
+// To keep a task running on one machine at a time, use [Mutex.Lead].
+//
+// # Embed a peer
+//
+// A long-running service can be a peer itself, and then needs no other process. Get an invitation
+// from conch invite --reusable, or from conch invite --new-cluster if the replicas are to form a
+// cluster of their own. Every replica calls [Join] at every start:
+//
+//	peer, err := conch.Join(ctx, conch.Config{Dir: "/var/lib/billing/conch", Invitation: invitation})
+//	if err != nil {
+//		return err
+//	}
+//	defer peer.Close()
+//
+// The cluster encrypts its traffic and chooses its voters by itself. With
+// [github.com/conchlock/conch/serve.Join], the conch command can use the embedded peer, too.
+//
+// Code that takes a [Locks] works with both a client and a peer. Test it with
+// [github.com/conchlock/conch/conchtest], which runs a cluster in memory.
+//
+// # Guarantees
+//
+// At any time, at most one peer in the cluster believes that it holds a given lock.
+// While a majority of the voters is connected, every waiter gets the lock, in a fair
+// order.
+//
+// A holder that falls silent loses the lock after a TTL. If its process is running, the
+// context of the hold ends before that. A process that was paused finds out only when
+// it runs again. For this case, every hold has a fencing token that is larger than
+// those of all earlier holds that exclude it; see [Token]. A resource that refuses a token
+// smaller than the largest it has seen is safe even from a program that wrongly believes it
+// still holds the lock. Package [github.com/conchlock/conch/fence] implements this check.
+//
+// The page docs/guarantees.md states the assumptions. The classic algorithms (see
+// Config.Algorithm) need every peer, and their holds have no leases.
+package conch
