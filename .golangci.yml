@@ -249,7 +249,7 @@ linters:
     rules:
       # ask and study show peers in the playground.
       - {text: "conch/playground'.*'subcommands-stand-alone'", path: ^cmd/conch/(ask|study)/}
-      # The home of each outside module. docs/dependencies.md says why it is there.
+      # The home of each outside module. docs/internals/dependencies.md says why it is there.
       - {text: "codeberg.org/go-pdf/fpdf.*'homes'", path: ^internal/lab/report/document/}
       - {text: "connectrpc.com/connect.*'homes'", path: ^(internal/service|internal/local|internal/fault|client|proto)/}
       - {text: "connectrpc.com/grpcreflect.*'homes'", path: ^internal/service/}

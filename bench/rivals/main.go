@@ -1,5 +1,5 @@
 // Command rivals measures Conch and other lock services with the same scenarios on this
-// machine, and writes the table in docs/performance.md:
+// machine, and writes the table in docs/internals/benchmarks.md:
 //
 //	cd bench/rivals && go run .
 //
@@ -46,7 +46,7 @@ func run(args []string) error {
 	onlyLarge := f.Bool("large", false, "measure the large clusters alone, and leave the page as it is")
 	rounds := f.Int("rounds", 3, "how often each scenario runs")
 	length := f.Duration("length", time.Second, "how long a scenario runs")
-	page := f.String("page", "../../docs/performance.md", "the page that has the table")
+	page := f.String("page", "../../docs/internals/benchmarks.md", "the page that has the table")
 	if err := f.Parse(args); err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
-// Commands in docs/deploy.md and docs/peer-lists.md print what these say they do, with real peers.
+// Commands in docs/deploy.md and docs/without-init.md print what these say they do, with real peers.
 func TestChaptersOperations(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -50,7 +50,7 @@ func TestChaptersOperations(t *testing.T) {
 	shell := newShell(t, "PATH="+dir+":"+os.Getenv("PATH"))
 	shell("cd " + dir)
 	blocks := 0
-	for _, page := range []string{"../../docs/deploy.md", "../../docs/peer-lists.md"} {
+	for _, page := range []string{"../../docs/deploy.md", "../../docs/without-init.md"} {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

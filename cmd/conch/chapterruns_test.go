@@ -244,28 +244,3 @@ func TestChaptersShape(t *testing.T) {
 		}
 	}
 }
-
-// docs/commands.md lists every command, with what one has to give it.
-func TestChaptersCommands(t *testing.T) {
-	t.Parallel()
-	const path = "../../docs/commands.md"
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	table, _, _ := strings.Cut(string(text), "\n## ")
-	var listed, want []string
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z]+)[ `]").FindAllStringSubmatch(table, -1) {
-		listed = append(listed, m[1])
-	}
-	for _, c := range rootCommand().Commands() {
-		if name := c.Name(); name != "help" && name != "completion" {
-			want = append(want, name)
-		}
-	}
-	slices.Sort(listed)
-	slices.Sort(want)
-	if !slices.Equal(listed, want) {
-		t.Errorf("%s lists %q, want %q", path, listed, want)
-	}
-}

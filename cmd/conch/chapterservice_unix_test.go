@@ -140,13 +140,13 @@ func keepConsoles(t *testing.T, page string, least int, shell func(string) strin
 	keep(t, page, got)
 }
 
-// Commands in docs/seeing.md, too.
+// Commands in docs/troubleshooting.md, too.
 func TestChaptersSeeing(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
 	}
 	t.Parallel()
-	keepConsoles(t, "../../docs/seeing.md", 4, shellAtB(t))
+	keepConsoles(t, "../../docs/troubleshooting.md", 4, shellAtB(t))
 }
 
 // And in docs/jobs.md.
@@ -160,16 +160,15 @@ func TestChaptersJobs(t *testing.T) {
 	keepConsoles(t, "../../docs/jobs.md", 5, shell)
 }
 
-// And in docs/sharing.md, docs/notes.md and docs/commands.md.
+// And in docs/lock.md and docs/reference.md.
 func TestChaptersSharing(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
 	}
 	t.Parallel()
 	shell := shellAtB(t)
-	keepConsoles(t, "../../docs/sharing.md", 1, shell)
-	keepConsoles(t, "../../docs/notes.md", 2, shell)
-	keepConsoles(t, "../../docs/commands.md", 1, shell)
+	keepConsoles(t, "../../docs/lock.md", 2, shell)
+	keepConsoles(t, "../../docs/reference.md", 1, shell)
 }
 
 // shellAtB starts three peers, and a shell on the machine of b; $A is the socket of a.

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,8 +26,12 @@ func TestDocsCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	internals, err := fs.Glob(root, "docs/internals/[a-z]*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	found := 0
-	for _, page := range append(append(pages, chapters...), "README.md", "CONTRIBUTING.md") {
+	for _, page := range slices.Concat(pages, chapters, internals, []string{"README.md", "CONTRIBUTING.md"}) {
 		text, err := fs.ReadFile(root, page)
 		if err != nil {
 			t.Fatal(err)

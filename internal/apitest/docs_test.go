@@ -67,10 +67,10 @@ func TestDocsCode(t *testing.T) {
 	t.Parallel()
 	code := frame
 	for path, given := range map[string][]string{
-		"docs/seeing.md":  {"var peer *conch.Peer"},
-		"docs/metrics.md": {"", "var peer *conch.Peer"},
-		"docs/jobs.md":    {"var peer *conch.Peer", "var peer *conch.Peer"},
-		"docs/sharing.md": {"var peer *conch.Peer"},
+		"docs/troubleshooting.md": {"var peer *conch.Peer"},
+		"docs/metrics.md":         {"", "var peer *conch.Peer"},
+		"docs/jobs.md":            {"var peer *conch.Peer", "var peer *conch.Peer"},
+		"docs/lock.md":            {"var peer *conch.Peer"},
 	} {
 		page, err := os.ReadFile(filepath.Join(root, path))
 		if err != nil {
@@ -161,7 +161,8 @@ func TestGoPage(t *testing.T) {
 		}
 		texts = append(texts, strings.ReplaceAll(string(text), "\t", ""))
 	}
-	blocks := goBlock.FindAllStringSubmatch(texts[0], -1)
+	page, _, _ := strings.Cut(texts[0], "\n"+testingSection+"\n")
+	blocks := goBlock.FindAllStringSubmatch(page, -1)
 	if len(blocks) == 0 {
 		t.Fatal("docs/go.md has no code")
 	}
@@ -177,7 +178,7 @@ func TestGoPage(t *testing.T) {
 	}
 }
 
-// The figures in the README are those that docs/performance.md has for 40 ms.
+// The figures in the README are those that docs/internals/benchmarks.md has for 40 ms.
 func TestReadmeFigures(t *testing.T) {
 	t.Parallel()
 	// figures returns the medians in a row of the first table whose head has the given words.
@@ -204,17 +205,20 @@ func TestReadmeFigures(t *testing.T) {
 		"handoff to the next waiter": "handoff to a client that has waited for 175 ms or more",
 		"`TryLock` of a held lock":   "`TryLock` of a lock that is held elsewhere",
 	} {
-		got, want := figures("README.md", "40 ms apart", short), figures("docs/performance.md", "| 40 ms apart", long+", in round trips")
+		got, want := figures("README.md", "40 ms apart", short), figures("docs/internals/benchmarks.md", "| 40 ms apart", long+", in round trips")
 		if !slices.Equal(got, want) {
-			t.Errorf("%s: the README has %v, and docs/performance.md %v", short, got, want)
+			t.Errorf("%s: the README has %v, and docs/internals/benchmarks.md %v", short, got, want)
 		}
 	}
 }
 
-// The test in docs/testing.md is the one that runs in examples/testing.
+// testingSection is the last section of docs/go.md.
+const testingSection = "## Test your program"
+
+// The test in docs/go.md is the one that runs in examples/testing.
 func TestTestingPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join(root, "docs/testing.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs/go.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -222,7 +226,8 @@ func TestTestingPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if block := goBlock.FindStringSubmatch(string(page)); block == nil || !strings.Contains(string(example), block[1]) {
-		t.Error("the code in docs/testing.md differs from examples/testing/reports_test.go")
+	_, section, _ := strings.Cut(string(page), "\n"+testingSection+"\n")
+	if block := goBlock.FindStringSubmatch(section); block == nil || !strings.Contains(string(example), block[1]) {
+		t.Error("the code in docs/go.md differs from examples/testing/reports_test.go")
 	}
 }

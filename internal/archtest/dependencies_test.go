@@ -8,7 +8,7 @@ import (
 )
 
 func TestDependenciesAreExplained(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/dependencies.md")
+	doc, err := os.ReadFile("../../docs/internals/dependencies.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func TestDependenciesAreExplained(t *testing.T) {
 	}
 	for _, m := range direct {
 		if !bytes.Contains(doc, m[1]) {
-			t.Errorf("docs/dependencies.md says nothing about %s", m[1])
+			t.Errorf("docs/internals/dependencies.md says nothing about %s", m[1])
 		}
 	}
 }

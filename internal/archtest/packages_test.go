@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// The map in docs/architecture.md names every directory with Go code, in all modules.
+// The map in docs/internals/architecture.md names every directory with Go code, in all modules.
 func TestArchitectureListsEveryPackage(t *testing.T) {
 	root := os.DirFS("../..")
-	page, err := fs.ReadFile(root, "docs/architecture.md")
+	page, err := fs.ReadFile(root, "docs/internals/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestArchitectureListsEveryPackage(t *testing.T) {
 		case path.Ext(file) == ".go" && dir != "." && !seen[dir]:
 			seen[dir] = true
 			if listed[path.Base(dir)]--; listed[path.Base(dir)] < 0 {
-				t.Errorf("docs/architecture.md does not list %s, or another directory of that name", dir)
+				t.Errorf("docs/internals/architecture.md does not list %s, or another directory of that name", dir)
 			}
 		}
 		return nil

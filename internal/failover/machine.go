@@ -2,7 +2,7 @@
 // pure state machine: it reads no clock and does no I/O. A driver reports events to [Machine.Step]
 // and carries out the actions that it returns. Package client is such a driver.
 //
-// The machine has four parts, which docs/protocol.md specifies:
+// The machine has four parts, which docs/internals/protocol.md specifies:
 //
 //   - One deadline says whether the current session is late (sessions.go).
 //   - One search looks for a peer while it is, with one back-off for each address (search.go).

@@ -1,5 +1,5 @@
 # The peers with certificates from the secret conch-tls. They also serve programs, at conch:7420.
-# docs/kubernetes-gossip.md says how to make the secret.
+# docs/without-init.md says how to make the secret.
 #   kubectl apply -k packaging/kubernetes-tls
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -1,4 +1,4 @@
-# Three peers that find each other by gossip. docs/kubernetes-gossip.md says how to use and change this:
+# Three peers that find each other by gossip. docs/without-init.md says how to use and change this:
 #   kubectl apply -k packaging/kubernetes
 # For a new cluster, use ../kubernetes-invitation instead.
 

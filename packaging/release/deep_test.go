@@ -70,10 +70,10 @@ func manualSteps(t *testing.T, source string) map[string]string {
 	t.Helper()
 	steps := map[string]string{
 		"manual/crontab": regexp.MustCompile(`(?m)^0 3 \* \* \* +conch lock .*\n`).FindString(read(t, source, "README.md")),
-		"manual/voters":  read(t, source, "docs/manual-voters.md"),
+		"manual/voters":  read(t, source, "docs/without-init.md"),
 	}
 	marked := regexp.MustCompile("(?s)<!-- machine: (\\w+) -->\n```\\w*\n(.*?)```")
-	for _, page := range []string{"tutorial", "deploy", "peer-lists", "certificates", "security", "manual-voters"} {
+	for _, page := range []string{"tutorial", "deploy", "security", "without-init"} {
 		for _, block := range marked.FindAllStringSubmatch(read(t, source, "docs/"+page+".md"), -1) {
 			steps["manual/"+block[1]] = block[2]
 		}

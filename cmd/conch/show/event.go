@@ -9,7 +9,7 @@ import (
 )
 
 // Event is one line of what a command that keeps running prints with --json. Programs read it,
-// so fields and kinds may be added, but never changed. The page docs/commands.md lists the kinds.
+// so fields and kinds may be added, but never changed. The page docs/reference.md lists the kinds.
 type Event struct {
 	Time    time.Time  `json:"time"`
 	Kind    string     `json:"event"`

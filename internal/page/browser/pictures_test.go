@@ -14,12 +14,12 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-var rewrite = flag.Bool("rewrite", false, "take the picture in docs/play.md anew")
+var rewrite = flag.Bool("rewrite", false, "take the picture in docs/study.md anew")
 
 // keepsPictures reports whether go test was given -artifacts.
 func keepsPictures() bool { return flag.Lookup("test.artifacts").Value.String() == "true" }
 
-// TestDocs takes the picture in docs/play.md.
+// TestDocs takes the picture in docs/study.md.
 func TestDocs(t *testing.T) {
 	if !*rewrite {
 		t.Skip("run it with -rewrite")
