@@ -46,6 +46,11 @@ type Invitation struct {
 	Expires  int64  // likewise
 	Uses     uint32 // how many more machines it admits
 	Reusable bool   // Expires and Uses do not apply.
+
+	// The rest is advice, as in Client. It is set only if the invitation is reusable.
+
+	Addrs string
+	Named bool
 }
 
 // Client is a program that may use the cluster from another machine.
@@ -53,6 +58,13 @@ type Client struct {
 	Name    string // follows the rules for the name of a peer
 	Key     Key
 	Created int64 // in seconds since 1970
+
+	// The rest is advice for operators. Older releases drop it, so it may be empty, no access depends
+	// on it, and Policy.Equal ignores it.
+
+	Addrs  string // the first three addresses in the secret, separated by commas
+	Named  bool   // The secret has a DNS name that the operator has given.
+	Rights string // a readable copy of the rights in the client's certificate
 }
 
 // PinsKeys reports whether only the keys that the configuration lists may connect. That is so in a
@@ -62,10 +74,18 @@ func (p Policy) PinsKeys() bool { return p.CA != Key{} }
 // Local reports whether the cluster is for the programs of one machine. It then has one member for good.
 func (p Policy) Local() bool { return p.WantVoters == 1 }
 
-// Equal reports whether two policies are the same.
+// Equal reports whether two policies are the same, apart from advice.
 func (p Policy) Equal(q Policy) bool {
+	sameInvitation := func(a, b Invitation) bool {
+		a.Addrs, a.Named = b.Addrs, b.Named
+		return a == b
+	}
+	sameClient := func(a, b Client) bool {
+		a.Addrs, a.Named, a.Rights = b.Addrs, b.Named, b.Rights
+		return a == b
+	}
 	return p.CA == q.CA && p.WantVoters == q.WantVoters && p.ReplaceAfter == q.ReplaceAfter &&
-		slices.Equal(p.Invitations, q.Invitations) && slices.Equal(p.Clients, q.Clients)
+		slices.EqualFunc(p.Invitations, q.Invitations, sameInvitation) && slices.EqualFunc(p.Clients, q.Clients, sameClient)
 }
 
 // KeyKind says what a key is for.

@@ -13,6 +13,8 @@ const (
 	MaxInvitations = 256
 	MaxClients     = 1024
 	MaxWantVoters  = 9
+	MaxAddrs       = 3*MaxAddr + 2 // bytes in the Addrs of an invitation or a client
+	MaxRights      = 512           // bytes in the Rights of a client
 )
 
 // checkPolicy is the part of Check for the fields of a cluster that pins keys.
@@ -40,11 +42,17 @@ func checkPolicy(c algo.Configuration) error {
 		keys = append(keys, m.Key)
 	}
 	for _, i := range c.Invitations {
+		if len(i.Addrs) > MaxAddrs {
+			return fmt.Errorf("the addresses of the invitation %s are too long", i.Key.ID())
+		}
 		keys = append(keys, i.Key)
 	}
 	for _, client := range c.Clients {
 		if err := algo.PeerName(client.Name).Check(); err != nil {
 			return fmt.Errorf("client: %w", err)
+		}
+		if len(client.Addrs) > MaxAddrs || len(client.Rights) > MaxRights {
+			return fmt.Errorf("the addresses or the rights of the client %s are too long", client.Name)
 		}
 		keys = append(keys, client.Key)
 	}

@@ -267,6 +267,10 @@ type MemberState struct {
 	Managed   bool
 	Settled   bool // It is ready for the next change.
 	Undecided bool // It has accepted a change whose outcome it does not know.
+	// Older means that it speaks a version of the link protocol below 7, as of its last contact.
+	Older bool
+	// Presence is the last one that it has announced on its present link, or nil. It must not be changed.
+	Presence *membership.Presence
 }
 
 // Membership returns what the node knows now. PeersChanged tells when that changes.
@@ -286,6 +290,7 @@ func (n *Node) Membership() Membership {
 		p := n.peers[name]
 		if p != nil {
 			s.Up, s.Reason, s.Follows = p.up, p.reason, p.follows
+			s.Older, s.Presence = p.presence.older, p.presence.heard
 			s.Abstains = time.Duration(max(0, p.abstains.Sub(now)))
 			s.Unlinked = n.peerStatus(name, p).Unlinked()
 		}

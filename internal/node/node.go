@@ -143,6 +143,7 @@ type peer struct {
 	left        bool         // it has closed its links in good order, and has not been up since
 	legacy      bool         // it speaks a version of the link protocol below 5
 	gone        bool         // the process has been told that it left, and the transport is about to hear
+	presence    presences    // on the present link
 }
 
 // Start starts a node and its transport.

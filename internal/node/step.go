@@ -36,7 +36,12 @@ func (n *Node) receive(from algo.PeerName, incarnation algo.Incarnation, p *Pack
 		return
 	}
 	n.recordPacket(trace.Receive, from, incarnation, n.self, p, algo.Reason{})
-	if m, ok := p.Message.(membership.Message); ok {
+	switch m := p.Message.(type) {
+	case membership.Presence:
+		n.peers[from].presence.heard = &m
+		n.move()
+		return
+	case membership.Message:
 		n.agree(membership.Input{Kind: membership.Receive, From: from, Message: m})
 		return
 	}

@@ -69,12 +69,17 @@ type invitation struct {
 	Expires  int64    `json:"expires"`
 	Uses     uint32   `json:"uses"`
 	Reusable bool     `json:"reusable,omitempty"`
+	Addrs    string   `json:"addrs,omitempty"`
+	Named    bool     `json:"named,omitempty"`
 }
 
 type client struct {
 	Name    string   `json:"name"`
 	Key     algo.Key `json:"key"`
 	Created int64    `json:"created"`
+	Addrs   string   `json:"addrs,omitempty"`
+	Named   bool     `json:"named,omitempty"`
+	Rights  string   `json:"rights,omitempty"`
 }
 
 type member struct {

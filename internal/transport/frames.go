@@ -95,11 +95,14 @@ func encodeConfiguration(c algo.Configuration) *wire.Configuration {
 	}
 	w.Policy = &wire.Policy{Ca: encodeKey(c.CA), WantVoters: c.WantVoters, ReplaceAfterNs: int64(c.ReplaceAfter)}
 	for _, i := range c.Invitations {
-		w.Policy.Invitations = append(w.Policy.Invitations,
-			&wire.PolicyInvitation{Key: encodeKey(i.Key), Created: i.Created, Expires: i.Expires, Uses: i.Uses, Reusable: i.Reusable})
+		w.Policy.Invitations = append(w.Policy.Invitations, &wire.PolicyInvitation{
+			Key: encodeKey(i.Key), Created: i.Created, Expires: i.Expires, Uses: i.Uses, Reusable: i.Reusable, Addrs: i.Addrs, Named: i.Named,
+		})
 	}
 	for _, client := range c.Clients {
-		w.Policy.Clients = append(w.Policy.Clients, &wire.PolicyClient{Name: client.Name, Key: encodeKey(client.Key), Created: client.Created})
+		w.Policy.Clients = append(w.Policy.Clients, &wire.PolicyClient{
+			Name: client.Name, Key: encodeKey(client.Key), Created: client.Created, Addrs: client.Addrs, Named: client.Named, Rights: client.Rights,
+		})
 	}
 	return w
 }
@@ -136,11 +139,16 @@ func decodeConfiguration(w *wire.Configuration) algo.Configuration {
 	}
 	c.WantVoters, c.ReplaceAfter = p.GetWantVoters(), algo.Duration(p.GetReplaceAfterNs())
 	for _, i := range p.GetInvitations() {
-		c.Invitations = append(c.Invitations,
-			algo.Invitation{Key: decodeKey(i.GetKey()), Created: i.GetCreated(), Expires: i.GetExpires(), Uses: i.GetUses(), Reusable: i.GetReusable()})
+		c.Invitations = append(c.Invitations, algo.Invitation{
+			Key: decodeKey(i.GetKey()), Created: i.GetCreated(), Expires: i.GetExpires(), Uses: i.GetUses(), Reusable: i.GetReusable(),
+			Addrs: i.GetAddrs(), Named: i.GetNamed(),
+		})
 	}
 	for _, client := range p.GetClients() {
-		c.Clients = append(c.Clients, algo.Client{Name: client.GetName(), Key: decodeKey(client.GetKey()), Created: client.GetCreated()})
+		c.Clients = append(c.Clients, algo.Client{
+			Name: client.GetName(), Key: decodeKey(client.GetKey()), Created: client.GetCreated(),
+			Addrs: client.GetAddrs(), Named: client.GetNamed(), Rights: client.GetRights(),
+		})
 	}
 	return c
 }

@@ -22,8 +22,8 @@ func hellos() []*link.Hello {
 				TTL: 31, Before: 37, Floor: 41, Cluster: 43, Recovered: true,
 				Policy: algo.Policy{
 					CA: algo.Key{2}, WantVoters: 5, ReplaceAfter: 47,
-					Invitations: []algo.Invitation{{Key: algo.Key{3}, Created: 53, Expires: 59, Uses: 2, Reusable: true}},
-					Clients:     []algo.Client{{Name: "billing", Key: algo.Key{4}, Created: 61}},
+					Invitations: []algo.Invitation{{Key: algo.Key{3}, Created: 53, Expires: 59, Uses: 2, Reusable: true, Addrs: "x:3", Named: true}},
+					Clients:     []algo.Client{{Name: "billing", Key: algo.Key{4}, Created: 61, Addrs: "x:4", Named: true, Rights: "take"}},
 				},
 			},
 		},

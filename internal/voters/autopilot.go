@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -168,6 +169,9 @@ func (m move) step(s *Survey) *Step {
 // Autopilot makes the automatic changes of a cluster that pins keys, until the node ends. It writes
 // each to the log and the audit log, with its reason.
 func (c *Cluster) Autopilot() {
+	var announces sync.WaitGroup
+	defer announces.Wait()
+	announces.Go(c.announce)
 	var pilot autopilot
 	for c.Node.Err() == nil {
 		changed, s := c.Node.PeersChanged(), c.Survey()

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -32,10 +34,17 @@ type Cluster struct {
 	// Route returns the way from this peer to a member.
 	Route func(algo.PeerName) link.Route
 	Audit *audit.Log
+	Site  string // of this peer; may be empty
+
+	leaving atomic.Bool
+	mu      sync.Mutex // orders the surveys for history
+	history history
 }
 
 // Survey returns what this peer knows now.
 func (c *Cluster) Survey() *Survey {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	m := c.Node.Membership()
 	s := &Survey{
 		Configuration: m.Configuration, Self: c.Self, Classic: c.Classic, Open: m.Open, Stopped: c.Node.Err(),
@@ -48,7 +57,8 @@ func (c *Cluster) Survey() *Survey {
 			peer.Reason = "it has only just connected"
 		} else if p.Up {
 			peer = Peer{Up: true, Follows: p.Follows, Managed: p.Managed, ID: p.ID, Version: p.Version, Settled: p.Settled, Undecided: p.Undecided}
-			peer.Abstains = p.Abstains
+			peer.Abstains, peer.Older = p.Abstains, p.Older
+			peer.hear(p.Presence)
 		}
 		s.Peers[p.Name] = peer
 	}
@@ -56,6 +66,12 @@ func (c *Cluster) Survey() *Survey {
 		peer, route := s.Peers[m.Name], c.Route(m.Name)
 		peer.Addr, peer.Refuses = route.Addr, route.Refused
 		s.Peers[m.Name] = peer
+	}
+	if s.PinsKeys() {
+		own := s.Peers[s.Self]
+		own.hear(&membership.Presence{Reaches: s.connected(), Site: c.Site, Leaving: c.leaving.Load()})
+		s.Peers[s.Self] = own
+		c.history.observe(s, time.Now())
 	}
 	return s
 }

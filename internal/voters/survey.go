@@ -38,7 +38,7 @@ type Survey struct {
 	Peers map[algo.PeerName]Peer
 }
 
-// Peer is the state of one peer. If it is down, only Reason, Addr, Refuses and Unlinked are set.
+// Peer is the state of one peer. If it is down, only Reason, Addr, Refuses, Unlinked, Site and Absent are set.
 type Peer struct {
 	Up     bool
 	Reason string // why it is down
@@ -57,6 +57,20 @@ type Peer struct {
 	Settled bool
 	// Undecided means that it has accepted a next version, and does not know the outcome.
 	Undecided bool
+	// Older means that it runs a release that announces no presence, drops the advice in a policy and
+	// refuses credentials with rights.
+	Older bool
+
+	// The rest is set only if the cluster pins keys.
+
+	// Announced means that Reaches and Leaving are known, and that Site is up to date.
+	Announced bool
+	Reaches   []algo.PeerName // the members to which its link is up, sorted
+	Leaving   bool            // It is about to stop.
+	Site      string          // the last one that this peer has heard of; may be empty
+	// Absent is for how long neither this peer nor a voter that it reaches has reached the member.
+	// Present is for how long one of them has. Both count only while this peer has a majority.
+	Absent, Present time.Duration
 }
 
 // describe says what is wrong with members, as in "b is down and c is wiped".

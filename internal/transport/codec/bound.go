@@ -56,6 +56,8 @@ func Bound(m algo.Message) int {
 		for _, e := range m.List {
 			n += 2*numberSize + len(e.Lock) + len(e.Text)
 		}
+	case membership.Presence:
+		n += len(m.Reaches) * stampSize
 	case membership.Message:
 		n += stampSize + configurationSize(m)
 	case suzukikasami.Token:

@@ -18,6 +18,7 @@ func membershipKinds() []*kind {
 		lockless(message(48, "membership", accept)),
 		lockless(message(49, "membership", balloted[membership.Accepted])),
 		lockless(message(52, "membership", balloted[membership.Reject])),
+		lockless(message(65, "membership", presence)),
 	}
 }
 
@@ -29,6 +30,17 @@ func report(c *Coder, m membership.Report) membership.Report {
 	boolean(c, 3, &m.Managed)
 	boolean(c, 4, &m.Settled)
 	boolean(c, 5, &m.Undecided)
+	return m
+}
+
+func presence(c *Coder, m membership.Presence) membership.Presence {
+	repeated(c, 1, "reaches", &m.Reaches, membership.MaxMembers, peer)
+	sorted(c, "reaches", m.Reaches, itself)
+	optional(c, 2, "site", &m.Site, text)
+	boolean(c, 3, &m.Leaving)
+	if err := membership.CheckSite(m.Site); err != nil {
+		c.refuse("site: %v", err)
+	}
 	return m
 }
 
@@ -103,6 +115,8 @@ func invitation(c *Coder, m algo.Invitation) algo.Invitation {
 	integer(c, 3, &m.Expires)
 	integer(c, 4, &m.Uses)
 	boolean(c, 5, &m.Reusable)
+	optional(c, 6, "addrs", &m.Addrs, text)
+	boolean(c, 7, &m.Named)
 	return m
 }
 
@@ -110,6 +124,9 @@ func client(c *Coder, m algo.Client) algo.Client {
 	required(c, 1, "name", &m.Name, text)
 	required(c, 2, "key", &m.Key, key)
 	integer(c, 3, &m.Created)
+	optional(c, 4, "addrs", &m.Addrs, text)
+	boolean(c, 5, &m.Named)
+	optional(c, 6, "rights", &m.Rights, text)
 	return m
 }
 
@@ -162,8 +179,11 @@ func configurationSize(m membership.Message) int {
 		for _, m := range c.Members {
 			n += len(m.ClientAddr)
 		}
+		for _, i := range c.Invitations {
+			n += len(i.Addrs)
+		}
 		for _, client := range c.Clients {
-			n += len(client.Name)
+			n += len(client.Name) + len(client.Addrs) + len(client.Rights)
 		}
 	}
 	return n

@@ -26,12 +26,14 @@ func membershipSamples() (packets []node.Packet) {
 	pinned.Members = slices.Repeat([]algo.Member{largest}, 3)
 	pinned.Policy = algo.Policy{
 		CA: algo.Key{2}, WantVoters: 1<<32 - 1, ReplaceAfter: -1,
-		Invitations: slices.Repeat([]algo.Invitation{{Key: algo.Key{3}, Created: -1, Expires: -2, Uses: 1<<32 - 1, Reusable: true}}, 20),
-		Clients:     slices.Repeat([]algo.Client{{Name: string(name), Key: algo.Key{4}, Created: -3}}, 20),
+		Invitations: slices.Repeat([]algo.Invitation{{Key: algo.Key{3}, Created: -1, Expires: -2, Uses: 1<<32 - 1, Reusable: true, Addrs: largest.Addr, Named: true}}, 20),
+		Clients:     slices.Repeat([]algo.Client{{Name: string(name), Key: algo.Key{4}, Created: -3, Addrs: largest.Addr, Named: true, Rights: largest.Addr}}, 20),
 	}
 	for _, m := range []membership.Message{
 		membership.Report{},
 		membership.Report{Configuration: c, ID: membership.Nobody, Managed: true, Settled: true, Undecided: true},
+		membership.Presence{},
+		membership.Presence{Reaches: []algo.PeerName{"a", name}, Site: string(name), Leaving: true},
 		membership.Prepare{Version: most, Ballot: ballot},
 		membership.Promise{Version: 1, Ballot: ballot},
 		membership.Promise{Version: most, Ballot: ballot, Highest: algo.Token(most), Accepted: ballot, Value: &c},
@@ -45,22 +47,23 @@ func membershipSamples() (packets []node.Packet) {
 	return packets
 }
 
-// The largest configuration that is valid takes a quarter of a packet.
+// The largest configuration that is valid fits into a packet.
 func TestLargestConfiguration(t *testing.T) {
 	c := algo.Configuration{Version: 1, TTL: membership.MaxTTL, Before: membership.MaxTTL, Cluster: 1, Policy: algo.Policy{CA: algo.Key{1}, WantVoters: 3}}
 	addr := strings.Repeat("y", membership.MaxAddr)
+	addrs, rights := strings.Repeat("y", membership.MaxAddrs), strings.Repeat("z", membership.MaxRights)
 	keyOf := func(kind byte, i int) algo.Key { return algo.Key{kind, byte(i), byte(i >> 8)} }
 	for i := range membership.MaxMembers {
 		c.Members = append(c.Members, algo.Member{Name: algo.PeerName(fmt.Sprintf("%063d", i)), Addr: addr, ClientAddr: addr, Votes: true, Key: keyOf(2, i)})
 	}
 	for i := range membership.MaxClients {
-		c.Clients = append(c.Clients, algo.Client{Name: fmt.Sprintf("%063d", i), Key: keyOf(3, i), Created: 1 << 40})
+		c.Clients = append(c.Clients, algo.Client{Name: fmt.Sprintf("%063d", i), Key: keyOf(3, i), Created: 1 << 40, Addrs: addrs, Named: true, Rights: rights})
 	}
 	for i := range membership.MaxInvitations {
-		c.Invitations = append(c.Invitations, algo.Invitation{Key: keyOf(4, i), Created: 1 << 40, Expires: 1 << 40, Uses: 4})
+		c.Invitations = append(c.Invitations, algo.Invitation{Key: keyOf(4, i), Created: 1 << 40, Expires: 1 << 40, Uses: 4, Addrs: addrs, Named: true})
 	}
 	bytes := EncodeConfiguration(c)
-	if bound := Bound(membership.Report{Configuration: c}); len(bytes) > bound || bound > 1<<20 {
+	if bound := Bound(membership.Report{Configuration: c}); len(bytes) > bound || bound > 3<<20 {
 		t.Errorf("it takes %d bytes, and its bound is %d", len(bytes), bound)
 	}
 	if got, err := DecodeConfiguration(bytes); err != nil || !reflect.DeepEqual(got, c) {

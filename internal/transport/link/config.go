@@ -12,7 +12,7 @@ import (
 // Version is the version of the protocol; VersionMin is the oldest that is
 // still spoken.
 const (
-	Version    = 6
+	Version    = 7
 	VersionMin = 1
 	// versionMemos is the first version whose peers keep memos.
 	versionMemos = 2
@@ -24,6 +24,9 @@ const (
 	versionLegacy = 4
 	// versionPins is the first version whose peers keep the keys in a configuration.
 	versionPins = 6
+	// versionPresence is the first version whose peers send a membership.Presence, keep the advice in
+	// a policy, and check the rights in a credential.
+	versionPresence = 7
 )
 
 const (

@@ -97,7 +97,7 @@ func (x Refused_Cause) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Refused_Cause.Descriptor instead.
 func (Refused_Cause) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{15, 0}
+	return file_peers_proto_rawDescGZIP(), []int{16, 0}
 }
 
 type RelayChecked_Verdict int32
@@ -155,7 +155,7 @@ func (x RelayChecked_Verdict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayChecked_Verdict.Descriptor instead.
 func (RelayChecked_Verdict) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{64, 0}
+	return file_peers_proto_rawDescGZIP(), []int{65, 0}
 }
 
 type RelayRecall_Kind int32
@@ -216,7 +216,7 @@ func (x RelayRecall_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RelayRecall_Kind.Descriptor instead.
 func (RelayRecall_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{65, 0}
+	return file_peers_proto_rawDescGZIP(), []int{66, 0}
 }
 
 // Frame is what the caller sends: one hello, then the others.
@@ -842,6 +842,8 @@ type PolicyInvitation struct {
 	Expires       int64                  `protobuf:"varint,3,opt,name=expires,proto3" json:"expires,omitempty"`
 	Uses          uint32                 `protobuf:"varint,4,opt,name=uses,proto3" json:"uses,omitempty"` // that are left
 	Reusable      bool                   `protobuf:"varint,5,opt,name=reusable,proto3" json:"reusable,omitempty"`
+	Addrs         string                 `protobuf:"bytes,6,opt,name=addrs,proto3" json:"addrs,omitempty"` // advice, as in PolicyClient
+	Named         bool                   `protobuf:"varint,7,opt,name=named,proto3" json:"named,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -911,11 +913,29 @@ func (x *PolicyInvitation) GetReusable() bool {
 	return false
 }
 
+func (x *PolicyInvitation) GetAddrs() string {
+	if x != nil {
+		return x.Addrs
+	}
+	return ""
+}
+
+func (x *PolicyInvitation) GetNamed() bool {
+	if x != nil {
+		return x.Named
+	}
+	return false
+}
+
 type PolicyClient struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Created       int64                  `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Key     []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Created int64                  `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"`
+	// The rest is advice, which peers before version 7 of the protocol drop.
+	Addrs         string `protobuf:"bytes,4,opt,name=addrs,proto3" json:"addrs,omitempty"`   // the first three addresses in the secret, separated by commas
+	Named         bool   `protobuf:"varint,5,opt,name=named,proto3" json:"named,omitempty"`  // The secret has a DNS name that the operator has given.
+	Rights        string `protobuf:"bytes,6,opt,name=rights,proto3" json:"rights,omitempty"` // a readable copy of those in the certificate
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -969,6 +989,27 @@ func (x *PolicyClient) GetCreated() int64 {
 		return x.Created
 	}
 	return 0
+}
+
+func (x *PolicyClient) GetAddrs() string {
+	if x != nil {
+		return x.Addrs
+	}
+	return ""
+}
+
+func (x *PolicyClient) GetNamed() bool {
+	if x != nil {
+		return x.Named
+	}
+	return false
+}
+
+func (x *PolicyClient) GetRights() string {
+	if x != nil {
+		return x.Rights
+	}
+	return ""
 }
 
 type ConfigurationMember struct {
@@ -1148,6 +1189,67 @@ func (x *MembershipReport) GetUndecided() bool {
 	return false
 }
 
+// MembershipPresence is sent only to peers that speak version 7 of the protocol.
+type MembershipPresence struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reaches       []string               `protobuf:"bytes,1,rep,name=reaches,proto3" json:"reaches,omitempty"` // the members to which the sender's link is up, sorted
+	Site          string                 `protobuf:"bytes,2,opt,name=site,proto3" json:"site,omitempty"`
+	Leaving       bool                   `protobuf:"varint,3,opt,name=leaving,proto3" json:"leaving,omitempty"` // It is about to stop.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MembershipPresence) Reset() {
+	*x = MembershipPresence{}
+	mi := &file_peers_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipPresence) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipPresence) ProtoMessage() {}
+
+func (x *MembershipPresence) ProtoReflect() protoreflect.Message {
+	mi := &file_peers_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipPresence.ProtoReflect.Descriptor instead.
+func (*MembershipPresence) Descriptor() ([]byte, []int) {
+	return file_peers_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *MembershipPresence) GetReaches() []string {
+	if x != nil {
+		return x.Reaches
+	}
+	return nil
+}
+
+func (x *MembershipPresence) GetSite() string {
+	if x != nil {
+		return x.Site
+	}
+	return ""
+}
+
+func (x *MembershipPresence) GetLeaving() bool {
+	if x != nil {
+		return x.Leaving
+	}
+	return false
+}
+
 type MembershipPrepare struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
@@ -1158,7 +1260,7 @@ type MembershipPrepare struct {
 
 func (x *MembershipPrepare) Reset() {
 	*x = MembershipPrepare{}
-	mi := &file_peers_proto_msgTypes[9]
+	mi := &file_peers_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1170,7 +1272,7 @@ func (x *MembershipPrepare) String() string {
 func (*MembershipPrepare) ProtoMessage() {}
 
 func (x *MembershipPrepare) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[9]
+	mi := &file_peers_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1183,7 +1285,7 @@ func (x *MembershipPrepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipPrepare.ProtoReflect.Descriptor instead.
 func (*MembershipPrepare) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{9}
+	return file_peers_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *MembershipPrepare) GetVersion() uint64 {
@@ -1213,7 +1315,7 @@ type MembershipPromise struct {
 
 func (x *MembershipPromise) Reset() {
 	*x = MembershipPromise{}
-	mi := &file_peers_proto_msgTypes[10]
+	mi := &file_peers_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1225,7 +1327,7 @@ func (x *MembershipPromise) String() string {
 func (*MembershipPromise) ProtoMessage() {}
 
 func (x *MembershipPromise) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[10]
+	mi := &file_peers_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1238,7 +1340,7 @@ func (x *MembershipPromise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipPromise.ProtoReflect.Descriptor instead.
 func (*MembershipPromise) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{10}
+	return file_peers_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MembershipPromise) GetVersion() uint64 {
@@ -1286,7 +1388,7 @@ type MembershipAccept struct {
 
 func (x *MembershipAccept) Reset() {
 	*x = MembershipAccept{}
-	mi := &file_peers_proto_msgTypes[11]
+	mi := &file_peers_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1298,7 +1400,7 @@ func (x *MembershipAccept) String() string {
 func (*MembershipAccept) ProtoMessage() {}
 
 func (x *MembershipAccept) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[11]
+	mi := &file_peers_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1311,7 +1413,7 @@ func (x *MembershipAccept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipAccept.ProtoReflect.Descriptor instead.
 func (*MembershipAccept) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{11}
+	return file_peers_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MembershipAccept) GetBallot() *Stamp {
@@ -1338,7 +1440,7 @@ type MembershipAccepted struct {
 
 func (x *MembershipAccepted) Reset() {
 	*x = MembershipAccepted{}
-	mi := &file_peers_proto_msgTypes[12]
+	mi := &file_peers_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1350,7 +1452,7 @@ func (x *MembershipAccepted) String() string {
 func (*MembershipAccepted) ProtoMessage() {}
 
 func (x *MembershipAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[12]
+	mi := &file_peers_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1363,7 +1465,7 @@ func (x *MembershipAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipAccepted.ProtoReflect.Descriptor instead.
 func (*MembershipAccepted) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{12}
+	return file_peers_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MembershipAccepted) GetVersion() uint64 {
@@ -1390,7 +1492,7 @@ type MembershipReject struct {
 
 func (x *MembershipReject) Reset() {
 	*x = MembershipReject{}
-	mi := &file_peers_proto_msgTypes[13]
+	mi := &file_peers_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1402,7 +1504,7 @@ func (x *MembershipReject) String() string {
 func (*MembershipReject) ProtoMessage() {}
 
 func (x *MembershipReject) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[13]
+	mi := &file_peers_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1415,7 +1517,7 @@ func (x *MembershipReject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipReject.ProtoReflect.Descriptor instead.
 func (*MembershipReject) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{13}
+	return file_peers_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MembershipReject) GetVersion() uint64 {
@@ -1442,7 +1544,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_peers_proto_msgTypes[14]
+	mi := &file_peers_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1454,7 +1556,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[14]
+	mi := &file_peers_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1467,7 +1569,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{14}
+	return file_peers_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Member) GetName() string {
@@ -1495,7 +1597,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_peers_proto_msgTypes[15]
+	mi := &file_peers_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1507,7 +1609,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[15]
+	mi := &file_peers_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1520,7 +1622,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{15}
+	return file_peers_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Refused) GetCause() Refused_Cause {
@@ -1549,7 +1651,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_peers_proto_msgTypes[16]
+	mi := &file_peers_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1561,7 +1663,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[16]
+	mi := &file_peers_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1574,7 +1676,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{16}
+	return file_peers_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Ready) GetSession() uint64 {
@@ -1601,7 +1703,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_peers_proto_msgTypes[17]
+	mi := &file_peers_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1613,7 +1715,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[17]
+	mi := &file_peers_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1626,7 +1728,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{17}
+	return file_peers_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Ack) GetReceived() uint64 {
@@ -1649,7 +1751,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_peers_proto_msgTypes[18]
+	mi := &file_peers_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1661,7 +1763,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[18]
+	mi := &file_peers_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1674,7 +1776,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{18}
+	return file_peers_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Beat) GetAsk() bool {
@@ -1714,7 +1816,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_peers_proto_msgTypes[19]
+	mi := &file_peers_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1726,7 +1828,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[19]
+	mi := &file_peers_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1739,7 +1841,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{19}
+	return file_peers_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Batch) GetPackets() []*Packet {
@@ -1797,6 +1899,7 @@ type Packet struct {
 	//	*Packet_MembershipAccept
 	//	*Packet_MembershipAccepted
 	//	*Packet_MembershipReject
+	//	*Packet_MembershipPresence
 	//	*Packet_RelayTry
 	//	*Packet_RelayTaken
 	//	*Packet_RelayFarewell
@@ -1823,7 +1926,7 @@ type Packet struct {
 
 func (x *Packet) Reset() {
 	*x = Packet{}
-	mi := &file_peers_proto_msgTypes[20]
+	mi := &file_peers_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1835,7 +1938,7 @@ func (x *Packet) String() string {
 func (*Packet) ProtoMessage() {}
 
 func (x *Packet) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[20]
+	mi := &file_peers_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1848,7 +1951,7 @@ func (x *Packet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Packet.ProtoReflect.Descriptor instead.
 func (*Packet) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{20}
+	return file_peers_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Packet) GetNumber() uint64 {
@@ -2246,6 +2349,15 @@ func (x *Packet) GetMembershipReject() *MembershipReject {
 	return nil
 }
 
+func (x *Packet) GetMembershipPresence() *MembershipPresence {
+	if x != nil {
+		if x, ok := x.Message.(*Packet_MembershipPresence); ok {
+			return x.MembershipPresence
+		}
+	}
+	return nil
+}
+
 func (x *Packet) GetRelayTry() *RelayTry {
 	if x != nil {
 		if x, ok := x.Message.(*Packet_RelayTry); ok {
@@ -2581,6 +2693,10 @@ type Packet_MembershipReject struct {
 	MembershipReject *MembershipReject `protobuf:"bytes,52,opt,name=membership_reject,json=membershipReject,proto3,oneof"`
 }
 
+type Packet_MembershipPresence struct {
+	MembershipPresence *MembershipPresence `protobuf:"bytes,65,opt,name=membership_presence,json=membershipPresence,proto3,oneof"`
+}
+
 type Packet_RelayTry struct {
 	RelayTry *RelayTry `protobuf:"bytes,53,opt,name=relay_try,json=relayTry,proto3,oneof"`
 }
@@ -2737,6 +2853,8 @@ func (*Packet_MembershipAccepted) isPacket_Message() {}
 
 func (*Packet_MembershipReject) isPacket_Message() {}
 
+func (*Packet_MembershipPresence) isPacket_Message() {}
+
 func (*Packet_RelayTry) isPacket_Message() {}
 
 func (*Packet_RelayTaken) isPacket_Message() {}
@@ -2787,7 +2905,7 @@ type Stamp struct {
 
 func (x *Stamp) Reset() {
 	*x = Stamp{}
-	mi := &file_peers_proto_msgTypes[21]
+	mi := &file_peers_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2799,7 +2917,7 @@ func (x *Stamp) String() string {
 func (*Stamp) ProtoMessage() {}
 
 func (x *Stamp) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[21]
+	mi := &file_peers_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2812,7 +2930,7 @@ func (x *Stamp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stamp.ProtoReflect.Descriptor instead.
 func (*Stamp) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{21}
+	return file_peers_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Stamp) GetTime() uint64 {
@@ -2846,7 +2964,7 @@ type EpochJoin struct {
 
 func (x *EpochJoin) Reset() {
 	*x = EpochJoin{}
-	mi := &file_peers_proto_msgTypes[22]
+	mi := &file_peers_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2858,7 +2976,7 @@ func (x *EpochJoin) String() string {
 func (*EpochJoin) ProtoMessage() {}
 
 func (x *EpochJoin) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[22]
+	mi := &file_peers_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2871,7 +2989,7 @@ func (x *EpochJoin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochJoin.ProtoReflect.Descriptor instead.
 func (*EpochJoin) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{22}
+	return file_peers_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *EpochJoin) GetEpoch() []*EpochMember {
@@ -2899,7 +3017,7 @@ type EpochMember struct {
 
 func (x *EpochMember) Reset() {
 	*x = EpochMember{}
-	mi := &file_peers_proto_msgTypes[23]
+	mi := &file_peers_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2911,7 +3029,7 @@ func (x *EpochMember) String() string {
 func (*EpochMember) ProtoMessage() {}
 
 func (x *EpochMember) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[23]
+	mi := &file_peers_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2924,7 +3042,7 @@ func (x *EpochMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochMember.ProtoReflect.Descriptor instead.
 func (*EpochMember) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{23}
+	return file_peers_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *EpochMember) GetPeer() string {
@@ -2956,7 +3074,7 @@ type EpochLeft struct {
 
 func (x *EpochLeft) Reset() {
 	*x = EpochLeft{}
-	mi := &file_peers_proto_msgTypes[24]
+	mi := &file_peers_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2968,7 +3086,7 @@ func (x *EpochLeft) String() string {
 func (*EpochLeft) ProtoMessage() {}
 
 func (x *EpochLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[24]
+	mi := &file_peers_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2981,7 +3099,7 @@ func (x *EpochLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochLeft.ProtoReflect.Descriptor instead.
 func (*EpochLeft) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{24}
+	return file_peers_proto_rawDescGZIP(), []int{25}
 }
 
 type RicartAgrawalaRequest struct {
@@ -2993,7 +3111,7 @@ type RicartAgrawalaRequest struct {
 
 func (x *RicartAgrawalaRequest) Reset() {
 	*x = RicartAgrawalaRequest{}
-	mi := &file_peers_proto_msgTypes[25]
+	mi := &file_peers_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3005,7 +3123,7 @@ func (x *RicartAgrawalaRequest) String() string {
 func (*RicartAgrawalaRequest) ProtoMessage() {}
 
 func (x *RicartAgrawalaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[25]
+	mi := &file_peers_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3018,7 +3136,7 @@ func (x *RicartAgrawalaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RicartAgrawalaRequest.ProtoReflect.Descriptor instead.
 func (*RicartAgrawalaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{25}
+	return file_peers_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RicartAgrawalaRequest) GetStamp() *Stamp {
@@ -3037,7 +3155,7 @@ type RicartAgrawalaReply struct {
 
 func (x *RicartAgrawalaReply) Reset() {
 	*x = RicartAgrawalaReply{}
-	mi := &file_peers_proto_msgTypes[26]
+	mi := &file_peers_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3049,7 +3167,7 @@ func (x *RicartAgrawalaReply) String() string {
 func (*RicartAgrawalaReply) ProtoMessage() {}
 
 func (x *RicartAgrawalaReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[26]
+	mi := &file_peers_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3062,7 +3180,7 @@ func (x *RicartAgrawalaReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RicartAgrawalaReply.ProtoReflect.Descriptor instead.
 func (*RicartAgrawalaReply) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{26}
+	return file_peers_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RicartAgrawalaReply) GetStamp() *Stamp {
@@ -3080,7 +3198,7 @@ type RingWant struct {
 
 func (x *RingWant) Reset() {
 	*x = RingWant{}
-	mi := &file_peers_proto_msgTypes[27]
+	mi := &file_peers_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3092,7 +3210,7 @@ func (x *RingWant) String() string {
 func (*RingWant) ProtoMessage() {}
 
 func (x *RingWant) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[27]
+	mi := &file_peers_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3105,7 +3223,7 @@ func (x *RingWant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingWant.ProtoReflect.Descriptor instead.
 func (*RingWant) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{27}
+	return file_peers_proto_rawDescGZIP(), []int{28}
 }
 
 type RingToken struct {
@@ -3116,7 +3234,7 @@ type RingToken struct {
 
 func (x *RingToken) Reset() {
 	*x = RingToken{}
-	mi := &file_peers_proto_msgTypes[28]
+	mi := &file_peers_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3128,7 +3246,7 @@ func (x *RingToken) String() string {
 func (*RingToken) ProtoMessage() {}
 
 func (x *RingToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[28]
+	mi := &file_peers_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3141,7 +3259,7 @@ func (x *RingToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingToken.ProtoReflect.Descriptor instead.
 func (*RingToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{28}
+	return file_peers_proto_rawDescGZIP(), []int{29}
 }
 
 type LamportRequest struct {
@@ -3153,7 +3271,7 @@ type LamportRequest struct {
 
 func (x *LamportRequest) Reset() {
 	*x = LamportRequest{}
-	mi := &file_peers_proto_msgTypes[29]
+	mi := &file_peers_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3165,7 +3283,7 @@ func (x *LamportRequest) String() string {
 func (*LamportRequest) ProtoMessage() {}
 
 func (x *LamportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[29]
+	mi := &file_peers_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3178,7 +3296,7 @@ func (x *LamportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LamportRequest.ProtoReflect.Descriptor instead.
 func (*LamportRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{29}
+	return file_peers_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LamportRequest) GetStamp() *Stamp {
@@ -3197,7 +3315,7 @@ type LamportAck struct {
 
 func (x *LamportAck) Reset() {
 	*x = LamportAck{}
-	mi := &file_peers_proto_msgTypes[30]
+	mi := &file_peers_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3209,7 +3327,7 @@ func (x *LamportAck) String() string {
 func (*LamportAck) ProtoMessage() {}
 
 func (x *LamportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[30]
+	mi := &file_peers_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3222,7 +3340,7 @@ func (x *LamportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LamportAck.ProtoReflect.Descriptor instead.
 func (*LamportAck) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{30}
+	return file_peers_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LamportAck) GetTime() uint64 {
@@ -3241,7 +3359,7 @@ type LamportRelease struct {
 
 func (x *LamportRelease) Reset() {
 	*x = LamportRelease{}
-	mi := &file_peers_proto_msgTypes[31]
+	mi := &file_peers_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3253,7 +3371,7 @@ func (x *LamportRelease) String() string {
 func (*LamportRelease) ProtoMessage() {}
 
 func (x *LamportRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[31]
+	mi := &file_peers_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3266,7 +3384,7 @@ func (x *LamportRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LamportRelease.ProtoReflect.Descriptor instead.
 func (*LamportRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{31}
+	return file_peers_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *LamportRelease) GetTime() uint64 {
@@ -3285,7 +3403,7 @@ type SuzukiKasamiRequest struct {
 
 func (x *SuzukiKasamiRequest) Reset() {
 	*x = SuzukiKasamiRequest{}
-	mi := &file_peers_proto_msgTypes[32]
+	mi := &file_peers_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3297,7 +3415,7 @@ func (x *SuzukiKasamiRequest) String() string {
 func (*SuzukiKasamiRequest) ProtoMessage() {}
 
 func (x *SuzukiKasamiRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[32]
+	mi := &file_peers_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3310,7 +3428,7 @@ func (x *SuzukiKasamiRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuzukiKasamiRequest.ProtoReflect.Descriptor instead.
 func (*SuzukiKasamiRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{32}
+	return file_peers_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SuzukiKasamiRequest) GetNumber() uint64 {
@@ -3330,7 +3448,7 @@ type SuzukiKasamiToken struct {
 
 func (x *SuzukiKasamiToken) Reset() {
 	*x = SuzukiKasamiToken{}
-	mi := &file_peers_proto_msgTypes[33]
+	mi := &file_peers_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3342,7 +3460,7 @@ func (x *SuzukiKasamiToken) String() string {
 func (*SuzukiKasamiToken) ProtoMessage() {}
 
 func (x *SuzukiKasamiToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[33]
+	mi := &file_peers_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3355,7 +3473,7 @@ func (x *SuzukiKasamiToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuzukiKasamiToken.ProtoReflect.Descriptor instead.
 func (*SuzukiKasamiToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{33}
+	return file_peers_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SuzukiKasamiToken) GetServed() []*SuzukiKasamiServed {
@@ -3382,7 +3500,7 @@ type SuzukiKasamiServed struct {
 
 func (x *SuzukiKasamiServed) Reset() {
 	*x = SuzukiKasamiServed{}
-	mi := &file_peers_proto_msgTypes[34]
+	mi := &file_peers_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +3512,7 @@ func (x *SuzukiKasamiServed) String() string {
 func (*SuzukiKasamiServed) ProtoMessage() {}
 
 func (x *SuzukiKasamiServed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[34]
+	mi := &file_peers_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +3525,7 @@ func (x *SuzukiKasamiServed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuzukiKasamiServed.ProtoReflect.Descriptor instead.
 func (*SuzukiKasamiServed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{34}
+	return file_peers_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SuzukiKasamiServed) GetPeer() string {
@@ -3435,7 +3553,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_peers_proto_msgTypes[35]
+	mi := &file_peers_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3447,7 +3565,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[35]
+	mi := &file_peers_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3460,7 +3578,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{35}
+	return file_peers_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Lease) GetAskedNs() int64 {
@@ -3486,7 +3604,7 @@ type RelayNewborn struct {
 
 func (x *RelayNewborn) Reset() {
 	*x = RelayNewborn{}
-	mi := &file_peers_proto_msgTypes[36]
+	mi := &file_peers_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3498,7 +3616,7 @@ func (x *RelayNewborn) String() string {
 func (*RelayNewborn) ProtoMessage() {}
 
 func (x *RelayNewborn) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[36]
+	mi := &file_peers_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3511,7 +3629,7 @@ func (x *RelayNewborn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayNewborn.ProtoReflect.Descriptor instead.
 func (*RelayNewborn) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{36}
+	return file_peers_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RelayNewborn) GetTo() []*RelayLife {
@@ -3531,7 +3649,7 @@ type RelayLife struct {
 
 func (x *RelayLife) Reset() {
 	*x = RelayLife{}
-	mi := &file_peers_proto_msgTypes[37]
+	mi := &file_peers_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3543,7 +3661,7 @@ func (x *RelayLife) String() string {
 func (*RelayLife) ProtoMessage() {}
 
 func (x *RelayLife) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[37]
+	mi := &file_peers_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3556,7 +3674,7 @@ func (x *RelayLife) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayLife.ProtoReflect.Descriptor instead.
 func (*RelayLife) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{37}
+	return file_peers_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RelayLife) GetPeer() string {
@@ -3585,7 +3703,7 @@ type RelayRequest struct {
 
 func (x *RelayRequest) Reset() {
 	*x = RelayRequest{}
-	mi := &file_peers_proto_msgTypes[38]
+	mi := &file_peers_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3597,7 +3715,7 @@ func (x *RelayRequest) String() string {
 func (*RelayRequest) ProtoMessage() {}
 
 func (x *RelayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[38]
+	mi := &file_peers_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3610,7 +3728,7 @@ func (x *RelayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRequest.ProtoReflect.Descriptor instead.
 func (*RelayRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{38}
+	return file_peers_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RelayRequest) GetStamp() *Stamp {
@@ -3650,7 +3768,7 @@ type RelayCancel struct {
 
 func (x *RelayCancel) Reset() {
 	*x = RelayCancel{}
-	mi := &file_peers_proto_msgTypes[39]
+	mi := &file_peers_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3662,7 +3780,7 @@ func (x *RelayCancel) String() string {
 func (*RelayCancel) ProtoMessage() {}
 
 func (x *RelayCancel) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[39]
+	mi := &file_peers_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3675,7 +3793,7 @@ func (x *RelayCancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCancel.ProtoReflect.Descriptor instead.
 func (*RelayCancel) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{39}
+	return file_peers_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RelayCancel) GetStamp() *Stamp {
@@ -3700,7 +3818,7 @@ type RelayVote struct {
 
 func (x *RelayVote) Reset() {
 	*x = RelayVote{}
-	mi := &file_peers_proto_msgTypes[40]
+	mi := &file_peers_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3712,7 +3830,7 @@ func (x *RelayVote) String() string {
 func (*RelayVote) ProtoMessage() {}
 
 func (x *RelayVote) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[40]
+	mi := &file_peers_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3725,7 +3843,7 @@ func (x *RelayVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayVote.ProtoReflect.Descriptor instead.
 func (*RelayVote) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{40}
+	return file_peers_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RelayVote) GetTerm() *Stamp {
@@ -3787,7 +3905,7 @@ type RelayInquire struct {
 
 func (x *RelayInquire) Reset() {
 	*x = RelayInquire{}
-	mi := &file_peers_proto_msgTypes[41]
+	mi := &file_peers_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3799,7 +3917,7 @@ func (x *RelayInquire) String() string {
 func (*RelayInquire) ProtoMessage() {}
 
 func (x *RelayInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[41]
+	mi := &file_peers_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3812,7 +3930,7 @@ func (x *RelayInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayInquire.ProtoReflect.Descriptor instead.
 func (*RelayInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{41}
+	return file_peers_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RelayInquire) GetTerm() *Stamp {
@@ -3839,7 +3957,7 @@ type RelayYield struct {
 
 func (x *RelayYield) Reset() {
 	*x = RelayYield{}
-	mi := &file_peers_proto_msgTypes[42]
+	mi := &file_peers_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3851,7 +3969,7 @@ func (x *RelayYield) String() string {
 func (*RelayYield) ProtoMessage() {}
 
 func (x *RelayYield) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[42]
+	mi := &file_peers_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3864,7 +3982,7 @@ func (x *RelayYield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayYield.ProtoReflect.Descriptor instead.
 func (*RelayYield) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{42}
+	return file_peers_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RelayYield) GetTerm() *Stamp {
@@ -3895,7 +4013,7 @@ type RelayRenew struct {
 
 func (x *RelayRenew) Reset() {
 	*x = RelayRenew{}
-	mi := &file_peers_proto_msgTypes[43]
+	mi := &file_peers_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3907,7 +4025,7 @@ func (x *RelayRenew) String() string {
 func (*RelayRenew) ProtoMessage() {}
 
 func (x *RelayRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[43]
+	mi := &file_peers_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3920,7 +4038,7 @@ func (x *RelayRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenew.ProtoReflect.Descriptor instead.
 func (*RelayRenew) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{43}
+	return file_peers_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RelayRenew) GetTerm() *Stamp {
@@ -3980,7 +4098,7 @@ type RelayRenewed struct {
 
 func (x *RelayRenewed) Reset() {
 	*x = RelayRenewed{}
-	mi := &file_peers_proto_msgTypes[44]
+	mi := &file_peers_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3992,7 +4110,7 @@ func (x *RelayRenewed) String() string {
 func (*RelayRenewed) ProtoMessage() {}
 
 func (x *RelayRenewed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[44]
+	mi := &file_peers_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4005,7 +4123,7 @@ func (x *RelayRenewed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewed.ProtoReflect.Descriptor instead.
 func (*RelayRenewed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{44}
+	return file_peers_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RelayRenewed) GetTerm() *Stamp {
@@ -4071,7 +4189,7 @@ type RelayRelease struct {
 
 func (x *RelayRelease) Reset() {
 	*x = RelayRelease{}
-	mi := &file_peers_proto_msgTypes[45]
+	mi := &file_peers_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4083,7 +4201,7 @@ func (x *RelayRelease) String() string {
 func (*RelayRelease) ProtoMessage() {}
 
 func (x *RelayRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[45]
+	mi := &file_peers_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4096,7 +4214,7 @@ func (x *RelayRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRelease.ProtoReflect.Descriptor instead.
 func (*RelayRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{45}
+	return file_peers_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RelayRelease) GetTerm() *Stamp {
@@ -4157,7 +4275,7 @@ type RelayToken struct {
 
 func (x *RelayToken) Reset() {
 	*x = RelayToken{}
-	mi := &file_peers_proto_msgTypes[46]
+	mi := &file_peers_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4169,7 +4287,7 @@ func (x *RelayToken) String() string {
 func (*RelayToken) ProtoMessage() {}
 
 func (x *RelayToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[46]
+	mi := &file_peers_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4182,7 +4300,7 @@ func (x *RelayToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayToken.ProtoReflect.Descriptor instead.
 func (*RelayToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{46}
+	return file_peers_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RelayToken) GetTerm() *Stamp {
@@ -4252,7 +4370,7 @@ type RelayShare struct {
 
 func (x *RelayShare) Reset() {
 	*x = RelayShare{}
-	mi := &file_peers_proto_msgTypes[47]
+	mi := &file_peers_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4264,7 +4382,7 @@ func (x *RelayShare) String() string {
 func (*RelayShare) ProtoMessage() {}
 
 func (x *RelayShare) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[47]
+	mi := &file_peers_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4277,7 +4395,7 @@ func (x *RelayShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayShare.ProtoReflect.Descriptor instead.
 func (*RelayShare) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{47}
+	return file_peers_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RelayShare) GetTake() uint32 {
@@ -4307,7 +4425,7 @@ type RelaySharer struct {
 
 func (x *RelaySharer) Reset() {
 	*x = RelaySharer{}
-	mi := &file_peers_proto_msgTypes[48]
+	mi := &file_peers_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4319,7 +4437,7 @@ func (x *RelaySharer) String() string {
 func (*RelaySharer) ProtoMessage() {}
 
 func (x *RelaySharer) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[48]
+	mi := &file_peers_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4332,7 +4450,7 @@ func (x *RelaySharer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelaySharer.ProtoReflect.Descriptor instead.
 func (*RelaySharer) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{48}
+	return file_peers_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RelaySharer) GetNumber() uint64 {
@@ -4383,7 +4501,7 @@ type RelayStay struct {
 
 func (x *RelayStay) Reset() {
 	*x = RelayStay{}
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4395,7 +4513,7 @@ func (x *RelayStay) String() string {
 func (*RelayStay) ProtoMessage() {}
 
 func (x *RelayStay) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[49]
+	mi := &file_peers_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4408,7 +4526,7 @@ func (x *RelayStay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayStay.ProtoReflect.Descriptor instead.
 func (*RelayStay) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{49}
+	return file_peers_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RelayStay) GetTerm() *Stamp {
@@ -4456,7 +4574,7 @@ type RelayStayed struct {
 
 func (x *RelayStayed) Reset() {
 	*x = RelayStayed{}
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4468,7 +4586,7 @@ func (x *RelayStayed) String() string {
 func (*RelayStayed) ProtoMessage() {}
 
 func (x *RelayStayed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[50]
+	mi := &file_peers_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4481,7 +4599,7 @@ func (x *RelayStayed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayStayed.ProtoReflect.Descriptor instead.
 func (*RelayStayed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{50}
+	return file_peers_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RelayStayed) GetNumber() uint64 {
@@ -4510,7 +4628,7 @@ type RelayWait struct {
 
 func (x *RelayWait) Reset() {
 	*x = RelayWait{}
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4522,7 +4640,7 @@ func (x *RelayWait) String() string {
 func (*RelayWait) ProtoMessage() {}
 
 func (x *RelayWait) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[51]
+	mi := &file_peers_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4535,7 +4653,7 @@ func (x *RelayWait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayWait.ProtoReflect.Descriptor instead.
 func (*RelayWait) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{51}
+	return file_peers_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RelayWait) GetNumber() uint64 {
@@ -4577,7 +4695,7 @@ type RelayCall struct {
 
 func (x *RelayCall) Reset() {
 	*x = RelayCall{}
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4589,7 +4707,7 @@ func (x *RelayCall) String() string {
 func (*RelayCall) ProtoMessage() {}
 
 func (x *RelayCall) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[52]
+	mi := &file_peers_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4602,7 +4720,7 @@ func (x *RelayCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCall.ProtoReflect.Descriptor instead.
 func (*RelayCall) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{52}
+	return file_peers_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RelayCall) GetPeer() string {
@@ -4630,7 +4748,7 @@ type RelayNext struct {
 
 func (x *RelayNext) Reset() {
 	*x = RelayNext{}
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4642,7 +4760,7 @@ func (x *RelayNext) String() string {
 func (*RelayNext) ProtoMessage() {}
 
 func (x *RelayNext) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[53]
+	mi := &file_peers_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4655,7 +4773,7 @@ func (x *RelayNext) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayNext.ProtoReflect.Descriptor instead.
 func (*RelayNext) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{53}
+	return file_peers_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RelayNext) GetRequest() *RelayRequest {
@@ -4682,7 +4800,7 @@ type RelayBehind struct {
 
 func (x *RelayBehind) Reset() {
 	*x = RelayBehind{}
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4694,7 +4812,7 @@ func (x *RelayBehind) String() string {
 func (*RelayBehind) ProtoMessage() {}
 
 func (x *RelayBehind) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[54]
+	mi := &file_peers_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4707,7 +4825,7 @@ func (x *RelayBehind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayBehind.ProtoReflect.Descriptor instead.
 func (*RelayBehind) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{54}
+	return file_peers_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RelayBehind) GetStamp() *Stamp {
@@ -4729,7 +4847,7 @@ type RelayTook struct {
 
 func (x *RelayTook) Reset() {
 	*x = RelayTook{}
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4741,7 +4859,7 @@ func (x *RelayTook) String() string {
 func (*RelayTook) ProtoMessage() {}
 
 func (x *RelayTook) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[55]
+	mi := &file_peers_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4754,7 +4872,7 @@ func (x *RelayTook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTook.ProtoReflect.Descriptor instead.
 func (*RelayTook) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{55}
+	return file_peers_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RelayTook) GetTerm() *Stamp {
@@ -4787,7 +4905,7 @@ type RelayLeft struct {
 
 func (x *RelayLeft) Reset() {
 	*x = RelayLeft{}
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4799,7 +4917,7 @@ func (x *RelayLeft) String() string {
 func (*RelayLeft) ProtoMessage() {}
 
 func (x *RelayLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[56]
+	mi := &file_peers_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4812,7 +4930,7 @@ func (x *RelayLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayLeft.ProtoReflect.Descriptor instead.
 func (*RelayLeft) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{56}
+	return file_peers_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RelayLeft) GetNumber() uint64 {
@@ -4833,7 +4951,7 @@ type RelayStays struct {
 
 func (x *RelayStays) Reset() {
 	*x = RelayStays{}
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4845,7 +4963,7 @@ func (x *RelayStays) String() string {
 func (*RelayStays) ProtoMessage() {}
 
 func (x *RelayStays) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[57]
+	mi := &file_peers_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4858,7 +4976,7 @@ func (x *RelayStays) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayStays.ProtoReflect.Descriptor instead.
 func (*RelayStays) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{57}
+	return file_peers_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RelayStays) GetNumber() uint64 {
@@ -4898,7 +5016,7 @@ type RelayAdmit struct {
 
 func (x *RelayAdmit) Reset() {
 	*x = RelayAdmit{}
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4910,7 +5028,7 @@ func (x *RelayAdmit) String() string {
 func (*RelayAdmit) ProtoMessage() {}
 
 func (x *RelayAdmit) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[58]
+	mi := &file_peers_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4923,7 +5041,7 @@ func (x *RelayAdmit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayAdmit.ProtoReflect.Descriptor instead.
 func (*RelayAdmit) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{58}
+	return file_peers_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RelayAdmit) GetStamp() *Stamp {
@@ -4985,7 +5103,7 @@ type RelayFarewell struct {
 
 func (x *RelayFarewell) Reset() {
 	*x = RelayFarewell{}
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4997,7 +5115,7 @@ func (x *RelayFarewell) String() string {
 func (*RelayFarewell) ProtoMessage() {}
 
 func (x *RelayFarewell) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[59]
+	mi := &file_peers_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5010,7 +5128,7 @@ func (x *RelayFarewell) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayFarewell.ProtoReflect.Descriptor instead.
 func (*RelayFarewell) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{59}
+	return file_peers_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RelayFarewell) GetDoubt() uint64 {
@@ -5033,7 +5151,7 @@ type RelayTry struct {
 
 func (x *RelayTry) Reset() {
 	*x = RelayTry{}
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5045,7 +5163,7 @@ func (x *RelayTry) String() string {
 func (*RelayTry) ProtoMessage() {}
 
 func (x *RelayTry) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[60]
+	mi := &file_peers_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5058,7 +5176,7 @@ func (x *RelayTry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTry.ProtoReflect.Descriptor instead.
 func (*RelayTry) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{60}
+	return file_peers_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RelayTry) GetStamp() *Stamp {
@@ -5099,7 +5217,7 @@ type RelayTaken struct {
 
 func (x *RelayTaken) Reset() {
 	*x = RelayTaken{}
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5111,7 +5229,7 @@ func (x *RelayTaken) String() string {
 func (*RelayTaken) ProtoMessage() {}
 
 func (x *RelayTaken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[61]
+	mi := &file_peers_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5124,7 +5242,7 @@ func (x *RelayTaken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTaken.ProtoReflect.Descriptor instead.
 func (*RelayTaken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{61}
+	return file_peers_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RelayTaken) GetStamp() *Stamp {
@@ -5155,7 +5273,7 @@ type RelayTicket struct {
 
 func (x *RelayTicket) Reset() {
 	*x = RelayTicket{}
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5167,7 +5285,7 @@ func (x *RelayTicket) String() string {
 func (*RelayTicket) ProtoMessage() {}
 
 func (x *RelayTicket) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[62]
+	mi := &file_peers_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5180,7 +5298,7 @@ func (x *RelayTicket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayTicket.ProtoReflect.Descriptor instead.
 func (*RelayTicket) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{62}
+	return file_peers_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RelayTicket) GetTerm() *Stamp {
@@ -5231,7 +5349,7 @@ type RelayCheck struct {
 
 func (x *RelayCheck) Reset() {
 	*x = RelayCheck{}
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5243,7 +5361,7 @@ func (x *RelayCheck) String() string {
 func (*RelayCheck) ProtoMessage() {}
 
 func (x *RelayCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[63]
+	mi := &file_peers_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5256,7 +5374,7 @@ func (x *RelayCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayCheck.ProtoReflect.Descriptor instead.
 func (*RelayCheck) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{63}
+	return file_peers_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RelayCheck) GetTicket() *RelayTicket {
@@ -5299,7 +5417,7 @@ type RelayChecked struct {
 
 func (x *RelayChecked) Reset() {
 	*x = RelayChecked{}
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5311,7 +5429,7 @@ func (x *RelayChecked) String() string {
 func (*RelayChecked) ProtoMessage() {}
 
 func (x *RelayChecked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[64]
+	mi := &file_peers_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5324,7 +5442,7 @@ func (x *RelayChecked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayChecked.ProtoReflect.Descriptor instead.
 func (*RelayChecked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{64}
+	return file_peers_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RelayChecked) GetTicket() *RelayTicket {
@@ -5367,7 +5485,7 @@ type RelayRecall struct {
 
 func (x *RelayRecall) Reset() {
 	*x = RelayRecall{}
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5379,7 +5497,7 @@ func (x *RelayRecall) String() string {
 func (*RelayRecall) ProtoMessage() {}
 
 func (x *RelayRecall) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[65]
+	mi := &file_peers_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5392,7 +5510,7 @@ func (x *RelayRecall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRecall.ProtoReflect.Descriptor instead.
 func (*RelayRecall) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{65}
+	return file_peers_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RelayRecall) GetKind() RelayRecall_Kind {
@@ -5425,7 +5543,7 @@ type RelayFetch struct {
 
 func (x *RelayFetch) Reset() {
 	*x = RelayFetch{}
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5437,7 +5555,7 @@ func (x *RelayFetch) String() string {
 func (*RelayFetch) ProtoMessage() {}
 
 func (x *RelayFetch) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[66]
+	mi := &file_peers_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5450,7 +5568,7 @@ func (x *RelayFetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayFetch.ProtoReflect.Descriptor instead.
 func (*RelayFetch) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{66}
+	return file_peers_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RelayFetch) GetAfter() string {
@@ -5472,7 +5590,7 @@ type RelayMemos struct {
 
 func (x *RelayMemos) Reset() {
 	*x = RelayMemos{}
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5484,7 +5602,7 @@ func (x *RelayMemos) String() string {
 func (*RelayMemos) ProtoMessage() {}
 
 func (x *RelayMemos) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[67]
+	mi := &file_peers_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5497,7 +5615,7 @@ func (x *RelayMemos) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemos.ProtoReflect.Descriptor instead.
 func (*RelayMemos) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{67}
+	return file_peers_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RelayMemos) GetMemos() []*RelayMemo {
@@ -5538,7 +5656,7 @@ type RelayDrop struct {
 
 func (x *RelayDrop) Reset() {
 	*x = RelayDrop{}
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5550,7 +5668,7 @@ func (x *RelayDrop) String() string {
 func (*RelayDrop) ProtoMessage() {}
 
 func (x *RelayDrop) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[68]
+	mi := &file_peers_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5563,7 +5681,7 @@ func (x *RelayDrop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayDrop.ProtoReflect.Descriptor instead.
 func (*RelayDrop) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{68}
+	return file_peers_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RelayDrop) GetNumber() uint64 {
@@ -5583,7 +5701,7 @@ type RelayProbe struct {
 
 func (x *RelayProbe) Reset() {
 	*x = RelayProbe{}
-	mi := &file_peers_proto_msgTypes[69]
+	mi := &file_peers_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5595,7 +5713,7 @@ func (x *RelayProbe) String() string {
 func (*RelayProbe) ProtoMessage() {}
 
 func (x *RelayProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[69]
+	mi := &file_peers_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5608,7 +5726,7 @@ func (x *RelayProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayProbe.ProtoReflect.Descriptor instead.
 func (*RelayProbe) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{69}
+	return file_peers_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RelayProbe) GetRound() uint64 {
@@ -5641,7 +5759,7 @@ type RelayRenewAll struct {
 
 func (x *RelayRenewAll) Reset() {
 	*x = RelayRenewAll{}
-	mi := &file_peers_proto_msgTypes[70]
+	mi := &file_peers_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5653,7 +5771,7 @@ func (x *RelayRenewAll) String() string {
 func (*RelayRenewAll) ProtoMessage() {}
 
 func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[70]
+	mi := &file_peers_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5666,7 +5784,7 @@ func (x *RelayRenewAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{70}
+	return file_peers_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RelayRenewAll) GetBundle() uint64 {
@@ -5725,7 +5843,7 @@ type RelayMember struct {
 
 func (x *RelayMember) Reset() {
 	*x = RelayMember{}
-	mi := &file_peers_proto_msgTypes[71]
+	mi := &file_peers_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5737,7 +5855,7 @@ func (x *RelayMember) String() string {
 func (*RelayMember) ProtoMessage() {}
 
 func (x *RelayMember) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[71]
+	mi := &file_peers_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5750,7 +5868,7 @@ func (x *RelayMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMember.ProtoReflect.Descriptor instead.
 func (*RelayMember) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{71}
+	return file_peers_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RelayMember) GetSerial() uint64 {
@@ -5808,7 +5926,7 @@ type RelayRenewedAll struct {
 
 func (x *RelayRenewedAll) Reset() {
 	*x = RelayRenewedAll{}
-	mi := &file_peers_proto_msgTypes[72]
+	mi := &file_peers_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5820,7 +5938,7 @@ func (x *RelayRenewedAll) String() string {
 func (*RelayRenewedAll) ProtoMessage() {}
 
 func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[72]
+	mi := &file_peers_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5833,7 +5951,7 @@ func (x *RelayRenewedAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRenewedAll.ProtoReflect.Descriptor instead.
 func (*RelayRenewedAll) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{72}
+	return file_peers_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RelayRenewedAll) GetBundle() uint64 {
@@ -5882,7 +6000,7 @@ type RelayAdopted struct {
 
 func (x *RelayAdopted) Reset() {
 	*x = RelayAdopted{}
-	mi := &file_peers_proto_msgTypes[73]
+	mi := &file_peers_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5894,7 +6012,7 @@ func (x *RelayAdopted) String() string {
 func (*RelayAdopted) ProtoMessage() {}
 
 func (x *RelayAdopted) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[73]
+	mi := &file_peers_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5907,7 +6025,7 @@ func (x *RelayAdopted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayAdopted.ProtoReflect.Descriptor instead.
 func (*RelayAdopted) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{73}
+	return file_peers_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RelayAdopted) GetVersion() uint64 {
@@ -5935,7 +6053,7 @@ type RelayMemo struct {
 
 func (x *RelayMemo) Reset() {
 	*x = RelayMemo{}
-	mi := &file_peers_proto_msgTypes[74]
+	mi := &file_peers_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5947,7 +6065,7 @@ func (x *RelayMemo) String() string {
 func (*RelayMemo) ProtoMessage() {}
 
 func (x *RelayMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[74]
+	mi := &file_peers_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5960,7 +6078,7 @@ func (x *RelayMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayMemo.ProtoReflect.Descriptor instead.
 func (*RelayMemo) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{74}
+	return file_peers_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RelayMemo) GetLock() string {
@@ -5992,7 +6110,7 @@ type RaymondRequest struct {
 
 func (x *RaymondRequest) Reset() {
 	*x = RaymondRequest{}
-	mi := &file_peers_proto_msgTypes[75]
+	mi := &file_peers_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6004,7 +6122,7 @@ func (x *RaymondRequest) String() string {
 func (*RaymondRequest) ProtoMessage() {}
 
 func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[75]
+	mi := &file_peers_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6017,7 +6135,7 @@ func (x *RaymondRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondRequest.ProtoReflect.Descriptor instead.
 func (*RaymondRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{75}
+	return file_peers_proto_rawDescGZIP(), []int{76}
 }
 
 type RaymondPrivilege struct {
@@ -6028,7 +6146,7 @@ type RaymondPrivilege struct {
 
 func (x *RaymondPrivilege) Reset() {
 	*x = RaymondPrivilege{}
-	mi := &file_peers_proto_msgTypes[76]
+	mi := &file_peers_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6040,7 +6158,7 @@ func (x *RaymondPrivilege) String() string {
 func (*RaymondPrivilege) ProtoMessage() {}
 
 func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[76]
+	mi := &file_peers_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6053,7 +6171,7 @@ func (x *RaymondPrivilege) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaymondPrivilege.ProtoReflect.Descriptor instead.
 func (*RaymondPrivilege) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{76}
+	return file_peers_proto_rawDescGZIP(), []int{77}
 }
 
 type NaimiTrehelRequest struct {
@@ -6065,7 +6183,7 @@ type NaimiTrehelRequest struct {
 
 func (x *NaimiTrehelRequest) Reset() {
 	*x = NaimiTrehelRequest{}
-	mi := &file_peers_proto_msgTypes[77]
+	mi := &file_peers_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6077,7 +6195,7 @@ func (x *NaimiTrehelRequest) String() string {
 func (*NaimiTrehelRequest) ProtoMessage() {}
 
 func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[77]
+	mi := &file_peers_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6090,7 +6208,7 @@ func (x *NaimiTrehelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelRequest.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{77}
+	return file_peers_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *NaimiTrehelRequest) GetPeer() string {
@@ -6108,7 +6226,7 @@ type NaimiTrehelToken struct {
 
 func (x *NaimiTrehelToken) Reset() {
 	*x = NaimiTrehelToken{}
-	mi := &file_peers_proto_msgTypes[78]
+	mi := &file_peers_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6120,7 +6238,7 @@ func (x *NaimiTrehelToken) String() string {
 func (*NaimiTrehelToken) ProtoMessage() {}
 
 func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[78]
+	mi := &file_peers_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6133,7 +6251,7 @@ func (x *NaimiTrehelToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NaimiTrehelToken.ProtoReflect.Descriptor instead.
 func (*NaimiTrehelToken) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{78}
+	return file_peers_proto_rawDescGZIP(), []int{79}
 }
 
 type MaekawaRequest struct {
@@ -6145,7 +6263,7 @@ type MaekawaRequest struct {
 
 func (x *MaekawaRequest) Reset() {
 	*x = MaekawaRequest{}
-	mi := &file_peers_proto_msgTypes[79]
+	mi := &file_peers_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6157,7 +6275,7 @@ func (x *MaekawaRequest) String() string {
 func (*MaekawaRequest) ProtoMessage() {}
 
 func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[79]
+	mi := &file_peers_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6170,7 +6288,7 @@ func (x *MaekawaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRequest.ProtoReflect.Descriptor instead.
 func (*MaekawaRequest) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{79}
+	return file_peers_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *MaekawaRequest) GetStamp() *Stamp {
@@ -6189,7 +6307,7 @@ type MaekawaLocked struct {
 
 func (x *MaekawaLocked) Reset() {
 	*x = MaekawaLocked{}
-	mi := &file_peers_proto_msgTypes[80]
+	mi := &file_peers_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6201,7 +6319,7 @@ func (x *MaekawaLocked) String() string {
 func (*MaekawaLocked) ProtoMessage() {}
 
 func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[80]
+	mi := &file_peers_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6214,7 +6332,7 @@ func (x *MaekawaLocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaLocked.ProtoReflect.Descriptor instead.
 func (*MaekawaLocked) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{80}
+	return file_peers_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *MaekawaLocked) GetStamp() *Stamp {
@@ -6233,7 +6351,7 @@ type MaekawaInquire struct {
 
 func (x *MaekawaInquire) Reset() {
 	*x = MaekawaInquire{}
-	mi := &file_peers_proto_msgTypes[81]
+	mi := &file_peers_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6245,7 +6363,7 @@ func (x *MaekawaInquire) String() string {
 func (*MaekawaInquire) ProtoMessage() {}
 
 func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[81]
+	mi := &file_peers_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6258,7 +6376,7 @@ func (x *MaekawaInquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaInquire.ProtoReflect.Descriptor instead.
 func (*MaekawaInquire) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{81}
+	return file_peers_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *MaekawaInquire) GetStamp() *Stamp {
@@ -6277,7 +6395,7 @@ type MaekawaFailed struct {
 
 func (x *MaekawaFailed) Reset() {
 	*x = MaekawaFailed{}
-	mi := &file_peers_proto_msgTypes[82]
+	mi := &file_peers_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6289,7 +6407,7 @@ func (x *MaekawaFailed) String() string {
 func (*MaekawaFailed) ProtoMessage() {}
 
 func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[82]
+	mi := &file_peers_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6302,7 +6420,7 @@ func (x *MaekawaFailed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaFailed.ProtoReflect.Descriptor instead.
 func (*MaekawaFailed) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{82}
+	return file_peers_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *MaekawaFailed) GetStamp() *Stamp {
@@ -6321,7 +6439,7 @@ type MaekawaRelinquish struct {
 
 func (x *MaekawaRelinquish) Reset() {
 	*x = MaekawaRelinquish{}
-	mi := &file_peers_proto_msgTypes[83]
+	mi := &file_peers_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6333,7 +6451,7 @@ func (x *MaekawaRelinquish) String() string {
 func (*MaekawaRelinquish) ProtoMessage() {}
 
 func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[83]
+	mi := &file_peers_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6346,7 +6464,7 @@ func (x *MaekawaRelinquish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelinquish.ProtoReflect.Descriptor instead.
 func (*MaekawaRelinquish) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{83}
+	return file_peers_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *MaekawaRelinquish) GetStamp() *Stamp {
@@ -6365,7 +6483,7 @@ type MaekawaRelease struct {
 
 func (x *MaekawaRelease) Reset() {
 	*x = MaekawaRelease{}
-	mi := &file_peers_proto_msgTypes[84]
+	mi := &file_peers_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6377,7 +6495,7 @@ func (x *MaekawaRelease) String() string {
 func (*MaekawaRelease) ProtoMessage() {}
 
 func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_peers_proto_msgTypes[84]
+	mi := &file_peers_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6390,7 +6508,7 @@ func (x *MaekawaRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaekawaRelease.ProtoReflect.Descriptor instead.
 func (*MaekawaRelease) Descriptor() ([]byte, []int) {
-	return file_peers_proto_rawDescGZIP(), []int{84}
+	return file_peers_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *MaekawaRelease) GetStamp() *Stamp {
@@ -6458,17 +6576,22 @@ const file_peers_proto_rawDesc = "" +
 	"\aclients\x18\x03 \x03(\v2\x1c.conch.peers.v1.PolicyClientR\aclients\x12\x1f\n" +
 	"\vwant_voters\x18\x04 \x01(\rR\n" +
 	"wantVoters\x12(\n" +
-	"\x10replace_after_ns\x18\x05 \x01(\x03R\x0ereplaceAfterNs\"\x88\x01\n" +
+	"\x10replace_after_ns\x18\x05 \x01(\x03R\x0ereplaceAfterNs\"\xb4\x01\n" +
 	"\x10PolicyInvitation\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x18\n" +
 	"\acreated\x18\x02 \x01(\x03R\acreated\x12\x18\n" +
 	"\aexpires\x18\x03 \x01(\x03R\aexpires\x12\x12\n" +
 	"\x04uses\x18\x04 \x01(\rR\x04uses\x12\x1a\n" +
-	"\breusable\x18\x05 \x01(\bR\breusable\"N\n" +
+	"\breusable\x18\x05 \x01(\bR\breusable\x12\x14\n" +
+	"\x05addrs\x18\x06 \x01(\tR\x05addrs\x12\x14\n" +
+	"\x05named\x18\a \x01(\bR\x05named\"\x92\x01\n" +
 	"\fPolicyClient\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x18\n" +
-	"\acreated\x18\x03 \x01(\x03R\acreated\"\xcb\x01\n" +
+	"\acreated\x18\x03 \x01(\x03R\acreated\x12\x14\n" +
+	"\x05addrs\x18\x04 \x01(\tR\x05addrs\x12\x14\n" +
+	"\x05named\x18\x05 \x01(\bR\x05named\x12\x16\n" +
+	"\x06rights\x18\x06 \x01(\tR\x06rights\"\xcb\x01\n" +
 	"\x13ConfigurationMember\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x14\n" +
@@ -6485,6 +6608,10 @@ const file_peers_proto_rawDesc = "" +
 	"\amanaged\x18\x03 \x01(\bR\amanaged\x12\x18\n" +
 	"\asettled\x18\x04 \x01(\bR\asettled\x12\x1c\n" +
 	"\tundecided\x18\x05 \x01(\bR\tundecided\"\\\n" +
+	"\x12MembershipPresence\x12\x18\n" +
+	"\areaches\x18\x01 \x03(\tR\areaches\x12\x12\n" +
+	"\x04site\x18\x02 \x01(\tR\x04site\x12\x18\n" +
+	"\aleaving\x18\x03 \x01(\bR\aleaving\"\\\n" +
 	"\x11MembershipPrepare\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12-\n" +
 	"\x06ballot\x18\x02 \x01(\v2\x15.conch.peers.v1.StampR\x06ballot\"\xde\x01\n" +
@@ -6536,7 +6663,7 @@ const file_peers_proto_rawDesc = "" +
 	"\brenewing\x18\x03 \x01(\bR\brenewing\x12\x12\n" +
 	"\x04idle\x18: \x01(\bR\x04idle\"9\n" +
 	"\x05Batch\x120\n" +
-	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\xae!\n" +
+	"\apackets\x18\x01 \x03(\v2\x16.conch.peers.v1.PacketR\apackets\"\x85\"\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x12\n" +
@@ -6601,7 +6728,8 @@ const file_peers_proto_rawDesc = "" +
 	"\x12membership_promise\x18/ \x01(\v2!.conch.peers.v1.MembershipPromiseH\x00R\x11membershipPromise\x12O\n" +
 	"\x11membership_accept\x180 \x01(\v2 .conch.peers.v1.MembershipAcceptH\x00R\x10membershipAccept\x12U\n" +
 	"\x13membership_accepted\x181 \x01(\v2\".conch.peers.v1.MembershipAcceptedH\x00R\x12membershipAccepted\x12O\n" +
-	"\x11membership_reject\x184 \x01(\v2 .conch.peers.v1.MembershipRejectH\x00R\x10membershipReject\x127\n" +
+	"\x11membership_reject\x184 \x01(\v2 .conch.peers.v1.MembershipRejectH\x00R\x10membershipReject\x12U\n" +
+	"\x13membership_presence\x18A \x01(\v2\".conch.peers.v1.MembershipPresenceH\x00R\x12membershipPresence\x127\n" +
 	"\trelay_try\x185 \x01(\v2\x18.conch.peers.v1.RelayTryH\x00R\brelayTry\x12=\n" +
 	"\vrelay_taken\x186 \x01(\v2\x1a.conch.peers.v1.RelayTakenH\x00R\n" +
 	"relayTaken\x12F\n" +
@@ -6897,7 +7025,7 @@ func file_peers_proto_rawDescGZIP() []byte {
 }
 
 var file_peers_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 85)
+var file_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
 var file_peers_proto_goTypes = []any{
 	(Refused_Cause)(0),            // 0: conch.peers.v1.Refused.Cause
 	(RelayChecked_Verdict)(0),     // 1: conch.peers.v1.RelayChecked.Verdict
@@ -6911,245 +7039,247 @@ var file_peers_proto_goTypes = []any{
 	(*PolicyClient)(nil),          // 9: conch.peers.v1.PolicyClient
 	(*ConfigurationMember)(nil),   // 10: conch.peers.v1.ConfigurationMember
 	(*MembershipReport)(nil),      // 11: conch.peers.v1.MembershipReport
-	(*MembershipPrepare)(nil),     // 12: conch.peers.v1.MembershipPrepare
-	(*MembershipPromise)(nil),     // 13: conch.peers.v1.MembershipPromise
-	(*MembershipAccept)(nil),      // 14: conch.peers.v1.MembershipAccept
-	(*MembershipAccepted)(nil),    // 15: conch.peers.v1.MembershipAccepted
-	(*MembershipReject)(nil),      // 16: conch.peers.v1.MembershipReject
-	(*Member)(nil),                // 17: conch.peers.v1.Member
-	(*Refused)(nil),               // 18: conch.peers.v1.Refused
-	(*Ready)(nil),                 // 19: conch.peers.v1.Ready
-	(*Ack)(nil),                   // 20: conch.peers.v1.Ack
-	(*Beat)(nil),                  // 21: conch.peers.v1.Beat
-	(*Batch)(nil),                 // 22: conch.peers.v1.Batch
-	(*Packet)(nil),                // 23: conch.peers.v1.Packet
-	(*Stamp)(nil),                 // 24: conch.peers.v1.Stamp
-	(*EpochJoin)(nil),             // 25: conch.peers.v1.EpochJoin
-	(*EpochMember)(nil),           // 26: conch.peers.v1.EpochMember
-	(*EpochLeft)(nil),             // 27: conch.peers.v1.EpochLeft
-	(*RicartAgrawalaRequest)(nil), // 28: conch.peers.v1.RicartAgrawalaRequest
-	(*RicartAgrawalaReply)(nil),   // 29: conch.peers.v1.RicartAgrawalaReply
-	(*RingWant)(nil),              // 30: conch.peers.v1.RingWant
-	(*RingToken)(nil),             // 31: conch.peers.v1.RingToken
-	(*LamportRequest)(nil),        // 32: conch.peers.v1.LamportRequest
-	(*LamportAck)(nil),            // 33: conch.peers.v1.LamportAck
-	(*LamportRelease)(nil),        // 34: conch.peers.v1.LamportRelease
-	(*SuzukiKasamiRequest)(nil),   // 35: conch.peers.v1.SuzukiKasamiRequest
-	(*SuzukiKasamiToken)(nil),     // 36: conch.peers.v1.SuzukiKasamiToken
-	(*SuzukiKasamiServed)(nil),    // 37: conch.peers.v1.SuzukiKasamiServed
-	(*Lease)(nil),                 // 38: conch.peers.v1.Lease
-	(*RelayNewborn)(nil),          // 39: conch.peers.v1.RelayNewborn
-	(*RelayLife)(nil),             // 40: conch.peers.v1.RelayLife
-	(*RelayRequest)(nil),          // 41: conch.peers.v1.RelayRequest
-	(*RelayCancel)(nil),           // 42: conch.peers.v1.RelayCancel
-	(*RelayVote)(nil),             // 43: conch.peers.v1.RelayVote
-	(*RelayInquire)(nil),          // 44: conch.peers.v1.RelayInquire
-	(*RelayYield)(nil),            // 45: conch.peers.v1.RelayYield
-	(*RelayRenew)(nil),            // 46: conch.peers.v1.RelayRenew
-	(*RelayRenewed)(nil),          // 47: conch.peers.v1.RelayRenewed
-	(*RelayRelease)(nil),          // 48: conch.peers.v1.RelayRelease
-	(*RelayToken)(nil),            // 49: conch.peers.v1.RelayToken
-	(*RelayShare)(nil),            // 50: conch.peers.v1.RelayShare
-	(*RelaySharer)(nil),           // 51: conch.peers.v1.RelaySharer
-	(*RelayStay)(nil),             // 52: conch.peers.v1.RelayStay
-	(*RelayStayed)(nil),           // 53: conch.peers.v1.RelayStayed
-	(*RelayWait)(nil),             // 54: conch.peers.v1.RelayWait
-	(*RelayCall)(nil),             // 55: conch.peers.v1.RelayCall
-	(*RelayNext)(nil),             // 56: conch.peers.v1.RelayNext
-	(*RelayBehind)(nil),           // 57: conch.peers.v1.RelayBehind
-	(*RelayTook)(nil),             // 58: conch.peers.v1.RelayTook
-	(*RelayLeft)(nil),             // 59: conch.peers.v1.RelayLeft
-	(*RelayStays)(nil),            // 60: conch.peers.v1.RelayStays
-	(*RelayAdmit)(nil),            // 61: conch.peers.v1.RelayAdmit
-	(*RelayFarewell)(nil),         // 62: conch.peers.v1.RelayFarewell
-	(*RelayTry)(nil),              // 63: conch.peers.v1.RelayTry
-	(*RelayTaken)(nil),            // 64: conch.peers.v1.RelayTaken
-	(*RelayTicket)(nil),           // 65: conch.peers.v1.RelayTicket
-	(*RelayCheck)(nil),            // 66: conch.peers.v1.RelayCheck
-	(*RelayChecked)(nil),          // 67: conch.peers.v1.RelayChecked
-	(*RelayRecall)(nil),           // 68: conch.peers.v1.RelayRecall
-	(*RelayFetch)(nil),            // 69: conch.peers.v1.RelayFetch
-	(*RelayMemos)(nil),            // 70: conch.peers.v1.RelayMemos
-	(*RelayDrop)(nil),             // 71: conch.peers.v1.RelayDrop
-	(*RelayProbe)(nil),            // 72: conch.peers.v1.RelayProbe
-	(*RelayRenewAll)(nil),         // 73: conch.peers.v1.RelayRenewAll
-	(*RelayMember)(nil),           // 74: conch.peers.v1.RelayMember
-	(*RelayRenewedAll)(nil),       // 75: conch.peers.v1.RelayRenewedAll
-	(*RelayAdopted)(nil),          // 76: conch.peers.v1.RelayAdopted
-	(*RelayMemo)(nil),             // 77: conch.peers.v1.RelayMemo
-	(*RaymondRequest)(nil),        // 78: conch.peers.v1.RaymondRequest
-	(*RaymondPrivilege)(nil),      // 79: conch.peers.v1.RaymondPrivilege
-	(*NaimiTrehelRequest)(nil),    // 80: conch.peers.v1.NaimiTrehelRequest
-	(*NaimiTrehelToken)(nil),      // 81: conch.peers.v1.NaimiTrehelToken
-	(*MaekawaRequest)(nil),        // 82: conch.peers.v1.MaekawaRequest
-	(*MaekawaLocked)(nil),         // 83: conch.peers.v1.MaekawaLocked
-	(*MaekawaInquire)(nil),        // 84: conch.peers.v1.MaekawaInquire
-	(*MaekawaFailed)(nil),         // 85: conch.peers.v1.MaekawaFailed
-	(*MaekawaRelinquish)(nil),     // 86: conch.peers.v1.MaekawaRelinquish
-	(*MaekawaRelease)(nil),        // 87: conch.peers.v1.MaekawaRelease
+	(*MembershipPresence)(nil),    // 12: conch.peers.v1.MembershipPresence
+	(*MembershipPrepare)(nil),     // 13: conch.peers.v1.MembershipPrepare
+	(*MembershipPromise)(nil),     // 14: conch.peers.v1.MembershipPromise
+	(*MembershipAccept)(nil),      // 15: conch.peers.v1.MembershipAccept
+	(*MembershipAccepted)(nil),    // 16: conch.peers.v1.MembershipAccepted
+	(*MembershipReject)(nil),      // 17: conch.peers.v1.MembershipReject
+	(*Member)(nil),                // 18: conch.peers.v1.Member
+	(*Refused)(nil),               // 19: conch.peers.v1.Refused
+	(*Ready)(nil),                 // 20: conch.peers.v1.Ready
+	(*Ack)(nil),                   // 21: conch.peers.v1.Ack
+	(*Beat)(nil),                  // 22: conch.peers.v1.Beat
+	(*Batch)(nil),                 // 23: conch.peers.v1.Batch
+	(*Packet)(nil),                // 24: conch.peers.v1.Packet
+	(*Stamp)(nil),                 // 25: conch.peers.v1.Stamp
+	(*EpochJoin)(nil),             // 26: conch.peers.v1.EpochJoin
+	(*EpochMember)(nil),           // 27: conch.peers.v1.EpochMember
+	(*EpochLeft)(nil),             // 28: conch.peers.v1.EpochLeft
+	(*RicartAgrawalaRequest)(nil), // 29: conch.peers.v1.RicartAgrawalaRequest
+	(*RicartAgrawalaReply)(nil),   // 30: conch.peers.v1.RicartAgrawalaReply
+	(*RingWant)(nil),              // 31: conch.peers.v1.RingWant
+	(*RingToken)(nil),             // 32: conch.peers.v1.RingToken
+	(*LamportRequest)(nil),        // 33: conch.peers.v1.LamportRequest
+	(*LamportAck)(nil),            // 34: conch.peers.v1.LamportAck
+	(*LamportRelease)(nil),        // 35: conch.peers.v1.LamportRelease
+	(*SuzukiKasamiRequest)(nil),   // 36: conch.peers.v1.SuzukiKasamiRequest
+	(*SuzukiKasamiToken)(nil),     // 37: conch.peers.v1.SuzukiKasamiToken
+	(*SuzukiKasamiServed)(nil),    // 38: conch.peers.v1.SuzukiKasamiServed
+	(*Lease)(nil),                 // 39: conch.peers.v1.Lease
+	(*RelayNewborn)(nil),          // 40: conch.peers.v1.RelayNewborn
+	(*RelayLife)(nil),             // 41: conch.peers.v1.RelayLife
+	(*RelayRequest)(nil),          // 42: conch.peers.v1.RelayRequest
+	(*RelayCancel)(nil),           // 43: conch.peers.v1.RelayCancel
+	(*RelayVote)(nil),             // 44: conch.peers.v1.RelayVote
+	(*RelayInquire)(nil),          // 45: conch.peers.v1.RelayInquire
+	(*RelayYield)(nil),            // 46: conch.peers.v1.RelayYield
+	(*RelayRenew)(nil),            // 47: conch.peers.v1.RelayRenew
+	(*RelayRenewed)(nil),          // 48: conch.peers.v1.RelayRenewed
+	(*RelayRelease)(nil),          // 49: conch.peers.v1.RelayRelease
+	(*RelayToken)(nil),            // 50: conch.peers.v1.RelayToken
+	(*RelayShare)(nil),            // 51: conch.peers.v1.RelayShare
+	(*RelaySharer)(nil),           // 52: conch.peers.v1.RelaySharer
+	(*RelayStay)(nil),             // 53: conch.peers.v1.RelayStay
+	(*RelayStayed)(nil),           // 54: conch.peers.v1.RelayStayed
+	(*RelayWait)(nil),             // 55: conch.peers.v1.RelayWait
+	(*RelayCall)(nil),             // 56: conch.peers.v1.RelayCall
+	(*RelayNext)(nil),             // 57: conch.peers.v1.RelayNext
+	(*RelayBehind)(nil),           // 58: conch.peers.v1.RelayBehind
+	(*RelayTook)(nil),             // 59: conch.peers.v1.RelayTook
+	(*RelayLeft)(nil),             // 60: conch.peers.v1.RelayLeft
+	(*RelayStays)(nil),            // 61: conch.peers.v1.RelayStays
+	(*RelayAdmit)(nil),            // 62: conch.peers.v1.RelayAdmit
+	(*RelayFarewell)(nil),         // 63: conch.peers.v1.RelayFarewell
+	(*RelayTry)(nil),              // 64: conch.peers.v1.RelayTry
+	(*RelayTaken)(nil),            // 65: conch.peers.v1.RelayTaken
+	(*RelayTicket)(nil),           // 66: conch.peers.v1.RelayTicket
+	(*RelayCheck)(nil),            // 67: conch.peers.v1.RelayCheck
+	(*RelayChecked)(nil),          // 68: conch.peers.v1.RelayChecked
+	(*RelayRecall)(nil),           // 69: conch.peers.v1.RelayRecall
+	(*RelayFetch)(nil),            // 70: conch.peers.v1.RelayFetch
+	(*RelayMemos)(nil),            // 71: conch.peers.v1.RelayMemos
+	(*RelayDrop)(nil),             // 72: conch.peers.v1.RelayDrop
+	(*RelayProbe)(nil),            // 73: conch.peers.v1.RelayProbe
+	(*RelayRenewAll)(nil),         // 74: conch.peers.v1.RelayRenewAll
+	(*RelayMember)(nil),           // 75: conch.peers.v1.RelayMember
+	(*RelayRenewedAll)(nil),       // 76: conch.peers.v1.RelayRenewedAll
+	(*RelayAdopted)(nil),          // 77: conch.peers.v1.RelayAdopted
+	(*RelayMemo)(nil),             // 78: conch.peers.v1.RelayMemo
+	(*RaymondRequest)(nil),        // 79: conch.peers.v1.RaymondRequest
+	(*RaymondPrivilege)(nil),      // 80: conch.peers.v1.RaymondPrivilege
+	(*NaimiTrehelRequest)(nil),    // 81: conch.peers.v1.NaimiTrehelRequest
+	(*NaimiTrehelToken)(nil),      // 82: conch.peers.v1.NaimiTrehelToken
+	(*MaekawaRequest)(nil),        // 83: conch.peers.v1.MaekawaRequest
+	(*MaekawaLocked)(nil),         // 84: conch.peers.v1.MaekawaLocked
+	(*MaekawaInquire)(nil),        // 85: conch.peers.v1.MaekawaInquire
+	(*MaekawaFailed)(nil),         // 86: conch.peers.v1.MaekawaFailed
+	(*MaekawaRelinquish)(nil),     // 87: conch.peers.v1.MaekawaRelinquish
+	(*MaekawaRelease)(nil),        // 88: conch.peers.v1.MaekawaRelease
 }
 var file_peers_proto_depIdxs = []int32{
 	5,   // 0: conch.peers.v1.Frame.hello:type_name -> conch.peers.v1.Hello
-	22,  // 1: conch.peers.v1.Frame.batch:type_name -> conch.peers.v1.Batch
-	21,  // 2: conch.peers.v1.Frame.beat:type_name -> conch.peers.v1.Beat
+	23,  // 1: conch.peers.v1.Frame.batch:type_name -> conch.peers.v1.Batch
+	22,  // 2: conch.peers.v1.Frame.beat:type_name -> conch.peers.v1.Beat
 	5,   // 3: conch.peers.v1.Answer.welcome:type_name -> conch.peers.v1.Hello
-	18,  // 4: conch.peers.v1.Answer.refused:type_name -> conch.peers.v1.Refused
-	19,  // 5: conch.peers.v1.Answer.ready:type_name -> conch.peers.v1.Ready
-	20,  // 6: conch.peers.v1.Answer.ack:type_name -> conch.peers.v1.Ack
-	17,  // 7: conch.peers.v1.Hello.members:type_name -> conch.peers.v1.Member
+	19,  // 4: conch.peers.v1.Answer.refused:type_name -> conch.peers.v1.Refused
+	20,  // 5: conch.peers.v1.Answer.ready:type_name -> conch.peers.v1.Ready
+	21,  // 6: conch.peers.v1.Answer.ack:type_name -> conch.peers.v1.Ack
+	18,  // 7: conch.peers.v1.Hello.members:type_name -> conch.peers.v1.Member
 	6,   // 8: conch.peers.v1.Hello.configuration:type_name -> conch.peers.v1.Configuration
 	10,  // 9: conch.peers.v1.Configuration.members:type_name -> conch.peers.v1.ConfigurationMember
 	7,   // 10: conch.peers.v1.Configuration.policy:type_name -> conch.peers.v1.Policy
 	8,   // 11: conch.peers.v1.Policy.invitations:type_name -> conch.peers.v1.PolicyInvitation
 	9,   // 12: conch.peers.v1.Policy.clients:type_name -> conch.peers.v1.PolicyClient
 	6,   // 13: conch.peers.v1.MembershipReport.configuration:type_name -> conch.peers.v1.Configuration
-	24,  // 14: conch.peers.v1.MembershipPrepare.ballot:type_name -> conch.peers.v1.Stamp
-	24,  // 15: conch.peers.v1.MembershipPromise.ballot:type_name -> conch.peers.v1.Stamp
-	24,  // 16: conch.peers.v1.MembershipPromise.accepted:type_name -> conch.peers.v1.Stamp
+	25,  // 14: conch.peers.v1.MembershipPrepare.ballot:type_name -> conch.peers.v1.Stamp
+	25,  // 15: conch.peers.v1.MembershipPromise.ballot:type_name -> conch.peers.v1.Stamp
+	25,  // 16: conch.peers.v1.MembershipPromise.accepted:type_name -> conch.peers.v1.Stamp
 	6,   // 17: conch.peers.v1.MembershipPromise.value:type_name -> conch.peers.v1.Configuration
-	24,  // 18: conch.peers.v1.MembershipAccept.ballot:type_name -> conch.peers.v1.Stamp
+	25,  // 18: conch.peers.v1.MembershipAccept.ballot:type_name -> conch.peers.v1.Stamp
 	6,   // 19: conch.peers.v1.MembershipAccept.value:type_name -> conch.peers.v1.Configuration
-	24,  // 20: conch.peers.v1.MembershipAccepted.ballot:type_name -> conch.peers.v1.Stamp
-	24,  // 21: conch.peers.v1.MembershipReject.ballot:type_name -> conch.peers.v1.Stamp
+	25,  // 20: conch.peers.v1.MembershipAccepted.ballot:type_name -> conch.peers.v1.Stamp
+	25,  // 21: conch.peers.v1.MembershipReject.ballot:type_name -> conch.peers.v1.Stamp
 	0,   // 22: conch.peers.v1.Refused.cause:type_name -> conch.peers.v1.Refused.Cause
-	23,  // 23: conch.peers.v1.Batch.packets:type_name -> conch.peers.v1.Packet
-	25,  // 24: conch.peers.v1.Packet.epoch_join:type_name -> conch.peers.v1.EpochJoin
-	27,  // 25: conch.peers.v1.Packet.epoch_left:type_name -> conch.peers.v1.EpochLeft
-	28,  // 26: conch.peers.v1.Packet.ricart_agrawala_request:type_name -> conch.peers.v1.RicartAgrawalaRequest
-	29,  // 27: conch.peers.v1.Packet.ricart_agrawala_reply:type_name -> conch.peers.v1.RicartAgrawalaReply
-	30,  // 28: conch.peers.v1.Packet.ring_want:type_name -> conch.peers.v1.RingWant
-	31,  // 29: conch.peers.v1.Packet.ring_token:type_name -> conch.peers.v1.RingToken
-	41,  // 30: conch.peers.v1.Packet.relay_request:type_name -> conch.peers.v1.RelayRequest
-	42,  // 31: conch.peers.v1.Packet.relay_cancel:type_name -> conch.peers.v1.RelayCancel
-	43,  // 32: conch.peers.v1.Packet.relay_vote:type_name -> conch.peers.v1.RelayVote
-	44,  // 33: conch.peers.v1.Packet.relay_inquire:type_name -> conch.peers.v1.RelayInquire
-	45,  // 34: conch.peers.v1.Packet.relay_yield:type_name -> conch.peers.v1.RelayYield
-	46,  // 35: conch.peers.v1.Packet.relay_renew:type_name -> conch.peers.v1.RelayRenew
-	47,  // 36: conch.peers.v1.Packet.relay_renewed:type_name -> conch.peers.v1.RelayRenewed
-	48,  // 37: conch.peers.v1.Packet.relay_release:type_name -> conch.peers.v1.RelayRelease
-	49,  // 38: conch.peers.v1.Packet.relay_token:type_name -> conch.peers.v1.RelayToken
-	39,  // 39: conch.peers.v1.Packet.relay_newborn:type_name -> conch.peers.v1.RelayNewborn
-	69,  // 40: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
-	70,  // 41: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
-	52,  // 42: conch.peers.v1.Packet.relay_stay:type_name -> conch.peers.v1.RelayStay
-	53,  // 43: conch.peers.v1.Packet.relay_stayed:type_name -> conch.peers.v1.RelayStayed
-	54,  // 44: conch.peers.v1.Packet.relay_wait:type_name -> conch.peers.v1.RelayWait
-	59,  // 45: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
-	60,  // 46: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
-	66,  // 47: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
-	67,  // 48: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
-	71,  // 49: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
-	72,  // 50: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
-	56,  // 51: conch.peers.v1.Packet.relay_next:type_name -> conch.peers.v1.RelayNext
-	57,  // 52: conch.peers.v1.Packet.relay_behind:type_name -> conch.peers.v1.RelayBehind
-	58,  // 53: conch.peers.v1.Packet.relay_took:type_name -> conch.peers.v1.RelayTook
-	55,  // 54: conch.peers.v1.Packet.relay_call:type_name -> conch.peers.v1.RelayCall
-	73,  // 55: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
-	75,  // 56: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
-	76,  // 57: conch.peers.v1.Packet.relay_adopted:type_name -> conch.peers.v1.RelayAdopted
+	24,  // 23: conch.peers.v1.Batch.packets:type_name -> conch.peers.v1.Packet
+	26,  // 24: conch.peers.v1.Packet.epoch_join:type_name -> conch.peers.v1.EpochJoin
+	28,  // 25: conch.peers.v1.Packet.epoch_left:type_name -> conch.peers.v1.EpochLeft
+	29,  // 26: conch.peers.v1.Packet.ricart_agrawala_request:type_name -> conch.peers.v1.RicartAgrawalaRequest
+	30,  // 27: conch.peers.v1.Packet.ricart_agrawala_reply:type_name -> conch.peers.v1.RicartAgrawalaReply
+	31,  // 28: conch.peers.v1.Packet.ring_want:type_name -> conch.peers.v1.RingWant
+	32,  // 29: conch.peers.v1.Packet.ring_token:type_name -> conch.peers.v1.RingToken
+	42,  // 30: conch.peers.v1.Packet.relay_request:type_name -> conch.peers.v1.RelayRequest
+	43,  // 31: conch.peers.v1.Packet.relay_cancel:type_name -> conch.peers.v1.RelayCancel
+	44,  // 32: conch.peers.v1.Packet.relay_vote:type_name -> conch.peers.v1.RelayVote
+	45,  // 33: conch.peers.v1.Packet.relay_inquire:type_name -> conch.peers.v1.RelayInquire
+	46,  // 34: conch.peers.v1.Packet.relay_yield:type_name -> conch.peers.v1.RelayYield
+	47,  // 35: conch.peers.v1.Packet.relay_renew:type_name -> conch.peers.v1.RelayRenew
+	48,  // 36: conch.peers.v1.Packet.relay_renewed:type_name -> conch.peers.v1.RelayRenewed
+	49,  // 37: conch.peers.v1.Packet.relay_release:type_name -> conch.peers.v1.RelayRelease
+	50,  // 38: conch.peers.v1.Packet.relay_token:type_name -> conch.peers.v1.RelayToken
+	40,  // 39: conch.peers.v1.Packet.relay_newborn:type_name -> conch.peers.v1.RelayNewborn
+	70,  // 40: conch.peers.v1.Packet.relay_fetch:type_name -> conch.peers.v1.RelayFetch
+	71,  // 41: conch.peers.v1.Packet.relay_memos:type_name -> conch.peers.v1.RelayMemos
+	53,  // 42: conch.peers.v1.Packet.relay_stay:type_name -> conch.peers.v1.RelayStay
+	54,  // 43: conch.peers.v1.Packet.relay_stayed:type_name -> conch.peers.v1.RelayStayed
+	55,  // 44: conch.peers.v1.Packet.relay_wait:type_name -> conch.peers.v1.RelayWait
+	60,  // 45: conch.peers.v1.Packet.relay_left:type_name -> conch.peers.v1.RelayLeft
+	61,  // 46: conch.peers.v1.Packet.relay_stays:type_name -> conch.peers.v1.RelayStays
+	67,  // 47: conch.peers.v1.Packet.relay_check:type_name -> conch.peers.v1.RelayCheck
+	68,  // 48: conch.peers.v1.Packet.relay_checked:type_name -> conch.peers.v1.RelayChecked
+	72,  // 49: conch.peers.v1.Packet.relay_drop:type_name -> conch.peers.v1.RelayDrop
+	73,  // 50: conch.peers.v1.Packet.relay_probe:type_name -> conch.peers.v1.RelayProbe
+	57,  // 51: conch.peers.v1.Packet.relay_next:type_name -> conch.peers.v1.RelayNext
+	58,  // 52: conch.peers.v1.Packet.relay_behind:type_name -> conch.peers.v1.RelayBehind
+	59,  // 53: conch.peers.v1.Packet.relay_took:type_name -> conch.peers.v1.RelayTook
+	56,  // 54: conch.peers.v1.Packet.relay_call:type_name -> conch.peers.v1.RelayCall
+	74,  // 55: conch.peers.v1.Packet.relay_renew_all:type_name -> conch.peers.v1.RelayRenewAll
+	76,  // 56: conch.peers.v1.Packet.relay_renewed_all:type_name -> conch.peers.v1.RelayRenewedAll
+	77,  // 57: conch.peers.v1.Packet.relay_adopted:type_name -> conch.peers.v1.RelayAdopted
 	11,  // 58: conch.peers.v1.Packet.membership_report:type_name -> conch.peers.v1.MembershipReport
-	12,  // 59: conch.peers.v1.Packet.membership_prepare:type_name -> conch.peers.v1.MembershipPrepare
-	13,  // 60: conch.peers.v1.Packet.membership_promise:type_name -> conch.peers.v1.MembershipPromise
-	14,  // 61: conch.peers.v1.Packet.membership_accept:type_name -> conch.peers.v1.MembershipAccept
-	15,  // 62: conch.peers.v1.Packet.membership_accepted:type_name -> conch.peers.v1.MembershipAccepted
-	16,  // 63: conch.peers.v1.Packet.membership_reject:type_name -> conch.peers.v1.MembershipReject
-	63,  // 64: conch.peers.v1.Packet.relay_try:type_name -> conch.peers.v1.RelayTry
-	64,  // 65: conch.peers.v1.Packet.relay_taken:type_name -> conch.peers.v1.RelayTaken
-	62,  // 66: conch.peers.v1.Packet.relay_farewell:type_name -> conch.peers.v1.RelayFarewell
-	61,  // 67: conch.peers.v1.Packet.relay_admit:type_name -> conch.peers.v1.RelayAdmit
-	32,  // 68: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
-	33,  // 69: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
-	34,  // 70: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
-	35,  // 71: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
-	36,  // 72: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
-	78,  // 73: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
-	79,  // 74: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
-	80,  // 75: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
-	81,  // 76: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
-	82,  // 77: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
-	83,  // 78: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
-	84,  // 79: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
-	85,  // 80: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
-	86,  // 81: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
-	87,  // 82: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
-	26,  // 83: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
-	24,  // 84: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 85: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 86: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
-	37,  // 87: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
-	40,  // 88: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
-	24,  // 89: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
-	50,  // 90: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
-	24,  // 91: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 92: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
-	38,  // 93: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
-	68,  // 94: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
-	51,  // 95: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
-	24,  // 96: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
-	24,  // 97: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
-	24,  // 98: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
-	68,  // 99: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
-	65,  // 100: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
-	24,  // 101: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
-	38,  // 102: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
-	24,  // 103: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
-	68,  // 104: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
-	51,  // 105: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
-	24,  // 106: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
-	24,  // 107: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
-	65,  // 108: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
-	51,  // 109: conch.peers.v1.RelayRelease.inside:type_name -> conch.peers.v1.RelaySharer
-	40,  // 110: conch.peers.v1.RelayRelease.unreached:type_name -> conch.peers.v1.RelayLife
-	24,  // 111: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
-	38,  // 112: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
-	24,  // 113: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
-	68,  // 114: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
-	51,  // 115: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
-	41,  // 116: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
-	50,  // 117: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
-	24,  // 118: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
-	50,  // 119: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
-	65,  // 120: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
-	38,  // 121: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
-	50,  // 122: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
-	54,  // 123: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
-	41,  // 124: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
-	24,  // 125: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 126: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
-	24,  // 127: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
-	50,  // 128: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
-	24,  // 129: conch.peers.v1.RelayAdmit.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 130: conch.peers.v1.RelayAdmit.term:type_name -> conch.peers.v1.Stamp
-	38,  // 131: conch.peers.v1.RelayAdmit.lease:type_name -> conch.peers.v1.Lease
-	68,  // 132: conch.peers.v1.RelayAdmit.memo:type_name -> conch.peers.v1.RelayRecall
-	24,  // 133: conch.peers.v1.RelayTry.stamp:type_name -> conch.peers.v1.Stamp
-	50,  // 134: conch.peers.v1.RelayTry.share:type_name -> conch.peers.v1.RelayShare
-	24,  // 135: conch.peers.v1.RelayTaken.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 136: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
-	50,  // 137: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
-	65,  // 138: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
-	65,  // 139: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
-	1,   // 140: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
-	2,   // 141: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
-	77,  // 142: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
-	74,  // 143: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
-	24,  // 144: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
-	50,  // 145: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
-	65,  // 146: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
-	38,  // 147: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
-	24,  // 148: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 149: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 150: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 151: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 152: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
-	24,  // 153: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
-	3,   // 154: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
-	4,   // 155: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
-	155, // [155:156] is the sub-list for method output_type
-	154, // [154:155] is the sub-list for method input_type
-	154, // [154:154] is the sub-list for extension type_name
-	154, // [154:154] is the sub-list for extension extendee
-	0,   // [0:154] is the sub-list for field type_name
+	13,  // 59: conch.peers.v1.Packet.membership_prepare:type_name -> conch.peers.v1.MembershipPrepare
+	14,  // 60: conch.peers.v1.Packet.membership_promise:type_name -> conch.peers.v1.MembershipPromise
+	15,  // 61: conch.peers.v1.Packet.membership_accept:type_name -> conch.peers.v1.MembershipAccept
+	16,  // 62: conch.peers.v1.Packet.membership_accepted:type_name -> conch.peers.v1.MembershipAccepted
+	17,  // 63: conch.peers.v1.Packet.membership_reject:type_name -> conch.peers.v1.MembershipReject
+	12,  // 64: conch.peers.v1.Packet.membership_presence:type_name -> conch.peers.v1.MembershipPresence
+	64,  // 65: conch.peers.v1.Packet.relay_try:type_name -> conch.peers.v1.RelayTry
+	65,  // 66: conch.peers.v1.Packet.relay_taken:type_name -> conch.peers.v1.RelayTaken
+	63,  // 67: conch.peers.v1.Packet.relay_farewell:type_name -> conch.peers.v1.RelayFarewell
+	62,  // 68: conch.peers.v1.Packet.relay_admit:type_name -> conch.peers.v1.RelayAdmit
+	33,  // 69: conch.peers.v1.Packet.lamport_request:type_name -> conch.peers.v1.LamportRequest
+	34,  // 70: conch.peers.v1.Packet.lamport_ack:type_name -> conch.peers.v1.LamportAck
+	35,  // 71: conch.peers.v1.Packet.lamport_release:type_name -> conch.peers.v1.LamportRelease
+	36,  // 72: conch.peers.v1.Packet.suzuki_kasami_request:type_name -> conch.peers.v1.SuzukiKasamiRequest
+	37,  // 73: conch.peers.v1.Packet.suzuki_kasami_token:type_name -> conch.peers.v1.SuzukiKasamiToken
+	79,  // 74: conch.peers.v1.Packet.raymond_request:type_name -> conch.peers.v1.RaymondRequest
+	80,  // 75: conch.peers.v1.Packet.raymond_privilege:type_name -> conch.peers.v1.RaymondPrivilege
+	81,  // 76: conch.peers.v1.Packet.naimi_trehel_request:type_name -> conch.peers.v1.NaimiTrehelRequest
+	82,  // 77: conch.peers.v1.Packet.naimi_trehel_token:type_name -> conch.peers.v1.NaimiTrehelToken
+	83,  // 78: conch.peers.v1.Packet.maekawa_request:type_name -> conch.peers.v1.MaekawaRequest
+	84,  // 79: conch.peers.v1.Packet.maekawa_locked:type_name -> conch.peers.v1.MaekawaLocked
+	85,  // 80: conch.peers.v1.Packet.maekawa_inquire:type_name -> conch.peers.v1.MaekawaInquire
+	86,  // 81: conch.peers.v1.Packet.maekawa_failed:type_name -> conch.peers.v1.MaekawaFailed
+	87,  // 82: conch.peers.v1.Packet.maekawa_relinquish:type_name -> conch.peers.v1.MaekawaRelinquish
+	88,  // 83: conch.peers.v1.Packet.maekawa_release:type_name -> conch.peers.v1.MaekawaRelease
+	27,  // 84: conch.peers.v1.EpochJoin.epoch:type_name -> conch.peers.v1.EpochMember
+	25,  // 85: conch.peers.v1.RicartAgrawalaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	25,  // 86: conch.peers.v1.RicartAgrawalaReply.stamp:type_name -> conch.peers.v1.Stamp
+	25,  // 87: conch.peers.v1.LamportRequest.stamp:type_name -> conch.peers.v1.Stamp
+	38,  // 88: conch.peers.v1.SuzukiKasamiToken.served:type_name -> conch.peers.v1.SuzukiKasamiServed
+	41,  // 89: conch.peers.v1.RelayNewborn.to:type_name -> conch.peers.v1.RelayLife
+	25,  // 90: conch.peers.v1.RelayRequest.stamp:type_name -> conch.peers.v1.Stamp
+	51,  // 91: conch.peers.v1.RelayRequest.share:type_name -> conch.peers.v1.RelayShare
+	25,  // 92: conch.peers.v1.RelayCancel.stamp:type_name -> conch.peers.v1.Stamp
+	25,  // 93: conch.peers.v1.RelayVote.term:type_name -> conch.peers.v1.Stamp
+	39,  // 94: conch.peers.v1.RelayVote.lease:type_name -> conch.peers.v1.Lease
+	69,  // 95: conch.peers.v1.RelayVote.memo:type_name -> conch.peers.v1.RelayRecall
+	52,  // 96: conch.peers.v1.RelayVote.inside:type_name -> conch.peers.v1.RelaySharer
+	25,  // 97: conch.peers.v1.RelayInquire.term:type_name -> conch.peers.v1.Stamp
+	25,  // 98: conch.peers.v1.RelayYield.term:type_name -> conch.peers.v1.Stamp
+	25,  // 99: conch.peers.v1.RelayRenew.term:type_name -> conch.peers.v1.Stamp
+	69,  // 100: conch.peers.v1.RelayRenew.memo:type_name -> conch.peers.v1.RelayRecall
+	66,  // 101: conch.peers.v1.RelayRenew.ticket:type_name -> conch.peers.v1.RelayTicket
+	25,  // 102: conch.peers.v1.RelayRenewed.term:type_name -> conch.peers.v1.Stamp
+	39,  // 103: conch.peers.v1.RelayRenewed.lease:type_name -> conch.peers.v1.Lease
+	25,  // 104: conch.peers.v1.RelayRenewed.eldest:type_name -> conch.peers.v1.Stamp
+	69,  // 105: conch.peers.v1.RelayRenewed.memo:type_name -> conch.peers.v1.RelayRecall
+	52,  // 106: conch.peers.v1.RelayRenewed.inside:type_name -> conch.peers.v1.RelaySharer
+	25,  // 107: conch.peers.v1.RelayRelease.term:type_name -> conch.peers.v1.Stamp
+	25,  // 108: conch.peers.v1.RelayRelease.served:type_name -> conch.peers.v1.Stamp
+	66,  // 109: conch.peers.v1.RelayRelease.ticket:type_name -> conch.peers.v1.RelayTicket
+	52,  // 110: conch.peers.v1.RelayRelease.inside:type_name -> conch.peers.v1.RelaySharer
+	41,  // 111: conch.peers.v1.RelayRelease.unreached:type_name -> conch.peers.v1.RelayLife
+	25,  // 112: conch.peers.v1.RelayToken.term:type_name -> conch.peers.v1.Stamp
+	39,  // 113: conch.peers.v1.RelayToken.lease:type_name -> conch.peers.v1.Lease
+	25,  // 114: conch.peers.v1.RelayToken.served:type_name -> conch.peers.v1.Stamp
+	69,  // 115: conch.peers.v1.RelayToken.memo:type_name -> conch.peers.v1.RelayRecall
+	52,  // 116: conch.peers.v1.RelayToken.inside:type_name -> conch.peers.v1.RelaySharer
+	42,  // 117: conch.peers.v1.RelayToken.next:type_name -> conch.peers.v1.RelayRequest
+	51,  // 118: conch.peers.v1.RelaySharer.share:type_name -> conch.peers.v1.RelayShare
+	25,  // 119: conch.peers.v1.RelayStay.term:type_name -> conch.peers.v1.Stamp
+	51,  // 120: conch.peers.v1.RelayStay.share:type_name -> conch.peers.v1.RelayShare
+	66,  // 121: conch.peers.v1.RelayStay.ticket:type_name -> conch.peers.v1.RelayTicket
+	39,  // 122: conch.peers.v1.RelayStayed.lease:type_name -> conch.peers.v1.Lease
+	51,  // 123: conch.peers.v1.RelayWait.share:type_name -> conch.peers.v1.RelayShare
+	55,  // 124: conch.peers.v1.RelayCall.wait:type_name -> conch.peers.v1.RelayWait
+	42,  // 125: conch.peers.v1.RelayNext.request:type_name -> conch.peers.v1.RelayRequest
+	25,  // 126: conch.peers.v1.RelayBehind.stamp:type_name -> conch.peers.v1.Stamp
+	25,  // 127: conch.peers.v1.RelayTook.term:type_name -> conch.peers.v1.Stamp
+	25,  // 128: conch.peers.v1.RelayTook.served:type_name -> conch.peers.v1.Stamp
+	51,  // 129: conch.peers.v1.RelayStays.share:type_name -> conch.peers.v1.RelayShare
+	25,  // 130: conch.peers.v1.RelayAdmit.stamp:type_name -> conch.peers.v1.Stamp
+	25,  // 131: conch.peers.v1.RelayAdmit.term:type_name -> conch.peers.v1.Stamp
+	39,  // 132: conch.peers.v1.RelayAdmit.lease:type_name -> conch.peers.v1.Lease
+	69,  // 133: conch.peers.v1.RelayAdmit.memo:type_name -> conch.peers.v1.RelayRecall
+	25,  // 134: conch.peers.v1.RelayTry.stamp:type_name -> conch.peers.v1.Stamp
+	51,  // 135: conch.peers.v1.RelayTry.share:type_name -> conch.peers.v1.RelayShare
+	25,  // 136: conch.peers.v1.RelayTaken.stamp:type_name -> conch.peers.v1.Stamp
+	25,  // 137: conch.peers.v1.RelayTicket.term:type_name -> conch.peers.v1.Stamp
+	51,  // 138: conch.peers.v1.RelayTicket.share:type_name -> conch.peers.v1.RelayShare
+	66,  // 139: conch.peers.v1.RelayCheck.ticket:type_name -> conch.peers.v1.RelayTicket
+	66,  // 140: conch.peers.v1.RelayChecked.ticket:type_name -> conch.peers.v1.RelayTicket
+	1,   // 141: conch.peers.v1.RelayChecked.verdict:type_name -> conch.peers.v1.RelayChecked.Verdict
+	2,   // 142: conch.peers.v1.RelayRecall.kind:type_name -> conch.peers.v1.RelayRecall.Kind
+	78,  // 143: conch.peers.v1.RelayMemos.memos:type_name -> conch.peers.v1.RelayMemo
+	75,  // 144: conch.peers.v1.RelayRenewAll.joined:type_name -> conch.peers.v1.RelayMember
+	25,  // 145: conch.peers.v1.RelayMember.term:type_name -> conch.peers.v1.Stamp
+	51,  // 146: conch.peers.v1.RelayMember.share:type_name -> conch.peers.v1.RelayShare
+	66,  // 147: conch.peers.v1.RelayMember.ticket:type_name -> conch.peers.v1.RelayTicket
+	39,  // 148: conch.peers.v1.RelayRenewedAll.lease:type_name -> conch.peers.v1.Lease
+	25,  // 149: conch.peers.v1.MaekawaRequest.stamp:type_name -> conch.peers.v1.Stamp
+	25,  // 150: conch.peers.v1.MaekawaLocked.stamp:type_name -> conch.peers.v1.Stamp
+	25,  // 151: conch.peers.v1.MaekawaInquire.stamp:type_name -> conch.peers.v1.Stamp
+	25,  // 152: conch.peers.v1.MaekawaFailed.stamp:type_name -> conch.peers.v1.Stamp
+	25,  // 153: conch.peers.v1.MaekawaRelinquish.stamp:type_name -> conch.peers.v1.Stamp
+	25,  // 154: conch.peers.v1.MaekawaRelease.stamp:type_name -> conch.peers.v1.Stamp
+	3,   // 155: conch.peers.v1.Peers.Link:input_type -> conch.peers.v1.Frame
+	4,   // 156: conch.peers.v1.Peers.Link:output_type -> conch.peers.v1.Answer
+	156, // [156:157] is the sub-list for method output_type
+	155, // [155:156] is the sub-list for method input_type
+	155, // [155:155] is the sub-list for extension type_name
+	155, // [155:155] is the sub-list for extension extendee
+	0,   // [0:155] is the sub-list for field type_name
 }
 
 func init() { file_peers_proto_init() }
@@ -7168,7 +7298,7 @@ func file_peers_proto_init() {
 		(*Answer_Ready)(nil),
 		(*Answer_Ack)(nil),
 	}
-	file_peers_proto_msgTypes[20].OneofWrappers = []any{
+	file_peers_proto_msgTypes[21].OneofWrappers = []any{
 		(*Packet_EpochJoin)(nil),
 		(*Packet_EpochLeft)(nil),
 		(*Packet_RicartAgrawalaRequest)(nil),
@@ -7209,6 +7339,7 @@ func file_peers_proto_init() {
 		(*Packet_MembershipAccept)(nil),
 		(*Packet_MembershipAccepted)(nil),
 		(*Packet_MembershipReject)(nil),
+		(*Packet_MembershipPresence)(nil),
 		(*Packet_RelayTry)(nil),
 		(*Packet_RelayTaken)(nil),
 		(*Packet_RelayFarewell)(nil),
@@ -7235,7 +7366,7 @@ func file_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peers_proto_rawDesc), len(file_peers_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   85,
+			NumMessages:   86,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,133 @@
+package voters
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+)
+
+// This file has what members tell each other about their links, and what follows from that.
+
+// announce keeps the other members informed of this peer's presence, until the node ends. It pauses
+// after each announcement, so that many links that change together cost one message to each member.
+func (c *Cluster) announce() {
+	for {
+		changed, s := c.Node.PeersChanged(), c.Survey()
+		own := s.Peers[s.Self]
+		c.Node.Announce(&membership.Presence{Reaches: own.Reaches, Site: own.Site, Leaving: own.Leaving})
+		select {
+		case <-time.After(min(time.Duration(s.TTL)/16, time.Second)):
+		case <-c.Node.Done():
+		}
+		select {
+		case <-changed:
+		case <-c.Node.Done():
+			return
+		}
+	}
+}
+
+// hear takes note of a presence, which may be nil.
+func (p *Peer) hear(m *membership.Presence) {
+	if m != nil {
+		p.Announced, p.Reaches, p.Site, p.Leaving = true, m.Reaches, m.Site, m.Leaving
+	}
+}
+
+// connected lists the other members that are up.
+func (s *Survey) connected() (names []algo.PeerName) {
+	for _, m := range s.Members {
+		if m.Name != s.Self && s.Peers[m.Name].Up {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// Older lists the connected members that run an older release: see Peer.Older.
+func (s *Survey) Older() []algo.PeerName {
+	return slices.DeleteFunc(s.connected(), func(name algo.PeerName) bool { return !s.Peers[name].Older })
+}
+
+// Linked reports whether two members reach each other. That is known if one of them has announced
+// its presence, and true only if neither denies it. Two members without a vote have a link only
+// while they need one.
+func (s *Survey) Linked(a, b algo.PeerName) (linked, known bool) {
+	if a == b {
+		return true, true
+	}
+	p, q := s.Peers[a], s.Peers[b]
+	_, there := slices.BinarySearch(p.Reaches, b)
+	_, back := slices.BinarySearch(q.Reaches, a)
+	known = p.Announced || q.Announced
+	return known && there == p.Announced && back == q.Announced, known
+}
+
+// Dead reports whether a member has been absent for replace-after or, if that is off, for its default.
+func (s *Survey) Dead(name algo.PeerName) bool {
+	return s.Peers[name].Absent >= cmp.Or(time.Duration(s.ReplaceAfter), DefaultReplaceAfter)
+}
+
+// running returns the members that this peer reaches, or that a voter reaches which this peer
+// reaches. If this peer has a majority, they include every member that has one, since two majorities
+// have a voter in common.
+func (s *Survey) running() map[algo.PeerName]bool {
+	running := make(map[algo.PeerName]bool)
+	for _, m := range s.Members {
+		if p := s.Peers[m.Name]; p.Up {
+			running[m.Name] = true
+			for i := 0; m.Votes && i < len(p.Reaches); i++ {
+				running[p.Reaches[i]] = true
+			}
+		}
+	}
+	return running
+}
+
+// history is what a peer remembers of each member from one survey to the next. Its zero value is
+// ready for use.
+type history map[algo.PeerName]sighting
+
+type sighting struct {
+	key     algo.Key // Another key is another machine.
+	site    string
+	running bool
+	since   time.Time // when running last changed; zero while this peer cannot tell
+}
+
+// observe learns from a survey, and sets Site, Absent and Present in it. The times begin anew when
+// this peer starts or regains a majority, so no member is blamed for what this peer could not see.
+func (h *history) observe(s *Survey, now time.Time) {
+	blind := s.survives(s.Configuration) < 0 || s.olderVoter()
+	running, next := s.running(), make(history, len(s.Members))
+	for _, m := range s.Members {
+		p, seen := s.Peers[m.Name], (*h)[m.Name]
+		if seen.key != m.Key {
+			seen = sighting{key: m.Key}
+		}
+		if p.Announced {
+			seen.site = p.Site
+		}
+		if seen.since.IsZero() || seen.running != running[m.Name] {
+			seen.running, seen.since = running[m.Name], now
+		}
+		switch p.Site = seen.site; {
+		case blind:
+			seen.since = time.Time{}
+		case seen.running:
+			p.Present = now.Sub(seen.since)
+		default:
+			p.Absent = now.Sub(seen.since)
+		}
+		s.Peers[m.Name], next[m.Name] = p, seen
+	}
+	*h = next
+}
+
+// olderVoter reports whether a connected voter runs an older release.
+func (s *Survey) olderVoter() bool {
+	return slices.ContainsFunc(s.Voters(), func(name algo.PeerName) bool { return s.Peers[name].Older })
+}
