@@ -108,7 +108,7 @@ func (r *Refusals) keepCounts() {
 // refused keeps a refusal, and how often it was repeated, if that is what it is about.
 // Nothing depends on the entry, so a disk that is full is only told to the logger.
 func (l *Log) refused(what Refusal, repeated int) {
-	l.logger.Warn("refused by the rules: "+cmp.Or(what.What, "everything"), "lock", what.Lock, "identity", what.Who, "repeated", repeated)
+	l.logger.Warn("refused: "+cmp.Or(what.What, "everything"), "lock", what.Lock, "identity", what.Who, "repeated", repeated)
 	err := l.write(struct {
 		entry
 		Refusal

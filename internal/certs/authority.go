@@ -106,7 +106,7 @@ func (a *Authority) Check(f Files, now time.Time) error {
 	return cmp.Or(Timely(a.cert, now), r.Trust, r.Usage)
 }
 
-func (a *Authority) issue(key *ecdsa.PrivateKey, id Identity, uri *url.URL, hosts []string, now, until time.Time) (Files, error) {
+func (a *Authority) issue(key *ecdsa.PrivateKey, id Identity, uri *url.URL, hosts []string, now, until time.Time, more ...*url.URL) (Files, error) {
 	if err := id.Check(); err != nil {
 		return Files{}, err
 	}
@@ -115,7 +115,7 @@ func (a *Authority) issue(key *ecdsa.PrivateKey, id Identity, uri *url.URL, host
 	}
 	cert := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: id.Name},
-		URIs:        []*url.URL{uri},
+		URIs:        append([]*url.URL{uri}, more...),
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}

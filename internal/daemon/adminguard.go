@@ -67,22 +67,22 @@ func (a *admin) checkHost(r *http.Request) error {
 
 // check returns an error if a client may not do that with all locks.
 func (a *admin) check(r *http.Request, do rules.Action) error {
-	who := service.IdentityOf(r.Context())
-	if a.pinned && len(who) == 0 {
-		return fmt.Errorf("%s needs https and a client certificate: get one with conch invite --client NAME --pem", r.URL.Path)
+	who, inForce := service.IdentityOf(r.Context()), a.rules.file.Rules()
+	if a.pinned && who.Anonymous() {
+		return fmt.Errorf("%s needs https and a client certificate: get one with conch invite --client NAME --rights see --pem", r.URL.Path)
 	}
-	if err := service.CheckMember(a.peer, who, a.rules.inForce()); err != nil {
+	if err := service.CheckMember(a.peer, who, inForce); err != nil {
 		return err
 	}
-	if a.rules == nil {
-		if r.TLS != nil && len(who) == 0 {
-			return fmt.Errorf("%s needs a certificate that the peer trusts", r.URL.Path)
-		}
-		return nil
+	if inForce == nil && r.TLS != nil && who.Anonymous() {
+		return fmt.Errorf("%s needs a certificate that the peer trusts", r.URL.Path)
 	}
-	if a.rules.inForce().AllowedAll(who, do) {
+	if inForce.AllowedAll(who, do) {
 		return nil
 	}
 	a.rules.refusals.Add(audit.Refusal{Who: who.String(), What: do.String(), Lock: "*"})
+	if !who.Rights().AllowAll(do) {
+		return fmt.Errorf("the credential does not allow it (its rights: %s): %s is only for those that may %s every lock", who.Rights(), r.URL.Path, do)
+	}
 	return fmt.Errorf("the rules of this peer do not allow it: %s is only for those that may %s every lock", r.URL.Path, do)
 }

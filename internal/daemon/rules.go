@@ -7,18 +7,15 @@ import (
 	"github.com/conchlock/conch/internal/service"
 )
 
-// ruleKeeper has the rules for programs, and keeps what they refuse. A nil one has none:
-// everybody may do everything.
+// ruleKeeper has the rules for programs, and keeps what is refused to them. There are refusals also
+// without rules.
 type ruleKeeper struct {
-	file     *rules.File
+	file     *rules.File // nil without rules
 	refusals *audit.Refusals
 }
 
 // openRules reads the rules, and follows their file until Close.
 func (c *Config) openRules() (*ruleKeeper, error) {
-	if c.Rules == "" {
-		return nil, nil
-	}
 	file, warnings, err := c.ReadRules()
 	if err != nil {
 		return nil, err
@@ -60,17 +57,5 @@ func (k *ruleKeeper) Close() {
 	}
 }
 
-// inForce returns the present rules, or nil if there are none.
-func (k *ruleKeeper) inForce() *rules.Set {
-	if k == nil {
-		return nil
-	}
-	return k.file.Rules()
-}
-
 // govern has a server obey the rules.
-func (k *ruleKeeper) govern(s *service.Server) {
-	if k != nil {
-		s.Obey(k.file.Rules, k.refusals.Add)
-	}
-}
+func (k *ruleKeeper) govern(s *service.Server) { s.Obey(k.file.Rules, k.refusals.Add) }

@@ -10,11 +10,14 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/accounts"
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/rights"
 )
 
-// Identity is who a program has proven to be, as the rules name it: KIND:NAME. What comes
-// first is its own, the rest are its groups. It is empty if nobody vouches for the program.
-type Identity []string
+// Identity is who a program has proven to be. It is zero if nobody vouches for the program.
+type Identity struct {
+	names  []string       // as the rules have them, KIND:NAME: first its own, and then its groups
+	rights *rights.Rights // of its credential
+}
 
 // anyone is who everybody is, also without an identity.
 const anyone = "anyone"
@@ -31,49 +34,63 @@ var kinds = []string{kindUser, kindGroup, kindProgram, kindPeer}
 
 // User returns the identity of a process, by the numbers of its user and groups.
 func User(uid uint32, groups []uint32) Identity {
-	who := Identity{kindUser + ":" + strconv.FormatUint(uint64(uid), 10)}
+	who := named(kindUser + ":" + strconv.FormatUint(uint64(uid), 10))
 	for _, gid := range groups {
-		who = append(who, kindGroup+":"+strconv.FormatUint(uint64(gid), 10))
+		who.names = append(who.names, kindGroup+":"+strconv.FormatUint(uint64(gid), 10))
 	}
 	return who
 }
 
 // Program returns the identity of a program that has proven its name by a certificate.
-func Program(name string) Identity { return Identity{kindProgram + ":" + name} }
+func Program(name string) Identity { return named(kindProgram + ":" + name) }
 
 // Peer returns the identity of whoever has proven by a certificate to be a peer.
-func Peer(name string) Identity { return Identity{kindPeer + ":" + name} }
+func Peer(name string) Identity { return named(kindPeer + ":" + name) }
+
+func named(name string) Identity { return Identity{names: []string{name}} }
+
+// Within returns the identity of the same program when its credential has these rights.
+func (i Identity) Within(limit *rights.Rights) Identity { return Identity{i.names, limit} }
+
+// Rights returns those of the program's credential, or nil if it has no limited credential.
+func (i Identity) Rights() *rights.Rights { return i.rights }
+
+// Anonymous reports whether nobody vouches for the program.
+func (i Identity) Anonymous() bool { return len(i.names) == 0 }
+
+// own returns the program's own name, or "" if it is anonymous.
+func (i Identity) own() string {
+	if i.Anonymous() {
+		return ""
+	}
+	return i.names[0]
+}
+
+// Root reports whether the program runs as root on the peer's machine.
+func (i Identity) Root() bool { return i.own() == kindUser+":0" }
+
+// Local reports whether the program runs as a user of the peer's machine.
+func (i Identity) Local() bool { return strings.HasPrefix(i.own(), kindUser+":") }
 
 // PeerName returns the name in a peer's certificate. It reports false for any other identity.
 func (i Identity) PeerName() (algo.PeerName, bool) {
-	if len(i) == 0 {
-		return "", false
-	}
-	name, ok := strings.CutPrefix(i[0], kindPeer+":")
+	name, ok := strings.CutPrefix(i.own(), kindPeer+":")
 	return algo.PeerName(name), ok
 }
 
-// Same says that two programs are of the same user, or have the same name.
+// Same says that two programs are of the same user, or have the same name and rights.
 func (i Identity) Same(other Identity) bool {
-	if len(i) == 0 || len(other) == 0 {
-		return len(i) == len(other)
-	}
-	return i[0] == other[0]
+	return i.own() == other.own() && i.rights.Encode() == other.rights.Encode()
 }
 
 // String returns how people know it: as user:anna, not by number. It is empty if there is no
 // identity.
-func (i Identity) String() string {
-	if len(i) == 0 {
-		return ""
-	}
-	return readable(i[0])
-}
+func (i Identity) String() string { return readable(i.own()) }
 
 // Groups returns the groups of a user, as people know them.
 func (i Identity) Groups() (groups []string) {
-	for n := 1; n < len(i); n++ {
-		groups = append(groups, readable(i[n]))
+	for n := 1; n < len(i.names); n++ {
+		groups = append(groups, readable(i.names[n]))
 	}
 	return groups
 }
@@ -122,20 +139,20 @@ func Named(typed string) (Identity, error) {
 	name, err := principal(typed, OnMachine)
 	switch {
 	case errors.Is(err, errUnknown):
-		return nil, fmt.Errorf("%s is not known on this machine", typed)
+		return Identity{}, fmt.Errorf("%s is not known on this machine", typed)
 	case err != nil:
-		return nil, err
+		return Identity{}, err
 	case name == anyone:
-		return nil, nil
+		return Identity{}, nil
 	}
-	who := Identity{name}
+	who := named(name)
 	if kind, id, _ := strings.Cut(name, ":"); kind == kindUser {
 		groups, err := accounts.Groups(id)
 		if err != nil {
-			return nil, fmt.Errorf("the groups of %s: %w", typed, err)
+			return Identity{}, fmt.Errorf("the groups of %s: %w", typed, err)
 		}
 		for _, gid := range groups {
-			who = append(who, kindGroup+":"+gid)
+			who.names = append(who.names, kindGroup+":"+gid)
 		}
 	}
 	return who, nil

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/pelletier/go-toml/v2/unstable"
 
-	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/lockname"
+	"github.com/conchlock/conch/internal/rights"
 	"github.com/conchlock/conch/internal/tomlfile"
 	"github.com/conchlock/conch/internal/words"
 )
@@ -138,16 +136,13 @@ func (p *parser) value(key string, line int, value *unstable.Node) {
 	case keyWho:
 		err = p.who(line, text)
 	case keyLocks:
-		var lock pattern
-		lock, err = parsePattern(text)
+		var lock rights.Pattern
+		lock, err = rights.ParsePattern(text)
 		p.open.locks = append(p.open.locks, lock)
 	case keyMay:
-		i := slices.Index(Words[:], text)
-		if i < 0 {
-			err = unknownWord(text)
-			break
-		}
-		p.open.may |= 1<<i | See
+		var do Action
+		do, err = rights.ParseAction(text)
+		p.open.may |= do
 	}
 	if err != nil {
 		p.report(line, "%s: %w", key, err)
@@ -173,14 +168,6 @@ func (p *parser) who(line int, typed string) error {
 	return nil
 }
 
-// unknownWord says which words there are.
-func unknownWord(text string) error {
-	if near := words.Nearest(text, Words[:]); near != "" {
-		return fmt.Errorf("there is no word %q; did you mean %q?", text, near)
-	}
-	return fmt.Errorf("there is no word %q; use see, take, ask, end and voters", text)
-}
-
 // finish ends a rule.
 func (p *parser) finish() {
 	if p.open == nil {
@@ -191,27 +178,9 @@ func (p *parser) finish() {
 			p.report(p.open.line, "the rule has no key %s; each needs who, locks and may", key)
 		}
 	}
-	if r := p.open; r.may&Voters != 0 && len(r.locks) > 0 && !r.reaches(all) {
+	if r := p.open; r.may&Voters != 0 && len(r.locks) > 0 && !rights.All().Within(r.locks) {
 		p.report(r.line, `the voters belong to all locks, so a rule with "voters" needs locks = "*"`)
 	}
 	p.rules = append(p.rules, *p.open)
 	p.open, p.seen = nil, nil
-}
-
-// parsePattern reads the name of a lock, or what names begin with and then a star.
-func parsePattern(typed string) (pattern, error) {
-	start, prefix := strings.CutSuffix(typed, "*")
-	if strings.Contains(start, "*") {
-		return pattern{}, fmt.Errorf("%q: a * can only be the last character, where it stands for any ending", typed)
-	}
-	if !prefix {
-		name, err := algo.LockName(typed)
-		return pattern{text: name}, err
-	}
-	// With a letter behind it, since a blank at the end of a name would be dropped.
-	const more = "x"
-	if _, err := algo.LockName(start + more); err != nil {
-		return pattern{}, fmt.Errorf("%q: no lock has a name like this: %w", typed, err)
-	}
-	return pattern{strings.TrimSuffix(lockname.Normal(start+more), more), true}, nil
 }

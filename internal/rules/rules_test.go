@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/conchlock/conch/internal/rights"
 )
 
 // machine is a Lookup of a machine with few users.
@@ -36,13 +38,13 @@ var (
 
 // Each word allows what it says, and to see the lock; no other.
 func TestWords(t *testing.T) {
-	for i, word := range Words {
+	for i, word := range rights.Words {
 		locks := "x"
 		if word == "voters" { // They belong to all locks.
 			locks = "*"
 		}
 		s := parse(t, "[[rule]]\nwho = \"user:anna\"\nlocks = \""+locks+"\"\nmay = \""+word+"\"\n")
-		for j, other := range Words {
+		for j, other := range rights.Words {
 			do := Action(1 << j)
 			if want := i == j || do == See; s.Allowed(anna, do, "x") != want {
 				t.Errorf("who may %s may %s: %t", word, other, !want)
@@ -209,12 +211,14 @@ func TestSuspicious(t *testing.T) {
 
 // Nobody goes on for another.
 func TestSame(t *testing.T) {
+	limited := func(may string) Identity { return Program("a").Within(rights.Decode("locks=x&may=" + may)) }
 	for _, tt := range []struct {
 		a, b Identity
 		want bool
 	}{
 		{anna, anna, true}, {anna, User(1000, nil), true}, {anna, backup, false}, {anna, nobody, false}, {nobody, nobody, true},
 		{Program("a"), Program("a"), true}, {Program("a"), Peer("a"), false}, {Program("a"), Program("b"), false},
+		{limited("see"), limited("see"), true}, {limited("see"), limited("take"), false}, {limited("see"), Program("a"), false},
 	} {
 		if tt.a.Same(tt.b) != tt.want || tt.b.Same(tt.a) != tt.want {
 			t.Errorf("%q and %q: want %t", tt.a, tt.b, tt.want)

@@ -3,6 +3,8 @@ package rules
 import (
 	"slices"
 	"strings"
+
+	"github.com/conchlock/conch/internal/rights"
 )
 
 // idle returns the lines of the rules that change nothing, because others allow all that
@@ -25,12 +27,12 @@ func (s *Set) idle() (lines []int) {
 // name and a lock. A rule is known by its position in the set.
 type index struct {
 	byWho  map[string][]int
-	byLock map[pattern][]int
+	byLock map[rights.Pattern][]int
 	may    []Action // It is 0 for a rule that is left out.
 }
 
 func newIndex(rules []rule) *index {
-	x := &index{byWho: make(map[string][]int), byLock: make(map[pattern][]int)}
+	x := &index{byWho: make(map[string][]int), byLock: make(map[rights.Pattern][]int)}
 	for i, r := range rules {
 		for _, who := range r.who {
 			x.byWho[who] = append(x.byWho[who], i)
@@ -65,16 +67,16 @@ func (x *index) includes(r rule) bool {
 }
 
 // on returns what each rule allows with all the locks of a pattern.
-func (x *index) on(lock pattern) []Action {
+func (x *index) on(lock rights.Pattern) []Action {
 	on := make([]Action, len(x.may))
-	covered := func(by pattern) {
+	covered := func(by rights.Pattern) {
 		for _, i := range x.byLock[by] {
 			on[i] = x.may[i]
 		}
 	}
 	covered(lock)
-	for n := range len(lock.text) + 1 {
-		covered(pattern{lock.text[:n], true})
+	for n := range len(lock.Text) + 1 {
+		covered(rights.Pattern{Text: lock.Text[:n], Prefix: true})
 	}
 	return on
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/conchlock/conch/internal/rights"
 )
 
 // A name that nobody can have, or can prove at this peer, is pointed out. The file still applies.
@@ -37,7 +39,7 @@ func TestMatchesNobody(t *testing.T) {
 // A rule is idle exactly if no decision changes without it and the later idle ones.
 func TestIdleByDecisions(t *testing.T) {
 	names := []string{anyone, "program:a", "program:b"}
-	patterns := []pattern{all, {"x", true}, {"x", false}, {"xy", true}, {"xy", false}, {"y", false}}
+	patterns := []rights.Pattern{rights.All(), {Text: "x", Prefix: true}, {Text: "x"}, {Text: "xy", Prefix: true}, {Text: "xy"}, {Text: "y"}}
 	decisions := func(rules []rule) (allowed []bool) {
 		for _, who := range []Identity{nobody, Program("a"), Program("b")} {
 			for _, lock := range []string{"x", "xy", "xyz", "xz", "y", "z"} {

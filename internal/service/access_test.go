@@ -15,6 +15,7 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/internal/audit"
+	"github.com/conchlock/conch/internal/rights"
 	"github.com/conchlock/conch/internal/rules"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -125,7 +126,7 @@ func TestRuleWords(t *testing.T) {
 		{"ask", "Views/Ask", `{"lock": "x", "by": "me"}`},
 		{"end", "Views/End", `{"lock": "x", "by": "me", "reason": "why", "token": "1"}`},
 	}
-	for _, word := range rules.Words[:4] { // The voters belong to no single lock.
+	for _, word := range rights.Words[:4] { // The voters belong to no single lock.
 		r.change(rule("program:report", "x", word) + rule("program:other", "*", "take"))
 		session := r.open(report)
 		for _, c := range calls {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/inbound"
+	"github.com/conchlock/conch/internal/rights"
 	"github.com/conchlock/conch/internal/rules"
 )
 
@@ -40,11 +41,12 @@ func (c *conn) identity() rules.Identity {
 func certified(conn *tls.Conn) rules.Identity {
 	switch id, err := certs.Caller(conn); {
 	case err != nil:
-		return nil
+		return rules.Identity{}
 	case id.Kind == certs.Peer:
 		return rules.Peer(id.Name)
 	default:
-		return rules.Program(id.Name)
+		limit := certs.Rights(conn.ConnectionState().PeerCertificates[0])
+		return rules.Program(id.Name).Within(rights.Decode(limit))
 	}
 }
 

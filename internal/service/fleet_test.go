@@ -218,7 +218,7 @@ func (p *traveler) setNote(note string, sequence uint64) error {
 
 // die tells the peer that the program's process has ended.
 func (p *traveler) die(alone bool) {
-	s, err := p.calls.sessions.FindAny(p.session, nil)
+	s, err := p.calls.sessions.FindAny(p.session, nameless)
 	p.must(s, err)
 	s.Bind(deadProcess{}, alone)
 	synctest.Wait()

@@ -30,9 +30,7 @@ func (a *access) checkOwner(ctx context.Context) error {
 		return nil
 	}
 	name := c.identity().String()
-	if a.keep != nil {
-		a.keep(audit.Refusal{Who: name, What: "invite", Lock: "*"})
-	}
+	a.keep(audit.Refusal{Who: name, What: "invite", Lock: "*"})
 	return connect.NewError(connect.CodePermissionDenied,
 		fmt.Sprintf("only root and the peer's own user may invite, revoke or remove, at the peer's socket, but not %s: run the command on a member, with sudo", called(name)))
 }

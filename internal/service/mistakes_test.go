@@ -34,7 +34,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a client's key is enough", "PinnedPortChecks", "../../algo/Configuration.Pins", "cl.Name == name && ", ""},
 	{"a client trusts any CA", "PinnedForeign", "../credential/verify", "	if err != nil {", "	if false {"},
 	{"a client learns no addresses", "PinnedHoldOutlives", "pins.refresh", "p.addrs.Store(", "p.addrs.CompareAndSwap(nil, "},
-	{"an invited client changes the voters", "PinnedClientCannot", "access.checkVoters", "a.rules == nil", "false"},
+	{"an invited client changes the voters", "PinnedClientCannot", "access.checkVoters", "a.rules() == nil", "false"},
 	{"anybody invites and removes", "PinnedClientCannot", "asOwner", "checkOwner(ctx)", "checkNamed(ctx)"},
 	{"anybody lists the invitations", "PinnedClientCannot", "members.List", "checkOwner(ctx)", "checkNamed(ctx)"},
 	{"a caller without a user passes for root", "PinnedClientCannot", "access.checkOwner", "ok && owns(", "!ok || owns("},

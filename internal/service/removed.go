@@ -24,11 +24,7 @@ func CheckMember(peer *conch.Peer, who rules.Identity, inForce *rules.Set) error
 
 // checkMember is CheckMember for the client that makes a call.
 func (a *access) checkMember(ctx context.Context, peer *conch.Peer) error {
-	var inForce *rules.Set
-	if a.rules != nil {
-		inForce = a.rules()
-	}
-	if err := CheckMember(peer, IdentityOf(ctx), inForce); err != nil {
+	if err := CheckMember(peer, IdentityOf(ctx), a.rules()); err != nil {
 		return connect.NewError(connect.CodePermissionDenied, err.Error())
 	}
 	return nil

@@ -81,7 +81,7 @@ func New(peer *conch.Peer) *Server { return newServer(peer, func(*session.Config
 
 // newServer is New with a function that may change the configuration of the sessions.
 func newServer(peer *conch.Peer, adjust func(*session.Config)) *Server {
-	s, status := &Server{warn: func(string) {}}, peer.Status()
+	s, status := &Server{access: unruled(), warn: func(string) {}}, peer.Status()
 	cfg := session.Config{
 		Peer: status.Name, Queue: env.Open(peer).Queue, Clock: env.Open(peer).Env.Clock, TTL: env.Open(peer).Node.TTL,
 		Drift:        env.Open(peer).Node.Drift(),

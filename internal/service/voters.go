@@ -8,6 +8,7 @@ import (
 
 	"connectrpc.com/connect/v2"
 
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/internal/viewcodec"
 	"github.com/conchlock/conch/internal/voters"
@@ -33,11 +34,13 @@ func (o *operator) Get(ctx context.Context, _ *conchv1.GetVotersRequest) (*conch
 }
 
 // checkVoters returns an error unless the caller may change the voters. Without rules everybody may,
-// except for the clients that were invited.
+// except for invited clients whose credentials do not name that right.
 func (a *access) checkVoters(ctx context.Context) error {
-	if _, remote := connOf(ctx).Conn.(*tls.Conn); remote && a.pins != nil && a.rules == nil {
-		name := IdentityOf(ctx).String()
-		return connect.NewError(connect.CodePermissionDenied, fmt.Sprintf("%s may not change the voters: run the command on a member, or give it the right \"voters\" in the rules", called(name)))
+	who := IdentityOf(ctx)
+	if _, remote := connOf(ctx).Conn.(*tls.Conn); remote && a.pins != nil && a.rules() == nil && who.Rights() == nil {
+		name := who.String()
+		a.keep(audit.Refusal{Who: name, What: rules.Voters.String(), Lock: "*"})
+		return connect.NewError(connect.CodePermissionDenied, fmt.Sprintf("%s may not change the voters: run the command on a member, or use a credential from conch invite --client NAME --rights voters", called(name)))
 	}
 	return a.checkAll(ctx, rules.Voters)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/rules"
 )
 
 // In each round of renewals, a peer answers all its sessions in a row, and a probe ends with the round.
@@ -115,7 +116,7 @@ func TestHoldMovesToFullPeer(t *testing.T) {
 		from := open(t, all, time.Minute)
 		move := ticketed(t, from, "x")
 		move.Move = 1
-		time.AfterFunc(conch.DefaultTTL/2, func() { _, _ = all.Find(from.ID(), nil, 0) })
+		time.AfterFunc(conch.DefaultTTL/2, func() { _, _ = all.Find(from.ID(), rules.Identity{}, 0) })
 		saturate(t, all)
 		to := open(t, all, time.Minute)
 		if _, err := to.attach(Request{ID: "1", Lock: "y"}); !errors.Is(err, fault.ErrOverloaded) {
@@ -140,7 +141,7 @@ func TestLatenessIsNoSilence(t *testing.T) {
 		late, silent := open(t, all, time.Minute), open(t, all, time.Minute)
 		ticketed(t, late, "x")
 		ticketed(t, silent, "y")
-		time.AfterFunc(conch.DefaultTTL*3/4, func() { _, _ = all.Find(late.ID(), nil, 0) })
+		time.AfterFunc(conch.DefaultTTL*3/4, func() { _, _ = all.Find(late.ID(), rules.Identity{}, 0) })
 		saturate(t, all)
 		synctest.Wait()
 		if report := late.KeepAlive(t.Context(), 0, 0); len(report.Leases) != 1 {

@@ -171,7 +171,7 @@ func TestOverIsOver(t *testing.T) {
 	if _, err := s.attach(Request{ID: "2", Lock: "x"}); !errors.Is(err, errNotFound) {
 		t.Errorf("a request: %v", err)
 	}
-	if _, err := all.Find(s.id, nil, 1); !errors.Is(err, errNotFound) || !strings.Contains(err.Error(), "nothing was heard of it for ") {
+	if _, err := all.Find(s.id, rules.Identity{}, 1); !errors.Is(err, errNotFound) || !strings.Contains(err.Error(), "nothing was heard of it for ") {
 		t.Errorf("it is found: %v", err)
 	}
 	if l := peer.Status().Locks; len(l) > 0 {
@@ -210,7 +210,7 @@ func TestWhyNoSession(t *testing.T) {
 	}
 	why := func(id string) string {
 		t.Helper()
-		_, err := all.Find(id, nil, 0)
+		_, err := all.Find(id, rules.Identity{}, 0)
 		if !errors.Is(err, errNotFound) {
 			t.Fatalf("session %q: %v", id, err)
 		}

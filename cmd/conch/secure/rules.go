@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/rights"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/internal/tomlfile"
 )
@@ -150,7 +151,7 @@ func (c *checked) decide(set *rules.Set, who, lock string) error {
 		return exit.Usage("--lock: %w", err)
 	}
 	c.Who = called(identity)
-	for i, word := range rules.Words {
+	for i, word := range rights.Words {
 		line := set.Why(identity, 1<<i, c.Lock)
 		if line != 0 || 1<<i != rules.Voters { // That right is not about this lock.
 			c.Decisions = append(c.Decisions, decision{word, line != 0, line})
@@ -179,7 +180,7 @@ func (c *checked) write(out io.Writer) error {
 // called returns somebody's name, with the groups.
 func called(who rules.Identity) string {
 	switch groups := who.Groups(); {
-	case len(who) == 0:
+	case who.Anonymous():
 		return "anyone"
 	case len(groups) > 0:
 		return fmt.Sprintf("%s (%s)", who, strings.Join(groups, ", "))
