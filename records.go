@@ -94,7 +94,17 @@ func (p *Peer) Backup(ctx context.Context, w io.Writer, r Request) (locks int, e
 // fails with ErrNotAcquired in the end. After any error it can be repeated. This peer records the
 // request in its audit log. It needs r.By.
 func (p *Peer) Restore(ctx context.Context, backup io.Reader, r Request) (view.Restored, error) {
-	return p.editor().Restore(ctx, backup, r)
+	return p.editor().Restore(ctx, backup, false, r)
+}
+
+// RestoreAheadOfClock is Restore for a backup whose tokens are ahead of the clock, which Restore
+// refuses. That happens if a clock of the saved cluster was once wrong. Only a cluster that Init has
+// made accepts such a backup.
+//
+// The tokens stay ahead. A cluster that later replaces this one starts from the clock, and so has
+// lower tokens until a backup is restored there, too.
+func (p *Peer) RestoreAheadOfClock(ctx context.Context, backup io.Reader, r Request) (view.Restored, error) {
+	return p.editor().Restore(ctx, backup, true, r)
 }
 
 // editor reads and changes records. Peer and client.Client both pass their methods of the same
@@ -161,8 +171,8 @@ func (e editor) Backup(ctx context.Context, w io.Writer, r Request) (int, error)
 	return locks, prefixed(err)
 }
 
-func (e editor) Restore(ctx context.Context, backup io.Reader, r Request) (view.Restored, error) {
-	restored, err := records.RestoreAll(ctx, e.from, backup, records.Author(r))
+func (e editor) Restore(ctx context.Context, backup io.Reader, ahead bool, r Request) (view.Restored, error) {
+	restored, err := records.RestoreAll(ctx, e.from, backup, ahead, records.Author(r))
 	return restored, prefixed(err)
 }
 

@@ -60,7 +60,13 @@ func (c *Client) Backup(ctx context.Context, w io.Writer, r conch.Request) (lock
 // Restore brings a backup into the cluster. The rules must let this program take all locks. See
 // conch.Peer.Restore.
 func (c *Client) Restore(ctx context.Context, backup io.Reader, r conch.Request) (view.Restored, error) {
-	return c.editor().Restore(ctx, backup, r)
+	return c.editor().Restore(ctx, backup, false, r)
+}
+
+// RestoreAheadOfClock is Restore for a backup whose tokens are ahead of the clock. See
+// conch.Peer.RestoreAheadOfClock.
+func (c *Client) RestoreAheadOfClock(ctx context.Context, backup io.Reader, r conch.Request) (view.Restored, error) {
+	return c.editor().Restore(ctx, backup, true, r)
 }
 
 // editor has the methods that package conch implements on top of a records.Source.
@@ -72,7 +78,7 @@ type editor interface {
 	Note(context.Context, string, conch.Token) ([]byte, error)
 	SetNote(context.Context, string, conch.Token, []byte, conch.Request) error
 	Backup(context.Context, io.Writer, conch.Request) (int, error)
-	Restore(context.Context, io.Reader, conch.Request) (view.Restored, error)
+	Restore(context.Context, io.Reader, bool, conch.Request) (view.Restored, error)
 }
 
 func (c *Client) editor() editor { return env.Open(new(conch.Mutex)).Editor(remoteRecords{c}) }
@@ -132,7 +138,7 @@ func (s remoteRecords) Save(ctx context.Context, after string, by records.Author
 }
 
 func (s remoteRecords) Restore(ctx context.Context, part records.Backup, by records.Author) (view.Restored, error) {
-	request := &conchv1.RestoreRequest{Author: authorOf(by), Token: uint64(part.Token), Memos: records.EncodeSaved(part.Memos)}
+	request := &conchv1.RestoreRequest{Author: authorOf(by), Token: uint64(part.Token), Memos: records.EncodeSaved(part.Memos), AheadOfClock: part.Ahead}
 	answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, conchv1connect.RecordsClient.Restore, request)
 	if err == nil && !answer.GetRestoresPauses() && slices.ContainsFunc(part.Memos, records.Saved.Restricts) {
 		err = fault.Errorf(fault.ErrNotesUnsupported, "the peer runs an earlier release, which may have left out pauses and attempts: ask another peer")

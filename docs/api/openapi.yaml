@@ -2304,6 +2304,9 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/SavedMemo"
+        aheadOfClock:
+          description: "Accept a token that is ahead of the voters' clocks. Only a cluster from conch init does."
+          type: boolean
     RestoreResponse:
       type: object
       properties:

@@ -88,12 +88,21 @@ const maxLead = 5 * time.Second
 // A voter that has lost its disk starts from the wall clock. So Raise waits until that has reached
 // the token, and fails if it is far behind. A voter then goes on from the wall clock, which is also
 // above the tokens that the other cluster has used since.
-func (n *Node) Raise(ctx context.Context, above algo.Token) error {
+//
+// In a cluster that pins keys, such a voter starts from the floor of a version instead. So there,
+// ahead makes Raise accept any token at once.
+func (n *Node) Raise(ctx context.Context, above algo.Token, ahead bool) error {
 	if voters, _ := n.Voters(); slices.Contains(voters, n.self) {
-		at := time.UnixMicro(int64(above))
+		at, fix := time.UnixMicro(int64(above)), "set the clock, or wait"
+		if n.Membership().Configuration.PinsKeys() {
+			fix = "set the clock or, if it is right, use conch restore --ahead-of-clock"
+			if ahead {
+				at = time.Now()
+			}
+		}
 		if time.Until(at) > maxLead {
-			return fmt.Errorf("tokens follow the clock, and these belong to %s, but its clock shows %s: set the clock, or wait",
-				at.UTC().Format(time.RFC3339), time.Now().UTC().Format(time.RFC3339))
+			return fmt.Errorf("tokens follow the clock, and these belong to %s, but its clock shows %s: %s",
+				at.UTC().Format(time.RFC3339), time.Now().UTC().Format(time.RFC3339), fix)
 		}
 		select {
 		case <-time.After(time.Until(at)):

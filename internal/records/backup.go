@@ -22,6 +22,8 @@ import (
 type Backup struct {
 	Memos []Saved    // sorted by lock
 	Token algo.Token // The cluster has used no higher one.
+	At    time.Time  // when it was made, if it was read from a file
+	Ahead bool       // Token may be ahead of the voters' clocks.
 }
 
 // Saved is the memo of one lock, as it is stored.
@@ -129,7 +131,10 @@ const (
 
 // RestoreAll checks a whole backup, and then restores it. It raises the tokens first, so no record
 // is seen under a lower one. After an error, the result says what was done until then.
-func RestoreAll(ctx context.Context, to Source, from io.Reader, by Author) (view.Restored, error) {
+//
+// Ahead accepts tokens that are ahead of the clock. The clock then says nothing about the tokens that
+// the saved cluster has used since the backup, so RestoreAll skips one for each microsecond since.
+func RestoreAll(ctx context.Context, to Source, from io.Reader, ahead bool, by Author) (view.Restored, error) {
 	all := view.Restored{Kept: []string{}, Busy: []string{}}
 	if err := by.Check(); err != nil {
 		return all, err
@@ -138,7 +143,10 @@ func RestoreAll(ctx context.Context, to Source, from io.Reader, by Author) (view
 	if err != nil {
 		return all, err
 	}
-	if _, err := to.Restore(ctx, Backup{Token: max(b.Token, 1)}, by); err != nil {
+	if ahead {
+		b.Token += algo.Token(max(0, time.Since(b.At).Microseconds()))
+	}
+	if _, err := to.Restore(ctx, Backup{Token: max(b.Token, 1), Ahead: ahead}, by); err != nil {
 		return all, err
 	}
 	for left := b.Memos; len(left) > 0; {
@@ -166,7 +174,7 @@ func (c *Cluster) Restore(ctx context.Context, part Backup, by Author) (r view.R
 	}
 	c.record("restore", by, entry)
 	if part.Token != 0 {
-		if err := c.raise(ctx, part.Token); err != nil {
+		if err := c.raise(ctx, part.Token, part.Ahead); err != nil {
 			return r, err
 		}
 	}
@@ -247,7 +255,7 @@ var errUnchanged = errors.New("the memo is as it was")
 
 // raise makes the tokens of all later holds higher than a given one. The voters see to that in new
 // terms, and every peer in the terms that go on (rule 49 of relay).
-func (c *Cluster) raise(ctx context.Context, above algo.Token) error {
+func (c *Cluster) raise(ctx context.Context, above algo.Token, ahead bool) error {
 	voters, _ := c.Node.Voters()
 	concerned := func() []node.PeerStatus {
 		return slices.DeleteFunc(c.Node.Standing().Peers, func(p node.PeerStatus) bool { return !p.Up && !slices.Contains(voters, p.Name) })
@@ -275,7 +283,7 @@ func (c *Cluster) raise(ctx context.Context, above algo.Token) error {
 		errs := make([]error, len(group))
 		var all sync.WaitGroup
 		for i, peer := range group {
-			all.Go(func() { errs[i] = c.store(peer).Raise(ctx, above) })
+			all.Go(func() { errs[i] = c.store(peer).Raise(ctx, above, ahead) })
 		}
 		all.Wait()
 		still := concerned() // A peer without a vote may have left meanwhile.

@@ -104,7 +104,7 @@ func parse(lines *bufio.Scanner) (b Backup, err error) {
 	case h.Version > fileVersion:
 		return b, fmt.Errorf("it has version %d of the format, and this program reads up to version %d: upgrade Conch", h.Version, fileVersion)
 	}
-	b.Token = h.Token
+	b.Token, b.At = h.Token, h.At
 	sum := sha256.New()
 	for number := first + 1; ; number++ {
 		sum.Write(lines.Bytes())

@@ -33,8 +33,8 @@ type Store interface {
 	// Edit makes an edit within the hold that has its token. It fails with fault.ErrNotHeld if
 	// the peer has no such hold.
 	Edit(ctx context.Context, e Edit) (Result, error)
-	// Raise makes the tokens of later holds higher than a given one.
-	Raise(ctx context.Context, above algo.Token) error
+	// Raise makes the tokens of later holds higher than a given one: see node.Node.Raise.
+	Raise(ctx context.Context, above algo.Token, ahead bool) error
 }
 
 // Cluster is how one peer reaches the records. Its methods are safe for concurrent use.
@@ -94,4 +94,6 @@ func (l Local) Edit(ctx context.Context, e Edit) (Result, error) {
 }
 
 // Raise implements Store.
-func (l Local) Raise(ctx context.Context, above algo.Token) error { return l.Node.Raise(ctx, above) }
+func (l Local) Raise(ctx context.Context, above algo.Token, ahead bool) error {
+	return l.Node.Raise(ctx, above, ahead)
+}

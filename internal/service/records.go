@@ -125,7 +125,7 @@ func (e *editor) Backup(ctx context.Context, r *conchv1.BackupRequest) (*conchv1
 // Restore implements conchv1connect.RecordsHandler. It raises the tokens of all locks, so it needs
 // the right to take them all.
 func (e *editor) Restore(ctx context.Context, r *conchv1.RestoreRequest) (*conchv1.RestoreResponse, error) {
-	by, part := authorOf(ctx, r.GetAuthor()), records.Backup{Memos: records.DecodeSaved(r.GetMemos()), Token: algo.Token(r.GetToken())}
+	by, part := authorOf(ctx, r.GetAuthor()), records.Backup{Memos: records.DecodeSaved(r.GetMemos()), Token: algo.Token(r.GetToken()), Ahead: r.GetAheadOfClock()}
 	if err := cmp.Or(by.Check(), part.Check()); err != nil {
 		return nil, invalid("%v", err)
 	}

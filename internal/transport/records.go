@@ -86,7 +86,7 @@ func (s recordsServer) Raise(ctx context.Context, r *wire.RaiseRequest) (*wire.R
 	if err := (records.Backup{Token: above}).Check(); err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	return &wire.RaiseResponse{}, store.Raise(ctx, above)
+	return &wire.RaiseResponse{}, store.Raise(ctx, above, r.GetAhead())
 }
 
 // remoteStore is the records.Store of another peer.
@@ -169,9 +169,9 @@ func (s remoteStore) Edit(ctx context.Context, e records.Edit) (records.Result, 
 }
 
 // Raise implements records.Store.
-func (s remoteStore) Raise(ctx context.Context, above algo.Token) error {
+func (s remoteStore) Raise(ctx context.Context, above algo.Token, ahead bool) error {
 	return s.call(func(c wire.RecordsClient, p *wire.Party) error {
-		_, err := c.Raise(ctx, &wire.RaiseRequest{Party: p, Token: uint64(above)})
+		_, err := c.Raise(ctx, &wire.RaiseRequest{Party: p, Token: uint64(above), Ahead: ahead})
 		return err
 	})
 }

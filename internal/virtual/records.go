@@ -47,9 +47,9 @@ func (s remoteStore) Edit(ctx context.Context, e records.Edit) (records.Result, 
 	return records.Result{}, fault.ErrSilent
 }
 
-func (s remoteStore) Raise(ctx context.Context, above algo.Token) error {
+func (s remoteStore) Raise(ctx context.Context, above algo.Token, ahead bool) error {
 	if store := s.reach(); store != nil {
-		return store.Raise(ctx, above)
+		return store.Raise(ctx, above, ahead)
 	}
 	return errRefused
 }

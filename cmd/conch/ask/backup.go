@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/outfile"
 	"github.com/conchlock/conch/view"
 )
@@ -25,7 +26,8 @@ const backupTime = time.Hour
 type backupOptions struct {
 	authorFlags
 	viewOptions
-	file string // the argument
+	file       string // the argument
+	ahead, yes bool
 }
 
 func (o *backupOptions) add(cmd *cobra.Command, run func(context.Context, *cobra.Command, *client.Client) error) {
@@ -120,10 +122,34 @@ func Restore() *cobra.Command {
 	}
 	o.add(cmd, o.runRestore)
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
+	cmd.Flags().BoolVar(&o.ahead, "ahead-of-clock", false, "accept tokens that are ahead of the clock, because a clock of the saved cluster was wrong")
+	cmd.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
 	return cmd
 }
 
+// confirmAhead explains --ahead-of-clock, and asks whether to go on.
+func (o *backupOptions) confirmAhead(cmd *cobra.Command) error {
+	fmt.Fprintln(show.Fit(cmd.ErrOrStderr()), "The tokens of this cluster will stay ahead of the clock, and that cannot be undone. "+
+		"A cluster that later replaces this one starts from the clock, so resources refuse its tokens until you restore a backup there, too.")
+	switch {
+	case o.yes:
+		return nil
+	case o.file == "-":
+		return errors.New("nothing was changed: the standard input has the backup, so confirm with --yes")
+	}
+	return askYes(cmd)
+}
+
 func (o *backupOptions) runRestore(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
+	restore := c.Restore
+	if o.ahead {
+		if err := o.confirmAhead(cmd); err != nil {
+			return err
+		}
+		restore = c.RestoreAheadOfClock
+	} else {
+		exit.Ignored(cmd, "without --ahead-of-clock", "yes")
+	}
 	var from io.Reader
 	if o.file == "-" {
 		from, o.file = input(cmd), "the standard input"
@@ -135,7 +161,7 @@ func (o *backupOptions) runRestore(ctx context.Context, cmd *cobra.Command, c *c
 		defer f.Close()
 		from = f
 	}
-	r, err := c.Restore(ctx, from, o.request)
+	r, err := restore(ctx, from, o.request)
 	switch {
 	case errors.Is(err, conch.ErrBadBackup):
 		return fmt.Errorf("%s: %w; nothing was changed", o.file, errors.Unwrap(err))

@@ -405,6 +405,7 @@ type RaiseRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Party         *Party                 `protobuf:"bytes,1,opt,name=party,proto3" json:"party,omitempty"`
 	Token         uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
+	Ahead         bool                   `protobuf:"varint,3,opt,name=ahead,proto3" json:"ahead,omitempty"` // The token may be ahead of the callee's clock.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -451,6 +452,13 @@ func (x *RaiseRequest) GetToken() uint64 {
 		return x.Token
 	}
 	return 0
+}
+
+func (x *RaiseRequest) GetAhead() bool {
+	if x != nil {
+		return x.Ahead
+	}
+	return false
 }
 
 type RaiseResponse struct {
@@ -591,10 +599,11 @@ const file_records_proto_rawDesc = "" +
 	"\x04note\x18\x01 \x01(\fR\x04note\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\bR\x05found\x12\x18\n" +
 	"\afailure\x18\x03 \x01(\tR\afailure\x12!\n" +
-	"\ffailure_name\x18\x04 \x01(\tR\vfailureName\"Q\n" +
+	"\ffailure_name\x18\x04 \x01(\tR\vfailureName\"g\n" +
 	"\fRaiseRequest\x12+\n" +
 	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\x04R\x05token\"\x0f\n" +
+	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x14\n" +
+	"\x05ahead\x18\x03 \x01(\bR\x05ahead\"\x0f\n" +
 	"\rRaiseResponse2\xd5\x01\n" +
 	"\aRecords\x12A\n" +
 	"\x04List\x12\x1b.conch.peers.v1.ListRequest\x1a\x1c.conch.peers.v1.ListResponse\x12A\n" +

@@ -964,6 +964,7 @@ type RestoreRequest struct {
 	Author        *Author                `protobuf:"bytes,1,opt,name=author,proto3" json:"author,omitempty"`
 	Token         uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"` // If it is not 0, all later tokens are made higher first. That takes all voters.
 	Memos         []*SavedMemo           `protobuf:"bytes,3,rep,name=memos,proto3" json:"memos,omitempty"`
+	AheadOfClock  bool                   `protobuf:"varint,4,opt,name=ahead_of_clock,json=aheadOfClock,proto3" json:"ahead_of_clock,omitempty"` // Accept a token that is ahead of the voters' clocks. Only a cluster from conch init does.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1017,6 +1018,13 @@ func (x *RestoreRequest) GetMemos() []*SavedMemo {
 		return x.Memos
 	}
 	return nil
+}
+
+func (x *RestoreRequest) GetAheadOfClock() bool {
+	if x != nil {
+		return x.AheadOfClock
+	}
+	return false
 }
 
 type RestoreResponse struct {
@@ -1162,11 +1170,12 @@ const file_conch_v1_records_proto_rawDesc = "" +
 	"\x0eBackupResponse\x12)\n" +
 	"\x05memos\x18\x01 \x03(\v2\x13.conch.v1.SavedMemoR\x05memos\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\tR\x04next\"{\n" +
+	"\x04next\x18\x03 \x01(\tR\x04next\"\xa1\x01\n" +
 	"\x0eRestoreRequest\x12(\n" +
 	"\x06author\x18\x01 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12)\n" +
-	"\x05memos\x18\x03 \x03(\v2\x13.conch.v1.SavedMemoR\x05memos\"\x9a\x01\n" +
+	"\x05memos\x18\x03 \x03(\v2\x13.conch.v1.SavedMemoR\x05memos\x12$\n" +
+	"\x0eahead_of_clock\x18\x04 \x01(\bR\faheadOfClock\"\x9a\x01\n" +
 	"\x0fRestoreResponse\x12\x18\n" +
 	"\achanged\x18\x01 \x01(\rR\achanged\x12\x1c\n" +
 	"\tunchanged\x18\x02 \x01(\rR\tunchanged\x12\x12\n" +
