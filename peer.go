@@ -265,11 +265,14 @@ func (p *Peer) watch(outdated <-chan algo.Incarnation, dir string) {
 	select {
 	case <-p.node.Done():
 	case known := <-outdated:
+		if p.member != nil {
+			p.node.Fail(fmt.Errorf("another peer already knows incarnation %d of this one, so the state directory is an old copy: "+
+				"empty it, and join again with an invitation", known))
+			return
+		}
 		// A directory takes its numbers from the wall clock only once, when it is made.
 		advice := "wait until the wall clock is correct"
-		if p.member != nil {
-			advice = "correct the wall clock first, then empty the directory, and join again with an invitation"
-		} else if dir != "" {
+		if dir != "" {
 			advice = "correct the wall clock first, then remove the directory"
 		}
 		p.node.Fail(fmt.Errorf("another peer already knows incarnation %d of this one, and each start must have a larger number: "+

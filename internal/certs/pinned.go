@@ -56,6 +56,12 @@ func (a *Authority) Certify(key *ecdsa.PrivateKey, id Identity, hosts []string, 
 	return &pair, err
 }
 
+// CertifyMember is Certify for a member. The certificate is valid as long as the CA's, so no clock
+// matters. Expiry would protect nothing, because each member has the CA's key.
+func (a *Authority) CertifyMember(key *ecdsa.PrivateKey, name string, hosts []string) (*tls.Certificate, error) {
+	return a.Certify(key, Identity{Kind: Peer, Name: name}, hosts, a.cert.NotBefore.Add(skew), a.cert.NotAfter)
+}
+
 // SelfSigned returns a certificate that only carries a key, for a party that knows that key.
 func SelfSigned(key crypto.Signer) (*tls.Certificate, error) {
 	der, err := x509.CreateCertificate(rand.Reader, new(x509.Certificate), new(x509.Certificate), key.Public(), key)

@@ -2,6 +2,9 @@ package join_test
 
 import (
 	"bytes"
+	"context"
+	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,8 +12,11 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/virtual"
 )
 
 func keysIn(dir string) []byte { return must(os.ReadFile(filepath.Join(dir, join.File))) }
@@ -99,27 +105,60 @@ func TestLeavingDeletesTheKeyOfTheCA(t *testing.T) {
 	})
 }
 
-// A directory keeps the numbers that it took from the wall clock, so waiting alone does not help.
-func TestRejoinWithSlowClock(t *testing.T) {
+// joinWithClock lets a machine join with an empty directory, which is made by a clock that is off.
+func (w *world) joinWithClock(name, invitation string, off time.Duration) conch.Config {
+	dir := w.t.TempDir()
+	host := join.Host{
+		Dial: func(ctx context.Context, addr string) (net.Conn, error) { return w.Dial(ctx, name, addr) },
+		Bind: func(addr string) (net.Listener, error) { return w.Bind(name, addr) },
+		Disk: skewedDirectory{join.Directory(dir), off},
+	}
+	must(join.Enter(w.t.Context(), host, join.Options{Name: name, Advertise: virtual.Addr(name), Invitation: invitation, Logger: slog.New(slog.DiscardHandler)})).Close()
+	return conch.Config{Name: name, Dir: dir}
+}
+
+type skewedDirectory struct {
+	join.Directory
+	off time.Duration
+}
+
+func (d skewedDirectory) Enter(name algo.PeerName, r membership.Record) error {
+	return state.Enter(string(d.Directory), name, r, time.Now().Add(d.off))
+}
+
+func TestRejoinWithWrongClock(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.three()
+		invitation := w.invite("a", conch.Invite{Reusable: true})
+		var last conch.Token
+		for _, years := range []time.Duration{-1, 1, -1} {
+			w.stop("c")
+			c := must(w.try(w.joinWithClock("c", invitation, years*365*24*time.Hour)))
+			w.awaitVoters("c", "[a b c]")
+			w.stop("b") // The vote of c is needed.
+			hold := must(c.Mutex("x").Lock(t.Context()))
+			if token := hold.Token(); token <= last || int64(token) > time.Now().UnixMicro() {
+				t.Errorf("with a clock that is %d years off, the token %d follows %d", years, token, last)
+			}
+			last = hold.Token()
+			must(0, hold.Unlock())
+			w.start("", "b")
+		}
+	})
+}
+
+func TestOldCopyOfADirectoryStops(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.found("a")
-		cfg := conch.Config{Name: "b", Dir: t.TempDir(), Invitation: w.invite("a", conch.Invite{Reusable: true})}
-		_ = must(w.try(cfg)).Close()
-		record := must(state.Inspect(cfg.Dir)).Record
-		must(0, os.Remove(filepath.Join(cfg.Dir, state.File)))
-		must(0, state.Enter(cfg.Dir, "b", record, time.Now().Add(time.Minute)))
+		cfg := w.joinWithClock("b", w.invite("a", conch.Invite{}), 0)
+		old := conch.Config{Name: "b", Dir: t.TempDir()}
+		must(0, os.CopyFS(old.Dir, os.DirFS(cfg.Dir)))
 		lock(t, must(w.try(cfg)))
 		w.stop("b")
-
-		cfg.Dir = t.TempDir()
-		b := must(w.try(cfg))
-		w.pass(2 * time.Minute)
-		const advice = "correct the wall clock first, then empty the directory, and join again with an invitation"
-		if err := b.Err(); err == nil || !strings.Contains(err.Error(), advice) {
+		b := must(w.try(old))
+		w.pass(time.Minute)
+		if err := b.Err(); err == nil || !strings.Contains(err.Error(), "an old copy: empty it, and join again") {
 			t.Errorf("got %v", err)
 		}
-		w.stop("b")
-		cfg.Dir = t.TempDir()
-		lock(t, must(w.try(cfg)))
 	})
 }

@@ -70,7 +70,7 @@ func (e *entrant) certificate(invitation *invite.Invitation) (*tls.Certificate, 
 	if invitation != nil && invitation.Founds() {
 		signer = privateKey{invitation.Authority()}
 	}
-	return e.keys.certify(signer, time.Now())
+	return e.keys.certify(signer)
 }
 
 // listenEarly opens the port unless the address depends on the way to the cluster.

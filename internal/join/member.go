@@ -23,12 +23,6 @@ import (
 	"github.com/conchlock/conch/internal/voters"
 )
 
-// A member's certificate exists only in memory. It is made at every start, and again after renewAfter.
-const (
-	certificateLifetime = 90 * 24 * time.Hour
-	renewAfter          = 30 * 24 * time.Hour
-)
-
 // Member has the keys of a peer whose cluster pins keys. Its methods are safe for concurrent use.
 type Member struct {
 	host     Host
@@ -56,7 +50,6 @@ type Member struct {
 	keys    keys
 	cert    *tls.Certificate
 	certCA  algo.Key
-	issued  time.Time // by the wall clock
 	warned  time.Time // of a refused connection
 }
 
@@ -226,32 +219,30 @@ func (m *Member) update(edit func(*keys)) error {
 	return nil
 }
 
-// certificate returns the member's certificate, which it renews if it is old, if the clock was set
-// back, or if the CA has changed. Until it has the key of a new CA, it uses the one before.
+// certificate returns the member's certificate, which exists only in memory. It makes another when
+// it has the key of a new CA.
 func (m *Member) certificate() (*tls.Certificate, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now, ca := time.Now().Round(0), m.config.Load().CA
-	age := now.Sub(m.issued)
-	fresh := m.cert != nil && age >= 0 && age < renewAfter
-	if fresh && m.certCA == ca {
+	ca := m.config.Load().CA
+	if m.certCA == ca {
 		return m.cert, nil
 	}
 	signer, ok := m.keys.authority(ca)
-	if !ok && fresh {
+	if !ok && m.cert != nil {
 		return m.cert, nil
 	} else if !ok {
 		signer, _ = m.keys.authority(m.keys.CA)
 	}
-	cert, err := m.keys.certify(signer, now)
+	cert, err := m.keys.certify(signer)
 	if err == nil {
-		m.cert, m.certCA, m.issued = cert, signer.fingerprint(), now
+		m.cert, m.certCA = cert, signer.fingerprint()
 	}
 	return cert, err
 }
 
 // certify issues the member's certificate. Its host names are for tools such as curl and Prometheus.
-func (k *keys) certify(signer privateKey, now time.Time) (*tls.Certificate, error) {
+func (k *keys) certify(signer privateKey) (*tls.Certificate, error) {
 	ca, err := certs.AuthorityOf(signer.PrivateKey)
 	if err != nil {
 		return nil, err
@@ -262,5 +253,5 @@ func (k *keys) certify(signer privateKey, now time.Time) (*tls.Certificate, erro
 			hosts = append(hosts, host)
 		}
 	}
-	return ca.Certify(k.Key.PrivateKey, certs.Identity{Kind: certs.Peer, Name: k.Name}, hosts, now, now.Add(certificateLifetime))
+	return ca.CertifyMember(k.Key.PrivateKey, k.Name, hosts)
 }

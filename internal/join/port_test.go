@@ -159,27 +159,21 @@ func TestConnectBackProvesTheKey(t *testing.T) {
 	})
 }
 
-func TestCertificatesRenewThemselves(t *testing.T) {
+// The fixture is from a release whose certificates lasted 90 days.
+func TestCertificatesNeverExpire(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		w.found("a")
-		client := must(credential.Parse(must(w.peers["a"].InviteClient(t.Context(), "billing", by()))))
+		dir := t.TempDir()
+		must(0, os.CopyFS(dir, os.DirFS("testdata/format-1")))
+		a := must(w.try(conch.Config{Name: "a", Dir: dir, ClientAddr: ":7420"}))
+		client := must(credential.Parse(must(a.InviteClient(t.Context(), "billing", by()))))
 		roots := x509.NewCertPool()
 		roots.AddCert(must(x509.ParseCertificate(client.CA)))
-		check := func() {
-			t.Helper()
-			leaf := must(env.Open(w.peers["a"]).Member.Certs().Leaf())
-			if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: "conch"}); err != nil || certs.Late(leaf, time.Now()) {
-				t.Fatalf("the certificate ends at %s: %v", leaf.NotAfter, err)
+		leaf := must(env.Open(a).Member.Certs().Leaf())
+		for _, at := range []time.Time{time.Unix(0, 0), time.Now(), time.Now().AddDate(1000, 0, 0)} {
+			if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: "conch", CurrentTime: at}); err != nil || certs.Late(leaf, at) {
+				t.Errorf("at %s, with a certificate from %s to %s: %v", at, leaf.NotBefore, leaf.NotAfter, err)
 			}
 		}
-		w.stop("a") // Its source of certificates stays in use, and time passes quickly.
-		for range 100 {
-			check()
-			w.pass(7 * 24 * time.Hour)
-		}
-		w.pass(10 * 365 * 24 * time.Hour)
-		w.start("", "a")
-		check()
 	})
 }
 

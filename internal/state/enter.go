@@ -21,13 +21,27 @@ func Enter(dir string, name algo.PeerName, r membership.Record, wall time.Time) 
 		if err := initialize(tx, name, uint64(wall.UnixMicro())); err != nil {
 			return err
 		}
+		b := tx.Bucket(bucket)
 		if !r.Configuration.HasVote(name, r.ID) { // Only a founder knows that there are no memos.
-			if err := markBlank(tx, ""); err != nil {
+			incarnation, floor := JoinerNumbers(r)
+			if err := errors.Join(markBlank(tx, ""), put(b, keyIncarnation, uint64(incarnation)), put(b, keyFloor, uint64(floor))); err != nil {
 				return err
 			}
 		}
-		return putRecord(tx.Bucket(bucket), r)
+		return putRecord(b, r)
 	})
+}
+
+// JoinerNumbers returns the numbers with which the directory of an admitted machine begins. They do
+// not come from its clock, which is often wrong on a new machine.
+//
+// The incarnation is above those of all earlier directories of that name: each has joined in an
+// earlier version, or has counted from a wall clock, which reaches 2^52 microseconds in 2112. The
+// random ID keeps the incarnations of different machines apart.
+//
+// The floor is zero, because the version that gives the machine a vote brings one (rule V3).
+func JoinerNumbers(r membership.Record) (algo.Incarnation, algo.Token) {
+	return algo.Incarnation(1<<52 + r.Configuration.Version<<24 + uint64(r.ID)%(1<<20)), 0
 }
 
 // Configuration is a configuration of version 1 or later, with the JSON form that a directory has.

@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/transport"
 )
 
@@ -189,6 +190,9 @@ func (d *disk) Enter(name algo.PeerName, r membership.Record) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.saved, d.blank = fromWallClock(), !r.Configuration.HasVote(name, r.ID)
+	if d.blank {
+		d.saved.incarnation, d.saved.floor = state.JoinerNumbers(r)
+	}
 	return nil
 }
 

@@ -116,6 +116,8 @@ func Peers(out io.Writer, s *conch.Status, at time.Time) error {
 // until says until when the certificate of a peer is valid.
 func until(p *conch.PeerStatus) string {
 	switch {
+	case p.CertificateEnds.Year() >= 9999: // RFC 5280, 4.1.2.5
+		return "no expiry"
 	case !p.CertificateEnds.IsZero():
 		return p.CertificateEnds.Local().Format(time.DateOnly)
 	case p.Up:
