@@ -14,6 +14,7 @@ type Presence struct {
 	Reaches []algo.PeerName // the members to which its link is up, sorted
 	Site    string          // may be empty
 	Leaving bool            // It is about to stop.
+	Rules   uint64          // the digest of its access rules; 0 if it serves no clients
 }
 
 func (Presence) membership() {}

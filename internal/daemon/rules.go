@@ -1,6 +1,8 @@
 package daemon
 
 import (
+	"sync"
+
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/rules"
@@ -12,6 +14,9 @@ import (
 type ruleKeeper struct {
 	file     *rules.File // nil without rules
 	refusals *audit.Refusals
+
+	mu     sync.Mutex
+	server *service.Server // nil before govern
 }
 
 // openRules reads the rules, and follows their file until Close.
@@ -24,8 +29,21 @@ func (c *Config) openRules() (*ruleKeeper, error) {
 	for _, warning := range warnings {
 		logger.Warn(warning)
 	}
-	file.Follow(func(text string) { logger.Warn(text) })
-	return &ruleKeeper{file, audit.New(c.PeerName(), c.Peer.Dir, logger).Refusals()}, nil
+	k := &ruleKeeper{file: file, refusals: audit.New(c.PeerName(), c.Peer.Dir, logger).Refusals()}
+	file.Follow(func(text string) {
+		logger.Warn(text)
+		k.announce()
+	})
+	return k, nil
+}
+
+// announce tells the other members of the rules in force, so that they can warn of differences.
+func (k *ruleKeeper) announce() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.server != nil {
+		k.server.AnnounceRules()
+	}
 }
 
 // ReadRules reads the rules as this peer applies them. The warnings say which are of no use, and
@@ -58,4 +76,10 @@ func (k *ruleKeeper) Close() {
 }
 
 // govern has a server obey the rules.
-func (k *ruleKeeper) govern(s *service.Server) { s.Obey(k.file.Rules, k.refusals.Add) }
+func (k *ruleKeeper) govern(s *service.Server) {
+	s.Obey(k.file.Rules, k.refusals.Add)
+	k.mu.Lock()
+	k.server = s
+	k.mu.Unlock()
+	k.announce()
+}

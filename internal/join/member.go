@@ -176,8 +176,8 @@ func (m *Member) Close() {
 	}
 }
 
-// Check returns an error unless the configuration lists the certificate's kind, name and key
-// together. Who has signed it, and when it expires, does not matter. A nil Member accepts all.
+// Check returns an error unless the configuration lists the certificate's kind, name, key and
+// rights together. Who has signed it, and when it expires, does not matter. A nil Member accepts all.
 func (m *Member) Check(leaf *x509.Certificate) error {
 	if m == nil {
 		return nil
@@ -186,7 +186,7 @@ func (m *Member) Check(leaf *x509.Certificate) error {
 	if err != nil {
 		return err
 	}
-	c, key := m.config.Load(), algo.Key(certs.Fingerprint(leaf.PublicKey))
+	c, key := m.config.Load(), algo.Key(certs.Pin(leaf))
 	switch {
 	case id.Kind == certs.Peer && !c.Pins(algo.MemberKey, id.Name, key):
 		return fmt.Errorf("the key %s is not that of the member %s in version %d of the configuration", key.ID(), id.Name, c.Version)

@@ -32,5 +32,5 @@ func (n *Node) Announce(own *membership.Presence) {
 }
 
 func samePresence(a, b *membership.Presence) bool {
-	return a != nil && a.Site == b.Site && a.Leaving == b.Leaving && slices.Equal(a.Reaches, b.Reaches)
+	return a != nil && a.Site == b.Site && a.Leaving == b.Leaving && a.Rules == b.Rules && slices.Equal(a.Reaches, b.Reaches)
 }

@@ -151,6 +151,7 @@ func (p *parser) value(key string, line int, value *unstable.Node) {
 
 // who reads one name. A name that matches nobody allows nothing, so it is only worth a warning.
 func (p *parser) who(line int, typed string) error {
+	p.open.typed = append(p.open.typed, typed)
 	who, err := principal(typed, p.lookup)
 	switch {
 	case errors.Is(err, errUnknown):

@@ -34,6 +34,7 @@ type Set struct{ rules []rule }
 type rule struct {
 	line  int
 	who   []string // as an Identity has them, or anyone
+	typed []string // who, as the file has them
 	locks []rights.Pattern
 	may   Action
 }

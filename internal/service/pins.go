@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -15,16 +16,18 @@ import (
 	joining "github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/session"
+	"github.com/conchlock/conch/internal/voters"
 )
 
 // pins follows the configuration of a cluster that pins keys, and ends what rests on a key when that
 // is no longer listed. It is nil in other clusters.
 type pins struct {
-	member *joining.Member
-	node   *node.Node
-	addrs  atomic.Pointer[[]string]
-	stop   context.CancelFunc
-	work   sync.WaitGroup
+	member  *joining.Member
+	node    *node.Node
+	cluster *voters.Cluster
+	addrs   atomic.Pointer[[]string]
+	stop    context.CancelFunc
+	work    sync.WaitGroup
 
 	mu    sync.Mutex
 	inUse map[string]*pin // by public key
@@ -42,7 +45,7 @@ func followPins(peer *conch.Peer) *pins {
 	if parts.Member == nil {
 		return nil
 	}
-	p := &pins{member: parts.Member, node: parts.Node, inUse: make(map[string]*pin)}
+	p := &pins{member: parts.Member, node: parts.Node, cluster: parts.Voters, inUse: make(map[string]*pin)}
 	ctx, stop := context.WithCancel(context.Background())
 	p.stop = stop
 	changed, version := p.node.PeersChanged(), p.refresh()
@@ -109,6 +112,13 @@ func (s *Server) Door(logger *slog.Logger) (inbound.Door, bool) {
 		return inbound.Door{}, false
 	}
 	return inbound.Door{Certs: s.access.pins.member.Certs(), Listed: s.access.pins.listed, Logger: logger}, true
+}
+
+// AnnounceRules tells the other members which rules are in force, if the cluster pins keys.
+func (s *Server) AnnounceRules() {
+	if p := s.access.pins; p != nil {
+		p.cluster.SetRules(cmp.Or(s.access.rules().Digest(), voters.NoRules))
+	}
 }
 
 // bind lets a session end with the key of its client, as it does with a process that dies: requests

@@ -37,7 +37,9 @@ type Cluster struct {
 	Site  string // of this peer; may be empty
 
 	leaving atomic.Bool
-	mu      sync.Mutex // orders the surveys for history
+	rules   atomic.Uint64 // See SetRules.
+	telling sync.Mutex    // orders the announcements, and is taken before mu
+	mu      sync.Mutex    // orders the surveys for history
 	history history
 }
 
@@ -69,7 +71,7 @@ func (c *Cluster) Survey() *Survey {
 	}
 	if s.PinsKeys() {
 		own := s.Peers[s.Self]
-		own.hear(&membership.Presence{Reaches: s.connected(), Site: c.Site, Leaving: c.leaving.Load()})
+		own.hear(&membership.Presence{Reaches: s.connected(), Site: c.Site, Leaving: c.leaving.Load(), Rules: c.rules.Load()})
 		s.Peers[s.Self] = own
 		c.history.observe(s, time.Now())
 	}

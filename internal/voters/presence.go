@@ -15,11 +15,10 @@ import (
 // after each announcement, so that many links that change together cost one message to each member.
 func (c *Cluster) announce() {
 	for {
-		changed, s := c.Node.PeersChanged(), c.Survey()
-		own := s.Peers[s.Self]
-		c.Node.Announce(&membership.Presence{Reaches: own.Reaches, Site: own.Site, Leaving: own.Leaving})
+		changed := c.Node.PeersChanged()
+		c.tell()
 		select {
-		case <-time.After(min(time.Duration(s.TTL)/16, time.Second)):
+		case <-time.After(min(time.Duration(c.Node.TTL())/16, time.Second)):
 		case <-c.Node.Done():
 		}
 		select {
@@ -30,10 +29,18 @@ func (c *Cluster) announce() {
 	}
 }
 
+// tell announces this peer's presence now.
+func (c *Cluster) tell() {
+	c.telling.Lock()
+	defer c.telling.Unlock()
+	own := c.Survey().Peers[c.Self]
+	c.Node.Announce(&membership.Presence{Reaches: own.Reaches, Site: own.Site, Leaving: own.Leaving, Rules: own.Rules})
+}
+
 // hear takes note of a presence, which may be nil.
 func (p *Peer) hear(m *membership.Presence) {
 	if m != nil {
-		p.Announced, p.Reaches, p.Site, p.Leaving = true, m.Reaches, m.Site, m.Leaving
+		p.Announced, p.Reaches, p.Site, p.Leaving, p.Rules = true, m.Reaches, m.Site, m.Leaving, m.Rules
 	}
 }
 

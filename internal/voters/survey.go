@@ -68,6 +68,7 @@ type Peer struct {
 	Reaches   []algo.PeerName // the members to which its link is up, sorted
 	Leaving   bool            // It is about to stop.
 	Site      string          // the last one that this peer has heard of; may be empty
+	Rules     uint64          // the digest of its access rules, NoRules, or 0 if they are unknown
 	// Absent is for how long neither this peer nor a voter that it reaches has reached the member.
 	// Present is for how long one of them has. Both count only while this peer has a majority.
 	Absent, Present time.Duration

@@ -38,6 +38,7 @@ func presence(c *Coder, m membership.Presence) membership.Presence {
 	sorted(c, "reaches", m.Reaches, itself)
 	optional(c, 2, "site", &m.Site, text)
 	boolean(c, 3, &m.Leaving)
+	integer(c, 4, &m.Rules)
 	if err := membership.CheckSite(m.Site); err != nil {
 		c.refuse("site: %v", err)
 	}
