@@ -63,7 +63,7 @@ func TestTold(t *testing.T) {
 		}
 		<-hold.Context().Done()
 		cause := context.Cause(hold.Context())
-		if !errors.Is(cause, conch.ErrLost) || !strings.Contains(cause.Error(), "root@b has ended it: it hangs") {
+		if !errors.Is(cause, conch.ErrLost) || !strings.Contains(cause.Error(), "root@b forced an unlock: it hangs") {
 			t.Errorf("the context's cause is %v", cause)
 		}
 		if by, reason := hold.AskedBy(); by != "root@b" || reason != "it hangs" {

@@ -37,7 +37,7 @@ func TestAskAndEnd(t *testing.T) {
 			if _, err := p.End(t.Context(), "x", token, "me", "now"); err != nil {
 				t.Error(err)
 			}
-			if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) || !strings.Contains(err.Error(), "me has ended it: now") {
+			if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) || !strings.Contains(err.Error(), "me forced an unlock: now") {
 				t.Errorf("token %d: %v", token, err)
 			}
 		}

@@ -51,7 +51,7 @@ func TestReady(t *testing.T) {
 		algorithm string
 		one, two  []string // what is missing if so many of 3 are up
 	}{
-		{"relay", []string{"1 of 3 voters are up, and 2 are needed; missing: b (", "), c ("}, []string{"a grants no votes for another "}},
+		{"relay", []string{"1 of 3 voters are up, and 2 are needed; missing: b (", "), c ("}, []string{"a is starting, and can vote in "}},
 		{"lamport", []string{"1 of 3 peers are up, and this algorithm needs all; missing: b (", "), c ("}, []string{"2 of 3 peers are up", "missing: c ("}},
 	} {
 		t.Run(tt.algorithm, func(t *testing.T) {

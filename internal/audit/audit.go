@@ -58,7 +58,11 @@ func (l *Log) entry(what string) entry { return entry{time.Now().UTC(), l.peer, 
 
 // End records that the end of a hold was asked for or is about to be done.
 func (l *Log) End(what string, e End) error {
-	l.logger.Warn("the end of a hold was "+what, "lock", e.Lock, "token", e.Token, "by", e.By, "identity", e.Identity, "reason", e.Reason)
+	attrs := []any{"lock", e.Lock, "by", e.By, "identity", e.Identity, "reason", e.Reason}
+	if e.Token != 0 {
+		attrs = append(attrs, "token", e.Token)
+	}
+	l.logger.Warn("a forced unlock was "+what, attrs...)
 	return l.write(struct {
 		entry
 		End

@@ -22,7 +22,7 @@ func (l *Log) Change(what string, c Change) error {
 	if what == Requested { // Its outcome follows.
 		attrs = append(attrs, trace.Routine())
 	}
-	l.logger.Warn("a change of the voters was "+what, attrs...)
+	l.logger.Warn("a change of the cluster was "+what, attrs...)
 	return l.write(struct {
 		entry
 		Change

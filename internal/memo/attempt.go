@@ -80,9 +80,18 @@ func sameWork(key string) func(other string) bool {
 	}
 }
 
+// runName names the run of a key in a message. The key of a scheduled run is hard to read, so the name
+// has its time instead.
+func runName(key string) string {
+	if p, ok := period.Parse(key); ok && p.Schedule.IsCron() {
+		return p.Start().Format("the 15:04 run of 2006-01-02")
+	}
+	return fmt.Sprintf("the run %q", key)
+}
+
 // listed returns the verdict for a program whose key is that of a successful run.
 func listed(done Run, program string) Verdict {
-	v := Verdict{Done: fmt.Sprintf("%s, by %s, at %s, in %s", done.Key, done.By, done.At.Format(time.RFC3339), done.Took)}
+	v := Verdict{Done: fmt.Sprintf("%s succeeded at %s, by %s", runName(done.Key), done.At.Format(time.RFC3339), done.By)}
 	if !sameProgram(done.Program, program) {
 		v.Warnings = []string{fmt.Sprintf("%q is not run, because another program, %q, has done %s: give each job a lock of its own", program, done.Program, done.Key)}
 	}
@@ -99,7 +108,7 @@ func (m *Memo) open(r Run) Verdict {
 		warnings = append(warnings, fmt.Sprintf("%q may have run before: the lock has had more keys than it can remember", r.Key))
 	}
 	if a != nil && sameKey(a.GetKey(), r.Key) {
-		warnings = append(warnings, fmt.Sprintf("%q runs again: the run by %s, at %s, has left no result", r.Key, a.GetBy(), a.GetAt().AsTime().Format(time.RFC3339)))
+		warnings = append(warnings, fmt.Sprintf("%s runs again here, because it has left no result: %s began it at %s", runName(r.Key), a.GetBy(), a.GetAt().AsTime().Format(time.RFC3339)))
 	} else if a != nil {
 		warnings = append(warnings, fmt.Sprintf("the run of %q by %s has left no result", a.GetKey(), a.GetBy()))
 	}

@@ -91,8 +91,8 @@ func (m *Memo) skipWarning(s Start) string {
 	case s.Started.Sub(r.At) > ClockTolerance && s.Schedule.Collides(s.Started):
 		return fmt.Sprintf("this start is skipped, because a change of the clocks has put it into the same period as the previous one, %s: give the job its cron expression and time zone (--schedule and --zone)", r.Key)
 	case m.isExtra(s, r):
-		return fmt.Sprintf("this start is skipped, because this machine has already done the run of %s, and the schedule %q names no time since: "+
-			"give --schedule the same times as the scheduler that starts the job", r.Key, s.Schedule)
+		return fmt.Sprintf("this start is skipped, because this machine has already done %s, and no later run is due by the schedule %q. "+
+			"If cron has started the job, give --schedule the same times as cron", runName(r.Key), s.Schedule)
 	}
 	return ""
 }

@@ -85,7 +85,7 @@ func (h *Hold) Share() algo.Share {
 	return h.about.Share
 }
 
-var errLostByProgram = errors.New("its program had lost it before")
+var errLostByProgram = errors.New("its client had already given it up as lost")
 
 // leave ends a hold that is inside and opens the next waiter's request. What is
 // recorded is e, or that the hold is lost if its context has ended by time, or it was lost

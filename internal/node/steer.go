@@ -28,7 +28,7 @@ type Demand struct {
 // forced is why a hold has ended that somebody has ended.
 type forced struct{ by, reason string }
 
-func (f *forced) Error() string { return fmt.Sprintf("%s has ended it: %s", f.by, f.reason) }
+func (f *forced) Error() string { return fmt.Sprintf("%s forced an unlock: %s", f.by, f.reason) }
 
 // insider returns who is inside a lock here with that token, or nil. n.mu is held.
 func (n *Node) insider(name string, token algo.Token) *Hold {

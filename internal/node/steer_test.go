@@ -29,7 +29,7 @@ func TestForcedHold(t *testing.T) {
 			t.Fatal("nobody holds it")
 		}
 		cause := context.Cause(h.Context())
-		if !errors.Is(cause, fault.ErrLost) || !strings.Contains(cause.Error(), "root@here has ended it: it hangs") {
+		if !errors.Is(cause, fault.ErrLost) || !strings.Contains(cause.Error(), "root@here forced an unlock: it hangs") {
 			t.Errorf("the context's cause is %v", cause)
 		}
 		select {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/age"
 	"github.com/conchlock/conch/view"
 )
 
@@ -45,9 +46,9 @@ func (s *Survey) Health() view.Health {
 	case s.awaitsVote(): // Whoever restarts one machine at a time has to wait for that.
 		h.Reason = fmt.Sprintf("%s has lost its vote with its disk, and neither it nor a spare has that vote yet", s.Self)
 	case own.State == view.MemberUp && !own.Votes:
-		h.Reason = fmt.Sprintf("%s %s", s.Self, own.Reason)
+		h.Reason = s.starting(string(s.Self), s.Self)
 	case !h.Majority:
-		h.Reason = "the majority needs a voter that has just restarted: " + absentees(h.Voters)
+		h.Reason = "too few voters can vote yet: " + absentees(h.Voters)
 	}
 	h.Ready = h.Reason == ""
 	return h
@@ -125,8 +126,7 @@ func (s *Survey) survives(c algo.Configuration) int {
 func (s *Survey) trouble(m algo.Member) string {
 	switch state := s.state(m); {
 	case state == view.MemberUp && s.Peers[m.Name].Abstains > 0:
-		return fmt.Sprintf("grants no votes for another %s, until all leases from before its start have ended",
-			max(time.Millisecond, s.Peers[m.Name].Abstains.Round(time.Millisecond)))
+		return s.starting("it", m.Name)
 	case state != view.MemberWiped:
 		return s.Peers[m.Name].Reason
 	case s.mayBeNew():
@@ -137,6 +137,12 @@ func (s *Survey) trouble(m algo.Member) string {
 		return fmt.Sprintf("its directory is new: run conch voters replace %[1]s %[1]s or, only if the cluster has never granted a lock, stop it and run conch voters init", m.Name)
 	}
 	return fmt.Sprintf("it does not have the directory with which it became a voter: run conch voters replace %[1]s %[1]s", m.Name)
+}
+
+// starting says for how long a voter still abstains.
+func (s *Survey) starting(subject string, voter algo.PeerName) string {
+	left := (s.Peers[voter].Abstains + time.Second - 1).Truncate(time.Second)
+	return fmt.Sprintf("%s is starting, and can vote in %s", subject, age.Exact(left))
 }
 
 // absentees lists the voters that do not vote, each with its reason.

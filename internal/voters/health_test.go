@@ -39,10 +39,10 @@ func TestHealth(t *testing.T) {
 
 		{"a* b c", asItIs, false, 0, "not ready: a has no vote: its directory is new: run conch voters replace a a"},
 		{"a* b c", changed, false, 0, "not ready: a has no vote: it does not have the directory"},
-		{"a b c", abstaining, false, 0, "not ready: a grants no votes for another 1s"},
-		{"a b c-", abstaining, false, -1, "not ready: a grants no votes for another 1s"},
+		{"a b c", abstaining, false, 0, "not ready: a is starting, and can vote in 1s"},
+		{"a b c-", abstaining, false, -1, "not ready: a is starting, and can vote in 1s"},
 		{"a b c", bAbstains, true, 0, "ready: 3 voters (2 can vote),"},
-		{"a b c-", bAbstains, true, -1, "not ready: the majority needs a voter that has just restarted: b (grants no votes for another 1s"},
+		{"a b c-", bAbstains, true, -1, "not ready: too few voters can vote yet: b (it is starting, and can vote in 1s"},
 		{"a b- c-", asItIs, true, -1, "not ready: 1 of 3 voters are up, and 2 are needed; missing: b (), c ()"},
 		{"a b- c*", asItIs, true, -1, "not ready: 1 of 3 voters can vote, and 2 are needed"},
 		{"a* b* c*", asItIs, false, -2, "not ready: 0 of 3 voters can vote, and 2 are needed; missing: a (its directory is new), " +

@@ -106,7 +106,7 @@ func (s *Survey) changeable() error {
 	case !s.Peers[s.Self].Managed:
 		return fault.Errorf(fault.ErrUnmanaged, "the setting managed is missing at %s: ask a voter instead", s.Self)
 	case s.survives(s.Configuration) < 0:
-		return refuse("%s has no majority to decide with: %s. %s", s.Self, s.shortage(), s.remedy())
+		return refuse("%s has no majority: %s. %s", s.Self, s.shortage(), s.remedy())
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ waiting, in this order as far as is known:
   3  at a  for 0s    third
   and 5 more
 `,
-		"free": `free is held by nobody, as far as is known
+		"free": `free is not held, as far as is known
 no holder is known; peer c is waiting for an answer from a and b
 waiting, in this order as far as is known:
   1  at c  for 1s  
@@ -59,9 +59,9 @@ waiting, in this order as far as is known:
 		"told": `told is held at peer a for 0s; that hold has ended, but is not released yet
   token  9
   lease  another 1s, and is not renewed
-  ended  the hold is lost: me has ended it: why
+  ended  the hold is lost: me forced an unlock: why
 `,
-		"other": "other is held by nobody, as far as is known\n",
+		"other": "other is not held, as far as is known\n",
 	} {
 		var out bytes.Buffer
 		show.Why(&out, conchtest.View(), name)

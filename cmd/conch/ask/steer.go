@@ -127,14 +127,14 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	if o.json {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(h)
 	}
-	when := "the lock is free when the holder releases it"
+	what, when := "The lock", "when the holder releases it"
 	if h.Share != "" {
-		when = "its share is free when the holder releases it"
+		what = "Its share of the lock"
 	}
 	if !h.Deadline.IsZero() {
-		when += ", in " + show.Precise(time.Until(h.Deadline)) + " at the latest"
+		when = "in " + show.Precise(time.Until(h.Deadline)) + " at the latest"
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s: ending the hold at peer %s, token %d%s; %s\n", o.lock, h.Peer, h.Token, labelled(h.Label), when)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: ending the hold of %s at peer %s, with token %d. %s is free %s.\n", o.lock, cmp.Or(h.Label, "a client"), h.Peer, h.Token, what, when)
 	return nil
 }
 

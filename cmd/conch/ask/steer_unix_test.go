@@ -81,7 +81,7 @@ func TestSeeAndSteer(t *testing.T) {
 	waits := conchtest.StartLock(t, addr, "x", "--label", "the next", "--", "true")
 	until("who waits", func(l view.Lock) bool { return len(l.Waiters) == 1 })
 	for _, c := range []struct{ cmd, want string }{
-		{"locks", "the job"}, {"why x", "1  at a"}, {"why x", "the next"}, {"why x\u00a0", "the next"}, {"why y", "held by nobody"}, {"locks --json", `"label": "the job"`}, {"status --json", `"algorithm":`},
+		{"locks", "the job"}, {"why x", "1  at a"}, {"why x", "the next"}, {"why x\u00a0", "the next"}, {"why y", "is not held"}, {"locks --json", `"label": "the job"`}, {"status --json", `"algorithm":`},
 	} {
 		if out := ask(exit.OK, strings.Split(c.cmd, " ")...); !strings.Contains(out, c.want) {
 			t.Errorf("%s: %s", c.cmd, out)
@@ -92,10 +92,10 @@ func TestSeeAndSteer(t *testing.T) {
 		t.Errorf("ask: %s", out)
 	}
 	conchtest.Wait(t, "the command to be asked", func() bool { _, err := os.Stat(asked); return err == nil })
-	if out := ask(exit.OK, "unlock", "x", "--force", "--reason", "it hangs", "--by", "me"); !strings.Contains(out, "the lock is free when the holder releases it, in ") {
+	if out := ask(exit.OK, "unlock", "x", "--force", "--reason", "it hangs", "--by", "me"); !strings.Contains(out, "The lock is free in ") {
 		t.Errorf("unlock: %s", out)
 	}
-	if code := holds.Wait(); code != exit.Lost || !strings.Contains(holds.Err.String(), "me has ended it: it hangs") {
+	if code := holds.Wait(); code != exit.Lost || !strings.Contains(holds.Err.String(), "me forced an unlock: it hangs") {
 		t.Errorf("who held it: exit %d, %s", code, holds.Err.String())
 	}
 	if !strings.Contains(holds.Err.String(), `me asks for lock "x": the disk`) {

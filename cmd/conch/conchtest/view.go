@@ -27,7 +27,7 @@ func View() *view.View {
 			},
 			{Name: "lent", Lent: &view.Lent{Peer: "d", Until: Noon().Add(3 * time.Second)}},
 			{Name: "old", Holder: &view.Holder{Peer: "d", Token: 8, Since: Noon(), Silent: true}},
-			{Name: "told", Holder: &view.Holder{Peer: "a", Token: 9, Since: Noon(), Deadline: Noon().Add(time.Second), Ended: "the hold is lost: me has ended it: why"}},
+			{Name: "told", Holder: &view.Holder{Peer: "a", Token: 9, Since: Noon(), Deadline: Noon().Add(time.Second), Ended: "the hold is lost: me forced an unlock: why"}},
 		},
 		Silent: []view.Silent{{Peer: "d", Reason: "connection refused", Since: Noon().Add(-3 * time.Minute)}},
 	}

@@ -34,7 +34,9 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 		return exit.With(exit.OK, nil) // The user expects that another one has it.
 	case errors.Is(err, conch.ErrNotAcquired):
 		way := o.inTheWay(ctx, name)
-		if ok && len(failed.WaitsFor) > 0 && way != "" {
+		if errors.Is(err, conch.ErrTaken) && way != "" {
+			text = fmt.Errorf("lock %q: %w", name, conch.ErrNotAcquired)
+		} else if ok && len(failed.WaitsFor) > 0 && way != "" {
 			// The view names the cause of the wait. The error only names the peers that were asked.
 			text = fmt.Errorf("lock %q: %w", name, cmp.Or(errors.Unwrap(failed.Err), failed.Err))
 		}

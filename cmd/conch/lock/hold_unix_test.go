@@ -100,7 +100,7 @@ func TestHoldEnds(t *testing.T) {
 		code  int
 		why   string
 	}{
-		"forced": {code: exit.Lost, why: "was lost: me has ended it: stuck", end: func(_ *child.Process, lock string) {
+		"forced": {code: exit.Lost, why: "was lost: me forced an unlock: stuck", end: func(_ *child.Process, lock string) {
 			runConch(t, "unlock", "--force", lock, "--by", "me", "--reason", "stuck", "--addr", addr)
 		}},
 		"slow": {flags: []string{"--max-time", "1ms"}, code: exit.TimedOut, why: "longer than --max-time", end: func(*child.Process, string) {}},

@@ -40,6 +40,18 @@ func (l *waitLine) tell(place int, seen view.Lock) {
 	l.write(time.Now())
 }
 
+// above returns a function that takes the line away before it says something.
+func (l *waitLine) above(say func(string)) func(string) {
+	return func(text string) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.known {
+			fmt.Fprint(l.out, "\r\x1b[K")
+		}
+		say(text)
+	}
+}
+
 // run brings the line up to date as time passes.
 func (l *waitLine) run() {
 	defer close(l.done)
@@ -79,7 +91,7 @@ func (l *waitLine) write(now time.Time) {
 // waitingFor says in one line why a request is waiting, and where it is in the queue.
 func waitingFor(lock string, place int, l *view.Lock, now time.Time) string {
 	if isOurs(l) {
-		return "waiting to hear whether it is done: " + lock
+		return "checking whether " + lock + " has already run"
 	}
 	if queue := len(l.Waiters) + l.More; place > 0 && queue > 1 {
 		lock += fmt.Sprintf(" (number %d of %d)", place, queue)

@@ -55,6 +55,14 @@ func TestWaitLine(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	out.Reset()
+	l = newWaitLine(&out, "held")
+	l.tell(0, v.Lock("held"))
+	l.above(func(text string) { out.WriteString(text) })("a warning")
+	l.end()
+	if !strings.Contains(out.String(), "\r\x1b[Ka warning") {
+		t.Errorf("a warning continues the line: %q", out.String())
+	}
+	out.Reset()
 	newWaitLine(&out, "x").end()
 	if out.Len() != 0 {
 		t.Errorf("a wait of no time is written: %q", out.String())

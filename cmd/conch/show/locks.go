@@ -119,7 +119,7 @@ func Why(out io.Writer, v *view.View, name string) {
 	case v.Incomplete != "":
 		fmt.Fprintf(out, "cannot tell whether %s is held: %s\n", name, v.Incomplete)
 	default:
-		fmt.Fprintf(out, "%s is held by nobody%s\n", name, asFar(v))
+		fmt.Fprintf(out, "%s is not held%s\n", name, asFar(v))
 	}
 	if l.Holder == nil && l.Lent == nil && (len(l.Waiters) > 0 || l.Blocked != "") {
 		fmt.Fprintln(out, l.Explain(v.At))

@@ -14,7 +14,7 @@ function sentences(live, lock) {
         return [why];
     }
     const doubt = live.unknown || (!lock && live.view?.more ? "too many locks are in use to list them all" : "");
-    const free = `held by nobody${live.view?.silent?.length ? ", as far as is known" : ""}`;
+    const free = `not held${live.view?.silent?.length ? ", as far as is known" : ""}`;
     return [doubt ? `cannot tell whether ${live.lock} is held: ${doubt}` : free, why].filter(Boolean);
 }
 function waiterLine(w, live) {
