@@ -84,7 +84,8 @@ type Config struct {
 	//
 	// The default is $CONCH_CREDENTIAL, or the file that $CONCH_CREDENTIAL_FILE names. $CONCH_ADDR
 	// overrides the addresses of such a credential only with HOST:PORT. The default does not
-	// apply if Addr is set to a socket, or together with TLS.
+	// apply if Addr is set to a socket, or together with TLS. If Addr is not set either, New warns
+	// slog.Default of a variable that is set but empty.
 	Credential string
 	// TLS is the certificate by which this program proves its name at HOST:PORT, and the
 	// authorities that it trusts. The program accepts every peer that they have issued a

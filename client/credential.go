@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"hash/maphash"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -31,7 +32,9 @@ func (cfg *Config) access() (a access, err error) {
 	case cfg.Credential != "":
 		c, err = credential.Parse(cfg.Credential)
 	case !credential.InEnvironment() || a.addr != "" && (hasTLS || !hasTCP(a.addr)):
-		a.tls, a.follows = cfg.TLS, a.addr == ""
+		if a.tls, a.follows = cfg.TLS, a.addr == ""; a.follows {
+			warnOfEmptyVariables()
+		}
 		a.addr, err = local.Addr(a.addr)
 		return a, err
 	default:
@@ -53,6 +56,16 @@ func (cfg *Config) access() (a access, err error) {
 	a.invited, a.learns, a.addr = true, a.addr == "", cmp.Or(a.addr, strings.Join(c.Addrs, ","))
 	a.tls.Config, err = c.TLS()
 	return a, err
+}
+
+// warnOfEmptyVariables is for a client that uses the default address. An empty variable usually comes from
+// a secret that is missing, and the client may then take its locks in another cluster than was meant.
+func warnOfEmptyVariables() {
+	for _, name := range []string{credential.Env, credential.FileEnv, local.AddrEnv} {
+		if value, set := os.LookupEnv(name); set && value == "" {
+			slog.Warn("conch: an environment variable is empty, so it is not used; set it, or unset it", "variable", name)
+		}
+	}
 }
 
 // hasTCP reports whether a list has anything but the addresses of sockets.
