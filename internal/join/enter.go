@@ -130,7 +130,8 @@ func load(host Host, o Options) (*entrant, error) {
 }
 
 func errRemoved(name string) error {
-	return fault.Errorf(fault.ErrRemoved, "%s has left the cluster or was removed from it: to come back, run conch join with a new invitation, or use an empty directory", name)
+	return fault.Errorf(fault.ErrRemoved, "%s has left the cluster or was removed from it: to come back, run conch join with a new invitation, or use an empty directory",
+		cmp.Or(name, "this machine"))
 }
 
 // prepare chooses the name and the key. It keeps the key of an interrupted join, which the cluster

@@ -1,6 +1,7 @@
 package statedir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,7 +25,7 @@ func (d Dir) Advice() string {
 		return "this machine's peer is not running: start it with " + d.Command("peer")
 	case Removed:
 		return fmt.Sprintf("%s has left its cluster or was removed from it, so its peer does not run. To join again, %s. To start a new cluster, run %s",
-			d.Name, join, d.Command("init"))
+			cmp.Or(d.Name, "this machine"), join, d.Command("init"))
 	case Stateless:
 		return fmt.Sprintf("the member %s has lost %s. To join again, %s. If its cluster is gone for good, run %s",
 			d.Name, filepath.Join(d.Path, StateFile), join, d.Command("leave"))

@@ -91,13 +91,15 @@ func (o *leaveOptions) run(cmd *cobra.Command, args []string) error {
 		}
 		switch {
 		case l.State == statedir.New || l.State == statedir.ByHand || l.State == statedir.Removed:
+		case l.State == statedir.Founding && l.Name == "":
+			return o.forgetInit(cmd, l)
 		case o.force || l.alone() || len(l.members) == 0 && l.State != statedir.Member:
 			return o.abandon(cmd, l, exit.NoPeer, func() error { return nil })
 		case l.State == statedir.Member && !l.votes():
 			return exit.With(exit.NoPeer, fmt.Errorf("%s, and repeat this command. To leave without the cluster, add --force", l.Advice()))
 		case l.State == statedir.Damaged:
-			return exit.With(exit.NoPeer, fmt.Errorf("%s is %s, so this machine cannot ask its cluster. To take it out, run conch remove %s at another member. "+
-				"To make it a member again, run %s", filepath.Join(l.Path, join.File), l.Damage, l.Name, l.Command("join INVITATION")))
+			return exit.With(exit.NoPeer, fmt.Errorf("%s is %s, so this machine cannot ask its cluster. To take it out, run %s at another member. "+
+				"To make it a member again, run %s", filepath.Join(l.Path, join.File), l.Damage, l.removal(), l.Command("join INVITATION")))
 		}
 	}
 	return o.owning(func(cmd *cobra.Command, c *client.Client) error { return o.leaveThrough(cmd, c, l) })(cmd, args)
@@ -111,9 +113,30 @@ func (l *leaver) readDir() error {
 		l.members = append(l.members, view.Member{Name: string(m.Name), Voter: m.Votes})
 	}
 	if l.Name == "" {
-		l.Name = cmp.Or(join.NameIn(l.Path), "NAME")
+		l.Name = join.NameIn(l.Path)
 	}
 	return err
+}
+
+// forgetInit undoes a conch init that was interrupted before it made a cluster.
+func (o *leaveOptions) forgetInit(cmd *cobra.Command, l leaver) error {
+	if err := os.Remove(filepath.Join(l.Path, statedir.UnfinishedFile)); err != nil {
+		return err
+	}
+	if o.json {
+		return o.encode(cmd.OutOrStdout(), new(view.Removed))
+	}
+	_, err := fmt.Fprintf(show.Fit(cmd.OutOrStdout()), "This machine is in no cluster, because conch init did not finish. To start one, run %s. To join one, run %s.\n",
+		l.Command("init"), l.Command("join INVITATION"))
+	return err
+}
+
+// subject begins a sentence about the leaver, whose files may not tell its name.
+func (l *leaver) subject() string { return cmp.Or(l.Name, "This machine") }
+
+// removal returns the command with which another member removes the leaver.
+func (l *leaver) removal() string {
+	return "conch remove " + cmp.Or(l.Name, "with the name that conch voters shows for this machine")
 }
 
 func (l *leaver) alone() bool { return len(l.members) == 1 && l.members[0].Name == l.Name }
@@ -179,7 +202,7 @@ func (l *leaver) losses() string {
 			voters++
 		}
 	}
-	switch text := fmt.Sprintf("%s leaves without telling its cluster. It loses its keys and its copy of the notes and job records, and its jobs lose their locks.", l.Name); {
+	switch text := fmt.Sprintf("%s leaves without telling its cluster. It loses its keys and its copy of the notes and job records, and its jobs lose their locks.", l.subject()); {
 	case l.alone():
 		return l.Name + " is the only member, so its cluster ends. All notes and job records are lost, jobs lose their locks, and invitations and credentials " +
 			"stop working. To keep the notes and records, run conch backup first, while the peer runs."
@@ -226,7 +249,7 @@ func (o *leaveOptions) abandon(cmd *cobra.Command, l leaver, code int, check fun
 		return err
 	}
 	if err := changeStateDir(cmd, l.Path, func() error {
-		entry := audit.Change{Version: l.version, Step: l.Name + " leaves without a decision of the voters", By: o.request.By, Reason: o.request.Reason}
+		entry := audit.Change{Version: l.version, Step: l.subject() + " leaves without a decision of the voters", By: o.request.By, Reason: o.request.Reason}
 		if err := audit.New(l.Name, l.Path, slog.New(slog.DiscardHandler)).Change(audit.Requested, entry); err != nil {
 			return err
 		}
@@ -235,7 +258,7 @@ func (o *leaveOptions) abandon(cmd *cobra.Command, l leaver, code int, check fun
 		return err
 	}
 	l.awaitStop(cmd)
-	next := fmt.Sprintf("If its cluster still runs, it lists this machine until you run this at another member: conch remove %s", l.Name)
+	next := "If its cluster still runs, it lists this machine until you run this at another member: " + l.removal()
 	if l.alone() {
 		next = fmt.Sprintf("Its cluster has ended. To join another one, run %s. To start a new one, run %s.", l.Command("join INVITATION"), l.Command("init"))
 	}
@@ -248,6 +271,6 @@ func (o *leaveOptions) abandon(cmd *cobra.Command, l leaver, code int, check fun
 	if o.json {
 		return o.encode(cmd.OutOrStdout(), &removed)
 	}
-	_, err := fmt.Fprintf(show.Fit(cmd.OutOrStdout()), "%s has left. %s\n", l.Name, next)
+	_, err := fmt.Fprintf(show.Fit(cmd.OutOrStdout()), "%s has left. %s\n", l.subject(), next)
 	return err
 }
