@@ -1,11 +1,13 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 
 	"github.com/spf13/cobra"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/statedir"
@@ -26,12 +28,23 @@ func (s *setup) noteRemoval(cmd *cobra.Command, invitation invite.Invitation) er
 	return s.inspect()
 }
 
+// checkCluster refuses to let a member that has lost its keys or its state change clusters unnoticed.
+// conch leave says what that costs, and asks.
+func (s *setup) checkCluster(invitation invite.Invitation) error {
+	_, c, _ := join.Examine(s.dir) // If neither file names a CA, any cluster may be this member's.
+	if ca := cmp.Or(c.CA, s.info.CA); ca == (algo.Key{}) || ca == invitation.CA || s.state.Local {
+		return nil
+	}
+	return fmt.Errorf("nothing was changed: %s has the state of a member, and the invitation is from another cluster, or the CA has been replaced. "+
+		"To join with it all the same, run %s --force first", s.dir, s.state.Command("leave"))
+}
+
 // joinAgain handles a machine that is a member already. An earlier conch join may have been
 // interrupted before it started the peer.
 func (s *setup) joinAgain(cmd *cobra.Command, invitation invite.Invitation) error {
 	switch name := s.request.Given.Value("name"); {
 	case s.info.CA != invitation.CA:
-		return fmt.Errorf("%s, and the invitation is from another one. To change clusters, run %s first", s.alreadyMember(), s.state.Command("leave"))
+		return fmt.Errorf("%s, and the invitation is from another one, or the CA has been replaced. To change clusters, run %s first", s.alreadyMember(), s.state.Command("leave"))
 	case name != "" && name != s.info.Name:
 		return fmt.Errorf("%s. For a second peer on this machine, give it a state directory of its own with --dir", s.alreadyMember())
 	}

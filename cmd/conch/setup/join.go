@@ -70,6 +70,10 @@ func (s *setup) runJoin(cmd *cobra.Command, args []string) error {
 		return s.joinAgain(cmd, parsed)
 	case s.state.State == statedir.Damaged && parsed.Founds(): // It could found a second cluster.
 		return fmt.Errorf("nothing was changed: %s", s.state.Advice())
+	case s.state.State == statedir.Damaged, s.state.State == statedir.Stateless:
+		if err := s.checkCluster(parsed); err != nil {
+			return err
+		}
 	}
 	if err := s.load(cmd); err != nil {
 		return err
