@@ -51,13 +51,6 @@ func (p *Peer) Invitations(context.Context) ([]view.Invitation, error) {
 	return list, prefixed(err)
 }
 
-// Revoke withdraws the invitation or credential with an ID, or all credentials of the client with
-// a name. Machines that have joined with an invitation stay members.
-func (p *Peer) Revoke(ctx context.Context, idOrName string, r Request) error {
-	_, err := authored(r, func(by records.Author) (any, error) { return nil, p.member.Revoke(ctx, idOrName, by) })
-	return err
-}
-
 // Remove takes a machine out of the cluster, which refuses it from then on. If it is a voter, a
 // spare gets its vote.
 func (p *Peer) Remove(ctx context.Context, removal Removal, r Request) (view.Removed, error) {

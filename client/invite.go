@@ -39,13 +39,6 @@ func (c *Client) Invitations(ctx context.Context) ([]view.Invitation, error) {
 	return viewcodec.DecodeInvitations(answer.GetInvitations()), err
 }
 
-// Revoke withdraws an invitation or credential by its ID, or all credentials of a client by its name.
-// See conch.Peer.Revoke.
-func (c *Client) Revoke(ctx context.Context, id string, r conch.Request) error {
-	_, err := amend(ctx, c, conchv1connect.MembersClient.Revoke, &conchv1.RevokeRequest{Id: id, Author: requester(r)})
-	return err
-}
-
 // Remove takes a machine out of the cluster, and locks it out. See conch.Peer.Remove.
 func (c *Client) Remove(ctx context.Context, removal conch.Removal, r conch.Request) (view.Removed, error) {
 	answer, err := amend(ctx, c, conchv1connect.MembersClient.Remove, &conchv1.RemoveRequest{Name: removal.Name, Compromised: removal.Compromised, Author: requester(r)})

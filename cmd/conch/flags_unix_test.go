@@ -74,7 +74,7 @@ var alwaysUsed = map[string]string{
 	"init|join":                   "name advertise listen serve dir socket socket-mode rules admin log-format log-level no-start json",
 	"init":                        "voters replace-after ttl cluster local",
 	"join":                        "invitation-file no-vote wait",
-	"invite":                      "reusable client list revoke new-cluster json",
+	"invite":                      "reusable client list revoke revoke-all new-cluster json",
 	"remove|leave":                "addr by reason json",
 	"remove":                      "compromised",
 	"leave":                       "dir force yes",

@@ -658,7 +658,7 @@ paths:
     post:
       operationId: Members.Revoke
       tags: [conch.v1.Members]
-      description: "Revoke withdraws an invitation or the credential of a client."
+      description: "Revoke withdraws an invitation, the credential of a client, or all of them. It waits up to 3 s\nfor the other members to confirm that."
       requestBody:
         required: true
         content:
@@ -2349,6 +2349,8 @@ components:
         invitation:
           description: "a secret"
           type: string
+        id:
+          type: string
     InviteClientRequest:
       type: object
       properties:
@@ -2363,6 +2365,8 @@ components:
         credential:
           description: "a secret"
           type: string
+        id:
+          type: string
     ListInvitationsRequest:
       type: object
     ListInvitationsResponse:
@@ -2372,6 +2376,10 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/Invitation"
+        version:
+          description: "of the configuration; 0 if the peer is too old to know RevokeRequest.all"
+          type: string
+          format: uint64
     Invitation:
       type: object
       description: "Invitation describes an invitation for machines, or the credential of a client."
@@ -2402,8 +2410,47 @@ components:
           type: string
         author:
           $ref: "#/components/schemas/Author"
+        secret:
+          description: "the invitation or credential itself; id is then ignored"
+          type: string
+        all:
+          description: "revoke all invitations and credentials, and replace the CA; give no id or secret"
+          type: boolean
     RevokeResponse:
       type: object
+      properties:
+        revoked:
+          description: "absent if the peer is of an earlier release"
+          $ref: "#/components/schemas/Revoked"
+    Revoked:
+      type: object
+      description: "Revoked says what was revoked, and who may not know that yet."
+      properties:
+        invitations:
+          description: "their IDs"
+          type: array
+          items:
+            type: string
+        credentials:
+          description: "their IDs"
+          type: array
+          items:
+            type: string
+        version:
+          description: "of a configuration without them"
+          type: string
+          format: uint64
+        unaware:
+          description: "the members that are not known to have that version yet"
+          type: array
+          items:
+            type: string
+        newCa:
+          description: "the CA was replaced"
+          type: boolean
+        caExposed:
+          description: "it is the founding file, or may be if only its ID was given: the CA's key in it stays in force"
+          type: boolean
     RemoveRequest:
       type: object
       properties:

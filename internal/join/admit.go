@@ -125,14 +125,19 @@ func (m *Member) admitAll() {
 func (m *Member) admitBatch() {
 	batch := m.queue.all()
 	var refused []error
-	next, err := m.cluster.Load().Amend(m.ctx, records.Author{By: "conch join"}, func(c algo.Configuration) (next algo.Configuration, _ error) {
+	next, err := m.cluster.Load().AmendAdmitting(m.ctx, records.Author{By: "conch join"}, func(c algo.Configuration) (next algo.Configuration, admitted []voters.Joiner, _ error) {
 		batch = m.queue.all()
 		joiners := make([]voters.Joiner, len(batch))
 		for i, a := range batch {
 			joiners[i] = a.Joiner
 		}
 		next, refused = voters.Admit(c, joiners, time.Now())
-		return next, nil
+		for i, j := range joiners {
+			if refused[i] == nil {
+				admitted = append(admitted, j)
+			}
+		}
+		return next, admitted, nil
 	})
 	for i, a := range batch {
 		switch {

@@ -48,8 +48,8 @@ func (e *damageError) Error() string { return e.dir.Advice() }
 func (e *damageError) Unwrap() error { return refuse("Dir", "%s", e) }
 
 // checkAgainst fails if the keys cannot be those with which a configuration was stored. A removal takes
-// the name and the key off the list together, so one of them without the other is no removal. Keys without
-// the CA may be those of another cluster.
+// the name and the key off the list together, so one of them without the other is no removal. The CA
+// proves nothing, because a compromised member never gets the one that came with its removal.
 func (k *keys) checkAgainst(disk Disk, c algo.Configuration) error {
 	if !c.PinsKeys() || k.State == Removed || k.listedIn(c) {
 		return nil
@@ -57,9 +57,10 @@ func (k *keys) checkAgainst(disk Disk, c algo.Configuration) error {
 	if k.State == Empty {
 		return damaged(disk, statedir.Dir{State: statedir.Damaged, Damage: "missing"})
 	}
-	_, hasCA := k.authority(c.CA)
+	dir, onDisk := disk.(Directory)
+	foreign := onDisk && NameIn(string(dir)) != k.Name
 	for _, m := range c.Members {
-		if k.State == Joining || !hasCA || string(m.Name) == k.Name || m.Key == k.Key.fingerprint() {
+		if k.State == Joining || foreign || string(m.Name) == k.Name || m.Key == k.Key.fingerprint() {
 			return damaged(disk, statedir.Dir{}.WithDamage("its name or its key is not the one in "+state.File))
 		}
 	}

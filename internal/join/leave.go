@@ -23,10 +23,9 @@ const (
 // false if ctx or the peer ends first. Until then this member may be the only one that knows the version,
 // and the voters may be too few to decide on it again. They fetch the version from here.
 func (m *Member) handOver(ctx context.Context, c algo.Configuration) bool {
-	voters := slices.DeleteFunc(slices.Clone(c.Members), func(o algo.Member) bool { return !o.Votes })
 	for warned := false; ctx.Err() == nil && m.cluster.Load().Node.Err() == nil; warned = true {
-		unaware := m.unaware(ctx, voters, c.Version, false)
-		if 2*len(unaware) < len(voters) {
+		unaware, stored := m.storedByVoters(ctx, c)
+		if stored {
 			return true
 		}
 		if !warned && ctx.Err() == nil {
@@ -37,6 +36,13 @@ func (m *Member) handOver(ctx context.Context, c algo.Configuration) bool {
 		}
 	}
 	return false
+}
+
+// storedByVoters reports whether a majority of the voters confirms a version, and which of them do not.
+func (m *Member) storedByVoters(ctx context.Context, c algo.Configuration) (unaware []string, stored bool) {
+	voters := slices.DeleteFunc(slices.Clone(c.Members), func(o algo.Member) bool { return !o.Votes })
+	unaware = m.unaware(ctx, voters, c.Version, false)
+	return unaware, 2*len(unaware) < len(voters)
 }
 
 // abandoned reports whether Abandon was called for the member's directory.
@@ -68,6 +74,11 @@ func NoteRemoval(ctx context.Context, host Host, o Options, invitation invite.In
 		return err
 	}
 	defer m.Close()
+	if !e.keys.listedIn(e.config) { // It has stopped between storing its removal and handing that over.
+		if _, stored := m.storedByVoters(ctx, e.config); stored {
+			return m.update(func(k *keys) { k.State = Removed })
+		}
+	}
 	ctx, removed := context.WithCancel(ctx)
 	defer removed()
 	var calls sync.WaitGroup

@@ -24,7 +24,7 @@ import (
 const (
 	// invitedAddrs is the number of addresses in an invitation, which has to stay short.
 	invitedAddrs = 5
-	// confirmTime is how long a removal waits for the other members to know of it.
+	// confirmTime is how long a removal or a revocation waits for the other members to know of it.
 	confirmTime = 3 * time.Second
 )
 
@@ -108,7 +108,7 @@ func (m *Member) credential(c algo.Configuration, name string, key privateKey) (
 	k := m.ownKeys()
 	signer, ok := k.authority(c.CA)
 	if !ok {
-		return made, refuseChange("%s does not have the key of the new CA yet: ask another member or, if none has it, repeat conch remove --compromised", k.Name)
+		return made, refuseChange("%s does not have the key of the new CA yet: ask another member or, if none has it, run conch invite --revoke-all", k.Name)
 	}
 	ca, err := certs.AuthorityOf(signer.PrivateKey)
 	if err != nil {
@@ -144,23 +144,6 @@ func (m *Member) Invitations() ([]view.Invitation, error) {
 	return list, m.cluster.Load().Node.Err()
 }
 
-// Revoke withdraws the invitation or credential with an ID, or all credentials of a client.
-func (m *Member) Revoke(ctx context.Context, idOrName string, by records.Author) error {
-	if m == nil {
-		return errUnpinned
-	}
-	asked := false
-	_, err := m.cluster.Load().Amend(ctx, by, func(c algo.Configuration) (algo.Configuration, error) {
-		next, err := voters.Revoke(c, idOrName)
-		if err != nil && asked { // The change that came first has revoked it.
-			return c, nil
-		}
-		asked = true
-		return next, err
-	})
-	return err
-}
-
 // Leave removes this member. Its peer stops once a majority of the voters has stored that.
 func (m *Member) Leave(ctx context.Context, by records.Author) (view.Removed, error) {
 	if m == nil {
@@ -186,12 +169,11 @@ func (m *Member) Remove(ctx context.Context, name string, compromised bool, by r
 	case self:
 		m.leaving.Add(1)
 		defer m.leaving.Add(-1)
-	case compromised: // The key is on disk before any voter can accept its fingerprint.
-		ca := privateKey{certs.NewKey()}
-		if err := m.update(func(k *keys) { k.addAuthority(ca) }); err != nil {
+	case compromised:
+		var err error
+		if removal.NewCA, err = m.newAuthority(); err != nil {
 			return view.Removed{}, err
 		}
-		removal.NewCA = ca.fingerprint()
 	}
 	if _, listed := m.Configuration().Member(removal.Name); listed || !self { // Leave may be repeated.
 		if _, err := m.cluster.Load().Remove(ctx, removal, by, func(view.Step) {}); err != nil {

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/view"
 )
 
 // members invites, revokes and removes. It implements conchv1connect.MembersHandler.
@@ -57,7 +59,7 @@ func asOwner[T any](ctx context.Context, m *members, author *conchv1.Author, cha
 func (m *members) Invite(ctx context.Context, r *conchv1.InviteRequest) (*conchv1.InviteResponse, error) {
 	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.InviteResponse, error) {
 		text, err := m.member.Invite(ctx, joining.Invite{Reusable: r.GetReusable(), Uses: int(r.GetUses())}, by)
-		return &conchv1.InviteResponse{Invitation: text}, err
+		return &conchv1.InviteResponse{Invitation: text, Id: idOf(text)}, err
 	})
 }
 
@@ -65,8 +67,14 @@ func (m *members) Invite(ctx context.Context, r *conchv1.InviteRequest) (*conchv
 func (m *members) InviteClient(ctx context.Context, r *conchv1.InviteClientRequest) (*conchv1.InviteClientResponse, error) {
 	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.InviteClientResponse, error) {
 		text, err := m.member.InviteClient(ctx, r.GetName(), by)
-		return &conchv1.InviteClientResponse{Credential: text}, err
+		return &conchv1.InviteClientResponse{Credential: text, Id: idOf(text)}, err
 	})
+}
+
+// idOf returns the ID of a new secret, or "" if the call has failed to make one.
+func idOf(secret string) string {
+	id, _ := joining.SecretID(secret)
+	return id
 }
 
 // List implements conchv1connect.MembersHandler.
@@ -75,14 +83,28 @@ func (m *members) List(ctx context.Context, _ *conchv1.ListInvitationsRequest) (
 		return nil, err
 	}
 	list, err := m.member.Invitations()
-	return &conchv1.ListInvitationsResponse{Invitations: viewcodec.EncodeInvitations(list)}, refuse(err)
+	if err != nil {
+		return nil, refuse(err)
+	}
+	return &conchv1.ListInvitationsResponse{Invitations: viewcodec.EncodeInvitations(list), Version: m.member.Configuration().Version}, nil
 }
 
 // Revoke implements conchv1connect.MembersHandler.
 func (m *members) Revoke(ctx context.Context, r *conchv1.RevokeRequest) (*conchv1.RevokeResponse, error) {
 	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.RevokeResponse, error) {
-		return new(conchv1.RevokeResponse), m.member.Revoke(ctx, r.GetId(), by)
+		revoked, err := m.revoke(ctx, r, by)
+		return &conchv1.RevokeResponse{Revoked: viewcodec.EncodeRevoked(revoked)}, err
 	})
+}
+
+func (m *members) revoke(ctx context.Context, r *conchv1.RevokeRequest, by records.Author) (view.Revoked, error) {
+	switch what := cmp.Or(r.GetSecret(), r.GetId()); {
+	case !r.GetAll():
+		return m.member.Revoke(ctx, what, by)
+	case what != "":
+		return view.Revoked{}, invalid("all revokes everything, so give no id and no secret with it")
+	}
+	return m.member.RevokeAll(ctx, by)
 }
 
 // Remove implements conchv1connect.MembersHandler.

@@ -23,17 +23,26 @@ import (
 // whenever another change comes first. Amend returns its error as it is. Other errors are those of
 // Change. Without a majority, Amend fails at once.
 func (c *Cluster) Amend(ctx context.Context, by records.Author, edit func(algo.Configuration) (algo.Configuration, error)) (algo.Configuration, error) {
+	return c.AmendAdmitting(ctx, by, func(current algo.Configuration) (algo.Configuration, []Joiner, error) {
+		next, err := edit(current)
+		return next, nil, err
+	})
+}
+
+// AmendAdmitting is Amend for an edit that also returns the machines that it has admitted, in that
+// order. The audit log names their invitations, which no configuration records.
+func (c *Cluster) AmendAdmitting(ctx context.Context, by records.Author, edit func(algo.Configuration) (algo.Configuration, []Joiner, error)) (algo.Configuration, error) {
 	for {
 		s, err := c.settle(ctx)
 		if err != nil {
 			return algo.Configuration{}, err
 		}
-		next, err := edit(s.Configuration)
+		next, admitted, err := edit(s.Configuration)
 		if err != nil || slices.Equal(next.Members, s.Members) && next.Policy.Equal(s.Policy) {
 			return s.Configuration, err
 		}
 		p := &planner{Survey: *s}
-		if p.step(view.StepFinish, "", next, amendment(s.Configuration, next)); p.err != nil {
+		if p.step(view.StepFinish, "", next, amendment(s.Configuration, next, admitted)); p.err != nil {
 			return algo.Configuration{}, p.err
 		}
 		limited, cancel := context.WithTimeoutCause(ctx, s.patience(0), errLate)
@@ -117,7 +126,7 @@ func PlanRemoval(s Survey, r Removal) ([]Step, error) {
 	next := without(p.Configuration, r.Name)
 	text := fmt.Sprintf("%s is removed", r.Name)
 	if compromised {
-		next.CA, next.Invitations, next.Clients = r.NewCA, nil, nil
+		next = RevokeAll(next, r.NewCA)
 		text += ", the CA is replaced, and all invitations and clients are revoked"
 	}
 	if p.step(view.StepRemove, r.Name, next, text); p.err != nil {
@@ -147,11 +156,15 @@ func (s *Survey) spares() []algo.PeerName {
 }
 
 // amendment says what a version changes about the members and keys. It shows only IDs.
-func amendment(from, to algo.Configuration) string {
+func amendment(from, to algo.Configuration, admitted []Joiner) string {
 	var parts []string
 	add := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
+	if to.CA != from.CA {
+		add("the CA is replaced")
+	}
 	for _, m := range to.Members {
-		switch old, known := from.Member(m.Name); {
+		old, known := from.Member(m.Name)
+		switch {
 		case !known || old.Key == m.Key && old.Addr != m.Addr:
 			parts = append(parts, joins(m))
 		case old.Key != m.Key && old.Votes:
@@ -159,12 +172,13 @@ func amendment(from, to algo.Configuration) string {
 		case old.Key != m.Key:
 			add("%s rejoins with a new key", m.Name)
 		}
+		if i := slices.IndexFunc(admitted, func(j Joiner) bool { return j.Key == m.Key }); i >= 0 && old.Key != m.Key {
+			add("%s uses the invitation %s", m.Name, admitted[i].Invitation.ID())
+		}
 	}
 	for _, i := range to.Invitations {
-		if k := slices.IndexFunc(from.Invitations, func(old algo.Invitation) bool { return old.Key == i.Key }); k < 0 {
+		if !from.Pins(algo.InvitationKey, i.Key.ID(), i.Key) {
 			add("the invitation %s is made", i.Key.ID())
-		} else if from.Invitations[k] != i {
-			add("the invitation %s is used", i.Key.ID())
 		}
 	}
 	for _, i := range from.Invitations {

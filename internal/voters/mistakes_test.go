@@ -15,7 +15,7 @@ func TestMistakes(t *testing.T) {
 		{"a member's name needs no invitation", "Admit", "admit", "!c.Pins(algo.MemberKey, string(j.Name), j.Key)", "!known"},
 		{"a vote outlives its key", "Admit", "admit", "NoVote: noVote,", "NoVote: noVote, Votes: m.Votes,"},
 		{"two voters rejoin in one version", "Admit", "Admit", "len(c.Voters())-1", "0"},
-		{"credentials outlive a compromise", "PlanRemoval", "PlanRemoval", "r.NewCA, nil, nil", "r.NewCA, nil, next.Clients"},
+		{"credentials outlive a compromise", "PlanRemoval", "RevokeAll", "newCA, nil, nil", "newCA, nil, c.Clients"},
 		{"a vote that was removed by hand is given back", "PlanWithPinnedKeys", "planner.demoted", "p.PinsKeys()", "false"},
 		{"a voter is demoted without a spare", "Autopilot", "autopilot.choose", "case len(dead) > 0 && even:", "case len(dead) > 0:"},
 		{"a spare need not be steady", "Autopilot", "autopilot.choose", "min(steadyTime, delay)", "1"},

@@ -23,6 +23,7 @@ import (
 type inviteOptions struct {
 	ownerOptions
 	reusable, list, pem, newCluster bool
+	revokeAll                       bool
 	client, revoke                  string
 }
 
@@ -30,7 +31,7 @@ type inviteOptions struct {
 func Invite() *cobra.Command {
 	var o inviteOptions
 	cmd := &cobra.Command{
-		Use:   "invite [--reusable | --client NAME | --list | --revoke ID | --new-cluster HOST...]",
+		Use:   "invite [--reusable | --client NAME | --list | --revoke ID | --revoke-all | --new-cluster HOST...]",
 		Short: "Invite another machine, or make a credential for a remote client",
 		Long: "Print an invitation for conch join, and nothing else, on stdout. It admits one machine\n" +
 			"within an hour. Keep it secret: a member has full control of the cluster.\n\n" +
@@ -42,6 +43,7 @@ func Invite() *cobra.Command {
 			"  conch invite --client billing\n" +
 			"  conch invite --client prometheus --pem >prometheus.pem\n" +
 			"  conch invite --revoke billing\n" +
+			"  conch invite --revoke - <leaked.txt\n" +
 			"  conch invite --new-cluster web1 web2 web3 >cluster.invitation",
 		Args: o.check,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -50,6 +52,12 @@ func Invite() *cobra.Command {
 			}
 			if o.list {
 				exit.Ignored(cmd, "with --list", "by", "reason")
+			}
+			if o.revoke == "-" {
+				var err error
+				if o.revoke, err = readLeaked(cmd); err != nil {
+					return err
+				}
 			}
 			return o.owning(o.run)(cmd, args)
 		},
@@ -60,9 +68,10 @@ func Invite() *cobra.Command {
 	f.StringVar(&o.client, "client", "", "print a credential for the remote client with this name; rules know it as program:NAME")
 	f.BoolVar(&o.pem, "pem", false, "with --client: print the certificate, its key and the CA's certificate as one PEM file, for Prometheus or curl")
 	f.BoolVar(&o.list, "list", false, "list the open invitations and the clients")
-	f.StringVar(&o.revoke, "revoke", "", "withdraw the invitation or credential with this ID, or all credentials of the client with this name")
+	f.StringVar(&o.revoke, "revoke", "", "withdraw the invitation or credential with this ID, or all credentials of the client with this name; - reads the secret itself from the standard input")
+	f.BoolVar(&o.revokeAll, "revoke-all", false, "withdraw all invitations and credentials, and replace the CA; members stay, and remote clients lose their locks")
 	f.BoolVar(&o.newCluster, "new-cluster", false, "print a founding file for the hosts in the arguments, each HOST or HOST:PORT")
-	cmd.MarkFlagsMutuallyExclusive("reusable", "client", "list", "revoke", "new-cluster")
+	cmd.MarkFlagsMutuallyExclusive("reusable", "client", "list", "revoke", "revoke-all", "new-cluster")
 	cmd.Annotations = map[string]string{exit.Everyday: "client reusable list revoke new-cluster"}
 	return cmd
 }
@@ -79,9 +88,11 @@ func (o *inviteOptions) check(cmd *cobra.Command, args []string) error {
 	}
 	switch {
 	case noSecrets(o.revoke) != nil:
-		return errors.New("--revoke takes an ID or the name of a client, not the secret itself; conch invite --list shows them")
+		return errors.New("other users can see arguments, so give an ID or a name, not the secret itself: conch invite --revoke - reads that from the standard input")
 	case o.pem && o.client == "":
 		return errors.New("--pem goes with --client NAME")
+	case o.revokeAll && len(args) > 0:
+		return fmt.Errorf("--revoke-all takes no argument; to revoke only one thing, use --revoke %s", args[0])
 	case o.newCluster && len(args) == 0:
 		return errors.New("name the hosts: conch invite --new-cluster HOST1 HOST2 HOST3")
 	case !o.newCluster && len(args) > 0:
@@ -111,14 +122,8 @@ func (o *inviteOptions) run(cmd *cobra.Command, c *client.Client) error {
 			return o.encode(cmd.OutOrStdout(), map[string][]view.Invitation{"invitations": append([]view.Invitation{}, list...)})
 		}
 		return show.Invitations(cmd.OutOrStdout(), list)
-	case o.revoke != "":
-		if err := c.Revoke(ctx, o.revoke, o.request); err != nil {
-			return err
-		} else if o.json {
-			return o.encode(cmd.OutOrStdout(), map[string]string{"revoked": o.revoke})
-		}
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is revoked.\n", o.revoke)
-		return err
+	case o.revoke != "" || o.revokeAll:
+		return o.runRevoke(cmd, c)
 	case o.client != "":
 		return o.inviteClient(cmd, c)
 	}
@@ -158,9 +163,10 @@ func (o *inviteOptions) found(cmd *cobra.Command, hosts []string) error {
 	return o.print(cmd, "invitation", file.Encode(), "Put this in a file on each host, and within a day run: conch peer --invitation-file FILE")
 }
 
-// print writes a secret to stdout, and tells a person at a terminal how to use it. A file that stdout
-// is redirected to is first closed to other users.
+// print writes a secret to stdout, and tells a person at a terminal its ID and how to use it. A file that
+// stdout is redirected to is first closed to other users.
 func (o *inviteOptions) print(cmd *cobra.Command, field, secret, hint string) error {
+	id, _ := conch.SecretID(secret) // A later release may make what this one cannot read, and it must not be lost.
 	out := cmd.OutOrStdout()
 	if file, ok := out.(*os.File); ok {
 		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && info.Size() == 0 {
@@ -168,11 +174,15 @@ func (o *inviteOptions) print(cmd *cobra.Command, field, secret, hint string) er
 		}
 	}
 	if o.json {
-		return o.encode(out, map[string]string{field: secret})
+		return o.encode(out, map[string]string{field: secret, "id": id})
 	}
 	_, err := fmt.Fprintln(out, secret)
-	if show.IsTerminal(out) {
-		fmt.Fprintln(show.Fit(cmd.ErrOrStderr()), "\n"+hint)
+	switch stderr := cmd.ErrOrStderr(); {
+	case id == "":
+	case show.IsTerminal(out):
+		fmt.Fprintf(show.Fit(stderr), "\nIts ID is %s. %s\n", id, hint)
+	case show.IsTerminal(stderr):
+		fmt.Fprintf(stderr, "The ID of the new secret is %s.\n", id)
 	}
 	return err
 }

@@ -120,4 +120,7 @@ func (s *setup) printInvitation(cmd *cobra.Command, invitation string) {
 	}
 	s.out.Printf("To add %s more machines, run this on each of them within an hour:", others)
 	fmt.Fprintf(cmd.OutOrStdout(), "\n    %sconch join %s\n\n", sudo, invitation) // It must stay on one line.
+	if id, err := conch.SecretID(invitation); err == nil {
+		s.out.Printf("The ID of this invitation is %s.", id)
+	}
 }

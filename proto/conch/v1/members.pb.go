@@ -87,6 +87,7 @@ func (x *InviteRequest) GetAuthor() *Author {
 type InviteResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Invitation    string                 `protobuf:"bytes,1,opt,name=invitation,proto3" json:"invitation,omitempty"` // a secret
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -124,6 +125,13 @@ func (*InviteResponse) Descriptor() ([]byte, []int) {
 func (x *InviteResponse) GetInvitation() string {
 	if x != nil {
 		return x.Invitation
+	}
+	return ""
+}
+
+func (x *InviteResponse) GetId() string {
+	if x != nil {
+		return x.Id
 	}
 	return ""
 }
@@ -183,6 +191,7 @@ func (x *InviteClientRequest) GetAuthor() *Author {
 type InviteClientResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Credential    string                 `protobuf:"bytes,1,opt,name=credential,proto3" json:"credential,omitempty"` // a secret
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -220,6 +229,13 @@ func (*InviteClientResponse) Descriptor() ([]byte, []int) {
 func (x *InviteClientResponse) GetCredential() string {
 	if x != nil {
 		return x.Credential
+	}
+	return ""
+}
+
+func (x *InviteClientResponse) GetId() string {
+	if x != nil {
+		return x.Id
 	}
 	return ""
 }
@@ -263,6 +279,7 @@ func (*ListInvitationsRequest) Descriptor() ([]byte, []int) {
 type ListInvitationsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Invitations   []*Invitation          `protobuf:"bytes,1,rep,name=invitations,proto3" json:"invitations,omitempty"`
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // of the configuration; 0 if the peer is too old to know RevokeRequest.all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -302,6 +319,13 @@ func (x *ListInvitationsResponse) GetInvitations() []*Invitation {
 		return x.Invitations
 	}
 	return nil
+}
+
+func (x *ListInvitationsResponse) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
 }
 
 // Invitation describes an invitation for machines, or the credential of a client.
@@ -393,6 +417,8 @@ type RevokeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // or the name of a client
 	Author        *Author                `protobuf:"bytes,2,opt,name=author,proto3" json:"author,omitempty"`
+	Secret        string                 `protobuf:"bytes,3,opt,name=secret,proto3" json:"secret,omitempty"` // the invitation or credential itself; id is then ignored
+	All           bool                   `protobuf:"varint,4,opt,name=all,proto3" json:"all,omitempty"`      // revoke all invitations and credentials, and replace the CA; give no id or secret
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -441,8 +467,23 @@ func (x *RevokeRequest) GetAuthor() *Author {
 	return nil
 }
 
+func (x *RevokeRequest) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
+func (x *RevokeRequest) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
 type RevokeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revoked       *Revoked               `protobuf:"bytes,1,opt,name=revoked,proto3" json:"revoked,omitempty"` // absent if the peer is of an earlier release
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -477,6 +518,98 @@ func (*RevokeResponse) Descriptor() ([]byte, []int) {
 	return file_conch_v1_members_proto_rawDescGZIP(), []int{8}
 }
 
+func (x *RevokeResponse) GetRevoked() *Revoked {
+	if x != nil {
+		return x.Revoked
+	}
+	return nil
+}
+
+// Revoked says what was revoked, and who may not know that yet.
+type Revoked struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Invitations   []string               `protobuf:"bytes,1,rep,name=invitations,proto3" json:"invitations,omitempty"`               // their IDs
+	Credentials   []string               `protobuf:"bytes,2,rep,name=credentials,proto3" json:"credentials,omitempty"`               // their IDs
+	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`                      // of a configuration without them
+	Unaware       []string               `protobuf:"bytes,4,rep,name=unaware,proto3" json:"unaware,omitempty"`                       // the members that are not known to have that version yet
+	NewCa         bool                   `protobuf:"varint,5,opt,name=new_ca,json=newCa,proto3" json:"new_ca,omitempty"`             // the CA was replaced
+	CaExposed     bool                   `protobuf:"varint,6,opt,name=ca_exposed,json=caExposed,proto3" json:"ca_exposed,omitempty"` // it is the founding file, or may be if only its ID was given: the CA's key in it stays in force
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Revoked) Reset() {
+	*x = Revoked{}
+	mi := &file_conch_v1_members_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Revoked) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Revoked) ProtoMessage() {}
+
+func (x *Revoked) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_members_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Revoked.ProtoReflect.Descriptor instead.
+func (*Revoked) Descriptor() ([]byte, []int) {
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Revoked) GetInvitations() []string {
+	if x != nil {
+		return x.Invitations
+	}
+	return nil
+}
+
+func (x *Revoked) GetCredentials() []string {
+	if x != nil {
+		return x.Credentials
+	}
+	return nil
+}
+
+func (x *Revoked) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Revoked) GetUnaware() []string {
+	if x != nil {
+		return x.Unaware
+	}
+	return nil
+}
+
+func (x *Revoked) GetNewCa() bool {
+	if x != nil {
+		return x.NewCa
+	}
+	return false
+}
+
+func (x *Revoked) GetCaExposed() bool {
+	if x != nil {
+		return x.CaExposed
+	}
+	return false
+}
+
 type RemoveRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -488,7 +621,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_conch_v1_members_proto_msgTypes[9]
+	mi := &file_conch_v1_members_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -500,7 +633,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[9]
+	mi := &file_conch_v1_members_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -513,7 +646,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{9}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveRequest) GetName() string {
@@ -546,7 +679,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_conch_v1_members_proto_msgTypes[10]
+	mi := &file_conch_v1_members_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -558,7 +691,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[10]
+	mi := &file_conch_v1_members_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -571,7 +704,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{10}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemoveResponse) GetRemoved() *Removed {
@@ -590,7 +723,7 @@ type LeaveRequest struct {
 
 func (x *LeaveRequest) Reset() {
 	*x = LeaveRequest{}
-	mi := &file_conch_v1_members_proto_msgTypes[11]
+	mi := &file_conch_v1_members_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -602,7 +735,7 @@ func (x *LeaveRequest) String() string {
 func (*LeaveRequest) ProtoMessage() {}
 
 func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[11]
+	mi := &file_conch_v1_members_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -615,7 +748,7 @@ func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRequest.ProtoReflect.Descriptor instead.
 func (*LeaveRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{11}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LeaveRequest) GetAuthor() *Author {
@@ -634,7 +767,7 @@ type LeaveResponse struct {
 
 func (x *LeaveResponse) Reset() {
 	*x = LeaveResponse{}
-	mi := &file_conch_v1_members_proto_msgTypes[12]
+	mi := &file_conch_v1_members_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -646,7 +779,7 @@ func (x *LeaveResponse) String() string {
 func (*LeaveResponse) ProtoMessage() {}
 
 func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[12]
+	mi := &file_conch_v1_members_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -659,7 +792,7 @@ func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveResponse.ProtoReflect.Descriptor instead.
 func (*LeaveResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{12}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LeaveResponse) GetRemoved() *Removed {
@@ -683,7 +816,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_conch_v1_members_proto_msgTypes[13]
+	mi := &file_conch_v1_members_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -695,7 +828,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[13]
+	mi := &file_conch_v1_members_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -708,7 +841,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{13}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Removed) GetName() string {
@@ -754,21 +887,24 @@ const file_conch_v1_members_proto_rawDesc = "" +
 	"\rInviteRequest\x12\x1a\n" +
 	"\breusable\x18\x01 \x01(\bR\breusable\x12\x12\n" +
 	"\x04uses\x18\x02 \x01(\rR\x04uses\x12(\n" +
-	"\x06author\x18\x03 \x01(\v2\x10.conch.v1.AuthorR\x06author\"0\n" +
+	"\x06author\x18\x03 \x01(\v2\x10.conch.v1.AuthorR\x06author\"@\n" +
 	"\x0eInviteResponse\x12\x1e\n" +
 	"\n" +
 	"invitation\x18\x01 \x01(\tR\n" +
-	"invitation\"S\n" +
+	"invitation\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\"S\n" +
 	"\x13InviteClientRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12(\n" +
-	"\x06author\x18\x02 \x01(\v2\x10.conch.v1.AuthorR\x06author\"6\n" +
+	"\x06author\x18\x02 \x01(\v2\x10.conch.v1.AuthorR\x06author\"F\n" +
 	"\x14InviteClientResponse\x12\x1e\n" +
 	"\n" +
 	"credential\x18\x01 \x01(\tR\n" +
-	"credential\"\x18\n" +
-	"\x16ListInvitationsRequest\"Q\n" +
+	"credential\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\"\x18\n" +
+	"\x16ListInvitationsRequest\"k\n" +
 	"\x17ListInvitationsResponse\x126\n" +
-	"\vinvitations\x18\x01 \x03(\v2\x14.conch.v1.InvitationR\vinvitations\"\xd0\x01\n" +
+	"\vinvitations\x18\x01 \x03(\v2\x14.conch.v1.InvitationR\vinvitations\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\"\xd0\x01\n" +
 	"\n" +
 	"Invitation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -776,11 +912,22 @@ const file_conch_v1_members_proto_rawDesc = "" +
 	"\acreated\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\acreated\x124\n" +
 	"\aexpires\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aexpires\x12\x12\n" +
 	"\x04uses\x18\x05 \x01(\rR\x04uses\x12\x1a\n" +
-	"\breusable\x18\x06 \x01(\bR\breusable\"I\n" +
+	"\breusable\x18\x06 \x01(\bR\breusable\"s\n" +
 	"\rRevokeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12(\n" +
-	"\x06author\x18\x02 \x01(\v2\x10.conch.v1.AuthorR\x06author\"\x10\n" +
-	"\x0eRevokeResponse\"o\n" +
+	"\x06author\x18\x02 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x16\n" +
+	"\x06secret\x18\x03 \x01(\tR\x06secret\x12\x10\n" +
+	"\x03all\x18\x04 \x01(\bR\x03all\"=\n" +
+	"\x0eRevokeResponse\x12+\n" +
+	"\arevoked\x18\x01 \x01(\v2\x11.conch.v1.RevokedR\arevoked\"\xb7\x01\n" +
+	"\aRevoked\x12 \n" +
+	"\vinvitations\x18\x01 \x03(\tR\vinvitations\x12 \n" +
+	"\vcredentials\x18\x02 \x03(\tR\vcredentials\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x18\n" +
+	"\aunaware\x18\x04 \x03(\tR\aunaware\x12\x15\n" +
+	"\x06new_ca\x18\x05 \x01(\bR\x05newCa\x12\x1d\n" +
+	"\n" +
+	"ca_exposed\x18\x06 \x01(\bR\tcaExposed\"o\n" +
 	"\rRemoveRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vcompromised\x18\x02 \x01(\bR\vcompromised\x12(\n" +
@@ -817,7 +964,7 @@ func file_conch_v1_members_proto_rawDescGZIP() []byte {
 	return file_conch_v1_members_proto_rawDescData
 }
 
-var file_conch_v1_members_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_conch_v1_members_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_conch_v1_members_proto_goTypes = []any{
 	(*InviteRequest)(nil),           // 0: conch.v1.InviteRequest
 	(*InviteResponse)(nil),          // 1: conch.v1.InviteResponse
@@ -828,42 +975,44 @@ var file_conch_v1_members_proto_goTypes = []any{
 	(*Invitation)(nil),              // 6: conch.v1.Invitation
 	(*RevokeRequest)(nil),           // 7: conch.v1.RevokeRequest
 	(*RevokeResponse)(nil),          // 8: conch.v1.RevokeResponse
-	(*RemoveRequest)(nil),           // 9: conch.v1.RemoveRequest
-	(*RemoveResponse)(nil),          // 10: conch.v1.RemoveResponse
-	(*LeaveRequest)(nil),            // 11: conch.v1.LeaveRequest
-	(*LeaveResponse)(nil),           // 12: conch.v1.LeaveResponse
-	(*Removed)(nil),                 // 13: conch.v1.Removed
-	(*Author)(nil),                  // 14: conch.v1.Author
-	(*timestamppb.Timestamp)(nil),   // 15: google.protobuf.Timestamp
+	(*Revoked)(nil),                 // 9: conch.v1.Revoked
+	(*RemoveRequest)(nil),           // 10: conch.v1.RemoveRequest
+	(*RemoveResponse)(nil),          // 11: conch.v1.RemoveResponse
+	(*LeaveRequest)(nil),            // 12: conch.v1.LeaveRequest
+	(*LeaveResponse)(nil),           // 13: conch.v1.LeaveResponse
+	(*Removed)(nil),                 // 14: conch.v1.Removed
+	(*Author)(nil),                  // 15: conch.v1.Author
+	(*timestamppb.Timestamp)(nil),   // 16: google.protobuf.Timestamp
 }
 var file_conch_v1_members_proto_depIdxs = []int32{
-	14, // 0: conch.v1.InviteRequest.author:type_name -> conch.v1.Author
-	14, // 1: conch.v1.InviteClientRequest.author:type_name -> conch.v1.Author
+	15, // 0: conch.v1.InviteRequest.author:type_name -> conch.v1.Author
+	15, // 1: conch.v1.InviteClientRequest.author:type_name -> conch.v1.Author
 	6,  // 2: conch.v1.ListInvitationsResponse.invitations:type_name -> conch.v1.Invitation
-	15, // 3: conch.v1.Invitation.created:type_name -> google.protobuf.Timestamp
-	15, // 4: conch.v1.Invitation.expires:type_name -> google.protobuf.Timestamp
-	14, // 5: conch.v1.RevokeRequest.author:type_name -> conch.v1.Author
-	14, // 6: conch.v1.RemoveRequest.author:type_name -> conch.v1.Author
-	13, // 7: conch.v1.RemoveResponse.removed:type_name -> conch.v1.Removed
-	14, // 8: conch.v1.LeaveRequest.author:type_name -> conch.v1.Author
-	13, // 9: conch.v1.LeaveResponse.removed:type_name -> conch.v1.Removed
-	0,  // 10: conch.v1.Members.Invite:input_type -> conch.v1.InviteRequest
-	2,  // 11: conch.v1.Members.InviteClient:input_type -> conch.v1.InviteClientRequest
-	4,  // 12: conch.v1.Members.List:input_type -> conch.v1.ListInvitationsRequest
-	7,  // 13: conch.v1.Members.Revoke:input_type -> conch.v1.RevokeRequest
-	9,  // 14: conch.v1.Members.Remove:input_type -> conch.v1.RemoveRequest
-	11, // 15: conch.v1.Members.Leave:input_type -> conch.v1.LeaveRequest
-	1,  // 16: conch.v1.Members.Invite:output_type -> conch.v1.InviteResponse
-	3,  // 17: conch.v1.Members.InviteClient:output_type -> conch.v1.InviteClientResponse
-	5,  // 18: conch.v1.Members.List:output_type -> conch.v1.ListInvitationsResponse
-	8,  // 19: conch.v1.Members.Revoke:output_type -> conch.v1.RevokeResponse
-	10, // 20: conch.v1.Members.Remove:output_type -> conch.v1.RemoveResponse
-	12, // 21: conch.v1.Members.Leave:output_type -> conch.v1.LeaveResponse
-	16, // [16:22] is the sub-list for method output_type
-	10, // [10:16] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	16, // 3: conch.v1.Invitation.created:type_name -> google.protobuf.Timestamp
+	16, // 4: conch.v1.Invitation.expires:type_name -> google.protobuf.Timestamp
+	15, // 5: conch.v1.RevokeRequest.author:type_name -> conch.v1.Author
+	9,  // 6: conch.v1.RevokeResponse.revoked:type_name -> conch.v1.Revoked
+	15, // 7: conch.v1.RemoveRequest.author:type_name -> conch.v1.Author
+	14, // 8: conch.v1.RemoveResponse.removed:type_name -> conch.v1.Removed
+	15, // 9: conch.v1.LeaveRequest.author:type_name -> conch.v1.Author
+	14, // 10: conch.v1.LeaveResponse.removed:type_name -> conch.v1.Removed
+	0,  // 11: conch.v1.Members.Invite:input_type -> conch.v1.InviteRequest
+	2,  // 12: conch.v1.Members.InviteClient:input_type -> conch.v1.InviteClientRequest
+	4,  // 13: conch.v1.Members.List:input_type -> conch.v1.ListInvitationsRequest
+	7,  // 14: conch.v1.Members.Revoke:input_type -> conch.v1.RevokeRequest
+	10, // 15: conch.v1.Members.Remove:input_type -> conch.v1.RemoveRequest
+	12, // 16: conch.v1.Members.Leave:input_type -> conch.v1.LeaveRequest
+	1,  // 17: conch.v1.Members.Invite:output_type -> conch.v1.InviteResponse
+	3,  // 18: conch.v1.Members.InviteClient:output_type -> conch.v1.InviteClientResponse
+	5,  // 19: conch.v1.Members.List:output_type -> conch.v1.ListInvitationsResponse
+	8,  // 20: conch.v1.Members.Revoke:output_type -> conch.v1.RevokeResponse
+	11, // 21: conch.v1.Members.Remove:output_type -> conch.v1.RemoveResponse
+	13, // 22: conch.v1.Members.Leave:output_type -> conch.v1.LeaveResponse
+	17, // [17:23] is the sub-list for method output_type
+	11, // [11:17] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_members_proto_init() }
@@ -878,7 +1027,7 @@ func file_conch_v1_members_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_members_proto_rawDesc), len(file_conch_v1_members_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -94,7 +94,8 @@ type MembersClient interface {
 	InviteClient(context.Context, *v1.InviteClientRequest) (*v1.InviteClientResponse, error)
 	// List returns the open invitations and the clients, without their secrets.
 	List(context.Context, *v1.ListInvitationsRequest) (*v1.ListInvitationsResponse, error)
-	// Revoke withdraws an invitation or the credential of a client.
+	// Revoke withdraws an invitation, the credential of a client, or all of them. It waits up to 3 s
+	// for the other members to confirm that.
 	Revoke(context.Context, *v1.RevokeRequest) (*v1.RevokeResponse, error)
 	// Remove takes a machine out of the cluster, and locks it out.
 	Remove(context.Context, *v1.RemoveRequest) (*v1.RemoveResponse, error)
@@ -116,7 +117,8 @@ type MembersHandler interface {
 	InviteClient(context.Context, *v1.InviteClientRequest) (*v1.InviteClientResponse, error)
 	// List returns the open invitations and the clients, without their secrets.
 	List(context.Context, *v1.ListInvitationsRequest) (*v1.ListInvitationsResponse, error)
-	// Revoke withdraws an invitation or the credential of a client.
+	// Revoke withdraws an invitation, the credential of a client, or all of them. It waits up to 3 s
+	// for the other members to confirm that.
 	Revoke(context.Context, *v1.RevokeRequest) (*v1.RevokeResponse, error)
 	// Remove takes a machine out of the cluster, and locks it out.
 	Remove(context.Context, *v1.RemoveRequest) (*v1.RemoveResponse, error)

@@ -1,0 +1,45 @@
+package client
+
+import (
+	"context"
+	"strings"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/viewcodec"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
+	"github.com/conchlock/conch/view"
+)
+
+// Revoke is RevokeAndConfirm without its result.
+func (c *Client) Revoke(ctx context.Context, id string, r conch.Request) error {
+	_, err := c.RevokeAndConfirm(ctx, id, r)
+	return err
+}
+
+// RevokeAndConfirm withdraws an invitation or credential, which is given as itself or by its ID, or all
+// credentials of the client with a name. See conch.Peer.RevokeAndConfirm. It fails as Invite does.
+func (c *Client) RevokeAndConfirm(ctx context.Context, what string, r conch.Request) (view.Revoked, error) {
+	request := &conchv1.RevokeRequest{Id: what, Author: requester(r)}
+	if id, err := conch.SecretID(what); err == nil { // A peer of an earlier release reads only the ID.
+		request.Id, request.Secret = id, strings.ToValidUTF8(what, " ")
+	}
+	answer, err := amend(ctx, c, conchv1connect.MembersClient.Revoke, request)
+	return viewcodec.DecodeRevoked(answer.GetRevoked()), err
+}
+
+// RevokeAll revokes all invitations and credentials, and replaces the CA. See conch.Peer.RevokeAll. It
+// fails as Invite does.
+func (c *Client) RevokeAll(ctx context.Context, r conch.Request) (view.Revoked, error) {
+	list, err := ask(ctx, c, conchv1connect.NewMembersClient, conchv1connect.MembersClient.List, new(conchv1.ListInvitationsRequest))
+	if err != nil {
+		return view.Revoked{}, err
+	}
+	if list.GetVersion() == 0 {
+		return view.Revoked{}, fault.Errorf(fault.ErrRefusedChange,
+			"conch: the peer at %s runs an earlier version of Conch, which cannot revoke everything: upgrade it, or ask another member", c.Addr())
+	}
+	answer, err := amend(ctx, c, conchv1connect.MembersClient.Revoke, &conchv1.RevokeRequest{All: true, Author: requester(r)})
+	return viewcodec.DecodeRevoked(answer.GetRevoked()), err
+}
