@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -14,7 +13,7 @@ import (
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
-// Commands in docs/deploy.md and docs/without-init.md print what these say they do, with real peers.
+// The commands in testdata/lists.md print what it says they do, with real peers.
 func TestChaptersOperations(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -49,19 +48,5 @@ func TestChaptersOperations(t *testing.T) {
 	}
 	shell := newShell(t, "PATH="+dir+":"+os.Getenv("PATH"))
 	shell("cd " + dir)
-	blocks := 0
-	for _, page := range []string{"../../docs/deploy.md", "../../docs/without-init.md"} {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		keep(t, page, consoles.ReplaceAllStringFunc(string(text), func(block string) string {
-			commands := consoles.FindStringSubmatch(block)[2]
-			blocks++
-			return strings.Replace(block, commands, runConsole(shell, commands), 1)
-		}))
-	}
-	if blocks != 4 {
-		t.Errorf("the pages have %d consoles", blocks)
-	}
+	keepConsoles(t, "testdata/lists.md", 4, shell)
 }

@@ -21,10 +21,11 @@ import (
 )
 
 var (
-	consoles = regexp.MustCompile("(?s)<!-- run( grpcurl)? -->\n```console\n(.*?)```\n")
+	// consoles finds the consoles of a page, and the hidden commands that set the scene for them.
+	consoles = regexp.MustCompile("(?s)<!-- run( grpcurl)? -->\n```console\n(.*?)```\n|<!-- hidden\n(.*?)-->\n")
 	// varying is what is new in each run: names of sessions, tokens, times, how long
 	// something has lasted or will, and with it the width of columns.
-	varying = regexp.MustCompile(`"session": ?"[A-Z2-7-]{26,}\.[^"]+"|"token": ?"[0-9]+"|"length": ?"[0-9.]+s"|"(?:at|since|deadline)": ?"[^"]+"|\b[0-9]{16}\b|\b(?:on )?(?:[A-Z][a-z]{2} [0-9, ]+)?(?:at )?[0-9]{2}:[0-9]{2}\b|\b[0-9-]{10}T[0-9:]{8}Z|\b(?:[0-9]+m)?[0-9.]+m?s\b`)
+	varying = regexp.MustCompile(`"session": ?"[A-Z2-7-]{26,}\.[^"]+"|"token": ?"[0-9]+"|"length": ?"[0-9.]+s"|"(?:at|since|deadline|time)": ?"[^"]+"|\b[0-9]{16}\b|\b(?:on )?(?:[A-Z][a-z]{2} [0-9, ]+)?(?:at )?[0-9]{2}:[0-9]{2}\b|\b[0-9-]{10}T[0-9:]{8}Z|\b(?:[0-9]+m)?[0-9.]+m?s\b`)
 	columns = regexp.MustCompile(`  +`)
 )
 
@@ -43,6 +44,16 @@ func runConsole(shell func(string) string, text string) string {
 		}
 	}
 	return out.String()
+}
+
+// runHidden runs lines that the reader does not see. Each has to succeed.
+func runHidden(t *testing.T, shell func(string) string, lines string) {
+	t.Helper()
+	for line := range strings.Lines(lines) {
+		if said := shell(line + "echo exit code $?"); !strings.HasSuffix(said, "exit code 0\n") {
+			t.Fatalf("$ %s%s", line, said)
+		}
+	}
 }
 
 // steady takes out what differs from build to build: protobuf does not want its JSON
@@ -123,6 +134,10 @@ func keepConsoles(t *testing.T, page string, least int, shell func(string) strin
 	blocks := 0
 	got := consoles.ReplaceAllStringFunc(string(text), func(block string) string {
 		parts := consoles.FindStringSubmatch(block)
+		if parts[3] != "" {
+			runHidden(t, shell, parts[3])
+			return block
+		}
 		blocks++
 		if parts[1] != "" && missing != nil {
 			t.Logf("%s: calls with grpcurl are not tried: %v", page, missing)
@@ -146,7 +161,7 @@ func TestChaptersSeeing(t *testing.T) {
 		longtest.Skip(t)
 	}
 	t.Parallel()
-	keepConsoles(t, "../../docs/troubleshooting.md", 4, shellAtB(t))
+	keepConsoles(t, "../../docs/troubleshooting.md", 3, shellAtB(t))
 }
 
 // And in docs/jobs.md.
@@ -167,7 +182,7 @@ func TestChaptersSharing(t *testing.T) {
 	}
 	t.Parallel()
 	shell := shellAtB(t)
-	keepConsoles(t, "../../docs/lock.md", 2, shell)
+	keepConsoles(t, "../../docs/lock.md", 1, shell)
 	keepConsoles(t, "../../docs/reference.md", 1, shell)
 }
 

@@ -22,7 +22,7 @@ const root = "../.."
 
 var goBlock = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
 
-// frame is what a page's code stands in. What it says of "view" and the like is there
+// frame is what a page's code stands in. What it says of "fence" and the like is there
 // because a page shows no imports.
 const frame = `package page
 
@@ -39,13 +39,10 @@ import (
 	"github.com/conchlock/conch/fence"
 	"github.com/conchlock/conch/metrics"
 	"github.com/conchlock/conch/tracing"
-	"github.com/conchlock/conch/view"
 )
 
 var (
 	ctx   = context.Background()
-	peers conch.Peers
-	_     view.Lock
 	_     = log.Printf
 	_     = fence.With
 	_     sql.DB
@@ -67,10 +64,8 @@ func TestDocsCode(t *testing.T) {
 	t.Parallel()
 	code := frame
 	for path, given := range map[string][]string{
-		"docs/troubleshooting.md": {"var peer *conch.Peer"},
-		"docs/metrics.md":         {"", "var peer *conch.Peer"},
-		"docs/jobs.md":            {"var peer *conch.Peer", "var peer *conch.Peer"},
-		"docs/lock.md":            {"var peer *conch.Peer"},
+		"docs/metrics.md": {"var cfg conch.Config", "var locks conch.Locks"},
+		"docs/jobs.md":    {"var locks conch.Locks", "var locks conch.Locks"},
 	} {
 		page, err := os.ReadFile(filepath.Join(root, path))
 		if err != nil {

@@ -1,5 +1,5 @@
 // Package invite reads and writes invitations, the strings with which machines join a cluster.
-// docs/security.md describes the format. No error of this package quotes its input.
+// docs/internals/joining.md describes the format. No error of this package quotes its input.
 package invite
 
 import (

@@ -1,5 +1,5 @@
 // Package join founds clusters that pin keys, lets machines join them by invitation, and keeps the
-// keys and certificates of their members. docs/security.md describes the model.
+// keys and certificates of their members. docs/internals/joining.md describes the model.
 //
 // Three rules carry its security:
 //
