@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/conchlock/conch"
@@ -37,8 +38,8 @@ func (c *Client) RevokeAll(ctx context.Context, r conch.Request) (view.Revoked, 
 		return view.Revoked{}, err
 	}
 	if list.GetVersion() == 0 {
-		return view.Revoked{}, fault.Errorf(fault.ErrRefusedChange,
-			"conch: the peer at %s runs an earlier version of Conch, which cannot revoke everything: upgrade it, or ask another member", c.Addr())
+		return view.Revoked{}, fmt.Errorf("conch: %w", fault.Errorf(fault.ErrRefusedChange,
+			"the peer at %s runs an earlier version of Conch, which cannot revoke everything: upgrade it, or ask another member", c.Addr()))
 	}
 	answer, err := amend(ctx, c, conchv1connect.MembersClient.Revoke, &conchv1.RevokeRequest{All: true, Author: requester(r)})
 	return viewcodec.DecodeRevoked(answer.GetRevoked()), err

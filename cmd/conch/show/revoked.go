@@ -8,7 +8,7 @@ import (
 )
 
 // Revoked says what a revocation has done, and what it has left in force. Name is the ID or the client
-// that was revoked. If it was taken from the secret itself, the peer has seen whether that is a founding file.
+// that was revoked. If it was taken from the secret itself, it is known whether that is a founding file.
 func Revoked(name string, fromSecret bool, r view.Revoked) string {
 	var text strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
@@ -33,7 +33,7 @@ func Revoked(name string, fromSecret bool, r view.Revoked) string {
 	switch {
 	case r.CAExposed && fromSecret:
 		say("This founding file also contains " + stays)
-	case r.CAExposed || r.Version == 0:
+	case r.CAExposed:
 		say("If it is a founding file, it also contains " + stays)
 	}
 	switch unaware := strings.Join(r.Unaware, ", "); {
