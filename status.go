@@ -28,6 +28,9 @@ type Status struct {
 	Since       time.Time     `json:"since"`       // when it started
 	Peers       []PeerStatus  `json:"peers"`       // the others, sorted by name, except for those in Unlinked
 	Locks       []LockStatus  `json:"locks"`       // those held or waited for at this peer, sorted by name
+	// Site and Spare are as in PeerStatus.
+	Site  string `json:"site,omitempty"`
+	Spare bool   `json:"spare,omitempty"`
 	// Health says whether the peer is ready, and how many more failures the cluster survives.
 	Health view.Health `json:"health"`
 	// Abstains is how much longer this peer grants no votes, in nanoseconds. After a
@@ -64,7 +67,7 @@ func (s Status) Summary() string {
 	} else if slices.ContainsFunc(s.Peers, func(p PeerStatus) bool { return p.Up && p.CertificateEnds.IsZero() }) {
 		encryption = "partly encrypted"
 	}
-	return words.Cluster(len(h.Voters), len(voting), h.Survives, encryption)
+	return words.Cluster(len(h.Voters), len(voting), h.Survives, encryption) + words.Sites(h.Survives, h.Sites, h.CriticalSites)
 }
 
 // PeerStatus is what a peer knows about another peer.
@@ -76,6 +79,13 @@ type PeerStatus struct {
 	Up          bool      `json:"up"`          // messages can be exchanged both ways
 	Since       time.Time `json:"since"`       // when Up last changed
 	Reason      string    `json:"reason"`      // why it is down
+	// Site is the last one that the peer has named; see Config.Site.
+	Site string `json:"site,omitempty"`
+	// Spare means that the peer has no vote, but gets one if the cluster needs it.
+	Spare bool `json:"spare,omitempty"`
+	// Dead means that no voter has reached the peer for the cluster's replace-after, or for ten minutes
+	// if that is off.
+	Dead bool `json:"dead,omitempty"`
 	// RoundTrip is the most recently measured round-trip time, or 0 if it has not been
 	// measured.
 	RoundTrip time.Duration `json:"round_trip"`
@@ -128,7 +138,9 @@ func (p *Peer) status(now node.Status) Status {
 	if p.search != nil {
 		s.Gossip = p.search.Addr()
 	}
-	s.Managed, s.ClusterID, s.Health = p.managed, p.node.ClusterID(), p.Health()
+	survey := p.voters.Survey()
+	s.Managed, s.ClusterID, s.Health = p.managed, p.node.ClusterID(), survey.Health()
+	s.Site, s.Spare = survey.Peers[p.name].Site, survey.Spare(p.name)
 	s.Abstains, s.CertificateEnds, s.Store = now.Abstains, p.links.OwnCertificateEnds(), now.Store
 	for _, o := range now.Peers {
 		list := &s.Peers
@@ -138,7 +150,7 @@ func (p *Peer) status(now node.Status) Status {
 		*list = append(*list, PeerStatus{
 			Name: string(o.Name), Addr: p.links.Route(o.Name).Addr, Voter: slices.Contains(voters, o.Name), Incarnation: uint64(o.Incarnation),
 			Up: o.Up, Since: o.Since, Reason: o.Reason, RoundTrip: p.links.RoundTrip(o.Name), Suspected: o.Suspected,
-			CertificateEnds: p.links.CertificateEnds(o.Name),
+			CertificateEnds: p.links.CertificateEnds(o.Name), Site: survey.Peers[o.Name].Site, Spare: survey.Spare(o.Name), Dead: survey.Dead(o.Name),
 		})
 	}
 	for i := range now.Locks {

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,6 +14,7 @@ var (
 	ready      = prometheus.NewDesc("conch_ready", "1 if locks can be acquired at this peer now and, if it is a voter, it votes; else 0. /readyz and Peer.Ready say why not.", nil, nil)
 	tolerance  = prometheus.NewDesc("conch_failure_tolerance", "How many more voters may fail before this peer has no majority. Negative if it has none now.", nil, nil)
 	voterState = prometheus.NewDesc("conch_voter_state", "1 for the state that the voter is in, as this peer sees it: up, down, or wiped if it has lost the directory to which its vote belongs.", []string{"peer", "state"}, nil)
+	trouble    = prometheus.NewDesc("conch_cluster_trouble", "1 if the cluster has too few voters, a broken link, clocks that differ, or too many voters in one site, else 0. Only a peer with a majority can tell.", []string{"kind"}, nil)
 	abstaining = prometheus.NewDesc("conch_abstaining_seconds", "How much longer this peer grants no votes, because it may have forgotten the votes that it granted before its restart; 0 if it grants votes.", nil, nil)
 	held       = prometheus.NewDesc("conch_locks_held", "Locks that are held at this peer.", nil, nil)
 	wanted     = prometheus.NewDesc("conch_locks_wanted", "Locks that callers at this peer are waiting for.", nil, nil)
@@ -36,7 +38,7 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 	for _, c := range m.counted() {
 		c.Describe(to)
 	}
-	for _, d := range []*prometheus.Desc{ready, tolerance, voterState, abstaining, held, wanted, waiting, peerUp, ends, roundTrip, storeUsed, storeLimit, storeFault,
+	for _, d := range []*prometheus.Desc{ready, tolerance, voterState, trouble, abstaining, held, wanted, waiting, peerUp, ends, roundTrip, storeUsed, storeLimit, storeFault,
 		jobsKnown, jobState, jobFailures, jobFailedAt, jobPausedAt, jobOverlong,
 		jobOverdue, jobFailing, jobMissed, jobMissedAt, jobNext, jobSucceeded, jobTook} {
 		to <- d
@@ -63,6 +65,9 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 		for _, state := range []view.MemberState{view.MemberUp, view.MemberDown, view.MemberWiped} {
 			gauge(voterState, number(v.State == state), v.Name, string(state))
 		}
+	}
+	for _, kind := range []view.Trouble{view.TooFewVoters, view.BrokenLink, view.ClocksDiffer, view.VotesInOneSite} {
+		gauge(trouble, number(slices.Contains(s.Health.Troubles, kind)), string(kind))
 	}
 	gauge(abstaining, s.Abstains.Seconds())
 	var holds, wants, calls int
@@ -92,6 +97,9 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 		gauge(ends, float64(s.CertificateEnds.Unix()), s.Name)
 	}
 	for _, p := range s.Peers {
+		if p.Dead && !p.Voter { // A fleet leaves up to a thousand of them behind.
+			continue
+		}
 		if !p.CertificateEnds.IsZero() {
 			gauge(ends, float64(p.CertificateEnds.Unix()), p.Name)
 		}

@@ -21,13 +21,31 @@ type Health struct {
 	// Voters has all voters, sorted by name. It is empty if the peer runs an earlier release, and
 	// then only Ready and Reason are known.
 	Voters []Voter `json:"voters"`
-	// Warnings says which automatic changes of the voters are coming, and which ones lack a spare.
+	// Warnings says what an operator should know or repair, such as a missing spare or a broken link.
 	// Each is a sentence without a full stop.
 	Warnings []string `json:"warnings,omitempty"`
+	// Troubles has the kinds of lasting faults that the cluster has, for alerts. A peer without a
+	// majority reports none.
+	Troubles []Trouble `json:"troubles,omitempty"`
+	// Sites is in how many sites the voters are that are up. It is 0 unless each of them names its site.
+	// CriticalSites lists those whose loss would cost the majority.
+	Sites         int      `json:"sites,omitempty"`
+	CriticalSites []string `json:"critical_sites,omitempty"`
 	// Local means that the cluster is from conch init --local, so that its locks exclude only the
 	// programs of one machine.
 	Local bool `json:"local,omitempty"`
 }
+
+// Trouble is a kind of fault with which a cluster still grants locks.
+type Trouble string
+
+// The kinds of trouble. Later releases may add more.
+const (
+	TooFewVoters   Trouble = "too_few_voters" // The cluster has fewer voters than it wants.
+	BrokenLink     Trouble = "broken_link"    // Two members are running, but cannot reach each other.
+	ClocksDiffer   Trouble = "clocks"         // Two wall clocks are more than a minute apart.
+	VotesInOneSite Trouble = "site"           // The loss of one site would, or might, cost the majority.
+)
 
 // Voter says whether a voter can vote.
 type Voter struct {
@@ -52,7 +70,7 @@ func (h Health) Summary() string {
 			voting++
 		}
 	}
-	return words.Cluster(len(h.Voters), voting, h.Survives, "")
+	return words.Cluster(len(h.Voters), voting, h.Survives, "") + words.Sites(h.Survives, h.Sites, h.CriticalSites)
 }
 
 // String says in one line whether the peer is ready, followed by the Summary or the Reason.

@@ -1157,13 +1157,27 @@ components:
           items:
             $ref: "#/components/schemas/Voter"
         warnings:
-          description: "which automatic changes of the voters are coming, and which lack a spare"
+          description: "what an operator should know or repair"
           type: array
           items:
             type: string
         local:
           description: "conch init --local has made the cluster, so its locks exclude only the programs of one machine"
           type: boolean
+        troubles:
+          description: "for alerts: too_few_voters, broken_link, clocks or site"
+          type: array
+          items:
+            type: string
+        sites:
+          description: "of the voters that are up; 0 unless each of them names its site"
+          type: integer
+          format: uint32
+        criticalSites:
+          description: "those whose loss would cost the majority"
+          type: array
+          items:
+            type: string
     Voter:
       type: object
       description: "Voter says whether a voter can vote."
@@ -1242,6 +1256,15 @@ components:
           description: "until when its certificate is valid; absent if the connection is not encrypted"
           type: string
           format: date-time
+        site:
+          description: "the last one that it has named"
+          type: string
+        spare:
+          description: "it has no vote, but gets one if the cluster needs it"
+          type: boolean
+        dead:
+          description: "no voter has reached it for the cluster's replace-after"
+          type: boolean
     LockStatus:
       type: object
       description: "LockStatus is what a peer knows of a lock that is held or wanted there."

@@ -9,6 +9,10 @@ import (
 // field unready of the Roll.
 func EncodeHealth(h view.Health) *conchv1.Health {
 	to := &conchv1.Health{Votes: h.Votes, Majority: h.Majority, Survives: int32(h.Survives), Warnings: h.Warnings, Local: h.Local}
+	to.Sites, to.CriticalSites = uint32(h.Sites), h.CriticalSites
+	for _, kind := range h.Troubles {
+		to.Troubles = append(to.Troubles, string(kind))
+	}
 	for _, v := range h.Voters {
 		to.Voters = append(to.Voters, &conchv1.Voter{Name: v.Name, State: string(v.State), Votes: v.Votes, Reason: v.Reason})
 	}
@@ -20,6 +24,10 @@ func DecodeHealth(r *conchv1.Roll) view.Health {
 	h := r.GetHealth()
 	to := view.Health{Ready: r.GetUnready() == "", Reason: r.GetUnready(), Votes: h.GetVotes(), Majority: h.GetMajority(), Survives: int(h.GetSurvives())}
 	to.Warnings, to.Local = h.GetWarnings(), h.GetLocal()
+	to.Sites, to.CriticalSites = int(h.GetSites()), h.GetCriticalSites()
+	for _, kind := range h.GetTroubles() {
+		to.Troubles = append(to.Troubles, view.Trouble(kind))
+	}
 	for _, v := range h.GetVoters() {
 		to.Voters = append(to.Voters, view.Voter{Name: v.GetName(), State: view.MemberState(v.GetState()), Votes: v.GetVotes(), Reason: v.GetReason()})
 	}

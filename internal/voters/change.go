@@ -33,8 +33,10 @@ type Cluster struct {
 	Node    *node.Node
 	// Route returns the way from this peer to a member.
 	Route func(algo.PeerName) link.Route
-	Audit *audit.Log
-	Site  string // of this peer; may be empty
+	// ClockAhead returns by how much this peer's wall clock is ahead of a member's. It may be nil.
+	ClockAhead func(algo.PeerName) (_ time.Duration, known bool)
+	Audit      *audit.Log
+	Site       string // of this peer; may be empty
 
 	leaving atomic.Bool
 	rules   atomic.Uint64 // See SetRules.
@@ -67,6 +69,10 @@ func (c *Cluster) Survey() *Survey {
 	for _, m := range s.Members {
 		peer, route := s.Peers[m.Name], c.Route(m.Name)
 		peer.Addr, peer.Refuses = route.Addr, route.Refused
+		if peer.Up && c.ClockAhead != nil {
+			own, _ := c.ClockAhead(m.Name)
+			peer.ClockAhead = -own
+		}
 		s.Peers[m.Name] = peer
 	}
 	if s.PinsKeys() {

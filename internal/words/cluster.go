@@ -18,6 +18,20 @@ func Cluster(voters, voting, survives int, encryption string) string {
 	return text + ", survives " + counted(survives, "failure")
 }
 
+// Sites continues the text of Cluster, and says whether the cluster survives the loss of a site. It
+// returns "" if the sites are not known, or if the cluster survives no failure at all.
+func Sites(survives, sites int, critical []string) string {
+	switch {
+	case sites == 0 || survives < 1:
+		return ""
+	case len(critical) == 0:
+		return " or the loss of a site"
+	case len(critical) == 1:
+		return ", but not the loss of the site " + critical[0]
+	}
+	return ", but not the loss of a site"
+}
+
 func counted(n int, noun string) string {
 	switch n {
 	case 0:

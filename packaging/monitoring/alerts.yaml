@@ -1,6 +1,6 @@
 # Alerts for Conch. Name this file under rule_files in the configuration of Prometheus.
 #
-# Scrape the --admin address of every voter, with one scrape job for each cluster: the label
+# Scrape the --admin address of every voter and spare, with one scrape job for each cluster: the label
 # "job" tells clusters apart. After a change, run: promtool test rules alerts*_test.yaml
 groups:
   - name: conch
@@ -68,16 +68,50 @@ groups:
           summary: The next failure of a voter stops all locks.
           description: Do not restart a voter. conch status names those that cannot vote.
 
-      # The alerts about a peer's disk and holds cannot fire without its own metrics.
-      - alert: ConchPeerNotScraped
-        expr: |
-          up == 0 and on (job) conch_ready
-          unless on (job) max by (job, peer) (conch_peer_up) == 0
+      - alert: ConchTooFewVoters
+        expr: max by (job) (conch_cluster_trouble{kind="too_few_voters"}) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Prometheus gets no metrics from {{ $labels.instance }}, although no peer is down.
-          description: Check the admin address of that peer, and the certificate of Prometheus.
+          summary: The cluster has fewer voters than it wants.
+          description: Add a machine with conch invite, or lower the number with conch voters count.
+
+      - alert: ConchBrokenLink
+        expr: max by (job) (conch_cluster_trouble{kind="broken_link"}) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Two members are running, but cannot reach each other.
+          description: conch status names them. Check the firewalls and routes between them.
+
+      - alert: ConchClocksDiffer
+        expr: max by (job) (conch_cluster_trouble{kind="clocks"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The clocks of two peers are more than a minute apart, so jobs may run at the wrong time.
+          description: conch status names the peers. Synchronize the clocks, for example with NTP.
+
+      # The cluster spreads its votes by itself after replace-after, ten minutes by default.
+      - alert: ConchVotesInOneSite
+        expr: max by (job) (conch_cluster_trouble{kind="site"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The loss of one site may stop all locks.
+          description: conch status names the site, or the voters that have none.
+
+      # The alerts about a voter's disk and holds cannot fire without its own metrics. A voter is
+      # the one whose state it reports without having a link to it.
+      - alert: ConchPeerNotScraped
+        expr: |
+          max by (job, peer) (conch_peer_up{voter="true"}) == 1
+          unless on (job, peer) (conch_voter_state{state="up"} unless on (job, instance, peer) conch_peer_up)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Voter {{ $labels.peer }} is running, but Prometheus gets no metrics from it.
+          description: Check the admin address of that peer, the targets of Prometheus, and its credential.
 
       # Every voter reports the jobs of the whole cluster. The lock "other" counts those beyond
       # --admin-locks.

@@ -136,17 +136,41 @@ tests:
     input_series:
       - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
       - {series: 'conch_peer_up{job="conch", instance="a", peer="b", voter="true"}', values: 1x20 0x10}
+      - {series: 'conch_voter_state{job="conch", instance="a", peer="b", state="up"}', values: 1x20 0x10}
+      - {series: 'conch_peer_up{job="conch", instance="a", peer="c", voter="true"}', values: 1x30}
+      - {series: 'conch_voter_state{job="conch", instance="c", peer="c", state="up"}', values: 1x30}
+      - {series: 'conch_peer_up{job="conch", instance="a", peer="dead-spare", voter="false"}', values: 0x30}
       - {series: 'up{job="conch", instance="b"}', values: 0x30}
-      - {series: 'up{job="postgres", instance="p"}', values: 0x30}
+      - {series: 'up{job="conch", instance="dead-spare"}', values: 0x30}
     promql_expr_test:
       - expr: *firing
         eval_time: 15m
         exp_samples:
-          - {labels: '{alertname="ConchPeerNotScraped", job="conch", instance="b"}', value: 1}
+          - {labels: '{alertname="ConchPeerNotScraped", job="conch", peer="b"}', value: 1}
       - expr: *firing
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="ConchVoterAbsent", job="conch", peer="b"}', value: 1}
+
+  - name: only one of two peers sees what is wrong with the cluster
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x20}
+      - {series: 'conch_cluster_trouble{job="conch", instance="a", kind="too_few_voters"}', values: 1x20}
+      - {series: 'conch_cluster_trouble{job="conch", instance="a", kind="broken_link"}', values: 1x20}
+      - {series: 'conch_cluster_trouble{job="conch", instance="b", kind="broken_link"}', values: 0x20}
+      - {series: 'conch_cluster_trouble{job="conch", instance="a", kind="clocks"}', values: 1x20}
+      - {series: 'conch_cluster_trouble{job="conch", instance="a", kind="site"}', values: 1x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="ConchTooFewVoters", job="conch"}', value: 1}
+          - {labels: '{alertname="ConchBrokenLink", job="conch"}', value: 1}
+          - {labels: '{alertname="ConchClocksDiffer", job="conch"}', value: 1}
+          - {labels: '{alertname="ConchVotesInOneSite", job="conch"}', value: 1}
 
   - name: one job is overdue, one keeps failing, and one fails and is repeated
     interval: 1m

@@ -19,9 +19,9 @@ func Status() *cobra.Command {
 		Short: "Show the health of the cluster, its peers, locks and jobs",
 		Long: "Print whether the peer on this machine is ready, how many more failures the cluster\n" +
 			"survives, the other peers, the locks of the whole cluster, and the states of its jobs.\n" +
-			"Warnings name the voters that have lost their vote, and those that cannot keep notes and\n" +
-			"jobs, or soon will not. The exit code is 0 if the peer is ready, 1 if not, and 69 if no\n" +
-			"peer answers. To monitor jobs, use conch jobs --check.",
+			"Each line that begins with WARNING names something to repair, such as a voter that is\n" +
+			"down, a broken link or a full disk. The exit code is 0 if the peer is ready, 1 if not, and\n" +
+			"69 if no peer answers. To monitor jobs, use conch jobs --check.",
 		Args: exit.Args(),
 		RunE: o.local.Asking(o.runStatus),
 	}

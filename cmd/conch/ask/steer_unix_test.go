@@ -47,7 +47,7 @@ func TestSeeAndSteer(t *testing.T) {
 		return out + err
 	}
 	conchtest.Wait(t, "the peer to grant locks", func() bool { code, _, _ := runConch(t, "status", "--addr", addr); return code == exit.OK })
-	if out := ask(exit.OK, "status"); !strings.Contains(out, "peer a of cluster conch, relay, for ") || !strings.Contains(out, "locks can be acquired: 1 voter, not encrypted, survives no failure") || !strings.Contains(out, "no lock is held") {
+	if out := ask(exit.OK, "status"); !strings.Contains(out, "peer a of cluster conch, running for ") || !strings.Contains(out, "locks can be acquired: 1 voter, not encrypted, survives no failure") || !strings.Contains(out, "no lock is held") {
 		t.Errorf("status: %s", out)
 	}
 	watch := exec.Command(os.Args[0], "why", "x", "--watch", "--json", "--addr", addr)

@@ -17,13 +17,17 @@ import (
 
 // Status writes the health of a peer, who is there, and all locks.
 func Status(out io.Writer, s *conch.Status, v *view.View) error {
-	fmt.Fprintf(out, "peer %s of cluster %s, %s, for %s\n", s.Name, s.Cluster, s.Algorithm, Age(v.At.Sub(s.Since)))
+	var algorithm string
+	if s.Algorithm != "relay" {
+		algorithm = " " + s.Algorithm
+	}
+	fmt.Fprintf(out, "peer %s of cluster %s, running%s for %s\n", s.Name, s.Cluster, algorithm, Age(v.At.Sub(s.Since)))
 	health(out, s)
 	for _, w := range v.Warnings {
 		fmt.Fprintf(out, "WARNING: %s\n", w)
 	}
 	fmt.Fprintln(out)
-	if err := Peers(out, s, v.At); err != nil {
+	if err := peersInBrief(out, s, v.At); err != nil {
 		return err
 	}
 	fmt.Fprintln(out)
@@ -59,58 +63,137 @@ func health(out io.Writer, s *conch.Status) {
 }
 
 // unlinkedRemark explains the state of a peer without a vote at another such peer.
-const unlinkedRemark = "no link is needed; a voter knows whether it is up"
+const unlinkedRemark = "only the voters know whether it is up"
 
-// Peers writes a table of what a peer knew at that time.
-func Peers(out io.Writer, s *conch.Status, at time.Time) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	certificate := func(string) string { return "" } // a column that only clusters with TLS have
-	if !s.CertificateEnds.IsZero() {
-		certificate = func(text string) string { return text + "\t" }
-	}
-	fmt.Fprintf(w, "PEER\tSTATE\tSINCE\tROLE\tINCARNATION\tADDRESS\tROUND TRIP\t%s\n", certificate("CERTIFICATE UNTIL"))
-	row := func(p *conch.PeerStatus, state, trip, remark string) {
-		incarnation := "-"
-		if p.Incarnation > 0 {
-			incarnation = fmt.Sprint(p.Incarnation)
+// row is a peer in a table.
+type row struct {
+	conch.PeerStatus
+	state   string
+	remarks []string
+}
+
+// rows lists the peer that was asked, and then the others.
+func rows(s *conch.Status) (list []row) {
+	for i, p := range everybody(s) {
+		r := row{PeerStatus: p, state: "up"}
+		switch {
+		case i == 0 && s.Gossip != "":
+			r.remarks = []string{"this peer, found at " + s.Gossip}
+		case i == 0:
+			r.remarks = []string{"this peer"}
+		case !p.Up:
+			r.state, r.remarks = "down", []string{p.Reason}
+		}
+		if i == 0 && s.Abstains > 0 {
+			r.remarks = append(r.remarks, "starting")
+		}
+		if p.Suspected != "" {
+			r.remarks = append(r.remarks, "suspected: "+p.Suspected)
 		}
 		if slices.ContainsFunc(s.Health.Voters, func(v view.Voter) bool { return v.Name == p.Name && v.State == view.MemberWiped }) {
-			state = string(view.MemberWiped)
+			r.state = string(view.MemberWiped)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s%s\n", p.Name, state, Age(at.Sub(p.Since)), role(p.Voter), incarnation, cmp.Or(p.Addr, "-"), trip, certificate(until(p)), remark)
-	}
-	remark := "this peer"
-	if s.Gossip != "" {
-		remark += ", found at " + s.Gossip
-	}
-	if s.Abstains > 0 {
-		remark += fmt.Sprintf("; has just started: grants nothing for another %s", s.Abstains.Round(time.Millisecond))
-	}
-	row(&everybody(s)[0], "up", "-", remark)
-	for _, p := range s.Peers {
-		state, trip := "down", "-"
-		var remarks []string
-		if p.Up {
-			state = "up"
-		} else if p.Reason != "" {
-			remarks = append(remarks, p.Reason)
-		}
-		if p.Suspected != "" {
-			remarks = append(remarks, "suspected: "+p.Suspected)
-		}
-		if p.RoundTrip > 0 {
-			trip = p.RoundTrip.Round(time.Microsecond).String()
-		}
-		row(&p, state, trip, strings.Join(remarks, "; "))
+		list = append(list, r)
 	}
 	for _, p := range s.Unlinked {
-		remark := unlinkedRemark
+		r := row{p, "unlinked", []string{unlinkedRemark}}
 		if p.Suspected != "" {
-			remark = "suspected: " + p.Suspected
+			r.remarks = []string{"suspected: " + p.Suspected}
 		}
-		row(&p, "unlinked", "-", remark)
+		list = append(list, r)
+	}
+	return list
+}
+
+// column is a part of a table of peers.
+type column struct {
+	title string
+	cell  func(*row) string
+}
+
+// commonColumns returns the columns that an operator acts on.
+func commonColumns(list []row, at time.Time) []column {
+	columns := []column{
+		{"PEER", func(r *row) string { return r.Name }},
+		{"STATE", func(r *row) string { return r.state }},
+		{"SINCE", func(r *row) string { return Age(at.Sub(r.Since)) }},
+		{"ROLE", func(r *row) string { return role(r.Voter, r.Spare) }},
+	}
+	if slices.ContainsFunc(list, func(r row) bool { return r.Site != "" }) {
+		columns = append(columns, column{"SITE", func(r *row) string { return r.Site }})
+	}
+	return append(columns, column{"ADDRESS", func(r *row) string { return r.Addr }})
+}
+
+func table(out io.Writer, columns []column, list []row) error {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	for _, c := range columns {
+		fmt.Fprint(w, c.title, "\t")
+	}
+	fmt.Fprintln(w)
+	for _, r := range list {
+		for _, c := range columns {
+			fmt.Fprint(w, cmp.Or(c.cell(&r), "-"), "\t")
+		}
+		fmt.Fprintln(w, strings.Join(slices.DeleteFunc(r.remarks, func(text string) bool { return text == "" }), "; "))
 	}
 	return w.Flush()
+}
+
+// Peers writes a table of all that a peer knew about the peers at that time.
+func Peers(out io.Writer, s *conch.Status, at time.Time) error {
+	list := rows(s)
+	columns := append(commonColumns(list, at),
+		column{"INCARNATION", func(r *row) string { return unlessZero(r.Incarnation) }},
+		column{"ROUND TRIP", func(r *row) string { return unlessZero(r.RoundTrip.Round(time.Microsecond)) }},
+	)
+	if !s.CertificateEnds.IsZero() && s.CertificateEnds.Year() < lastYear {
+		columns = append(columns, column{"CERTIFICATE UNTIL", func(r *row) string { return until(&r.PeerStatus) }})
+	}
+	return table(out, columns, list)
+}
+
+func unlessZero[T comparable](value T) string {
+	var zero T
+	if value == zero {
+		return ""
+	}
+	return fmt.Sprint(value)
+}
+
+const (
+	// lastYear is when the certificates of members end.
+	lastYear = 9999
+	// certificateNotice is how long before the end of a certificate the status mentions it.
+	certificateNotice = 14 * 24 * time.Hour
+	// mostDead is how many dead members the status names.
+	mostDead = 5
+)
+
+// peersInBrief writes the table of conch status. Dead members without a vote share one line.
+func peersInBrief(out io.Writer, s *conch.Status, at time.Time) error {
+	var list []row
+	var dead []string
+	for _, r := range rows(s) {
+		switch {
+		case r.Dead && !r.Voter:
+			dead = append(dead, r.Name)
+			continue
+		case r.CertificateEnds.IsZero() && r.Up && !s.CertificateEnds.IsZero():
+			r.remarks = append(r.remarks, "not encrypted")
+		case !r.CertificateEnds.IsZero() && r.CertificateEnds.Sub(at) < certificateNotice:
+			r.remarks = append(r.remarks, "its certificate is valid until "+until(&r.PeerStatus))
+		}
+		list = append(list, r)
+	}
+	err := table(out, commonColumns(list, at), list)
+	switch {
+	case len(dead) > mostDead:
+		fmt.Fprintf(out, "%d members without a vote have been down for a long time; conch peers lists them, and conch remove takes them out\n", len(dead))
+	case len(dead) > 0:
+		fmt.Fprintf(out, "down for a long time, and without a vote: %s. If that is for good: conch remove %s\n", strings.Join(dead, ", "), strings.Join(dead, " "))
+	}
+	return err
 }
 
 // until says until when the certificate of a peer is valid.
@@ -129,12 +212,16 @@ func until(p *conch.PeerStatus) string {
 // everybody lists the peer that was asked, and then the others.
 func everybody(s *conch.Status) []conch.PeerStatus {
 	self := conch.PeerStatus{Name: s.Name, Addr: s.Addr, Voter: s.Voter, Incarnation: s.Incarnation, Up: true, Since: s.Since, CertificateEnds: s.CertificateEnds}
+	self.Site, self.Spare = s.Site, s.Spare
 	return append([]conch.PeerStatus{self}, s.Peers...)
 }
 
-func role(voter bool) string {
-	if voter {
+func role(voter, spare bool) string {
+	switch {
+	case voter:
 		return "voter"
+	case spare:
+		return "spare"
 	}
 	return "no vote"
 }

@@ -38,6 +38,9 @@ type rollPeer struct {
 	RoundTrip   *seconds  `json:"round_trip"` // null if it was never measured
 
 	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
+	Site            string    `json:"site,omitempty"`
+	Spare           bool      `json:"spare,omitempty"`
+	Dead            bool      `json:"dead,omitempty"`
 }
 
 // seconds is a duration as in "0.5s".
@@ -53,6 +56,7 @@ func RollOf(s *conch.Status, at time.Time) Roll {
 	var all []rollPeer
 	for _, p := range append(everybody(s), s.Unlinked...) {
 		to := rollPeer{Name: p.Name, Addr: p.Addr, Voter: p.Voter, Incarnation: p.Incarnation, Up: p.Up, Since: p.Since, Reason: p.Reason, Suspected: p.Suspected, CertificateEnds: p.CertificateEnds}
+		to.Site, to.Spare, to.Dead = p.Site, p.Spare, p.Dead
 		if p.RoundTrip > 0 {
 			to.RoundTrip = new(seconds(p.RoundTrip))
 		}

@@ -17,7 +17,7 @@ func Voters(out io.Writer, v *view.Voters) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "PEER\tROLE\tSTATE\tADDRESS\t")
 	for _, m := range v.Members {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", m.Name, role(m.Voter), m.State, cmp.Or(m.Addr, "-"), strings.Join(remarks(v, m), "; "))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", m.Name, role(m.Voter, v.WantVoters > 0 && !m.NoVote), m.State, cmp.Or(m.Addr, "-"), strings.Join(remarks(v, m), "; "))
 	}
 	switch {
 	case isLocal(v):

@@ -12,6 +12,8 @@ import (
 type Peer struct {
 	Name      string    `json:"name"`
 	Voter     bool      `json:"voter"`
+	Spare     bool      `json:"spare,omitempty"`
+	Site      string    `json:"site,omitempty"`
 	Algorithm string    `json:"algorithm"`
 	Links     []Link    `json:"links"`
 	Addr      string    `json:"addr"`
@@ -25,6 +27,9 @@ type Peer struct {
 type Link struct {
 	Name   string    `json:"name"`
 	Voter  bool      `json:"voter"`
+	Spare  bool      `json:"spare,omitempty"`
+	Site   string    `json:"site,omitempty"`
+	Dead   bool      `json:"dead,omitempty"`
 	Up     bool      `json:"up"`
 	Reason string    `json:"reason,omitempty"` // why it is down
 	Addr   string    `json:"addr"`
@@ -36,7 +41,7 @@ type Link struct {
 func peerOf(s conch.Status) *Peer {
 	p := &Peer{
 		Name: s.Name, Voter: s.Voter, Algorithm: s.Algorithm, Links: []Link{}, Addr: s.Addr, Since: s.Since,
-		Health: s.Health, Summary: s.Summary(),
+		Health: s.Health, Summary: s.Summary(), Spare: s.Spare, Site: s.Site,
 	}
 	for _, o := range s.Peers {
 		p.Links = append(p.Links, linkOf(o, false))
@@ -48,5 +53,8 @@ func peerOf(s conch.Status) *Peer {
 }
 
 func linkOf(p conch.PeerStatus, unlinked bool) Link {
-	return Link{Name: p.Name, Voter: p.Voter, Up: p.Up, Reason: cmp.Or(p.Suspected, p.Reason), Addr: p.Addr, Since: p.Since, Unlinked: unlinked}
+	return Link{
+		Name: p.Name, Voter: p.Voter, Spare: p.Spare, Site: p.Site, Dead: p.Dead,
+		Up: p.Up, Reason: cmp.Or(p.Suspected, p.Reason), Addr: p.Addr, Since: p.Since, Unlinked: unlinked,
+	}
 }

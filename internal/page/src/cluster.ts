@@ -85,6 +85,8 @@ export interface Health {
 export interface Member {
   name: string;
   voter: boolean;
+  spare?: boolean;
+  site?: string;
   addr: string;
   since?: string;
 }
@@ -93,6 +95,7 @@ export interface Link extends Member {
   up: boolean;
   reason?: string;
   unlinked?: boolean;
+  dead?: boolean;
 }
 
 export interface Status extends Member {

@@ -23,9 +23,9 @@ export function peerRows(live: Live): Row[] {
   const ranked: { rank: number; row: Row }[] = [];
   for (const peer of [{ ...status, up: true }, ...status.links]) {
     const c = condition(peer, status, unreached.get(peer.name) ?? []);
-    const role = peer.voter ? "voter" : "no vote";
+    const role = (peer.voter ? "voter" : peer.spare ? "spare" : "no vote") + (peer.site ? ` in ${peer.site}` : "");
     const cells = (): Cell[] => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"]];
-    const rank = (c.tone === "bad" || c.tone === "warn" ? 0 : 2) + (peer.voter ? 0 : 1);
+    const rank = (c.tone === "bad" || c.tone === "warn" ? 0 : c.state === "down" ? 4 : 2) + (peer.voter ? 0 : 1);
     ranked.push({ rank, row: { name: peer.name, isLock: false, words: `${role} ${c.state} ${peer.addr}`, cells } });
   }
   type Ranked = (typeof ranked)[number];
@@ -47,10 +47,10 @@ function unreachedBy(others: Status[]): Map<string, string[]> {
 
 function condition(peer: Link, status: Status, unreached: string[]): Condition {
   if (peer.unlinked) {
-    return { state: "unlinked", tone: "plain", remarks: [peer.reason || "no link is needed; a voter knows whether it is up"] };
+    return { state: "unlinked", tone: "plain", remarks: [peer.reason || "only the voters know whether it is up"] };
   }
   if (!peer.up) {
-    return { state: "down", tone: "bad", remarks: [peer.reason ?? ""] };
+    return { state: "down", tone: peer.dead && !peer.voter ? "plain" : "bad", remarks: [peer.reason ?? ""] };
   }
   const self = peer.name === status.name;
   const voter = status.health.voters?.find((v: { name: string }): boolean => v.name === peer.name);

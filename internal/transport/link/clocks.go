@@ -6,8 +6,8 @@ import (
 	"github.com/conchlock/conch/algo"
 )
 
-// clockTolerance is by how much the wall clocks of two peers may differ without a warning.
-const clockTolerance = time.Minute
+// ClockTolerance is by how much the wall clocks of two peers may differ without a warning.
+const ClockTolerance = time.Minute
 
 // reading is what another peer's wall clock showed at a moment.
 type reading struct {
@@ -27,7 +27,7 @@ func (o *outgoing) hearClock(theirs time.Time) {
 	}
 	p, r := o.peer, &reading{theirs, time.Now()}
 	o.clock.Store(r)
-	far := r.ahead().Abs() > clockTolerance
+	far := r.ahead().Abs() > ClockTolerance
 	if warned := p.clockFar.Swap(far); far && !warned {
 		p.t.cfg.Logger.Warn("the clocks of two peers are far apart: locks are safe, but jobs may run at the wrong time; synchronize the clocks, for example with NTP",
 			"peer", p.name, "this_clock_ahead_by", r.ahead().Round(time.Second))

@@ -379,12 +379,15 @@ func (x *Roll) GetClientAddrs() []string {
 // Health says which voters can vote, as the peer that is asked sees it.
 type Health struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Votes         bool                   `protobuf:"varint,1,opt,name=votes,proto3" json:"votes,omitempty"`       // that peer casts votes now
-	Majority      bool                   `protobuf:"varint,2,opt,name=majority,proto3" json:"majority,omitempty"` // enough voters can vote for that peer to acquire locks
-	Survives      int32                  `protobuf:"varint,3,opt,name=survives,proto3" json:"survives,omitempty"` // how many more voters may fail; negative without a majority
-	Voters        []*Voter               `protobuf:"bytes,4,rep,name=voters,proto3" json:"voters,omitempty"`      // sorted by name
-	Warnings      []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`  // which automatic changes of the voters are coming, and which lack a spare
-	Local         bool                   `protobuf:"varint,6,opt,name=local,proto3" json:"local,omitempty"`       // conch init --local has made the cluster, so its locks exclude only the programs of one machine
+	Votes         bool                   `protobuf:"varint,1,opt,name=votes,proto3" json:"votes,omitempty"`                                     // that peer casts votes now
+	Majority      bool                   `protobuf:"varint,2,opt,name=majority,proto3" json:"majority,omitempty"`                               // enough voters can vote for that peer to acquire locks
+	Survives      int32                  `protobuf:"varint,3,opt,name=survives,proto3" json:"survives,omitempty"`                               // how many more voters may fail; negative without a majority
+	Voters        []*Voter               `protobuf:"bytes,4,rep,name=voters,proto3" json:"voters,omitempty"`                                    // sorted by name
+	Warnings      []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`                                // what an operator should know or repair
+	Local         bool                   `protobuf:"varint,6,opt,name=local,proto3" json:"local,omitempty"`                                     // conch init --local has made the cluster, so its locks exclude only the programs of one machine
+	Troubles      []string               `protobuf:"bytes,7,rep,name=troubles,proto3" json:"troubles,omitempty"`                                // for alerts: too_few_voters, broken_link, clocks or site
+	Sites         uint32                 `protobuf:"varint,8,opt,name=sites,proto3" json:"sites,omitempty"`                                     // of the voters that are up; 0 unless each of them names its site
+	CriticalSites []string               `protobuf:"bytes,9,rep,name=critical_sites,json=criticalSites,proto3" json:"critical_sites,omitempty"` // those whose loss would cost the majority
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -459,6 +462,27 @@ func (x *Health) GetLocal() bool {
 		return x.Local
 	}
 	return false
+}
+
+func (x *Health) GetTroubles() []string {
+	if x != nil {
+		return x.Troubles
+	}
+	return nil
+}
+
+func (x *Health) GetSites() uint32 {
+	if x != nil {
+		return x.Sites
+	}
+	return 0
+}
+
+func (x *Health) GetCriticalSites() []string {
+	if x != nil {
+		return x.CriticalSites
+	}
+	return nil
 }
 
 // Voter says whether a voter can vote.
@@ -628,6 +652,9 @@ type Peer struct {
 	Suspected       string                 `protobuf:"bytes,8,opt,name=suspected,proto3" json:"suspected,omitempty"`                                     // why who finds peers holds it for dead or gone; a hint
 	RoundTrip       *durationpb.Duration   `protobuf:"bytes,9,opt,name=round_trip,json=roundTrip,proto3" json:"round_trip,omitempty"`                    // to it and back, when last measured; absent if never
 	CertificateEnds *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=certificate_ends,json=certificateEnds,proto3" json:"certificate_ends,omitempty"` // until when its certificate is valid; absent if the connection is not encrypted
+	Site            string                 `protobuf:"bytes,11,opt,name=site,proto3" json:"site,omitempty"`                                              // the last one that it has named
+	Spare           bool                   `protobuf:"varint,12,opt,name=spare,proto3" json:"spare,omitempty"`                                           // it has no vote, but gets one if the cluster needs it
+	Dead            bool                   `protobuf:"varint,13,opt,name=dead,proto3" json:"dead,omitempty"`                                             // no voter has reached it for the cluster's replace-after
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -730,6 +757,27 @@ func (x *Peer) GetCertificateEnds() *timestamppb.Timestamp {
 		return x.CertificateEnds
 	}
 	return nil
+}
+
+func (x *Peer) GetSite() string {
+	if x != nil {
+		return x.Site
+	}
+	return ""
+}
+
+func (x *Peer) GetSpare() bool {
+	if x != nil {
+		return x.Spare
+	}
+	return false
+}
+
+func (x *Peer) GetDead() bool {
+	if x != nil {
+		return x.Dead
+	}
+	return false
 }
 
 // LockStatus is what a peer knows of a lock that is held or wanted there.
@@ -864,14 +912,17 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"cluster_id\x18\x15 \x01(\x04R\tclusterId\x12*\n" +
 	"\bunlinked\x18: \x03(\v2\x0e.conch.v1.PeerR\bunlinked\x12(\n" +
 	"\x06health\x18\f \x01(\v2\x10.conch.v1.HealthR\x06health\x12!\n" +
-	"\fclient_addrs\x18, \x03(\tR\vclientAddrs\"\xb1\x01\n" +
+	"\fclient_addrs\x18, \x03(\tR\vclientAddrs\"\x8a\x02\n" +
 	"\x06Health\x12\x14\n" +
 	"\x05votes\x18\x01 \x01(\bR\x05votes\x12\x1a\n" +
 	"\bmajority\x18\x02 \x01(\bR\bmajority\x12\x1a\n" +
 	"\bsurvives\x18\x03 \x01(\x05R\bsurvives\x12'\n" +
 	"\x06voters\x18\x04 \x03(\v2\x0f.conch.v1.VoterR\x06voters\x12\x1a\n" +
 	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x12\x14\n" +
-	"\x05local\x18\x06 \x01(\bR\x05local\"_\n" +
+	"\x05local\x18\x06 \x01(\bR\x05local\x12\x1a\n" +
+	"\btroubles\x18\a \x03(\tR\btroubles\x12\x14\n" +
+	"\x05sites\x18\b \x01(\rR\x05sites\x12%\n" +
+	"\x0ecritical_sites\x18\t \x03(\tR\rcriticalSites\"_\n" +
 	"\x05Voter\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
@@ -883,7 +934,7 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\x05blank\x18\x03 \x01(\bR\x05blank\x12\x18\n" +
 	"\afailing\x18\x04 \x01(\bR\afailing\x12\x19\n" +
 	"\bdisk_low\x18\x05 \x01(\bR\adiskLow\x12\x18\n" +
-	"\awarning\x18\x06 \x01(\tR\awarning\"\xdf\x02\n" +
+	"\awarning\x18\x06 \x01(\tR\awarning\"\x9d\x03\n" +
 	"\x04Peer\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x14\n" +
@@ -896,7 +947,10 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\n" +
 	"round_trip\x18\t \x01(\v2\x19.google.protobuf.DurationR\troundTrip\x12E\n" +
 	"\x10certificate_ends\x18\n" +
-	" \x01(\v2\x1a.google.protobuf.TimestampR\x0fcertificateEnds\"\x81\x02\n" +
+	" \x01(\v2\x1a.google.protobuf.TimestampR\x0fcertificateEnds\x12\x12\n" +
+	"\x04site\x18\v \x01(\tR\x04site\x12\x14\n" +
+	"\x05spare\x18\f \x01(\bR\x05spare\x12\x12\n" +
+	"\x04dead\x18\r \x01(\bR\x04dead\"\x81\x02\n" +
 	"\n" +
 	"LockStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +

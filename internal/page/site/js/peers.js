@@ -10,9 +10,9 @@ export function peerRows(live) {
     const ranked = [];
     for (const peer of [{ ...status, up: true }, ...status.links]) {
         const c = condition(peer, status, unreached.get(peer.name) ?? []);
-        const role = peer.voter ? "voter" : "no vote";
+        const role = (peer.voter ? "voter" : peer.spare ? "spare" : "no vote") + (peer.site ? ` in ${peer.site}` : "");
         const cells = () => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"]];
-        const rank = (c.tone === "bad" || c.tone === "warn" ? 0 : 2) + (peer.voter ? 0 : 1);
+        const rank = (c.tone === "bad" || c.tone === "warn" ? 0 : c.state === "down" ? 4 : 2) + (peer.voter ? 0 : 1);
         ranked.push({ rank, row: { name: peer.name, isLock: false, words: `${role} ${c.state} ${peer.addr}`, cells } });
     }
     return ranked.sort((a, b) => a.rank - b.rank || a.row.name.localeCompare(b.row.name)).map((r) => r.row);
@@ -30,10 +30,10 @@ function unreachedBy(others) {
 }
 function condition(peer, status, unreached) {
     if (peer.unlinked) {
-        return { state: "unlinked", tone: "plain", remarks: [peer.reason || "no link is needed; a voter knows whether it is up"] };
+        return { state: "unlinked", tone: "plain", remarks: [peer.reason || "only the voters know whether it is up"] };
     }
     if (!peer.up) {
-        return { state: "down", tone: "bad", remarks: [peer.reason ?? ""] };
+        return { state: "down", tone: peer.dead && !peer.voter ? "plain" : "bad", remarks: [peer.reason ?? ""] };
     }
     const self = peer.name === status.name;
     const voter = status.health.voters?.find((v) => v.name === peer.name);
