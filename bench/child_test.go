@@ -45,6 +45,8 @@ func TestMain(m *testing.M) {
 		err = programsChild(os.Stdin, os.Stdout)
 	case "spinner":
 		err = spinnerChild(os.Stdin)
+	case "survivor":
+		err = survivorChild(os.Stdin, os.Stdout)
 	case "peer":
 		err = peerChild(os.Stdin, os.Stdout)
 	}

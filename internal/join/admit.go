@@ -3,54 +3,17 @@ package join
 import (
 	"errors"
 	"net"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/voters"
 )
 
-// queue has the machines that wait for the next version. Each version takes a TTL, so it admits all of them.
-type queue struct {
-	mu      sync.Mutex
-	waiting []*applicant
-	filled  chan struct{} // has an element if somebody may be waiting
-}
-
+// applicant is a machine that waits for the next version.
 type applicant struct {
 	voters.Joiner
 	result chan reply
-}
-
-// add reports false if the queue is full.
-func (q *queue) add(a *applicant) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if len(q.waiting) >= membership.MaxMembers {
-		return false
-	}
-	q.waiting = append(q.waiting, a)
-	select {
-	case q.filled <- struct{}{}:
-	default:
-	}
-	return true
-}
-
-func (q *queue) all() []*applicant {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return slices.Clone(q.waiting)
-}
-
-func (q *queue) finish(a *applicant, r reply) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.waiting = slices.DeleteFunc(q.waiting, func(other *applicant) bool { return other == a })
-	a.result <- r
 }
 
 // admit answers a request to join, whose caller has proven to have a key. That is an invitation's,
@@ -69,14 +32,14 @@ func (m *Member) admit(s *stranger, proven algo.Key, a application) reply {
 	}
 	s.trust()
 	joiner := voters.Joiner{Name: a.Name, Addr: a.Addr, ClientAddr: a.ClientAddr, Key: a.Key, NoVote: a.NoVote, Invitation: proven}
-	if _, refused := voters.Admit(c, []voters.Joiner{joiner}, now); refused[0] != nil && m.current() {
+	if _, refused := voters.Admit(c, []voters.Joiner{joiner}, cluster.Survey().DeadKeys(), now); refused[0] != nil && m.current() {
 		return reply{Refusal: refuse("Name", "%v", refused[0])}
 	}
 	if err := m.connectBack(a); err != nil {
 		return reply{Refusal: refuse("Advertise", "the cluster cannot reach this machine at %v. Open that port in the firewall, or give another address with --advertise", err)}
 	}
 	waits := &applicant{joiner, make(chan reply, 1)}
-	if !m.queue.add(waits) {
+	if !m.joiners.add(waits) {
 		return reply{Later: "too many machines are joining"}
 	}
 	select {
@@ -105,33 +68,25 @@ func (m *Member) connectBack(a application) error {
 	return err
 }
 
-// admitAll serves the queue.
-func (m *Member) admitAll() {
-	for {
-		select {
-		case <-m.ctx.Done():
-			return
-		case <-m.queue.filled:
-		}
-		for len(m.queue.all()) > 0 {
-			m.admitBatch()
-		}
-	}
+// decide ends an applicant's wait.
+func (m *Member) decide(a *applicant, r reply) {
+	m.joiners.remove(a)
+	a.result <- r
 }
 
 // admitBatch proposes one version for all who wait when the voters are ready for it. Invitations are
 // checked against the version on which that proposal rests, so a member that has missed a
 // revocation cannot honour the invitation.
 func (m *Member) admitBatch() {
-	batch := m.queue.all()
+	batch := m.joiners.all()
 	var refused []error
 	next, err := m.cluster.Load().AmendAdmitting(m.ctx, records.Author{By: "conch join"}, func(c algo.Configuration) (next algo.Configuration, admitted []voters.Joiner, _ error) {
-		batch = m.queue.all()
+		batch = m.joiners.all()
 		joiners := make([]voters.Joiner, len(batch))
 		for i, a := range batch {
 			joiners[i] = a.Joiner
 		}
-		next, refused = voters.Admit(c, joiners, time.Now())
+		next, refused = voters.Admit(c, joiners, m.cluster.Load().Survey().DeadKeys(), time.Now())
 		for i, j := range joiners {
 			if refused[i] == nil {
 				admitted = append(admitted, j)
@@ -142,14 +97,14 @@ func (m *Member) admitBatch() {
 	for i, a := range batch {
 		switch {
 		case err != nil:
-			m.queue.finish(a, reply{Later: err.Error()})
+			m.decide(a, reply{Later: err.Error()})
 		case refused[i] == nil:
-			m.queue.finish(a, reply{})
+			m.decide(a, reply{})
 		case errors.Is(refused[i], voters.ErrNextBatch):
 		case voters.CheckInvitation(next, a.Invitation, time.Now()) != nil:
-			m.queue.finish(a, reply{Refusal: refuse("Invitation", "%v", refused[i])})
+			m.decide(a, reply{Refusal: refuse("Invitation", "%v", refused[i])})
 		default:
-			m.queue.finish(a, reply{Refusal: refuse("Name", "%v", refused[i])})
+			m.decide(a, reply{Refusal: refuse("Name", "%v", refused[i])})
 		}
 	}
 }

@@ -53,7 +53,7 @@ func (m *Member) Invite(ctx context.Context, o Invite, by records.Author) (strin
 		return "", refuseChange("a reusable invitation admits any number of machines, so give it no number")
 	}
 	var made *invite.Invitation
-	_, err := m.cluster.Load().Amend(ctx, by, func(c algo.Configuration) (algo.Configuration, error) {
+	err := m.list(ctx, by, func(c algo.Configuration) (algo.Configuration, error) {
 		if made == nil || made.CA != c.CA {
 			made = new(invite.New(m.addrs(c), c.CA, o.Reusable, time.Now()))
 		}
@@ -91,7 +91,7 @@ func (m *Member) InviteClient(ctx context.Context, name string, by records.Autho
 	}
 	key, now := privateKey{certs.NewKey()}, time.Now()
 	var made credential.Credential
-	_, err := m.cluster.Load().Amend(ctx, by, func(c algo.Configuration) (algo.Configuration, error) {
+	err := m.list(ctx, by, func(c algo.Configuration) (algo.Configuration, error) {
 		next, err := voters.AddClient(c, algo.Client{Name: name, Key: key.fingerprint(), Created: now.Unix()})
 		if err == nil {
 			made, err = m.credential(c, name, key)

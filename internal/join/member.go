@@ -32,7 +32,8 @@ type Member struct {
 	changed  chan struct{}                      // tells run of a new version
 	cluster  atomic.Pointer[voters.Cluster]     // nil until Start
 	gate     gate
-	queue    queue
+	joiners  queue[applicant]
+	entries  queue[entry]
 	leaving  atomic.Int32 // calls that are removing this member
 	orphaned atomic.Bool  // It has logged that the cluster was recovered without it.
 
@@ -71,7 +72,7 @@ func (e *entrant) member(given *invite.Invitation) (*Member, error) {
 		k.ClientAddr = cmp.Or(clientAddr(e.ClientAddr, k.Addr), voters.MovedAlong(own, k.Addr))
 	}
 	m := &Member{host: e.Host, logger: e.Logger, keys: k, moved: k.Info != e.keys.Info, changed: make(chan struct{}, 1)}
-	m.queue.filled = make(chan struct{}, 1)
+	m.joiners.filled, m.entries.filled = make(chan struct{}, 1), make(chan struct{}, 1)
 	m.config.Store(&e.config)
 	m.gate.expect(e.config)
 	if err := m.consider(given); err != nil {
@@ -163,7 +164,8 @@ func (m *Member) Start(cluster *voters.Cluster) {
 	}
 	m.cluster.Store(cluster)
 	m.work.Go(m.run)
-	m.work.Go(m.admitAll)
+	m.work.Go(func() { m.joiners.serve(m.ctx, m.admitBatch) })
+	m.work.Go(func() { m.entries.serve(m.ctx, m.listBatch) })
 	m.work.Go(m.announce)
 	m.work.Go(m.checkAddress)
 }

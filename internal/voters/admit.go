@@ -48,15 +48,18 @@ type Joiner struct {
 // A machine that is a member with the same key is admitted again without an invitation. One that has
 // the name and the address of a member, but another key, has lost its disk: the old key and its vote
 // end together.
-func Admit(c algo.Configuration, joiners []Joiner, now time.Time) (next algo.Configuration, refused []error) {
+//
+// Dead has the keys of the dead members, as from Survey.DeadKeys. Their names are free at any address,
+// and a full list drops the first of them that has no vote.
+func Admit(c algo.Configuration, joiners []Joiner, dead []algo.Key, now time.Time) (next algo.Configuration, refused []error) {
 	next, refused = c, make([]error, len(joiners))
 	for i, j := range joiners {
-		admitted, err := admit(next, j, now)
+		admitted, err := admit(next, j, dead, now)
 		before, _ := c.Member(j.Name)
-		switch m, _ := next.Member(j.Name); {
+		switch m, listed := next.Member(j.Name); {
 		case err != nil:
 			refused[i] = err
-		case m.Key != before.Key && m.Key != j.Key:
+		case listed && m.Key != before.Key && m.Key != j.Key:
 			refused[i] = fmt.Errorf("another machine is joining as %s: choose another name with --name", j.Name)
 		case len(admitted.Voters()) < len(c.Voters())-1:
 			refused[i] = ErrNextBatch
@@ -67,7 +70,7 @@ func Admit(c algo.Configuration, joiners []Joiner, now time.Time) (next algo.Con
 	return next, refused
 }
 
-func admit(c algo.Configuration, j Joiner, now time.Time) (algo.Configuration, error) {
+func admit(c algo.Configuration, j Joiner, dead []algo.Key, now time.Time) (algo.Configuration, error) {
 	if err := errors.Join(j.Name.Check(), discovery.CheckAddr(j.Addr)); err != nil {
 		return c, err
 	}
@@ -81,12 +84,15 @@ func admit(c algo.Configuration, j Joiner, now time.Time) (algo.Configuration, e
 			return c, err
 		}
 	}
-	other := slices.IndexFunc(c.Members, func(o algo.Member) bool { return o.Addr == j.Addr && o.Name != j.Name })
+	if !known && len(c.Members) >= membership.MaxMembers {
+		var err error
+		if c, err = makeRoom(c, dead); err != nil {
+			return c, err
+		}
+	}
 	switch {
-	case known && m.Addr != j.Addr && (m.Key != j.Key || m.Votes):
+	case known && m.Addr != j.Addr && (m.Key == j.Key && m.Votes || m.Key != j.Key && !slices.Contains(dead, m.Key)):
 		return c, fmt.Errorf("the name %s is taken by the member at %s: choose another with --name or, if that machine is gone, run conch remove %[1]s", j.Name, m.Addr)
-	case other >= 0:
-		return c, fmt.Errorf("%s is the address of the member %s: join with --name %[2]s, or run conch remove %[2]s", j.Addr, c.Members[other].Name)
 	case known && m.Key == j.Key:
 		m.Addr, m.ClientAddr = j.Addr, j.ClientAddr
 	default:
@@ -95,6 +101,16 @@ func admit(c algo.Configuration, j Joiner, now time.Time) (algo.Configuration, e
 	}
 	c = with(c, m)
 	return c, membership.Check(c)
+}
+
+// makeRoom removes the first dead member without a vote.
+func makeRoom(c algo.Configuration, dead []algo.Key) (algo.Configuration, error) {
+	for _, key := range dead {
+		if i := slices.IndexFunc(c.Members, func(m algo.Member) bool { return m.Key == key && !m.Votes }); i >= 0 {
+			return without(c, c.Members[i].Name), nil
+		}
+	}
+	return c, fmt.Errorf("the cluster has %d members, and no more are allowed: take some out with conch remove, or let this machine be a client", len(c.Members))
 }
 
 // CheckInvitation returns why an invitation admits nobody, or nil.

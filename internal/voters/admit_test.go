@@ -37,7 +37,9 @@ func TestAdmit(t *testing.T) {
 		{"a", []string{"b b:1 B once", "c c:1 C once", "d d:1 D always"}, "a b? d?", []string{"", "has been used", ""}},
 		{"a", []string{"b b:1 B used", "b b:1 B expired", "b b:1 B other"}, "a", []string{"has been used", "expired at 2030-01-01T12:00:00Z", "revoked"}},
 		{"a", []string{"b b:1 B billing", "b b:1 B a"}, "a", []string{"revoked", "revoked"}},
-		{"a b", []string{"b x:1 B once", "c b:1 C once", "c c:1 C once"}, "a b c?", []string{"--name or, if that machine is gone, run conch remove b", "address of the member b", ""}},
+		{"a b", []string{"b x:1 B once", "c b:1 C once"}, "a b c?", []string{"--name or, if that machine is gone, run conch remove b", ""}},
+		{"a b z?", []string{"z x:1 X always", "z y:1 Y always"}, "a b z?", []string{"", "is taken"}},
+		{"a b z", []string{"z x:1 z always"}, "a b z", []string{"is taken"}},
 		{"a b", []string{"c c:1 b once", "c c:1 once once", "C c:1 C once", "c c C once"}, "a b", []string{"listed twice", "listed twice", `"C"`, "HOST:PORT"}},
 		{"a", []string{"b b:1 B always", "b b:1 X always", "b b:1 B always"}, "a b?", []string{"", "another machine", ""}},
 		{"a b c?", []string{"b b:1 b used", "c x:1 c other", "b y:1 b always"}, "a b c?", []string{"", "", "is taken"}},
@@ -51,7 +53,7 @@ func TestAdmit(t *testing.T) {
 			joiners = append(joiners, Joiner{Name: algo.PeerName(f[0]), Addr: f[1], Key: keyOf(f[2]), Invitation: keyOf(f[3])})
 		}
 		before := invited(c.members)
-		next, refused := Admit(before, joiners, noon())
+		next, refused := Admit(before, joiners, []algo.Key{keyOf("z")}, noon())
 		if got := marks(next); got != c.want || !reflect.DeepEqual(before, invited(c.members)) {
 			t.Errorf("%s and %q: got %s, want %s; the argument is now %v", c.members, c.joiners, got, c.want, before)
 		}
@@ -62,6 +64,25 @@ func TestAdmit(t *testing.T) {
 				t.Errorf("%s and %q: the key of %s is not pinned", c.members, c.joiners, j.Name)
 			}
 		}
+	}
+}
+
+func TestFullListDropsDeadSpares(t *testing.T) {
+	c := invited("a b c")
+	for i := len(c.Members); i < membership.MaxMembers; i++ {
+		name := fmt.Sprintf("m%04d", i)
+		c.Members = append(c.Members, algo.Member{Name: algo.PeerName(name), Addr: name + ":1", Key: keyOf(name)})
+	}
+	var joiners []Joiner
+	for _, name := range []string{"x", "m0009", "y"} {
+		joiners = append(joiners, Joiner{Name: algo.PeerName(name), Addr: "new:1", Key: keyOf("new " + name), Invitation: keyOf("always")})
+	}
+	next, refused := Admit(c, joiners, []algo.Key{keyOf("c"), keyOf("m0009"), keyOf("m0005")}, noon())
+	if refused[0] != nil || refused[1] != nil || !strings.Contains(fmt.Sprint(refused[2]), "conch remove") {
+		t.Errorf("refused: %v", refused)
+	}
+	if text := amendment(c, next, nil); len(next.Voters()) != 3 || !strings.HasSuffix(text, "without a vote, m0005, which is dead, is removed to make room") {
+		t.Errorf("the voters are %v after: %s", next.Voters(), text)
 	}
 }
 

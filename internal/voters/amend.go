@@ -176,6 +176,11 @@ func amendment(from, to algo.Configuration, admitted []Joiner) string {
 			add("%s uses the invitation %s", m.Name, admitted[i].Invitation.ID())
 		}
 	}
+	for _, m := range from.Members {
+		if _, stays := to.Member(m.Name); !stays {
+			add("%s, which is dead, is removed to make room", m.Name)
+		}
+	}
 	for _, i := range to.Invitations {
 		if !from.Pins(algo.InvitationKey, i.Key.ID(), i.Key) {
 			add("the invitation %s is made", i.Key.ID())

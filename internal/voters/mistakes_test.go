@@ -11,7 +11,7 @@ func TestMistakes(t *testing.T) {
 	for _, m := range []struct{ what, test, in, old, new string }{
 		{"an invitation is not spent", "Admit", "spend", "c.Invitations[i].Uses--", ""},
 		{"an invitation does not expire", "Admit", "spend", "now.Unix() >= invitation.Expires", "false"},
-		{"a name is taken from another address", "Admit", "admit", "known && m.Addr != j.Addr && (m.Key != j.Key || m.Votes)", "false"},
+		{"a name is taken from another address", "Admit", "admit", "known && m.Addr != j.Addr && (m.Key == j.Key && m.Votes || m.Key != j.Key && !slices.Contains(dead, m.Key))", "false"},
 		{"a member's name needs no invitation", "Admit", "admit", "!c.Pins(algo.MemberKey, string(j.Name), j.Key)", "!known"},
 		{"a vote outlives its key", "Admit", "admit", "NoVote: noVote,", "NoVote: noVote, Votes: m.Votes,"},
 		{"two voters rejoin in one version", "Admit", "Admit", "len(c.Voters())-1", "0"},
