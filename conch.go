@@ -31,6 +31,9 @@ type Config struct {
 	// to the local address that leads to the cluster, and their port to 7400. Listen defaults to
 	// Advertise, or to all addresses if Advertise has a host name.
 	Invitation string `json:"-"`
+	// Via has up to three members to ask before those that Invitation names, which may all be gone. Each
+	// is HOST or HOST:PORT, and commas separate them. With Via, a founding file founds no cluster.
+	Via string
 
 	// ClientAddr is where this machine serves remote clients, HOST:PORT or :PORT. The cluster writes
 	// it into credentials; the peer itself does not listen there. NoVote keeps the cluster from giving

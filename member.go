@@ -115,6 +115,9 @@ func (c Config) joining() (host join.Host, o join.Options, err error) {
 	if err := c.checkSecret(); err != nil {
 		return host, o, err
 	}
+	if c.Invitation, err = invite.EncodeVia(c.Invitation, c.Via); err != nil {
+		return host, o, &ConfigError{"Via", err}
+	}
 	unfit := c.checkInvited()
 	o = join.Options{
 		Name: c.Name, Listen: c.Listen, Advertise: c.Advertise, ClientAddr: c.ClientAddr, NoVote: c.NoVote, Invitation: c.Invitation, Local: c.Local,

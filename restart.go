@@ -8,6 +8,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/state"
 )
@@ -46,7 +47,18 @@ func (p *Peer) isLocal() bool { return p.member != nil && p.member.Configuration
 // nobody relies on a promise that it has forgotten in a reboot.
 func (p *Peer) promises(cfg Config, kept env.State) (_ []algo.Promise, all bool) {
 	promises, all := kept.Kept()
-	return promises, all || p.isLocal() && !kept.Crashed() && !cfg.Crashed
+	_, waited := p.foundersWait(cfg, kept)
+	return promises, all || waited || p.isLocal() && !kept.Crashed() && !cfg.Crashed
+}
+
+// foundersWait returns for how much longer a lease of an earlier cluster at this address may last, if
+// this is the first start after Init. Init has outwaited a part of that time, so the founder waits
+// for the rest instead of abstaining. It does not if the rest is long, because a peer that abstains
+// at least answers.
+func (p *Peer) foundersWait(cfg Config, kept env.State) (wait time.Duration, applies bool) {
+	first := p.member != nil && !p.isLocal() && p.member.Configuration().Version == 1 && kept.Bound() == 0
+	wait = time.Duration(promised(cfg)) - join.KnownQuiet
+	return wait, first && !kept.Crashed() && !cfg.Crashed && wait <= join.KnownQuiet
 }
 
 // damage names the locks whose notes or job records were damaged on disk, or returns "".
@@ -88,6 +100,9 @@ func (p *Peer) holdBack(ctx context.Context, cfg Config, kept env.State, logger 
 		wait = state.Lead(uint64(kept.Floor()), time.Now()) - p.identity.TTL/3 // It abstains for longer than that.
 	default:
 		wait = state.Lead(uint64(kept.Floor()), time.Now())
+	}
+	if rest, applies := p.foundersWait(cfg, kept); applies {
+		wait = max(wait, rest)
 	}
 	if !p.leases && (cfg.Crashed || kept.Crashed()) {
 		wait = max(wait, time.Duration(max(promised(cfg), kept.Bound())))

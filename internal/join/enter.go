@@ -241,7 +241,9 @@ func isWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUns
 // found writes version 1, which has this machine as its only voter and lists the first invitation, if any.
 func (e *entrant) found(ca privateKey, first *invite.Invitation, uses uint32) error {
 	id, ttl := state.NewID(), algo.Duration(e.TTL)
-	c := algo.Configuration{Version: 1, TTL: ttl, Before: ttl, Cluster: uint64(state.NewID()), Policy: e.Policy}
+	// There are no leases of an earlier version. The next one waits only so that the machines that
+	// already keep trying get into one batch.
+	c := algo.Configuration{Version: 1, TTL: ttl, Before: min(ttl, algo.Duration(retryMax*3/2)), Cluster: uint64(state.NewID()), Policy: e.Policy}
 	c.CA = ca.fingerprint()
 	used := ""
 	if first != nil {

@@ -149,6 +149,26 @@ func TestNoFoundingWhileOldPeersCall(t *testing.T) {
 	})
 }
 
+// The peers of an earlier cluster may have run for the first two seconds of Init without calling.
+func TestFounderOutwaitsEarlierLeases(t *testing.T) {
+	for ttl, within := range map[time.Duration]time.Duration{2 * time.Second: 6 * time.Second, conch.DefaultTTL: 8 * time.Second, time.Minute: 65 * time.Second} {
+		inWorld(t, func(t *testing.T, w *world) {
+			began := time.Now()
+			must(w.Init(t.Context(), conch.Config{Name: "a", TTL: ttl, ClientAddr: ":7420"}))
+			w.start("", "a")
+			if started := time.Since(began); started > 8*time.Second {
+				t.Errorf("with a TTL of %s, the peer starts after %s", ttl, started)
+			}
+			must(0, must(w.peers["a"].Mutex("x").Lock(t.Context())).Unlock())
+			locked := time.Since(began)
+			w.invite("a", conch.Invite{})
+			if invited := time.Since(began); locked < ttl+2*time.Second || invited > within+time.Second {
+				t.Errorf("with a TTL of %s, the first lock takes %s, and the first invitation %s", ttl, locked, invited)
+			}
+		})
+	}
+}
+
 func filesIn(dir string) map[string]string {
 	files := make(map[string]string)
 	for _, e := range must(os.ReadDir(dir)) {

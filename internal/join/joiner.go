@@ -25,6 +25,9 @@ import (
 // likely to have lost their disks than to be new.
 const foundingTime = 24 * time.Hour
 
+// retryMax is the longest pause between two attempts to join.
+const retryMax = time.Second
+
 // joiner is an entrant with an invitation.
 type joiner struct {
 	*entrant
@@ -47,7 +50,7 @@ func (e *entrant) join(ctx context.Context, invitation invite.Invitation) error 
 	if err := j.listenEarly(); err != nil {
 		return err
 	}
-	pauses := backoff.Backoff{Min: 100 * time.Millisecond, Max: time.Second}
+	pauses := backoff.Backoff{Min: 100 * time.Millisecond, Max: retryMax}
 	for reason := "no member has answered yet"; ; {
 		err := j.round(ctx)
 		if err == nil || isRefusal(err) {
@@ -128,10 +131,11 @@ func (j *joiner) round(ctx context.Context) error {
 		return err
 	}
 	var reasons []string
-	foreign := 0
+	foreign, found := 0, false
 	for _, answer := range answers {
 		g := answer()
 		if g.err == nil && !g.Empty {
+			found = true
 			if g.err = j.joinAt(ctx, g); g.err == nil || isRefusal(g.err) {
 				return g.err
 			}
@@ -146,6 +150,8 @@ func (j *joiner) round(ctx context.Context) error {
 	switch {
 	case foreign == len(answers) && !j.invitation.Founds():
 		return refuse("Invitation", "the invitation is not for the cluster at %s, or that cluster's CA has been replaced: get a new one with conch invite at a member", j.invitation.Addrs[0])
+	case len(reasons) > 0 && !found && j.invitation.Reusable() && !j.invitation.Founds():
+		return errors.New(strings.Join(reasons, "; ") + "; if these members are gone, name another with --via")
 	case len(reasons) > 0:
 		return errors.New(strings.Join(reasons, "; "))
 	case !j.invitation.Founds() || answers[0]().key != j.keys.Key.fingerprint():

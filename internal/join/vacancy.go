@@ -15,9 +15,13 @@ import (
 	"github.com/conchlock/conch/internal/certs"
 )
 
-// quietTime is how long a founder listens for the peers of an earlier cluster. A peer dials a member
-// that is down at least every two seconds.
-const quietTime = 5 * time.Second
+const (
+	// quietTime is how long a founder listens for the peers of an earlier cluster.
+	quietTime = 5 * time.Second
+	// KnownQuiet is for how long those peers have been stopped if none has called in quietTime. A peer
+	// dials a member that is down at least every two seconds.
+	KnownQuiet = quietTime - 2*time.Second
+)
 
 // vacancy listens on the peers' port of a machine that is no member yet. It tells callers so, and
 // notices if peers try to link with an earlier member at this address.

@@ -53,6 +53,10 @@ func (l *loader) readMember(wrong *Problems) {
 			*wrong = append(*wrong, err)
 		}
 	}
+	text, err := invite.EncodeVia(text, l.Via)
+	if err != nil {
+		wrong.Add("via", ": %v", err)
+	}
 	if invitation, err := invite.Parse(text); err == nil {
 		l.Config.Invitation, l.peer.Invitation = text, invitation
 	}

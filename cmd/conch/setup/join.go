@@ -41,10 +41,11 @@ func Join(run Runner) *cobra.Command {
 	s.addFlags(cmd, map[string]string{
 		"advertise":       "address at which the other machines reach this one, HOST, HOST:PORT or a network interface (default: the address that leads to the cluster, port 7400)",
 		"invitation-file": "read the invitation from this file",
+		"via":             "members to ask if those in the invitation are gone, HOST or HOST:PORT, separated by commas",
 		"no-vote":         "never become a voter, for example on a laptop",
 	})
 	cmd.Flags().DurationVar(&s.wait, "wait", time.Minute, "how long to keep trying if the cluster does not answer; 0 means no limit")
-	cmd.Annotations = map[string]string{exit.Everyday: "invitation-file name advertise no-vote dir"}
+	cmd.Annotations = map[string]string{exit.Everyday: "invitation-file via name advertise no-vote dir"}
 	return cmd
 }
 
@@ -52,6 +53,9 @@ func (s *setup) runJoin(cmd *cobra.Command, args []string) error {
 	invitation, err := takeInvitation(cmd, args)
 	if err != nil {
 		return err
+	}
+	if invitation, err = invite.EncodeVia(invitation, cmd.Flag("via").Value.String()); err != nil {
+		return settings.WrongFlag("via", ": %w", err)
 	}
 	if s.wait < 0 {
 		return settings.WrongFlag("wait", " %s: it cannot be negative", s.wait)
