@@ -10,12 +10,12 @@ import (
 	"log/slog"
 	"net"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/neterr"
 )
 
 const (
@@ -231,7 +231,7 @@ func (s *secured) admit(conn net.Conn) {
 // gaveUp reports whether a handshake has failed because either side has hung up. That is no refusal:
 // a program drops its other attempts when one has succeeded.
 func gaveUp(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, net.ErrClosed)
+	return errors.Is(err, io.EOF) || neterr.Reset(err) || errors.Is(err, net.ErrClosed)
 }
 
 func (s *secured) handshake(socket net.Conn) (net.Conn, error) {

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/neterr"
 )
 
 const (
@@ -144,7 +144,7 @@ func removeLeft(path string) error {
 		return errors.New("there is another file with this name: choose another path, or remove it")
 	}
 	switch err := knock(path); {
-	case local.IsRefused(err):
+	case neterr.Refused(err):
 		if err := os.Remove(path); !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
@@ -178,7 +178,7 @@ func knock(path string) error {
 // abstract socket leaves nothing, so unless somebody serves there, it may have been so.
 func LeftBehind(path string) bool {
 	if abstract(path) {
-		return local.IsRefused(knock(path))
+		return neterr.Refused(knock(path))
 	}
 	socket, err := os.Lstat(path)
 	_, noLock := os.Lstat(path + lockSuffix)
@@ -186,7 +186,7 @@ func LeftBehind(path string) bool {
 		return false
 	}
 	err = knock(path)
-	return local.IsRefused(err) || errors.Is(err, os.ErrNotExist)
+	return neterr.Refused(err) || errors.Is(err, os.ErrNotExist)
 }
 
 // Accept implements net.Listener.

@@ -7,11 +7,11 @@ import (
 	"io"
 	"net"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/neterr"
 	"github.com/conchlock/conch/internal/state"
 )
 
@@ -42,7 +42,7 @@ func (m *Member) Accept(socket net.Conn) *tls.Conn {
 	}})
 	switch err := conn.Handshake(); {
 	case err == io.EOF: // A probe has only opened the port.
-	case errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET): // One side is restarting.
+	case errors.Is(err, net.ErrClosed) || neterr.Reset(err): // One side is restarting.
 	case err != nil:
 		m.warn(socket, m.source.Explain(err).Error())
 		_ = s.SetDeadline(time.Now().Add(lastWords))

@@ -11,16 +11,15 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/neterr"
 )
 
 // Wire is the way to a peer: a connect.Transport. It connects when it is used. The
@@ -238,8 +237,7 @@ const clientPort = "use the peer's socket or its --serve address"
 // speaksNoGRPC reports whether an error is one of those that a server of plain HTTP causes. Which one
 // it is depends on timing.
 func speaksNoGRPC(err error) bool {
-	signs := []error{errNoHTTP2, statusError(http.StatusNotFound), syscall.EPIPE, syscall.ECONNRESET}
-	return slices.ContainsFunc(signs, func(sign error) bool { return errors.Is(err, sign) })
+	return errors.Is(err, errNoHTTP2) || errors.Is(err, statusError(http.StatusNotFound)) || neterr.Reset(err)
 }
 
 // lastRefusal returns why the last connection was of no use, or nil.
@@ -255,9 +253,9 @@ func (w *Wire) Explain(err error) error {
 	switch code, text := Answer(err); {
 	case err == nil:
 		return nil
-	case w.Invited && errors.Is(err, syscall.ECONNREFUSED):
+	case w.Invited && neterr.Refused(err):
 		return fmt.Errorf("%w at %s: connection refused; check that the peer runs, and that no firewall blocks it", ErrNoPeer, w.addr)
-	case errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED):
+	case errors.Is(err, os.ErrNotExist) || neterr.Refused(err):
 		return fmt.Errorf("%w at %s: %s", ErrNoPeer, w.addr, advice(w.addr))
 	case errors.Is(err, os.ErrPermission):
 		return fmt.Errorf("%w to this user: %s belongs to another user", ErrNoPeer, w.addr)
@@ -298,10 +296,4 @@ func (w *Wire) unusable(why error) error {
 		why = dialing.Err // The rest repeats the address.
 	}
 	return fmt.Errorf("%w at %s: %w", ErrNoPeer, w.addr, why)
-}
-
-// IsRefused says that nobody listens at a socket that is there.
-func IsRefused(err error) bool {
-	const onWindows = syscall.Errno(10061) // WSAECONNREFUSED
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, onWindows)
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/neterr"
 	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/internal/transport/wire"
 )
@@ -142,7 +142,7 @@ func (t *Transport) reach(ctx context.Context, to place, turn int) (*outbound, e
 // adviseOnRefusal adds what to look at if another machine has refused a connection.
 func adviseOnRefusal(err error) error {
 	op, ok := errors.AsType[*net.OpError](err)
-	if !ok || !errors.Is(err, syscall.ECONNREFUSED) {
+	if !ok || !neterr.Refused(err) {
 		return err
 	}
 	if at, ok := op.Addr.(*net.TCPAddr); !ok || at.IP.IsLoopback() {

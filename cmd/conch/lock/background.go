@@ -24,6 +24,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/daemon"
 	"github.com/conchlock/conch/internal/inbound"
+	"github.com/conchlock/conch/internal/neterr"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -117,7 +118,7 @@ func jobsPeerMain(args []string) int {
 	}
 	if err != nil {
 		code := exit.NoPeer
-		if errors.Is(err, syscall.EADDRINUSE) {
+		if neterr.InUse(err) {
 			code = exit.NotAcquired
 		}
 		fmt.Printf("%d %s\n", code, strings.ReplaceAll(err.Error(), "\n", "; "))

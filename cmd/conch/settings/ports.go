@@ -2,17 +2,16 @@ package settings
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/daemon"
 	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/neterr"
 	"github.com/conchlock/conch/internal/ownaddr"
 )
 
@@ -60,7 +59,7 @@ func (p Peer) WithPorts(trial bool) (Peer, error) {
 				cfg.Listen = peer
 			}
 			return p, nil
-		case !isInUse(err):
+		case !neterr.InUse(err):
 			return p, exit.Usage("%w. Give an address of this machine or, if addresses are translated, add --listen :%d", err, peerPort)
 		case !trial || offset == trialPorts-1:
 			return p, fmt.Errorf("%w. For a second peer on this machine, give it --dir and --name. To choose the ports, use --listen and --serve", err)
@@ -103,10 +102,4 @@ func checkFree(addr string) error {
 		return err
 	}
 	return l.Close()
-}
-
-// isInUse reports whether an error says that another process listens at an address.
-func isInUse(err error) bool {
-	const onWindows = syscall.Errno(10048) // WSAEADDRINUSE
-	return errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, onWindows)
 }
