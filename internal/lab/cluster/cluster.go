@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -146,8 +145,7 @@ func (c *Cluster) discovery(p *Peer) (args []string) {
 }
 
 // Stop tells every peer to end and waits until all have. Those that still run when the
-// context ends, or after a minute, are killed. They are told by SIGTERM: what a shell
-// starts in the background ignores an interrupt until it has asked for it.
+// context ends, or after a minute, are killed.
 func (c *Cluster) Stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -155,15 +153,13 @@ func (c *Cluster) Stop(ctx context.Context) error {
 		return p.done == nil || p.expected.Load()
 	})
 	for _, p := range started {
-		p.Signal(syscall.SIGTERM)
+		p.quit()
 	}
 	var errs []error
 	for _, p := range started {
 		select {
 		case <-p.done:
-			if !p.stoppedEarly() {
-				errs = append(errs, p.failure())
-			}
+			errs = append(errs, p.failure())
 		case <-ctx.Done():
 			p.cmd.Process.Kill()
 			<-p.done

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"syscall"
 	"time"
 )
 
@@ -53,9 +52,7 @@ func (g *guests) look(s *stays) error {
 			continue
 		}
 		p.expected.Store(true)
-		if err := p.Signal(syscall.SIGTERM); err != nil {
-			return fmt.Errorf("peer %s: %w", p.Name, err)
-		}
+		p.quit()
 		g.f.say("%s has made them, and leaves", p.Name)
 		g.leaving = append(g.leaving, p)
 	}
@@ -75,7 +72,7 @@ func (g *guests) wait() error {
 		case <-deadline:
 			p.cmd.Process.Kill()
 			<-p.done
-			return fmt.Errorf("peer %s did not end when interrupted, and was killed", p.Name)
+			return fmt.Errorf("peer %s did not end when told to, and was killed", p.Name)
 		}
 		if err := p.failure(); err != nil {
 			return err

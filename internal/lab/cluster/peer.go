@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/conchlock/conch/internal/lab/check"
@@ -27,6 +26,7 @@ type Peer struct {
 	c      *Cluster
 	number int
 	cmd    *exec.Cmd
+	input  io.Writer // its standard input
 	log    string
 	done   chan struct{} // closed when it has ended; nil before it was started
 	err    error         // how, once done
@@ -78,6 +78,9 @@ func (p *Peer) Start(entries int) error {
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	p.cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "CONCH_TLS_") }) // whose certificate is that of another
 	detach(p.cmd)
+	if p.input, err = p.cmd.StdinPipe(); err != nil {
+		return err
+	}
 	if err := p.cmd.Start(); err != nil {
 		return err
 	}
@@ -96,12 +99,15 @@ func (p *Peer) Start(entries int) error {
 // Signal sends the process a signal.
 func (p *Peer) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
 
+// quit tells the process to end, as a user at its terminal would. Windows has no SIGTERM.
+func (p *Peer) quit() {
+	_, _ = io.WriteString(p.input, "quit\n") // It may have ended already.
+}
+
 // End tells the process to end, and waits until it has.
 func (p *Peer) End() error {
 	p.expected.Store(true)
-	if err := p.Signal(syscall.SIGTERM); err != nil {
-		return fmt.Errorf("peer %s: %w", p.Name, err)
-	}
+	p.quit()
 	<-p.done
 	return p.failure()
 }
@@ -125,13 +131,6 @@ func (p *Peer) Kill(why string) error {
 func (p *Peer) Listens() bool {
 	text, err := os.ReadFile(p.log)
 	return err == nil && bytes.Contains(text[p.begins:], []byte(" listens on "))
-}
-
-// stoppedEarly reports whether SIGTERM came while the process was starting, and did not yet
-// listen to signals.
-func (p *Peer) stoppedEarly() bool {
-	status, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
-	return ok && status.Signaled() && status.Signal() == syscall.SIGTERM && !p.Listens()
 }
 
 // failure is the error of a process that has ended, or nil.
