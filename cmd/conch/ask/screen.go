@@ -19,7 +19,7 @@ type screen struct {
 	last     string
 }
 
-func newScreen(out io.Writer) *screen { return &screen{out: out, terminal: show.IsTerminal(out)} }
+func newScreen(out io.Writer) *screen { return &screen{out: out, terminal: show.Redraws(out)} }
 
 // show shows a text. Where it cannot be in place it is left out if its key is the last one's.
 func (s *screen) show(key, text string) {

@@ -292,7 +292,7 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	if o.service {
 		options = append(options, conch.AsLeader())
 	}
-	if out := o.terminal(); !o.try && show.IsTerminal(out) {
+	if out := o.terminal(); !o.try && show.Redraws(out) {
 		line := newWaitLine(out, name)
 		defer line.end()
 		options = append(options, conch.WithProgress(line.tell))

@@ -30,9 +30,13 @@ func IsTerminal(out io.Writer) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
+// Redraws reports whether out is a terminal that obeys escape sequences. It turns them on in a
+// console of Windows.
+func Redraws(out io.Writer) bool { return IsTerminal(out) && enableEscapes(out.(*os.File)) }
+
 // Colours says that a terminal shows colours, and that its user wants them (no-color.org).
 func Colours(out io.Writer) bool {
-	return IsTerminal(out) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+	return Redraws(out) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }
 
 // Fit returns a writer that breaks long lines at words where out is a terminal. Text ends with

@@ -276,7 +276,7 @@ func (o *demoOptions) play(cmd *cobra.Command, out io.Writer) error {
 	if o.explain || o.json {
 		return cluster.Run(ctx, o.Config, out)
 	}
-	if width := show.Columns(out); width > 0 {
+	if width := show.Columns(out); width > 0 && show.Redraws(out) {
 		return o.playSlowly(ctx, out, width)
 	}
 	var news strings.Builder
