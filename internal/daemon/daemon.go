@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/acl"
 	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/service"
 )
@@ -73,6 +74,8 @@ func (c *Config) Check() error {
 	// To connect is to write, so others need both bits or neither.
 	if !slices.Contains([]fs.FileMode{0, 0o600, 0o660, 0o666}, c.SocketMode) {
 		check("SocketMode", fmt.Errorf("%#o: use 0600, 0660 or 0666", uint32(c.SocketMode)))
+	} else if acl.Needed && c.socketMode() != 0o600 {
+		check("SocketMode", fmt.Errorf("%#o: on Windows the socket is only for its user; serve other users at a TCP port", uint32(c.SocketMode)))
 	}
 	if c.Serve != "" {
 		check("Serve", inbound.CheckTCP(c.Serve, c.Member || c.Peer.TLS != (conch.TLS{})))

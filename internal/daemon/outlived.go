@@ -29,6 +29,9 @@ func (c *Config) outlived() bool {
 	return len(left) > 0 || c.Serve != ""
 }
 
+// maxJobsFolder leaves room for what JobsPlace adds.
+const maxJobsFolder = 65
+
 // JobsPlace returns a path, without a suffix, for the sockets of a peer in the background. Later peers
 // of the same name look there. The ID tells apart the peers of one name.
 func JobsPlace(name string, id []byte) (string, error) {

@@ -7,12 +7,14 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/conchlock/conch/internal/local"
 )
 
 // ownFolder returns a folder in which nobody else can put a socket. It does not depend on
 // the session, so that jobs of cron and those of a terminal meet there.
 func ownFolder() (string, error) {
-	path := filepath.Join(os.TempDir(), fmt.Sprintf("conch-%d", os.Getuid()))
+	path := filepath.Dir(local.TempSocket())
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return "", err
 	}
@@ -28,6 +30,3 @@ func ownFolder() (string, error) {
 	}
 	return path, nil
 }
-
-// maxJobsFolder leaves room for what JobsPlace adds.
-const maxJobsFolder = 65

@@ -12,17 +12,13 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // Jobs may outlive a peer that was killed. The next one of its name and port is told, whatever
 // its other flags are, until no job can rely on the dead one.
 func TestJobsOutlived(t *testing.T) {
-	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	t.Setenv("TMPDIR", dir)
+	t.Setenv("TMPDIR", system.ShortDir(t))
 	folder, err := ownFolder()
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/acl"
 	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/service"
@@ -50,6 +51,13 @@ func (c *Config) serveSocket(peer *conch.Peer, server *service.Server) error {
 	if path == "" {
 		return nil
 	}
+	if acl.Needed && c.Member && sameFile(filepath.Dir(path), c.Peer.Dir) {
+		// The socket inherits the access list of the keys, so there is no moment in which others can connect.
+		if err := acl.Restrict(c.Peer.Dir); err != nil {
+			return &conch.ConfigError{Field: "Dir", Err: err}
+		}
+		server.TrustSocket()
+	}
 	l, err := inbound.ListenUnixMode(path, mode)
 	switch {
 	case err != nil && c.Socket == "" && c.OptionalSocket:
@@ -68,6 +76,12 @@ func (c *Config) serveSocket(peer *conch.Peer, server *service.Server) error {
 		serveAtHome(server, mode, c.warn)
 	}
 	return nil
+}
+
+func sameFile(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
 }
 
 // serveAtHome adds the socket at which cron jobs find a peer without a state directory. They do

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"net"
 	"os"
+
+	"github.com/conchlock/conch/internal/acl"
 )
 
 // listenPrivate makes the socket, and closes it to others at once. Until then
@@ -15,7 +17,7 @@ func listenPrivate(path string) (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Chmod(path, 0o600); err != nil {
+	if err := errors.Join(os.Chmod(path, 0o600), acl.Restrict(path)); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil

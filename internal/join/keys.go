@@ -13,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/acl"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/outfile"
 	"github.com/conchlock/conch/internal/state"
@@ -178,6 +179,9 @@ func (d Directory) WriteKeys(data []byte) error {
 		return os.Remove(path)
 	}
 	if err := os.MkdirAll(string(d), 0o755); err != nil { // Other users may need the socket in it.
+		return err
+	}
+	if err := acl.Restrict(string(d)); err != nil {
 		return err
 	}
 	f, err := outfile.Create(path, 0o600)

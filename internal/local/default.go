@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -31,7 +32,18 @@ func Addr(addr string) (string, error) {
 	if addr = cmp.Or(addr, os.Getenv(AddrEnv)); addr != "" {
 		return addr, nil
 	}
+	if runtime.GOOS == "windows" { // Any user could create AddrFile there, on the current drive.
+		return userPlaces().addr()
+	}
 	return defaultAddr(AddrFile, userPlaces())
+}
+
+// SetAddr returns the command that makes an address the default in the usual shell.
+func SetAddr(addr string) string {
+	if runtime.GOOS == "windows" { // PowerShell
+		return "$env:" + AddrEnv + "='" + strings.ReplaceAll(addr, "'", "''") + "'"
+	}
+	return "export " + AddrEnv + "=" + addr
 }
 
 // defaultAddr returns the address in a file or, if there is none that this user may read, that
@@ -142,16 +154,15 @@ func advice(addr string) string {
 // elsewhere names the sockets of other usual places that are there, and says how to use
 // them. Nothing is chosen by itself: they may be of another cluster.
 func elsewhere(place string) string {
-	user := fmt.Sprintf("conch-%d", os.Getuid())
 	var found strings.Builder
 	for _, path := range []string{
 		filepath.Join(loginRuntimeDir(), "conch", SocketName),
 		filepath.Join(serviceRuntimeDir, SocketName),
-		filepath.Join(os.TempDir(), user, SocketName),
+		TempSocket(),
 		userPlaces().home,
 	} {
 		if info, err := os.Stat(path); path != place && err == nil && info.Mode().Type() == os.ModeSocket {
-			fmt.Fprintf(&found, "; there is a socket at %s, which may be another cluster's: to use it, export %s=%s%s", path, AddrEnv, UnixPrefix, path)
+			fmt.Fprintf(&found, "; there is a socket at %s, which may be another cluster's: to use it, %s", path, SetAddr(UnixPrefix+path))
 		}
 	}
 	return found.String()

@@ -20,6 +20,11 @@ func DefaultSocket() string {
 	case os.Getuid() == 0:
 		return filepath.Join(serviceRuntimeDir, SocketName)
 	}
+	return TempSocket()
+}
+
+// TempSocket is the place of this user's socket below the directory for temporary files.
+func TempSocket() string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("conch-%d", os.Getuid()), SocketName)
 }
 

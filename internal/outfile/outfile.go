@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+
+	"github.com/conchlock/conch/internal/acl"
 )
 
 // File is an output that is being written.
@@ -56,6 +58,9 @@ func Create(path string, perm fs.FileMode) (*File, error) {
 		return nil, err
 	}
 	_ = temp.Chmod(perm) // Some file systems have no permissions. The file starts with the narrowest.
+	if perm&0o007 == 0 {
+		_ = acl.Restrict(temp.Name()) // Some have no access lists either.
+	}
 	return &File{file: temp, target: target}, nil
 }
 
@@ -135,7 +140,7 @@ func (f *File) Commit() error {
 	if err := cmp.Or(f.file.Sync(), f.file.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(f.file.Name(), f.target); err != nil {
+	if err := rename(f.file.Name(), f.target); err != nil {
 		return err
 	}
 	if dir, err := os.Open(dirOf(f.target)); err == nil {

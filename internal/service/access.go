@@ -17,6 +17,8 @@ type access struct {
 	rules func() *rules.Set   // It always returns nil if the peer has no rules.
 	keep  func(audit.Refusal) // what was refused
 	pins  *pins               // nil unless the cluster pins keys
+
+	trustsSocket bool // See TrustSocket.
 }
 
 // unruled returns the access of a peer that has no rules, and keeps no refusals.

@@ -13,6 +13,8 @@ import (
 
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/conchlock/conch/internal/acl"
 )
 
 // file is the database in a peer's directory, whatever has happened to it. bbolt maps it
@@ -62,6 +64,7 @@ func makeFile(path string) error {
 	if err := temp.Close(); err != nil {
 		return err
 	}
+	_ = acl.Restrict(temp.Name()) // Some file systems have no access lists, as some have no modes.
 	db, err := bbolt.Open(temp.Name(), 0o600, nil)
 	if err != nil {
 		return err

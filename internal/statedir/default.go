@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 )
@@ -115,6 +116,9 @@ func isOwnAddr(addr string) bool {
 
 // MachineID returns a hash of /etc/machine-id, which is itself confidential, or "" if the system has no ID.
 func MachineID() string {
+	if runtime.GOOS == "windows" { // The path would depend on the current drive.
+		return ""
+	}
 	const length = 32 // see machine-id(5)
 	id, _ := os.ReadFile("/etc/machine-id")
 	if id = bytes.TrimSpace(id); len(id) != length {

@@ -122,5 +122,5 @@ func CutTorn(file *os.File) (size int64, torn int, err error) {
 		return size, 0, nil
 	}
 	size -= int64(torn)
-	return size, torn, file.Truncate(size)
+	return size, torn, os.Truncate(file.Name(), size) // Windows cannot truncate a file that was opened to append.
 }

@@ -55,6 +55,7 @@ func moveHome(dir string) error {
 		os.Setenv("GOPATH", build.Default.GOPATH),
 		os.Setenv("XDG_CACHE_HOME", cache),
 		os.Setenv("HOME", dir),
+		os.Setenv("USERPROFILE", dir), // for Windows
 	)
 }
 

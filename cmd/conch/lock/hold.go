@@ -220,8 +220,11 @@ func isNullDevice(in io.Reader) bool {
 		return false
 	}
 	info, err := f.Stat()
-	null, noNull := os.Stat(os.DevNull)
-	return err == nil && noNull == nil && os.SameFile(info, null)
+	if err != nil || info.Mode()&os.ModeCharDevice == 0 || show.IsTerminal(f) { // On Windows, pipes and devices all are the "same file".
+		return false
+	}
+	null, err := os.Stat(os.DevNull)
+	return err == nil && os.SameFile(info, null)
 }
 
 // programInput is the standard input of conch hold.

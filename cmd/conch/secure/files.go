@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/acl"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/outfile"
 )
@@ -57,6 +58,9 @@ func create(path string, text []byte, mode os.FileMode) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
 	if err != nil {
 		return err
+	}
+	if mode&0o007 == 0 {
+		_ = acl.Restrict(path) // Some file systems have no access lists, as some have no modes.
 	}
 	_, err = f.Write(text)
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {

@@ -201,7 +201,7 @@ func (s *setup) start(cmd *cobra.Command) error {
 	s.out.Printf("The peer runs until you press Ctrl-C. Start it again with: %s", s.state.Command("peer"))
 	if path := s.settings.SocketPath(); path != "" && !local.IsDefault(path) {
 		if abs, err := filepath.Abs(path); err == nil {
-			s.out.Printf("Commands reach it after: export CONCH_ADDR=%s%s", local.UnixPrefix, abs)
+			s.out.Printf("Commands reach it after: %s", local.SetAddr(local.UnixPrefix+abs))
 		}
 	}
 	later, err := settings.Load(settings.Request{Given: settings.Given{"dir": {s.dir}}, JSON: s.request.JSON, Log: s.request.Log})

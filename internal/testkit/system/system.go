@@ -1,0 +1,91 @@
+// Package system lets a test run on every system, or skips it where something that it needs is missing.
+package system
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"testing"
+)
+
+// Windows reports whether the test runs on Windows, or under Wine.
+const Windows = runtime.GOOS == "windows"
+
+// SkipOnWindows skips a test for a reason that begins with "it", such as "it has no SIGHUP".
+func SkipOnWindows(t testing.TB, reason string) {
+	t.Helper()
+	if Windows {
+		t.Skip("not on Windows: " + reason)
+	}
+}
+
+// SkipUnderWine does the same where Wine differs from Windows.
+func SkipUnderWine(t testing.TB, reason string) {
+	t.Helper()
+	if Windows && os.Getenv("WINECONFIGDIR") != "" { // Wine sets it for every program.
+		t.Skip("not under Wine: " + reason)
+	}
+}
+
+// Need skips a test unless a program is in PATH.
+func Need(t testing.TB, program string) {
+	t.Helper()
+	if _, err := exec.LookPath(program); err != nil {
+		t.Skipf("%s is not installed", program)
+	}
+}
+
+// Symlink creates a symbolic link. It skips the test where that is a privilege, or impossible.
+func Symlink(t testing.TB, target, link string) {
+	t.Helper()
+	err := os.Symlink(target, link)
+	if err == nil {
+		_, err = os.Readlink(link) // Wine reports success, and creates nothing.
+	}
+	if err != nil && Windows {
+		t.Skipf("no symbolic links can be created here: %v", err)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// NeedSocketFiles skips a test where the file of a Unix socket looks like any other, as under Wine.
+// There a peer cannot replace the socket of one that was killed.
+func NeedSocketFiles(t testing.TB) {
+	t.Helper()
+	path := filepath.Join(ShortDir(t), "probe")
+	l, err := net.Listen("unix", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	if info, err := os.Lstat(path); err == nil && info.Mode().Type() != os.ModeSocket {
+		t.Skip("the file of a Unix socket is an ordinary one here")
+	}
+}
+
+// ShortDir is like t.TempDir, but leaves room for the name of a socket.
+func ShortDir(t testing.TB) string {
+	t.Helper()
+	parent := "/tmp" // The default of macOS has 49 bytes.
+	if Windows {
+		parent = ""
+	}
+	dir, err := os.MkdirTemp(parent, "c")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
+
+// SetHome sets the home directory for the rest of a test.
+func SetHome(t testing.TB, dir string) {
+	t.Setenv("HOME", dir)
+	t.Setenv("USERPROFILE", dir)
+}
+
+// HasMode reports whether a file has these permissions, as far as the system has any.
+func HasMode(info os.FileInfo, perm os.FileMode) bool { return Windows || info.Mode().Perm() == perm }
