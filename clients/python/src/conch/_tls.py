@@ -98,6 +98,11 @@ def _files_of(tls: TLS) -> tuple[Path, Path, Path]:
 
 def new_context() -> ssl.SSLContext:
     """Return a context for connections to peers. It has no certificates yet."""
+    if not ssl.HAS_TLSv1_3:
+        raise ConchError(
+            f"Conch needs TLS 1.3, which this Python's {ssl.OPENSSL_VERSION} lacks; "
+            "use another Python, such as one from python.org or Homebrew"
+        )
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version = ssl.TLSVersion.TLSv1_3
     context.check_hostname = False  # A certificate is for a peer's name, at any address.
