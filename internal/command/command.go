@@ -41,15 +41,19 @@
 //
 // Cgroups would add little: they need a delegated one, which cron jobs, logins and
 // most containers do not have.
+//
+// # Windows
+//
+// The command runs in a job object, which none of its descendants can leave. The keeper ends the
+// job if we are suspended or killed, and the system does if the keeper is killed, too. There are
+// no signals: a job that must end is killed at once, whatever Spec.KillAfter says. Ctrl-C reaches
+// the command through the console.
 package command
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -71,7 +75,7 @@ type Spec struct {
 	// Args are the program and its arguments.
 	Args []string
 	// Shell joins Args by blanks and has the user's shell read that, as flock -c
-	// and consul lock do: $SHELL, or /bin/sh.
+	// and consul lock do: $SHELL, or /bin/sh. On Windows it is cmd.exe.
 	Shell bool
 	// CommandOnly has Run return when the command has ended by itself: what it has left
 	// in the background goes on without the hold.
@@ -150,6 +154,18 @@ type Process struct {
 
 func (p Process) String() string { return fmt.Sprintf("%s (%d)", p.Name, p.PID) }
 
+// some names the first few of the processes.
+func some(list []Process) string {
+	var s []string
+	for _, p := range list {
+		s = append(s, p.String())
+	}
+	if len(s) > 5 {
+		s = append(s[:5], fmt.Sprintf("%d more", len(s)-5))
+	}
+	return strings.Join(s, ", ")
+}
+
 // StartError says why a command cannot be run. Code is what a shell would exit
 // with: 127 if there is no such program, 126 if it is not one that can be run.
 type StartError struct {
@@ -182,67 +198,14 @@ func (s Spec) Resolve() (*Command, error) {
 	}
 	c := &Command{spec: s, argv: s.Args}
 	if s.Shell {
-		c.argv = []string{cmp.Or(os.Getenv("SHELL"), "/bin/sh"), "-c", strings.Join(s.Args, " ")}
+		c.argv = shell(strings.Join(s.Args, " "))
 	}
-	path, err := find(c.argv[0])
-	if err != nil {
+	if err := c.resolve(); err != nil {
 		return nil, err
 	}
-	c.path = path
 	return c, nil
 }
 
 // Name returns the program as it was given, without its arguments. With [Spec.Shell] it
 // is the shell.
 func (c *Command) Name() string { return c.argv[0] }
-
-// find looks for a program in $PATH, unless its name says where it is.
-func find(name string) (string, error) {
-	if strings.ContainsRune(name, '/') {
-		return name, runnable(name, name)
-	}
-	best := error(&StartError{Name: name, Code: 127, Err: fmt.Errorf("%w in $PATH", errNotFound)})
-	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
-		path := filepath.Join(cmp.Or(dir, "."), name) // so say shells
-		if !strings.ContainsRune(path, '/') {
-			path = "./" + path // Join has taken it away
-		}
-		err := runnable(name, path)
-		if err == nil {
-			return path, nil
-		}
-		if err.(*StartError).Code == 126 { // another one further on may do, but this says more than that there is none
-			best = err
-		}
-	}
-	return "", best
-}
-
-// runnable returns nil or a *StartError, as an error.
-func runnable(name, path string) error {
-	info, err := os.Stat(path)
-	switch {
-	case os.IsPermission(err):
-		return &StartError{Name: name, Code: 126, Err: os.ErrPermission}
-	case err != nil:
-		return &StartError{Name: name, Code: 127, Err: errNotFound}
-	case info.IsDir():
-		return &StartError{Name: name, Code: 126, Err: errDirectory}
-	case !executable(path, info):
-		return &StartError{Name: name, Code: 126, Err: os.ErrPermission}
-	}
-	return nil
-}
-
-// environment returns base with each NAME=VALUE of added in place of all of that
-// name. It would not do to have both: who reads an environment may take the first
-// or the last, and a command inside a command would see the outer one's values.
-func environment(base, added []string) []string {
-	name := func(entry string) string { n, _, _ := strings.Cut(entry, "="); return n }
-	env := slices.Clone(base)
-	for _, entry := range added {
-		env = slices.DeleteFunc(env, func(old string) bool { return name(old) == name(entry) })
-		env = append(env, entry)
-	}
-	return env
-}

@@ -5,7 +5,6 @@ package command
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -176,20 +175,9 @@ func pids(list []process) []int {
 }
 
 func names(list []process) string {
-	var s []string
+	var all []Process
 	for _, p := range list {
-		s = append(s, Process{p.pid, p.name}.String())
+		all = append(all, Process{p.pid, p.name})
 	}
-	if len(s) > 5 {
-		s = append(s[:5], fmt.Sprintf("%d more", len(s)-5))
-	}
-	return strings.Join(s, ", ")
-}
-
-// earlier returns the earlier of two times, of which zero is none.
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
+	return some(all)
 }

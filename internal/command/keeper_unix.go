@@ -5,23 +5,13 @@ package command
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
-
-// jobEnv names a job in the environment of all its processes, a word for each run
-// around them.
-const jobEnv = "CONCH_JOB"
-
-// maxAround bounds how many runs are named: a job that has its successor started, by at
-// say, hands its environment on and on.
-const maxAround = 64
 
 // keeper stands in for a runner that is stopped or was killed: another process, in
 // a session of its own, so that it shares no signal, group or terminal with the
@@ -197,7 +187,6 @@ func (j job) end(gone bool) {
 
 // newJob returns a job, and what names it in the environment.
 func newJob(now time.Time) (job, string) {
-	j := job{Runner: os.Getpid(), Name: fmt.Sprintf("%d.%d", os.Getpid(), now.UnixNano())}
-	around := strings.Fields(os.Getenv(jobEnv))
-	return j, jobEnv + "=" + strings.Join(append(around[max(0, len(around)-maxAround+1):], j.Name), " ")
+	name, entry := nameJob(now)
+	return job{Runner: os.Getpid(), Name: name}, entry
 }

@@ -1,4 +1,4 @@
-//go:build !unix || aix || solaris
+//go:build (!unix && !windows) || aix || solaris
 
 package command
 
@@ -20,6 +20,8 @@ func executable(string, fs.FileInfo) bool { return true }
 func (c *Command) Run(context.Context, Hold, ...string) Result {
 	return Result{Code: 126, Err: errors.ErrUnsupported}
 }
+
+func leftBy(int, []int) bool { return false }
 
 // Keep is of no use here: there is nobody to stand in for.
 func Keep() error { return errNoRunner }

@@ -21,16 +21,6 @@ import (
 
 const supported = true
 
-const (
-	// leftQuiet is how long what the command has left behind may take to end
-	// before the user is told who is waited for: the last of a pipe is often late.
-	leftQuiet = 200 * time.Millisecond
-	// leftAfter is how long a process may outlive its SIGKILL once the hold is over.
-	leftAfter = time.Second
-	// killEvery is the time between two rounds of SIGKILL.
-	killEvery = 10 * time.Millisecond
-)
-
 // runner is one run. All of it belongs to the goroutine that called Run.
 type runner struct {
 	spec     Spec

@@ -1,12 +1,17 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 )
+
+// HasSignals reports whether a command can be asked to end before it is killed.
+const HasSignals = runtime.GOOS != "windows"
 
 // signalNames are the signals that a command can be sent on purpose.
 var signalNames = map[string]syscall.Signal{
@@ -15,6 +20,9 @@ var signalNames = map[string]syscall.Signal{
 
 // ParseSignal reads a signal as people write it: TERM, SIGTERM, usr1.
 func ParseSignal(text string) (syscall.Signal, error) {
+	if !HasSignals {
+		return 0, errors.New("there are no signals on Windows: omit the flag")
+	}
 	if s, ok := signalNames[strings.TrimPrefix(strings.ToUpper(text), "SIG")]; ok {
 		return s, nil
 	}

@@ -5,6 +5,7 @@ package command
 import (
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -51,6 +52,19 @@ func inGroup(group int) []process {
 
 // orphans: those of others do not become ours.
 func (t *tree) orphans() []int { return nil }
+
+// leftBy reports whether one of the processes is in the group of a runner's command, which waits for
+// that group even after the command has ended. A group without a leader counts if it is in the
+// runner's session, because nothing tells who has started it.
+func leftBy(runner int, processes []int) bool {
+	session, err := unix.Getsid(runner)
+	own, _ := unix.Getpgid(runner)
+	return err == nil && slices.ContainsFunc(processes, func(pid int) bool {
+		in, _ := unix.Getsid(pid)
+		group, err := unix.Getpgid(pid)
+		return err == nil && in == session && group != own && (parentOf(group) == runner || unix.Kill(group, 0) == unix.ESRCH)
+	})
+}
 
 // jobControl says that somebody is there who continues us when we stop, and waits for
 // that: our parent, if it is of our session and we lead our group. Of others' parents one

@@ -204,6 +204,9 @@ func parseStat(line []byte) (p process, ok bool) {
 	return p, true
 }
 
+// leftBy reports false, because a runner adopts what its command has left behind.
+func leftBy(int, []int) bool { return false }
+
 // jobControl says that somebody is there who continues the group when it stops, and that
 // he waits for us to stop with it. As the system has it, that is a parent of a member
 // who is in the same session and not in the group. Here it is nobody that the group has

@@ -16,6 +16,16 @@ const (
 // very busy.
 const maxMargin = 250 * time.Millisecond
 
+const (
+	// leftQuiet is how long what the command has left behind may take to end
+	// before the user is told who is waited for: the last of a pipe is often late.
+	leftQuiet = 200 * time.Millisecond
+	// leftAfter is how long a process may outlive its SIGKILL once the hold is over.
+	leftAfter = time.Second
+	// killEvery is the time between two rounds of SIGKILL.
+	killEvery = 10 * time.Millisecond
+)
+
 // watch decides when the command has to end. It reads no clock: what it goes by
 // comes in, so that each case can be tried.
 type watch struct {
@@ -66,3 +76,11 @@ func (w *watch) lasts(now, deadline time.Time, ended bool) bool {
 // margin is how long before the end of the lease everybody is killed: a tenth,
 // since a short lease is meant for a quick system.
 func (w *watch) margin() time.Duration { return min(maxMargin, w.longest/10) }
+
+// earlier returns the earlier of two times, of which zero is none.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}

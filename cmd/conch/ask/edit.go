@@ -89,7 +89,7 @@ func (o *editOptions) running(call func(context.Context, *cobra.Command, *client
 		defer cancel()
 		err := call(ctx, cmd, c)
 		// A hold outlives its peer, and if it is lost, its holder ends this process.
-		for retry := exit.NewRetry(); o.mayHaveMoved(err) && slices.Contains(command.Ancestors(), o.holder) && retry.Wait(ctx); {
+		for retry := exit.NewRetry(); o.mayHaveMoved(err) && command.Inside(o.holder) && retry.Wait(ctx); {
 			if again := call(ctx, cmd, c); again == nil || ctx.Err() == nil {
 				err = again
 			}

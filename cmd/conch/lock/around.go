@@ -58,7 +58,6 @@ type around struct {
 // heldAround finds the holds of a lock that the environment tells of.
 func heldAround(l *view.Lock) (a around) {
 	lines := strings.Split(os.Getenv(settings.HeldByEnv), "\n")
-	above := sync.OnceValue(command.Ancestors)
 	for _, h := range show.Holders(l) {
 		for _, line := range lines {
 			pid, hold, _ := strings.Cut(line, " ")
@@ -66,7 +65,7 @@ func heldAround(l *view.Lock) (a around) {
 			if process <= 0 || hold != fmt.Sprintf("%d %s", h.Token, l.Name) {
 				continue
 			}
-			if slices.Contains(above(), process) {
+			if command.Inside(process) {
 				a.outer = append(a.outer, shareOf(h.Share))
 			} else {
 				a.other = process

@@ -81,6 +81,9 @@ type lockJob struct {
 // mistake.
 func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, error) {
 	exit.ListenAsJob(cmd.Context())
+	if !command.HasSignals && cmd.Flags().Changed("kill-after") && o.killAfter > 0 {
+		o.say("--kill-after is ignored: Windows has no SIGTERM, so a command that must end is killed at once")
+	}
 	j := &lockJob{options: o, asks: make(chan syscall.Signal)}
 	spec := command.Spec{Args: words, Shell: o.shell, CommandOnly: o.commandOnly, KillAfter: o.killAfter, Signals: j.asks, Warn: o.say, Keeper: []string{keeperCommand}, Timer: clock.Timer}
 	spec.Service, spec.Reloads = o.service, func() bool { return exit.Reloads(cmd.Context()) }

@@ -14,6 +14,7 @@ import (
 
 func TestMain(m *testing.M) {
 	conchtest.Main(m, func() {
+		playRole(os.Args[1:])
 		KeepJob(os.Args[1:])
 		peer.UseOneCore(os.Args[1:])
 		ServeJobs(os.Args[1:])

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"os"
 	"os/exec"
+	"runtime"
 	"syscall"
 	"testing"
 
@@ -27,6 +28,15 @@ func endedBy(t *testing.T, r *child.Process) syscall.Signal {
 	return status.Signal()
 }
 
+// diedOf reports whether a signal has ended conch lock. Outside Linux, Go can die only of some
+// signals, and the others become the exit code that a shell would show.
+func diedOf(t *testing.T, r *child.Process, sig syscall.Signal) bool {
+	if runtime.GOOS != "linux" && (sig == syscall.SIGQUIT || sig == syscall.SIGUSR1) {
+		return endedBy(t, r) == 0 && r.Wait() == 128+int(sig)
+	}
+	return endedBy(t, r) == sig
+}
+
 // A signal that is sent to conch lock and ends its command ends conch lock, so that shells,
 // make and xargs see it. What ends the command alone is an exit code.
 func TestLockDiesOfTheSignal(t *testing.T) {
@@ -35,7 +45,7 @@ func TestLockDiesOfTheSignal(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1} {
 		r, _ := conchtest.Holding(t, addr)
 		r.Process.Signal(sig)
-		if got := endedBy(t, r); got != sig || r.Err.Len() > 0 {
+		if !diedOf(t, r, sig) || r.Err.Len() > 0 {
 			t.Errorf("%v ends the command, and conch lock ends with %v: %s", sig, r.ProcessState, r.Err.String())
 		}
 	}
@@ -57,7 +67,7 @@ func TestLockSignaledWhileWaiting(t *testing.T) {
 		conchtest.Wait(t, "it to be in the queue", func() bool { return queue(t, addr) == 1 })
 		r.Process.Signal(sig)
 		r.Process.Signal(sig)
-		if got := endedBy(t, r); got != sig || r.Err.String() != "conch: interrupted while waiting for lock \"x\"\n" {
+		if !diedOf(t, r, sig) || r.Err.String() != "conch: interrupted while waiting for lock \"x\"\n" {
 			t.Errorf("%v ends it with %v: %s", sig, r.ProcessState, r.Err.String())
 		}
 		if n := queue(t, addr); n != 0 {

@@ -82,7 +82,7 @@ func (f *Client) TakeOver(holder int) error {
 		switch {
 		case err != nil || process <= 0 || holder != 0 && process != holder:
 			continue
-		case holder == 0 && (with.Get(local.AddrEnv) != os.Getenv(local.AddrEnv) || !slices.Contains(command.Ancestors(), process)):
+		case holder == 0 && (with.Get(local.AddrEnv) != os.Getenv(local.AddrEnv) || !command.Inside(process)):
 			return nil
 		}
 		return f.setDefaults(with)

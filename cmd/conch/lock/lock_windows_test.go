@@ -1,0 +1,164 @@
+package lock
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/windows"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
+)
+
+// start runs a line of conch with a command after it. The input stays open.
+func start(t *testing.T, addr, line string, command ...string) *child.Process {
+	t.Helper()
+	return child.Start(t, child.Self(slices.Concat(strings.Fields(line), []string{"--"}, command)...), "CONCH_ADDR="+addr)
+}
+
+// process is a handle, which stays valid after the process has ended.
+type process windows.Handle
+
+func open(t *testing.T, pid string) process {
+	t.Helper()
+	id, _ := strconv.Atoi(pid)
+	handle, err := windows.OpenProcess(windows.SYNCHRONIZE|windows.PROCESS_TERMINATE|windows.PROCESS_SUSPEND_RESUME, false, uint32(id))
+	if err != nil {
+		t.Fatalf("process %q: %v", pid, err)
+	}
+	t.Cleanup(func() {
+		_ = windows.TerminateProcess(handle, 1) // It has usually ended.
+		_ = windows.CloseHandle(handle)
+	})
+	return process(handle)
+}
+
+func (p process) ended() bool {
+	event, err := windows.WaitForSingleObject(windows.Handle(p), 0)
+	return err == nil && event == windows.WAIT_OBJECT_0
+}
+
+func (p process) call(t *testing.T, name string) {
+	t.Helper()
+	if status, _, _ := windows.NewLazySystemDLL("ntdll.dll").NewProc(name).Call(uintptr(p)); status != 0 {
+		t.Fatalf("%s: %v", name, windows.NTStatus(status))
+	}
+}
+
+func TestCommandsOnWindows(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	batch := filepath.Join(t.TempDir(), "a job.cmd")
+	if err := os.WriteFile(batch, []byte("@echo %1 %2\r\n@exit 3\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		line    string
+		command []string
+		code    int
+		want    string
+	}{
+		{"lock x", role("exit", "7"), 7, ""},
+		{"lock x", role("print", "$CONCH_LOCK", `a "b" c\`, "", "é&%PATH%"), 0, `x|a "b" c\||é&%PATH%`},
+		{"lock x --shell", []string{`echo "%CONCH_LOCK% y"& exit 4`}, 4, `"x y"`},
+		{"lock x", []string{batch, "one", "two three"}, 3, `one "two three"`},
+		{"lock x", []string{batch, "100%"}, 126, "a batch file cannot be given"},
+		{"lock x", []string{"no-such-program"}, 127, "not found"},
+		{"lock x --on-ask TERM", role("exit", "0"), exit.Misused, "no signals on Windows"},
+		{"lock x --kill-after 1s", role("exit", "0"), 0, "--kill-after is ignored"},
+		{"lock x --max-time 1ms", role("stay"), exit.TimedOut, "and was ended"},
+		{"lock job --once k", role("exit", "5"), 5, ""},
+		{"lock job --once k", role("print", "$CONCH_KEY"), 0, "k"},
+		{"lock job --once k", role("exit", "6"), 0, ""},
+		{"lock x", slices.Concat([]string{os.Args[0], "lock", "x", "--"}, role("exit", "0")), exit.NotAcquired, "it would wait for itself"},
+		{"lock x", slices.Concat(role("start", os.Args[0], "lock", "x", "--"), role("exit", "0")), 0, "it would wait for itself"},
+	} {
+		r := start(t, addr, c.line, c.command...)
+		if code := r.Wait(); code != c.code || !strings.Contains(r.Printed(), c.want) {
+			t.Errorf("%s -- %q: exit %d, %q; want %d, %q", c.line, c.command, code, r.Printed(), c.code, c.want)
+		}
+	}
+}
+
+// Whatever happens to conch lock, its command and a detached child end before the next holder begins.
+func TestNoOverlapOnWindows(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	for _, name := range []string{"killed", "suspended", "forced"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			first := start(t, addr, "lock --ttl 4s "+name, role(append([]string{"both"}, role("stay")...)...)...)
+			job := []process{open(t, first.Line()), open(t, first.Line())}
+			runner := open(t, strconv.Itoa(first.Process.Pid))
+			next := child.Start(t, child.Self("hold", name), "CONCH_ADDR="+addr)
+			switch name {
+			case "killed":
+				_ = first.Process.Kill() // If this fails, so does the wait below.
+			case "suspended":
+				runner.call(t, "NtSuspendProcess")
+			case "forced":
+				if code, _, stderr := runConch(t, "unlock", name, "--force", "--reason", "a test", "--addr", addr); code != exit.OK {
+					t.Fatal(stderr)
+				}
+			}
+			if line := next.Line(); !job[0].ended() || !job[1].ended() {
+				t.Errorf("the first job still runs after the next holder has printed %q", line)
+			}
+			if name == "suspended" {
+				runner.call(t, "NtResumeProcess")
+			}
+			if name != "killed" {
+				first.Exits(exit.Lost)
+			}
+			next.Finish()
+		})
+	}
+}
+
+func TestLeftBehindOnWindows(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	r := start(t, addr, "lock x", role(append([]string{"start"}, role("wait")...)...)...)
+	r.Await("left in the background by the command")
+	start(t, addr, "lock x --try", role("exit", "0")...).Exits(exit.NotAcquired)
+	r.Finish()
+
+	r = start(t, addr, "lock x --command-only", role(append([]string{"start"}, role("wait")...)...)...)
+	left := open(t, r.Line())
+	conchtest.Wait(t, "conch lock to end", func() bool {
+		code, _, _ := runConch(t, "leader", "x", "--addr", addr)
+		return code != exit.OK
+	})
+	if start(t, addr, "lock x", role("exit", "0")...).Exits(0); left.ended() {
+		t.Error("--command-only has ended a background process")
+	}
+}
+
+func TestLeadOnWindows(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	r := start(t, addr, "lead x", role("print", "$CONCH_TOKEN")...)
+	if first, second := r.Line(), r.Line(); first == second {
+		t.Errorf("both runs have the token %s", first)
+	}
+}
+
+// Jobs that take part in the cluster themselves share a peer in the background.
+func TestSharedPeerOnWindows(t *testing.T) {
+	t.Parallel()
+	addrs, err := loopback.Free(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	flags := " --name a --peer a=" + addrs[0]
+	first := start(t, "", "lock x"+flags, role("wait")...)
+	first.Line()
+	start(t, "", "lock y"+flags, role("exit", "7")...).Exits(7)
+	first.Finish()
+}

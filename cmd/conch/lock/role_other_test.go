@@ -1,0 +1,6 @@
+//go:build !windows
+
+package lock
+
+// playRole does nothing, because tests use the shell on these systems.
+func playRole([]string) {}
