@@ -14,6 +14,25 @@
 //	})
 //
 // Outside a bubble, the cluster runs in real time.
+//
+// # Virtual time
+//
+//   - The clock starts at midnight UTC on 1 January 2000, and schedules follow it. Call
+//     [time.Sleep] to let time pass.
+//   - Time stands still while any goroutine computes or waits for real I/O, so do not poll
+//     without sleeping.
+//   - Synctest cannot detect a deadlock, because the peers always have timers running. Give
+//     Lock a context with a timeout.
+//   - To let days pass, raise the TTL, because every heartbeat takes real time to compute.
+//
+// # Limits
+//
+// Messages take no time, clocks do not drift, and peers notice a cut at once. Connections are
+// not encrypted, and there are no access rules.
+//
+// A process cannot be paused. To test fencing, keep the token of one hold, and write with it
+// after a later holder has written. To take a lock from its holder without a fault, call
+// EndAnyHold on any peer.
 package conchtest
 
 import (

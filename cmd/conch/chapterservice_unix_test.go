@@ -115,7 +115,7 @@ func TestChaptersService(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("there is no curl to try the calls with")
 	}
-	for page, least := range map[string]int{"../../docs/service.md": 3, "testdata/service.md": 7} {
+	for page, least := range map[string]int{"../../docs/service.md": 1, "testdata/session.md": 3, "testdata/service.md": 7} {
 		_, addr := conchtest.Alone(t)
 		keepConsoles(t, page, least, newShell(t, "SOCKET="+strings.TrimPrefix(addr, "unix:")))
 	}

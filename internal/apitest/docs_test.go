@@ -3,12 +3,12 @@ package apitest
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -173,36 +173,47 @@ func TestGoPage(t *testing.T) {
 	}
 }
 
-// The figures in the README are those that docs/internals/benchmarks.md has for 40 ms.
-func TestReadmeFigures(t *testing.T) {
-	t.Parallel()
-	// figures returns the medians in a row of the first table whose head has the given words.
-	figures := func(path, head, row string) []string {
-		page, err := os.ReadFile(filepath.Join(root, path))
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, table, _ := strings.Cut(string(page), head)
-		table, _, _ = strings.Cut(table, "\n\n")
-		_, line, found := strings.Cut(table, "\n| "+row+" |")
-		if !found {
-			t.Fatalf("%s has no row %q below %q", path, row, head)
-		}
-		var list []string
-		for _, cell := range strings.Split(line, "|")[:6] {
-			median, _, _ := strings.Cut(strings.TrimSpace(cell), " ")
-			list = append(list, median)
-		}
-		return list
+// medians returns the figures in a row of the first table whose head has the given words, by their columns.
+func medians(t *testing.T, path, head, row string) map[string]string {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(root, path))
+	if err != nil {
+		t.Fatal(err)
 	}
-	for short, long := range map[string]string{
-		"`Lock` of a free lock":      "`Lock` of a lock that was never used",
-		"handoff to the next waiter": "handoff to a client that has waited for 175 ms or more",
-		"`TryLock` of a held lock":   "`TryLock` of a lock that is held elsewhere",
+	_, table, _ := strings.Cut(string(page), head)
+	table, _, _ = strings.Cut(table, "\n\n")
+	header, _, _ := strings.Cut(table, "\n")
+	_, line, found := strings.Cut(table, "\n| "+row+" |")
+	if !found {
+		t.Fatalf("%s has no row %q below %q", path, row, head)
+	}
+	columns, cells := strings.Split(strings.TrimSuffix(header, "|"), "|")[1:], strings.Split(line, "|")
+	figures := make(map[string]string)
+	for i, column := range columns {
+		service, _, _ := strings.Cut(strings.TrimSpace(column), ",")
+		figures[service], _, _ = strings.Cut(strings.TrimSpace(cells[i]), " ")
+	}
+	return figures
+}
+
+// The figures that users see are those that the benchmarks have written.
+func TestFigures(t *testing.T) {
+	t.Parallel()
+	const benchmarks, far, near = "docs/internals/benchmarks.md", "| 40 ms apart", "| on loopback"
+	for _, c := range []struct{ page, head, row, measuredHead, measuredRow string }{
+		{"README.md", "| round trips", "take a free lock", far, "`Lock` of a lock that was never used, in round trips"},
+		{"README.md", "| round trips", "hand a lock to the next waiter", far, "handoff to a client that has waited for 175 ms or more, in round trips"},
+		{"docs/performance.md", "| round trips", "take a free lock", far, "`Lock` of a lock that was never used, in round trips"},
+		{"docs/performance.md", "| round trips", "hand a lock to the next waiter", far, "handoff to a client that has waited for 175 ms or more, in round trips"},
+		{"docs/performance.md", "| round trips", "learn that a lock is taken", far, "`TryLock` of a lock that is held elsewhere, in round trips"},
+		{"docs/performance.md", "| locks per second", "10 clients compete for one lock", near, "10 clients, one lock: handoffs a second"},
+		{"docs/performance.md", "| locks per second", "16 clients use locks of their own", near, "16 clients with 4 locks each: pairs a second"},
+		{"docs/performance.md", "| locks per second", "16 clients pick any of 64 locks", near, "16 clients, any of 64 locks: pairs a second"},
 	} {
-		got, want := figures("README.md", "40 ms apart", short), figures("docs/internals/benchmarks.md", "| 40 ms apart", long+", in round trips")
-		if !slices.Equal(got, want) {
-			t.Errorf("%s: the README has %v, and docs/internals/benchmarks.md %v", short, got, want)
+		shown, measured := medians(t, c.page, c.head, c.row), medians(t, benchmarks, c.measuredHead, c.measuredRow)
+		delete(measured, "Olric") // It is not shown.
+		if !maps.Equal(shown, measured) {
+			t.Errorf("%s: %s has %v, and %s %v", c.row, c.page, shown, benchmarks, measured)
 		}
 	}
 }

@@ -1,6 +1,8 @@
+# OLDER MANIFEST: it is kept for clusters that already use it; see docs/without-init.md.
+# For a new cluster, use ../compose instead.
+#
 # Three peers without encryption, and a job that asks them for a lock:
 #   docker compose -f packaging/docker/compose.yaml up --build
-# For a new cluster, use ../compose instead.
 name: conch
 
 services:

@@ -1,5 +1,7 @@
+# OLDER MANIFEST: it is kept for clusters that already use it; see docs/without-init.md.
+# For a new cluster, use ../kubernetes-invitation instead.
+#
 # The peers with certificates from the secret conch-tls. They also serve programs, at conch:7420.
-# docs/without-init.md says how to make the secret.
 #   kubectl apply -k packaging/kubernetes-tls
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -1,6 +1,8 @@
-# Three peers that find each other by gossip. docs/without-init.md says how to use and change this:
-#   kubectl apply -k packaging/kubernetes
+# OLDER MANIFEST: it is kept for clusters that already use it; see docs/without-init.md.
 # For a new cluster, use ../kubernetes-invitation instead.
+#
+# Three peers that find each other by gossip:
+#   kubectl apply -k packaging/kubernetes
 
 apiVersion: v1
 kind: ConfigMap

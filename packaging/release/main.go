@@ -3,6 +3,8 @@
 //
 //	go run -C packaging/release .
 //
+// With -here, it makes only the files for this machine's system and processor.
+//
 // The version is that of the commit: its tag, or one that names the commit. The same commit and
 // the same version of Go give the same files, on any machine.
 package main
@@ -17,6 +19,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 )
@@ -31,17 +34,20 @@ var targets = []target{
 }
 
 func main() {
-	if len(os.Args) != 1 {
-		fmt.Fprintln(os.Stderr, "usage: go run -C packaging/release .")
+	wanted := targets
+	if slices.Equal(os.Args[1:], []string{"-here"}) {
+		wanted = []target{{runtime.GOOS, runtime.GOARCH}}
+	} else if len(os.Args) != 1 {
+		fmt.Fprintln(os.Stderr, "usage: go run -C packaging/release . [-here]")
 		os.Exit(64)
 	}
 	root := filepath.Join("..", "..")
 	dir := filepath.Join(root, "dist")
-	if err := release(root, dir, targets); err != nil {
+	if err := release(root, dir, wanted); err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
 		os.Exit(1)
 	}
-	fmt.Println("the release is in", dir)
+	fmt.Println("the files are in the folder dist of the repository")
 }
 
 // release makes files for the targets from the checkout at root. It writes them to dir, which

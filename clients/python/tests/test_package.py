@@ -51,13 +51,10 @@ def test_examples_python_offers_the_same_source(cluster, name):
     assert Path(file.strip()) == PACKAGE / "src/conch/__init__.py"
 
 
-def test_the_examples_of_the_page(cluster, tmp_path, monkeypatch):
+def test_the_examples_of_the_page(cluster, monkeypatch):
     pages = (ROOT / "docs/python.md").read_text() + (PACKAGE / "README.md").read_text()
     examples = map(dedent, re.findall(r"^ *```python\n(.*?)^ *```", pages, re.M | re.S))
     monkeypatch.setenv("CONCH_ADDR", cluster.addr["a"])
-    monkeypatch.chdir(tmp_path)
-    for command in "init", "issue billing --program":
-        run(cluster.binary, "tls", *command.split(), cwd=tmp_path)
     called = []
 
     def work(name):
@@ -69,8 +66,6 @@ def test_the_examples_of_the_page(cluster, tmp_path, monkeypatch):
     program = {name: work(name) for name in ("save", "send", "read", "serve")}
     program.update(fetch=fetch, rows=[1], asyncio=asyncio)
     for example in examples:
-        # The addresses of other machines become that of a peer here.
-        example = re.sub(r'"\w\.example\.org:7420"', repr(cluster.addr["b"]), example)
         code = compile(example, "example", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
         if (coroutine := eval(code, program)) is not None:
             asyncio.run(coroutine)

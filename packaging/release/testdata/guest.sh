@@ -46,7 +46,9 @@ echo '=== The tutorial'
 echo web1 >/proc/sys/kernel/hostname
 printf '#!/bin/sh\nexec "$@"\n' | install /dev/stdin /usr/local/bin/sudo
 useradd -m dora
+mkdir first && cp conch_1.2.3_amd64.deb first && cd first # The tutorial's reader has only one package.
 USER=dora manual package
+cd ..
 exits 1 'systemctl start conch'
 ok 'sleep 3; journalctl -u conch -o cat | tail; [ "$(systemctl show conch -P NRestarts)" = 0 ] && [ -z "$(ls -A /var/lib/conch)" ]'
 said 'run conch init or conch join'
