@@ -74,7 +74,7 @@ func (p *Peer) openVoters(cfg Config) {
 	}
 	if p.identity.Configuration.PinsKeys() {
 		p.watching.Go(p.voters.Autopilot)
-		p.watching.Go(func() { p.voters.RestDead(p.links.Rest) })
+		p.watching.Go(func() { p.voters.RestAbsent(p.links.Rest) })
 	}
 }
 

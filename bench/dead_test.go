@@ -61,7 +61,7 @@ func BenchmarkDeadMembers(b *testing.B) {
 		b.Fatal(err)
 	}
 	voter := crew{enroll(b, "survivor", survivorTask{Dir: b.TempDir(), Addr: addrs[0], Dead: membership.MaxMembers - 1, DeadAddr: addrs[1]})}
-	voter.watch(b, 40*time.Second) // The pauses between attempts grow to their limit.
-	b.ReportMetric(voter.watch(b, 50*time.Second).cores[0], "%core")
+	voter.watch(b, 55*time.Second) // The pauses between attempts grow to their limit.
+	b.ReportMetric(voter.watch(b, 45*time.Second).cores[0], "%core")
 	b.ReportMetric(0, "ns/op")
 }

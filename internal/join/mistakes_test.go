@@ -40,7 +40,7 @@ func TestMistakes(t *testing.T) {
 		{"a founder does not listen first", "NoFoundingWhileOldPeersCall", "vacancy.awaitQuiet", "c != nil &&", "c != nil && false &&"},
 		{"a founder votes without waiting", "FounderOutwaitsEarlierLeases", "../../Peer.holdBack", "max(wait, rest)", "min(wait, rest)"},
 		{"a founder never abstains", "OnlyLocalStartsAtOnce", "../../Peer.foundersWait", " && kept.Bound() == 0", ""},
-		{"the name of a member that runs is free", "DeadMemberBlocksNothing", "../voters/Survey.dead", "!s.Dead(m.Name)", "false"},
+		{"the name of a member that runs is free", "DeadMemberBlocksNothing", "../voters/Survey.DeadKeys", "s.Dead(m.Name)", "true"},
 		{"every founder is local", "NoFoundingWhileOldPeersCall", "Found", "if e.Local {", "if true {"},
 		{"a local cluster votes at once after a crash", "LocalAbstainsOnlyAfterACrash", "../../Peer.promises", " && !kept.Crashed()", ""},
 		{"a local cluster votes at once after an earlier one has ended", "LocalAbstainsAfterItsPredecessorHasEnded", "Reuse", "if info.Local {", "if false {"},

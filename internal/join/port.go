@@ -43,6 +43,7 @@ func (m *Member) Accept(socket net.Conn) *tls.Conn {
 	switch err := conn.Handshake(); {
 	case err == io.EOF: // A probe has only opened the port.
 	case errors.Is(err, net.ErrClosed) || neterr.Reset(err): // One side is restarting.
+	case refusedByCaller(err) && m.sharesAddress(): // It looks for the member that had this address before.
 	case err != nil:
 		m.warn(socket, m.source.Explain(err).Error())
 		_ = s.SetDeadline(time.Now().Add(lastWords))
@@ -54,6 +55,18 @@ func (m *Member) Accept(socket net.Conn) *tls.Conn {
 		return conn
 	}
 	return nil
+}
+
+// sharesAddress reports whether the configuration has another member at this one's address.
+func (m *Member) sharesAddress() bool {
+	k := m.ownKeys()
+	return slices.ContainsFunc(m.Configuration().Members, func(o algo.Member) bool { return o.Addr == k.Addr && string(o.Name) != k.Name })
+}
+
+// refusedByCaller reports whether a handshake has ended with an alert from the other side.
+func refusedByCaller(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "remote error"
 }
 
 // warn logs that a caller was refused, unless another one was a moment ago.

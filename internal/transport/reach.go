@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/resolve"
+	"github.com/conchlock/conch/internal/transport/link"
 )
 
 // dialer connects to other peers.
@@ -73,9 +74,15 @@ func insist(ctx context.Context, dial dialFunc, addrs []string) (net.Conn, error
 	}
 	var first error
 	open := slices.Clone(addrs) // These have not failed.
+	dials := len(addrs)
+	if !link.Resting(ctx) {
+		dials += extraDials
+	}
 	for i := 0; len(open) > 0; i++ {
-		if i < len(addrs)+extraDials {
+		var next <-chan time.Time
+		if i < dials {
 			go attempt(addrs[i%len(addrs)])
+			next = time.After(dialGap)
 		}
 		select {
 		case r := <-results:
@@ -84,7 +91,7 @@ func insist(ctx context.Context, dial dialFunc, addrs []string) (net.Conn, error
 			}
 			first = cmp.Or(first, r.err)
 			open = slices.DeleteFunc(open, func(addr string) bool { return addr == r.addr })
-		case <-time.After(dialGap):
+		case <-next:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

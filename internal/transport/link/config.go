@@ -51,6 +51,8 @@ const (
 	// pauseRest is that maximum while the peer is taken for dead. It still is
 	// looked for: whoever takes it for dead may be wrong.
 	pauseRest = 30 * time.Second
+	// pauseRestPinned replaces it in a cluster that pins keys, whose dead members stay listed.
+	pauseRestPinned = time.Minute
 
 	// maxSession bounds the sessions that another peer may speak of, so that
 	// numbers that grow from there never wrap.

@@ -204,6 +204,12 @@ func (t *Transport) Rest(name algo.PeerName, rests bool) {
 	}
 }
 
+type restKey struct{}
+
+// Resting reports whether the context of a Carrier.Dial is that of a peer that rests. Such an attempt
+// should be cheap rather than quick.
+func Resting(ctx context.Context) bool { return ctx.Value(restKey{}) != nil }
+
 // arouse ends the peer's rest and the pause before the next attempt. It may be
 // called with or without mu.
 func (p *peer) arouse() {

@@ -105,6 +105,8 @@ func (p *peer) longestPause(down time.Duration) time.Duration {
 	switch ttl := p.t.identity().TTL; {
 	case p.t.cfg.Leases && down < ttl:
 		return min(max(ttl/32, pauseMin), pauseMax)
+	case p.resting.Load() && p.t.identity().Configuration.PinsKeys():
+		return pauseRestPinned
 	case p.resting.Load():
 		return pauseRest
 	}
@@ -141,6 +143,9 @@ func (p *peer) pause(pauses *backoff.Backoff, began time.Time) bool {
 // dial begins an attempt.
 func (p *peer) dial() *outgoing {
 	ctx, cancel := context.WithCancelCause(p.ctx)
+	if p.resting.Load() {
+		ctx = context.WithValue(ctx, restKey{}, true)
+	}
 	o := &outgoing{peer: p, began: time.Now(), ctx: ctx, cancel: cancel, renew: make(chan struct{}, 1), ready: make(chan struct{}), done: make(chan struct{})}
 	o.quiet.began = o.began
 	p.mu.Lock()
@@ -149,7 +154,9 @@ func (p *peer) dial() *outgoing {
 	o.addr, o.turn = p.whereLocked()
 	// Each handshake that is given up costs the other peer, too. If that peer is only short of CPU
 	// time, a fixed limit could keep all links to it down for good.
-	o.quiet.extra = silentBeats * min(max(p.unanswered-1, 0), 4)
+	if !Resting(ctx) {
+		o.quiet.extra = silentBeats * min(max(p.unanswered-1, 0), 4)
+	}
 	hello.Known, hello.KnownProcess = p.known, p.process
 	p.mu.Unlock()
 	go o.run(hello)
