@@ -7,6 +7,7 @@ tests:
     input_series:
       - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
       - {series: 'conch_peer_up{job="conch", instance="a", peer="b", voter="true"}', values: 1x30}
+      - {series: 'conch_voter_state{job="conch", instance="b", peer="b", state="up"}', values: 1x30}
       - {series: 'conch_peer_up{job="conch", instance="a", peer="laptop", voter="false"}', values: 0x30}
       - {series: 'conch_lock_wait_seconds_bucket{job="conch", instance="a", lock="report", le="5"}', values: 0x30}
       - {series: 'conch_lock_wait_seconds_bucket{job="conch", instance="a", lock="report", le="10"}', values: 0+1x30}
