@@ -21,6 +21,17 @@ type Invite struct {
 	Uses int
 }
 
+// ClientInvite describes the credential of a remote client.
+type ClientInvite struct {
+	// Name is that of the client. Rules know it as program:NAME.
+	Name string
+	// Rights is what the client may do at every member: "see", "take", "ask", "end" or "voters". Each
+	// includes "see". The rules of a member can only restrict that further. Nil makes an unlimited credential.
+	Rights []string
+	// Locks limits the Rights to some locks, each a name or a prefix followed by "*". Nil means all locks.
+	Locks []string
+}
+
 // Removal names a member that is to be removed.
 type Removal struct {
 	Name string
@@ -40,9 +51,16 @@ func (p *Peer) Invite(ctx context.Context, i Invite, r Request) (string, error) 
 }
 
 // InviteClient returns a secret credential, with which a client on another machine connects under a
-// name. It is valid until it is revoked.
+// name. It is valid until it is revoked. It may take every lock and end every hold, unless the rules
+// of a member forbid that, so prefer InviteClientWith.
 func (p *Peer) InviteClient(ctx context.Context, name string, r Request) (string, error) {
-	return authored(r, func(by records.Author) (string, error) { return p.member.InviteClient(ctx, name, by) })
+	return p.InviteClientWith(ctx, ClientInvite{Name: name}, r)
+}
+
+// InviteClientWith is InviteClient for a credential that can be limited. Members with an earlier
+// release do not accept a limited credential, so it fails with ErrRefusedChange while one is connected.
+func (p *Peer) InviteClientWith(ctx context.Context, i ClientInvite, r Request) (string, error) {
+	return authored(r, func(by records.Author) (string, error) { return p.member.InviteClient(ctx, join.ClientInvite(i), by) })
 }
 
 // Invitations lists the invitations and credentials that are valid, as far as this peer knows.

@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"math"
 
+	"connectrpc.com/connect/v2"
+
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/rights"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -16,7 +19,7 @@ import (
 
 // Invite returns an invitation for machines. See conch.Peer.Invite.
 //
-// This call, InviteClient, Invitations, Revoke, Remove and Leave fail with ErrDenied unless the
+// This call and the others that invite, list invitations, revoke, remove or leave fail with ErrDenied unless the
 // program runs as root or as the peer's user, and uses the peer's socket. If the peer fails during a
 // change, the error wraps both ErrNoPeer and conch.ErrUndecided.
 func (c *Client) Invite(ctx context.Context, invite conch.Invite, r conch.Request) (string, error) {
@@ -29,7 +32,25 @@ func (c *Client) Invite(ctx context.Context, invite conch.Invite, r conch.Reques
 
 // InviteClient returns a value for Config.Credential. See conch.Peer.InviteClient.
 func (c *Client) InviteClient(ctx context.Context, name string, r conch.Request) (string, error) {
-	answer, err := amend(ctx, c, conchv1connect.MembersClient.InviteClient, &conchv1.InviteClientRequest{Name: name, Author: requester(r)})
+	return c.InviteClientWith(ctx, conch.ClientInvite{Name: name}, r)
+}
+
+// InviteClientWith returns a value for Config.Credential. See conch.Peer.InviteClientWith.
+func (c *Client) InviteClientWith(ctx context.Context, invite conch.ClientInvite, r conch.Request) (string, error) {
+	limit, err := rights.New(invite.Rights, invite.Locks)
+	if err != nil {
+		return "", fmt.Errorf("conch: %w: %w", conch.ErrRefusedChange, err)
+	}
+	answer, err := amend(ctx, c, func(members conchv1connect.MembersClient, ctx context.Context, r *conchv1.InviteClientRequest) (*conchv1.InviteClientResponse, error) {
+		if limit == nil {
+			return members.InviteClient(ctx, r)
+		}
+		answer, err := members.InviteLimitedClient(ctx, &conchv1.InviteLimitedClientRequest{Client: r, Rights: limit.May(), Locks: limit.Locks()})
+		if connect.CodeOf(err) == connect.CodeUnimplemented {
+			err = fmt.Errorf("%w: the peer runs an earlier release, which knows no limited credentials: upgrade all members first", conch.ErrRefusedChange)
+		}
+		return answer, err
+	}, &conchv1.InviteClientRequest{Name: invite.Name, Author: requester(r)})
 	return answer.GetCredential(), err
 }
 

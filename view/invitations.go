@@ -11,6 +11,15 @@ type Invitation struct {
 	// Uses is how many more machines it admits. It is 0 for a credential and for a reusable invitation.
 	Uses     int  `json:"uses,omitempty"`
 	Reusable bool `json:"reusable,omitempty"`
+	// Limit is nil unless this is a limited credential.
+	Limit *Limit `json:"limit,omitempty"`
+}
+
+// Limit is what a limited credential allows: see conch.ClientInvite. Its lists are empty if a member
+// with an earlier release has dropped this copy of them. The rights in the credential still apply.
+type Limit struct {
+	Rights []string `json:"rights,omitempty"`
+	Locks  []string `json:"locks,omitempty"`
 }
 
 // Removed is the result of removing a member from the cluster.

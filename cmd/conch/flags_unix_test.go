@@ -128,6 +128,7 @@ var flagCases = []flagCase{
 	{commands: "invite", args: "--new-cluster a --addr unix:nowhere --by me --reason r", warned: "addr by reason"},
 	{commands: "invite", args: "--list --by me --reason r", warned: "by reason", code: exit.False},
 	{commands: "invite", args: "--pem", refused: "pem"},
+	{commands: "invite", args: "--rights take --locks x", refused: "rights locks"},
 	{commands: "restore saved", args: "--yes", warned: "yes"},
 	{commands: "backup -", args: "--json", warned: "json"},
 	{commands: "lock x|hold x", args: "--code-done 3", warned: "code-done"},
@@ -199,6 +200,7 @@ var flagCases = []flagCase{
 	{commands: "tls show ca.pem", args: "--names {peer}", warned: "names"},
 	{commands: "tls show ca.pem a.pem", args: "--ca ca.pem"},
 	{commands: "rules check rules.toml", args: "--who anyone", refused: "who"},
+	{commands: "rules check rules.toml", args: "--who anyone --credential-file c", refused: "who credential-file"},
 	{commands: "rules check rules.toml", args: "--lock x", refused: "lock"},
 }
 

@@ -616,12 +616,33 @@ paths:
     post:
       operationId: Members.InviteClient
       tags: [conch.v1.Members]
-      description: "InviteClient makes the credential of a remote client."
+      description: "InviteClient makes an unlimited credential for a remote client."
       requestBody:
         required: true
         content:
           application/json:
             schema: {$ref: "#/components/schemas/InviteClientRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/InviteClientResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Members/InviteLimitedClient:
+    post:
+      operationId: Members.InviteLimitedClient
+      tags: [conch.v1.Members]
+      description: "InviteLimitedClient makes a credential that has the same rights at every member. It is a call of\nits own, so that an earlier release answers UNIMPLEMENTED instead of overlooking the rights."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/InviteLimitedClientRequest"}
       responses:
         "200":
           description: It was done.
@@ -2382,6 +2403,21 @@ components:
           type: string
         author:
           $ref: "#/components/schemas/Author"
+    InviteLimitedClientRequest:
+      type: object
+      properties:
+        client:
+          $ref: "#/components/schemas/InviteClientRequest"
+        rights:
+          description: "at least one of see, take, ask, end and voters"
+          type: array
+          items:
+            type: string
+        locks:
+          description: "names, or prefixes followed by *; none means all locks"
+          type: array
+          items:
+            type: string
     InviteClientResponse:
       type: object
       properties:
@@ -2425,6 +2461,21 @@ components:
           format: uint32
         reusable:
           type: boolean
+        limit:
+          description: "absent unless it is a limited credential"
+          $ref: "#/components/schemas/CredentialLimit"
+    CredentialLimit:
+      type: object
+      description: "CredentialLimit is what a limited credential allows. Its lists are empty if a member with an earlier release\nhas dropped this copy of them. The rights in the credential still apply."
+      properties:
+        rights:
+          type: array
+          items:
+            type: string
+        locks:
+          type: array
+          items:
+            type: string
     RevokeRequest:
       type: object
       properties:

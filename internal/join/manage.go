@@ -2,15 +2,12 @@ package join
 
 import (
 	"context"
-	"crypto/x509"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
-	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/credential"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/records"
@@ -80,49 +77,6 @@ func (m *Member) addrs(c algo.Configuration) []string {
 	return all[:min(len(all), invitedAddrs)]
 }
 
-// InviteClient returns a new credential once the voters have agreed on it. The client's private key
-// is in that string and nowhere else.
-func (m *Member) InviteClient(ctx context.Context, name string, by records.Author) (string, error) {
-	if m == nil {
-		return "", errUnpinned
-	}
-	if info := m.Info(); info.Local && info.ClientAddr == "" {
-		return "", refuseChange("this cluster is local, and its programs need no credential. To try one, end the cluster with conch leave, and run conch init --local --serve 127.0.0.1:7420")
-	}
-	key, now := privateKey{certs.NewKey()}, time.Now()
-	var made credential.Credential
-	err := m.list(ctx, by, func(c algo.Configuration) (algo.Configuration, error) {
-		next, err := voters.AddClient(c, algo.Client{Name: name, Key: key.fingerprint(), Created: now.Unix()})
-		if err == nil {
-			made, err = m.credential(c, name, key)
-		}
-		return next, err
-	})
-	if err != nil {
-		return "", err
-	}
-	return made.Encode(), nil
-}
-
-func (m *Member) credential(c algo.Configuration, name string, key privateKey) (made credential.Credential, err error) {
-	k := m.ownKeys()
-	signer, ok := k.authority(c.CA)
-	if !ok {
-		return made, refuseChange("%s does not have the key of the new CA yet: ask another member or, if none has it, run conch invite --revoke-all", k.Name)
-	}
-	ca, err := certs.AuthorityOf(signer.PrivateKey)
-	if err != nil {
-		return made, err
-	}
-	cert, err := ca.Certify(key.PrivateKey, certs.Identity{Kind: certs.Program, Name: name}, nil, time.Now(), ca.Until())
-	if err != nil {
-		return made, err
-	}
-	made = credential.Credential{Addrs: credential.Addrs(c), Cert: cert.Certificate[0], CA: cert.Certificate[1]}
-	made.Key, err = x509.MarshalPKCS8PrivateKey(key.PrivateKey)
-	return made, err
-}
-
 // Invitations lists the invitations that still admit machines, and then the clients.
 func (m *Member) Invitations() ([]view.Invitation, error) {
 	if m == nil {
@@ -139,7 +93,7 @@ func (m *Member) Invitations() ([]view.Invitation, error) {
 		}
 	}
 	for _, client := range c.Clients {
-		list = append(list, view.Invitation{ID: client.Key.ID(), Client: client.Name, Created: time.Unix(client.Created, 0).UTC()})
+		list = append(list, view.Invitation{ID: client.Key.ID(), Client: client.Name, Created: time.Unix(client.Created, 0).UTC(), Limit: limitOf(client)})
 	}
 	return list, m.cluster.Load().Node.Err()
 }

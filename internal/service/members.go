@@ -65,8 +65,18 @@ func (m *members) Invite(ctx context.Context, r *conchv1.InviteRequest) (*conchv
 
 // InviteClient implements conchv1connect.MembersHandler.
 func (m *members) InviteClient(ctx context.Context, r *conchv1.InviteClientRequest) (*conchv1.InviteClientResponse, error) {
+	return m.inviteClient(ctx, r, nil, nil)
+}
+
+// InviteLimitedClient implements conchv1connect.MembersHandler.
+func (m *members) InviteLimitedClient(ctx context.Context, r *conchv1.InviteLimitedClientRequest) (*conchv1.InviteClientResponse, error) {
+	may := append([]string{}, r.GetRights()...) // An empty list is refused, whereas nil sets no limit.
+	return m.inviteClient(ctx, r.GetClient(), may, r.GetLocks())
+}
+
+func (m *members) inviteClient(ctx context.Context, r *conchv1.InviteClientRequest, may, locks []string) (*conchv1.InviteClientResponse, error) {
 	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.InviteClientResponse, error) {
-		text, err := m.member.InviteClient(ctx, r.GetName(), by)
+		text, err := m.member.InviteClient(ctx, joining.ClientInvite{Name: r.GetName(), Rights: may, Locks: locks}, by)
 		return &conchv1.InviteClientResponse{Credential: text, Id: idOf(text)}, err
 	})
 }

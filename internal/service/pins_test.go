@@ -262,13 +262,7 @@ locks = "*"
 may = ["take", "ask", "end", "voters"]`} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p, ctx := newPinned(t), t.Context()
-				if text != "" {
-					var err error
-					if p.rules, _, err = rules.Parse("rules", []byte(text), rules.OnMachine); err != nil {
-						t.Fatal(err)
-					}
-				}
+				p, ctx := newPinned(t).obeying(text), t.Context()
 				c := p.start("a", "b", "c").client(client.Config{Credential: p.invite("billing")})
 				_, err := c.ChangeVoters(ctx, conch.Change{TTL: 6 * time.Second}, tester(), nil)
 				if text == "" && !errors.Is(err, client.ErrDenied) || text != "" && err != nil {

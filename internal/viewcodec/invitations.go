@@ -10,6 +10,7 @@ func EncodeInvitations(list []view.Invitation) (sent []*conchv1.Invitation) {
 	for _, i := range list {
 		sent = append(sent, &conchv1.Invitation{
 			Id: i.ID, Client: i.Client, Created: EncodeTime(i.Created), Expires: EncodeTime(i.Expires), Uses: uint32(i.Uses), Reusable: i.Reusable,
+			Limit: encodeLimit(i.Limit),
 		})
 	}
 	return sent
@@ -20,10 +21,24 @@ func DecodeInvitations(sent []*conchv1.Invitation) (list []view.Invitation) {
 	for _, i := range sent {
 		list = append(list, view.Invitation{
 			ID: i.GetId(), Client: i.GetClient(), Created: DecodeTime(i.GetCreated()), Expires: DecodeTime(i.GetExpires()),
-			Uses: int(i.GetUses()), Reusable: i.GetReusable(),
+			Uses: int(i.GetUses()), Reusable: i.GetReusable(), Limit: decodeLimit(i.GetLimit()),
 		})
 	}
 	return list
+}
+
+func encodeLimit(l *view.Limit) *conchv1.CredentialLimit {
+	if l == nil {
+		return nil
+	}
+	return &conchv1.CredentialLimit{Rights: l.Rights, Locks: l.Locks}
+}
+
+func decodeLimit(l *conchv1.CredentialLimit) *view.Limit {
+	if l == nil {
+		return nil
+	}
+	return &view.Limit{Rights: l.GetRights(), Locks: l.GetLocks()}
 }
 
 // EncodeRemoved returns the result of a removal as the service sends it.

@@ -167,11 +167,12 @@ def test_a_revoked_credential_ends_holds_and_waits(single, connect, background):
     blocker.release()
 
 
-def test_a_hold_outlives_the_peers_in_its_credential(binary, credential, connect):
+def test_a_limited_hold_outlives_the_peers_in_its_credential(binary, credential, connect):
     with founded(binary, "abc") as cluster:
         with pytest.raises(conch.Denied, match="not of the cluster that issued"):
             conch.Conch(cluster.tcp["a"], credential=credential)
-        client = connect(credential=cluster.invite("--client", "billing"), eager=True)
+        limited = cluster.invite("--client", "billing", "--rights", "take", "--locks", "x*")
+        client = connect(credential=limited, eager=True)
         assert client.addr == cluster.tcp["a"]
         cluster.start("b", "c")
         until(lambda: cluster.voters() == ["a", "b", "c"])
@@ -182,3 +183,5 @@ def test_a_hold_outlives_the_peers_in_its_credential(binary, credential, connect
         until(lambda: client.session.endswith(("b", "c")))
         hold.set_note(b"moved")
         hold.release()
+        with pytest.raises(conch.Denied, match='credential of program:billing.*take lock "y"'):
+            client.lock("y")

@@ -1,9 +1,11 @@
 package ask
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/credential"
 	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/rights"
 	"github.com/conchlock/conch/internal/secret"
 	"github.com/conchlock/conch/view"
 )
@@ -25,23 +28,26 @@ type inviteOptions struct {
 	reusable, list, pem, newCluster bool
 	revokeAll                       bool
 	client, revoke                  string
+	rights, locks                   []string
 }
 
 // Invite returns conch invite.
 func Invite() *cobra.Command {
 	var o inviteOptions
 	cmd := &cobra.Command{
-		Use:   "invite [--reusable | --client NAME | --list | --revoke ID | --revoke-all | --new-cluster HOST...]",
+		Use:   "invite [--reusable | --client NAME [--rights R] [--locks L] | --list | --revoke ID | --revoke-all | --new-cluster HOST...]",
 		Short: "Invite another machine, or make a credential for a remote client",
 		Long: "Print an invitation for conch join, and nothing else, on stdout. It admits one machine\n" +
 			"within an hour. Keep it secret: a member has full control of the cluster.\n\n" +
 			"With --client, print the credential of a program on a machine that is not a member. Give it\n" +
-			"to the program in " + credential.Env + ". It lasts until it is revoked.\n\n" +
+			"to the program in " + credential.Env + ". It lasts until it is revoked. With --rights, the client may\n" +
+			"do only that, at every member. Without it, the client may take every lock and end every hold.\n" +
+			"The rules of a member can restrict either kind further: see conch rules --help.\n\n" +
 			"With --new-cluster, print a founding file for hosts that are yet to be set up. This needs no\n" +
 			"peer. Each host then runs conch peer --invitation-file FILE.\n\n" + ownerHelp,
 		Example: "  conch invite\n" +
-			"  conch invite --client billing\n" +
-			"  conch invite --client prometheus --pem >prometheus.pem\n" +
+			"  conch invite --client billing --locks 'bill-*' --rights take\n" +
+			"  conch invite --client prometheus --rights see --pem >prometheus.pem\n" +
 			"  conch invite --revoke billing\n" +
 			"  conch invite --revoke - <leaked.txt\n" +
 			"  conch invite --new-cluster web1 web2 web3 >cluster.invitation",
@@ -66,13 +72,15 @@ func Invite() *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVar(&o.reusable, "reusable", false, "admit any number of machines, until the invitation is revoked")
 	f.StringVar(&o.client, "client", "", "print a credential for the remote client with this name; rules know it as program:NAME")
+	f.StringSliceVar(&o.rights, "rights", nil, "with --client: what the client may do, of see, take, ask, end and voters; each includes see")
+	f.StringSliceVar(&o.locks, "locks", nil, "with --rights: only for these locks, each a name or a prefix followed by * (default: all locks)")
 	f.BoolVar(&o.pem, "pem", false, "with --client: print the certificate, its key and the CA's certificate as one PEM file, for Prometheus or curl")
 	f.BoolVar(&o.list, "list", false, "list the open invitations and the clients")
 	f.StringVar(&o.revoke, "revoke", "", "withdraw the invitation or credential with this ID, or all credentials of the client with this name; - reads the secret itself from the standard input")
 	f.BoolVar(&o.revokeAll, "revoke-all", false, "withdraw all invitations and credentials, and replace the CA; members stay, and remote clients lose their locks")
 	f.BoolVar(&o.newCluster, "new-cluster", false, "print a founding file for the hosts in the arguments, each HOST or HOST:PORT")
 	cmd.MarkFlagsMutuallyExclusive("reusable", "client", "list", "revoke", "revoke-all", "new-cluster")
-	cmd.Annotations = map[string]string{exit.Everyday: "client reusable list revoke new-cluster"}
+	cmd.Annotations = map[string]string{exit.Everyday: "client rights locks reusable list revoke new-cluster"}
 	return cmd
 }
 
@@ -83,7 +91,7 @@ func (o *inviteOptions) check(cmd *cobra.Command, args []string) error {
 			return fmt.Errorf("--%s needs a value", flag)
 		}
 	}
-	if err := noSecrets(append(args, o.client)...); err != nil {
+	if err := noSecrets(slices.Concat(args, o.rights, o.locks, []string{o.client})...); err != nil {
 		return err
 	}
 	switch {
@@ -95,10 +103,25 @@ func (o *inviteOptions) check(cmd *cobra.Command, args []string) error {
 		return fmt.Errorf("--revoke-all takes no argument; to revoke only one thing, use --revoke %s", args[0])
 	case o.newCluster && len(args) == 0:
 		return errors.New("name the hosts: conch invite --new-cluster HOST1 HOST2 HOST3")
+	case o.locks != nil && len(args) > 0:
+		return fmt.Errorf("unexpected argument %q: put a pattern in quotes, and commas between several, as in --locks 'bill-*,report'", args[0])
 	case !o.newCluster && len(args) > 0:
 		return fmt.Errorf("unexpected argument %q: an invitation is for any machine; for a remote client, use --client %[1]s", args[0])
 	}
-	return o.checkAuthor(cmd, args)
+	return cmp.Or(o.checkRights(), o.checkAuthor(cmd, args))
+}
+
+func (o *inviteOptions) checkRights() error {
+	switch {
+	case o.client == "" && (o.rights != nil || o.locks != nil):
+		return errors.New("--rights and --locks go with --client NAME; a machine that joins always has full control")
+	case o.rights == nil && o.locks != nil:
+		return errors.New("--locks needs --rights, as in --rights take")
+	}
+	if _, err := rights.New(o.rights, o.locks); err != nil {
+		return fmt.Errorf("--rights and --locks: %w", err)
+	}
+	return nil
 }
 
 // noSecrets refuses arguments that errors and the audit log must not repeat.
@@ -139,7 +162,7 @@ func (o *inviteOptions) run(cmd *cobra.Command, c *client.Client) error {
 }
 
 func (o *inviteOptions) inviteClient(cmd *cobra.Command, c *client.Client) error {
-	text, err := c.InviteClient(cmd.Context(), o.client, o.request)
+	text, err := c.InviteClientWith(cmd.Context(), conch.ClientInvite{Name: o.client, Rights: o.rights, Locks: o.locks}, o.request)
 	if err != nil {
 		return err
 	}

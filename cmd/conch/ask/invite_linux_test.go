@@ -173,6 +173,7 @@ func TestInvitedPortsAndOwner(t *testing.T) {
 		cmd.Path, cmd.Dir, cmd.SysProcAttr = "/proc/self/exe", "/", &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
 		child.Start(t, cmd).Exits(code)
 	}
+	f.awaitAudit(`"action":"invite"`) // The peer has no rules.
 }
 
 func TestInviteRefusesBadUsage(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/conchlock/conch/internal/rights"
 	"github.com/conchlock/conch/view"
 )
 
@@ -18,15 +19,29 @@ func Invitations(out io.Writer, list []view.Invitation) error {
 	}
 	const layout = "2006-01-02 15:04 MST"
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "ID\tADMITS\tCREATED\tEXPIRES")
+	fmt.Fprintln(w, "ID\tADMITS\tCREATED\tEXPIRES\tRIGHTS")
 	for _, i := range list {
 		expires := "when revoked"
 		if !i.Expires.IsZero() {
 			expires = i.Expires.In(time.Local).Format(layout)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", i.ID, admits(i), i.Created.In(time.Local).Format(layout), expires)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", i.ID, admits(i), i.Created.In(time.Local).Format(layout), expires, rightsOf(i))
 	}
 	return w.Flush()
+}
+
+func rightsOf(i view.Invitation) string {
+	switch {
+	case i.Client == "":
+		return "full control"
+	case i.Limit == nil:
+		return "unlimited"
+	}
+	limit, _ := rights.New(i.Limit.Rights, i.Limit.Locks)
+	if limit == nil {
+		return "limited; see conch rules check --credential-file"
+	}
+	return limit.String()
 }
 
 func admits(i view.Invitation) string {

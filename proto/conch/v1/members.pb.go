@@ -188,6 +188,66 @@ func (x *InviteClientRequest) GetAuthor() *Author {
 	return nil
 }
 
+type InviteLimitedClientRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Client        *InviteClientRequest   `protobuf:"bytes,1,opt,name=client,proto3" json:"client,omitempty"`
+	Rights        []string               `protobuf:"bytes,2,rep,name=rights,proto3" json:"rights,omitempty"` // at least one of see, take, ask, end and voters
+	Locks         []string               `protobuf:"bytes,3,rep,name=locks,proto3" json:"locks,omitempty"`   // names, or prefixes followed by *; none means all locks
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InviteLimitedClientRequest) Reset() {
+	*x = InviteLimitedClientRequest{}
+	mi := &file_conch_v1_members_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InviteLimitedClientRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InviteLimitedClientRequest) ProtoMessage() {}
+
+func (x *InviteLimitedClientRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_members_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InviteLimitedClientRequest.ProtoReflect.Descriptor instead.
+func (*InviteLimitedClientRequest) Descriptor() ([]byte, []int) {
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *InviteLimitedClientRequest) GetClient() *InviteClientRequest {
+	if x != nil {
+		return x.Client
+	}
+	return nil
+}
+
+func (x *InviteLimitedClientRequest) GetRights() []string {
+	if x != nil {
+		return x.Rights
+	}
+	return nil
+}
+
+func (x *InviteLimitedClientRequest) GetLocks() []string {
+	if x != nil {
+		return x.Locks
+	}
+	return nil
+}
+
 type InviteClientResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Credential    string                 `protobuf:"bytes,1,opt,name=credential,proto3" json:"credential,omitempty"` // a secret
@@ -198,7 +258,7 @@ type InviteClientResponse struct {
 
 func (x *InviteClientResponse) Reset() {
 	*x = InviteClientResponse{}
-	mi := &file_conch_v1_members_proto_msgTypes[3]
+	mi := &file_conch_v1_members_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -210,7 +270,7 @@ func (x *InviteClientResponse) String() string {
 func (*InviteClientResponse) ProtoMessage() {}
 
 func (x *InviteClientResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[3]
+	mi := &file_conch_v1_members_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -223,7 +283,7 @@ func (x *InviteClientResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteClientResponse.ProtoReflect.Descriptor instead.
 func (*InviteClientResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{3}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *InviteClientResponse) GetCredential() string {
@@ -248,7 +308,7 @@ type ListInvitationsRequest struct {
 
 func (x *ListInvitationsRequest) Reset() {
 	*x = ListInvitationsRequest{}
-	mi := &file_conch_v1_members_proto_msgTypes[4]
+	mi := &file_conch_v1_members_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -260,7 +320,7 @@ func (x *ListInvitationsRequest) String() string {
 func (*ListInvitationsRequest) ProtoMessage() {}
 
 func (x *ListInvitationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[4]
+	mi := &file_conch_v1_members_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -273,7 +333,7 @@ func (x *ListInvitationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInvitationsRequest.ProtoReflect.Descriptor instead.
 func (*ListInvitationsRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{4}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{5}
 }
 
 type ListInvitationsResponse struct {
@@ -286,7 +346,7 @@ type ListInvitationsResponse struct {
 
 func (x *ListInvitationsResponse) Reset() {
 	*x = ListInvitationsResponse{}
-	mi := &file_conch_v1_members_proto_msgTypes[5]
+	mi := &file_conch_v1_members_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -298,7 +358,7 @@ func (x *ListInvitationsResponse) String() string {
 func (*ListInvitationsResponse) ProtoMessage() {}
 
 func (x *ListInvitationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[5]
+	mi := &file_conch_v1_members_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -311,7 +371,7 @@ func (x *ListInvitationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInvitationsResponse.ProtoReflect.Descriptor instead.
 func (*ListInvitationsResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{5}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListInvitationsResponse) GetInvitations() []*Invitation {
@@ -337,13 +397,14 @@ type Invitation struct {
 	Expires       *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expires,proto3" json:"expires,omitempty"` // absent if it lasts until it is revoked
 	Uses          uint32                 `protobuf:"varint,5,opt,name=uses,proto3" json:"uses,omitempty"`      // how many more machines it admits, unless it is reusable
 	Reusable      bool                   `protobuf:"varint,6,opt,name=reusable,proto3" json:"reusable,omitempty"`
+	Limit         *CredentialLimit       `protobuf:"bytes,20,opt,name=limit,proto3" json:"limit,omitempty"` // absent unless it is a limited credential
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_conch_v1_members_proto_msgTypes[6]
+	mi := &file_conch_v1_members_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -355,7 +416,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[6]
+	mi := &file_conch_v1_members_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -368,7 +429,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{6}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Invitation) GetId() string {
@@ -413,6 +474,67 @@ func (x *Invitation) GetReusable() bool {
 	return false
 }
 
+func (x *Invitation) GetLimit() *CredentialLimit {
+	if x != nil {
+		return x.Limit
+	}
+	return nil
+}
+
+// CredentialLimit is what a limited credential allows. Its lists are empty if a member with an earlier release
+// has dropped this copy of them. The rights in the credential still apply.
+type CredentialLimit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rights        []string               `protobuf:"bytes,1,rep,name=rights,proto3" json:"rights,omitempty"`
+	Locks         []string               `protobuf:"bytes,2,rep,name=locks,proto3" json:"locks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CredentialLimit) Reset() {
+	*x = CredentialLimit{}
+	mi := &file_conch_v1_members_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CredentialLimit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CredentialLimit) ProtoMessage() {}
+
+func (x *CredentialLimit) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_members_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CredentialLimit.ProtoReflect.Descriptor instead.
+func (*CredentialLimit) Descriptor() ([]byte, []int) {
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *CredentialLimit) GetRights() []string {
+	if x != nil {
+		return x.Rights
+	}
+	return nil
+}
+
+func (x *CredentialLimit) GetLocks() []string {
+	if x != nil {
+		return x.Locks
+	}
+	return nil
+}
+
 type RevokeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // or the name of a client
@@ -425,7 +547,7 @@ type RevokeRequest struct {
 
 func (x *RevokeRequest) Reset() {
 	*x = RevokeRequest{}
-	mi := &file_conch_v1_members_proto_msgTypes[7]
+	mi := &file_conch_v1_members_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -437,7 +559,7 @@ func (x *RevokeRequest) String() string {
 func (*RevokeRequest) ProtoMessage() {}
 
 func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[7]
+	mi := &file_conch_v1_members_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -450,7 +572,7 @@ func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeRequest.ProtoReflect.Descriptor instead.
 func (*RevokeRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{7}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RevokeRequest) GetId() string {
@@ -490,7 +612,7 @@ type RevokeResponse struct {
 
 func (x *RevokeResponse) Reset() {
 	*x = RevokeResponse{}
-	mi := &file_conch_v1_members_proto_msgTypes[8]
+	mi := &file_conch_v1_members_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -502,7 +624,7 @@ func (x *RevokeResponse) String() string {
 func (*RevokeResponse) ProtoMessage() {}
 
 func (x *RevokeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[8]
+	mi := &file_conch_v1_members_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -515,7 +637,7 @@ func (x *RevokeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeResponse.ProtoReflect.Descriptor instead.
 func (*RevokeResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{8}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RevokeResponse) GetRevoked() *Revoked {
@@ -540,7 +662,7 @@ type Revoked struct {
 
 func (x *Revoked) Reset() {
 	*x = Revoked{}
-	mi := &file_conch_v1_members_proto_msgTypes[9]
+	mi := &file_conch_v1_members_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -552,7 +674,7 @@ func (x *Revoked) String() string {
 func (*Revoked) ProtoMessage() {}
 
 func (x *Revoked) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[9]
+	mi := &file_conch_v1_members_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -565,7 +687,7 @@ func (x *Revoked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revoked.ProtoReflect.Descriptor instead.
 func (*Revoked) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{9}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Revoked) GetInvitations() []string {
@@ -621,7 +743,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_conch_v1_members_proto_msgTypes[10]
+	mi := &file_conch_v1_members_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -633,7 +755,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[10]
+	mi := &file_conch_v1_members_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -646,7 +768,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{10}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemoveRequest) GetName() string {
@@ -679,7 +801,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_conch_v1_members_proto_msgTypes[11]
+	mi := &file_conch_v1_members_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -691,7 +813,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[11]
+	mi := &file_conch_v1_members_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -704,7 +826,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{11}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RemoveResponse) GetRemoved() *Removed {
@@ -723,7 +845,7 @@ type LeaveRequest struct {
 
 func (x *LeaveRequest) Reset() {
 	*x = LeaveRequest{}
-	mi := &file_conch_v1_members_proto_msgTypes[12]
+	mi := &file_conch_v1_members_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -735,7 +857,7 @@ func (x *LeaveRequest) String() string {
 func (*LeaveRequest) ProtoMessage() {}
 
 func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[12]
+	mi := &file_conch_v1_members_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -748,7 +870,7 @@ func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRequest.ProtoReflect.Descriptor instead.
 func (*LeaveRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{12}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *LeaveRequest) GetAuthor() *Author {
@@ -767,7 +889,7 @@ type LeaveResponse struct {
 
 func (x *LeaveResponse) Reset() {
 	*x = LeaveResponse{}
-	mi := &file_conch_v1_members_proto_msgTypes[13]
+	mi := &file_conch_v1_members_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -779,7 +901,7 @@ func (x *LeaveResponse) String() string {
 func (*LeaveResponse) ProtoMessage() {}
 
 func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[13]
+	mi := &file_conch_v1_members_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -792,7 +914,7 @@ func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveResponse.ProtoReflect.Descriptor instead.
 func (*LeaveResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{13}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *LeaveResponse) GetRemoved() *Removed {
@@ -816,7 +938,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_conch_v1_members_proto_msgTypes[14]
+	mi := &file_conch_v1_members_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -828,7 +950,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_members_proto_msgTypes[14]
+	mi := &file_conch_v1_members_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -841,7 +963,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_conch_v1_members_proto_rawDescGZIP(), []int{14}
+	return file_conch_v1_members_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Removed) GetName() string {
@@ -895,7 +1017,11 @@ const file_conch_v1_members_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\"S\n" +
 	"\x13InviteClientRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12(\n" +
-	"\x06author\x18\x02 \x01(\v2\x10.conch.v1.AuthorR\x06author\"F\n" +
+	"\x06author\x18\x02 \x01(\v2\x10.conch.v1.AuthorR\x06author\"\x81\x01\n" +
+	"\x1aInviteLimitedClientRequest\x125\n" +
+	"\x06client\x18\x01 \x01(\v2\x1d.conch.v1.InviteClientRequestR\x06client\x12\x16\n" +
+	"\x06rights\x18\x02 \x03(\tR\x06rights\x12\x14\n" +
+	"\x05locks\x18\x03 \x03(\tR\x05locks\"F\n" +
 	"\x14InviteClientResponse\x12\x1e\n" +
 	"\n" +
 	"credential\x18\x01 \x01(\tR\n" +
@@ -904,7 +1030,7 @@ const file_conch_v1_members_proto_rawDesc = "" +
 	"\x16ListInvitationsRequest\"k\n" +
 	"\x17ListInvitationsResponse\x126\n" +
 	"\vinvitations\x18\x01 \x03(\v2\x14.conch.v1.InvitationR\vinvitations\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\x04R\aversion\"\xd0\x01\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\"\x81\x02\n" +
 	"\n" +
 	"Invitation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -912,7 +1038,11 @@ const file_conch_v1_members_proto_rawDesc = "" +
 	"\acreated\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\acreated\x124\n" +
 	"\aexpires\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aexpires\x12\x12\n" +
 	"\x04uses\x18\x05 \x01(\rR\x04uses\x12\x1a\n" +
-	"\breusable\x18\x06 \x01(\bR\breusable\"s\n" +
+	"\breusable\x18\x06 \x01(\bR\breusable\x12/\n" +
+	"\x05limit\x18\x14 \x01(\v2\x19.conch.v1.CredentialLimitR\x05limit\"?\n" +
+	"\x0fCredentialLimit\x12\x16\n" +
+	"\x06rights\x18\x01 \x03(\tR\x06rights\x12\x14\n" +
+	"\x05locks\x18\x02 \x03(\tR\x05locks\"s\n" +
 	"\rRevokeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12(\n" +
 	"\x06author\x18\x02 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x16\n" +
@@ -943,10 +1073,11 @@ const file_conch_v1_members_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x18\n" +
 	"\aunaware\x18\x03 \x03(\tR\aunaware\x12\x1a\n" +
 	"\breusable\x18\x04 \x03(\tR\breusable\x12\x15\n" +
-	"\x06new_ca\x18\x05 \x01(\bR\x05newCa2\x9b\x03\n" +
+	"\x06new_ca\x18\x05 \x01(\bR\x05newCa2\xf8\x03\n" +
 	"\aMembers\x12;\n" +
 	"\x06Invite\x12\x17.conch.v1.InviteRequest\x1a\x18.conch.v1.InviteResponse\x12M\n" +
-	"\fInviteClient\x12\x1d.conch.v1.InviteClientRequest\x1a\x1e.conch.v1.InviteClientResponse\x12P\n" +
+	"\fInviteClient\x12\x1d.conch.v1.InviteClientRequest\x1a\x1e.conch.v1.InviteClientResponse\x12[\n" +
+	"\x13InviteLimitedClient\x12$.conch.v1.InviteLimitedClientRequest\x1a\x1e.conch.v1.InviteClientResponse\x12P\n" +
 	"\x04List\x12 .conch.v1.ListInvitationsRequest\x1a!.conch.v1.ListInvitationsResponse\"\x03\x90\x02\x01\x12;\n" +
 	"\x06Revoke\x12\x17.conch.v1.RevokeRequest\x1a\x18.conch.v1.RevokeResponse\x12;\n" +
 	"\x06Remove\x12\x17.conch.v1.RemoveRequest\x1a\x18.conch.v1.RemoveResponse\x128\n" +
@@ -964,55 +1095,61 @@ func file_conch_v1_members_proto_rawDescGZIP() []byte {
 	return file_conch_v1_members_proto_rawDescData
 }
 
-var file_conch_v1_members_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_conch_v1_members_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_conch_v1_members_proto_goTypes = []any{
-	(*InviteRequest)(nil),           // 0: conch.v1.InviteRequest
-	(*InviteResponse)(nil),          // 1: conch.v1.InviteResponse
-	(*InviteClientRequest)(nil),     // 2: conch.v1.InviteClientRequest
-	(*InviteClientResponse)(nil),    // 3: conch.v1.InviteClientResponse
-	(*ListInvitationsRequest)(nil),  // 4: conch.v1.ListInvitationsRequest
-	(*ListInvitationsResponse)(nil), // 5: conch.v1.ListInvitationsResponse
-	(*Invitation)(nil),              // 6: conch.v1.Invitation
-	(*RevokeRequest)(nil),           // 7: conch.v1.RevokeRequest
-	(*RevokeResponse)(nil),          // 8: conch.v1.RevokeResponse
-	(*Revoked)(nil),                 // 9: conch.v1.Revoked
-	(*RemoveRequest)(nil),           // 10: conch.v1.RemoveRequest
-	(*RemoveResponse)(nil),          // 11: conch.v1.RemoveResponse
-	(*LeaveRequest)(nil),            // 12: conch.v1.LeaveRequest
-	(*LeaveResponse)(nil),           // 13: conch.v1.LeaveResponse
-	(*Removed)(nil),                 // 14: conch.v1.Removed
-	(*Author)(nil),                  // 15: conch.v1.Author
-	(*timestamppb.Timestamp)(nil),   // 16: google.protobuf.Timestamp
+	(*InviteRequest)(nil),              // 0: conch.v1.InviteRequest
+	(*InviteResponse)(nil),             // 1: conch.v1.InviteResponse
+	(*InviteClientRequest)(nil),        // 2: conch.v1.InviteClientRequest
+	(*InviteLimitedClientRequest)(nil), // 3: conch.v1.InviteLimitedClientRequest
+	(*InviteClientResponse)(nil),       // 4: conch.v1.InviteClientResponse
+	(*ListInvitationsRequest)(nil),     // 5: conch.v1.ListInvitationsRequest
+	(*ListInvitationsResponse)(nil),    // 6: conch.v1.ListInvitationsResponse
+	(*Invitation)(nil),                 // 7: conch.v1.Invitation
+	(*CredentialLimit)(nil),            // 8: conch.v1.CredentialLimit
+	(*RevokeRequest)(nil),              // 9: conch.v1.RevokeRequest
+	(*RevokeResponse)(nil),             // 10: conch.v1.RevokeResponse
+	(*Revoked)(nil),                    // 11: conch.v1.Revoked
+	(*RemoveRequest)(nil),              // 12: conch.v1.RemoveRequest
+	(*RemoveResponse)(nil),             // 13: conch.v1.RemoveResponse
+	(*LeaveRequest)(nil),               // 14: conch.v1.LeaveRequest
+	(*LeaveResponse)(nil),              // 15: conch.v1.LeaveResponse
+	(*Removed)(nil),                    // 16: conch.v1.Removed
+	(*Author)(nil),                     // 17: conch.v1.Author
+	(*timestamppb.Timestamp)(nil),      // 18: google.protobuf.Timestamp
 }
 var file_conch_v1_members_proto_depIdxs = []int32{
-	15, // 0: conch.v1.InviteRequest.author:type_name -> conch.v1.Author
-	15, // 1: conch.v1.InviteClientRequest.author:type_name -> conch.v1.Author
-	6,  // 2: conch.v1.ListInvitationsResponse.invitations:type_name -> conch.v1.Invitation
-	16, // 3: conch.v1.Invitation.created:type_name -> google.protobuf.Timestamp
-	16, // 4: conch.v1.Invitation.expires:type_name -> google.protobuf.Timestamp
-	15, // 5: conch.v1.RevokeRequest.author:type_name -> conch.v1.Author
-	9,  // 6: conch.v1.RevokeResponse.revoked:type_name -> conch.v1.Revoked
-	15, // 7: conch.v1.RemoveRequest.author:type_name -> conch.v1.Author
-	14, // 8: conch.v1.RemoveResponse.removed:type_name -> conch.v1.Removed
-	15, // 9: conch.v1.LeaveRequest.author:type_name -> conch.v1.Author
-	14, // 10: conch.v1.LeaveResponse.removed:type_name -> conch.v1.Removed
-	0,  // 11: conch.v1.Members.Invite:input_type -> conch.v1.InviteRequest
-	2,  // 12: conch.v1.Members.InviteClient:input_type -> conch.v1.InviteClientRequest
-	4,  // 13: conch.v1.Members.List:input_type -> conch.v1.ListInvitationsRequest
-	7,  // 14: conch.v1.Members.Revoke:input_type -> conch.v1.RevokeRequest
-	10, // 15: conch.v1.Members.Remove:input_type -> conch.v1.RemoveRequest
-	12, // 16: conch.v1.Members.Leave:input_type -> conch.v1.LeaveRequest
-	1,  // 17: conch.v1.Members.Invite:output_type -> conch.v1.InviteResponse
-	3,  // 18: conch.v1.Members.InviteClient:output_type -> conch.v1.InviteClientResponse
-	5,  // 19: conch.v1.Members.List:output_type -> conch.v1.ListInvitationsResponse
-	8,  // 20: conch.v1.Members.Revoke:output_type -> conch.v1.RevokeResponse
-	11, // 21: conch.v1.Members.Remove:output_type -> conch.v1.RemoveResponse
-	13, // 22: conch.v1.Members.Leave:output_type -> conch.v1.LeaveResponse
-	17, // [17:23] is the sub-list for method output_type
-	11, // [11:17] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	17, // 0: conch.v1.InviteRequest.author:type_name -> conch.v1.Author
+	17, // 1: conch.v1.InviteClientRequest.author:type_name -> conch.v1.Author
+	2,  // 2: conch.v1.InviteLimitedClientRequest.client:type_name -> conch.v1.InviteClientRequest
+	7,  // 3: conch.v1.ListInvitationsResponse.invitations:type_name -> conch.v1.Invitation
+	18, // 4: conch.v1.Invitation.created:type_name -> google.protobuf.Timestamp
+	18, // 5: conch.v1.Invitation.expires:type_name -> google.protobuf.Timestamp
+	8,  // 6: conch.v1.Invitation.limit:type_name -> conch.v1.CredentialLimit
+	17, // 7: conch.v1.RevokeRequest.author:type_name -> conch.v1.Author
+	11, // 8: conch.v1.RevokeResponse.revoked:type_name -> conch.v1.Revoked
+	17, // 9: conch.v1.RemoveRequest.author:type_name -> conch.v1.Author
+	16, // 10: conch.v1.RemoveResponse.removed:type_name -> conch.v1.Removed
+	17, // 11: conch.v1.LeaveRequest.author:type_name -> conch.v1.Author
+	16, // 12: conch.v1.LeaveResponse.removed:type_name -> conch.v1.Removed
+	0,  // 13: conch.v1.Members.Invite:input_type -> conch.v1.InviteRequest
+	2,  // 14: conch.v1.Members.InviteClient:input_type -> conch.v1.InviteClientRequest
+	3,  // 15: conch.v1.Members.InviteLimitedClient:input_type -> conch.v1.InviteLimitedClientRequest
+	5,  // 16: conch.v1.Members.List:input_type -> conch.v1.ListInvitationsRequest
+	9,  // 17: conch.v1.Members.Revoke:input_type -> conch.v1.RevokeRequest
+	12, // 18: conch.v1.Members.Remove:input_type -> conch.v1.RemoveRequest
+	14, // 19: conch.v1.Members.Leave:input_type -> conch.v1.LeaveRequest
+	1,  // 20: conch.v1.Members.Invite:output_type -> conch.v1.InviteResponse
+	4,  // 21: conch.v1.Members.InviteClient:output_type -> conch.v1.InviteClientResponse
+	4,  // 22: conch.v1.Members.InviteLimitedClient:output_type -> conch.v1.InviteClientResponse
+	6,  // 23: conch.v1.Members.List:output_type -> conch.v1.ListInvitationsResponse
+	10, // 24: conch.v1.Members.Revoke:output_type -> conch.v1.RevokeResponse
+	13, // 25: conch.v1.Members.Remove:output_type -> conch.v1.RemoveResponse
+	15, // 26: conch.v1.Members.Leave:output_type -> conch.v1.LeaveResponse
+	20, // [20:27] is the sub-list for method output_type
+	13, // [13:20] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_members_proto_init() }
@@ -1027,7 +1164,7 @@ func file_conch_v1_members_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_members_proto_rawDesc), len(file_conch_v1_members_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

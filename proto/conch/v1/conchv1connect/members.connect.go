@@ -30,6 +30,9 @@ const (
 	MembersInviteProcedure = "/conch.v1.Members/Invite"
 	// MembersInviteClientProcedure is the procedure name of the Members's InviteClient RPC.
 	MembersInviteClientProcedure = "/conch.v1.Members/InviteClient"
+	// MembersInviteLimitedClientProcedure is the procedure name of the Members's InviteLimitedClient
+	// RPC.
+	MembersInviteLimitedClientProcedure = "/conch.v1.Members/InviteLimitedClient"
 	// MembersListProcedure is the procedure name of the Members's List RPC.
 	MembersListProcedure = "/conch.v1.Members/List"
 	// MembersRevokeProcedure is the procedure name of the Members's Revoke RPC.
@@ -53,6 +56,13 @@ var (
 			StreamType: connect.StreamTypeUnary,
 			Schema:     v1.File_conch_v1_members_proto.Services().ByName("Members").Methods().ByName("InviteClient"),
 			Procedure:  MembersInviteClientProcedure,
+		}
+	})
+	membersInviteLimitedClientSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     v1.File_conch_v1_members_proto.Services().ByName("Members").Methods().ByName("InviteLimitedClient"),
+			Procedure:  MembersInviteLimitedClientProcedure,
 		}
 	})
 	membersListSpec = sync.OnceValue(func() connect.Spec {
@@ -90,8 +100,11 @@ var (
 type MembersClient interface {
 	// Invite makes an invitation for conch join.
 	Invite(context.Context, *v1.InviteRequest) (*v1.InviteResponse, error)
-	// InviteClient makes the credential of a remote client.
+	// InviteClient makes an unlimited credential for a remote client.
 	InviteClient(context.Context, *v1.InviteClientRequest) (*v1.InviteClientResponse, error)
+	// InviteLimitedClient makes a credential that has the same rights at every member. It is a call of
+	// its own, so that an earlier release answers UNIMPLEMENTED instead of overlooking the rights.
+	InviteLimitedClient(context.Context, *v1.InviteLimitedClientRequest) (*v1.InviteClientResponse, error)
 	// List returns the open invitations and the clients, without their secrets.
 	List(context.Context, *v1.ListInvitationsRequest) (*v1.ListInvitationsResponse, error)
 	// Revoke withdraws an invitation, the credential of a client, or all of them. It waits up to 3 s
@@ -113,8 +126,11 @@ func NewMembersClient(client *connect.Client) MembersClient {
 type MembersHandler interface {
 	// Invite makes an invitation for conch join.
 	Invite(context.Context, *v1.InviteRequest) (*v1.InviteResponse, error)
-	// InviteClient makes the credential of a remote client.
+	// InviteClient makes an unlimited credential for a remote client.
 	InviteClient(context.Context, *v1.InviteClientRequest) (*v1.InviteClientResponse, error)
+	// InviteLimitedClient makes a credential that has the same rights at every member. It is a call of
+	// its own, so that an earlier release answers UNIMPLEMENTED instead of overlooking the rights.
+	InviteLimitedClient(context.Context, *v1.InviteLimitedClientRequest) (*v1.InviteClientResponse, error)
 	// List returns the open invitations and the clients, without their secrets.
 	List(context.Context, *v1.ListInvitationsRequest) (*v1.ListInvitationsResponse, error)
 	// Revoke withdraws an invitation, the credential of a client, or all of them. It waits up to 3 s
@@ -132,6 +148,7 @@ func RegisterMembersHandler(server *connect.Server, svc MembersHandler) {
 	server.Register(
 		connect.Method{Spec: membersInviteSpec(), Handler: adapter.invite},
 		connect.Method{Spec: membersInviteClientSpec(), Handler: adapter.inviteClient},
+		connect.Method{Spec: membersInviteLimitedClientSpec(), Handler: adapter.inviteLimitedClient},
 		connect.Method{Spec: membersListSpec(), Handler: adapter.list},
 		connect.Method{Spec: membersRevokeSpec(), Handler: adapter.revoke},
 		connect.Method{Spec: membersRemoveSpec(), Handler: adapter.remove},
@@ -148,6 +165,10 @@ func (UnimplementedMembersHandler) Invite(context.Context, *v1.InviteRequest) (*
 
 func (UnimplementedMembersHandler) InviteClient(context.Context, *v1.InviteClientRequest) (*v1.InviteClientResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Members.InviteClient is not implemented")
+}
+
+func (UnimplementedMembersHandler) InviteLimitedClient(context.Context, *v1.InviteLimitedClientRequest) (*v1.InviteClientResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Members.InviteLimitedClient is not implemented")
 }
 
 func (UnimplementedMembersHandler) List(context.Context, *v1.ListInvitationsRequest) (*v1.ListInvitationsResponse, error) {
@@ -181,6 +202,14 @@ func (c *membersClient) Invite(ctx context.Context, req *v1.InviteRequest) (*v1.
 func (c *membersClient) InviteClient(ctx context.Context, req *v1.InviteClientRequest) (*v1.InviteClientResponse, error) {
 	var res v1.InviteClientResponse
 	if err := c.client.CallUnary(ctx, membersInviteClientSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *membersClient) InviteLimitedClient(ctx context.Context, req *v1.InviteLimitedClientRequest) (*v1.InviteClientResponse, error) {
+	var res v1.InviteClientResponse
+	if err := c.client.CallUnary(ctx, membersInviteLimitedClientSpec(), req, &res); err != nil {
 		return nil, err
 	}
 	return &res, nil
@@ -238,6 +267,18 @@ func (h membersHandler) inviteClient(ctx context.Context, _ connect.Spec, stream
 		return err
 	}
 	res, err := h.svc.InviteClient(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h membersHandler) inviteLimitedClient(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req v1.InviteLimitedClientRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.InviteLimitedClient(ctx, &req)
 	if err != nil {
 		return err
 	}

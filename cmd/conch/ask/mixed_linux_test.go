@@ -1,0 +1,116 @@
+package ask
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+)
+
+// releaseWithoutRights is the last release that knows no limited credentials.
+const releaseWithoutRights = "127a091d"
+
+// buildRelease builds the command of a commit from the git history.
+func buildRelease(t *testing.T, commit string) (binary string) {
+	dir := t.TempDir()
+	build := exec.Command("sh", "-ec", `git -C ../../.. archive -o "$1/source.tar" "$0"; cd "$1"; tar -xf source.tar; go build -o conch ./cmd/conch`, commit, dir)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("building %s, which needs the git history: %v: %s", commit, err, out)
+	}
+	return filepath.Join(dir, "conch")
+}
+
+// machine is a member whose release changes.
+type machine struct {
+	t             *testing.T
+	args          []string
+	socket, serve string
+	peer          *child.Process
+}
+
+// newMachines returns three machines with the same founding file.
+func newMachines(t *testing.T) (machines []*machine) {
+	dir, err := os.MkdirTemp("", "conch") // The path of a socket must be short.
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	addrs, err := loopback.Free(6)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, founding, _ := runConch(t, "invite", "--new-cluster", addrs[0])
+	file := (&founder{t: t, dir: dir}).write("founding", founding)
+	for i, name := range []string{"a", "b", "c"} {
+		m := &machine{t: t, socket: "unix:" + filepath.Join(dir, name, "conch.sock"), serve: addrs[3+i]}
+		m.args = []string{"peer", "--name", name, "--advertise", addrs[i], "--serve", m.serve, "--dir", filepath.Join(dir, name), "--invitation-file", file, "--ttl", "3s"}
+		machines = append(machines, m)
+	}
+	return machines
+}
+
+// start replaces the machine's peer with that of a binary.
+func (m *machine) start(binary string) {
+	if m.peer != nil {
+		_ = m.peer.Cmd.Process.Signal(syscall.SIGTERM)
+		m.peer.Wait()
+	}
+	m.peer = child.Start(m.t, exec.Command(binary, m.args...))
+}
+
+// await waits until a command at the machine's socket succeeds, and prints some words. It returns the output.
+func (m *machine) await(line, words string) (out string) {
+	m.t.Helper()
+	conchtest.Wait(m.t, "conch "+line+" to print "+words, func() bool {
+		var code int
+		code, out, _ = runConch(m.t, append(strings.Fields(line), "--addr", m.socket)...)
+		return code == exit.OK && strings.Contains(out, words)
+	})
+	return out
+}
+
+// Each machine is rolled back in turn, changes the configuration, and is upgraded again. At no time
+// does a member give a limited credential more than it names.
+func TestRightsSurviveARollback(t *testing.T) {
+	longtest.SkipUnlessDeep(t)
+	const healthy = "survives 1 failure"
+	old, current, machines := buildRelease(t, releaseWithoutRights), os.Args[0], newMachines(t)
+	for _, m := range machines {
+		m.start(current)
+	}
+	machines[0].await("status", healthy)
+	file := (&founder{t: t, dir: t.TempDir()}).write("billing", machines[0].await("invite --client billing --rights take --locks bill-*", "conch-client"))
+	try := func(client, lock, addr string, want int) {
+		t.Helper()
+		child.Start(t, exec.Command(client, "lock", lock, "--credential-file", file, "--addr", addr, "--", "true")).Exits(want)
+	}
+	for i, m := range machines {
+		next := machines[(i+1)%len(machines)]
+		m.start(old)
+		m.await("status", healthy)
+		m.await("invite --client unlimited", "conch-client")
+		next.await("status", "limited credentials do not work on")
+		conchtest.Refuses(t, program(), "invite --client x --rights see --addr "+m.socket, exit.False, "knows no limited credentials")
+		conchtest.Refuses(t, program(), "invite --client x --rights see --addr "+next.socket, exit.False, "upgrade Conch there first")
+		for _, client := range []string{old, current} {
+			try(client, "bill-1", m.serve, exit.Denied)
+			try(client, "bill-1", m.serve+","+next.serve, exit.OK)
+			try(client, "payroll", m.serve+","+next.serve, exit.Denied)
+		}
+		m.start(current)
+		m.await("status", healthy)
+		try(current, "bill-1", m.serve, exit.OK)
+		try(current, "payroll", m.serve, exit.Denied)
+		if list := m.await("invite --list", "limited; see conch rules check"); strings.Contains(list, "client x") {
+			t.Errorf("a refused call has made a credential: %s", list)
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package join
+
+import (
+	"context"
+	"crypto/x509"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/rights"
+	"github.com/conchlock/conch/internal/voters"
+	"github.com/conchlock/conch/view"
+)
+
+// ClientInvite is conch.ClientInvite.
+type ClientInvite struct {
+	Name   string
+	Rights []string
+	Locks  []string
+}
+
+// InviteClient returns a new credential once the voters have agreed on it. The client's private key
+// is in that string and nowhere else.
+func (m *Member) InviteClient(ctx context.Context, o ClientInvite, by records.Author) (string, error) {
+	if m == nil {
+		return "", errUnpinned
+	}
+	if info := m.Info(); info.Local && info.ClientAddr == "" {
+		return "", refuseChange("this cluster is local, and its programs need no credential. To try one, end the cluster with conch leave, and run conch init --local --serve 127.0.0.1:7420")
+	}
+	limit, err := rights.New(o.Rights, o.Locks)
+	if err != nil {
+		return "", refuseChange("%v", err)
+	}
+	if older := m.cluster.Load().Survey().Older(); limit != nil && len(older) > 0 {
+		return "", refuseChange("a limited credential would not work on %s: upgrade Conch there first", algo.JoinNames(older))
+	}
+	key := privateKey{certs.NewKey()}
+	client := algo.Client{Name: o.Name, Key: certs.PinOf(key.Public(), limit.Encode()), Created: time.Now().Unix(), Rights: limit.Encode()}
+	var made credential.Credential
+	err = m.list(ctx, by, func(c algo.Configuration) (algo.Configuration, error) {
+		next, err := voters.AddClient(c, client)
+		if err == nil {
+			made, err = m.credential(c, client, key)
+		}
+		return next, err
+	})
+	if err != nil {
+		return "", err
+	}
+	return made.Encode(), nil
+}
+
+func (m *Member) credential(c algo.Configuration, client algo.Client, key privateKey) (made credential.Credential, err error) {
+	k := m.ownKeys()
+	signer, ok := k.authority(c.CA)
+	if !ok {
+		return made, refuseChange("%s does not have the key of the new CA yet: ask another member or, if none has it, run conch invite --revoke-all", k.Name)
+	}
+	ca, err := certs.AuthorityOf(signer.PrivateKey)
+	if err != nil {
+		return made, err
+	}
+	cert, err := ca.CertifyClient(key.PrivateKey, client.Name, client.Rights, time.Now())
+	if err != nil {
+		return made, err
+	}
+	made = credential.Credential{Addrs: credential.Addrs(c), Cert: cert.Certificate[0], CA: cert.Certificate[1]}
+	made.Key, err = x509.MarshalPKCS8PrivateKey(key.PrivateKey)
+	return made, err
+}
+
+// limitOf returns the limit of a client as far as the configuration shows it, or nil if there is none.
+// Only the pin is certain, since an earlier release drops the copy of the rights.
+func limitOf(client algo.Client) *view.Limit {
+	switch copied := rights.Decode(client.Rights); {
+	case !certs.Limited(client.Key):
+		return nil
+	case copied == nil:
+		return new(view.Limit)
+	default:
+		return &view.Limit{Rights: copied.May(), Locks: copied.Locks()}
+	}
+}
