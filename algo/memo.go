@@ -63,8 +63,11 @@ type Rememberer interface {
 
 // Stock describes the memos that a voter keeps.
 type Stock struct {
-	Used, Limit int  // in bytes
+	Used, Limit int  // in bytes; memos that are Setup.Favored may exceed the limit
 	Blank       bool // It may have had more, and has not yet got them from the other voters.
 	Damaged     bool // It is blank because some were damaged.
 	Failing     bool // Its disk has refused the latest one.
+	// Heaviest is the prefix of the locks whose memos take the most room. It is empty unless the
+	// store is at least three quarters full.
+	Heaviest string
 }

@@ -3,7 +3,7 @@ package view
 // Store describes the notes and runs that a voter keeps.
 type Store struct {
 	Used  int64 `json:"used"`  // in bytes
-	Limit int64 `json:"limit"` // in bytes
+	Limit int64 `json:"limit"` // in bytes; jobs that have a record may exceed it
 	// Blank is set while a voter that has started with an empty store has not yet heard what
 	// the others have. In a new cluster that lasts until all voters have been up together.
 	Blank   bool `json:"blank,omitempty"`

@@ -19,6 +19,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/inbound"
+	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/metrics"
 )
@@ -199,7 +200,7 @@ func readyText(s conch.Status) (string, error) {
 	case !s.Health.Ready:
 		return "", errors.New(s.Health.Reason)
 	case s.Store.Warning != "":
-		return "ready: " + s.Summary() + "; warning: " + s.Store.Warning, nil
+		return "ready: " + s.Summary() + "; warning: " + node.WithoutNames(s.Store.Warning), nil
 	}
 	return "ready: " + s.Summary(), nil
 }

@@ -45,6 +45,23 @@ func (m *Memo) Restore(from *Memo) (changed, kept bool) {
 	return !proto.Equal(before, k), kept
 }
 
+// Seed returns a small part of a job's record, from which Restore can grow the whole memo. It returns
+// nil if the memo has no more than that.
+func (m *Memo) Seed() *Memo {
+	k := &m.kept
+	if !m.IsJob() || len(k.GetRuns()) <= 1 && len(k.GetNote()) == 0 {
+		return nil
+	}
+	seed := new(Memo)
+	seed.Replace(m)
+	k = &seed.kept
+	k.Note, k.NoteToken = nil, 0
+	if len(k.GetRuns()) > 1 {
+		k.Runs, k.Forgotten = k.Runs[len(k.Runs)-1:], nil
+	}
+	return seed
+}
+
 // restoreRuns puts the saved runs that m does not know before its own.
 func (m *Memo) restoreRuns(saved *Memo) {
 	saved.catchUp()

@@ -171,7 +171,7 @@ func Start(cfg Config) (*Node, error) {
 	n.resuming, n.resumeSlots = make(map[move]*waiter), make(chan struct{}, maxResuming)
 	n.guard = lease.NewGuard(cfg.Clock, n.over)
 	setup := cfg.Setup
-	setup.Now = n.now
+	setup.Now, setup.Favored = n.now, isJob
 	n.process = cfg.New(setup)
 	n.leaser, _ = n.process.(algo.Leaser)
 	for _, p := range setup.Others {

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/view"
 )
 
@@ -65,11 +67,35 @@ func (n *Node) storeStatus() (s view.Store, worst trouble) {
 	case s.DiskLow:
 		worst, s.Warning = diskFilling, fmt.Sprintf("its disk has less than %d MiB left; when it is full, notes and jobs fail", lowDisk>>20)
 	case s.Limit > 0 && s.Used*100 >= s.Limit*nearlyFull:
-		worst, s.Warning = storeFilling, fmt.Sprintf("notes and job records take %d%% of its store; when it is full, they fail: remove those that nobody needs", (s.Used*100+s.Limit/2)/s.Limit)
+		worst, s.Warning = storeFilling, fillingWarning(stock)
 	case s.Used > 0 && n.cfg.Volatile:
 		worst, s.Warning = storeVolatile, "it has no state directory, so it keeps notes and job records only in memory, and a job may run again after a restart: start it with --dir"
 	}
 	return s, worst
+}
+
+// fillingWarning is the warning of a store that is nearly full, or full.
+func fillingWarning(stock algo.Stock) string {
+	used, limit := int64(stock.Used), int64(stock.Limit)
+	return fmt.Sprintf("notes and job records take %d%% of its store, and new ones fail at 100%%: remove old ones with conch prune%s%q",
+		(used*100+limit/2)/limit, heaviestMark, stock.Heaviest)
+}
+
+// heaviestMark precedes the only part of a warning that comes from the names of locks. Peers pass
+// warnings on as text, so it never changes.
+const heaviestMark = "; the prefix that takes the most room is "
+
+// WithoutNames returns the warning of a store, of any peer, for a reader who may not see all locks.
+func WithoutNames(warning string) string {
+	warning, _, _ = strings.Cut(warning, heaviestMark)
+	return warning
+}
+
+// isJob reports whether the text of a memo has the record of a job. Only such memos may use the reserve
+// of a full store.
+func isJob(text string) bool {
+	m, err := memo.Decode([]byte(text))
+	return err == nil && m.IsJob()
 }
 
 // volatile reports whether this peer is a voter that keeps its memos only in memory.

@@ -149,20 +149,37 @@ func RestoreAll(ctx context.Context, to Source, from io.Reader, ahead bool, by A
 	if _, err := to.Restore(ctx, Backup{Token: max(b.Token, 1), Ahead: ahead}, by); err != nil {
 		return all, err
 	}
-	for left := b.Memos; len(left) > 0; {
-		n := min(fitting(left, maxPart), maxPartLocks)
-		r, err := to.Restore(ctx, Backup{Memos: left[:n]}, by)
-		if err != nil {
-			return all, fmt.Errorf("%d of %d locks were not restored; repeat the restore to continue: %w", len(left), len(b.Memos), err)
+	seeds, rounds := b.plan()
+	if _, err := restoreParts(ctx, to, seeds, by, new(view.Restored)); err != nil {
+		return all, fmt.Errorf("the restore has not finished; repeat it to continue: %w", err)
+	}
+	left := len(b.Memos)
+	for _, memos := range rounds {
+		done, err := restoreParts(ctx, to, memos, by, &all)
+		if left -= done; err != nil {
+			return all, fmt.Errorf("%d of %d locks were not restored; repeat the restore to continue: %w", left, len(b.Memos), err)
 		}
-		all.Changed, all.Unchanged = all.Changed+r.Changed, all.Unchanged+r.Unchanged
-		all.Kept, all.Busy = append(all.Kept, r.Kept...), append(all.Busy, r.Busy...)
-		left = left[n:]
 	}
 	if len(all.Busy) > 0 {
 		return all, fault.Errorf(fault.ErrNotAcquired, "%d of %d locks were in use, such as %q: restore again when they are free", len(all.Busy), len(b.Memos), all.Busy[0])
 	}
 	return all, nil
+}
+
+// restoreParts restores sorted memos, a part at a time. It adds the results to all, and returns how many
+// memos it has dealt with.
+func restoreParts(ctx context.Context, to Source, memos []Saved, by Author, all *view.Restored) (done int, _ error) {
+	for done < len(memos) {
+		n := min(fitting(memos[done:], maxPart), maxPartLocks)
+		r, err := to.Restore(ctx, Backup{Memos: memos[done : done+n]}, by)
+		if err != nil {
+			return done, err
+		}
+		all.Changed, all.Unchanged = all.Changed+r.Changed, all.Unchanged+r.Unchanged
+		all.Kept, all.Busy = append(all.Kept, r.Kept...), append(all.Busy, r.Busy...)
+		done += n
+	}
+	return done, nil
 }
 
 // Restore raises the tokens above that of a checked part of a backup, and then adds to its locks

@@ -52,8 +52,8 @@ func (s *Store) erase() {
 // forgetMemo takes note that an empty memo is gone from the disk, unless a newer one has replaced it.
 func (s *Store) forgetMemo(lock string, number algo.Token) {
 	if i, found := s.memos.find(lock); found && s.memos.list[i].Number == number {
-		s.memos.size -= memoSize + len(lock)
 		s.memos.list = slices.Delete(s.memos.list, i, i+1)
+		s.memos.resize(-memoSize - len(lock))
 		s.erased, s.round = max(s.erased, number), s.round+1
 	}
 }

@@ -22,6 +22,9 @@ const (
 type memos struct {
 	list []algo.LockMemo
 	size int
+
+	heaviest string // See weigh.
+	churn    int    // bytes that have come or gone since heaviest was found
 }
 
 func (m *memos) find(lock string) (int, bool) {
@@ -45,21 +48,22 @@ func (m *memos) put(lock string, memo algo.Memo) {
 	switch {
 	case !found:
 		m.list = slices.Insert(m.list, i, algo.LockMemo{Lock: lock, Memo: memo})
-		m.size += memoSize + len(lock) + len(memo.Text)
+		m.resize(memoSize + len(lock) + len(memo.Text))
 	case memo.Number > m.list[i].Number:
-		m.size += len(memo.Text) - len(m.list[i].Text)
+		grows := len(memo.Text) - len(m.list[i].Text)
 		m.list[i].Memo = memo
+		m.resize(grows)
 	}
 }
 
 // fits reports whether there is room for a text. There always is for one that is no
 // longer than the present one, so a memo can be removed.
-func (m *memos) fits(lock, text string) bool {
+func (m *memos) fits(lock, text string, favored func(text string) bool) bool {
 	grows := memoSize + len(lock) + len(text)
 	if i, found := m.find(lock); found {
 		grows = len(text) - len(m.list[i].Text)
 	}
-	return grows <= 0 || m.size+grows <= memosMax
+	return grows <= 0 || m.size+grows <= memosMax || m.size+grows <= memosMax+m.reserveFor(lock, favored)
 }
 
 // page returns the first memos that a query selects, as many as fit into a message.

@@ -28,7 +28,7 @@ func (v *Voter) keepMemo(m *msg.Recall) *msg.Recall {
 	if number := v.store.memos.get(v.site.Name).Number; number >= m.Number {
 		return &msg.Recall{Kind: msg.Kept, Memo: algo.Memo{Number: number}}
 	}
-	if v.store.failing || m.Kind != msg.Found && !v.store.memos.fits(v.site.Name, m.Text) {
+	if v.store.failing || m.Kind != msg.Found && !v.store.memos.fits(v.site.Name, m.Text, v.store.favored) {
 		return &msg.Recall{Kind: msg.Full}
 	}
 	v.site.Emit(algo.Output{Kind: algo.Store, Memo: &m.Memo})

@@ -12,8 +12,9 @@ type Store struct {
 	site    *site.Site
 	lender  *Lender
 	memos   memos
-	failing bool     // The disk takes no more memos.
-	sources []source // by the index of the peer
+	favored func(text string) bool // It is algo.Setup.Favored.
+	failing bool                   // The disk takes no more memos.
+	sources []source               // by the index of the peer
 	recovery
 	copying
 	erasures
@@ -21,7 +22,7 @@ type Store struct {
 
 // NewStore returns the store of a new incarnation.
 func NewStore(at *site.Site, lender *Lender, setup algo.Setup) Store {
-	s := Store{site: at, lender: lender, erasures: erasures{round: 1}}
+	s := Store{site: at, lender: lender, favored: setup.Favored, erasures: erasures{round: 1}}
 	s.blank, s.doubts = setup.Blank, setup.Doubts
 	s.behind = setup.CatchUp && at.Votes && !setup.Blank
 	s.damaged = setup.Damaged && at.Votes
@@ -130,5 +131,5 @@ func (s *Store) Stock() algo.Stock {
 	if !s.site.Votes {
 		return algo.Stock{}
 	}
-	return algo.Stock{Used: s.memos.size, Limit: memosMax, Blank: s.blank, Damaged: s.damaged, Failing: s.failing}
+	return algo.Stock{Used: s.memos.size, Limit: memosMax, Blank: s.blank, Damaged: s.damaged, Failing: s.failing, Heaviest: s.memos.heaviest}
 }
