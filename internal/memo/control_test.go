@@ -93,6 +93,32 @@ func TestAttemptsInTwoNamesOfAZone(t *testing.T) {
 	}
 }
 
+// The days of two zones are different work. An earlier release does not record which one it has counted.
+func TestAttemptsInTwoZones(t *testing.T) {
+	l := newLock(t)
+	runs := func(zone string) bool {
+		s := following(l.every("day", zone))
+		s.Attempts = 1
+		return l.try(s, hours(12), 3).Runs()
+	}
+	for _, want := range []bool{true, false} {
+		for _, zone := range []string{"Europe/Berlin", "Asia/Tokyo"} {
+			if runs(zone) != want {
+				t.Errorf("in %s, running should be %v", zone, want)
+			}
+		}
+	}
+	kept := l.Message()
+	for _, c := range kept.GetLimit().GetCounts() {
+		c.Key = ""
+	}
+	earlier, err := memo.FromMessage(kept)
+	l.must(err)
+	if l.Memo = earlier; runs("Europe/Berlin") {
+		t.Error("the count of an earlier release is lost")
+	}
+}
+
 func TestAttemptsOfManyKeys(t *testing.T) {
 	l := newLock(t)
 	for i := range memo.MaxCounts + 5 {

@@ -35,19 +35,38 @@ func workOf(key string) []byte {
 	return fingerprint(key)
 }
 
-// findCount returns the index of the count with a fingerprint, or -1.
-func (m *Memo) findCount(work []byte) int {
-	return slices.IndexFunc(m.kept.GetLimit().GetCounts(), func(c *conchv1.Count) bool { return bytes.Equal(c.GetFingerprint(), work) })
+// newCount returns a count for a key. It names a period whose fingerprint may also be that of a period in
+// another zone.
+func newCount(key string) *conchv1.Count {
+	c := &conchv1.Count{Fingerprint: workOf(key)}
+	if p, ok := period.Parse(lockname.Normal(key)); ok && !p.Schedule.IsCron() {
+		c.Key = key
+	}
+	return c
+}
+
+// sameCount reports whether two counts may be of the same work.
+func sameCount(a, b *conchv1.Count) bool {
+	return bytes.Equal(a.GetFingerprint(), b.GetFingerprint()) && (a.GetKey() == "" || b.GetKey() == "" || sameWork(a.GetKey())(b.GetKey()))
+}
+
+// findCount returns the highest count of the same work as another one, or nil. There can be several
+// if an earlier release has written one without a key.
+func (m *Memo) findCount(like *conchv1.Count) (found *conchv1.Count) {
+	for _, c := range m.kept.GetLimit().GetCounts() {
+		if sameCount(c, like) && (found == nil || c.GetUsed() > found.GetUsed()) {
+			found = c
+		}
+	}
+	return found
 }
 
 // count returns the count of a key, or nil.
 func (m *Memo) count(key string) *conchv1.Count {
-	if counts := m.kept.GetLimit().GetCounts(); len(counts) > 0 {
-		if i := m.findCount(workOf(key)); i >= 0 {
-			return counts[i]
-		}
+	if len(m.kept.GetLimit().GetCounts()) == 0 {
+		return nil
 	}
-	return nil
+	return m.findCount(newCount(key))
 }
 
 // used returns how many runs have begun for a key without a success. Runs without a limit are not
@@ -97,8 +116,13 @@ func (m *Memo) useAttempt(s Start) {
 	}
 	if limit != 0 {
 		m.acceptRuns()
+		c := newCount(s.Key)
+		if old := m.count(s.Key); old != nil && old.GetKey() == "" { // It may be that of another zone, too.
+			c.Key = ""
+		}
+		c.Used, c.Attempts = uint32(used+1), uint32(limit)
 		m.dropCount(s.Key)
-		m.addCounts(s.Key, &conchv1.Count{Fingerprint: workOf(s.Key), Used: uint32(used + 1), Attempts: uint32(limit)})
+		m.addCounts(s.Key, c)
 	}
 	if l := m.kept.GetLimit(); l != nil {
 		l.Attempts = uint32(limit)
@@ -124,7 +148,8 @@ func (m *Memo) addCounts(last string, counts ...*conchv1.Count) {
 func (m *Memo) dropCount(key string) bool {
 	c := m.count(key)
 	if c != nil {
-		m.kept.Limit.Counts = slices.DeleteFunc(m.kept.Limit.Counts, func(other *conchv1.Count) bool { return other == c })
+		like := newCount(key)
+		m.kept.Limit.Counts = slices.DeleteFunc(m.kept.Limit.Counts, func(other *conchv1.Count) bool { return sameCount(other, like) })
 	}
 	return c != nil
 }
@@ -142,16 +167,16 @@ func (m *Memo) restoreLimit(saved *conchv1.Limit) {
 	if saved == nil {
 		return
 	}
-	done := make(map[string]bool)
+	var done []*conchv1.Count
 	for _, r := range m.kept.GetRuns() {
-		done[string(workOf(r.GetKey()))] = true
+		done = append(done, newCount(r.GetKey()))
 	}
 	l := cmp.Or(m.kept.GetLimit(), new(conchv1.Limit))
 	var missing []*conchv1.Count
 	for _, c := range saved.GetCounts() {
-		if i := m.findCount(c.GetFingerprint()); i >= 0 {
-			l.Counts[i].Used = max(l.Counts[i].GetUsed(), c.GetUsed())
-		} else if !done[string(c.GetFingerprint())] {
+		if own := m.findCount(c); own != nil {
+			own.Used = max(own.GetUsed(), c.GetUsed())
+		} else if !slices.ContainsFunc(done, func(d *conchv1.Count) bool { return sameCount(d, c) }) {
 			missing = append(missing, c)
 		}
 	}

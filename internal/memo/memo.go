@@ -62,14 +62,20 @@ func (m *Memo) Encode() ([]byte, error) {
 	return encoded, nil
 }
 
-// shrink drops the labels of the oldest runs while m is larger than MaxSize. That takes a pause or
-// a limit, a long note, and a hundred long keys and labels, all at once.
+// shrink drops the labels of the oldest runs, and then the keys of counts, while m is larger than
+// MaxSize. That takes a pause or a limit, a long note, and a hundred long keys and labels, all at once.
 func (m *Memo) shrink() {
 	for _, r := range m.kept.GetRuns() {
 		if proto.Size(&m.kept) <= MaxSize {
 			return
 		}
 		r.By = ""
+	}
+	for _, c := range m.kept.GetLimit().GetCounts() {
+		if proto.Size(&m.kept) <= MaxSize {
+			return
+		}
+		c.Key = ""
 	}
 }
 

@@ -115,7 +115,7 @@ func (l *locks) Begin(ctx context.Context, r *conchv1.BeginRequest) (*conchv1.Be
 		if err := begin(m); err != nil || !v.Runs() && !v.Rescheduled { // A skip needs no write.
 			return err
 		}
-		return h.Remember(ctx, begin)
+		return h.RememberInOrder(ctx, session.Order{Sequence: r.GetSequence()}, begin)
 	})
 	return &conchv1.BeginResponse{Key: v.Key, Done: v.Done, Paused: v.Paused, Exhausted: v.Exhausted, Warnings: v.Warnings, Checked: !start.Unchecked}, err
 }
@@ -123,7 +123,7 @@ func (l *locks) Begin(ctx context.Context, r *conchv1.BeginRequest) (*conchv1.Be
 // Fail implements conchv1connect.LocksHandler.
 func (l *locks) Fail(ctx context.Context, r *conchv1.FailRequest) (*conchv1.FailResponse, error) {
 	err := l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
-		return h.Remember(ctx, func(m *memo.Memo) error {
+		return h.RememberInOrder(ctx, session.Order{Sequence: r.GetSequence()}, func(m *memo.Memo) error {
 			return m.Fail(h.Token(), m.ClusterTime(time.Now()), int(r.GetExitCode()), r.GetError())
 		})
 	})
@@ -141,7 +141,9 @@ func (l *locks) Complete(ctx context.Context, r *conchv1.CompleteRequest) (*conc
 	}
 	err = l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
 		run.By = cmp.Or(run.By, h.Label())
-		return h.Remember(ctx, func(m *memo.Memo) error { return m.Complete(run, h.Token(), m.ClusterTime(time.Now())) })
+		return h.RememberInOrder(ctx, session.Order{Sequence: r.GetSequence()}, func(m *memo.Memo) error {
+			return m.Complete(run, h.Token(), m.ClusterTime(time.Now()))
+		})
 	})
 	return &conchv1.CompleteResponse{}, err
 }

@@ -53,6 +53,30 @@ func TestJobCalls(t *testing.T) {
 	})
 }
 
+// A copy of Begin that arrives after the result of the run uses up no attempt.
+func TestLateBegin(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := obey(t, New(join(t)), rule("anyone", "*", "take"))
+		defer r.end()
+		session := r.open(report)
+		r.as(report, "Locks/Acquire", fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x"}`, session))
+		const begin = `"run": {"key": "k"}, "attempts": 2, "sequence": `
+		for _, c := range []struct{ call, fields, want string }{
+			{"Begin", begin + "1", `{"key":"k","checked":true}`},
+			{"Fail", `"sequence": 2`, "{}"},
+			{"Begin", begin + "1", `"aborted"`},
+			{"Recall", `"wait": "1s"`, `"used":1`},
+			{"Begin", begin + "3", `{"key":"k","checked":true}`},
+		} {
+			w := r.as(report, "Locks/"+c.call, fmt.Sprintf(`{"session": %q, "lock": "x", "token": "1", %s}`, session, c.fields))
+			if !strings.Contains(strings.ReplaceAll(w.Body.String(), " ", ""), c.want) {
+				t.Errorf("%s with %s: %s, want %s", c.call, c.fields, w.Body, c.want)
+			}
+		}
+	})
+}
+
 // A caller that is pausable is bound by pauses and limits. Any other is an earlier client, and runs.
 func TestPausesAndAttemptsInCalls(t *testing.T) {
 	t.Parallel()

@@ -12,8 +12,8 @@ import (
 )
 
 // A call may arrive late or twice: a client repeats it when a connection breaks, and the
-// first copy may still be on its way. Release, Cancel, Close and Complete name what they
-// end or record, so a copy does no harm. This file has the rules for the other calls.
+// first copy may still be on its way. Release, Cancel and Close name what they
+// end, so a copy does no harm. This file has the rules for the other calls.
 
 var (
 	errLateCopy  = fault.Errorf(fault.ErrAskAgain, "this looks like a late copy of a request that is over: send it with a new request_id and asked_ns")

@@ -3,8 +3,11 @@ package ask
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
+	"math"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -60,7 +63,7 @@ func Why() *cobra.Command {
 			"print who is waiting, in the order in which they will get the lock, as far as it is\n" +
 			"known. If no majority of the voters is connected, say so. Peers that do not answer\n" +
 			"are listed, too. For a job, print its latest successes, its last failure and its state.\n" +
-			"With --watch, print this again whenever the holders or waiters change, until interrupted.\n" +
+			"With --watch, print this again whenever any of it changes, until interrupted.\n" +
 			"The exit code is 69 if no peer answers.",
 		Args: oneLock(&o.lock),
 		RunE: o.local.Asking(o.runView),
@@ -73,15 +76,14 @@ func Why() *cobra.Command {
 func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	if o.watch {
-		watch := func(ctx context.Context, tell func(view.View) error) error { return c.Watch(ctx, o.lock, tell) }
+		watch := func(ctx context.Context, tell func(sight) error) error { return o.follow(ctx, c, tell) }
 		s := newScreen(out)
-		return again(cmd, c, watch, func(v view.View) error {
-			seen := o.complete(ctx, c, &v)
+		return again(cmd, c, watch, func(seen sight) error {
 			if o.json {
 				return o.encode(out, seen)
 			}
 			var key, text strings.Builder
-			o.print(&key, sight{still(&v), stillJobs(seen.Jobs)})
+			o.print(&key, sight{still(seen.View), stillJobs(seen.Jobs)})
 			o.print(&text, seen)
 			s.show(key.String(), text.String())
 			return nil
@@ -97,6 +99,45 @@ func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 	}
 	o.print(show.Fit(out), seen)
 	return nil
+}
+
+// errOutdated ends a watch whose job has changed with time alone.
+var errOutdated = errors.New("the state of the job is out of date")
+
+// follow is Client.Watch for a sight. No view tells that a job has become overdue or that its pause has
+// ended, so the watch begins anew at such a time.
+func (o *viewOptions) follow(ctx context.Context, c *client.Client, tell func(sight) error) error {
+	for {
+		current, outdate := context.WithCancelCause(ctx)
+		timer := time.AfterFunc(math.MaxInt64, func() { outdate(errOutdated) })
+		err := c.Watch(current, o.lock, func(v view.View) error {
+			seen := o.complete(ctx, c, &v)
+			timer.Reset(seen.lasts())
+			return tell(seen)
+		})
+		timer.Stop()
+		if outdate(nil); !errors.Is(err, errOutdated) {
+			return err
+		}
+	}
+}
+
+// lasts returns for how long the state of the job stays as it is if nobody takes its lock.
+func (s sight) lasts() time.Duration {
+	left := time.Duration(math.MaxInt64)
+	if s.Jobs == nil {
+		return left
+	}
+	for _, j := range s.Jobs.Jobs {
+		at := j.Due
+		if j.Pause != nil {
+			at = j.Pause.Until
+		}
+		if !at.IsZero() && (j.Pause != nil || !j.Overdue) {
+			left = min(left, max(at.Sub(s.Jobs.At), 100*time.Millisecond))
+		}
+	}
+	return left
 }
 
 // sight is what conch locks and conch why show.

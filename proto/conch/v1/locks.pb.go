@@ -1567,8 +1567,9 @@ type BeginRequest struct {
 	Attempts uint32 `protobuf:"varint,12,opt,name=attempts,proto3" json:"attempts,omitempty"` // how many runs may begin for the key in the whole cluster: at most 1000
 	// The run is one extra attempt, in spite of a pause or a limit. Without run.key, every and
 	// schedule, it is for the job's latest key.
-	Rerun         bool `protobuf:"varint,13,opt,name=rerun,proto3" json:"rerun,omitempty"`
-	Force         bool `protobuf:"varint,14,opt,name=force,proto3" json:"force,omitempty"` // with rerun: run even if the key has succeeded
+	Rerun         bool   `protobuf:"varint,13,opt,name=rerun,proto3" json:"rerun,omitempty"`
+	Force         bool   `protobuf:"varint,14,opt,name=force,proto3" json:"force,omitempty"`       // with rerun: run even if the key has succeeded
+	Sequence      uint64 `protobuf:"varint,15,opt,name=sequence,proto3" json:"sequence,omitempty"` // See SetNoteRequest. Without it, a late copy of this call can use up an attempt.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1701,6 +1702,13 @@ func (x *BeginRequest) GetForce() bool {
 	return false
 }
 
+func (x *BeginRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
 type BeginResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`   // for Complete
@@ -1797,6 +1805,7 @@ type FailRequest struct {
 	Error         string                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`                        // why, for people; it is cut to 160 bytes
 	Wait          *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`                          // as in RecallRequest
 	ExitCode      int32                  `protobuf:"varint,6,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"` // if it has one
+	Sequence      uint64                 `protobuf:"varint,7,opt,name=sequence,proto3" json:"sequence,omitempty"`                 // as in BeginRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1873,6 +1882,13 @@ func (x *FailRequest) GetExitCode() int32 {
 	return 0
 }
 
+func (x *FailRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
 type FailResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1917,7 +1933,8 @@ type CompleteRequest struct {
 	// Its key is required. After Begin, the rest is not needed. Otherwise by is the label of the
 	// hold if absent, and at is now.
 	Run           *Run                 `protobuf:"bytes,4,opt,name=run,proto3" json:"run,omitempty"`
-	Wait          *durationpb.Duration `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"` // as in RecallRequest
+	Wait          *durationpb.Duration `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`          // as in RecallRequest
+	Sequence      uint64               `protobuf:"varint,6,opt,name=sequence,proto3" json:"sequence,omitempty"` // as in BeginRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1985,6 +2002,13 @@ func (x *CompleteRequest) GetWait() *durationpb.Duration {
 		return x.Wait
 	}
 	return nil
+}
+
+func (x *CompleteRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
 }
 
 type CompleteResponse struct {
@@ -2674,7 +2698,7 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x04note\x18\x04 \x01(\fR\x04note\x12-\n" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n" +
 	"\bsequence\x18\x06 \x01(\x04R\bsequence\"\x11\n" +
-	"\x0fSetNoteResponse\"\xb0\x03\n" +
+	"\x0fSetNoteResponse\"\xcc\x03\n" +
 	"\fBeginRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
@@ -2690,28 +2714,31 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\bpausable\x18\v \x01(\bR\bpausable\x12\x1a\n" +
 	"\battempts\x18\f \x01(\rR\battempts\x12\x14\n" +
 	"\x05rerun\x18\r \x01(\bR\x05rerun\x12\x14\n" +
-	"\x05force\x18\x0e \x01(\bR\x05force\"\xa1\x01\n" +
+	"\x05force\x18\x0e \x01(\bR\x05force\x12\x1a\n" +
+	"\bsequence\x18\x0f \x01(\x04R\bsequence\"\xa1\x01\n" +
 	"\rBeginResponse\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\tR\x04done\x12\x1a\n" +
 	"\bwarnings\x18\x03 \x03(\tR\bwarnings\x12\x16\n" +
 	"\x06paused\x18\x04 \x01(\tR\x06paused\x12\x1c\n" +
 	"\texhausted\x18\x05 \x01(\tR\texhausted\x12\x18\n" +
-	"\achecked\x18\x06 \x01(\bR\achecked\"\xb3\x01\n" +
+	"\achecked\x18\x06 \x01(\bR\achecked\"\xcf\x01\n" +
 	"\vFailRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05error\x12-\n" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1b\n" +
-	"\texit_code\x18\x06 \x01(\x05R\bexitCode\"\x0e\n" +
-	"\fFailResponse\"\xa5\x01\n" +
+	"\texit_code\x18\x06 \x01(\x05R\bexitCode\x12\x1a\n" +
+	"\bsequence\x18\a \x01(\x04R\bsequence\"\x0e\n" +
+	"\fFailResponse\"\xc1\x01\n" +
 	"\x0fCompleteRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x1f\n" +
 	"\x03run\x18\x04 \x01(\v2\r.conch.v1.RunR\x03run\x12-\n" +
-	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\x12\n" +
+	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n" +
+	"\bsequence\x18\x06 \x01(\x04R\bsequence\"\x12\n" +
 	"\x10CompleteResponse\"\xdc\x01\n" +
 	"\x0fRememberRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +

@@ -351,10 +351,13 @@ func (x *Limit) GetLastKey() string {
 
 // Count says how many runs have begun for one key, apart from reruns.
 type Count struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Fingerprint   []byte                 `protobuf:"bytes,1,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
-	Used          uint32                 `protobuf:"varint,2,opt,name=used,proto3" json:"used,omitempty"`
-	Attempts      uint32                 `protobuf:"varint,3,opt,name=attempts,proto3" json:"attempts,omitempty"` // the limit of the latest of these runs
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Fingerprint []byte                 `protobuf:"bytes,1,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	Used        uint32                 `protobuf:"varint,2,opt,name=used,proto3" json:"used,omitempty"`
+	Attempts    uint32                 `protobuf:"varint,3,opt,name=attempts,proto3" json:"attempts,omitempty"` // the limit of the latest of these runs
+	// Periods that begin at the same time of day in different zones have the same fingerprint, so the key
+	// tells them apart. Without one, the count is for all keys with the fingerprint.
+	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -408,6 +411,13 @@ func (x *Count) GetAttempts() uint32 {
 		return x.Attempts
 	}
 	return 0
+}
+
+func (x *Count) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
 }
 
 // Schedule is the cron schedule of a job. The keys of its runs name only their scheduled times.
@@ -1007,11 +1017,12 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\n" +
 	"overflowed\x18\x03 \x01(\bR\n" +
 	"overflowed\x12\x19\n" +
-	"\blast_key\x18\x04 \x01(\tR\alastKey\"Y\n" +
+	"\blast_key\x18\x04 \x01(\tR\alastKey\"k\n" +
 	"\x05Count\x12 \n" +
 	"\vfingerprint\x18\x01 \x01(\fR\vfingerprint\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\rR\x04used\x12\x1a\n" +
-	"\battempts\x18\x03 \x01(\rR\battempts\"\xa1\x01\n" +
+	"\battempts\x18\x03 \x01(\rR\battempts\x12\x10\n" +
+	"\x03key\x18\x04 \x01(\tR\x03key\"\xa1\x01\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"expression\x18\x01 \x01(\tR\n" +

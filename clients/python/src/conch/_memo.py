@@ -60,14 +60,18 @@ class Memo:
     async def set_note(self, note: bytes, wait: float) -> None:
         """Replace the note of the lock."""
         text = base64.b64encode(note).decode()
-        await self.change("SetNote", wait, lambda: {"note": text, "sequence": self._next()})
+        await self.change("SetNote", wait, lambda: {"note": text})
 
     async def change(self, method: str, wait: float, fields: Callable[[], Message]) -> Message:
         """Make a call that changes the memo."""
+
+        def numbered() -> Message:
+            return {**fields(), "sequence": self._next()}
+
         end = now() + wait
         async with self._turn:
             earlier, self._unconfirmed = self._unconfirmed, True
-            answer = await self.ask(method, end - now(), fields)
+            answer = await self.ask(method, end - now(), numbered)
             self._unconfirmed = earlier
         return answer
 
