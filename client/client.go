@@ -45,6 +45,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/failover"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/label"
 	"github.com/conchlock/conch/internal/lease"
 	"github.com/conchlock/conch/internal/local"
@@ -57,6 +58,10 @@ var ErrNoPeer = local.ErrNoPeer
 // ErrDenied means that the rules of the peer do not allow an operation, or that the credential is
 // revoked or of another cluster. The operation had no effect.
 var ErrDenied = local.ErrDenied
+
+// ErrTooMany means that a peer has refused a call or a connection because of a limit, for example on
+// sessions, locks or watches. The call had no effect. The page docs/reference.md lists the limits.
+var ErrTooMany = fault.ErrTooMany
 
 // ErrOtherCluster means that Config.Addr leads to peers of different clusters. The error names
 // both.

@@ -79,6 +79,7 @@ type editor interface {
 	SetNote(context.Context, string, conch.Token, []byte, conch.Request) error
 	Backup(context.Context, io.Writer, conch.Request) (int, error)
 	Restore(context.Context, io.Reader, bool, conch.Request) (view.Restored, error)
+	Prune(context.Context, conch.Pruning, conch.Request) (view.Pruned, error)
 }
 
 func (c *Client) editor() editor { return env.Open(new(conch.Mutex)).Editor(remoteRecords{c}) }

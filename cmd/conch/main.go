@@ -56,7 +56,7 @@ func rootCommand() *cobra.Command {
 	add("Use locks",
 		lock.Hold(), lock.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
 	add("Manage the cluster",
-		ask.Invite(), ask.Remove(), ask.Leave(), ask.Peers(), ask.Voters(), ask.Backup(), ask.Restore())
+		ask.Invite(), ask.Remove(), ask.Leave(), ask.Peers(), ask.Voters(), ask.Backup(), ask.Restore(), ask.Prune())
 	add("Run and secure a peer",
 		peer.Command(), peer.ConfigCommand(), secure.TLS(), secure.Rules(), secure.Keyring())
 	add("Study the algorithms",

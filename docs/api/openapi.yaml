@@ -507,6 +507,27 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Records/Prune:
+    post:
+      operationId: Records.Prune
+      tags: [conch.v1.Records]
+      description: "Prune removes the notes, or the records of the jobs, of all locks with a prefix. It takes each\nlock for a moment, and may be repeated. UNAVAILABLE: too few voters answer. PERMISSION_DENIED:\nthe caller can see such a lock, but may not take it."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/PruneRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/PruneResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
   /conch.v1.Records/GetNote:
     post:
       operationId: Records.GetNote
@@ -888,6 +909,9 @@ components:
           description: "the limit of the latest of these runs"
           type: integer
           format: uint32
+        key:
+          description: "Periods that begin at the same time of day in different zones have the same fingerprint, so the key\ntells them apart. Without one, the count is for all keys with the fingerprint."
+          type: string
     Schedule:
       type: object
       description: "Schedule is the cron schedule of a job. The keys of its runs name only their scheduled times."
@@ -1729,6 +1753,10 @@ components:
         force:
           description: "with rerun: run even if the key has succeeded"
           type: boolean
+        sequence:
+          description: "See SetNoteRequest. Without it, a late copy of this call can use up an attempt."
+          type: string
+          format: uint64
     BeginResponse:
       type: object
       properties:
@@ -1776,6 +1804,10 @@ components:
           description: "if it has one"
           type: integer
           format: int32
+        sequence:
+          description: "as in BeginRequest"
+          type: string
+          format: uint64
     FailResponse:
       type: object
     CompleteRequest:
@@ -1798,6 +1830,10 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        sequence:
+          description: "as in BeginRequest"
+          type: string
+          format: uint64
     CompleteResponse:
       type: object
     RememberRequest:
@@ -2257,6 +2293,40 @@ components:
         found:
           description: "the job was paused"
           type: boolean
+    PruneRequest:
+      type: object
+      properties:
+        prefix:
+          description: "of the locks' names; all locks, if empty"
+          type: string
+        notes:
+          description: "Set exactly one of notes and jobs."
+          type: boolean
+        jobs:
+          description: "These jobs can then run again for keys that they have done. Paused jobs stay."
+          type: boolean
+        olderThan:
+          description: "Jobs stay if they have had a run within this time."
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        dryRun:
+          description: "Count, and change nothing. That is not recorded in the audit log."
+          type: boolean
+        author:
+          $ref: "#/components/schemas/Author"
+    PruneResponse:
+      type: object
+      properties:
+        removed:
+          description: "how many notes or records; in a dry run, how many match"
+          type: integer
+          format: uint32
+        busy:
+          description: "how many stay, because others hold their locks"
+          type: integer
+          format: uint32
     GetNoteRequest:
       type: object
       properties:

@@ -48,6 +48,8 @@ func TestMistakes(t *testing.T) {
 
 // recordMistakes are rules of listings, backups and restores, likewise.
 var recordMistakes = []struct{ what, tests, in, old, new string }{
+	{"a job that has just run is pruned", "PruneJudgesAgain", "../records/Cluster.prune", "case !p.selects(m):", "case false:"},
+	{"a paused job is pruned", "PruneJobs", "../memo/Memo.Idle", "m.pause(now) != nil ||", ""},
 	{"a backup need not be complete", "JobsAreListed", "../records/scan.advance", "!s.Node.Covers(pages)", "false"},
 	{"a voter's own memos are the newest", "JobsAreListed", "../records/scan.page", "return m.Number > newest[m.Lock].Number }", "return newest[m.Lock].Number == 0 && false }"},
 	{"the longest page counts", "BackupOfManyPages", "../records/scan.advance", "slices.Min(ends)", "slices.Max(ends)"},

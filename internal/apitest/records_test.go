@@ -29,6 +29,7 @@ type editor interface {
 	SetNote(context.Context, string, conch.Token, []byte, conch.Request) error
 	Backup(context.Context, io.Writer, conch.Request) (int, error)
 	Restore(context.Context, io.Reader, conch.Request) (view.Restored, error)
+	Prune(context.Context, conch.Pruning, conch.Request) (view.Pruned, error)
 }
 
 var operator = conch.Request{By: "the operator"}
@@ -235,11 +236,13 @@ func TestEditsAreAudited(t *testing.T) {
 	_, err1 := p.Forget(t.Context(), "x", 0, "2026", conch.Request{By: "me", Reason: "why not"})
 	_, err2 := p.Backup(t.Context(), &file, operator)
 	_, err3 := p.Restore(t.Context(), &file, operator)
+	_, err4 := p.Prune(t.Context(), conch.Pruning{Prefix: "x", Notes: true}, operator)
 	log, err := os.ReadFile(filepath.Join(dir, "audit.log"))
-	if err := errors.Join(err1, err2, err3, err); err != nil || bytes.Contains(log, []byte("secret")) {
+	if err := errors.Join(err1, err2, err3, err4, err); err != nil || bytes.Contains(log, []byte("secret")) {
 		t.Fatalf("%v\n%s", err, log)
 	}
-	for _, want := range []string{`"note set asked for","lock":"x","by":"the operator"`, `"forget asked for","lock":"x","key":"2026","by":"me","reason":"why not"`, `"backup asked for"`, `"restore asked for","locks":["x"]`} {
+	for _, want := range []string{`"note set asked for","lock":"x","by":"the operator"`, `"forget asked for","lock":"x","key":"2026","by":"me","reason":"why not"`, `"backup asked for"`, `"restore asked for","locks":["x"]`,
+		`"prune notes asked for","prefix":"x","count":1,"by":"the operator"`} {
 		if !bytes.Contains(log, []byte(want)) {
 			t.Errorf("the audit log lacks %s:\n%s", want, log)
 		}

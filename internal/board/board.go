@@ -8,13 +8,13 @@ package board
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/quota"
 	"github.com/conchlock/conch/view"
 )
 
@@ -65,18 +65,15 @@ type Board struct {
 	cancel  context.CancelFunc
 	work    sync.WaitGroup
 
-	mu      sync.Mutex
-	watches map[string]*watch // by lock, or "" for all
-	watched map[string]int    // counts the calls of Watch for each lock
+	mu        sync.Mutex
+	watches   map[string]*watch // by lock, or "" for all
+	watched   tally
+	watchedBy map[string]tally // by quota.Client
 }
-
-// maxWatched bounds the locks that are watched at a time. Look and Steer do not count: they
-// end soon, and operators need them most when many callers wait and watch.
-const maxWatched = 256
 
 // New returns the board of a peer. Unseen returns View.Incomplete for the peers that are silent.
 func New(self algo.PeerName, local Local, carrier Carrier, unseen func([]view.Silent) string) *Board {
-	b := &Board{self: self, local: local, carrier: carrier, unseen: unseen, watches: make(map[string]*watch), watched: make(map[string]int)}
+	b := &Board{self: self, local: local, carrier: carrier, unseen: unseen, watches: make(map[string]*watch), watched: make(tally), watchedBy: make(map[string]tally)}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	return b
 }
@@ -94,7 +91,7 @@ func (b *Board) Close() {
 // error. The first view comes when every peer that can be reached has answered, or after
 // a second.
 func (b *Board) Watch(ctx context.Context, lock string, tell func(view.View) error) error {
-	release, err := b.reserve(lock)
+	release, err := b.reserve(quota.Client(ctx), lock)
 	if err != nil {
 		return err
 	}
@@ -135,23 +132,6 @@ func (b *Board) Look(ctx context.Context, lock string) (view.View, error) {
 		return view.View{}, err
 	}
 	return w.view(), nil
-}
-
-// reserve counts a call of Watch against maxWatched until release is called.
-func (b *Board) reserve(lock string) (release func(), err error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.watched[lock] == 0 && len(b.watched) >= maxWatched {
-		return nil, fmt.Errorf("%d locks are watched at this peer, and that is the limit", maxWatched)
-	}
-	b.watched[lock]++
-	return func() {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		if b.watched[lock]--; b.watched[lock] == 0 {
-			delete(b.watched, lock)
-		}
-	}, nil
 }
 
 // join returns the watch of a lock, begun if need be.

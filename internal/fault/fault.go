@@ -56,6 +56,8 @@ var (
 
 	// ErrRevoked is the ErrLost of a hold that was ended by force.
 	ErrRevoked = fmt.Errorf("%w", ErrLost)
+	// ErrNoConnection is the ErrTooMany of a peer that takes no new connection. Clients try again.
+	ErrNoConnection = Errorf(ErrTooMany, "the peer has too many open files, and takes no more connections from this client")
 	// ErrOtherPeer is the ErrNoSession of a session that may go on at the peer that has opened it.
 	ErrOtherPeer = fmt.Errorf("%w", ErrNoSession)
 )

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/conchlock/conch/internal/fault"
 )
 
 // A peer needs file descriptors for its links and files at any time, so clients must not use them up.
@@ -38,12 +40,9 @@ const (
 	warnPause = time.Minute
 )
 
-// tooManyConns is the reason that a client is given.
-const tooManyConns = "the peer has too many open files, and takes no more connections from this client"
-
 // refusal returns the answer to a connection that is not accepted, as an error of a JSON call.
 func refusal() string {
-	body := fmt.Sprintf(`{"code":"resource_exhausted","message":%q}`, tooManyConns)
+	body := fmt.Sprintf(`{"code":"resource_exhausted","message":%q}`, fault.ErrNoConnection)
 	return fmt.Sprintf("HTTP/1.1 429 Too Many Requests\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
 }
 
@@ -124,10 +123,6 @@ func (l *limited) refuse(conn net.Conn) {
 	if time.Since(l.warned) >= warnPause {
 		l.warned = time.Now()
 		l.warn(fmt.Sprintf("too many open files: connections from %s are refused; stop that client, or raise the peer's limit of %d file descriptors", Origin(conn), l.limit))
-	}
-	if l.answer == "" {
-		_ = conn.Close()
-		return
 	}
 	_, _ = io.WriteString(conn, l.answer) // It fits into the empty buffer of the socket.
 	time.AfterFunc(lastWords, func() { _ = conn.Close() })

@@ -2,6 +2,7 @@ package inbound
 
 import (
 	"bufio"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -11,8 +12,11 @@ import (
 
 	"connectrpc.com/connect/v2"
 
+	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/mux"
+	"github.com/conchlock/conch/internal/testkit/certstest"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -80,6 +84,49 @@ func TestReservedDescriptorsAreRefused(t *testing.T) {
 	_, err = conchv1connect.NewLocksClient(connect.NewClient(wire)).Open(t.Context(), new(conchv1.OpenRequest))
 	if err = wire.Explain(err); !local.Unsent(err) || !strings.Contains(err.Error(), "too many open files") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// However a client connects, it learns that the peer is there and has no room.
+func TestRefusalIsNotSilence(t *testing.T) {
+	authority := certstest.New(t, t.TempDir())
+	program, err := certs.Open(certs.Settings{Cert: authority.Program(t, "report")}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	secure, err1 := net.Listen("tcp", "127.0.0.1:0")
+	plain, err2 := net.Listen("tcp", "127.0.0.1:0")
+	socket, err3 := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	if err := errors.Join(err1, err2, err3); err != nil {
+		t.Fatal(err)
+	}
+	for l, answer := range map[net.Listener]string{secure: fault.NoConnectionAlert, plain: refusal(), socket: refusal()} {
+		full := limit(l, answer, func(string) {}).(*limited)
+		full.descriptors = descriptors{}
+		go func() { _, _ = full.Accept() }()
+		defer l.Close()
+	}
+	for name, c := range map[string]struct {
+		addr  string
+		certs *certs.Source
+	}{
+		"TLS":                  {secure.Addr().String(), program},
+		"no TLS at a TLS port": {secure.Addr().String(), nil},
+		"a port without TLS":   {plain.Addr().String(), nil},
+		"the socket":           {"unix:" + socket.Addr().String(), nil},
+	} {
+		wire, err := local.Dial(c.addr, c.certs)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, direct := conchv1connect.NewLocksClient(connect.NewClient(wire)).Open(t.Context(), new(conchv1.OpenRequest))
+		_, standard := conchv1connect.NewPeersClient(connect.NewClient(wire)).Get(t.Context(), new(conchv1.GetPeersRequest))
+		for _, err := range []error{wire.Explain(direct), wire.Explain(standard)} {
+			if !errors.Is(err, fault.ErrTooMany) || errors.Is(err, local.ErrNoPeer) {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		wire.Close()
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/resolve"
+
+	"github.com/conchlock/conch/internal/fault"
 )
 
 // CheckTCP finds what is wrong with an address to serve programs at. Without certificates
@@ -42,8 +44,7 @@ func ListenTCP(addr string, door Door) (net.Listener, error) {
 	switch {
 	case door.Certs != nil:
 		door.Plain = door.Plain || loopback && door.Listed == nil
-		// A client that speaks TLS could not read the reason for a refusal.
-		return Secure(limit(l, "", func(text string) { door.Logger.Warn(text) }), door), nil
+		return Secure(limit(l, fault.NoConnectionAlert, func(text string) { door.Logger.Warn(text) }), door), nil
 	case !loopback:
 		return nil, errors.Join(fmt.Errorf("address %q leads to %s, which can be reached from other machines", addr, l.Addr()), l.Close())
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/neterr"
 )
 
@@ -66,14 +67,21 @@ func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, er
 		case err != nil:
 			w.refused.Store(nil)
 			return nil, unsent{err}
-		case source == nil && network == "tcp" && protocol == "h2":
-			return &first{Conn: conn, wire: w, http2: true}, nil
+		case source == nil && protocol == "h2":
+			return &first{Conn: conn, wire: w, http2: network == "tcp"}, nil
 		case source == nil:
+			if errors.Is(w.lastRefusal(), fault.ErrNoConnection) { // It must not explain a later failure.
+				w.refused.Store(nil)
+			}
 			return conn, nil
 		}
-		secure := tls.Client(conn, source.ClientAt(addr, "", protocol))
+		secure := tls.Client(&greeting{Conn: conn}, source.ClientAt(addr, "", protocol))
 		if err := secure.HandshakeContext(ctx); err != nil {
 			conn.Close()
+			if errors.Is(err, fault.ErrNoConnection) {
+				w.refused.Store(&err)
+				return nil, unsent{err}
+			}
 			if errors.Is(err, credential.ErrForeign) {
 				w.refused.Store(&err)
 			}
@@ -155,6 +163,8 @@ func (c *first) Read(b []byte) (int, error) {
 		return n, err
 	}
 	switch {
+	case hasNoRoom(b[:n]):
+		n, err = 0, fault.ErrNoConnection
 	case bytes.HasPrefix(b[:n], []byte("HTTP/1.1 426")):
 		n, err = 0, errNeedsTLS
 	case c.http2 && (n == 0 && err == io.EOF || bytes.HasPrefix(b[:n], []byte("HTTP/1."))):
@@ -263,6 +273,8 @@ func (w *Wire) Explain(err error) error {
 		return answered{fmt.Errorf("the peer at %s: %s", w.addr, text), ErrNoPeer} // it is about to end
 	case code == connect.CodePermissionDenied:
 		return answered{fmt.Errorf("the peer at %s: %s", w.addr, text), ErrDenied}
+	case code == connect.CodeResourceExhausted && errors.Is(fault.Decode(err), fault.ErrTooMany):
+		return answered{fmt.Errorf("the peer at %s: %s", w.addr, text), fault.ErrTooMany}
 	case strings.HasPrefix(text, UnknownCall):
 		return fmt.Errorf("the peer at %s runs an earlier version of Conch, which cannot do that: restart it with the current version", w.addr)
 	case code == connect.CodeUnimplemented && w.lastRefusal() == errNoAPI:
@@ -287,6 +299,8 @@ func (w *Wire) unusable(why error) error {
 		return answered{fmt.Errorf("the peer at %s %w", w.addr, credential.ErrForeign), ErrDenied}
 	case w.Invited && errors.Is(why, certs.ErrRefused):
 		return answered{fmt.Errorf("the peer at %s %w", w.addr, credential.ErrRevoked), ErrDenied}
+	case errors.Is(why, fault.ErrNoConnection):
+		return fmt.Errorf("%s: %w", w.addr, unsent{fault.ErrNoConnection})
 	case errors.Is(why, errNoAPI):
 		return fmt.Errorf("%w at %s: it may be the port that peers use among themselves; %s", ErrNoPeer, w.addr, clientPort)
 	case IsTCP(w.addr) && speaksNoGRPC(why):

@@ -119,7 +119,8 @@ func (w *Wire) negotiate(ctx context.Context) (*mux.Client, error) {
 
 // refusesUpgrade reports whether an error may be about the upgrade, and not about reaching the peer.
 func refusesUpgrade(ctx context.Context, err error) bool {
-	return err != nil && ctx.Err() == nil && !Unsent(err) && !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, errNeedsTLS)
+	return err != nil && ctx.Err() == nil && !Unsent(err) && !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, errNeedsTLS) &&
+		!errors.Is(err, fault.ErrNoConnection)
 }
 
 // upgrade makes a connection and asks to speak the protocol of package mux on it.
@@ -154,6 +155,13 @@ func ask(conn net.Conn, in *bufio.Reader, host string) error {
 	if err := request.Write(conn); err != nil {
 		return err
 	}
+	start, err := in.Peek(len(fault.NoConnectionAlert))
+	if err != nil && !errors.Is(err, io.EOF) {
+		return fmt.Errorf("the answer to the first request: %w", err)
+	}
+	if hasNoRoom(start) { // The port also serves TLS.
+		return unsent{fault.ErrNoConnection}
+	}
 	answer, err := http.ReadResponse(in, nil)
 	if err != nil {
 		return fmt.Errorf("the answer to the first request: %w", err)
@@ -164,9 +172,9 @@ func ask(conn net.Conn, in *bufio.Reader, host string) error {
 	case answer.StatusCode == http.StatusUpgradeRequired && strings.HasPrefix(to, "TLS/"):
 		return errNeedsTLS
 	case answer.StatusCode == http.StatusTooManyRequests:
-		var refusal struct{ Code, Message string } // A proxy's answer has no such code.
+		var refusal struct{ Code string } // A proxy's answer has no such code.
 		if json.NewDecoder(io.LimitReader(answer.Body, 1<<10)).Decode(&refusal) == nil && refusal.Code == connect.CodeResourceExhausted.String() {
-			return unsent{errors.New(refusal.Message)}
+			return unsent{fault.ErrNoConnection}
 		}
 	case answer.StatusCode == http.StatusForbidden:
 		if text, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)); strings.Contains(string(text), fault.WrongHost) {

@@ -41,6 +41,9 @@ type Request struct {
 	Leads bool
 	// ID identifies the caller in views. It comes from NewID, or is 0.
 	ID uint64
+	// Others is how many other requests the caller's client has at the peer, granted or not. The last
+	// locks of a peer are kept for clients that have few.
+	Others int
 	// Try makes the source give up as soon as it knows that another caller is in the way, or
 	// after TryFor.
 	Try bool

@@ -65,7 +65,7 @@ func (n *Node) Begin(name string, r locker.Request) (*Hold, func(context.Context
 	}
 	w := &waiter{hold: Hold{node: n, name: name, about: About{Share: r.Share, Label: r.Label, Trace: r.Trace, Leads: r.Leads, ID: r.ID}}}
 	n.guard.Init(&w.hold.Lease, &w.hold, r.News)
-	err := n.enqueue(w, r.Try)
+	err := n.enqueue(w, r.Try, r.Others)
 	switch {
 	case err != nil || w.granted == nil && w.refused != nil:
 		return nil, nil, cmp.Or(err, w.refused)
@@ -107,8 +107,8 @@ func (n *Node) await(ctx context.Context, w *waiter) error {
 	}
 }
 
-// enqueue puts a waiter in line.
-func (n *Node) enqueue(w *waiter, try bool) error {
+// enqueue puts a waiter in line. Others is that of locker.Request.
+func (n *Node) enqueue(w *waiter, try bool, others int) error {
 	n.mu.Lock()
 	defer n.unlock()
 	n.endExpired()
@@ -122,8 +122,8 @@ func (n *Node) enqueue(w *waiter, try bool) error {
 		}
 		w.taken = make(chan algo.PeerName, 1)
 	}
-	if l == nil && n.full(len(n.locks)) {
-		return n.errFull()
+	if err := n.roomFor(others); l == nil && err != nil {
+		return err
 	}
 	l = n.use(w.hold.name)
 	w.hold.since = n.at

@@ -1,4 +1,4 @@
-// Package records lists, edits, saves and restores what the locks of a cluster remember: their
+// Package records lists, edits, prunes, saves and restores what the locks of a cluster remember: their
 // notes and the runs of their jobs.
 //
 // Reading takes no locks. It asks the voters for what they have on disk, and takes the newest memo
@@ -24,6 +24,7 @@ type Source interface {
 	Edit(ctx context.Context, e Edit, by Author) (Result, error)
 	Save(ctx context.Context, after string, by Author) (part Backup, next string, err error)
 	Restore(ctx context.Context, part Backup, by Author) (view.Restored, error)
+	Prune(ctx context.Context, p Pruning, by Author) (view.Pruned, error)
 }
 
 // Store is one peer's part in the records. Its methods are safe for concurrent use.

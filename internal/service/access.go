@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/internal/audit"
+	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/view"
 )
@@ -131,7 +133,11 @@ func (a *access) show(ctx context.Context, lock string, v *view.View) {
 	default:
 		v.Incomplete = "your credential lets you see only some locks"
 	}
-	v.Locks = nil // others may have the same view
+	v.Warnings = slices.Clone(v.Warnings) // others may have the same view
+	for i := range v.Warnings {
+		v.Warnings[i].Text = node.WithoutNames(v.Warnings[i].Text)
+	}
+	v.Locks = nil
 	for _, l := range seen {
 		if set.Allowed(who, rules.See, l.Name) {
 			v.Locks = append(v.Locks, l)

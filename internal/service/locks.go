@@ -113,7 +113,7 @@ func (l *locks) Open(ctx context.Context, r *conchv1.OpenRequest) (*conchv1.Open
 	}
 	answer := &conchv1.OpenResponse{Session: s.ID(), Ttl: durationpb.New(ttl), Grace: encodeGrace(s.Grace()), NoMajority: l.majority.missing(l.peer)}
 	if r.GetMoves() {
-		answer.Roll = shortRoll(l.peer)
+		answer.Roll = l.access.showRoll(ctx, shortRoll(l.peer))
 		answer.Roll.ClientAddrs = l.access.pins.clientAddrs(ctx)
 	}
 	return answer, nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/node"
 	"github.com/conchlock/conch/internal/rules"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -29,7 +30,7 @@ func (p *peers) Get(ctx context.Context, r *conchv1.GetPeersRequest) (*conchv1.G
 		return nil, err
 	}
 	s := p.peer.Status()
-	answer := &conchv1.GetPeersResponse{Roll: roll(&s)}
+	answer := &conchv1.GetPeersResponse{Roll: p.access.showRoll(ctx, roll(&s))}
 	answer.Roll.ClientAddrs = p.access.pins.clientAddrs(ctx)
 	if r.GetLocks() {
 		who := p.access.who(ctx)
@@ -49,8 +50,16 @@ func (p *peers) Watch(ctx context.Context, _ *conchv1.WatchPeersRequest, stream 
 		if err := p.access.checkNamed(ctx); err != nil {
 			return err
 		}
-		return stream.Send(&conchv1.WatchPeersResponse{Roll: roll(&s)})
+		return stream.Send(&conchv1.WatchPeersResponse{Roll: p.access.showRoll(ctx, roll(&s))})
 	}))
+}
+
+// showRoll leaves the names of locks out of a roll, unless the caller may see all locks.
+func (a *access) showRoll(ctx context.Context, r *conchv1.Roll) *conchv1.Roll {
+	if r.GetStore() != nil && !a.allowsAll(a.who(ctx), rules.See) {
+		r.Store.Warning = node.WithoutNames(r.Store.Warning)
+	}
+	return r
 }
 
 // untilClosed returns a context that ends with the call, or with conch.ErrClosed when the

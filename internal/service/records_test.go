@@ -79,6 +79,12 @@ func TestBadRequestsForRecords(t *testing.T) {
 		{"Restore", `{"token": "18446744073709551615", ` + by + `}`},
 		{"Restore", `{"memos": [{"lock": "x", "memo": "/w=="}], ` + by + `}`},
 		{"Restore", `{"memos": [{"lock": ""}], ` + by + `}`},
+		{"Prune", `{"notes": true}`},
+		{"Prune", `{` + by + `}`},
+		{"Prune", `{"notes": true, "jobs": true, ` + by + `}`},
+		{"Prune", `{"notes": true, "olderThan": "1s", ` + by + `}`},
+		{"Prune", `{"jobs": true, "olderThan": "-1s", ` + by + `}`},
+		{"Prune", `{"jobs": true, "prefix": "a\nb", ` + by + `}`},
 	} {
 		if f := failed(t, r.as(report, "Records/"+c[0], c[1])); f.Code != "invalid_argument" {
 			t.Errorf("%s %.60s: %+v", c[0], c[1], f)

@@ -65,6 +65,7 @@ type Server struct {
 	http     *http.Server
 	direct   *direct
 	sessions *session.Table
+	lasting  *lastingCalls
 	access   access
 	warn     func(text string)
 	serves   sync.WaitGroup
@@ -81,7 +82,7 @@ func New(peer *conch.Peer) *Server { return newServer(peer, func(*session.Config
 
 // newServer is New with a function that may change the configuration of the sessions.
 func newServer(peer *conch.Peer, adjust func(*session.Config)) *Server {
-	s, status := &Server{access: unruled(), warn: func(string) {}}, peer.Status()
+	s, status := &Server{access: unruled(), warn: func(string) {}, lasting: newLastingCalls()}, peer.Status()
 	cfg := session.Config{
 		Peer: status.Name, Queue: env.Open(peer).Queue, Clock: env.Open(peer).Env.Clock, TTL: env.Open(peer).Node.TTL,
 		Drift:        env.Open(peer).Node.Drift(),
@@ -112,7 +113,7 @@ func newServer(peer *conch.Peer, adjust func(*session.Config)) *Server {
 	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(true)
 	s.http = &http.Server{
-		Handler:           guard(s.access.onlyMembers(peer, routes)),
+		Handler:           guard(s.access.onlyMembers(peer, s.lasting.count(routes))),
 		Protocols:         protocols,
 		ReadHeaderTimeout: headerTime,
 		IdleTimeout:       idleTime,

@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/quota"
 	"github.com/conchlock/conch/internal/rules"
 )
 
@@ -182,7 +183,7 @@ func TestOneClientLeavesRoom(t *testing.T) {
 				t.Errorf("the first client has %d sessions and %d requests", len(greedy), waiting)
 			}
 			other, waiting := take("other")
-			if len(other) != smallShare || waiting != smallShare {
+			if len(other) != quota.Few || waiting != quota.Few {
 				t.Errorf("the second client has %d sessions and %d requests", len(other), waiting)
 			}
 			for _, s := range append(greedy, other...) {

@@ -20,7 +20,7 @@ var errLeaseOver = errors.New("its lease has ended")
 func (s *Session) Cancel(requestID string, lost bool) fault.Wait {
 	s.table.mu.Lock()
 	r := s.requests[requestID]
-	delete(s.requests, requestID)
+	s.forget(requestID)
 	s.past.add(requestID, forGood, s.asked)
 	s.table.mu.Unlock()
 	if r != nil {
@@ -70,10 +70,18 @@ func (s *Session) remove(r *request) {
 	if s.requests[r.ID] != r {
 		return
 	}
-	delete(s.requests, r.ID)
+	s.forget(r.ID)
 	// A client that is not punctual may try again with the very same call.
 	if r.Asked != 0 && (s.client.Punctual || r.leaseEnd != 0) {
 		s.past.add(r.ID, r.Asked, s.asked)
+	}
+}
+
+// forget deletes the request with an ID, if there is one. The caller holds table.mu.
+func (s *Session) forget(id string) {
+	if s.requests[id] != nil {
+		delete(s.requests, id)
+		s.usage.requests--
 	}
 }
 

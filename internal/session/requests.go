@@ -39,7 +39,7 @@ type Request struct {
 	Lock, Spelling string
 	// Asked is the reading of the client's clock in the call, or 0.
 	Asked int64
-	// Options are passed to the queue. The session sets their ID and News.
+	// Options are passed to the queue. The session sets their ID, News and Others.
 	Options locker.Request
 
 	// Move, if not nil, makes the request resume a hold. Ticket is the text that Move was read
@@ -117,13 +117,14 @@ func (s *Session) admit(want Request, allowed bool) (*request, context.Context, 
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
 	r := &request{Request: want, cancel: cancel, done: make(chan struct{}), calls: 1}
-	r.Options.ID, r.Options.News = locker.NewID(), s.onNews
+	r.Options.ID, r.Options.News, r.Options.Others = locker.NewID(), s.onNews, s.usage.requests
 	if want.Move != nil {
 		r.accepted = make(chan struct{})
 		r.changes.least.Sequence = min(want.Sequence, math.MaxUint64-1) + 1
 	}
 	s.requests[r.ID] = r
 	s.calls++
+	s.usage.requests++
 	s.usage.waiting++
 	t.waiting++
 	t.work.Add(1) // See settle.

@@ -89,6 +89,7 @@ func (s *Session) end(timedOut bool) {
 	}
 	requests := s.requests
 	s.requests = nil
+	s.usage.requests -= len(requests)
 	t.mu.Unlock()
 	for _, r := range requests {
 		s.abandon(r, errEnded, timedOut)
@@ -135,7 +136,7 @@ func (s *Session) die(alone bool) {
 			s.expires = max(s.expires, r.leaseEnd)
 			continue
 		}
-		delete(s.requests, id)
+		s.forget(id)
 		over = append(over, r)
 	}
 	s.table.mu.Unlock()

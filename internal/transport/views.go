@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// maxFollowers bounds the calls of Watch that may last.
-	maxFollowers = 1024
+	// maxFollowers bounds the calls of Watch that may last. Four other peers can use up their limits.
+	maxFollowers = 1280
 	// maxVisitors more are served for visitTime. That is enough for a single look, so
 	// watchers cannot hide a peer's locks from an operator.
 	maxVisitors = 1024

@@ -123,6 +123,26 @@ def test_bad_pauses(one, name, length):
         one.pause_job(name, length)
 
 
+def test_prune(one, name):
+    succeed(one, f"{name}-job", once="k")
+    with one.lock(f"{name}-note") as hold:
+        hold.set_note(b"x")
+    assert one.prune(name, notes=True, dry_run=True) == conch.Pruned(removed=1, busy=0)
+    assert one.prune(name, notes=True).removed == 1
+    assert one.prune(name, notes=True).removed == 0
+    assert one.prune(name, jobs=True, older_than=datetime.timedelta(days=400)).removed == 0
+    assert one.prune(name, jobs=True, older_than=0).removed == 1
+    succeed(one, f"{name}-job", once="k")
+    for wrong in {}, {"jobs": True}, {"notes": True, "older_than": 1}:
+        with pytest.raises(ValueError, match="either"):
+            one.prune(name, **wrong)
+
+
+def test_the_calls_of_a_run_are_numbered(proxy, connect, name):
+    fail(connect(proxy.addr), name, once="k", attempts=2)
+    assert [proxy.seen(method)[0].fields["sequence"] for method in ("Begin", "Fail")] == [1, 2]
+
+
 def test_limited_attempts(cluster, one, other, name):
     fail(one, name, once="k", attempts=2)
     other.lock(name, once="k", attempts=2).release()

@@ -32,6 +32,14 @@ def test_lock_outlasts_overload(proxy, connect, name):
     assert len(proxy.seen("Acquire")) == 2
 
 
+def test_a_limit_is_a_refusal(proxy, connect, name):
+    failure = {"type": "conch.v1.Failure", "value": base64.b64encode(b"\n\x08TOO_MANY").decode()}
+    answer = {"code": "resource_exhausted", "message": "kept for others", "details": [failure]}
+    proxy.once("Acquire", lambda call: (429, answer))
+    with pytest.raises(conch.TooMany, match="kept for others"):
+        connect(proxy.addr).lock(name, SOON)
+
+
 def test_try_cannot_tell_in_overload(proxy, connect, name):
     proxy.rules["Acquire"] = overloaded
     with pytest.raises(conch.CannotTell, match="overloaded"):
@@ -103,11 +111,13 @@ def test_crowd_passes_a_peer_that_hangs(cluster, new_proxy, connect, name):
 
 
 def test_thousands_of_holds_outlive_a_restart(new_cluster, connect):
-    cluster = new_cluster("abc", "--ttl", "20s")
-    clients = {prefix: connect(cluster.addr["a"], ttl=20) for prefix in "xyz"}
+    # No lease can run out, however slow the machine is. The peer's stop makes holds ask for tickets.
+    cluster = new_cluster("abc", "--ttl", "1h")
+    clients = {prefix: connect(cluster.addr["a"], ttl=3600) for prefix in "xyz"}
     holds = [client.lock(f"{prefix}-{i}") for prefix, client in clients.items() for i in range(700)]
-    until(lambda: all(hold._tenure.ticket for hold in holds), "every hold has its ticket")
     cluster.signal("a", signal.SIGTERM)
+    for hold in holds:
+        until(lambda hold=hold: hold._tenure.ticket, "it has its ticket")
     cluster.processes["a"].wait(LONG)
     before = {hold: hold.end_ns for hold in holds}
     cluster.spawn("a")

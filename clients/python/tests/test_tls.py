@@ -1,9 +1,12 @@
 """Certificates and rules."""
 
 import asyncio
+import contextlib
 import shutil
+import socket
 import ssl
 import subprocess
+import threading
 
 import pytest
 from conftest import running
@@ -64,6 +67,29 @@ def test_a_context_of_the_program(addr, certs, connect):
     context.verify_mode = ssl.CERT_NONE
     with pytest.raises(ValueError, match="trusts anybody"):
         conch.Conch(addr, tls=context)
+
+
+@pytest.mark.parametrize("secure", [True, False])
+def test_a_peer_without_room_has_answered(certs, cleanup, secure):
+    server = cleanup.enter_context(socket.create_server(("127.0.0.1", 0)))
+    server.settimeout(0.1)
+    done = threading.Event()
+
+    def refuse():
+        while not done.is_set():
+            with contextlib.suppress(OSError), server.accept()[0] as connection:
+                connection.sendall(b"\x15\x03\x03\x00\x02\x02\x5a")
+                connection.shutdown(socket.SHUT_WR)
+                while connection.recv(4096):
+                    pass
+
+    thread = threading.Thread(target=refuse)
+    thread.start()
+    cleanup.callback(thread.join)
+    cleanup.callback(done.set)
+    tls = conch.TLS(certs / "billing.pem") if secure else None
+    with pytest.raises(conch.TooMany, match="too many open files"):
+        conch.Conch(f"127.0.0.1:{server.getsockname()[1]}", tls=tls)
 
 
 def test_strangers_are_refused(addr, certs):

@@ -10,6 +10,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/fault"
 )
 
 // oneLock returns the Args of a command that takes the name of a lock, and puts that in name.
@@ -36,6 +37,10 @@ func again[T any](cmd *cobra.Command, c *client.Client, watch func(ctx context.C
 			return nil
 		case !gone && failed != nil:
 			return failed
+		case errors.Is(err, fault.ErrNoConnection) && (heard || !first):
+			if heard {
+				exit.Warn(cmd, "%v; this may be out of date until the peer has room", err)
+			}
 		case !gone || first && !heard:
 			return exit.NoAnswer(c, err)
 		case heard:
@@ -48,5 +53,5 @@ func again[T any](cmd *cobra.Command, c *client.Client, watch func(ctx context.C
 // refused says that a peer has answered a call, with an error.
 func refused(err error) bool {
 	return err != nil && !errors.Is(err, client.ErrNoPeer) && !errors.Is(err, client.ErrOtherCluster) &&
-		!errors.Is(err, exit.ErrStopped) && !errors.Is(err, context.Canceled)
+		!errors.Is(err, exit.ErrStopped) && !errors.Is(err, context.Canceled) && !errors.Is(err, fault.ErrNoConnection)
 }

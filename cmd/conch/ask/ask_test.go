@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 func program() *cobra.Command {
 	root := &cobra.Command{Use: "conch"}
 	root.AddCommand(peer.Command(), peer.ConfigCommand(), lock.Lock(), lock.Hold(), lock.Lead(), Leader(), Status(), Locks(), Why(), Peers(), Ask(), Unlock(), UI())
-	root.AddCommand(Jobs(), Note(), Backup(), Restore(), Voters(), Invite(), Remove(), Leave())
+	root.AddCommand(Jobs(), Note(), Backup(), Restore(), Prune(), Voters(), Invite(), Remove(), Leave())
 	return root
 }
 

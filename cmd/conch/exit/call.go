@@ -40,5 +40,8 @@ func NoAnswer(c *client.Client, err error) error {
 	if errors.Is(err, client.ErrOtherCluster) {
 		return With(Misused, err)
 	}
+	if errors.Is(err, client.ErrTooMany) {
+		return With(TooMany, err)
+	}
 	return With(NoPeer, err)
 }

@@ -29,6 +29,7 @@ const (
 	NoPeer      = 69 // EX_UNAVAILABLE: no peer to talk to
 	NotAcquired = 73
 	Lost        = 74
+	TooMany     = 75 // EX_TEMPFAIL: the peer answers, but one of its limits is reached
 	Denied      = 77 // EX_NOPERM: the rules of the peer do not allow it
 	Removed     = 78 // EX_CONFIG: the peer is no longer a member of its cluster
 

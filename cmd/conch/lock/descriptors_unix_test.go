@@ -4,6 +4,7 @@ package lock
 
 import (
 	"encoding/json"
+	"errors"
 	"net"
 	"os"
 	"os/exec"
@@ -53,6 +54,10 @@ func TestDescriptorsUsedUp(t *testing.T) {
 	}
 	if line := peer.ErrLine(); !strings.Contains(line, "too many open files") || !json.Valid([]byte(line)) {
 		t.Fatalf("the peer says %q", line)
+	}
+	// This process has had its share.
+	if _, err := client.Dial(t.Context(), client.Config{Addr: "unix:" + socket}); !errors.Is(err, client.ErrTooMany) || errors.Is(err, client.ErrNoPeer) {
+		t.Errorf("one more connection: %v", err)
 	}
 	for range 20 { // over connections that are there
 		h, err := program.Mutex("y").Lock(t.Context())

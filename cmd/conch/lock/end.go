@@ -41,6 +41,8 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 			text = fmt.Errorf("lock %q: %w", name, cmp.Or(errors.Unwrap(failed.Err), failed.Err))
 		}
 		return exit.With(o.codeNotAcquired, fmt.Errorf("%w%s", text, way))
+	case errors.Is(err, fault.ErrNoConnection):
+		return exit.With(exit.TooMany, text)
 	case errors.Is(err, client.ErrNoPeer):
 		return exit.With(exit.NoPeer, text)
 	case errors.Is(err, client.ErrOtherCluster):

@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/label"
 )
 
@@ -265,10 +266,10 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 			failure = errors.Unwrap(err)
 		}
 		absent := errors.Is(err, client.ErrNoPeer) || errors.Is(err, exit.ErrStopped)
-		if !absent || o.peer.Name != "" || time.Since(o.began) >= patience {
+		if !absent && !errors.Is(err, fault.ErrNoConnection) || o.peer.Name != "" || time.Since(o.began) >= patience {
 			break
 		}
-		if first && o.service {
+		if first && absent && o.service {
 			o.say(fmt.Sprintf("no peer answers at %s yet; waiting up to %s for one", unused.Addr(), patience))
 		}
 		if !retry.Wait(ctx) {

@@ -576,6 +576,143 @@ func (x *ResumeJobResponse) GetFound() bool {
 	return false
 }
 
+type PruneRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"` // of the locks' names; all locks, if empty
+	// Set exactly one of notes and jobs.
+	Notes         bool                 `protobuf:"varint,2,opt,name=notes,proto3" json:"notes,omitempty"`
+	Jobs          bool                 `protobuf:"varint,3,opt,name=jobs,proto3" json:"jobs,omitempty"`                           // These jobs can then run again for keys that they have done. Paused jobs stay.
+	OlderThan     *durationpb.Duration `protobuf:"bytes,4,opt,name=older_than,json=olderThan,proto3" json:"older_than,omitempty"` // Jobs stay if they have had a run within this time.
+	DryRun        bool                 `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`         // Count, and change nothing. That is not recorded in the audit log.
+	Author        *Author              `protobuf:"bytes,6,opt,name=author,proto3" json:"author,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PruneRequest) Reset() {
+	*x = PruneRequest{}
+	mi := &file_conch_v1_records_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PruneRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PruneRequest) ProtoMessage() {}
+
+func (x *PruneRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_records_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PruneRequest.ProtoReflect.Descriptor instead.
+func (*PruneRequest) Descriptor() ([]byte, []int) {
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *PruneRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *PruneRequest) GetNotes() bool {
+	if x != nil {
+		return x.Notes
+	}
+	return false
+}
+
+func (x *PruneRequest) GetJobs() bool {
+	if x != nil {
+		return x.Jobs
+	}
+	return false
+}
+
+func (x *PruneRequest) GetOlderThan() *durationpb.Duration {
+	if x != nil {
+		return x.OlderThan
+	}
+	return nil
+}
+
+func (x *PruneRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+func (x *PruneRequest) GetAuthor() *Author {
+	if x != nil {
+		return x.Author
+	}
+	return nil
+}
+
+type PruneResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Removed       uint32                 `protobuf:"varint,1,opt,name=removed,proto3" json:"removed,omitempty"` // how many notes or records; in a dry run, how many match
+	Busy          uint32                 `protobuf:"varint,2,opt,name=busy,proto3" json:"busy,omitempty"`       // how many stay, because others hold their locks
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PruneResponse) Reset() {
+	*x = PruneResponse{}
+	mi := &file_conch_v1_records_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PruneResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PruneResponse) ProtoMessage() {}
+
+func (x *PruneResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_records_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PruneResponse.ProtoReflect.Descriptor instead.
+func (*PruneResponse) Descriptor() ([]byte, []int) {
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *PruneResponse) GetRemoved() uint32 {
+	if x != nil {
+		return x.Removed
+	}
+	return 0
+}
+
+func (x *PruneResponse) GetBusy() uint32 {
+	if x != nil {
+		return x.Busy
+	}
+	return 0
+}
+
 type GetNoteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Lock  string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
@@ -589,7 +726,7 @@ type GetNoteRequest struct {
 
 func (x *GetNoteRequest) Reset() {
 	*x = GetNoteRequest{}
-	mi := &file_conch_v1_records_proto_msgTypes[9]
+	mi := &file_conch_v1_records_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -601,7 +738,7 @@ func (x *GetNoteRequest) String() string {
 func (*GetNoteRequest) ProtoMessage() {}
 
 func (x *GetNoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[9]
+	mi := &file_conch_v1_records_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -614,7 +751,7 @@ func (x *GetNoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNoteRequest.ProtoReflect.Descriptor instead.
 func (*GetNoteRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{9}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetNoteRequest) GetLock() string {
@@ -647,7 +784,7 @@ type GetNoteResponse struct {
 
 func (x *GetNoteResponse) Reset() {
 	*x = GetNoteResponse{}
-	mi := &file_conch_v1_records_proto_msgTypes[10]
+	mi := &file_conch_v1_records_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -659,7 +796,7 @@ func (x *GetNoteResponse) String() string {
 func (*GetNoteResponse) ProtoMessage() {}
 
 func (x *GetNoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[10]
+	mi := &file_conch_v1_records_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -672,7 +809,7 @@ func (x *GetNoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNoteResponse.ProtoReflect.Descriptor instead.
 func (*GetNoteResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{10}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetNoteResponse) GetNote() []byte {
@@ -695,7 +832,7 @@ type PutNoteRequest struct {
 
 func (x *PutNoteRequest) Reset() {
 	*x = PutNoteRequest{}
-	mi := &file_conch_v1_records_proto_msgTypes[11]
+	mi := &file_conch_v1_records_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -707,7 +844,7 @@ func (x *PutNoteRequest) String() string {
 func (*PutNoteRequest) ProtoMessage() {}
 
 func (x *PutNoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[11]
+	mi := &file_conch_v1_records_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -720,7 +857,7 @@ func (x *PutNoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNoteRequest.ProtoReflect.Descriptor instead.
 func (*PutNoteRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{11}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PutNoteRequest) GetLock() string {
@@ -766,7 +903,7 @@ type PutNoteResponse struct {
 
 func (x *PutNoteResponse) Reset() {
 	*x = PutNoteResponse{}
-	mi := &file_conch_v1_records_proto_msgTypes[12]
+	mi := &file_conch_v1_records_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -778,7 +915,7 @@ func (x *PutNoteResponse) String() string {
 func (*PutNoteResponse) ProtoMessage() {}
 
 func (x *PutNoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[12]
+	mi := &file_conch_v1_records_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -791,7 +928,7 @@ func (x *PutNoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNoteResponse.ProtoReflect.Descriptor instead.
 func (*PutNoteResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{12}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{14}
 }
 
 // SavedMemo is what one lock remembers, as it is stored.
@@ -805,7 +942,7 @@ type SavedMemo struct {
 
 func (x *SavedMemo) Reset() {
 	*x = SavedMemo{}
-	mi := &file_conch_v1_records_proto_msgTypes[13]
+	mi := &file_conch_v1_records_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -817,7 +954,7 @@ func (x *SavedMemo) String() string {
 func (*SavedMemo) ProtoMessage() {}
 
 func (x *SavedMemo) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[13]
+	mi := &file_conch_v1_records_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -830,7 +967,7 @@ func (x *SavedMemo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SavedMemo.ProtoReflect.Descriptor instead.
 func (*SavedMemo) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{13}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SavedMemo) GetLock() string {
@@ -857,7 +994,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_conch_v1_records_proto_msgTypes[14]
+	mi := &file_conch_v1_records_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -869,7 +1006,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[14]
+	mi := &file_conch_v1_records_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -882,7 +1019,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{14}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BackupRequest) GetAuthor() *Author {
@@ -910,7 +1047,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_conch_v1_records_proto_msgTypes[15]
+	mi := &file_conch_v1_records_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -922,7 +1059,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[15]
+	mi := &file_conch_v1_records_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -935,7 +1072,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{15}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *BackupResponse) GetMemos() []*SavedMemo {
@@ -971,7 +1108,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_conch_v1_records_proto_msgTypes[16]
+	mi := &file_conch_v1_records_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -983,7 +1120,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[16]
+	mi := &file_conch_v1_records_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -996,7 +1133,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{16}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RestoreRequest) GetAuthor() *Author {
@@ -1041,7 +1178,7 @@ type RestoreResponse struct {
 
 func (x *RestoreResponse) Reset() {
 	*x = RestoreResponse{}
-	mi := &file_conch_v1_records_proto_msgTypes[17]
+	mi := &file_conch_v1_records_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1053,7 +1190,7 @@ func (x *RestoreResponse) String() string {
 func (*RestoreResponse) ProtoMessage() {}
 
 func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_records_proto_msgTypes[17]
+	mi := &file_conch_v1_records_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1066,7 +1203,7 @@ func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreResponse.ProtoReflect.Descriptor instead.
 func (*RestoreResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_records_proto_rawDescGZIP(), []int{17}
+	return file_conch_v1_records_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RestoreResponse) GetChanged() uint32 {
@@ -1147,7 +1284,18 @@ const file_conch_v1_records_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12-\n" +
 	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\")\n" +
 	"\x11ResumeJobResponse\x12\x14\n" +
-	"\x05found\x18\x01 \x01(\bR\x05found\"i\n" +
+	"\x05found\x18\x01 \x01(\bR\x05found\"\xcd\x01\n" +
+	"\fPruneRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05notes\x18\x02 \x01(\bR\x05notes\x12\x12\n" +
+	"\x04jobs\x18\x03 \x01(\bR\x04jobs\x128\n" +
+	"\n" +
+	"older_than\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\tolderThan\x12\x17\n" +
+	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12(\n" +
+	"\x06author\x18\x06 \x01(\v2\x10.conch.v1.AuthorR\x06author\"=\n" +
+	"\rPruneResponse\x12\x18\n" +
+	"\aremoved\x18\x01 \x01(\rR\aremoved\x12\x12\n" +
+	"\x04busy\x18\x02 \x01(\rR\x04busy\"i\n" +
 	"\x0eGetNoteRequest\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12-\n" +
@@ -1181,12 +1329,13 @@ const file_conch_v1_records_proto_rawDesc = "" +
 	"\tunchanged\x18\x02 \x01(\rR\tunchanged\x12\x12\n" +
 	"\x04kept\x18\x03 \x03(\tR\x04kept\x12\x12\n" +
 	"\x04busy\x18\x04 \x03(\tR\x04busy\x12'\n" +
-	"\x0frestores_pauses\x18\x05 \x01(\bR\x0erestoresPauses2\x99\x04\n" +
+	"\x0frestores_pauses\x18\x05 \x01(\bR\x0erestoresPauses2\xd3\x04\n" +
 	"\aRecords\x12F\n" +
 	"\bListJobs\x12\x19.conch.v1.ListJobsRequest\x1a\x1a.conch.v1.ListJobsResponse\"\x03\x90\x02\x01\x12;\n" +
 	"\x06Forget\x12\x17.conch.v1.ForgetRequest\x1a\x18.conch.v1.ForgetResponse\x12A\n" +
 	"\bPauseJob\x12\x19.conch.v1.PauseJobRequest\x1a\x1a.conch.v1.PauseJobResponse\x12D\n" +
-	"\tResumeJob\x12\x1a.conch.v1.ResumeJobRequest\x1a\x1b.conch.v1.ResumeJobResponse\x12C\n" +
+	"\tResumeJob\x12\x1a.conch.v1.ResumeJobRequest\x1a\x1b.conch.v1.ResumeJobResponse\x128\n" +
+	"\x05Prune\x12\x16.conch.v1.PruneRequest\x1a\x17.conch.v1.PruneResponse\x12C\n" +
 	"\aGetNote\x12\x18.conch.v1.GetNoteRequest\x1a\x19.conch.v1.GetNoteResponse\"\x03\x90\x02\x01\x12>\n" +
 	"\aPutNote\x12\x18.conch.v1.PutNoteRequest\x1a\x19.conch.v1.PutNoteResponse\x12;\n" +
 	"\x06Backup\x12\x17.conch.v1.BackupRequest\x1a\x18.conch.v1.BackupResponse\x12>\n" +
@@ -1204,7 +1353,7 @@ func file_conch_v1_records_proto_rawDescGZIP() []byte {
 	return file_conch_v1_records_proto_rawDescData
 }
 
-var file_conch_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_conch_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_conch_v1_records_proto_goTypes = []any{
 	(*ListJobsRequest)(nil),       // 0: conch.v1.ListJobsRequest
 	(*ListJobsResponse)(nil),      // 1: conch.v1.ListJobsResponse
@@ -1215,59 +1364,65 @@ var file_conch_v1_records_proto_goTypes = []any{
 	(*PauseJobResponse)(nil),      // 6: conch.v1.PauseJobResponse
 	(*ResumeJobRequest)(nil),      // 7: conch.v1.ResumeJobRequest
 	(*ResumeJobResponse)(nil),     // 8: conch.v1.ResumeJobResponse
-	(*GetNoteRequest)(nil),        // 9: conch.v1.GetNoteRequest
-	(*GetNoteResponse)(nil),       // 10: conch.v1.GetNoteResponse
-	(*PutNoteRequest)(nil),        // 11: conch.v1.PutNoteRequest
-	(*PutNoteResponse)(nil),       // 12: conch.v1.PutNoteResponse
-	(*SavedMemo)(nil),             // 13: conch.v1.SavedMemo
-	(*BackupRequest)(nil),         // 14: conch.v1.BackupRequest
-	(*BackupResponse)(nil),        // 15: conch.v1.BackupResponse
-	(*RestoreRequest)(nil),        // 16: conch.v1.RestoreRequest
-	(*RestoreResponse)(nil),       // 17: conch.v1.RestoreResponse
-	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
-	(*Job)(nil),                   // 19: conch.v1.Job
-	(*Silent)(nil),                // 20: conch.v1.Silent
-	(*durationpb.Duration)(nil),   // 21: google.protobuf.Duration
+	(*PruneRequest)(nil),          // 9: conch.v1.PruneRequest
+	(*PruneResponse)(nil),         // 10: conch.v1.PruneResponse
+	(*GetNoteRequest)(nil),        // 11: conch.v1.GetNoteRequest
+	(*GetNoteResponse)(nil),       // 12: conch.v1.GetNoteResponse
+	(*PutNoteRequest)(nil),        // 13: conch.v1.PutNoteRequest
+	(*PutNoteResponse)(nil),       // 14: conch.v1.PutNoteResponse
+	(*SavedMemo)(nil),             // 15: conch.v1.SavedMemo
+	(*BackupRequest)(nil),         // 16: conch.v1.BackupRequest
+	(*BackupResponse)(nil),        // 17: conch.v1.BackupResponse
+	(*RestoreRequest)(nil),        // 18: conch.v1.RestoreRequest
+	(*RestoreResponse)(nil),       // 19: conch.v1.RestoreResponse
+	(*timestamppb.Timestamp)(nil), // 20: google.protobuf.Timestamp
+	(*Job)(nil),                   // 21: conch.v1.Job
+	(*Silent)(nil),                // 22: conch.v1.Silent
+	(*durationpb.Duration)(nil),   // 23: google.protobuf.Duration
 }
 var file_conch_v1_records_proto_depIdxs = []int32{
-	18, // 0: conch.v1.ListJobsResponse.at:type_name -> google.protobuf.Timestamp
-	19, // 1: conch.v1.ListJobsResponse.jobs:type_name -> conch.v1.Job
-	20, // 2: conch.v1.ListJobsResponse.silent:type_name -> conch.v1.Silent
+	20, // 0: conch.v1.ListJobsResponse.at:type_name -> google.protobuf.Timestamp
+	21, // 1: conch.v1.ListJobsResponse.jobs:type_name -> conch.v1.Job
+	22, // 2: conch.v1.ListJobsResponse.silent:type_name -> conch.v1.Silent
 	2,  // 3: conch.v1.ForgetRequest.author:type_name -> conch.v1.Author
-	21, // 4: conch.v1.ForgetRequest.wait:type_name -> google.protobuf.Duration
-	21, // 5: conch.v1.PauseJobRequest.length:type_name -> google.protobuf.Duration
+	23, // 4: conch.v1.ForgetRequest.wait:type_name -> google.protobuf.Duration
+	23, // 5: conch.v1.PauseJobRequest.length:type_name -> google.protobuf.Duration
 	2,  // 6: conch.v1.PauseJobRequest.author:type_name -> conch.v1.Author
-	21, // 7: conch.v1.PauseJobRequest.wait:type_name -> google.protobuf.Duration
+	23, // 7: conch.v1.PauseJobRequest.wait:type_name -> google.protobuf.Duration
 	2,  // 8: conch.v1.ResumeJobRequest.author:type_name -> conch.v1.Author
-	21, // 9: conch.v1.ResumeJobRequest.wait:type_name -> google.protobuf.Duration
-	21, // 10: conch.v1.GetNoteRequest.wait:type_name -> google.protobuf.Duration
-	2,  // 11: conch.v1.PutNoteRequest.author:type_name -> conch.v1.Author
-	21, // 12: conch.v1.PutNoteRequest.wait:type_name -> google.protobuf.Duration
-	2,  // 13: conch.v1.BackupRequest.author:type_name -> conch.v1.Author
-	13, // 14: conch.v1.BackupResponse.memos:type_name -> conch.v1.SavedMemo
-	2,  // 15: conch.v1.RestoreRequest.author:type_name -> conch.v1.Author
-	13, // 16: conch.v1.RestoreRequest.memos:type_name -> conch.v1.SavedMemo
-	0,  // 17: conch.v1.Records.ListJobs:input_type -> conch.v1.ListJobsRequest
-	3,  // 18: conch.v1.Records.Forget:input_type -> conch.v1.ForgetRequest
-	5,  // 19: conch.v1.Records.PauseJob:input_type -> conch.v1.PauseJobRequest
-	7,  // 20: conch.v1.Records.ResumeJob:input_type -> conch.v1.ResumeJobRequest
-	9,  // 21: conch.v1.Records.GetNote:input_type -> conch.v1.GetNoteRequest
-	11, // 22: conch.v1.Records.PutNote:input_type -> conch.v1.PutNoteRequest
-	14, // 23: conch.v1.Records.Backup:input_type -> conch.v1.BackupRequest
-	16, // 24: conch.v1.Records.Restore:input_type -> conch.v1.RestoreRequest
-	1,  // 25: conch.v1.Records.ListJobs:output_type -> conch.v1.ListJobsResponse
-	4,  // 26: conch.v1.Records.Forget:output_type -> conch.v1.ForgetResponse
-	6,  // 27: conch.v1.Records.PauseJob:output_type -> conch.v1.PauseJobResponse
-	8,  // 28: conch.v1.Records.ResumeJob:output_type -> conch.v1.ResumeJobResponse
-	10, // 29: conch.v1.Records.GetNote:output_type -> conch.v1.GetNoteResponse
-	12, // 30: conch.v1.Records.PutNote:output_type -> conch.v1.PutNoteResponse
-	15, // 31: conch.v1.Records.Backup:output_type -> conch.v1.BackupResponse
-	17, // 32: conch.v1.Records.Restore:output_type -> conch.v1.RestoreResponse
-	25, // [25:33] is the sub-list for method output_type
-	17, // [17:25] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	23, // 9: conch.v1.ResumeJobRequest.wait:type_name -> google.protobuf.Duration
+	23, // 10: conch.v1.PruneRequest.older_than:type_name -> google.protobuf.Duration
+	2,  // 11: conch.v1.PruneRequest.author:type_name -> conch.v1.Author
+	23, // 12: conch.v1.GetNoteRequest.wait:type_name -> google.protobuf.Duration
+	2,  // 13: conch.v1.PutNoteRequest.author:type_name -> conch.v1.Author
+	23, // 14: conch.v1.PutNoteRequest.wait:type_name -> google.protobuf.Duration
+	2,  // 15: conch.v1.BackupRequest.author:type_name -> conch.v1.Author
+	15, // 16: conch.v1.BackupResponse.memos:type_name -> conch.v1.SavedMemo
+	2,  // 17: conch.v1.RestoreRequest.author:type_name -> conch.v1.Author
+	15, // 18: conch.v1.RestoreRequest.memos:type_name -> conch.v1.SavedMemo
+	0,  // 19: conch.v1.Records.ListJobs:input_type -> conch.v1.ListJobsRequest
+	3,  // 20: conch.v1.Records.Forget:input_type -> conch.v1.ForgetRequest
+	5,  // 21: conch.v1.Records.PauseJob:input_type -> conch.v1.PauseJobRequest
+	7,  // 22: conch.v1.Records.ResumeJob:input_type -> conch.v1.ResumeJobRequest
+	9,  // 23: conch.v1.Records.Prune:input_type -> conch.v1.PruneRequest
+	11, // 24: conch.v1.Records.GetNote:input_type -> conch.v1.GetNoteRequest
+	13, // 25: conch.v1.Records.PutNote:input_type -> conch.v1.PutNoteRequest
+	16, // 26: conch.v1.Records.Backup:input_type -> conch.v1.BackupRequest
+	18, // 27: conch.v1.Records.Restore:input_type -> conch.v1.RestoreRequest
+	1,  // 28: conch.v1.Records.ListJobs:output_type -> conch.v1.ListJobsResponse
+	4,  // 29: conch.v1.Records.Forget:output_type -> conch.v1.ForgetResponse
+	6,  // 30: conch.v1.Records.PauseJob:output_type -> conch.v1.PauseJobResponse
+	8,  // 31: conch.v1.Records.ResumeJob:output_type -> conch.v1.ResumeJobResponse
+	10, // 32: conch.v1.Records.Prune:output_type -> conch.v1.PruneResponse
+	12, // 33: conch.v1.Records.GetNote:output_type -> conch.v1.GetNoteResponse
+	14, // 34: conch.v1.Records.PutNote:output_type -> conch.v1.PutNoteResponse
+	17, // 35: conch.v1.Records.Backup:output_type -> conch.v1.BackupResponse
+	19, // 36: conch.v1.Records.Restore:output_type -> conch.v1.RestoreResponse
+	28, // [28:37] is the sub-list for method output_type
+	19, // [19:28] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_records_proto_init() }
@@ -1283,7 +1438,7 @@ func file_conch_v1_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_records_proto_rawDesc), len(file_conch_v1_records_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

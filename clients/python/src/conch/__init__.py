@@ -42,10 +42,11 @@ from ._errors import (
     Silent,
     Skipped,
     Taken,
+    TooMany,
 )
 from ._grant import Asked
 from ._leaders import Leader
-from ._records import Job, Jobs, Pause
+from ._records import Job, Jobs, Pause, Pruned
 from ._tls import TLS
 
 __all__ = [
@@ -72,9 +73,11 @@ __all__ = [
     "OtherCluster",
     "Pause",
     "Paused",
+    "Pruned",
     "Silent",
     "Skipped",
     "Taken",
+    "TooMany",
     "default_addr",
     "now_ns",
     "process",

@@ -114,6 +114,28 @@ class AsyncConch(BaseConch):
         """End the pause of a job, and report whether it had one."""
         return await _loop.run_async(_records.resuming(self._client, name, reason, token, wait))
 
+    async def prune(
+        self,
+        prefix: str,
+        *,
+        notes: bool = False,
+        jobs: bool = False,
+        older_than: Duration | None = None,
+        dry_run: bool = False,
+        reason: str = "",
+    ) -> _records.Pruned:
+        """Remove the notes or the job records of many locks, as `Conch.prune` does."""
+        pruning = _records.pruning(
+            self._client,
+            prefix,
+            notes=notes,
+            jobs=jobs,
+            older_than=older_than,
+            dry_run=dry_run,
+            reason=reason,
+        )
+        return await _loop.run_async(pruning)
+
     async def lead(
         self, name: str, work: Callable[[AsyncHold], Awaitable[T]], *, label: str = ""
     ) -> T:

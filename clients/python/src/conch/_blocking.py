@@ -193,6 +193,39 @@ class Conch(BaseConch):
         """End the pause of a job, and report whether it had one. See `pause_job`."""
         return _loop.run(_records.resuming(self._client, name, reason, token, wait))
 
+    def prune(
+        self,
+        prefix: str,
+        *,
+        notes: bool = False,
+        jobs: bool = False,
+        older_than: Duration | None = None,
+        dry_run: bool = False,
+        reason: str = "",
+    ) -> _records.Pruned:
+        """Remove the notes or the job records of all locks whose names begin with the prefix.
+
+        A job without its record runs again, even for a key that it has done. Paused jobs stay.
+
+        Args:
+            prefix: It selects all locks if it is empty.
+            notes: Remove notes.
+            jobs: Remove the records of jobs. That needs older_than.
+            older_than: Jobs stay if they have begun or ended a run within this time.
+            dry_run: Count what matches, and change nothing.
+            reason: It is recorded in the audit log, as is the client's label.
+        """
+        pruning = _records.pruning(
+            self._client,
+            prefix,
+            notes=notes,
+            jobs=jobs,
+            older_than=older_than,
+            dry_run=dry_run,
+            reason=reason,
+        )
+        return _loop.run(pruning)
+
     def lead(self, name: str, work: Callable[[Hold], T], *, label: str = "") -> T:
         """Call work whenever this program leads, that is, holds the lock.
 

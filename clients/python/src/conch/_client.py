@@ -15,7 +15,7 @@ from ._address import UNIX, process
 from ._clock import format_duration, now, now_ns, parse_duration, to_ns
 from ._cluster import Cluster, Member
 from ._credential import Refused
-from ._errors import Closed, ConchError, Denied, NoPeer, OtherCluster, has_ended_session
+from ._errors import UNREACHED, Closed, ConchError, Denied, NoPeer, OtherCluster, has_ended_session
 from ._events import NEVER, Action, Event
 from ._failover import Machine
 from ._http import Target
@@ -112,7 +112,8 @@ class Client:
         rounds = self._rounds
         if end > now():
             await self._search(
-                lambda: self._rounds > rounds and not isinstance(self._failure, NoPeer), end - now()
+                lambda: self._rounds > rounds and not isinstance(self._failure, UNREACHED),
+                end - now(),
             )
 
     async def session(self, timeout: float = OPEN_TIME) -> Session:
@@ -348,6 +349,7 @@ class Client:
         failures, self._failures = self._failures, {}
         texts = "; ".join(dict.fromkeys(map(str, failures.values())))
         refusals = [error for error in failures.values() if not isinstance(error, NoPeer)]
+        refusals.sort(key=lambda error: isinstance(error, UNREACHED))
         failure = self._failure = refusals[0] if refusals else NoPeer(texts or "no peer answers")
         for hold in self._holds.values():
             if hold.ticket and isinstance(failure, (Denied, OtherCluster)):

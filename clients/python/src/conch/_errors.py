@@ -19,6 +19,20 @@ class NoPeer(ConchError):
     """No peer has answered. A call that was sent may still have an effect."""
 
 
+class TooMany(ConchError):
+    """A peer has refused a call or a connection because of a limit. The call had no effect."""
+
+    code = "resource_exhausted"
+
+
+class NoConnection(TooMany):
+    """A peer has no room for another connection with TLS."""
+
+
+# These errors may pass when the client connects again.
+UNREACHED = (NoPeer, NoConnection)
+
+
 class OtherCluster(ConchError):
     """The addresses lead to peers of different clusters."""
 
@@ -105,6 +119,8 @@ class NoJob(ConchError):
 def refusal(code: str, message: str, name: str | None = None, outcome: str = "") -> ConchError:
     """Return the exception for an error that a peer has sent."""
     kinds: dict[str | None, type[ConchError]] = {kind.code: kind for kind in (Denied, NotAcquired)}
+    if name in (None, "TOO_MANY"):
+        kinds[TooMany.code] = TooMany
     outcomes: dict[str, type[ConchError]] = {"TAKEN": Taken, "CANNOT_TELL": CannotTell}
     error = outcomes.get(outcome, kinds.get(code, ConchError))(message)
     error.code, error.name = code, name
@@ -120,4 +136,4 @@ def is_temporary(error: ConchError) -> bool:
     """Report whether the call may succeed when it is repeated, in its session or in a new one."""
     if isinstance(error, Closed):
         return False
-    return isinstance(error, NoPeer) or error.code in ("unavailable", "not_found")
+    return isinstance(error, UNREACHED) or error.code in ("unavailable", "not_found")

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import json
 import re
+import ssl
 import struct
 from collections.abc import Callable, Coroutine
 from typing import Any
 
 from . import _credential
 from ._address import was_removed
-from ._errors import ConchError, NoPeer, refusal
+from ._errors import ConchError, NoConnection, NoPeer, refusal
 from ._http import BROKEN, Connection, Target
 from ._protobuf import Fields
 from ._tls import Credentials
@@ -27,10 +29,13 @@ _LAST_MESSAGE = 2
 _NAME, _OUTCOME = 1, 5  # the numbers of fields in failure.proto
 _OLDER = "the peer runs an older version of Conch, which cannot do that; upgrade it"
 _OTHER_PORT = "it is not the client port of a peer; use the peer's socket or its --serve address"
+_NO_ROOM = "the peer has too many open files, and takes no more connections from this client"
 
 # Constants of the protocol: released peers name a missing field or call only in these words.
 _UNKNOWN_FIELD = re.compile(r'unknown field "(\w+)"')
 _UNKNOWN_CALL = "not registered"
+# At a port for TLS, a peer that has no room for a connection sends the alert user_canceled.
+_NO_ROOM_ALERT, _NO_ROOM_REASON = b"\x15\x03\x03\x00\x02\x02\x5a", "TLSV1_ALERT_USER_CANCELLED"
 
 # Older peers refuse these fields, and the client works without them.
 _NEWER_FIELDS = ("alone", "leads", "lost", "moves", "process", "punctual", "sequence")
@@ -169,6 +174,8 @@ class Link:
             self._idle.pop().close()
 
     def _no_peer(self, why: object) -> ConchError:
+        if _has_no_room(why):
+            return NoConnection(f"{self.target.addr}: {_NO_ROOM}")
         invited = self._credentials and self._credentials.invited
         if invited and (refused := _credential.refusal(self.target.addr, why)):
             return refused
@@ -187,6 +194,12 @@ class Link:
         elif isinstance(why, EOFError):
             why = "the connection was closed"
         return NoPeer(f"no peer answers at {self.target.addr}: {why}")
+
+
+def _has_no_room(why: object) -> bool:
+    if isinstance(why, asyncio.IncompleteReadError):
+        return why.partial == _NO_ROOM_ALERT
+    return isinstance(why, ssl.SSLError) and getattr(why, "reason", None) == _NO_ROOM_REASON
 
 
 async def _read_stream(connection: Connection, tell: Callable[[Message], None]) -> None:

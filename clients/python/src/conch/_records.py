@@ -1,4 +1,4 @@
-"""Lists, pauses and resumes jobs."""
+"""Lists, pauses and resumes jobs, and prunes notes and job records."""
 
 from __future__ import annotations
 
@@ -16,6 +16,9 @@ from ._errors import refusal
 from ._jobs import LONGEST, WAIT
 from ._label import label_or_default
 from ._link import Message
+
+_OLDEST = 100 * LONGEST
+_PRUNE_TIME = 3600.0  # A full store can have 400,000 locks.
 
 
 @dataclass(frozen=True)
@@ -76,6 +79,19 @@ class Jobs:
     incomplete: str
 
 
+@dataclass(frozen=True)
+class Pruned:
+    """What has become of the notes or job records that were to be removed.
+
+    Attributes:
+        removed: How many were removed. In a dry run, how many match.
+        busy: How many stay, because others held their locks for too long.
+    """
+
+    removed: int
+    busy: int
+
+
 async def list_jobs(client: Client, prefix: str) -> Jobs:
     """Return the jobs whose names begin with the prefix."""
     jobs: list[Job] = []
@@ -132,9 +148,40 @@ def resuming(
     return _editing(client, "ResumeJob", _fields(client, name, reason, token), wait, "found")
 
 
+def pruning(
+    client: Client,
+    prefix: str,
+    *,
+    notes: bool,
+    jobs: bool,
+    older_than: Duration | None,
+    dry_run: bool,
+    reason: str,
+) -> Callable[[], Awaitable[Pruned]]:
+    """Check the arguments of prune, and return its work."""
+    if notes == jobs or jobs == (older_than is None):
+        raise ValueError("give either notes=True, or jobs=True and older_than")
+    fields: Message = {"prefix": prefix, "notes": notes, "jobs": jobs, "dryRun": dry_run}
+    fields["author"] = _author(client, reason)
+    if older_than is not None:
+        seconds = _arguments.seconds("older_than", older_than)
+        if not 0 <= seconds <= _OLDEST:
+            raise ValueError(f"older_than={older_than!r}: give 0 to 100 years")
+        fields["olderThan"] = f"{seconds:.3f}s"
+
+    async def prune() -> Pruned:
+        answer = await ask(client, "Records/Prune", _PRUNE_TIME, **fields)
+        return Pruned(answer.get("removed", 0), answer.get("busy", 0))
+
+    return prune
+
+
+def _author(client: Client, reason: str) -> Message:
+    return {"by": label_or_default(client.settings.label), "reason": reason}
+
+
 def _fields(client: Client, name: str, reason: str, token: int) -> Message:
-    author = {"by": label_or_default(client.settings.label), "reason": reason}
-    return {"lock": name, "author": author, "token": str(token)}
+    return {"lock": name, "author": _author(client, reason), "token": str(token)}
 
 
 def _editing(

@@ -34,6 +34,8 @@ const (
 	RecordsPauseJobProcedure = "/conch.v1.Records/PauseJob"
 	// RecordsResumeJobProcedure is the procedure name of the Records's ResumeJob RPC.
 	RecordsResumeJobProcedure = "/conch.v1.Records/ResumeJob"
+	// RecordsPruneProcedure is the procedure name of the Records's Prune RPC.
+	RecordsPruneProcedure = "/conch.v1.Records/Prune"
 	// RecordsGetNoteProcedure is the procedure name of the Records's GetNote RPC.
 	RecordsGetNoteProcedure = "/conch.v1.Records/GetNote"
 	// RecordsPutNoteProcedure is the procedure name of the Records's PutNote RPC.
@@ -72,6 +74,13 @@ var (
 			StreamType: connect.StreamTypeUnary,
 			Schema:     v1.File_conch_v1_records_proto.Services().ByName("Records").Methods().ByName("ResumeJob"),
 			Procedure:  RecordsResumeJobProcedure,
+		}
+	})
+	recordsPruneSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     v1.File_conch_v1_records_proto.Services().ByName("Records").Methods().ByName("Prune"),
+			Procedure:  RecordsPruneProcedure,
 		}
 	})
 	recordsGetNoteSpec = sync.OnceValue(func() connect.Spec {
@@ -119,6 +128,10 @@ type RecordsClient interface {
 	PauseJob(context.Context, *v1.PauseJobRequest) (*v1.PauseJobResponse, error)
 	// ResumeJob ends the pause of a job. The errors are those of Forget.
 	ResumeJob(context.Context, *v1.ResumeJobRequest) (*v1.ResumeJobResponse, error)
+	// Prune removes the notes, or the records of the jobs, of all locks with a prefix. It takes each
+	// lock for a moment, and may be repeated. UNAVAILABLE: too few voters answer. PERMISSION_DENIED:
+	// the caller can see such a lock, but may not take it.
+	Prune(context.Context, *v1.PruneRequest) (*v1.PruneResponse, error)
 	// GetNote returns the note of a lock without taking the lock. UNAVAILABLE: too few voters answer.
 	// FAILED_PRECONDITION: no hold has the token.
 	GetNote(context.Context, *v1.GetNoteRequest) (*v1.GetNoteResponse, error)
@@ -152,6 +165,10 @@ type RecordsHandler interface {
 	PauseJob(context.Context, *v1.PauseJobRequest) (*v1.PauseJobResponse, error)
 	// ResumeJob ends the pause of a job. The errors are those of Forget.
 	ResumeJob(context.Context, *v1.ResumeJobRequest) (*v1.ResumeJobResponse, error)
+	// Prune removes the notes, or the records of the jobs, of all locks with a prefix. It takes each
+	// lock for a moment, and may be repeated. UNAVAILABLE: too few voters answer. PERMISSION_DENIED:
+	// the caller can see such a lock, but may not take it.
+	Prune(context.Context, *v1.PruneRequest) (*v1.PruneResponse, error)
 	// GetNote returns the note of a lock without taking the lock. UNAVAILABLE: too few voters answer.
 	// FAILED_PRECONDITION: no hold has the token.
 	GetNote(context.Context, *v1.GetNoteRequest) (*v1.GetNoteResponse, error)
@@ -173,6 +190,7 @@ func RegisterRecordsHandler(server *connect.Server, svc RecordsHandler) {
 		connect.Method{Spec: recordsForgetSpec(), Handler: adapter.forget},
 		connect.Method{Spec: recordsPauseJobSpec(), Handler: adapter.pauseJob},
 		connect.Method{Spec: recordsResumeJobSpec(), Handler: adapter.resumeJob},
+		connect.Method{Spec: recordsPruneSpec(), Handler: adapter.prune},
 		connect.Method{Spec: recordsGetNoteSpec(), Handler: adapter.getNote},
 		connect.Method{Spec: recordsPutNoteSpec(), Handler: adapter.putNote},
 		connect.Method{Spec: recordsBackupSpec(), Handler: adapter.backup},
@@ -197,6 +215,10 @@ func (UnimplementedRecordsHandler) PauseJob(context.Context, *v1.PauseJobRequest
 
 func (UnimplementedRecordsHandler) ResumeJob(context.Context, *v1.ResumeJobRequest) (*v1.ResumeJobResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Records.ResumeJob is not implemented")
+}
+
+func (UnimplementedRecordsHandler) Prune(context.Context, *v1.PruneRequest) (*v1.PruneResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Records.Prune is not implemented")
 }
 
 func (UnimplementedRecordsHandler) GetNote(context.Context, *v1.GetNoteRequest) (*v1.GetNoteResponse, error) {
@@ -246,6 +268,14 @@ func (c *recordsClient) PauseJob(ctx context.Context, req *v1.PauseJobRequest) (
 func (c *recordsClient) ResumeJob(ctx context.Context, req *v1.ResumeJobRequest) (*v1.ResumeJobResponse, error) {
 	var res v1.ResumeJobResponse
 	if err := c.client.CallUnary(ctx, recordsResumeJobSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *recordsClient) Prune(ctx context.Context, req *v1.PruneRequest) (*v1.PruneResponse, error) {
+	var res v1.PruneResponse
+	if err := c.client.CallUnary(ctx, recordsPruneSpec(), req, &res); err != nil {
 		return nil, err
 	}
 	return &res, nil
@@ -327,6 +357,18 @@ func (h recordsHandler) resumeJob(ctx context.Context, _ connect.Spec, stream co
 		return err
 	}
 	res, err := h.svc.ResumeJob(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h recordsHandler) prune(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req v1.PruneRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Prune(ctx, &req)
 	if err != nil {
 		return err
 	}
