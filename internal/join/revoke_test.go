@@ -24,11 +24,13 @@ import (
 func TestSecretID(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		invitation := w.found("a")
-		client, other := must(w.peers["a"].InviteClient(t.Context(), "billing", by())), must(w.peers["a"].InviteClient(t.Context(), "other", by()))
+		client := must(w.peers["a"].InviteClientWith(t.Context(), conch.ClientInvite{Name: "billing", Rights: []string{"see"}}, by()))
+		other := must(w.peers["a"].InviteClient(t.Context(), "other", by()))
 		pem := func(text string) string { return string(must(credential.Parse(text)).PEM()) }
 		list := must(w.peers["a"].Invitations(t.Context()))
 		for text, want := range map[string]string{
 			invitation: list[0].ID,
+			other:      list[2].ID,
 			"> sudo conch join " + invitation[:50] + "\n> " + invitation[50:]: list[0].ID,
 			"CONCH_CREDENTIAL='" + client + "'\n":                             list[1].ID,
 			pem(client):                                                       list[1].ID,

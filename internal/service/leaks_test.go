@@ -78,7 +78,7 @@ func leakedInvitation(l *leak) {
 
 func leakedCredential(l *leak) {
 	t := l.t
-	leaked := l.invite("worker")
+	leaked := sure(l.operator.InviteClientWith(t.Context(), conch.ClientInvite{Name: "worker", Rights: []string{"take"}}, tester()))(t)
 	hold := sure(l.client(client.Config{Credential: leaked}).Mutex("taken").Lock(t.Context()))(t)
 	sure(l.operator.RevokeAndConfirm(t.Context(), leaked, tester()))(t)
 	for name := range l.peers {
