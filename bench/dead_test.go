@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -56,11 +57,19 @@ func survivorChild(in io.Reader, out io.Writer) error {
 
 // BenchmarkDeadMembers measures the CPU time that a voter spends on a full list of dead members.
 func BenchmarkDeadMembers(b *testing.B) {
+	if runtime.GOOS != "linux" {
+		b.Skip("it reads /proc")
+	}
 	addrs, err := loopback.Free(2)
 	if err != nil {
 		b.Fatal(err)
 	}
-	voter := crew{enroll(b, "survivor", survivorTask{Dir: b.TempDir(), Addr: addrs[0], Dead: membership.MaxMembers - 1, DeadAddr: addrs[1]})}
+	task, err := json.Marshal(survivorTask{Dir: b.TempDir(), Addr: addrs[0], Dead: membership.MaxMembers - 1, DeadAddr: addrs[1]})
+	if err != nil {
+		b.Fatal(err)
+	}
+	// It may outlast crewTime.
+	voter := crew{startChild(b, "survivor", taskEnv+"="+string(task))}
 	voter.watch(b, 55*time.Second) // The pauses between attempts grow to their limit.
 	b.ReportMetric(voter.watch(b, 45*time.Second).cores[0], "%core")
 	b.ReportMetric(0, "ns/op")
