@@ -63,7 +63,7 @@ func (c Change) Check() error { return voters.Change(c).Check() }
 // openVoters connects the peer to the agreement on configurations.
 func (p *Peer) openVoters(cfg Config) {
 	p.managed = cfg.Managed
-	p.voters = &voters.Cluster{Self: p.name, Node: p.node, Audit: p.audit, Route: func(name algo.PeerName) link.Route {
+	p.voters = &voters.Cluster{Self: p.name, Node: p.node, Audit: p.audit, ClockAhead: p.links.ClockAhead, Route: func(name algo.PeerName) link.Route {
 		if name == p.name {
 			return link.Route{Addr: p.advertise}
 		}

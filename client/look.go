@@ -141,7 +141,7 @@ func (c *Client) Ready(ctx context.Context) error {
 func decodePeers(peers []*conchv1.Peer) (list []conch.PeerStatus) {
 	for _, o := range peers {
 		list = append(list, conch.PeerStatus{
-			Name: o.GetName(), Addr: o.GetAddr(), Voter: o.GetVoter(), Incarnation: o.GetIncarnation(),
+			Name: o.GetName(), Addr: o.GetAddr(), Voter: o.GetVoter(), Incarnation: o.GetIncarnation(), Site: o.GetSite(), Spare: o.GetSpare(), Dead: o.GetDead(),
 			Up: o.GetUp(), Since: o.GetSince().AsTime(), Reason: o.GetReason(), Suspected: o.GetSuspected(), RoundTrip: o.GetRoundTrip().AsDuration(),
 			CertificateEnds: viewcodec.DecodeTime(o.GetCertificateEnds()),
 		})
@@ -155,7 +155,7 @@ func statusOf(r *conchv1.Roll, locks []*conchv1.LockStatus) conch.Status {
 	s := conch.Status{
 		Name: self.GetName(), Listen: r.GetListen(), Addr: self.GetAddr(), Gossip: r.GetGossip(), Voter: self.GetVoter(),
 		Cluster: r.GetCluster(), Algorithm: r.GetAlgorithm(), TTL: r.GetTtl().AsDuration(),
-		Managed: r.GetManaged(), ClusterID: r.GetClusterId(), Health: viewcodec.DecodeHealth(r),
+		Managed: r.GetManaged(), ClusterID: r.GetClusterId(), Health: viewcodec.DecodeHealth(r), Site: self.GetSite(), Spare: self.GetSpare(),
 		Incarnation: self.GetIncarnation(), Since: self.GetSince().AsTime(), Abstains: r.GetAbstains().AsDuration(),
 		CertificateEnds: viewcodec.DecodeTime(self.GetCertificateEnds()), Store: viewcodec.DecodeStore(r.GetStore()),
 	}

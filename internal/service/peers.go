@@ -93,7 +93,7 @@ func roll(s *conch.Status) *conchv1.Roll {
 		Unready:   s.Health.Reason,
 		Health:    viewcodec.EncodeHealth(s.Health),
 	}
-	r.Self.CertificateEnds = viewcodec.EncodeTime(s.CertificateEnds)
+	r.Self.CertificateEnds, r.Self.Site, r.Self.Spare = viewcodec.EncodeTime(s.CertificateEnds), s.Site, s.Spare
 	r.Others, r.Unlinked = encodePeers(s.Peers), encodePeers(s.Unlinked)
 	return r
 }
@@ -101,7 +101,7 @@ func roll(s *conch.Status) *conchv1.Roll {
 func encodePeers(peers []conch.PeerStatus) (list []*conchv1.Peer) {
 	for _, o := range peers {
 		p := &conchv1.Peer{
-			Name: o.Name, Addr: o.Addr, Voter: o.Voter, Incarnation: o.Incarnation,
+			Name: o.Name, Addr: o.Addr, Voter: o.Voter, Incarnation: o.Incarnation, Site: o.Site, Spare: o.Spare, Dead: o.Dead,
 			Up: o.Up, Since: timestamppb.New(o.Since), Reason: o.Reason, Suspected: o.Suspected, CertificateEnds: viewcodec.EncodeTime(o.CertificateEnds),
 		}
 		if o.RoundTrip > 0 {
