@@ -47,7 +47,7 @@ start_long_job() {
 
 # end_long_job PEER wants the job to still have its first token, and to end by the signal that stops it.
 end_long_job() {
-	prints "\b$token\b" at "$1" why long
+	prints "\b$token\b" at "$1" why nightly-long
 	docker stop --time 30 long
 	prints '^143$' docker container inspect --format '{{.State.ExitCode}}' long
 	docker rm long

@@ -3,7 +3,7 @@
 source "$root/.ci/containers/node.sh"
 
 # holder prints the peer at which the long job holds its lock.
-holder() { at conch-1 why long --json | jq -er 'first(.. | objects | select(has("token") and has("peer"))).peer'; }
+holder() { at conch-1 why nightly-long --json | jq -er 'first(.. | objects | select(has("token") and has("peer"))).peer'; }
 
 # runs_once wants the command of the CronJob not to run again when Kubernetes starts further jobs.
 runs_once() {

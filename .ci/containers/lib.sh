@@ -38,7 +38,7 @@ manual() {
 }
 
 # The command of the job that has to keep its lock through all disruptions.
-long_job=(conch lock long --wait 2m -- sh -c 'echo "inside, with token $CONCH_TOKEN"; exec sleep 3600')
+long_job=(conch lock nightly-long --wait 2m -- sh -c 'echo "inside, with token $CONCH_TOKEN"; exec sleep 3600')
 
 # use_podman sets podman up to work without systemd, and to pull nothing.
 use_podman() {

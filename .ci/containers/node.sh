@@ -158,7 +158,7 @@ start_long_job() {
 # expect_held wants the long job to run, and the cluster to know its hold by the first token.
 expect_held() {
 	prints '^Running$' kubectl get pods -l job-name=long -o 'jsonpath={.items[*].status.phase}' >/dev/null
-	prints "\b$token\b" at conch-0 why long
+	prints "\b$token\b" at conch-0 why nightly-long
 }
 
 # expect_no_restarts wants no container to have crashed or failed a probe.

@@ -3,9 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
-	"fmt"
 
-	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
@@ -146,13 +144,13 @@ func authorOf(ctx context.Context, a *conchv1.Author) records.Author {
 // checkAll returns an error unless the program that makes a call may do that with every lock.
 func (a *access) checkAll(ctx context.Context, do rules.Action) error {
 	who := a.who(ctx)
-	if a.rules == nil || a.rules().AllowedAll(who, do) {
+	if a.allowsAll(who, do) {
 		return nil
 	}
-	name, what := who.String(), phrase[do]+" all locks"
+	what := phrase[do] + " all locks"
 	if do == rules.Voters {
 		what = "change the voters"
 	}
-	a.keep(audit.Refusal{Who: name, What: do.String(), Lock: "*"})
-	return connect.NewError(connect.CodePermissionDenied, fmt.Sprintf("the rules of this peer do not let %s %s", called(name), what))
+	a.keep(audit.Refusal{Who: who.String(), What: do.String(), Lock: "*"})
+	return denied(who, who.Rights().AllowAll(do), what)
 }

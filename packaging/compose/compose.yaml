@@ -30,7 +30,8 @@ services:
     volumes: ["state-2:/var/lib/conch"]
     environment: *socket
 
-  # The credential names all peers, so the job keeps its lock when one of them stops.
+  # The credential is from: conch invite --client jobs --locks 'nightly-*' --rights take
+  # It names all peers, so the job keeps its lock when one of them stops.
   job:
     profiles: [job] # It runs only with: docker compose run --rm job
     image: conch-job:local

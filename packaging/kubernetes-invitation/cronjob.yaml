@@ -1,5 +1,7 @@
-# A nightly job, with the credential in the secret conch-jobs. Kubernetes may start a scheduled job
-# twice. With --schedule, the second one waits for the first, and does nothing if that has succeeded.
+# A nightly job. The secret conch-jobs has its credential, from:
+#   conch invite --client jobs --locks 'nightly-*' --rights take
+# Kubernetes may start a scheduled job twice. With --schedule, the second one waits for the first, and
+# does nothing if that has succeeded.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

@@ -1,4 +1,5 @@
-# Makes the Prometheus Operator scrape the peers, with the credential in the secret conch-prometheus.
+# Makes the Prometheus Operator scrape the peers, with the credential in the secret conch-prometheus:
+#   conch invite --client prometheus --rights see --pem
 # Add the labels that the serviceMonitorSelector of your Prometheus asks for.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor

@@ -114,3 +114,21 @@ func TestRightsSurviveARollback(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusComparesTheRules(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	const rule = "[[rule]]\nwho = 'anyone'\nlocks = '*'\nmay = "
+	machines, files := newMachines(t), &founder{t: t, dir: t.TempDir()}
+	for i, name := range []string{"a", "b"} {
+		machines[i].args = append(machines[i].args, "--rules", files.write(name, rule+"'take'"))
+	}
+	for _, m := range machines {
+		m.start(os.Args[0])
+	}
+	if out := machines[0].await("status", "rules on a and b, but none on c"); strings.Contains(out, "different sets") {
+		t.Errorf("equal rules are said to differ: %s", out)
+	}
+	files.write("b", rule+"'end'")
+	machines[0].await("status", "2 different sets of rules (a; b)")
+}
