@@ -68,7 +68,7 @@ var alwaysUsed = map[string]string{
 	"tls init":   "dir days json",
 	"tls issue":  "dir program renew json",
 
-	"config print|keyring init|keyring rotate|manual": "json",
+	"config print|demo prepare|keyring init|keyring rotate|manual": "json",
 	changeCommands:                "addr dry-run json",
 	"voters":                      "addr json",
 	"init|join":                   "name advertise listen serve dir socket socket-mode rules admin log-format log-level no-start json",

@@ -32,7 +32,7 @@ func TestBadUsage(t *testing.T) {
 		{"fly", exit.Misused, `unknown command "fly"`},
 		{"help fly", exit.Misused, `there is no command "fly"`},
 		{"demo --fly", exit.Misused, "unknown flag: --fly"},
-		{"demo now", exit.Misused, `unexpected argument "now"`},
+		{"sim now", exit.Misused, `unexpected argument "now"`},
 		{"demo --peers 0", exit.Misused, "--peers 0: use 1 to 31"},
 		{"demo --peers many", exit.Misused, "--peers"},
 		{"demo --entries 0", exit.Misused, "--entries 0"},

@@ -75,13 +75,13 @@ func (n *Node) Dropped(name algo.PeerName, packets []Packet) {
 func (n *Node) Up(name algo.PeerName) { n.turn(name, true, "", false) }
 
 // Down implements Handler.
-func (n *Node) Down(name algo.PeerName, reason string, left bool) { n.turn(name, false, reason, left) }
+func (n *Node) Down(name algo.PeerName, reason string, away bool) { n.turn(name, false, reason, away) }
 
 // turn notes that the way to a peer is up or down, and tells the process, if
 // there was contact. A reason may come again and again while it is down, also in
 // turn with others, as when nobody answers and then nobody knows the way; only a new
 // one is worth an event, and none is worth a step.
-func (n *Node) turn(name algo.PeerName, up bool, reason string, left bool) {
+func (n *Node) turn(name algo.PeerName, up bool, reason string, away bool) {
 	n.mu.Lock()
 	defer n.unlock()
 	p := n.peers[name]
@@ -92,7 +92,7 @@ func (n *Node) turn(name algo.PeerName, up bool, reason string, left bool) {
 		p.since, p.reasons = time.Now(), nil
 	}
 	p.up, p.reason = up, reason
-	p.left = !up && (p.left || left)
+	p.left = !up && (p.left || away)
 	n.move()
 	if n.closing {
 		return // it is this peer that leaves

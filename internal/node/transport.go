@@ -100,10 +100,11 @@ type Handler interface {
 	// transport's again after the call.
 	Receive(peer algo.PeerName, link Link, packets []Packet)
 	// Up says that packets can now be exchanged with the peer both ways;
-	// Down that they cannot, and why, in words for people. left says that the peer
-	// has closed its links in good order. They change nothing about the link's promises.
+	// Down that they cannot, and why, in words for people. away says that this is no
+	// surprise: the peer has closed its links in good order, or is on this machine and has
+	// not been started yet. They change nothing about the link's promises.
 	Up(peer algo.PeerName)
-	Down(peer algo.PeerName, reason string, left bool)
+	Down(peer algo.PeerName, reason string, away bool)
 	// Dropped says that packets were discarded, because one end's incarnation
 	// was gone or the link had ended.
 	Dropped(peer algo.PeerName, packets []Packet)

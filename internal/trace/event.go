@@ -82,7 +82,7 @@ type Event struct {
 	// ago the last hold here ended, if somebody here has waited since then; else 0.
 	Took time.Duration
 	// Expected is not written either. LinkDown, Drop, Suspect: it is no cause for a warning,
-	// since the other peer has left in good order, or no link to it is needed.
+	// since the other peer has left in good order or has not been started yet, or no link to it is needed.
 	Expected bool
 }
 

@@ -139,14 +139,19 @@ func (t *Transport) reach(ctx context.Context, to place, turn int) (*outbound, e
 	return &outbound{Conn: socket, socket: socket}, nil
 }
 
-// adviseOnRefusal adds what to look at if another machine has refused a connection.
+// adviseOnRefusal adds what to look at if another machine has refused a connection, and marks a
+// refusal by this machine.
 func adviseOnRefusal(err error) error {
 	op, ok := errors.AsType[*net.OpError](err)
 	if !ok || !neterr.Refused(err) {
 		return err
 	}
-	if at, ok := op.Addr.(*net.TCPAddr); !ok || at.IP.IsLoopback() {
+	at, ok := op.Addr.(*net.TCPAddr)
+	if !ok {
 		return err
+	}
+	if at.IP.IsLoopback() {
+		return link.Absent(op.Err)
 	}
 	return fmt.Errorf("%w: it is not running, or listens only on its loopback address", op.Err)
 }

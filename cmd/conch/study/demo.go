@@ -71,6 +71,7 @@ func Demo() *cobra.Command {
 	f.BoolVar(&o.report, "report", false, "also write report.pdf and report.html into the directory of the run")
 	f.BoolVar(&o.json, "json", false, "print only the verdict, as JSON")
 	f.BoolVar(&o.page, "play", false, "show the peers on a page in the browser, where they can be paused, killed and started again, until interrupted")
+	cmd.AddCommand(prepare())
 	return cmd
 }
 

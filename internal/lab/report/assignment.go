@@ -69,16 +69,18 @@ func (a *assignment) system() {
 	a.key(verdictOf(a.runs))
 	a.part("start", "1. How to start the system")
 	a.paragraph("The code: ", a.repository(), ". It needs only Go. In a clone, this command starts three peers as ",
-		"separate processes, lets them compete, and checks their logs. With ", mono("--crash"), " it kills a peer that is inside.")
+		"separate processes, lets them compete, and checks their logs. With ", mono("--crash"), " it kills a peer that is inside. ",
+		"Seven textbook algorithms are included, such as ", mono("--algorithm ricart-agrawala"), ".")
 	algorithm := ""
 	if name := a.calm.algorithm(); a.Algorithms(name) != nil {
 		algorithm = " --algorithm " + name
 	}
 	a.add(document.Code{Lines: []string{"go run ./cmd/conch demo" + algorithm}})
-	a.paragraph("To run the peers yourself, start ", mono("a"), " in one terminal, and ", mono("b"), " and ", mono("c"), " likewise in two others:")
+	a.paragraph("To run the peers yourself, prepare them, and start ", mono("a"), ". Start ", mono("b"), " and ", mono("c"), " likewise in two other terminals:")
 	a.add(document.Code{Lines: []string{
+		"go run ./cmd/conch demo prepare study",
 		"go run ./cmd/conch peer --name a" + algorithm + ` \`,
-		"    --peer a=127.0.0.1:7401 --peer b=127.0.0.1:7402 --peer c=127.0.0.1:7403 2>a.log",
+		"    --dir study/a --peers-file study/peers.txt 2>a.log",
 	}})
 	a.paragraph("Type ", mono("lock report"), " in two of the terminals. One peer enters, and the other waits until you type ",
 		mono("unlock report"), " at the first. ", mono("a.log"), " has every message with its reason. ", mono("go test ./..."), " runs the tests.")

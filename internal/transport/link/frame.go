@@ -26,6 +26,16 @@ type Stream interface {
 // accepted. If it repeats, the next attempts get more time.
 var ErrNoAnswer = errors.New("it accepts the connection, but does not answer")
 
+// absentError is the error of a Carrier.Dial to an address of this machine at which nobody listens.
+// Peers on one machine are started one after the other, so it is expected until the first contact.
+type absentError struct{ error }
+
+// Absent marks the error of a Carrier.Dial to an address of this machine at which nobody listens.
+func Absent(err error) error { return absentError{err} }
+
+// Unwrap returns the error of the system.
+func (e absentError) Unwrap() error { return e.error }
+
 // Carrier makes streams.
 type Carrier interface {
 	// Dial opens a stream to a peer at an address. The stream breaks when ctx

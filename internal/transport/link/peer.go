@@ -266,6 +266,7 @@ func (p *peer) updateLocked(why error) {
 	case !up && reason != "" && (p.up || reason != p.reason):
 		p.up, p.reason = false, reason
 		left, ok := errors.AsType[*leftError](why)
-		p.t.handler.Down(p.name, reason, ok && left.peer == p.name)
+		notStarted := p.met == 0 && errors.As(why, new(absentError))
+		p.t.handler.Down(p.name, reason, ok && left.peer == p.name || notStarted)
 	}
 }

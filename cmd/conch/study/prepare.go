@@ -1,0 +1,59 @@
+package study
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/lab/cluster"
+)
+
+// prepare returns conch demo prepare.
+func prepare() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "prepare DIR",
+		Short: "Prepare three peers that you start yourself, each in its own terminal",
+		Long: "Create a directory with a list of three peers on this machine, and a state directory for\n" +
+			"each. Print the commands that start them. As in the demo, the cluster is new, so its Lamport\n" +
+			"clocks and tokens start at 0. The peers can be stopped and started again like any others.",
+		Example: "  conch demo prepare study",
+		Args:    exit.Args("a new directory"),
+		RunE:    func(cmd *cobra.Command, args []string) error { return runPrepare(cmd, args[0]) },
+	}
+	exit.AddJSON(cmd, "dir, peers")
+	return cmd
+}
+
+func runPrepare(cmd *cobra.Command, dir string) error {
+	// A peer that started from 0 again in a running cluster would repeat its votes and tokens.
+	// So the directory must be new, and gets new addresses.
+	if err := os.Mkdir(dir, 0o755); errors.Is(err, fs.ErrExist) {
+		return exit.Usage("%s exists already: start its peers with conch peer, or name a new directory", dir)
+	} else if err != nil {
+		return err
+	}
+	names := []string{"a", "b", "c"}
+	list, err := cluster.Prepare(dir, names)
+	if err != nil {
+		return err
+	}
+	var commands strings.Builder
+	for _, name := range names {
+		fmt.Fprintf(&commands, "    conch peer --name %s --dir %s --peers-file %s 2>%s.log\n", name, quoted(filepath.Join(dir, name)), quoted(list), name)
+	}
+	return exit.Result(cmd, map[string]any{"dir": dir, "peers": names}, "Start each peer in a terminal of its own:\n\n%s", &commands)
+}
+
+// quoted puts a path with spaces into the quotes that all shells understand.
+func quoted(path string) string {
+	if strings.Contains(path, " ") {
+		return `"` + path + `"`
+	}
+	return path
+}
