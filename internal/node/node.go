@@ -140,7 +140,7 @@ type peer struct {
 	abstains    algo.Instant // until when it grants no votes, as far as is known
 	voteless    bool         // it has said that it casts no vote
 	found       bool         // Join has told of it
-	left        bool         // it has closed its links in good order, and has not been up since
+	left        bool         // it is away as Handler.Down means it, and has not been up since
 	legacy      bool         // it speaks a version of the link protocol below 5
 	gone        bool         // the process has been told that it left, and the transport is about to hear
 	presence    presences    // on the present link
