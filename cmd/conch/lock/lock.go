@@ -293,16 +293,18 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	if o.service {
 		options = append(options, conch.AsLeader())
 	}
+	say := o.say
 	if out := o.terminal(); !o.try && show.Redraws(out) {
 		line := newWaitLine(out, name)
+		say = line.above(say)
 		defer line.end()
 		options = append(options, conch.WithProgress(line.tell))
 	}
 	first := o.share.mutex(from, name).With(options...)
 	if o.once.isJob() {
-		slow, end := o.once.slow(o.say)
+		slow, end := o.once.slow(say)
 		defer end()
-		first = first.With(o.once.options(name, o.say)...).With(slow)
+		first = first.With(o.once.options(name, say)...).With(slow)
 	}
 	var others []*conch.Mutex
 	for _, other := range o.share.and {
