@@ -84,7 +84,8 @@ func sameWork(key string) func(other string) bool {
 // has its time instead.
 func runName(key string) string {
 	if p, ok := period.Parse(key); ok && p.Schedule.IsCron() {
-		return p.Start().Format("the 15:04 run of 2006-01-02")
+		date, clock, _ := strings.Cut(key, "T") // These are in the job's time zone.
+		return fmt.Sprintf("the %.5s run of %s", clock, date)
 	}
 	return fmt.Sprintf("the run %q", key)
 }

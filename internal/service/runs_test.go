@@ -41,7 +41,7 @@ func TestJobCalls(t *testing.T) {
 			{"Begin", fmt.Sprintf(weekdays, "-1s"), "out of range"},
 			{"Begin", fmt.Sprintf(weekdays, "60s"), "{" + monday + "}"},
 			{"Complete", `"run": {` + monday + `}`, "{}"},
-			{"Begin", fmt.Sprintf(weekdays, "90s"), `"done":"1999-06-07T03:00+09:00/cron`},
+			{"Begin", fmt.Sprintf(weekdays, "90s"), `"done":"the 03:00 run of 1999-06-07 succeeded`},
 			{"Recall", `"wait": "1s"`, `"schedule":{"expression":"0 3 * * 1-5","zone":"Asia/Tokyo","grace":"90s"`},
 			{"Begin", `"schedule": "@daily", "run": {"at": "2001-01-01T00:00:00Z"}`, "ahead of the cluster's"},
 		} {
