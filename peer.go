@@ -327,7 +327,12 @@ func (p *Peer) Addr() string { return p.listen }
 // Close does not wait for code that is still in a critical section. It ends the
 // contexts of all holds and lets other peers in. Stop that code, or wait for it, before
 // you call Close.
+//
+// In a cluster that machines join by invitation, a voter without which the others would be no
+// majority first lets a spare take the vote of a voter that is down. Close then takes up to 25
+// seconds, or the TTL plus five seconds if that is longer.
 func (p *Peer) Close() error {
+	p.voters.HandOver()
 	p.closing.Do(func() {
 		p.member.Close()
 		p.board.Close()

@@ -35,7 +35,7 @@ func NewInvited(t testing.TB, n int, configure ...func(*conch.Config)) *Cluster 
 		}
 		c.start(name)
 	}
-	want := min(cmp.Or(founder.VoterCount, voters.DefaultVoters), willing-1+willing%2)
+	want := min(cmp.Or(founder.VoterCount, voters.DefaultVoters), willing)
 	ttl := c.Peer("a").Status().TTL
 	deadline := time.Now().Add(time.Minute + 20*ttl)
 	for slices.ContainsFunc(c.Peers(), func(p *conch.Peer) bool { return len(p.Health().Voters) < want || p.Ready() != nil }) {

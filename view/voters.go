@@ -109,6 +109,7 @@ const (
 	StepFinish  StepAction = "finish"  // An undecided step is completed or dropped.
 
 	StepReplaceAfter StepAction = "replace-after" // The setting of that name changes.
+	StepCount        StepAction = "count"         // The number of voters that the cluster keeps changes.
 )
 
 // StepState says how far a step has come.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/acl"
+	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/service"
 )
@@ -150,6 +151,7 @@ func (d *Daemon) start(ctx context.Context, c *Config) error {
 func (d *Daemon) Close() (err error) {
 	defer d.rules.Close()
 	if d.clients != nil {
+		env.Open(d.Peer).Voters.Depart() // A hand-over and the wait for clients share their time.
 		err = d.clients.Close()
 	}
 	if d.Peer != nil {

@@ -31,6 +31,13 @@ func (n *Node) Announce(own *membership.Presence) {
 	}
 }
 
+// Notify wakes those who wait for PeersChanged, for news that the node does not know of.
+func (n *Node) Notify() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.move()
+}
+
 func samePresence(a, b *membership.Presence) bool {
 	return a != nil && a.Site == b.Site && a.Leaving == b.Leaving && a.Rules == b.Rules && slices.Equal(a.Reaches, b.Reaches)
 }

@@ -184,7 +184,19 @@ func TestBadDays(t *testing.T) {
 			f.cut("b", "c", true)
 			pass(3 * moved)
 			f.cut("b", "c", false)
-		}, "abCdE", 2},
+		}, "abcDE", 0},
+		"a member has its majority only with a voter that is cut off": {func(f *fleet) {
+			hold := f.hold("e")
+			f.cut("c", "ab", true)
+			f.cut("e", "a", true)
+			pass(3 * moved)
+			f.warns("b", "held back until e and a can reach each other: c loses its vote")
+			f.cut("c", "ab", false)
+			f.cut("e", "a", false)
+			if err := hold.Unlock(); err != nil {
+				f.t.Error(err)
+			}
+		}, "abcDE", 0},
 	})
 }
 
@@ -235,9 +247,9 @@ func TestTwoVotersRemain(t *testing.T) {
 		hold := f.hold("b")
 		must(f.peers["c"].Leave(f.t.Context(), byOperator))
 		f.works("ab", "ab")
-		f.warns("b", "one gives up its vote after 40s")
-		pass(moved)
-		f.works("ab", "aB")
+		pass(2 * moved)
+		f.works("ab", "ab")
+		f.warns("b", "only 2 of its 3 voters")
 		f.join("d")
 		f.works("abd", "abd")
 		if err := hold.Unlock(); err != nil {
@@ -285,11 +297,8 @@ func TestLostDiskRejoins(t *testing.T) {
 		if now, _ := f.node("b").Membership().Configuration.Member("a"); now.Votes || now.Key == old.Key {
 			f.t.Errorf("a has rejoined as %+v", now)
 		}
-		for began := time.Now(); f.peers["a"].Ready() != nil && time.Since(began) < 10*ttl; {
+		for began := time.Now(); !f.peers["a"].Health().Votes && time.Since(began) < 10*ttl; {
 			pass(ttl / 50)
-		}
-		if got := f.members("a"); got != "abc" {
-			f.t.Errorf("with the members %s, the readiness of a is %v", got, f.peers["a"].Ready())
 		}
 		f.works("abc", "abc")
 		if err := hold.Unlock(); err != nil {

@@ -97,7 +97,7 @@ func admit(c algo.Configuration, j Joiner, dead []algo.Key, now time.Time) (algo
 		m.Addr, m.ClientAddr = j.Addr, j.ClientAddr
 	default:
 		noVote := j.NoVote || m.NoVote
-		m = algo.Member{Name: j.Name, Addr: j.Addr, ClientAddr: j.ClientAddr, Key: j.Key, NoVote: noVote, Rejoined: (m.Votes || m.Rejoined) && !noVote}
+		m = algo.Member{Name: j.Name, Addr: j.Addr, ClientAddr: j.ClientAddr, Key: j.Key, NoVote: noVote}
 	}
 	c = with(c, m)
 	return c, membership.Check(c)

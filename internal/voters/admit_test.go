@@ -44,7 +44,7 @@ func TestAdmit(t *testing.T) {
 		{"a", []string{"b b:1 B always", "b b:1 X always", "b b:1 B always"}, "a b?", []string{"", "another machine", ""}},
 		{"a b c?", []string{"b b:1 b used", "c x:1 c other", "b y:1 b always"}, "a b c?", []string{"", "", "is taken"}},
 		{"a b c", []string{"b b:1 B used"}, "a b c", []string{"has been used"}},
-		{"a b c d e", []string{"b b:1 B always", "c c:1 C once", "f f:1 F once"}, "a b?+ c d e f?", []string{"", ErrNextBatch.Error(), ""}},
+		{"a b c d e", []string{"b b:1 B always", "c c:1 C once", "f f:1 F once"}, "a b? c d e f?", []string{"", ErrNextBatch.Error(), ""}},
 		{"a b c? d?^", []string{"c c:1 C always", "d d:1 D always"}, "a b c? d?^", []string{"", ""}},
 	} {
 		var joiners []Joiner
@@ -168,7 +168,6 @@ func TestPlanWithPinnedKeys(t *testing.T) {
 		{"pinned a b c?+", Change{Remove: "c"}, "a b c?^"},
 		{"pinned a b c?^-", Change{Remove: "c"}, ""},
 		{"pinned a b c?^", Change{Add: "c"}, "a b c"},
-		{"pinned a b c?+ d?", Change{Add: "d"}, "a b c? d"},
 		{"pinned a b c", Change{Add: "d", Addr: "d:1"}, "! conch invite"},
 		{"pinned a b c-", Change{Remove: "c", Add: "d", Addr: "c:1"}, "! conch invite"},
 		{"pinned a b c- d?", Change{Remove: "c", Add: "d"}, "a b c?^ d?; a b c?^ d"},

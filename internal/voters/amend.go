@@ -135,26 +135,6 @@ func PlanRemoval(s Survey, r Removal) ([]Step, error) {
 	return p.steps, nil
 }
 
-// candidates lists the members that may get a vote automatically. Those that have rejoined come first.
-func (s *Survey) candidates() []algo.PeerName {
-	var rejoined, others []algo.PeerName
-	for _, m := range s.Members {
-		switch {
-		case m.Votes || m.NoVote:
-		case m.Rejoined:
-			rejoined = append(rejoined, m.Name)
-		default:
-			others = append(others, m.Name)
-		}
-	}
-	return append(rejoined, others...)
-}
-
-// spares lists the candidates that are connected.
-func (s *Survey) spares() []algo.PeerName {
-	return slices.DeleteFunc(s.candidates(), func(name algo.PeerName) bool { return !s.Peers[name].Up || !s.Peers[name].Managed })
-}
-
 // amendment says what a version changes about the members and keys. It shows only IDs.
 func amendment(from, to algo.Configuration, admitted []Joiner) string {
 	var parts []string

@@ -38,11 +38,11 @@ type Cluster struct {
 	Audit      *audit.Log
 	Site       string // of this peer; may be empty
 
-	leaving atomic.Bool
-	rules   atomic.Uint64 // See SetRules.
-	telling sync.Mutex    // orders the announcements, and is taken before mu
-	mu      sync.Mutex    // orders the surveys for history
-	history history
+	departure atomic.Pointer[departure] // nil until this peer begins to stop
+	rules     atomic.Uint64             // See SetRules.
+	telling   sync.Mutex                // orders the announcements, and is taken before mu
+	mu        sync.Mutex                // orders the surveys for history
+	history   history
 }
 
 // Survey returns what this peer knows now.
@@ -76,8 +76,11 @@ func (c *Cluster) Survey() *Survey {
 		s.Peers[m.Name] = peer
 	}
 	if s.PinsKeys() {
-		own := s.Peers[s.Self]
-		own.hear(&membership.Presence{Reaches: s.connected(), Site: c.Site, Leaving: c.leaving.Load(), Rules: c.rules.Load()})
+		own, d := s.Peers[s.Self], c.departure.Load()
+		if d != nil {
+			s.StopsIn = time.Until(d.deadline)
+		}
+		own.hear(&membership.Presence{Reaches: s.connected(), Site: c.Site, Leaving: d != nil, Rules: c.rules.Load()})
 		s.Peers[s.Self] = own
 		c.history.observe(s, time.Now())
 	}

@@ -43,8 +43,6 @@ func (s *Survey) Health() view.Health {
 		h.Reason = s.shortage()
 	case own.State == view.MemberWiped:
 		h.Reason = fmt.Sprintf("%s has no vote: %s", s.Self, own.Reason)
-	case s.awaitsVote(): // Whoever restarts one machine at a time has to wait for that.
-		h.Reason = fmt.Sprintf("%s has lost its vote with its disk, and neither it nor a spare has that vote yet", s.Self)
 	case own.State == view.MemberUp && !own.Votes:
 		h.Reason = s.starting(string(s.Self), s.Self)
 	case !h.Majority:
@@ -52,14 +50,6 @@ func (s *Survey) Health() view.Health {
 	}
 	h.Ready = h.Reason == ""
 	return h
-}
-
-// awaitsVote reports whether this peer has rejoined, and the automatic changes will restore its vote.
-// They give votes in pairs, so an odd number of voters grows only for two such members.
-func (s *Survey) awaitsVote() bool {
-	n := len(s.Voters())
-	another := slices.ContainsFunc(s.Members, func(m algo.Member) bool { return m.Rejoined && m.Name != s.Self })
-	return s.rejoined(s.Self) && (n%2 == 0 || another && n < int(s.WantVoters))
 }
 
 // Unseen says why a view of the locks may lack holders if some peers do not answer. It returns ""

@@ -8,21 +8,16 @@ import (
 )
 
 func TestMistakes(t *testing.T) {
+	autopilotMistakes(t)
 	for _, m := range []struct{ what, test, in, old, new string }{
 		{"an invitation is not spent", "Admit", "spend", "c.Invitations[i].Uses--", ""},
 		{"an invitation does not expire", "Admit", "spend", "now.Unix() >= invitation.Expires", "false"},
 		{"a name is taken from another address", "Admit", "admit", "known && m.Addr != j.Addr && (m.Key == j.Key && m.Votes || m.Key != j.Key && !slices.Contains(dead, m.Key))", "false"},
 		{"a member's name needs no invitation", "Admit", "admit", "!c.Pins(algo.MemberKey, string(j.Name), j.Key)", "!known"},
-		{"a vote outlives its key", "Admit", "admit", "NoVote: noVote,", "NoVote: noVote, Votes: m.Votes,"},
+		{"a vote outlives its key", "Admit", "admit", "NoVote: noVote", "NoVote: noVote, Votes: m.Votes"},
 		{"two voters rejoin in one version", "Admit", "Admit", "len(c.Voters())-1", "0"},
 		{"credentials outlive a compromise", "PlanRemoval", "RevokeAll", "newCA, nil, nil", "newCA, nil, c.Clients"},
 		{"a vote that was removed by hand is given back", "PlanWithPinnedKeys", "planner.demoted", "p.PinsKeys()", "false"},
-		{"a voter is demoted without a spare", "Autopilot", "autopilot.choose", "case len(dead) > 0 && even:", "case len(dead) > 0:"},
-		{"a spare need not be steady", "Autopilot", "autopilot.choose", "min(steadyTime, delay)", "1"},
-		{"a spare need not be ready to vote", "Autopilot", "autopilot.next", ` || m.spare != "" && !s.settled(m.spare)`, ""},
-		{"time without a majority counts", "Autopilot", "autopilot.next", "*a = autopilot{}", "a.observe(s, now)"},
-		{"off is no delay at all", "Autopilot", "lasted", " && d > 0", ""},
-		{"votes are given singly", "Autopilot", "autopilot.choose", "len(spares) >= 2", "len(spares) >= 1"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "2m")
 	}

@@ -84,8 +84,10 @@ func Plan(s Survey, c Change) ([]Step, error) {
 		p.move(algo.PeerName(c.Move), c.Addr)
 	case add == "":
 		p.remove(remove)
+		p.recount(s.Configuration)
 	case remove == "":
 		p.add(add, c.Addr)
+		p.recount(s.Configuration)
 	default:
 		p.replace(remove, add, c.Addr)
 	}
@@ -151,17 +153,11 @@ func with(c algo.Configuration, m algo.Member) algo.Configuration {
 	return c
 }
 
-// promote returns a configuration in which a peer has a vote. That vote makes up for one that was
-// lost with a disk, if there is one.
+// promote returns a configuration in which a peer has a vote.
 func promote(c algo.Configuration, name algo.PeerName, id algo.MemberID) algo.Configuration {
 	m, _ := c.Member(name)
-	own := m.Rejoined
 	m.Name, m.Votes, m.ID, m.NoVote, m.Rejoined = name, true, id, false, false
-	c = with(c, m)
-	if i := slices.IndexFunc(c.Members, func(m algo.Member) bool { return m.Rejoined }); i >= 0 && !own {
-		c.Members[i].Rejoined = false
-	}
-	return c
+	return with(c, m)
 }
 
 // finish ends an undecided step. Any proposal does, even one that changes nothing.

@@ -17,12 +17,7 @@ const reachTime = 2 * time.Second
 func (c *Cluster) reach(ctx context.Context, names ...algo.PeerName) (stop func()) {
 	names = slices.DeleteFunc(names, func(name algo.PeerName) bool { return name == "" })
 	ctx, cancel := context.WithCancel(ctx)
-	attempt := func(within time.Duration) {
-		ctx, cancel := context.WithTimeout(ctx, within)
-		defer cancel()
-		c.Node.Reach(ctx, names...)
-	}
-	attempt(reachTime)
+	c.link(ctx, reachTime, names)
 	var keeps sync.WaitGroup
 	keeps.Go(func() {
 		for {
@@ -32,11 +27,18 @@ func (c *Cluster) reach(ctx context.Context, names ...algo.PeerName) (stop func(
 			case <-c.Node.PeersChanged(): // A step may have added one of them, or taken a vote.
 			case <-time.After(time.Duration(c.Node.TTL())):
 			}
-			attempt(0)
+			c.link(ctx, 0, names)
 		}
 	})
 	return func() {
 		cancel()
 		keeps.Wait()
 	}
+}
+
+// link asks for links to some peers, which then last for more than a TTL, and waits a while for them.
+func (c *Cluster) link(ctx context.Context, within time.Duration, names []algo.PeerName) {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	c.Node.Reach(ctx, names...)
 }

@@ -34,6 +34,8 @@ type Survey struct {
 	Open bool
 	// Stopped is why this peer has stopped, or nil.
 	Stopped error
+	// StopsIn is for how much longer a hand-over may delay the stop of this peer, if it is leaving.
+	StopsIn time.Duration
 	// Peers has all peers that are known, including this one.
 	Peers map[algo.PeerName]Peer
 }

@@ -1,0 +1,106 @@
+package virtual_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+)
+
+// holdAt takes a lock at each of some peers, and returns a function that demands that none was lost.
+func (f *fleet) holdAt(peers string) (check func()) {
+	holds := map[string]*conch.Hold{}
+	for name := range strings.SplitSeq(peers, "") {
+		holds[name] = must(f.peers[name].Mutex("job at " + name).Lock(f.t.Context()))
+	}
+	return func() {
+		f.t.Helper()
+		for name, hold := range holds {
+			if err := context.Cause(hold.Context()); err != nil {
+				f.t.Errorf("the job at %s has lost its lock: %v", name, err)
+			}
+		}
+	}
+}
+
+// timeStop stops a peer, and returns how long that takes.
+func (f *fleet) timeStop(name string) time.Duration {
+	began := time.Now()
+	f.stop(name)
+	return time.Since(began)
+}
+
+func TestBrokenLinksCostNoHold(t *testing.T) {
+	longtest.Skip(t)
+	for _, links := range []string{"ac", "ac bd"} {
+		invited(t, quick(), "bcd", func(f *fleet) {
+			check := f.holdAt("abcd")
+			for link := range strings.FieldsSeq(links) {
+				f.cut(link[:1], link[1:], true)
+			}
+			pass(3 * moved)
+			check()
+			f.works("abcd", "abcD")
+		})
+	}
+}
+
+func TestSecondVoterIsReachedByAll(t *testing.T) {
+	invited(t, quick(), "", func(f *fleet) {
+		f.cut("b", "c", true)
+		f.join("c", func(cfg *conch.Config) { cfg.NoVote = true })
+		check := f.holdAt("c")
+		f.join("b")
+		pass(10 * ttl)
+		f.works("abc", "aBC")
+		f.warns("a", "held back until c and b can reach each other")
+		f.cut("b", "c", false)
+		pass(10 * ttl)
+		f.works("abc", "abC")
+		check()
+	})
+}
+
+func TestAllMachinesAreReplaced(t *testing.T) {
+	longtest.Skip(t)
+	for _, ttl := range []time.Duration{time.Second, 15 * time.Second, time.Minute} {
+		invited(t, conch.Config{TTL: ttl}, "bcdef", func(f *fleet) {
+			pass(5 * ttl)
+			if err := f.peers["a"].SetNote(f.t.Context(), "import", 0, []byte("row 4711"), byOperator); err != nil {
+				f.t.Fatal(err)
+			}
+			check := f.holdAt("def")
+			for _, name := range []string{"a", "b", "c"} {
+				if took := f.timeStop(name); took > max(25*time.Second, ttl+5*time.Second) {
+					f.t.Errorf("with a TTL of %s, %s took %s to stop", ttl, name, took)
+				}
+				pass(ttl)
+			}
+			pass(2 * ttl)
+			check()
+			if note := must(must(f.peers["f"].Mutex("import").Lock(f.t.Context())).Note(f.t.Context())); string(note) != "row 4711" {
+				f.t.Errorf("with a TTL of %s, the note is %q", ttl, note)
+			}
+		})
+	}
+}
+
+func TestRebootsChangeNoVote(t *testing.T) {
+	invited(t, quick(), "bcd", func(f *fleet) {
+		before := f.version("a")
+		for name := range strings.SplitSeq("abcd", "") {
+			if took := f.timeStop(name); took >= ttl/4 {
+				f.t.Errorf("%s took %s to stop", name, took)
+			}
+			pass(2 * ttl)
+			f.start(name)
+			pass(ttl / 2)
+		}
+		if f.works("abcd", "abcD"); f.version("a") != before {
+			f.t.Errorf("the version has risen from %d to %d", before, f.version("a"))
+		}
+	})
+}
