@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/discovery"
 )
@@ -97,6 +98,7 @@ func (c *Config) checkValues() error {
 		}
 	}
 	check("Name", algo.PeerName(c.Name).Check())
+	check("Site", membership.CheckSite(c.Site))
 	for _, name := range c.Voters {
 		check("Voters", algo.PeerName(name).Check())
 	}

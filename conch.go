@@ -42,6 +42,11 @@ type Config struct {
 	ClientAddr string
 	NoVote     bool
 
+	// Site names the place whose machines may fail together, such as a rack or an availability zone.
+	// A cluster that machines join by invitation spreads its votes over the sites. It follows the
+	// rules for Name, is optional, and is read at each start.
+	Site string
+
 	// VoterCount is how many voters a new cluster keeps: 3, the default, or 5. ReplaceAfter is how
 	// long one may be down before a spare gets its vote: ten minutes by default, and for ever if it
 	// is negative. Only the machine that founds the cluster uses them.

@@ -27,7 +27,7 @@ var (
 )
 
 // Change is a change of the cluster's configuration. Set Add, Remove, both of these, Move, TTL,
-// or ReplaceAfter.
+// ReplaceAfter or Count.
 //
 // With both, Add replaces Remove. If they are the same name, a voter that has lost its directory
 // gets its vote back.
@@ -49,6 +49,9 @@ type Change struct {
 	// ReplaceAfter is how long a voter may be down before a spare gets its vote: at least a second,
 	// or negative for never. Only a cluster that machines join by invitation has this setting.
 	ReplaceAfter time.Duration
+	// Count is how many voters such a cluster keeps if it has enough members: 3, 5, 7 or 9. Surplus
+	// voters become spares. Add raises the number if it gives one vote too many.
+	Count int
 
 	// Wait is how long each step waits for peers, beyond the TTL that has to pass between two steps.
 	// The default is one minute.
@@ -69,6 +72,7 @@ func (p *Peer) openVoters(cfg Config) {
 		}
 		return p.links.Route(name)
 	}}
+	p.voters.Site = cfg.Site
 	if !p.leases {
 		p.voters.Classic = cfg.Algorithm
 	}

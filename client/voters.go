@@ -46,7 +46,8 @@ func (c *Client) ChangeVoters(ctx context.Context, change conch.Change, r conch.
 	}
 	stream, err := voters.Change(ctx, &conchv1.ChangeVotersRequest{
 		Add: change.Add, Remove: change.Remove, Move: change.Move, Addr: change.Addr, ReplaceAfter: durationpb.New(change.ReplaceAfter),
-		Ttl: durationpb.New(change.TTL), Wait: durationpb.New(change.Wait), DryRun: change.DryRun, Author: authorOf(by),
+		Count: int32(change.Count),
+		Ttl:   durationpb.New(change.TTL), Wait: durationpb.New(change.Wait), DryRun: change.DryRun, Author: authorOf(by),
 	})
 	for err == nil {
 		var answer *conchv1.ChangeVotersResponse

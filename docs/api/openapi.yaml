@@ -2722,7 +2722,7 @@ components:
           type: boolean
     ChangeVotersRequest:
       type: object
-      description: "ChangeVotersRequest sets add, remove, both of these, move, ttl or replace_after."
+      description: "ChangeVotersRequest sets add, remove, both of these, move, ttl, replace_after or count."
       properties:
         add:
           description: "the peer that gets a vote"
@@ -2758,6 +2758,10 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        count:
+          description: "how many voters the cluster keeps: 3, 5, 7 or 9"
+          type: integer
+          format: int32
     ChangeVotersResponse:
       type: object
       description: "ChangeVotersResponse has a step, except for the last one."

@@ -49,7 +49,7 @@ func (a *access) checkVoters(ctx context.Context) error {
 func (o *operator) Change(ctx context.Context, r *conchv1.ChangeVotersRequest, stream conchv1connect.VotersChangeServerStream) error {
 	by := authorOf(ctx, r.GetAuthor())
 	change := voters.Change{
-		Add: r.GetAdd(), Remove: r.GetRemove(), Move: r.GetMove(), Addr: r.GetAddr(),
+		Add: r.GetAdd(), Remove: r.GetRemove(), Move: r.GetMove(), Addr: r.GetAddr(), Count: int(r.GetCount()),
 		TTL: r.GetTtl().AsDuration(), ReplaceAfter: r.GetReplaceAfter().AsDuration(), Wait: r.GetWait().AsDuration(), DryRun: r.GetDryRun(),
 	}
 	if err := cmp.Or(change.Check(), by.Check()); err != nil {

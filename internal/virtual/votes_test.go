@@ -104,3 +104,38 @@ func TestRebootsChangeNoVote(t *testing.T) {
 		}
 	})
 }
+
+func TestVotesReturnToALostSite(t *testing.T) {
+	longtest.Skip(t)
+	invited(t, quick(), "", func(f *fleet) {
+		for _, machine := range []string{"a east", "b west", "c north", "d east"} {
+			name, site, _ := strings.Cut(machine, " ")
+			f.join(name, func(cfg *conch.Config) { cfg.Site = site })
+			pass(4 * ttl)
+		}
+		check := f.holdAt("abd")
+		f.crash("c")
+		pass(moved)
+		f.works("abd", "abCd")
+		f.start("c")
+		pass(moved)
+		f.works("abcd", "abcD")
+		check()
+	})
+}
+
+func TestNumberOfVotersChanges(t *testing.T) {
+	longtest.Skip(t)
+	invited(t, quick(), "bcde", func(f *fleet) {
+		check := f.holdAt("abcde")
+		for _, c := range []struct {
+			change  conch.Change
+			members string
+		}{{conch.Change{Count: 5}, "abcde"}, {conch.Change{Count: 3}, "abcDE"}, {conch.Change{Add: "e"}, "abcde"}} {
+			must(f.peers["e"].ChangeVoters(f.t.Context(), c.change, byOperator, nil))
+			pass(moved)
+			f.works("abcde", c.members)
+		}
+		check()
+	})
+}

@@ -23,6 +23,7 @@ const minTTL, maxTTL = time.Duration(membership.MinTTL), time.Duration(membershi
 type Change struct {
 	Add, Remove, Move, Addr string
 	TTL, ReplaceAfter       time.Duration
+	Count                   int
 	Wait                    time.Duration
 	DryRun                  bool
 }
@@ -30,14 +31,14 @@ type Change struct {
 // Check returns what is wrong with a change in any cluster, or nil.
 func (c Change) Check() error {
 	kinds := 0
-	for _, set := range []bool{c.Add != "" || c.Remove != "", c.Move != "", c.TTL != 0, c.ReplaceAfter != 0} {
+	for _, set := range []bool{c.Add != "" || c.Remove != "", c.Move != "", c.TTL != 0, c.ReplaceAfter != 0, c.Count != 0} {
 		if set {
 			kinds++
 		}
 	}
 	switch {
 	case kinds != 1:
-		return errors.New("a change adds, removes or replaces a voter, moves a member, or sets the TTL or replace-after: give exactly one of these")
+		return errors.New("a change adds, removes or replaces a voter, moves a member, or sets the TTL, replace-after or the number of voters: give exactly one of these")
 	case c.TTL != 0 && (c.TTL < minTTL || c.TTL > maxTTL):
 		return fmt.Errorf("a TTL of %s: use %s to %s", c.TTL, minTTL, maxTTL)
 	case c.ReplaceAfter > 0 && c.ReplaceAfter < MinReplaceAfter:
@@ -46,6 +47,8 @@ func (c Change) Check() error {
 		return errors.New("wait cannot be negative")
 	case c.Addr != "" && c.Add == "" && c.Move == "":
 		return errors.New("only a peer that is added or moved takes an address")
+	case c.Count != 0:
+		return checkCount(c.Count)
 	case c.Addr != "" || c.Move != "":
 		if err := discovery.CheckAddr(c.Addr); err != nil {
 			return err
@@ -80,6 +83,8 @@ func Plan(s Survey, c Change) ([]Step, error) {
 		p.setTTL(algo.Duration(c.TTL))
 	case c.ReplaceAfter != 0:
 		p.setReplaceAfter(max(0, c.ReplaceAfter))
+	case c.Count != 0:
+		p.setCount(c.Count)
 	case c.Move != "":
 		p.move(algo.PeerName(c.Move), c.Addr)
 	case add == "":

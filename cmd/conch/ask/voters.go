@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -116,6 +117,7 @@ func changeCommands() []*cobra.Command {
 			}
 			return nil
 		}),
+		countCommand(),
 		changeCommand(&cobra.Command{
 			Use: "replace-after DURATION|off", Short: "Set how long a voter may be down before a spare gets its vote", Args: exit.Args("a duration, or off"),
 			Long: "Set how long a voter may be down before a spare, a member without a vote, gets its vote. With\n" +
@@ -130,6 +132,20 @@ func changeCommands() []*cobra.Command {
 			return nil
 		}),
 	}
+}
+
+func countCommand() *cobra.Command {
+	return changeCommand(&cobra.Command{
+		Use: "count N", Short: "Set how many voters the cluster keeps", Args: exit.Args("a number"),
+		Long: "Set how many voters the cluster keeps: 3, 5, 7 or 9. Surplus voters become spares, and spares\n" +
+			"get the votes that are lacking. Only a cluster made by conch init has this setting.",
+		Example: "  conch voters count 5",
+	}, func(c *conch.Change, args []string) (err error) {
+		if c.Count, err = strconv.Atoi(args[0]); err != nil || c.Count == 0 {
+			return fmt.Errorf("%q: write 3, 5, 7 or 9", args[0])
+		}
+		return nil
+	})
 }
 
 // peerAt reads NAME or NAME=HOST:PORT.

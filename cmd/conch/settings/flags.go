@@ -83,6 +83,7 @@ func (o *Flags) AddPeer(cmd *cobra.Command) {
 	f.StringVar(&o.invitationFile, "invitation-file", "", "file with an invitation, or with the output of conch invite --new-cluster; the peer joins with it unless it is a member already")
 	f.StringVar(&o.Via, "via", "", "when joining with an invitation: members to ask first, HOST or HOST:PORT, separated by commas")
 	f.BoolVar(&o.NoVote, "no-vote", false, "when joining with an invitation: never become a voter")
+	f.StringVar(&o.Site, "site", "", "rack, zone or building of this machine; a cluster from conch init spreads its votes over the sites")
 	f.StringVar(&o.replaceAfter, "replace-after", "", "when starting a new cluster: how long a voter may be down before a spare takes its vote, or off (default 10m)")
 	f.BoolVar(&o.Managed, "managed", false, "let conch voters change the voters, their addresses and the TTL while locks are held; all voters need it and --dir, and it cannot be undone")
 	f.StringVar(&o.socket, "socket", "", "Unix socket at which the peer serves programs on this machine, or none (default: conch.sock in --dir or, without --dir, "+local.DefaultSocket()+")")

@@ -91,6 +91,7 @@ func table() []row {
 		{"network", "", other, noSetup, needsSerf, ok, needsSerf, needsSerf},
 		{"invitation-file", "", path, atJoin, needsInit, needsInit, ok, ok},
 		{"via", "Via", other, atJoin, needsInit, needsInit, ok, ignored("without --invitation-file")},
+		{"site", "Site", other, keptByBoth, needsInit, needsInit, ok, ok},
 		{"no-vote", "NoVote", other, atJoin, needsInit, needsInit, ok, ignored("on a machine that has joined: take its vote with conch voters remove")},
 
 		{"cluster", "Cluster", other, atInit, ok, ok, ok, exists(": it keeps its name")},

@@ -37,7 +37,7 @@ func Init(run Runner) *cobra.Command {
 		"cluster":       "name of the cluster (default conch)",
 	})
 	cmd.Flags().BoolVar(&local, "local", false, "make a cluster of only this machine, for development and CI")
-	cmd.Annotations = map[string]string{exit.Everyday: "local name advertise voters replace-after dir"}
+	cmd.Annotations = map[string]string{exit.Everyday: "local name advertise site voters replace-after dir"}
 	return cmd
 }
 

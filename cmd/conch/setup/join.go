@@ -45,7 +45,7 @@ func Join(run Runner) *cobra.Command {
 		"no-vote":         "never become a voter, for example on a laptop",
 	})
 	cmd.Flags().DurationVar(&s.wait, "wait", time.Minute, "how long to keep trying if the cluster does not answer; 0 means no limit")
-	cmd.Annotations = map[string]string{exit.Everyday: "invitation-file via name advertise no-vote dir"}
+	cmd.Annotations = map[string]string{exit.Everyday: "invitation-file via name advertise site no-vote dir"}
 	return cmd
 }
 

@@ -324,7 +324,7 @@ func (x *Member) GetNoVote() bool {
 	return false
 }
 
-// ChangeVotersRequest sets add, remove, both of these, move, ttl or replace_after.
+// ChangeVotersRequest sets add, remove, both of these, move, ttl, replace_after or count.
 type ChangeVotersRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Add           string                 `protobuf:"bytes,1,opt,name=add,proto3" json:"add,omitempty"`       // the peer that gets a vote
@@ -336,6 +336,7 @@ type ChangeVotersRequest struct {
 	Author        *Author                `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"`
 	Wait          *durationpb.Duration   `protobuf:"bytes,8,opt,name=wait,proto3" json:"wait,omitempty"`                                     // for peers, in each step and beyond the TTL; a minute if absent
 	ReplaceAfter  *durationpb.Duration   `protobuf:"bytes,9,opt,name=replace_after,json=replaceAfter,proto3" json:"replace_after,omitempty"` // negative for never
+	Count         int32                  `protobuf:"varint,11,opt,name=count,proto3" json:"count,omitempty"`                                 // how many voters the cluster keeps: 3, 5, 7 or 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -431,6 +432,13 @@ func (x *ChangeVotersRequest) GetReplaceAfter() *durationpb.Duration {
 		return x.ReplaceAfter
 	}
 	return nil
+}
+
+func (x *ChangeVotersRequest) GetCount() int32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
 }
 
 // ChangeVotersResponse has a step, except for the last one.
@@ -599,7 +607,7 @@ const file_conch_v1_voters_proto_rawDesc = "" +
 	"\amanaged\x18\x06 \x01(\bR\amanaged\x12\x18\n" +
 	"\aversion\x18\a \x01(\x04R\aversion\x12'\n" +
 	"\x0fconfigured_addr\x18\b \x01(\tR\x0econfiguredAddr\x12\x17\n" +
-	"\ano_vote\x18\t \x01(\bR\x06noVote\"\xc6\x02\n" +
+	"\ano_vote\x18\t \x01(\bR\x06noVote\"\xdc\x02\n" +
 	"\x13ChangeVotersRequest\x12\x10\n" +
 	"\x03add\x18\x01 \x01(\tR\x03add\x12\x16\n" +
 	"\x06remove\x18\x02 \x01(\tR\x06remove\x12\x12\n" +
@@ -609,7 +617,8 @@ const file_conch_v1_voters_proto_rawDesc = "" +
 	"\adry_run\x18\x06 \x01(\bR\x06dryRun\x12(\n" +
 	"\x06author\x18\a \x01(\v2\x10.conch.v1.AuthorR\x06author\x12-\n" +
 	"\x04wait\x18\b \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12>\n" +
-	"\rreplace_after\x18\t \x01(\v2\x19.google.protobuf.DurationR\freplaceAfter\"k\n" +
+	"\rreplace_after\x18\t \x01(\v2\x19.google.protobuf.DurationR\freplaceAfter\x12\x14\n" +
+	"\x05count\x18\v \x01(\x05R\x05count\"k\n" +
 	"\x14ChangeVotersResponse\x12\"\n" +
 	"\x04step\x18\x01 \x01(\v2\x0e.conch.v1.StepR\x04step\x12/\n" +
 	"\x06voters\x18\x02 \x01(\v2\x17.conch.v1.ConfigurationR\x06voters\"\x93\x01\n" +
