@@ -34,7 +34,7 @@ const (
 	viewCommands = "locks|why x|peers|leader x"
 	editCommands = "jobs forget z|jobs pause z|jobs resume z|note set z text|note rm z"
 	// changeCommands need a managed cluster, which the fixture is not.
-	changeCommands = "voters add d|voters remove a|voters replace a d|voters address a=$FREE|voters ttl 1m|voters replace-after 1m"
+	changeCommands = "voters add d|voters remove a|voters replace a d|voters address a=$FREE|voters ttl 1m|voters replace-after 1m|voters count 5"
 )
 
 // alwaysUsed lists the flags that take effect whatever else a valid command line has.
@@ -71,7 +71,7 @@ var alwaysUsed = map[string]string{
 	"config print|demo prepare|keyring init|keyring rotate|manual": "json",
 	changeCommands:                "addr dry-run json",
 	"voters":                      "addr json",
-	"init|join":                   "name advertise listen serve dir socket socket-mode rules admin log-format log-level no-start json",
+	"init|join":                   "name advertise listen serve dir socket socket-mode site rules admin log-format log-level no-start json",
 	"init":                        "voters replace-after ttl cluster local",
 	"join":                        "invitation-file via no-vote wait",
 	"invite":                      "reusable client list revoke revoke-all new-cluster json",
@@ -119,6 +119,7 @@ var flagCases = []flagCase{
 	{commands: changeCommands + "|voters", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
 	{commands: peerCommands, args: "--invitation-file a.toml", refused: "invitation-file"},
 	{commands: peerCommands, args: "--via b", refused: "via"},
+	{commands: peerCommands, args: "--site east", refused: "site"},
 	{commands: peerCommands, args: "--no-vote", refused: "no-vote"},
 	{commands: peerCommands, args: "--replace-after 1m", refused: "replace-after"},
 	{commands: "voters recover nowhere", args: "--dry-run --by me --reason r", warned: "by reason", code: exit.False},
