@@ -49,6 +49,9 @@ func (s *Survey) Health() view.Health {
 		h.Reason = "too few voters can vote yet: " + absentees(h.Voters)
 	}
 	h.Ready = h.Reason == ""
+	if s.survives(s.Configuration) >= 0 {
+		s.addTroubles(&h)
+	}
 	return h
 }
 
