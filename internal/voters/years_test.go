@@ -185,7 +185,7 @@ func (f *fleet) checkQuiet() {
 		return
 	}
 	f.checkReplaced()
-	if len(f.cuts) > 0 || slices.ContainsFunc(f.machines, func(m *machine) bool { return !m.up }) {
+	if len(f.cuts) > 0 || slices.ContainsFunc(f.machines, func(m *machine) bool { return !f.majority(m, f.config, anyMachine) }) {
 		return
 	}
 	willing, voters, sites := 0, 0, map[string]int{}
