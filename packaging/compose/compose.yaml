@@ -6,7 +6,7 @@ x-peer: &peer
   image: conch:local
   secrets: [invitation]
   restart: always # Podman starts only these containers again after a reboot.
-  stop_grace_period: 15s # more than the TTL plus five seconds
+  stop_grace_period: 30s # A voter may need 25 seconds to hand over.
   read_only: true
   cap_drop: ["ALL"]
   security_opt: ["no-new-privileges:true"]

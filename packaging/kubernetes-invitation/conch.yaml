@@ -52,7 +52,7 @@ spec:
           labelSelector:
             matchLabels:
               app: conch
-      terminationGracePeriodSeconds: 30 # more than the TTL plus five seconds
+      terminationGracePeriodSeconds: 30 # more than 25 seconds, and than the TTL plus five
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
