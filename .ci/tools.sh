@@ -148,6 +148,12 @@ need_proxies() {
 	need_conda traefik 3.7.1
 }
 
+# need_wine provides Wine, and the compiler for what .ci/systems/wine.sh adds to it.
+need_wine() {
+	need wine wine wine64
+	need x86_64-w64-mingw32-gcc gcc-mingw-w64-x86-64-win32
+}
+
 # need_podman provides podman with its network, and static programs for the base images.
 need_podman() {
 	PATH=$PATH:/usr/sbin
