@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 func TestParse(t *testing.T) {
@@ -57,7 +58,7 @@ func TestFile(t *testing.T) {
 	for path, want := range map[string]string{
 		path:                         "a=127.0.0.1:1",
 		dir:                          "is a directory",
-		filepath.Join(dir, "nobody"): "no such file",
+		filepath.Join(dir, "nobody"): system.NoFile(),
 	} {
 		if got := render(discovery.File(path).Peers()); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", path, got, want)

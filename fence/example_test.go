@@ -1,3 +1,7 @@
+//go:build !windows
+
+// Windows has no flock, which the examples with files need.
+
 package fence_test
 
 import (

@@ -12,6 +12,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 func open(t *testing.T, path string) *File {
@@ -180,9 +182,7 @@ func TestFileOfDirectory(t *testing.T) {
 func TestOpenRefuses(t *testing.T) {
 	dir := t.TempDir()
 	nowhere := filepath.Join(dir, "nowhere")
-	if err := os.Symlink(filepath.Join(dir, "gone"), nowhere); err != nil {
-		t.Skip(err)
-	}
+	system.Symlink(t, filepath.Join(dir, "gone"), nowhere)
 	for _, path := range []string{nowhere, filepath.Join(dir, "no", "such", "report.csv")} {
 		if f, err := OpenFile(path); err == nil {
 			t.Errorf("%s is guarded at %s", path, f.Path())

@@ -5,6 +5,7 @@
 #include <mswsock.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/utime.h>
 
 /* 1. Random numbers. */
 BOOLEAN NTAPI SystemFunction036(PVOID, ULONG);
@@ -28,8 +29,10 @@ static int socket_ioctl(SOCKET s, DWORD code, void *in, DWORD in_size, void *out
 	return code == net_reset ? 0 : WSAIoctl(s, code, in, in_size, out, out_size, returned, overlapped, done);
 }
 
-/* 4. A Unix socket is a TCP port of this address. An ordinary file at the socket's path has the port. */
+/* 4. A Unix socket is a TCP port of this address. An ordinary file at the socket's path has the port.
+ * A certain time of modification makes that file look like a socket. */
 #define UNIX_HOST "127.0.0.99"
+#define SOCKET_TIME 86400
 static char *paths[65536]; /* by handle; NULL for a real Internet socket */
 #define PATH(s) paths[(s) / 4 % 65536]
 
@@ -65,7 +68,7 @@ static int bind_socket(SOCKET s, struct sockaddr *addr, int size) {
 		return refuse(WSAEINVAL);
 	fwrite(&tcp, size, 1, file);
 	PATH(s) = strdup(addr->sa_data);
-	return fclose(file);
+	return fclose(file) || utime(addr->sa_data, &(struct utimbuf){SOCKET_TIME, SOCKET_TIME});
 }
 
 static int connect_socket(SOCKET s, struct sockaddr *addr, int size) {
@@ -88,6 +91,35 @@ static void accepted_addrs(void *buffer, DWORD size, DWORD local_room, DWORD rem
 		*local = *remote = (void *)&nameless;
 }
 
+static DWORD socket_attribute(FILETIME t) {
+	const ULONGLONG per_second = 10000000, until_1970 = 11644473600;
+	ULONGLONG ticks = (ULONGLONG)t.dwHighDateTime << 32 | t.dwLowDateTime;
+	return ticks / per_second - until_1970 == SOCKET_TIME ? FILE_ATTRIBUTE_REPARSE_POINT : 0;
+}
+
+static BOOL path_attributes(WCHAR *path, GET_FILEEX_INFO_LEVELS level, WIN32_FILE_ATTRIBUTE_DATA *info) {
+	if (!GetFileAttributesExW(path, level, info))
+		return FALSE;
+	info->dwFileAttributes |= socket_attribute(info->ftLastWriteTime);
+	return TRUE;
+}
+
+static BOOL file_attributes(HANDLE file, BY_HANDLE_FILE_INFORMATION *info) {
+	if (!GetFileInformationByHandle(file, info))
+		return FALSE;
+	info->dwFileAttributes |= socket_attribute(info->ftLastWriteTime);
+	return TRUE;
+}
+
+static BOOL file_details(HANDLE file, FILE_INFO_BY_HANDLE_CLASS class, void *details, DWORD size) {
+	const DWORD unix_socket_tag = 0x80000023;
+	BY_HANDLE_FILE_INFORMATION info;
+	if (class != FileAttributeTagInfo || !file_attributes(file, &info) || !socket_attribute(info.ftLastWriteTime))
+		return GetFileInformationByHandleEx(file, class, details, size);
+	*(FILE_ATTRIBUTE_TAG_INFO *)details = (FILE_ATTRIBUTE_TAG_INFO){info.dwFileAttributes, unix_socket_tag};
+	return TRUE;
+}
+
 /* Go finds all these functions with GetProcAddress. */
 static void *look_up(HMODULE module, char *name) {
 	static const struct {
@@ -96,6 +128,7 @@ static void *look_up(HMODULE module, char *name) {
 	} stand_ins[] = {
 		{"NtSetInformationFile", set_information}, {"WSAIoctl", socket_ioctl}, {"WSASocketW", open_socket},
 		{"getsockname", socket_name}, {"bind", bind_socket}, {"connect", connect_socket}, {"GetAcceptExSockaddrs", accepted_addrs},
+		{"GetFileAttributesExW", path_attributes}, {"GetFileInformationByHandle", file_attributes}, {"GetFileInformationByHandleEx", file_details},
 	};
 	void *real = GetProcAddress(module, name);
 	if (IS_INTRESOURCE(name))

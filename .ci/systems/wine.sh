@@ -10,32 +10,37 @@ set -euo pipefail
 [ "$$" = 1 ] || exec unshare --user --map-root-user --net --pid --fork --kill-child --mount-proc "$BASH" "$0" "$@"
 
 here=$(dirname "$0")
-base=${XDG_CACHE_HOME:-$HOME/.cache}/conch-ci/wine-$(cksum <"$here/wine.c" | cut -d ' ' -f 1)
+base=${XDG_CACHE_HOME:-$HOME/.cache}/conch-ci/wine
 export WINEDEBUG=${WINEDEBUG:--all} WINEDLLOVERRIDES='mscoree,mshtml,winemenubuilder.exe=' LC_ALL=C.UTF-8
 unset DISPLAY WAYLAND_DISPLAY
 PATH=$PATH:/usr/sbin:/sbin
 ip link set lo up
+own=$(mktemp -d)
 
 # make_base makes the Windows that all runs share, which takes 700 MB.
 make_base() {
-	export WINEPREFIX=$base
+	export WINEPREFIX=$base TMPDIR=$own
 	wineboot -i
 	wine winecfg -v win10
 	wineserver -w
-	x86_64-w64-mingw32-gcc -shared -o "$base/drive_c/windows/system32/bcryptprimitives.dll" "$here/wine.c" -ladvapi32 -lws2_32 -lmswsock
 	touch "$base/ready"
+}
+
+make_stand_ins() {
+	x86_64-w64-mingw32-gcc -shared -o "$base/drive_c/windows/system32/bcryptprimitives.dll" "$here/wine.c" -ladvapi32 -lws2_32 -lmswsock
+	cp "$here/wine.c" "$base"
 }
 
 mkdir -p "$base"
 (
 	flock 9
 	[ -e "$base/ready" ] || make_base </dev/null >&2
+	cmp -s "$here/wine.c" "$base/wine.c" || make_stand_ins
 ) 9>"$base.lock"
 
 # A server cannot be shared between namespaces, so each run has its own, with its own user directory.
-own=$(mktemp -d)
-trap 'wineserver -k && wineserver -w || true; rm -rf "$own"' EXIT
 export WINEPREFIX=$own/prefix TMPDIR=$own
+trap 'wineserver -k && wineserver -w || true; rm -rf "$own"' EXIT
 mkdir -p "$WINEPREFIX/drive_c/users/root/Temp"
 cp -a "$base"/{*.reg,.update-timestamp,dosdevices} "$WINEPREFIX"
 ln -s "$base/drive_c/windows" "$WINEPREFIX/drive_c"

@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/cluster"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // A peer that is killed with -9 stops the others, who say for whom they wait (or
@@ -116,7 +117,7 @@ func TestStartedTwice(t *testing.T) {
 		t.Errorf("with the same directory: exit %d, %s", code, stderr)
 	}
 	code, _, stderr = runConch(t, "peer", "--name", "a", "--peers-file", peersFile)
-	if code != exit.False || !strings.Contains(stderr, "address already in use") {
+	if code != exit.False || !strings.Contains(stderr, system.InUse()) {
 		t.Errorf("with the same port: exit %d, %s", code, stderr)
 	}
 	if err := c.Stop(context.Background()); err != nil {

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // key makes a key of n times the same byte.
@@ -84,9 +86,9 @@ func TestInstall(t *testing.T) {
 
 func TestKeyringFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys")
-	for _, want := range []string{"no such file", "it a directory"} {
+	for _, want := range []string{system.NoFile(), "it a directory"} {
 		where := path
-		if want != "no such file" {
+		if want != system.NoFile() {
 			where, want = filepath.Dir(path), "right file"
 		}
 		if _, err := try(t, "a", locked(where)); err == nil || !strings.Contains(err.Error(), want) {

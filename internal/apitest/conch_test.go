@@ -21,6 +21,7 @@ import (
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/virtual"
 )
 
@@ -253,7 +254,7 @@ func TestJoinRefuses(t *testing.T) {
 		{conch.Config{Name: "a", Peers: addrs, Tuning: conch.Tuning{Drift: conch.MaxDrift + 1}}, "Tuning.Drift", "100001 is not between"},
 		{conch.Config{Name: "a", Peers: addrs, Tuning: conch.Tuning{Drift: -1}}, "Tuning.Drift", "-1 is not between"},
 		{conch.Config{Name: "a", Peers: addrs, Algorithm: "luck"}, "Algorithm", `no algorithm is called "luck"`},
-		{conch.Config{Name: "a", Peers: addrs, Listen: taken.Addr().String()}, "Listen", taken.Addr().String() + ": bind: address already in use"},
+		{conch.Config{Name: "a", Peers: addrs, Listen: taken.Addr().String()}, "Listen", taken.Addr().String() + ": bind: " + system.InUse()},
 		{conch.Config{Name: "a", Peers: addrs, Dir: file}, "Dir", "directory for the peer's state"},
 		{conch.Config{Name: "a", Peers: addrs, Dir: inUse}, "Dir", "in use by another process"},
 		{conch.Config{Name: "a", Peers: addrs, TraceDir: file}, "TraceDir", file},

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // small returns a log whose files are full after about ten entries.
@@ -117,9 +119,7 @@ func TestRotationFails(t *testing.T) {
 // Under sudo, the directory belongs to another user.
 func TestRotationWritesThroughNoLink(t *testing.T) {
 	l, other := small(t.TempDir()), filepath.Join(t.TempDir(), "other")
-	if err := os.Symlink(other, l.path+".2.new"); err != nil {
-		t.Skip(err)
-	}
+	system.Symlink(t, other, l.path+".2.new")
 	for token := range uint64(30) {
 		end(t, l, token+1)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 func sample() credential.Credential {
@@ -56,7 +57,7 @@ func TestEnvironment(t *testing.T) {
 	if err := os.WriteFile(file, []byte("\ufeff"+text+"\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("HOME", filepath.Dir(file))
+	system.SetHome(t, filepath.Dir(file))
 	t.Setenv("USERPROFILE", filepath.Dir(file))
 	invitation := "conch-invite-" + strings.Repeat("secret", 20)
 	for _, c := range []struct{ name, value, file, want string }{

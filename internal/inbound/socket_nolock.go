@@ -1,4 +1,4 @@
-//go:build !(darwin || dragonfly || freebsd || illumos || linux || netbsd || openbsd)
+//go:build !(darwin || dragonfly || freebsd || illumos || linux || netbsd || openbsd || windows)
 
 package inbound
 
@@ -6,5 +6,3 @@ import "os"
 
 // lockSocket does nothing: on these systems removeLeft decides alone.
 func lockSocket(string) (*os.File, error) { return nil, nil }
-
-func unlockSocket(string, *os.File) {}

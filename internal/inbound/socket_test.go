@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // socketPath returns a path that is short enough for a socket, in a folder of its own.
@@ -73,6 +75,7 @@ func remove(t *testing.T, path string) {
 
 // A killed peer leaves something behind, one that closes its socket does not.
 func TestLeftBehind(t *testing.T) {
+	system.NeedSocketFiles(t)
 	path := socketPath(t)
 	expect := func(want bool, when string) {
 		t.Helper()
@@ -117,6 +120,7 @@ func TestLeftBehind(t *testing.T) {
 
 // Of peers that start at the same moment, where one was killed, one gets the socket.
 func TestOneGetsTheSocket(t *testing.T) {
+	system.NeedSocketFiles(t)
 	path := socketPath(t)
 	for range 20 {
 		kill(serve(t, path, "old"))

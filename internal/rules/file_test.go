@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // followed is a file of rules that is followed, in a time of its own.
@@ -88,7 +90,7 @@ func TestFollow(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Hour)
-		f.expect("y", "no such file")
+		f.expect("y", system.NoFile())
 
 		f.write(ruleX + ruleX)
 		time.Sleep(2 * lookTime)

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/internal/audit"
-	"github.com/conchlock/conch/internal/inbound"
 	joining "github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/viewcodec"
@@ -28,13 +26,13 @@ type members struct {
 // read the peer's keys anyway. No rule gives this right, because an invitation grants full control.
 func (a *access) checkOwner(ctx context.Context) error {
 	c := connOf(ctx)
-	if uid, _, ok := inbound.UserOf(c.Conn); ok && owns(uid, os.Geteuid()) {
+	if a.isOwner(c.Conn) {
 		return nil
 	}
 	name := c.identity().String()
 	a.keep(audit.Refusal{Who: name, What: "invite", Lock: "*"})
 	return connect.NewError(connect.CodePermissionDenied,
-		fmt.Sprintf("only root and the peer's own user may invite, revoke or remove, at the peer's socket, but not %s: run the command on a member, with sudo", called(name)))
+		fmt.Sprintf("only root and the peer's own user may invite, revoke or remove, at the peer's socket, but not %s: %s", called(name), howToBeOwner()))
 }
 
 // owns reports whether a user is root or the user of the peer.

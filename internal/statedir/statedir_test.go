@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 func write(t *testing.T, dir string, files map[string]string) {
@@ -67,9 +69,7 @@ func TestPublishingFollowsNoLink(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, map[string]string{"private": "kept"})
 	link := filepath.Join(dir, "note")
-	if err := os.Symlink("private", link); err != nil {
-		t.Skip(err)
-	}
+	system.Symlink(t, "private", link)
 	err := createPublic(link, []byte("{}"))
 	if text, _ := os.ReadFile(link); err == nil || string(text) != "kept" {
 		t.Errorf("the target of the link has %q, and the error is %v", text, err)
@@ -138,7 +138,7 @@ func TestStraysThatCannotStart(t *testing.T) {
 		Stateless: {KeysFile: keys("joined", "", "192.0.2.1:7400")},
 	} {
 		home := t.TempDir()
-		t.Setenv("HOME", home)
+		system.SetHome(t, home)
 		t.Setenv("USERPROFILE", home)
 		old := filepath.Join(home, ".conch", "earlier-name")
 		write(t, old, files)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/history"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -221,8 +222,8 @@ func TestOpenSaysHowToMend(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "make the folder first") {
 		t.Errorf("got %v", err)
 	}
-	if os.Geteuid() == 0 {
-		return // may write everywhere
+	if os.Geteuid() == 0 || system.Windows {
+		return // No mode keeps this user out.
 	}
 	dir := t.TempDir()
 	if err := os.Chmod(dir, 0o500); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/internal/testkit/linktest"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/proxy"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/link"
 )
@@ -245,7 +246,7 @@ func TestPortTaken(t *testing.T) {
 		t.Fatal("two transports listen on one port")
 	}
 	want := fmt.Sprintf("cannot listen on %s: ", cfg.Listen)
-	if !strings.HasPrefix(err.Error(), want) || !strings.Contains(err.Error(), "address already in use") {
+	if !strings.HasPrefix(err.Error(), want) || !strings.Contains(err.Error(), system.InUse()) {
 		t.Errorf("the error is %q, want %q and the reason", err, want)
 	}
 }

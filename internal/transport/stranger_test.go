@@ -19,6 +19,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/linktest"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/wire"
 )
@@ -189,6 +190,10 @@ func TestUnreachable(t *testing.T) {
 	cfg.TTL = time.Second
 	cfg.Peers["b"], cfg.Peers["c"] = free[0], listener.Addr().String()
 	_, a := start(t, cfg)
-	a.WaitDown("b", "cannot reach b at "+free[0]+": connect: connection refused")
+	call := "connect"
+	if system.Windows {
+		call = "connectex"
+	}
+	a.WaitDown("b", "cannot reach b at "+free[0]+": "+call+": "+system.Refused())
 	a.WaitDown("c", "cannot reach c at "+listener.Addr().String()+": ")
 }

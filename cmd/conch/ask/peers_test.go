@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/view"
 )
 
@@ -65,6 +66,10 @@ func TestPeers(t *testing.T) {
 	}
 	if code, out, _ := runConch(t, "peers", "--addr", c.Peers[0].Addr()); code != exit.OK || !regexp.MustCompile(`b +down .*suspected: failed`).MatchString(out) {
 		t.Errorf("exit %d:\n%s", code, out)
+	}
+	if system.Windows { // Only a console can interrupt a process there.
+		_, _ = watch.Process.Kill(), watch.Wait()
+		return
 	}
 	watch.Process.Signal(os.Interrupt)
 	io.Copy(io.Discard, pipe)
@@ -117,11 +122,12 @@ func TestNoPeer(t *testing.T) {
 
 // A second peer at one socket says so, and does without if nobody has chosen it.
 func TestTakenSocket(t *testing.T) {
+	system.NeedSocketFiles(t)
 	t.Parallel()
 	c := conchtest.Three(t, "serf", time.Second)
 	socket := strings.TrimPrefix(c.Peers[0].Addr(), local.UnixPrefix)
 	conchtest.Wait(t, "a to serve", func() bool { _, err := os.Stat(socket); return err == nil })
-	if info, err := os.Stat(socket); err != nil || info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(socket); err != nil || !system.HasMode(info, 0o600) {
 		t.Errorf("the socket: %v, %v", info, err)
 	}
 	addrs, err := loopback.Free(1)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/tomlfile"
 )
 
@@ -80,7 +81,7 @@ func TestConfigCheck(t *testing.T) {
 		{"an empty table of peers", "name = \"a\"\n[peers]\n", "", "F:2: peers: no peers; write one per line, as in a = \"10.0.0.1:7400\""},
 		{"one is not among the peers", strings.Replace(right, `"a"`, `"c"`, 1), "", "F:1: name: c is not among the peers (a, b)"},
 		{"voters", "voters = [\"a\", \"c\"]\n" + right, "", "F:1: voters: \"c\" is not among the peers (a, b)"},
-		{"a peers file that is not there", "name = \"a\"\npeers-file = \"nowhere\"\n", "", "F:2: peers-file: peers file: stat nowhere: no such file or directory"},
+		{"a peers file that is not there", "name = \"a\"\npeers-file = \"nowhere\"\n", "", "F:2: peers-file: peers file: " + system.StatError("nowhere")},
 		{"gossip", "name = \"d\"\njoin = [\"10.0.0.1:7946\"]\nvoters = [\"a\", \"b\", \"c\"]\nnetwork = \"wan\"\n", "", "F is correct: peer d of cluster conch"},
 		{"gossip without voters", "name = \"d\"\njoin = [\"10.0.0.1:7946\"]\nnetwork = \"mars\"\n", "", "F:2: join needs --voters a,b,c: the peers whose votes count, the same at every peer\n" +
 			"F:3: network \"mars\": write lan, wan or loopback"},
@@ -147,6 +148,9 @@ func TestConfigOfPeer(t *testing.T) {
 		{peers, "--dir /dev/null", exit.False, "conch: --dir: directory for the peer's state: "},
 		{peers, "--join 127.0.0.1:1 --voters a", exit.Misused, "conch: --join cannot be combined with --peer or --peers-file"},
 	} {
+		if system.Windows && strings.Contains(tt.text+tt.args, "/dev/null") { // It would be an ordinary directory.
+			continue
+		}
 		path := writeConfig(t, tt.text)
 		code, stdout, stderr := runConch(t, append([]string{"peer", "--config", path}, strings.Fields(tt.args)...)...)
 		if want := placed(tt.want, path); code != tt.code || !strings.Contains(stderr, want) || stdout != "" {
@@ -156,13 +160,13 @@ func TestConfigOfPeer(t *testing.T) {
 	dir := t.TempDir()
 	large := writeConfig(t, strings.Repeat("#", tomlfile.MaxSize+1))
 	badUsage(t, []badUse{
-		{"peer --config nowhere.toml", exit.Misused, "--config: open nowhere.toml: no such file"},
+		{"peer --config nowhere.toml", exit.Misused, "--config: open nowhere.toml: " + system.NoFile()},
 		{"peer --config " + dir, exit.Misused, "is a directory"},
 		{"peer --config " + large, exit.Misused, "is it the right file?"},
 		{"config", exit.Misused, "conch config check FILE"},
 		{"config fly", exit.Misused, "unknown command"},
 		{"config check", exit.Misused, "name the configuration file: conch config check FILE"},
-		{"config check nowhere.toml", exit.Misused, "nowhere.toml: no such file"},
+		{"config check nowhere.toml", exit.Misused, "nowhere.toml: " + system.NoFile()},
 		{"config check x --config y", exit.Misused, "--config: give only the file"},
 		{"config print x", exit.Misused, "unexpected argument"},
 	})

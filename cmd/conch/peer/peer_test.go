@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 func TestMain(m *testing.M) {
@@ -86,7 +87,7 @@ func TestBadPeerUsage(t *testing.T) {
 		{"peer --name a --join 127.0.0.1:1 --voters a --peers-file x", exit.Misused, "peers-file"},
 		{"peer --name d --join 127.0.0.1:1 --voters a,b --algorithm lamport", exit.Misused, "lamport needs every peer, so only the voters (a, b) can take part, and d is not one of them"},
 		{"peer --name a --join 127.0.0.1:1 --voters a,a", exit.Misused, "a is named twice"},
-		{"peer --name a --join 127.0.0.1:1 --voters a --listen 127.0.0.1:0 --serf-addr 127.0.0.1:0 --keyring nowhere", exit.False, "--keyring: keyring: stat nowhere"},
+		{"peer --name a --join 127.0.0.1:1 --voters a --listen 127.0.0.1:0 --serf-addr 127.0.0.1:0 --keyring nowhere", exit.False, "--keyring: keyring: " + system.StatError("nowhere")},
 		{"peer --name a --join 127.0.0.1:1 --voters a --serf-addr nowhere", exit.Misused, `--serf-addr "nowhere": write HOST:PORT`},
 		{"peer --name a --join 127.0.0.1:1 --voters a --serf-advertise :1", exit.Misused, "--serf-advertise: address \":1\" has no host"},
 		{"peer --name a --peer a=127.0.0.1:1 --keyring keys", exit.Misused, "--keyring goes with --join or --serf-addr"},

@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/discovery/serf"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // keysIn returns the keys of a file that peers can use.
@@ -108,7 +109,7 @@ func TestRotateWrong(t *testing.T) {
 			t.Errorf("it was changed to %q, %v", left, err)
 		}
 	}
-	if code, _, said := conchtest.Run(t, Keyring(), "rotate", filepath.Join(t.TempDir(), "none")); code == exit.OK || !strings.Contains(said, "no such file") {
+	if code, _, said := conchtest.Run(t, Keyring(), "rotate", filepath.Join(t.TempDir(), "none")); code == exit.OK || !strings.Contains(said, system.NoFile()) {
 		t.Errorf("%d, %s", code, said)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/rules"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // The examples that the help has are correct, each by itself and all in one file.
@@ -59,7 +60,7 @@ func TestCheckRules(t *testing.T) {
 			t.Errorf("%s: %d, %s%s; want %d, %s", tt.name, code, out, said, tt.code, tt.want)
 		}
 	}
-	if code, _, said := conchtest.Run(t, Rules(), "check", path+"x"); code != exit.False || !strings.Contains(said, "no such file") {
+	if code, _, said := conchtest.Run(t, Rules(), "check", path+"x"); code != exit.False || !strings.Contains(said, system.NoFile()) {
 		t.Errorf("no file: %d, %s", code, said)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/testkit/certstest"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // runTLS runs a line of conch tls in a directory, which DIR stands for.
@@ -133,7 +134,7 @@ func TestShowRefuses(t *testing.T) {
 		"show DIR/old.pem":  "expired at",
 		"show DIR/a.pem":    "a-key.pem has no PEM data, and no private key",
 		"show DIR/note.txt": "note.txt has no PEM data, and no certificate",
-		"show DIR/none.pem": "no such file",
+		"show DIR/none.pem": system.NoFile(),
 	} {
 		if code, stdout, stderr := runTLS(t, dir, line); code != exit.False || !strings.Contains(stdout+stderr, want) {
 			t.Errorf("conch tls %s: exit %d, %s%s; want %q", line, code, stdout, stderr, want)
@@ -170,7 +171,7 @@ func TestShowOfCompany(t *testing.T) {
 		{"DIR/a.pem", `another 5 hours; then its authority "middle" ends`, exit.OK},
 		{"DIR/back.pem", "back.pem fits", exit.OK},
 		{"DIR/bare.pem", "not checked", exit.OK},
-		{"DIR/bare.pem --key DIR/none", "no such file", exit.False},
+		{"DIR/bare.pem --key DIR/none", system.NoFile(), exit.False},
 		{"DIR/a.pem --names {program}.example.org", "program a", exit.OK},
 		{"DIR/a.pem --domain staging", "allows only staging", exit.False},
 		{"DIR/a.pem --names *.example.org", "--names: ", exit.Misused},

@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/story"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -295,7 +296,7 @@ func TestExplainBadInput(t *testing.T) {
 		{[]string{two, "--lock", "demo", "--entry", "4"}, exit.False, "", `there is no entry 4 of lock "demo": it was entered 3 times`},
 		{[]string{two, "--lock", "demo", "--entry", "-1"}, exit.Misused, "", "--entry -1: entries are counted from 1"},
 		{[]string{two, "--follow", "--entry", "0"}, exit.Misused, "", "--entry 0: entries are counted from 1"},
-		{[]string{filepath.Join(empty, "nowhere"), "--follow"}, exit.False, "", "no such file or directory"},
+		{[]string{filepath.Join(empty, "nowhere"), "--follow"}, exit.False, "", system.NoFile()},
 		{[]string{two, "--lock", "demo", "--entry", "3"}, exit.OK, `Entry 3 of lock "demo"`, ""},
 		{[]string{one, "--entry", "2"}, exit.OK, "a entered second because", ""},
 		{[]string{torn, "--entry", "1"}, exit.OK, `Entry 1 of lock "demo"`, ""},

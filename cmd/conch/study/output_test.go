@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // TestOutput wants what was there to stay until the work is done, and bad
@@ -52,9 +54,7 @@ func TestOutputThroughALink(t *testing.T) {
 	dir := t.TempDir()
 	for target, allowed := range map[string]bool{"picture": true, "a.ndjson": false} {
 		link := filepath.Join(t.TempDir(), "link")
-		if err := os.Symlink(filepath.Join(dir, target), link); err != nil {
-			t.Skip(err)
-		}
+		system.Symlink(t, filepath.Join(dir, target), link)
 		o, err := createOutput("-o", link)
 		if err == nil {
 			err = o.commit()

@@ -20,6 +20,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/compare"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 )
 
@@ -190,7 +191,7 @@ func TestReportUsage(t *testing.T) {
 		{[]string{run}, exit.Misused, "-o: name the file to write"},
 		{[]string{run, "-o", "x.docx"}, exit.Misused, "-o x.docx: a report is a PDF or an HTML page"},
 		{[]string{"-o", pdf}, exit.Misused, "name the directory of a run"},
-		{[]string{filepath.Join(run, "none"), "-o", filepath.Join(run, "none", "report.pdf")}, exit.Misused, "report.pdf cannot be written: no such file or directory"},
+		{[]string{filepath.Join(run, "none"), "-o", filepath.Join(run, "none", "report.pdf")}, exit.Misused, "report.pdf cannot be written: " + system.NoDir()},
 		{[]string{filepath.Join(run, "none"), "-o", pdf, "--html", run}, exit.Misused, "is a directory; name a file"},
 		{[]string{run, "-o", pdf, "--html", filepath.Dir(pdf) + "/./report.pdf"}, exit.Misused, "is also the file of -o"},
 		{[]string{run, "-o", filepath.Join(run, "a.ndjson")}, exit.Misused, "a.ndjson is the name of a trace"},

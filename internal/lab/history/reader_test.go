@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -158,13 +159,11 @@ func FuzzReader(f *testing.F) {
 // take such a peer for one to which nothing happened, and nothing may hang.
 func TestReaderOfNoFile(t *testing.T) {
 	for target, want := range map[string]string{
-		"nowhere":  "no such file or directory",
+		"nowhere":  system.NoFile(),
 		os.DevNull: "it is no regular file",
 	} {
 		dir := t.TempDir()
-		if err := os.Symlink(target, filepath.Join(dir, "a"+trace.Suffix)); err != nil {
-			t.Skip(err)
-		}
+		system.Symlink(t, target, filepath.Join(dir, "a"+trace.Suffix))
 		readers, _, err := Dir(dir, false)
 		if err != nil || len(readers) != 1 {
 			t.Fatalf("%s: %d readers, %v", target, len(readers), err)

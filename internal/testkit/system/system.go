@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"syscall"
 	"testing"
 )
 
@@ -89,3 +90,23 @@ func SetHome(t testing.TB, dir string) {
 
 // HasMode reports whether a file has these permissions, as far as the system has any.
 func HasMode(info os.FileInfo, perm os.FileMode) bool { return Windows || info.Mode().Perm() == perm }
+
+// NoFile, NoDir, Refused and InUse return this system's words for a file that does not exist, a file in a
+// directory that does not exist, a port at which nobody listens, and a port that is taken.
+func NoFile() string  { return syscall.ENOENT.Error() }
+func NoDir() string   { return words(syscall.ENOENT, 3) }
+func Refused() string { return words(syscall.ECONNREFUSED, 10061) }
+func InUse() string   { return words(syscall.EADDRINUSE, 10048) }
+
+// StatError returns what os.Stat says about a file that does not exist.
+func StatError(path string) string {
+	_, err := os.Stat(path)
+	return err.Error()
+}
+
+func words(unix, windows syscall.Errno) string {
+	if Windows {
+		return windows.Error()
+	}
+	return unix.Error()
+}

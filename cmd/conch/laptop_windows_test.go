@@ -1,0 +1,118 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/system"
+)
+
+// laptop is the home directory of a user who types commands.
+type laptop struct {
+	t    *testing.T
+	home string
+}
+
+func (l laptop) start(args ...string) *child.Process {
+	l.t.Helper()
+	cmd := child.Self(args...)
+	cmd.Dir = l.home
+	return child.Start(l.t, cmd, "USERPROFILE="+l.home, "XDG_RUNTIME_DIR=", "TMP="+l.home)
+}
+
+// says wants a command to end with a code and to print a text. It returns the standard output.
+func (l laptop) says(code int, text string, args ...string) string {
+	l.t.Helper()
+	p := l.start(args...)
+	if p.Exits(code); !strings.Contains(p.Printed(), text) {
+		l.t.Fatalf("conch %q does not say %q:\n%s", args, text, p.Printed())
+	}
+	return p.Out.String()
+}
+
+func (l laptop) awaitPeer(args ...string) {
+	l.t.Helper()
+	conchtest.Wait(l.t, "the peer to be ready", func() bool { return l.start(append([]string{"status"}, args...)...).Wait() == exit.OK })
+}
+
+func freeAddrs(t *testing.T, n int) []string {
+	t.Helper()
+	addrs, err := loopback.Free(n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return addrs
+}
+
+func TestThreeTerminalsOnWindows(t *testing.T) {
+	t.Parallel()
+	l, addrs := laptop{t, system.ShortDir(t)}, freeAddrs(t, 3)
+	var terminals []*child.Process
+	for _, name := range []string{"a", "b", "c"} {
+		terminals = append(terminals, l.start("peer", "--name", name, "--peer", "a="+addrs[0], "--peer", "b="+addrs[1], "--peer", "c="+addrs[2]))
+	}
+	typed := func(at int, line, answer string) {
+		t.Helper()
+		if _, err := terminals[at].In.Write([]byte(line + "\r\n")); err != nil {
+			t.Fatal(err)
+		}
+		terminals[at].Await(answer)
+	}
+	typed(0, "lock report", "report: entered")
+	typed(1, "lock report", "report: waiting")
+	typed(0, "unlock report", "report: left")
+	terminals[1].Await("report: entered")
+	for at, p := range terminals {
+		typed(at, "quit", "")
+		p.Exits(exit.OK)
+	}
+}
+
+func TestLocalClusterOnWindows(t *testing.T) {
+	t.Parallel()
+	l := laptop{t, system.ShortDir(t)}
+	job := func(line string) []string {
+		return []string{"lock", "report", "--schedule", "0 3 1 1 *", "--zone", "Europe/Berlin", "--shell", line}
+	}
+	l.says(exit.NoPeer, "conch init", "status")
+	peer := l.start("init", "--local")
+	l.awaitPeer()
+	l.says(3, "", job("exit 3")...)
+	l.says(exit.OK, "report runs", job("echo %CONCH_LOCK% runs")...)
+	l.says(exit.OK, "", job("exit 4")...) // The job is done, so it cannot fail.
+	l.says(exit.OK, "report", "jobs")
+
+	system.NeedSocketFiles(t)
+	peer.Kill()
+	peer = l.start("peer")
+	l.awaitPeer()
+	l.says(exit.OK, "", job("exit 5")...)
+	l.says(exit.OK, "has ended", "leave", "--yes")
+	peer.Exits(exit.OK)
+}
+
+// The owner is whoever reaches a socket in the state directory.
+func TestInviteOnWindows(t *testing.T) {
+	t.Parallel()
+	l, addrs := laptop{t, system.ShortDir(t)}, freeAddrs(t, 4)
+	atA, atB := "--addr=unix:"+filepath.Join("a", "conch.sock"), "--addr=unix:b.sock"
+	l.start("init", "--name", "a", "--dir", "a", "--advertise", addrs[0], "--serve", addrs[1])
+	l.awaitPeer(atA)
+	invitation := l.says(exit.OK, "conch-invite-", "invite", atA)
+	l.start("join", strings.TrimSpace(invitation), "--name", "b", "--dir", "b", "--advertise", addrs[2], "--serve", addrs[3], "--socket", "b.sock")
+	l.awaitPeer(atB)
+	l.says(exit.Denied, "in its state directory", "invite", atB)
+
+	credential := filepath.Join(l.home, "credential")
+	if err := os.WriteFile(credential, []byte(l.says(exit.OK, "conch-client-", "invite", "--client", "billing", atA)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	l.says(exit.Denied, "may invite", "invite", "--credential-file", credential)
+	l.says(exit.OK, "b", "remove", "b", atA)
+}
