@@ -216,14 +216,7 @@ func TestTwoOfFiveRejoin(t *testing.T) {
 		w.Wipe("d")
 		w.Wipe("e")
 		w.start(reusable, "d", "e")
-		await(t, "five voters", func() bool {
-			for _, name := range []string{"d", "e"} {
-				if h := w.peers[name].Health(); h.Ready && !h.Votes {
-					t.Fatalf("%s is ready without its vote, with %d voters", name, len(h.Voters))
-				}
-			}
-			return w.peers["d"].Ready() == nil && w.peers["e"].Ready() == nil
-		})
+		await(t, "five voters", func() bool { return w.peers["d"].Health().Votes && w.peers["e"].Health().Votes })
 	})
 }
 

@@ -139,3 +139,23 @@ func TestNumberOfVotersChanges(t *testing.T) {
 		check()
 	})
 }
+
+// A rollout may go on as soon as a machine with a new disk is ready, which is before it has a vote.
+func TestStopRightAfterALostDisk(t *testing.T) {
+	invited(t, quick(), "bc", func(f *fleet) {
+		check := f.holdAt("c")
+		f.crash("a")
+		f.Wipe("a")
+		f.invitation = must(f.peers["b"].Invite(f.t.Context(), conch.Invite{}, byOperator))
+		f.join("a")
+		for began := time.Now(); f.peers["a"].Ready() != nil && time.Since(began) < 10*ttl; {
+			pass(ttl / 50)
+		}
+		if pass(ttl / 20); f.members("b") != "Abc" { // Its report has reached b by now.
+			f.t.Fatalf("the members are %s", f.members("b"))
+		}
+		f.stop("b")
+		f.works("ac", "abc")
+		check()
+	})
+}
