@@ -113,6 +113,6 @@ func TestInviteOnWindows(t *testing.T) {
 	if err := os.WriteFile(credential, []byte(l.says(exit.OK, "conch-client-", "invite", "--client", "billing", atA)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	l.says(exit.Denied, "may invite", "invite", "--credential-file", credential)
+	child.Start(t, child.Self("invite"), "CONCH_CREDENTIAL_FILE="+credential).Exits(exit.Denied)
 	l.says(exit.OK, "b", "remove", "b", atA)
 }

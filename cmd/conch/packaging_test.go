@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 const packaging = "../../packaging/"
@@ -71,7 +72,9 @@ func TestPackagedCommands(t *testing.T) {
 		if cmd.Name() != "peer" {
 			continue
 		}
-		peers++
+		if peers++; system.Windows && slices.Contains(args, "--socket-mode") { // It is refused there.
+			continue
+		}
 		if i := slices.Index(args, "--invitation-file"); i >= 0 {
 			args[i+1], args[slices.Index(args, "--dir")+1] = invitation, t.TempDir()
 		}

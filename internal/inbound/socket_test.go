@@ -153,6 +153,7 @@ func TestOneGetsTheSocket(t *testing.T) {
 // A socket that somebody has removed is made again, with its folder, and the peer that has
 // taken its place meanwhile keeps it.
 func TestRemovedSocket(t *testing.T) {
+	system.SkipUnderWine(t, "it cannot remove a directory that had a file which is still open")
 	path := socketPath(t)
 	folder := filepath.Dir(path)
 	a := serve(t, path, "a")

@@ -209,6 +209,7 @@ func TestDirectory(t *testing.T) {
 		must(0, restart())
 
 		old, _ := w.config("a").Member("d")
+		w.stop("d") // Windows removes no open file.
 		must(0, os.Remove(filepath.Join(dir, state.File)))
 		wantRefusal(t, restart(), "Invitation", "join again")
 		if d, _ := configOf(must(w.try(cfg))).Member("d"); d.Key == old.Key {

@@ -8,11 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
 	"connectrpc.com/connect/v2"
 
+	"github.com/conchlock/conch/internal/testkit/system"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -54,12 +56,16 @@ func listen(t *testing.T, text string) (addr string) {
 // What is no peer, or one that does not answer, is an error, soon, for everybody who
 // waits for the connection.
 func TestNoPeer(t *testing.T) {
+	noSocket := os.ErrNotExist
+	if system.Windows {
+		noSocket = syscall.Errno(10061) // WSAECONNREFUSED
+	}
 	for _, tt := range []struct {
 		name, addr string
 		code       connect.Code
 		err        error
 	}{
-		{"nothing is there", UnixPrefix + filepath.Join(t.TempDir(), "s"), connect.CodeUnavailable, os.ErrNotExist},
+		{"nothing is there", UnixPrefix + filepath.Join(t.TempDir(), "s"), connect.CodeUnavailable, noSocket},
 		{"silent", listen(t, ""), connect.CodeDeadlineExceeded, context.DeadlineExceeded},
 		{"not HTTP", listen(t, "220 mail.example ESMTP\r\n"), connect.CodeUnavailable, nil},
 		{"half an answer", listen(t, "HTTP/1.1 101 Sw"), connect.CodeUnavailable, io.ErrUnexpectedEOF},

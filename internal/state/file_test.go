@@ -60,6 +60,7 @@ func TestTruncatedWhileItIsOpen(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, "a")
 	if err := os.Truncate(filepath.Join(dir, state.File), 1); err != nil {
+		shut(t, s)
 		t.Skip("the system does not allow that: ", err)
 	}
 	for range 2 {
