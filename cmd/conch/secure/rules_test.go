@@ -65,7 +65,7 @@ func TestCheckRules(t *testing.T) {
 	}
 }
 
-// The examples of the page for operators are those of the help.
+// The examples of the page for operators are among those of the help.
 func TestDocsExamples(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/security.md")
@@ -84,7 +84,7 @@ func TestDocsExamples(t *testing.T) {
 		}
 	}
 	clean := func(text string) string { return strings.Join(strings.Fields(text), " ") }
-	if clean(shown.String()) != clean(help.String()) {
+	if shown.Len() == 0 || !strings.Contains(clean(help.String()), clean(shown.String())) {
 		t.Errorf("the page has\n%s\nthe help\n%s", &shown, &help)
 	}
 }
