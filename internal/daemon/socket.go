@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 
 	"github.com/conchlock/conch"
@@ -50,6 +51,9 @@ func (c *Config) serveSocket(peer *conch.Peer, server *service.Server) error {
 	path, mode := c.SocketPath(), c.socketMode()
 	if path == "" {
 		return nil
+	}
+	if runtime.GOOS == "windows" && c.Rules != "" {
+		c.warn("Windows does not name the user at a socket, so rules for users and groups never apply: give each client a credential or a certificate")
 	}
 	if acl.Needed && c.Member && sameFile(filepath.Dir(path), c.Peer.Dir) {
 		// The socket inherits the access list of the keys, so there is no moment in which others can connect.
