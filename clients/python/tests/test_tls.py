@@ -147,3 +147,9 @@ def test_renewed_files_are_used(addr, certs, tmp_path):
 def test_bad_files(addr, certs, files, text):
     with pytest.raises(conch.ConchError, match=text):
         conch.Conch(addr, tls=conch.TLS(**{key: certs / file for key, file in files.items()}))
+
+
+def test_a_python_without_tls_1_3_says_so(addr, certs, monkeypatch):
+    monkeypatch.setattr(ssl, "HAS_TLSv1_3", False)
+    with pytest.raises(conch.ConchError, match="needs TLS 1.3"):
+        conch.Conch(addr, tls=conch.TLS(certs / "billing.pem"))
