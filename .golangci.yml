@@ -169,6 +169,7 @@ linters:
             - github.com/conchlock/conch/internal/page
             - github.com/conchlock/conch/internal/period
             - github.com/conchlock/conch/internal/plain
+            - github.com/conchlock/conch/internal/rights
             - github.com/conchlock/conch/internal/rules
             - github.com/conchlock/conch/internal/secret
             - github.com/conchlock/conch/internal/state

@@ -39,6 +39,7 @@ const (
 	endLock       need = "end"
 	seeAll        need = "see *"
 	takeAll       need = "take *"
+	takeSeen      need = "take seen" // It is for heldLock, and must act as if a hidden lock did not exist.
 	changeVoters  need = "voters *"
 	socketOnly    need = "socket"  // No credential is enough.
 	ownSession    need = "session" // It is tried with the session of another credential, which must not be found.
@@ -94,6 +95,7 @@ func callNeeds() map[string]decision {
 		"Records/Forget":    {takeLock, by + `, "lock": "LOCK"`},
 		"Records/PauseJob":  {takeLock, by + `, "lock": "LOCK"`},
 		"Records/ResumeJob": {takeLock, by + `, "lock": "LOCK"`},
+		"Records/Prune":     {takeSeen, by + `, "jobs": true, "prefix": "` + heldLock + `"`},
 		"Records/Backup":    {seeAll, by},
 		"Records/Restore":   {takeAll, by},
 
@@ -120,6 +122,8 @@ func (l limit) allows(n need, lock string) bool {
 	switch right, all := strings.CutSuffix(string(n), " *"); {
 	case n == anyCredential:
 		return true
+	case n == takeSeen:
+		return l.locks != "*" || l.right == "take"
 	case right != l.right && right != "see":
 		return false
 	default:
@@ -234,7 +238,7 @@ func (l limit) judge(n need, own, foreign string, try func(session, lock string)
 		if broken || l.allows(n, lock) == (code == connect.CodePermissionDenied) {
 			return fmt.Sprintf("for lock %s: %v, %s", lock, code, answer)
 		}
-		if l.locks != "*" && strings.Contains(answer, heldLock) {
+		if l.locks != "*" && (strings.Contains(answer, heldLock) || n == takeSeen && answer != "{}") {
 			return "shows a hidden lock: " + answer
 		}
 	}
