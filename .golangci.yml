@@ -126,6 +126,7 @@ linters:
             - github.com/conchlock/conch/internal/fault
             - github.com/conchlock/conch/internal/locker
             - github.com/conchlock/conch/internal/memo
+            - github.com/conchlock/conch/internal/quota
             - github.com/conchlock/conch/internal/rules
         # Every call reaches a session through the service, which checks the caller's rights.
         only-the-service-has-sessions:
