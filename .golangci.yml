@@ -150,6 +150,7 @@ linters:
           allow:
             - github.com/conchlock/conch/algo/roster
             - github.com/conchlock/conch/internal/accounts
+            - github.com/conchlock/conch/internal/acl
             - github.com/conchlock/conch/internal/age
             - github.com/conchlock/conch/internal/audit
             - github.com/conchlock/conch/internal/backoff
@@ -165,6 +166,7 @@ linters:
             - github.com/conchlock/conch/internal/lab/
             - github.com/conchlock/conch/internal/label
             - github.com/conchlock/conch/internal/local
+            - github.com/conchlock/conch/internal/neterr
             - github.com/conchlock/conch/internal/outfile
             - github.com/conchlock/conch/internal/ownaddr
             - github.com/conchlock/conch/internal/page
@@ -268,7 +270,7 @@ linters:
       - {text: "go.opentelemetry.io/otel.*'homes'", path: ^tracing/}
       - {text: "golang.org/x/image.*'homes'", path: ^internal/lab/report/document/}
       - {text: "golang.org/x/net.*'homes'", path: ^internal/transport/}
-      - {text: "golang.org/x/sys.*'homes'", path: ^(cmd/conch/settings|internal/clock|internal/command|internal/inbound|internal/testkit/nameserver)/}
+      - {text: "golang.org/x/sys.*'homes'", path: ^(cmd/conch/(lock|settings|show)|internal/(acl|clock|command|inbound|lab/cluster|outfile|state|testkit/nameserver))/}
       - {text: "golang.org/x/term.*'homes'", path: ^cmd/conch/(settings|show)/}
       - {text: "golang.org/x/text.*'homes'", path: ^(internal/lockname|internal/plain|internal/lab/report/document)/}
       - {text: "google.golang.org/genproto.*'homes'", path: ^fence/fencegrpc/}
