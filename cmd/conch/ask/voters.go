@@ -26,9 +26,11 @@ func Voters() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "voters",
 		Short: "Show or change the voters, their addresses and the TTL",
-		Long: "Print the version of the cluster's configuration, its TTL and members, and how many more\n" +
-			"failures it survives. If the voters run with managed = true, the commands below change\n" +
-			"the configuration while locks are held.\n\n" +
+		Long: "Show which members vote, the TTL, and how many more failures the cluster survives. The\n" +
+			"cluster assigns the votes by itself. To overrule it, use the commands below; locks stay held\n" +
+			"meanwhile. To add or remove a machine, use conch invite and conch remove instead.\n\n" +
+			"A cluster without conch init needs managed = true for these commands; see\n" +
+			"docs/without-init.md.\n\n" +
 			"The exit code is 1 if the majority is missing, and 69 if no peer answers.",
 		Args: exit.Args(),
 		RunE: o.local.Asking(o.runVoters),
@@ -67,30 +69,29 @@ const changeHelp = "\n\nLocks stay held. Steps are a TTL apart, and the peer rec
 func changeCommands() []*cobra.Command {
 	return []*cobra.Command{
 		changeCommand(&cobra.Command{
-			Use: "add NAME[=HOST:PORT]", Short: "Give a peer a vote", Args: exit.Args("a peer"),
-			Long: "Give a peer a vote. If the peer is already a member, or the cluster uses gossip, give no\n" +
-				"address. Otherwise start the peer with managed = true and an empty state directory. It gets\n" +
-				"its vote only after it has answered, so a wrong address does no harm.",
-			Example: "  conch voters add d=10.0.0.4:7400",
+			Use: "add NAME[=HOST:PORT]", Short: "Give a member a vote", Args: exit.Args("a peer"),
+			Long: "Give a member a vote. In a cluster without conch init, a new peer needs its address, and\n" +
+				"gets its vote only after it has answered there.",
+			Example: "  conch voters add web4",
 		}, func(c *conch.Change, args []string) (err error) {
 			c.Add, c.Addr, err = peerAt(args[0])
 			return err
 		}),
 		changeCommand(&cobra.Command{
-			Use: "remove NAME", Short: "Take a peer's vote away", Args: exit.Args("a voter"),
-			Long: "Take a peer's vote away. While it runs, it goes on serving its programs. If it is down, it\n" +
-				"also leaves the list of peers. In a cluster made by conch init it stays a member, and gets no\n" +
-				"vote automatically until conch voters add.",
-			Example: "  conch voters remove c",
+			Use: "remove NAME", Short: "Take a member's vote away", Args: exit.Args("a voter"),
+			Long: "Take a member's vote away. It stays a member and serves its clients, and gets no vote\n" +
+				"automatically until conch voters add. In a cluster without conch init, a peer that is down\n" +
+				"also leaves the list of peers.",
+			Example: "  conch voters remove web3",
 		}, func(c *conch.Change, args []string) error {
 			c.Remove = args[0]
 			return nil
 		}),
 		changeCommand(&cobra.Command{
-			Use: "replace OLD NEW[=HOST:PORT]", Short: "Let a peer take the place of a voter", Args: exit.Args("the old voter", "the new voter"),
-			Long: "Add NEW and remove OLD, in the order that is safe: a voter that is down goes first. If a\n" +
-				"voter has lost its directory, give its name twice.",
-			Example: "  conch voters replace c d=10.0.0.4:7400\n  conch voters replace b b",
+			Use: "replace OLD NEW[=HOST:PORT]", Short: "Move a vote to another member", Args: exit.Args("the old voter", "the new voter"),
+			Long: "Move the vote of OLD to NEW, in an order that keeps the majority. In a cluster without\n" +
+				"conch init, give a name twice to restore the vote of a peer that has lost its directory.",
+			Example: "  conch voters replace web3 web4",
 		}, func(c *conch.Change, args []string) (err error) {
 			c.Remove = args[0]
 			c.Add, c.Addr, err = peerAt(args[1])

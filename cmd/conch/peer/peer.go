@@ -32,24 +32,23 @@ func Command() *cobra.Command {
 
 func command() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "peer [--invitation-file FILE | --config FILE | --name NAME (--peers-file FILE | --peer NAME=HOST:PORT ... | --join HOST:PORT ... --voters NAME,...)]",
+		Use:   "peer [--invitation-file FILE] [--dir DIR]",
 		Short: "Run a peer until interrupted",
 		Long: "Run a peer until interrupted. After conch init or conch join it needs no flags. With\n" +
 			"--invitation-file it first joins the cluster, unless it is a member already. The exit code\n" +
 			"is 78 if the machine has left its cluster or was removed from it.\n\n" +
-			"A peer can also be given its name and a list of peers. It then logs every message that it\n" +
-			"sends and receives to stderr.\n\n" +
+			"For study, and in a cluster without conch init, give the peer --name and --peers-file. It\n" +
+			"then logs every message to stderr. See docs/study.md and docs/without-init.md.\n\n" +
 			"The peer reads commands from stdin: lock NAME, unlock NAME, status, peers, help. Their\n" +
 			"output goes to stdout.\n\n" +
 			"Rules and certificates are reloaded whenever their files change. SIGHUP ends a peer only if\n" +
 			"its terminal was closed.",
 		Example: "  conch peer\n" +
 			"  conch peer --invitation-file /run/secrets/conch --dir /var/lib/conch\n" +
-			"  conch peer --name a --peers-file peers.txt\n" +
-			"  conch peer --name a --peer a=127.0.0.1:7401 --peer b=127.0.0.1:7402\n" +
-			"  conch peer --name d --join 10.0.0.1:7946 --voters a,b,c\n" +
-			"  conch peer --config /etc/conch/conch.toml",
-		Args: settings.NoInvitation,
+			"  conch peer --config /etc/conch/conch.toml\n" +
+			"  conch peer --name a --dir study/a --peers-file study/peers.txt",
+		Annotations: map[string]string{exit.Everyday: "dir config invitation-file via name advertise site no-vote admin rules log-level"},
+		Args:        settings.NoInvitation,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			dir := cmd.Flag("dir").Value.String()
 			statedir.Publish(dir)
