@@ -94,7 +94,7 @@ func TestPruneJudgesAgain(t *testing.T) {
 // limit, and pruning makes room again.
 func TestFullStore(t *testing.T) {
 	t.Parallel()
-	longtest.Skip(t)
+	longtest.SkipUnlessDeep(t)
 	synctest.Test(t, func(t *testing.T) {
 		const keys = 150
 		p, note := conchtest.New(t, 1).Peer("a"), bytes.Repeat([]byte("n"), conch.MaxNote)

@@ -111,7 +111,7 @@ def test_crowd_passes_a_peer_that_hangs(cluster, new_proxy, connect, name):
 
 
 def test_thousands_of_holds_outlive_a_restart(new_cluster, connect):
-    # No lease can run out, however slow the machine is. The peer's stop makes holds ask for tickets.
+    # No lease runs out, however slow the machine is. The peer's stop makes holds ask for tickets.
     cluster = new_cluster("abc", "--ttl", "1h")
     clients = {prefix: connect(cluster.addr["a"], ttl=3600) for prefix in "xyz"}
     holds = [client.lock(f"{prefix}-{i}") for prefix, client in clients.items() for i in range(700)]

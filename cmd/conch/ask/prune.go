@@ -66,6 +66,8 @@ func (o *pruneOptions) check(cmd *cobra.Command, args []string) error {
 		return errors.New("name a prefix, as in conch prune bill- --notes, or give --all")
 	case o.what.Notes == o.what.Jobs:
 		return errors.New("give either --notes or --jobs")
+	case o.yes && o.what.DryRun:
+		return errors.New("give either --yes or --dry-run")
 	case o.what.Notes && aged:
 		return errors.New("--older-than goes with --jobs, because notes have no age")
 	case o.what.Jobs && (!aged || o.what.OlderThan < 0):
