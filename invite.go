@@ -19,6 +19,9 @@ type Invite struct {
 	Reusable bool
 	// Uses is how many machines it admits otherwise. The default is 1.
 	Uses int
+	// Via has up to three addresses to put before those of the present members: a DNS name that will
+	// always lead to members, or future addresses. Each is HOST or HOST:PORT, and commas separate them.
+	Via string
 }
 
 // ClientInvite describes the credential of a remote client.
@@ -30,6 +33,8 @@ type ClientInvite struct {
 	Rights []string
 	// Locks limits the Rights to some locks, each a name or a prefix followed by "*". Nil means all locks.
 	Locks []string
+	// Via is as in Invite, for the addresses at which members serve clients.
+	Via string
 }
 
 // Removal names a member that is to be removed.
@@ -72,9 +77,13 @@ func (p *Peer) Invitations(context.Context) ([]view.Invitation, error) {
 // Remove takes a machine out of the cluster, which refuses it from then on. If it is a voter, a
 // spare gets its vote.
 func (p *Peer) Remove(ctx context.Context, removal Removal, r Request) (view.Removed, error) {
-	return authored(r, func(by records.Author) (view.Removed, error) {
-		return p.member.Remove(ctx, removal.Name, removal.Compromised, by)
-	})
+	return p.RemoveSeveral(ctx, []string{removal.Name}, removal.Compromised, r)
+}
+
+// RemoveSeveral is Remove for any number of other machines. One version of the configuration removes
+// all that have no vote, whereas voters go one at a time. If a name is wrong, nothing is changed.
+func (p *Peer) RemoveSeveral(ctx context.Context, names []string, compromised bool, r Request) (view.Removed, error) {
+	return authored(r, func(by records.Author) (view.Removed, error) { return p.member.Remove(ctx, names, compromised, by) })
 }
 
 // Leave removes this peer from the cluster. The peer stops a moment later, with ErrRemoved, and must

@@ -2,11 +2,9 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -33,13 +31,8 @@ func (c *Client) RevokeAndConfirm(ctx context.Context, what string, r conch.Requ
 // RevokeAll revokes all invitations and credentials, and replaces the CA. See conch.Peer.RevokeAll. It
 // fails as Invite does.
 func (c *Client) RevokeAll(ctx context.Context, r conch.Request) (view.Revoked, error) {
-	list, err := ask(ctx, c, conchv1connect.NewMembersClient, conchv1connect.MembersClient.List, new(conchv1.ListInvitationsRequest))
-	if err != nil {
+	if err := c.needsCurrentPeer(ctx, "revoke everything"); err != nil {
 		return view.Revoked{}, err
-	}
-	if list.GetVersion() == 0 {
-		return view.Revoked{}, fmt.Errorf("conch: %w", fault.Errorf(fault.ErrRefusedChange,
-			"the peer at %s runs an earlier version of Conch, which cannot revoke everything: upgrade it, or ask another member", c.Addr()))
 	}
 	answer, err := amend(ctx, c, conchv1connect.MembersClient.Revoke, &conchv1.RevokeRequest{All: true, Author: requester(r)})
 	return viewcodec.DecodeRevoked(answer.GetRevoked()), err

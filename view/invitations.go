@@ -13,6 +13,12 @@ type Invitation struct {
 	Reusable bool `json:"reusable,omitempty"`
 	// Limit is nil unless this is a limited credential.
 	Limit *Limit `json:"limit,omitempty"`
+	// Addrs has the first three addresses in a reusable invitation or a credential, separated by commas.
+	// It is empty if they are unknown, because an earlier release has not recorded them.
+	Addrs string `json:"addrs,omitempty"`
+	// Warning says why those addresses may not be enough, and what to do. It continues a sentence that
+	// begins with the secret.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Limit is what a limited credential allows: see conch.ClientInvite. Its lists are empty if a member
@@ -24,8 +30,10 @@ type Limit struct {
 
 // Removed is the result of removing a member from the cluster.
 type Removed struct {
-	Name    string `json:"name"`
-	Version uint64 `json:"version"` // of the first configuration without the member
+	Name string `json:"name"` // the first of Names
+	// Names lists all that were removed together. A peer of an earlier release leaves it empty.
+	Names   []string `json:"names,omitempty"`
+	Version uint64   `json:"version"` // of the first configuration without the member
 	// Unaware lists the members that have not confirmed the removal. They may accept the removed
 	// machine until they hear from another member.
 	Unaware []string `json:"unaware,omitempty"`

@@ -74,7 +74,7 @@ var alwaysUsed = map[string]string{
 	"init|join":                   "name advertise listen serve dir socket socket-mode site rules admin log-format log-level no-start json",
 	"init":                        "voters replace-after ttl cluster local",
 	"join":                        "invitation-file via no-vote wait",
-	"invite":                      "reusable client list revoke revoke-all new-cluster json",
+	"invite":                      "via reusable client list revoke revoke-all new-cluster json",
 	"remove|leave":                "addr by reason json",
 	"remove":                      "compromised",
 	"leave":                       "dir force yes",

@@ -2457,6 +2457,9 @@ components:
           format: uint32
         author:
           $ref: "#/components/schemas/Author"
+        via:
+          description: "up to three addresses to put first, each HOST or HOST:PORT, separated by commas"
+          type: string
     InviteResponse:
       type: object
       properties:
@@ -2473,6 +2476,9 @@ components:
           type: string
         author:
           $ref: "#/components/schemas/Author"
+        via:
+          description: "as in InviteRequest"
+          type: string
     InviteLimitedClientRequest:
       type: object
       properties:
@@ -2506,7 +2512,7 @@ components:
           items:
             $ref: "#/components/schemas/Invitation"
         version:
-          description: "of the configuration; 0 if the peer is too old to know RevokeRequest.all"
+          description: "of the configuration; 0 if the peer is too old to know the fields all, names and via"
           type: string
           format: uint64
     Invitation:
@@ -2531,6 +2537,12 @@ components:
           format: uint32
         reusable:
           type: boolean
+        addrs:
+          description: "the first three in a reusable invitation or a credential, separated by commas; empty if unknown"
+          type: string
+        warning:
+          description: "why those addresses may not be enough"
+          type: string
         limit:
           description: "absent unless it is a limited credential"
           $ref: "#/components/schemas/CredentialLimit"
@@ -2605,6 +2617,11 @@ components:
           type: boolean
         author:
           $ref: "#/components/schemas/Author"
+        names:
+          description: "several machines, in place of name"
+          type: array
+          items:
+            type: string
     RemoveResponse:
       type: object
       properties:
@@ -2643,6 +2660,11 @@ components:
         newCa:
           description: "the CA was replaced"
           type: boolean
+        names:
+          description: "all that were removed together; name is the first"
+          type: array
+          items:
+            type: string
     GetVotersRequest:
       type: object
     GetVotersResponse:

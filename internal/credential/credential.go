@@ -43,8 +43,8 @@ type Credential struct {
 	Key   []byte
 }
 
-// maxAddrs bounds the addresses in a credential, and in each answer to a keep-alive.
-const maxAddrs = 16
+// MaxAddrs bounds the addresses in a credential, and in each answer to a keep-alive.
+const MaxAddrs = 16
 
 // Addrs returns where the members of a cluster serve clients. The voters come first, because other
 // members come and go more often.
@@ -60,7 +60,7 @@ func Addrs(c algo.Configuration) []string {
 		}
 	}
 	all := slices.Concat(voters, others)
-	return all[:min(len(all), maxAddrs)]
+	return all[:min(len(all), MaxAddrs)]
 }
 
 // Format keeps the key out of logs and errors.

@@ -1,6 +1,7 @@
 package join
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"time"
@@ -8,17 +9,22 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/rights"
 	"github.com/conchlock/conch/internal/voters"
 	"github.com/conchlock/conch/view"
 )
 
+// defaultClientPort is where members serve clients unless they are told otherwise.
+const defaultClientPort = "7420"
+
 // ClientInvite is conch.ClientInvite.
 type ClientInvite struct {
 	Name   string
 	Rights []string
 	Locks  []string
+	Via    string
 }
 
 // InviteClient returns a new credential once the voters have agreed on it. The client's private key
@@ -37,13 +43,19 @@ func (m *Member) InviteClient(ctx context.Context, o ClientInvite, by records.Au
 	if older := m.cluster.Load().Survey().Older(); limit != nil && len(older) > 0 {
 		return "", refuseChange("a limited credential would not work on %s: upgrade Conch there first", algo.JoinNames(older))
 	}
-	key := privateKey{certs.NewKey()}
+	via, err := parseVia(o.Via, cmp.Or(m.Info().ClientAddr, ":"+defaultClientPort))
+	if err != nil {
+		return "", err
+	}
+	key, dead := privateKey{certs.NewKey()}, m.cluster.Load().Survey().DeadKeys()
 	client := algo.Client{Name: o.Name, Key: certs.PinOf(key.Public(), limit.Encode()), Created: time.Now().Unix(), Rights: limit.Encode()}
 	var made credential.Credential
 	err = m.list(ctx, by, func(c algo.Configuration) (algo.Configuration, error) {
+		addrs := invite.Prefer(via, credential.Addrs(living(c, dead)), credential.MaxAddrs)
+		client.Addrs, client.Named = voters.Advice(addrs, via)
 		next, err := voters.AddClient(c, client)
 		if err == nil {
-			made, err = m.credential(c, client, key)
+			made, err = m.credential(c, client, key, addrs)
 		}
 		return next, err
 	})
@@ -53,7 +65,7 @@ func (m *Member) InviteClient(ctx context.Context, o ClientInvite, by records.Au
 	return made.Encode(), nil
 }
 
-func (m *Member) credential(c algo.Configuration, client algo.Client, key privateKey) (made credential.Credential, err error) {
+func (m *Member) credential(c algo.Configuration, client algo.Client, key privateKey, addrs []string) (made credential.Credential, err error) {
 	k := m.ownKeys()
 	signer, ok := k.authority(c.CA)
 	if !ok {
@@ -67,7 +79,7 @@ func (m *Member) credential(c algo.Configuration, client algo.Client, key privat
 	if err != nil {
 		return made, err
 	}
-	made = credential.Credential{Addrs: credential.Addrs(c), Cert: cert.Certificate[0], CA: cert.Certificate[1]}
+	made = credential.Credential{Addrs: addrs, Cert: cert.Certificate[0], CA: cert.Certificate[1]}
 	made.Key, err = x509.MarshalPKCS8PrivateKey(key.PrivateKey)
 	return made, err
 }

@@ -74,10 +74,17 @@ func TestDeadMembersCostNoHold(t *testing.T) {
 		for _, name := range []string{"a", "c", "d"} {
 			holds = append(holds, must(w.peers[name].Mutex(name).Lock(t.Context())))
 		}
-		w.addGhosts(500)
+		ghosts := w.addGhosts(500)
 		w.pass(replaceAfter)
 		must(w.peers["b"].Leave(t.Context(), by()))
 		w.awaitVoters("a", "[a c d]")
+		before := w.config("a").Version
+		if _, err := w.peers["a"].RemoveSeveral(t.Context(), append(ghosts, "nobody"), false, by()); err == nil {
+			t.Error("a wrong name was accepted")
+		}
+		if r := must(w.peers["a"].RemoveSeveral(t.Context(), ghosts, false, by())); r.Version != before+1 || len(w.config("a").Members) != 3 {
+			t.Errorf("after %d versions, %d members are left", r.Version-before, len(w.config("a").Members))
+		}
 		w.pass(2 * conch.DefaultTTL)
 		for _, h := range holds {
 			if err := context.Cause(h.Context()); err != nil {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -17,6 +18,7 @@ import (
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/voters"
 )
 
 // Enter returns the member of a disk. If there is none yet, it joins with the invitation first, and
@@ -247,7 +249,11 @@ func (e *entrant) found(ca privateKey, first *invite.Invitation, uses uint32) er
 	c.CA = ca.fingerprint()
 	used := ""
 	if first != nil {
-		c.Invitations, used = []algo.Invitation{listing(*first, uses)}, first.ID()
+		var via []string
+		if !slices.Contains(first.Addrs, e.keys.Addr) { // The hosts of a founding file go by other names than their members.
+			via = first.Addrs
+		}
+		c.Invitations, used = []algo.Invitation{listing(*first, uses, via)}, first.ID()
 	}
 	c.Members = []algo.Member{{
 		Name: algo.PeerName(e.keys.Name), Addr: e.keys.Addr, ClientAddr: e.keys.ClientAddr, Votes: true, ID: id, Key: e.keys.Key.fingerprint(),
@@ -262,9 +268,10 @@ func (e *entrant) found(ca privateKey, first *invite.Invitation, uses uint32) er
 }
 
 // listing returns what the configuration says about an invitation.
-func listing(i invite.Invitation, uses uint32) algo.Invitation {
+func listing(i invite.Invitation, uses uint32, via []string) algo.Invitation {
 	if i.Reusable() {
-		return algo.Invitation{Key: i.Fingerprint(), Created: i.Created.Unix(), Reusable: true}
+		addrs, named := voters.Advice(i.Addrs, via)
+		return algo.Invitation{Key: i.Fingerprint(), Created: i.Created.Unix(), Reusable: true, Addrs: addrs, Named: named}
 	}
 	return algo.Invitation{Key: i.Fingerprint(), Created: i.Created.Unix(), Expires: i.Expires().Unix(), Uses: uses}
 }

@@ -2,6 +2,7 @@ package join
 
 import (
 	"context"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -35,6 +36,7 @@ func refuseChange(format string, args ...any) error {
 type Invite struct {
 	Reusable bool
 	Uses     int
+	Via      string
 }
 
 // Invite returns a new invitation once the voters have agreed on it.
@@ -49,12 +51,17 @@ func (m *Member) Invite(ctx context.Context, o Invite, by records.Author) (strin
 	case o.Reusable && o.Uses > 0:
 		return "", refuseChange("a reusable invitation admits any number of machines, so give it no number")
 	}
+	via, err := parseVia(o.Via, m.Info().Addr)
+	if err != nil {
+		return "", err
+	}
 	var made *invite.Invitation
-	err := m.list(ctx, by, func(c algo.Configuration) (algo.Configuration, error) {
+	dead := m.cluster.Load().Survey().DeadKeys()
+	err = m.list(ctx, by, func(c algo.Configuration) (algo.Configuration, error) {
 		if made == nil || made.CA != c.CA {
-			made = new(invite.New(m.addrs(c), c.CA, o.Reusable, time.Now()))
+			made = new(invite.New(invite.Prefer(via, m.addrs(living(c, dead)), invitedAddrs), c.CA, o.Reusable, time.Now()))
 		}
-		return voters.AddInvitation(c, listing(*made, uint32(max(o.Uses, 1))), time.Now())
+		return voters.AddInvitation(c, listing(*made, uint32(max(o.Uses, 1)), via), time.Now())
 	})
 	if err != nil {
 		return "", err
@@ -73,8 +80,23 @@ func (m *Member) addrs(c algo.Configuration) []string {
 			spares = append(spares, other.Addr)
 		}
 	}
-	all := slices.DeleteFunc(slices.Concat([]string{own.Addr}, voters, spares), func(addr string) bool { return addr == "" })
-	return all[:min(len(all), invitedAddrs)]
+	return slices.DeleteFunc(slices.Concat([]string{own.Addr}, voters, spares), func(addr string) bool { return addr == "" })
+}
+
+// living returns a configuration without the dead members, whose addresses are of no use in a secret.
+func living(c algo.Configuration, dead []algo.Key) algo.Configuration {
+	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(o algo.Member) bool { return slices.Contains(dead, o.Key) })
+	return c
+}
+
+// parseVia reads the addresses that an operator wants in a secret. Their default port is that of own.
+func parseVia(text, own string) ([]string, error) {
+	_, port, _ := net.SplitHostPort(own)
+	via, err := invite.ParseVia(text, port)
+	if err != nil {
+		return nil, refuseChange("--via: %v", err)
+	}
+	return via, nil
 }
 
 // Invitations lists the invitations that still admit machines, and then the clients.
@@ -82,9 +104,13 @@ func (m *Member) Invitations() ([]view.Invitation, error) {
 	if m == nil {
 		return nil, errUnpinned
 	}
-	c, list := m.Configuration(), []view.Invitation{}
+	s, list := m.cluster.Load().Survey(), []view.Invitation{}
+	c, warnings := s.Configuration, make(map[algo.Key]string)
+	for key, stale := range s.Stale() {
+		warnings[key] = stale.String()
+	}
 	for _, i := range c.Invitations {
-		v := view.Invitation{ID: i.Key.ID(), Created: time.Unix(i.Created, 0).UTC(), Reusable: i.Reusable}
+		v := view.Invitation{ID: i.Key.ID(), Created: time.Unix(i.Created, 0).UTC(), Reusable: i.Reusable, Addrs: i.Addrs, Warning: warnings[i.Key]}
 		if !i.Reusable {
 			v.Expires, v.Uses = time.Unix(i.Expires, 0).UTC(), int(i.Uses)
 		}
@@ -93,7 +119,10 @@ func (m *Member) Invitations() ([]view.Invitation, error) {
 		}
 	}
 	for _, client := range c.Clients {
-		list = append(list, view.Invitation{ID: client.Key.ID(), Client: client.Name, Created: time.Unix(client.Created, 0).UTC(), Limit: limitOf(client)})
+		list = append(list, view.Invitation{
+			ID: client.Key.ID(), Client: client.Name, Created: time.Unix(client.Created, 0).UTC(), Limit: limitOf(client),
+			Addrs: client.Addrs, Warning: warnings[client.Key],
+		})
 	}
 	return list, m.cluster.Load().Node.Err()
 }
@@ -103,23 +132,31 @@ func (m *Member) Leave(ctx context.Context, by records.Author) (view.Removed, er
 	if m == nil {
 		return view.Removed{}, errUnpinned
 	}
-	return m.Remove(ctx, m.ownKeys().Name, false, by)
+	return m.Remove(ctx, []string{m.ownKeys().Name}, false, by)
 }
 
-// Remove deletes a member's key. If the member is compromised, the same version replaces the CA and
+// Remove deletes the keys of members. If they are compromised, the last version replaces the CA and
 // revokes all invitations and credentials.
-func (m *Member) Remove(ctx context.Context, name string, compromised bool, by records.Author) (view.Removed, error) {
+func (m *Member) Remove(ctx context.Context, names []string, compromised bool, by records.Author) (view.Removed, error) {
 	if m == nil {
 		return view.Removed{}, errUnpinned
 	}
-	removal := voters.Removal{Name: algo.PeerName(name)}
-	if invite.Looks(name) || removal.Name.Check() != nil { // A secret must not be repeated.
-		return view.Removed{}, refuseChange("that is not the name of a member: conch voters lists them")
+	var removal voters.Removal
+	for _, name := range names {
+		if invite.Looks(name) || algo.PeerName(name).Check() != nil { // A secret must not be repeated.
+			return view.Removed{}, refuseChange("that is not the name of a member: conch voters lists them")
+		}
+		removal.Names = append(removal.Names, algo.PeerName(name))
 	}
-	self := name == m.ownKeys().Name
+	name := m.ownKeys().Name
+	self := slices.Contains(names, name)
 	switch {
+	case len(names) == 0:
+		return view.Removed{}, refuseChange("name a member: conch voters lists them")
 	case self && compromised:
 		return view.Removed{}, refuseChange("%s would make the new CA, and so would know its key: remove it at another member", name)
+	case self && len(names) > 1:
+		return view.Removed{}, refuseChange("%s is this machine: remove the others first, and then run conch leave", name)
 	case self:
 		m.leaving.Add(1)
 		defer m.leaving.Add(-1)
@@ -129,7 +166,7 @@ func (m *Member) Remove(ctx context.Context, name string, compromised bool, by r
 			return view.Removed{}, err
 		}
 	}
-	if _, listed := m.Configuration().Member(removal.Name); listed || !self { // Leave may be repeated.
+	if _, listed := m.Configuration().Member(algo.PeerName(name)); listed || !self { // Leave may be repeated.
 		if _, err := m.cluster.Load().Remove(ctx, removal, by, func(view.Step) {}); err != nil {
 			return view.Removed{}, err
 		}
@@ -141,7 +178,7 @@ func (m *Member) Remove(ctx context.Context, name string, compromised bool, by r
 		return view.Removed{}, fault.Errorf(fault.ErrUndecided, "%s is no member in version %d, but too few of the voters have confirmed that. "+
 			"Start the voters that are down, and leave this peer running: it stops by itself when they know", name, c.Version)
 	}
-	result := view.Removed{Name: name, Version: c.Version, NewCA: compromised, Unaware: m.unaware(ctx, m.others(c), c.Version, compromised)}
+	result := view.Removed{Name: names[0], Names: names, Version: c.Version, NewCA: compromised, Unaware: m.unaware(ctx, m.others(c), c.Version, compromised)}
 	for _, i := range c.Invitations {
 		if i.Reusable {
 			result.Reusable = append(result.Reusable, i.Key.ID())

@@ -56,7 +56,7 @@ func asOwner[T any](ctx context.Context, m *members, author *conchv1.Author, cha
 // Invite implements conchv1connect.MembersHandler.
 func (m *members) Invite(ctx context.Context, r *conchv1.InviteRequest) (*conchv1.InviteResponse, error) {
 	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.InviteResponse, error) {
-		text, err := m.member.Invite(ctx, joining.Invite{Reusable: r.GetReusable(), Uses: int(r.GetUses())}, by)
+		text, err := m.member.Invite(ctx, joining.Invite{Reusable: r.GetReusable(), Uses: int(r.GetUses()), Via: r.GetVia()}, by)
 		return &conchv1.InviteResponse{Invitation: text, Id: idOf(text)}, err
 	})
 }
@@ -74,7 +74,7 @@ func (m *members) InviteLimitedClient(ctx context.Context, r *conchv1.InviteLimi
 
 func (m *members) inviteClient(ctx context.Context, r *conchv1.InviteClientRequest, may, locks []string) (*conchv1.InviteClientResponse, error) {
 	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.InviteClientResponse, error) {
-		text, err := m.member.InviteClient(ctx, joining.ClientInvite{Name: r.GetName(), Rights: may, Locks: locks}, by)
+		text, err := m.member.InviteClient(ctx, joining.ClientInvite{Name: r.GetName(), Rights: may, Locks: locks, Via: r.GetVia()}, by)
 		return &conchv1.InviteClientResponse{Credential: text, Id: idOf(text)}, err
 	})
 }
@@ -118,7 +118,11 @@ func (m *members) revoke(ctx context.Context, r *conchv1.RevokeRequest, by recor
 // Remove implements conchv1connect.MembersHandler.
 func (m *members) Remove(ctx context.Context, r *conchv1.RemoveRequest) (*conchv1.RemoveResponse, error) {
 	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.RemoveResponse, error) {
-		removed, err := m.member.Remove(ctx, r.GetName(), r.GetCompromised(), by)
+		names := r.GetNames()
+		if r.GetName() != "" {
+			names = append([]string{r.GetName()}, names...)
+		}
+		removed, err := m.member.Remove(ctx, names, r.GetCompromised(), by)
 		return &conchv1.RemoveResponse{Removed: viewcodec.EncodeRemoved(removed)}, err
 	})
 }

@@ -202,13 +202,24 @@ func TestPlanRemoval(t *testing.T) {
 		{"a b?", "a", "a b; b", "a b; b"},
 		{"a", "a", "! the last voter", "! the last voter"},
 		{"a b c", "x", "", "a b c"},
+		{"a b c d?- e?- f?", "d e f", "a b c", "a b c"},
+		{"a b c- d?- e?", "c d", "a b e?", "a b e?"},
+		{"a b c d? e? f?", "b c d", "a b c d? e f?; a c e f?; a c e f; a e f", "a c e? f?; a e? f?"},
+		{"a b c-", "b c", "a b; a", "a b; a"},
 	} {
 		for newCA, want := range map[algo.Key]string{{}: c.want, keyOf("new CA"): c.compromised} {
 			s := surveyOf("pinned " + c.members)
 			s.Configuration = invited(c.members)
-			steps, err := PlanRemoval(s, Removal{Name: algo.PeerName(c.name), NewCA: newCA})
+			var names []algo.PeerName
+			for name := range strings.FieldsSeq(c.name) {
+				names = append(names, algo.PeerName(name))
+			}
+			steps, err := PlanRemoval(s, Removal{Names: names, NewCA: newCA})
 			if got := outcome(t, steps, err); !matches(got, want) {
 				t.Errorf("%s without %s, new CA %s: got %q, want %q", c.members, c.name, newCA.ID(), got, want)
+			}
+			if len(steps) > 1 && steps[len(steps)-2].Next.CA != s.CA {
+				t.Errorf("%s without %s: the CA is replaced before the last step", c.members, c.name)
 			}
 			policy := s.Policy
 			if newCA != (algo.Key{}) {

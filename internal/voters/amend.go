@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/view"
@@ -78,61 +76,6 @@ func (s *Survey) needsPins() error {
 		return nil
 	}
 	return fault.Errorf(fault.ErrUnmanaged, "this cluster was not made with conch init, so it has no invitations and no automatic changes: use conch voters to change its members")
-}
-
-// Removal takes a member off the list of a cluster that pins keys, which locks it out.
-type Removal struct {
-	Name algo.PeerName
-	// NewCA is set if the member is compromised. It replaces the CA, and all invitations and clients
-	// are revoked, in the version that removes the member. That also works for a former member.
-	NewCA algo.Key
-}
-
-// Remove takes the steps of a removal, and returns the configuration after them. The member may be
-// this peer. Its errors are those of Change.
-func (c *Cluster) Remove(ctx context.Context, r Removal, by records.Author, progress func(view.Step)) (view.Voters, error) {
-	s := c.Survey()
-	// A typing error must not replace the CA and leave the compromised machine a member.
-	former := r.NewCA != algo.Key{} && slices.Contains(c.Node.Former(), r.Name)
-	if _, member := s.Member(r.Name); s.PinsKeys() && !member && !former {
-		return view.Voters{}, refuse("%s is not a member: conch voters lists them", r.Name)
-	}
-	names := []algo.PeerName{r.Name}
-	if m, _ := s.Member(r.Name); m.Votes && !s.votes() { // Two members without a vote have no link otherwise.
-		names = append(names, s.candidates()[:min(len(s.candidates()), membership.MaxWantVoters)]...)
-	}
-	defer c.reach(ctx, names...)()
-	return c.follow(ctx, 0, func(s Survey) ([]Step, error) { return PlanRemoval(s, r) }, by, progress)
-}
-
-// PlanRemoval returns the steps that are left of a removal. A voter that runs first hands its vote
-// to a spare, if there is one. A compromised one goes at once, unless that would cost the majority.
-func PlanRemoval(s Survey, r Removal) ([]Step, error) {
-	m, member := s.Member(r.Name)
-	compromised := r.NewCA != algo.Key{}
-	if err := s.needsPins(); err != nil || !member && (!compromised || s.CA == r.NewCA) {
-		return nil, err
-	}
-	if err := s.changeable(); err != nil {
-		return nil, err
-	}
-	s.Peers = maps.Clone(s.Peers)
-	p := &planner{Survey: s}
-	needed := s.survives(without(s.Configuration, r.Name)) < 0
-	wanted := !compromised && s.state(m) == view.MemberUp && len(s.Voters())%2 == 1
-	if spares := s.spares(); m.Votes && len(spares) > 0 && (needed || wanted) {
-		p.vote(spares[0])
-	}
-	next := without(p.Configuration, r.Name)
-	text := fmt.Sprintf("%s is removed", r.Name)
-	if compromised {
-		next = RevokeAll(next, r.NewCA)
-		text += ", the CA is replaced, and all invitations and clients are revoked"
-	}
-	if p.step(view.StepRemove, r.Name, next, text); p.err != nil {
-		return nil, p.err
-	}
-	return p.steps, nil
 }
 
 // amendment says what a version changes about the members and keys. It shows only IDs.

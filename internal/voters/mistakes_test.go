@@ -16,6 +16,7 @@ func TestMistakes(t *testing.T) {
 		{"a member's name needs no invitation", "Admit", "admit", "!c.Pins(algo.MemberKey, string(j.Name), j.Key)", "!known"},
 		{"a vote outlives its key", "Admit", "admit", "NoVote: noVote", "NoVote: noVote, Votes: m.Votes"},
 		{"two voters rejoin in one version", "Admit", "Admit", "len(c.Voters())-1", "0"},
+		{"a compromised member is still listed with the new CA", "PlanRemoval", "planner.expel", "compromised && last", "compromised"},
 		{"credentials outlive a compromise", "PlanRemoval", "RevokeAll", "newCA, nil, nil", "newCA, nil, c.Clients"},
 		{"a vote that was removed by hand is given back", "PlanWithPinnedKeys", "planner.demoted", "p.PinsKeys()", "false"},
 	} {

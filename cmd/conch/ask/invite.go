@@ -27,7 +27,7 @@ type inviteOptions struct {
 	ownerOptions
 	reusable, list, pem, newCluster bool
 	revokeAll                       bool
-	client, revoke                  string
+	client, revoke, via             string
 	rights, locks                   []string
 }
 
@@ -74,25 +74,32 @@ func Invite() *cobra.Command {
 	f.StringVar(&o.client, "client", "", "print a credential for the remote client with this name; rules know it as program:NAME")
 	f.StringSliceVar(&o.rights, "rights", nil, "with --client: what the client may do, of see, take, ask, end and voters; each includes see")
 	f.StringSliceVar(&o.locks, "locks", nil, "with --rights: only for these locks, each a name or a prefix followed by * (default: all locks)")
+	f.StringVar(&o.via, "via", "", "addresses to put first, such as a DNS name for the members or their future addresses: HOST or HOST:PORT, separated by commas")
 	f.BoolVar(&o.pem, "pem", false, "with --client: print the certificate, its key and the CA's certificate as one PEM file, for Prometheus or curl")
 	f.BoolVar(&o.list, "list", false, "list the open invitations and the clients")
 	f.StringVar(&o.revoke, "revoke", "", "withdraw the invitation or credential with this ID, or all credentials of the client with this name; - reads the secret itself from the standard input")
 	f.BoolVar(&o.revokeAll, "revoke-all", false, "withdraw all invitations and credentials, and replace the CA; members stay, and remote clients lose their locks")
 	f.BoolVar(&o.newCluster, "new-cluster", false, "print a founding file for the hosts in the arguments, each HOST or HOST:PORT")
 	cmd.MarkFlagsMutuallyExclusive("reusable", "client", "list", "revoke", "revoke-all", "new-cluster")
+	for _, flag := range []string{"list", "revoke", "revoke-all", "new-cluster"} {
+		cmd.MarkFlagsMutuallyExclusive("via", flag)
+	}
 	cmd.Annotations = map[string]string{exit.Everyday: "client rights locks reusable list revoke new-cluster"}
 	return cmd
 }
 
 func (o *inviteOptions) check(cmd *cobra.Command, args []string) error {
 	// An empty name is usually an unset variable. It must not turn into an invitation for a machine.
-	for flag, value := range map[string]string{"client": o.client, "revoke": o.revoke} {
+	for flag, value := range map[string]string{"client": o.client, "revoke": o.revoke, "via": o.via} {
 		if cmd.Flags().Changed(flag) && value == "" {
 			return fmt.Errorf("--%s needs a value", flag)
 		}
 	}
 	if err := noSecrets(slices.Concat(args, o.rights, o.locks, []string{o.client})...); err != nil {
 		return err
+	}
+	if _, err := invite.ParseVia(o.via, invite.DefaultPort); err != nil {
+		return fmt.Errorf("--via: %w", err)
 	}
 	switch {
 	case noSecrets(o.revoke) != nil:
@@ -150,10 +157,11 @@ func (o *inviteOptions) run(cmd *cobra.Command, c *client.Client) error {
 	case o.client != "":
 		return o.inviteClient(cmd, c)
 	}
-	text, err := c.Invite(ctx, conch.Invite{Reusable: o.reusable}, o.request)
+	text, err := c.Invite(ctx, conch.Invite{Reusable: o.reusable, Via: o.via}, o.request)
 	if err != nil {
 		return err
 	}
+	defer warnIfStale(cmd, c, text)
 	hint := "Within an hour, run this on the other machine: conch join INVITATION"
 	if o.reusable {
 		hint = "Put this invitation in a file on each machine, and run: conch join --invitation-file FILE"
@@ -162,10 +170,11 @@ func (o *inviteOptions) run(cmd *cobra.Command, c *client.Client) error {
 }
 
 func (o *inviteOptions) inviteClient(cmd *cobra.Command, c *client.Client) error {
-	text, err := c.InviteClientWith(cmd.Context(), conch.ClientInvite{Name: o.client, Rights: o.rights, Locks: o.locks}, o.request)
+	text, err := c.InviteClientWith(cmd.Context(), conch.ClientInvite{Name: o.client, Rights: o.rights, Locks: o.locks, Via: o.via}, o.request)
 	if err != nil {
 		return err
 	}
+	defer warnIfStale(cmd, c, text)
 	if !o.pem {
 		return o.print(cmd, "credential", text, "Give this to the client in "+credential.Env+". It cannot be shown again.")
 	}
@@ -174,6 +183,15 @@ func (o *inviteOptions) inviteClient(cmd *cobra.Command, c *client.Client) error
 		return err
 	}
 	return o.print(cmd, "pem", strings.TrimSpace(string(parsed.PEM())), "Use this file as the certificate, the key and the CA. The server's name is conch.")
+}
+
+// warnIfStale says so if a new secret depends on one member. The secret works, so an error is not reported.
+func warnIfStale(cmd *cobra.Command, c *client.Client, secret string) {
+	id, _ := conch.SecretID(secret)
+	list, _ := exit.Within(cmd.Context(), c.Invitations)
+	if i := slices.IndexFunc(list, func(i view.Invitation) bool { return i.ID == id }); i >= 0 {
+		show.Stale(show.Fit(cmd.ErrOrStderr()), list[i])
+	}
 }
 
 // found prints a founding file.

@@ -9,6 +9,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -57,11 +59,16 @@ func (f *founder) write(name, text string) string {
 	return path
 }
 
-// run runs a command at the socket that must succeed, and print only on stdout.
+// run runs a command at the socket that must succeed. It may print on stderr only the warning that a
+// credential names just this machine, and then it has to.
 func (f *founder) run(args ...string) string {
 	f.t.Helper()
 	code, out, stderr := runConch(f.t, append(args, "--addr", f.socket)...)
-	if code != exit.OK || stderr != "" {
+	want := "^$"
+	if slices.Contains(args, "--client") {
+		want = `^WARNING: the credential \w+ of \w+ may fail while one machine is down.*--via NAME\n$`
+	}
+	if code != exit.OK || !regexp.MustCompile(want).MatchString(stderr) {
 		f.t.Fatalf("conch %s: exit %d: %s", args, code, stderr)
 	}
 	return out

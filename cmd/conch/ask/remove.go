@@ -3,6 +3,7 @@ package ask
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -80,23 +81,29 @@ func (o *ownerOptions) owning(run func(*cobra.Command, *client.Client) error) fu
 // Remove returns conch remove.
 func Remove() *cobra.Command {
 	var o ownerOptions
-	var removal conch.Removal
+	var names []string
+	var compromised bool
 	cmd := &cobra.Command{
-		Use:   "remove NAME",
+		Use:   "remove NAME...",
 		Short: "Take a machine out of the cluster, and lock it out",
-		Long: "Take a machine out of the cluster, and lock it out. A spare takes its vote, if there is one.\n" +
+		Long: "Take machines out of the cluster, and lock them out. A spare takes a vote, if there is one.\n" +
 			"The command names the members that do not know yet, and the reusable invitations with which\n" +
 			"the machine could join again.\n\n" +
 			"A former member still has the key of the CA. That gives it no access, but lets it pose as the\n" +
 			"cluster to clients and to machines that join. If you do not trust it, use --compromised.\n\n" + ownerHelp,
-		Example: "  conch remove web3\n  conch remove web3 --compromised",
-		Args: cobra.MatchAll(func(_ *cobra.Command, args []string) error { return noSecrets(args...) }, exit.Args("a machine"), o.checkAuthor,
+		Example: "  conch remove web3 web4\n  conch remove web3 --compromised",
+		Args: cobra.MatchAll(func(_ *cobra.Command, args []string) error { return noSecrets(args...) }, exit.ArgsUpTo(exit.Many, "a machine"), o.checkAuthor,
 			func(_ *cobra.Command, args []string) error {
-				removal.Name = args[0]
-				return algo.PeerName(args[0]).Check()
+				names = slices.Compact(slices.Sorted(slices.Values(args)))
+				for _, name := range names {
+					if err := algo.PeerName(name).Check(); err != nil {
+						return err
+					}
+				}
+				return nil
 			}),
 		RunE: o.owning(func(cmd *cobra.Command, c *client.Client) error {
-			removed, err := c.Remove(cmd.Context(), removal, o.request)
+			removed, err := c.RemoveSeveral(cmd.Context(), names, compromised, o.request)
 			if err != nil {
 				return err
 			}
@@ -104,7 +111,7 @@ func Remove() *cobra.Command {
 		}),
 	}
 	o.add(cmd)
-	cmd.Flags().BoolVar(&removal.Compromised, "compromised", false, "also replace the CA, and revoke all invitations and client credentials; this works for a former member, too")
+	cmd.Flags().BoolVar(&compromised, "compromised", false, "also replace the CA, and revoke all invitations and client credentials; this works for a former member, too")
 	return cmd
 }
 

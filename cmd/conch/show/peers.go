@@ -45,6 +45,7 @@ func health(out io.Writer, s *conch.Status) {
 		if h.Local {
 			fmt.Fprintf(out, "this is %s\n", h.Summary())
 		}
+		warnings(out, h)
 		return
 	}
 	fmt.Fprintf(out, "locks can be acquired: %s\n", s.Summary())
@@ -57,6 +58,10 @@ func health(out io.Writer, s *conch.Status) {
 			fmt.Fprintf(out, "WARNING: voter %s does not vote: %s\n", v.Name, v.Reason)
 		}
 	}
+	warnings(out, h)
+}
+
+func warnings(out io.Writer, h view.Health) {
 	for _, warning := range h.Warnings {
 		fmt.Fprintf(out, "WARNING: %s\n", warning)
 	}

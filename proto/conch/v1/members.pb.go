@@ -29,6 +29,7 @@ type InviteRequest struct {
 	Reusable      bool                   `protobuf:"varint,1,opt,name=reusable,proto3" json:"reusable,omitempty"` // it admits any number of machines until it is revoked
 	Uses          uint32                 `protobuf:"varint,2,opt,name=uses,proto3" json:"uses,omitempty"`         // how many machines it admits otherwise; 0 means one
 	Author        *Author                `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	Via           string                 `protobuf:"bytes,4,opt,name=via,proto3" json:"via,omitempty"` // up to three addresses to put first, each HOST or HOST:PORT, separated by commas
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -82,6 +83,13 @@ func (x *InviteRequest) GetAuthor() *Author {
 		return x.Author
 	}
 	return nil
+}
+
+func (x *InviteRequest) GetVia() string {
+	if x != nil {
+		return x.Via
+	}
+	return ""
 }
 
 type InviteResponse struct {
@@ -140,6 +148,7 @@ type InviteClientRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // the rules know the client as program:NAME
 	Author        *Author                `protobuf:"bytes,2,opt,name=author,proto3" json:"author,omitempty"`
+	Via           string                 `protobuf:"bytes,3,opt,name=via,proto3" json:"via,omitempty"` // as in InviteRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -186,6 +195,13 @@ func (x *InviteClientRequest) GetAuthor() *Author {
 		return x.Author
 	}
 	return nil
+}
+
+func (x *InviteClientRequest) GetVia() string {
+	if x != nil {
+		return x.Via
+	}
+	return ""
 }
 
 type InviteLimitedClientRequest struct {
@@ -339,7 +355,7 @@ func (*ListInvitationsRequest) Descriptor() ([]byte, []int) {
 type ListInvitationsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Invitations   []*Invitation          `protobuf:"bytes,1,rep,name=invitations,proto3" json:"invitations,omitempty"`
-	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // of the configuration; 0 if the peer is too old to know RevokeRequest.all
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // of the configuration; 0 if the peer is too old to know the fields all, names and via
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -397,7 +413,9 @@ type Invitation struct {
 	Expires       *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expires,proto3" json:"expires,omitempty"` // absent if it lasts until it is revoked
 	Uses          uint32                 `protobuf:"varint,5,opt,name=uses,proto3" json:"uses,omitempty"`      // how many more machines it admits, unless it is reusable
 	Reusable      bool                   `protobuf:"varint,6,opt,name=reusable,proto3" json:"reusable,omitempty"`
-	Limit         *CredentialLimit       `protobuf:"bytes,20,opt,name=limit,proto3" json:"limit,omitempty"` // absent unless it is a limited credential
+	Addrs         string                 `protobuf:"bytes,7,opt,name=addrs,proto3" json:"addrs,omitempty"`     // the first three in a reusable invitation or a credential, separated by commas; empty if unknown
+	Warning       string                 `protobuf:"bytes,8,opt,name=warning,proto3" json:"warning,omitempty"` // why those addresses may not be enough
+	Limit         *CredentialLimit       `protobuf:"bytes,20,opt,name=limit,proto3" json:"limit,omitempty"`    // absent unless it is a limited credential
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -472,6 +490,20 @@ func (x *Invitation) GetReusable() bool {
 		return x.Reusable
 	}
 	return false
+}
+
+func (x *Invitation) GetAddrs() string {
+	if x != nil {
+		return x.Addrs
+	}
+	return ""
+}
+
+func (x *Invitation) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
 }
 
 func (x *Invitation) GetLimit() *CredentialLimit {
@@ -737,6 +769,7 @@ type RemoveRequest struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Compromised   bool                   `protobuf:"varint,2,opt,name=compromised,proto3" json:"compromised,omitempty"` // also replace the CA, and revoke all invitations and credentials
 	Author        *Author                `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	Names         []string               `protobuf:"bytes,4,rep,name=names,proto3" json:"names,omitempty"` // several machines, in place of name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -788,6 +821,13 @@ func (x *RemoveRequest) GetCompromised() bool {
 func (x *RemoveRequest) GetAuthor() *Author {
 	if x != nil {
 		return x.Author
+	}
+	return nil
+}
+
+func (x *RemoveRequest) GetNames() []string {
+	if x != nil {
+		return x.Names
 	}
 	return nil
 }
@@ -932,6 +972,7 @@ type Removed struct {
 	Unaware       []string               `protobuf:"bytes,3,rep,name=unaware,proto3" json:"unaware,omitempty"`           // the members that are not known to have that version yet
 	Reusable      []string               `protobuf:"bytes,4,rep,name=reusable,proto3" json:"reusable,omitempty"`         // the IDs of the reusable invitations
 	NewCa         bool                   `protobuf:"varint,5,opt,name=new_ca,json=newCa,proto3" json:"new_ca,omitempty"` // the CA was replaced
+	Names         []string               `protobuf:"bytes,6,rep,name=names,proto3" json:"names,omitempty"`               // all that were removed together; name is the first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1001,23 +1042,32 @@ func (x *Removed) GetNewCa() bool {
 	return false
 }
 
+func (x *Removed) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
 var File_conch_v1_members_proto protoreflect.FileDescriptor
 
 const file_conch_v1_members_proto_rawDesc = "" +
 	"\n" +
-	"\x16conch/v1/members.proto\x12\bconch.v1\x1a\x16conch/v1/records.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"i\n" +
+	"\x16conch/v1/members.proto\x12\bconch.v1\x1a\x16conch/v1/records.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"{\n" +
 	"\rInviteRequest\x12\x1a\n" +
 	"\breusable\x18\x01 \x01(\bR\breusable\x12\x12\n" +
 	"\x04uses\x18\x02 \x01(\rR\x04uses\x12(\n" +
-	"\x06author\x18\x03 \x01(\v2\x10.conch.v1.AuthorR\x06author\"@\n" +
+	"\x06author\x18\x03 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x10\n" +
+	"\x03via\x18\x04 \x01(\tR\x03via\"@\n" +
 	"\x0eInviteResponse\x12\x1e\n" +
 	"\n" +
 	"invitation\x18\x01 \x01(\tR\n" +
 	"invitation\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\tR\x02id\"S\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\"e\n" +
 	"\x13InviteClientRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12(\n" +
-	"\x06author\x18\x02 \x01(\v2\x10.conch.v1.AuthorR\x06author\"\x81\x01\n" +
+	"\x06author\x18\x02 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x10\n" +
+	"\x03via\x18\x03 \x01(\tR\x03via\"\x81\x01\n" +
 	"\x1aInviteLimitedClientRequest\x125\n" +
 	"\x06client\x18\x01 \x01(\v2\x1d.conch.v1.InviteClientRequestR\x06client\x12\x16\n" +
 	"\x06rights\x18\x02 \x03(\tR\x06rights\x12\x14\n" +
@@ -1030,7 +1080,7 @@ const file_conch_v1_members_proto_rawDesc = "" +
 	"\x16ListInvitationsRequest\"k\n" +
 	"\x17ListInvitationsResponse\x126\n" +
 	"\vinvitations\x18\x01 \x03(\v2\x14.conch.v1.InvitationR\vinvitations\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\x04R\aversion\"\x81\x02\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\"\xb1\x02\n" +
 	"\n" +
 	"Invitation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -1038,7 +1088,9 @@ const file_conch_v1_members_proto_rawDesc = "" +
 	"\acreated\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\acreated\x124\n" +
 	"\aexpires\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aexpires\x12\x12\n" +
 	"\x04uses\x18\x05 \x01(\rR\x04uses\x12\x1a\n" +
-	"\breusable\x18\x06 \x01(\bR\breusable\x12/\n" +
+	"\breusable\x18\x06 \x01(\bR\breusable\x12\x14\n" +
+	"\x05addrs\x18\a \x01(\tR\x05addrs\x12\x18\n" +
+	"\awarning\x18\b \x01(\tR\awarning\x12/\n" +
 	"\x05limit\x18\x14 \x01(\v2\x19.conch.v1.CredentialLimitR\x05limit\"?\n" +
 	"\x0fCredentialLimit\x12\x16\n" +
 	"\x06rights\x18\x01 \x03(\tR\x06rights\x12\x14\n" +
@@ -1057,23 +1109,25 @@ const file_conch_v1_members_proto_rawDesc = "" +
 	"\aunaware\x18\x04 \x03(\tR\aunaware\x12\x15\n" +
 	"\x06new_ca\x18\x05 \x01(\bR\x05newCa\x12\x1d\n" +
 	"\n" +
-	"ca_exposed\x18\x06 \x01(\bR\tcaExposed\"o\n" +
+	"ca_exposed\x18\x06 \x01(\bR\tcaExposed\"\x85\x01\n" +
 	"\rRemoveRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vcompromised\x18\x02 \x01(\bR\vcompromised\x12(\n" +
-	"\x06author\x18\x03 \x01(\v2\x10.conch.v1.AuthorR\x06author\"=\n" +
+	"\x06author\x18\x03 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x14\n" +
+	"\x05names\x18\x04 \x03(\tR\x05names\"=\n" +
 	"\x0eRemoveResponse\x12+\n" +
 	"\aremoved\x18\x01 \x01(\v2\x11.conch.v1.RemovedR\aremoved\"8\n" +
 	"\fLeaveRequest\x12(\n" +
 	"\x06author\x18\x01 \x01(\v2\x10.conch.v1.AuthorR\x06author\"<\n" +
 	"\rLeaveResponse\x12+\n" +
-	"\aremoved\x18\x01 \x01(\v2\x11.conch.v1.RemovedR\aremoved\"\x84\x01\n" +
+	"\aremoved\x18\x01 \x01(\v2\x11.conch.v1.RemovedR\aremoved\"\x9a\x01\n" +
 	"\aRemoved\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x18\n" +
 	"\aunaware\x18\x03 \x03(\tR\aunaware\x12\x1a\n" +
 	"\breusable\x18\x04 \x03(\tR\breusable\x12\x15\n" +
-	"\x06new_ca\x18\x05 \x01(\bR\x05newCa2\xf8\x03\n" +
+	"\x06new_ca\x18\x05 \x01(\bR\x05newCa\x12\x14\n" +
+	"\x05names\x18\x06 \x03(\tR\x05names2\xf8\x03\n" +
 	"\aMembers\x12;\n" +
 	"\x06Invite\x12\x17.conch.v1.InviteRequest\x1a\x18.conch.v1.InviteResponse\x12M\n" +
 	"\fInviteClient\x12\x1d.conch.v1.InviteClientRequest\x1a\x1e.conch.v1.InviteClientResponse\x12[\n" +
