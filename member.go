@@ -22,6 +22,10 @@ import (
 
 // This file makes a peer a member of a cluster that machines join by invitation.
 
+// ErrMoved means that the peer has stopped because the address of its machine has changed. Peer.Err
+// wraps it. Close the peer, and call Join again with the same Config.
+var ErrMoved = join.ErrMoved
+
 // Init founds a new cluster in cfg.Dir, with this machine as its only member, and returns an
 // invitation for the other voters. It starts no peer: call Join with the same directory next. The
 // cluster is encrypted, and looks after its voters and certificates by itself.
@@ -195,8 +199,8 @@ func asConfigError(err error) error {
 // listenError explains why the peers' port cannot be opened.
 func (p *Peer) listenError(err error) error {
 	if p.member != nil {
-		err = fmt.Errorf("%w. A member keeps the address with which it joined. If this machine is a copy of another, empty the directory and join again. "+
-			"If its address has changed, start it with the new one, and run conch voters address", err)
+		err = fmt.Errorf("%w. If this machine is a copy of another, empty the directory and join again. "+
+			"If its address has changed, correct the settings advertise and listen", err)
 	}
 	return &ConfigError{"Listen", err}
 }

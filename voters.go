@@ -58,6 +58,11 @@ type Change struct {
 	Wait time.Duration
 	// DryRun only reports the steps.
 	DryRun bool
+	// Vouch lets Move work without a majority, in a cluster that machines join by invitation. The caller
+	// vouches that the machine at Addr is no copy of the member, and the same for this peer if it has a new
+	// address. Otherwise the cluster splits for good, and a lock can have two holders. A client needs
+	// the rights that Invite needs.
+	Vouch bool
 }
 
 // Check reports what is wrong with the change itself, whatever the cluster.
@@ -73,6 +78,9 @@ func (p *Peer) openVoters(cfg Config) {
 		return p.links.Route(name)
 	}}
 	p.voters.Site = cfg.Site
+	if p.voters.Locate = p.links.Locate; p.member != nil {
+		p.voters.Mover = p.member
+	}
 	if !p.leases {
 		p.voters.Classic = cfg.Algorithm
 	}

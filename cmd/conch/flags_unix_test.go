@@ -137,6 +137,7 @@ var flagCases = []flagCase{
 	{commands: "prune none-", args: "--notes --addr unix:nowhere --credential-file missing", warned: "credential-file", refused: "credential-file"},
 	{commands: "prune none-", args: "--notes --older-than 1d", refused: "older-than"},
 	{commands: "prune none-", args: "--notes --yes --dry-run", refused: "yes dry-run"},
+	{commands: "voters address a=$FREE", args: "--yes", warned: "yes", code: exit.False},
 	{commands: "backup -", args: "--json", warned: "json"},
 	{commands: "lock x|hold x", args: "--code-done 3", warned: "code-done"},
 	{commands: "lock x", args: "--code-done 3 --once key --and p --and q --label same --label same"},

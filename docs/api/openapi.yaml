@@ -2780,6 +2780,9 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        vouch:
+          description: "lets move work without a majority, at the risk of two holders; only for a caller that may invite"
+          type: boolean
         count:
           description: "how many voters the cluster keeps: 3, 5, 7 or 9"
           type: integer

@@ -17,13 +17,13 @@ type applicant struct {
 }
 
 // admit answers a request to join, whose caller has proven to have a key. That is an invitation's,
-// or its own if it was admitted before and now has another address.
+// or that of a member that has another address.
 func (m *Member) admit(s *stranger, proven algo.Key, a application) reply {
 	cluster, c, now := m.cluster.Load(), m.Configuration(), time.Now()
 	if cluster == nil {
 		return reply{Later: "it has only just started"}
 	}
-	again := proven == a.Key && c.Pins(algo.MemberKey, string(a.Name), proven)
+	again := c.Pins(algo.MemberKey, string(a.Name), proven)
 	if err := voters.CheckInvitation(c, proven, now); err != nil && !again {
 		if !m.current() { // It may not have heard of the invitation yet.
 			return reply{Later: "it is not connected to a majority of the voters"}
@@ -31,6 +31,11 @@ func (m *Member) admit(s *stranger, proven algo.Key, a application) reply {
 		return reply{Refusal: refuse("Invitation", "%v", err)}
 	}
 	s.trust()
+	if old, _ := c.Member(a.Name); again && a.Key != proven {
+		if r := m.checkMove(old); r != nil {
+			return *r
+		}
+	}
 	joiner := voters.Joiner{Name: a.Name, Addr: a.Addr, ClientAddr: a.ClientAddr, Key: a.Key, NoVote: a.NoVote, Invitation: proven}
 	if _, refused := voters.Admit(c, []voters.Joiner{joiner}, cluster.Survey().DeadKeys(), now); refused[0] != nil && m.current() {
 		return reply{Refusal: refuse("Name", "%v", refused[0])}

@@ -51,7 +51,7 @@ func (e *damageError) Unwrap() error { return refuse("Dir", "%s", e) }
 // the name and the key off the list together, so one of them without the other is no removal. The CA
 // proves nothing, because a compromised member never gets the one that came with its removal.
 func (k *keys) checkAgainst(disk Disk, c algo.Configuration) error {
-	if !c.PinsKeys() || k.State == Removed || k.listedIn(c) {
+	if !c.PinsKeys() || k.State == Removed || k.listedIn(c) || k.movedIn(c) {
 		return nil
 	}
 	if k.State == Empty {

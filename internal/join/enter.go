@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -37,6 +38,9 @@ func Enter(ctx context.Context, host Host, o Options) (*Member, error) {
 	case err != nil:
 		return nil, err
 	case e.keys.State == Joined:
+		if err := e.move(ctx); err != nil {
+			return nil, err
+		}
 	case invitation == nil:
 		return nil, refuse("Invitation", "this machine has not finished joining, or has lost %s: join again with an invitation", state.File)
 	default:
@@ -100,6 +104,8 @@ type entrant struct {
 	former  keys               // what load has found
 	config  algo.Configuration // zero until it is a member
 	vacancy *vacancy           // nil until it listens
+	given   bool               // The caller has set Advertise, and has not left the port to the system.
+	addr    string             // where move has put a member
 }
 
 // load reads the disk. Unless that is a member's, the entrant gets a name and a key. A member whose
@@ -111,6 +117,7 @@ func load(host Host, o Options) (*entrant, error) {
 	}
 	record, used, err := host.Disk.Record()
 	e := &entrant{Host: host, Options: o, keys: k, former: k, config: record.Configuration}
+	e.given = o.Advertise != "" && !strings.HasSuffix(o.Advertise, ":0")
 	switch unfit := k.checkAgainst(host.Disk, e.config); {
 	case err != nil:
 		return nil, refuse("Dir", "%v", err)

@@ -37,6 +37,10 @@ type request struct {
 	Version uint64   `json:"version,omitempty"`
 	CA      algo.Key `json:"ca,omitzero"`
 
+	// Only a member is believed in these.
+	Addr    string       `json:"addr,omitempty"`    // where the caller is
+	Vouched []relocation `json:"vouched,omitempty"` // by an operator
+
 	Join *application `json:"join,omitempty"`
 }
 
@@ -62,6 +66,9 @@ type reply struct {
 	Settings      Settings             `json:"settings,omitzero"`
 	Configuration *state.Configuration `json:"configuration,omitempty"`
 	Authority     *privateKey          `json:"authority,omitempty"`
+	Process       uint64               `json:"process,omitempty"`  // random, so that copies differ
+	Majority      bool                 `json:"majority,omitempty"` // It has links to a majority of the voters.
+	Admits        bool                 `json:"admits,omitempty"`   // That is so even without the caller.
 
 	// If a request to join has neither of these, the machine is admitted.
 	Refusal *Refusal `json:"refusal,omitempty"`

@@ -19,6 +19,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/ownaddr"
 	"github.com/conchlock/conch/internal/resolve"
 )
 
@@ -27,13 +28,16 @@ type Host struct {
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	Bind func(addr string) (net.Listener, error)
 	Disk Disk
+	// Lacks and Successor are those of package ownaddr. Without them, a member never moves by itself.
+	Lacks     func(host string) bool
+	Successor func(lost string) (string, error)
 }
 
 // Machine returns the real network, without a disk.
 func Machine() Host {
 	names := resolve.New()
 	dial := func(ctx context.Context, addr string) (net.Conn, error) { return dialTCP(ctx, names, addr) }
-	return Host{Dial: dial, Bind: resolve.Listen}
+	return Host{Dial: dial, Bind: resolve.Listen, Lacks: ownaddr.Lacks, Successor: ownaddr.Successor}
 }
 
 // dialTCP tries the IP addresses of a host in turn. It looks them up at every call, because those of
@@ -63,6 +67,8 @@ type Disk interface {
 	Record() (r membership.Record, used bool, err error)
 	// Enter is state.Enter.
 	Enter(name algo.PeerName, r membership.Record) error
+	// Reenter is state.Reenter.
+	Reenter(name algo.PeerName, r membership.Record) error
 }
 
 // Options are the fields of conch.Config that founding and joining need.

@@ -220,18 +220,6 @@ func TestTwoOfFiveRejoin(t *testing.T) {
 	})
 }
 
-func TestCloneStops(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		dir := t.TempDir()
-		w.Alias("10.0.0.1:7400", "a")
-		must(w.Init(t.Context(), conch.Config{Name: "a", Dir: dir, Advertise: "10.0.0.1"}))
-		_ = must(w.try(conch.Config{Name: "a", Dir: dir})).Close()
-		w.Alias("10.0.0.1:7400", "original")
-		_, err := w.try(conch.Config{Name: "a", Dir: dir})
-		wantRefusal(t, err, "Listen", "cannot assign", "copy of another")
-	})
-}
-
 func TestLoopbackAddressInARealNetwork(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.Alias("10.0.0.1:7400", "a")
@@ -241,34 +229,6 @@ func TestLoopbackAddressInARealNetwork(t *testing.T) {
 		_, err := w.try(conch.Config{Name: "b", Advertise: "127.0.0.1", Invitation: invitation})
 		wantRefusal(t, err, "Advertise", "only on one machine")
 	})
-}
-
-func TestMemberMovesToAnotherAddress(t *testing.T) {
-	for name, told := range map[string]bool{"told": true, "not told": false} {
-		t.Run(name, func(t *testing.T) {
-			inWorld(t, func(t *testing.T, w *world) {
-				const addr = "moved.example:7400"
-				w.three()
-				w.stop("c")
-				w.pass(10 * time.Second)
-				if told {
-					must(w.peers["a"].ChangeVoters(t.Context(), conch.Change{Move: "c", Addr: addr}, by(), nil))
-				}
-				w.Alias(addr, "c")
-				version := w.config("a").Version
-				c := must(w.try(conch.Config{Name: "c", Advertise: addr}))
-				if got := env.Open(c).Member.Info().ClientAddr; got != "moved.example:7420" {
-					t.Errorf("the client port is at %s", got)
-				}
-				if w.pass(time.Minute); told && w.config("a").Version != version {
-					t.Error("the move is recorded twice")
-				}
-				if warned := strings.Contains(w.log.String(), "conch voters address"); warned == told {
-					t.Errorf("warned: %v", warned)
-				}
-			})
-		})
-	}
 }
 
 func TestOthersSayThatAMachineIsStillJoining(t *testing.T) {

@@ -52,6 +52,8 @@ type keys struct {
 	Settings
 	Invitation string     `json:"invitation,omitempty"` // the ID of the last one that was used
 	Key        privateKey `json:"key"`
+	// Next is the key with which a member that has moved asks to join again. Earlier releases drop it.
+	Next *privateKey `json:"next,omitempty"`
 	// Authorities has the keys of the present CA, of earlier ones, and of those that this member has proposed.
 	Authorities []privateKey `json:"authorities,omitempty"`
 

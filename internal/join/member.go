@@ -7,7 +7,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
-	"net"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -39,6 +39,13 @@ type Member struct {
 
 	// moved means that the peer was started with other addresses than the stored ones.
 	moved bool
+	// chosen means that the operator has said where the peer listens.
+	chosen     bool
+	unrecorded atomic.Pointer[string]    // the peer's address, while the member is displaced
+	lost       atomic.Pointer[time.Time] // since when the machine lacks the peer's address
+	places     places
+	process    uint64 // See reply.
+
 	// guide is an invitation that was given to a machine that is a member already. Only run uses it.
 	guide *invite.Invitation
 
@@ -62,17 +69,17 @@ func (e *entrant) member(given *invite.Invitation) (*Member, error) {
 	k := e.keys
 	own, _ := e.config.Member(algo.PeerName(k.Name))
 	if e.vacancy == nil && k.listedIn(e.config) { // It has joined at an earlier start.
-		_, port, _ := net.SplitHostPort(own.Addr)
-		if k.Addr = own.Addr; e.Advertise != "" && !strings.HasSuffix(e.Advertise, ":0") {
-			k.Addr = invite.WithPort(e.Advertise, port)
-		}
+		k.Addr = cmp.Or(e.addr, own.Addr)
 		if e.Listen != "" && !strings.HasSuffix(e.Listen, ":0") {
 			k.Listen = e.Listen
 		}
-		k.ClientAddr = cmp.Or(clientAddr(e.ClientAddr, k.Addr), voters.MovedAlong(own, k.Addr))
+		k.ClientAddr = e.clientAddrAt(own, k.Addr)
 	}
 	m := &Member{host: e.Host, logger: e.Logger, keys: k, moved: k.Info != e.keys.Info, changed: make(chan struct{}, 1)}
 	m.joiners.filled, m.entries.filled = make(chan struct{}, 1), make(chan struct{}, 1)
+	if m.chosen, m.process = e.chosen(), rand.Uint64()|1; k.listedIn(e.config) && k.Addr != own.Addr {
+		m.unrecorded.Store(&k.Addr)
+	}
 	m.config.Store(&e.config)
 	m.gate.expect(e.config)
 	if err := m.consider(given); err != nil {
@@ -142,17 +149,25 @@ type watchedDisk struct {
 
 // KeepMembership implements node.Disk.
 func (d watchedDisk) KeepMembership(r membership.Record) error {
+	if err := d.member.checkVersion(r.Configuration); err != nil {
+		return err
+	}
 	if err := d.Disk.KeepMembership(r); err != nil {
 		return err
 	}
 	if d.member.config.Swap(&r.Configuration).Version != r.Configuration.Version {
 		d.member.gate.expect(r.Configuration)
-		select {
-		case d.member.changed <- struct{}{}:
-		default:
-		}
+		d.member.wake()
 	}
 	return nil
+}
+
+// wake makes run take its next turn at once.
+func (m *Member) wake() {
+	select {
+	case m.changed <- struct{}{}:
+	default:
+	}
 }
 
 // Start lets the member admit machines and follow the cluster, until Close.
@@ -167,7 +182,7 @@ func (m *Member) Start(cluster *voters.Cluster) {
 	m.work.Go(func() { m.joiners.serve(m.ctx, m.admitBatch) })
 	m.work.Go(func() { m.entries.serve(m.ctx, m.listBatch) })
 	m.work.Go(m.announce)
-	m.work.Go(m.checkAddress)
+	m.work.Go(m.callAbsent)
 }
 
 // Close ends what Start began, and the exchanges that wait. It may be called on a nil Member.

@@ -109,7 +109,11 @@ func (m *Member) describe(caller *x509.Certificate, q request) reply {
 	if !r.Listed {
 		return r
 	}
-	r.Settings = k.Settings
+	r.Settings, r.Process = k.Settings, m.process
+	if member, _ := c.Member(algo.PeerName(id.Name)); m.cluster.Load() != nil {
+		r.Majority, r.Admits = m.current(), m.majorityWithout(member.Name)
+		m.hear(member, q)
+	}
 	if c.Version > q.Version {
 		r.Configuration = (*state.Configuration)(&c)
 	}

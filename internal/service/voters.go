@@ -49,11 +49,16 @@ func (a *access) checkVoters(ctx context.Context) error {
 func (o *operator) Change(ctx context.Context, r *conchv1.ChangeVotersRequest, stream conchv1connect.VotersChangeServerStream) error {
 	by := authorOf(ctx, r.GetAuthor())
 	change := voters.Change{
-		Add: r.GetAdd(), Remove: r.GetRemove(), Move: r.GetMove(), Addr: r.GetAddr(), Count: int(r.GetCount()),
+		Add: r.GetAdd(), Remove: r.GetRemove(), Move: r.GetMove(), Addr: r.GetAddr(), Count: int(r.GetCount()), Vouch: r.GetVouch(),
 		TTL: r.GetTtl().AsDuration(), ReplaceAfter: r.GetReplaceAfter().AsDuration(), Wait: r.GetWait().AsDuration(), DryRun: r.GetDryRun(),
 	}
 	if err := cmp.Or(change.Check(), by.Check()); err != nil {
 		return invalid("%v", err)
+	}
+	if change.Vouch { // A wrong address can split the cluster, which the right "voters" alone cannot.
+		if err := o.access.checkOwner(ctx); err != nil {
+			return err
+		}
 	}
 	ctx, cancel, err := o.access.begin(ctx, o.ctx, o.access.checkVoters)
 	if err != nil {

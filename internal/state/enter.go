@@ -18,18 +18,34 @@ func Enter(dir string, name algo.PeerName, r membership.Record, wall time.Time) 
 		if tx.Bucket(bucket) != nil {
 			return errors.New("another peer has used it meanwhile; give each peer its own directory")
 		}
-		if err := initialize(tx, name, uint64(wall.UnixMicro())); err != nil {
+		return enter(tx, name, r, wall)
+	})
+}
+
+// Reenter is Enter for a member that has been admitted with a new key. One transaction replaces all that
+// the directory has, so a crash leaves either the old state or the new one.
+func Reenter(dir string, name algo.PeerName, r membership.Record, wall time.Time) error {
+	return change(dir, func(tx *bbolt.Tx) error {
+		_, err := emptyMemos(tx)
+		if err = errors.Join(err, tx.DeleteBucket(bucket)); err != nil {
 			return err
 		}
-		b := tx.Bucket(bucket)
-		if !r.Configuration.HasVote(name, r.ID) { // Only a founder knows that there are no memos.
-			incarnation, floor := JoinerNumbers(r)
-			if err := errors.Join(markBlank(tx, ""), put(b, keyIncarnation, uint64(incarnation)), put(b, keyFloor, uint64(floor))); err != nil {
-				return err
-			}
-		}
-		return putRecord(b, r)
+		return enter(tx, name, r, wall)
 	})
+}
+
+func enter(tx *bbolt.Tx, name algo.PeerName, r membership.Record, wall time.Time) error {
+	if err := initialize(tx, name, uint64(wall.UnixMicro())); err != nil {
+		return err
+	}
+	b := tx.Bucket(bucket)
+	if !r.Configuration.HasVote(name, r.ID) { // Only a founder knows that there are no memos.
+		incarnation, floor := JoinerNumbers(r)
+		if err := errors.Join(markBlank(tx, ""), put(b, keyIncarnation, uint64(incarnation)), put(b, keyFloor, uint64(floor))); err != nil {
+			return err
+		}
+	}
+	return putRecord(b, r)
 }
 
 // JoinerNumbers returns the numbers with which the directory of an admitted machine begins. They do

@@ -15,14 +15,15 @@ import (
 // disk stands in for a peer's directory. A new one is like a directory from state.Create:
 // the cluster is new too, so all numbers start at 0.
 type disk struct {
-	mu     sync.Mutex
-	saved  record
-	memos  map[string]algo.LockMemo
-	blank  bool
-	record *membership.Record // nil unless it is managed
-	former []algo.PeerName
-	keys   []byte // of package join
-	full   bool   // It takes no memo and no record.
+	mu      sync.Mutex
+	saved   record
+	memos   map[string]algo.LockMemo
+	blank   bool
+	record  *membership.Record // nil unless it is managed
+	former  []algo.PeerName
+	keys    []byte // of package join
+	failsAt int    // See FailAfter. It counts down to 1, and 0 means never.
+	full    bool   // It takes no memo and no record.
 }
 
 // record is what a disk holds besides memos.

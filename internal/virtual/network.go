@@ -24,24 +24,27 @@ var (
 type endpoint struct {
 	*memory.Transport
 	world  *World
-	self   algo.PeerName
+	self   algo.PeerName // the machine
+	name   algo.PeerName
+	pinned bool
 	unbind func() // closes the port for joiners
 }
 
-func (w *World) listen(cfg transport.Config) (env.Network, error) {
-	w.links.Alias(Addr(string(cfg.Self)), cfg.Self)
+func (w *World) listen(machine string, cfg transport.Config) (env.Network, error) {
+	w.links.Alias(w.Addr(machine), algo.PeerName(machine))
 	t, err := w.links.TransportWith(cfg.Config)
 	if err != nil {
 		return nil, err
 	}
-	e := &endpoint{t, w, cfg.Self, func() {}}
+	t.RunOn(algo.PeerName(machine))
+	e := &endpoint{t, w, algo.PeerName(machine), cfg.Self, cfg.Pins != nil, func() {}}
 	if cfg.Pins != nil {
 		leaf, err := cfg.Certs.Leaf()
 		if err != nil {
 			return nil, err
 		}
 		t.Pin(leaf, cfg.Pins.Check)
-		if e.unbind, err = w.servePins(string(cfg.Self), cfg.Listen, cfg.Pins); err != nil {
+		if e.unbind, err = w.servePins(machine, cfg.Listen, cfg.Pins); err != nil {
 			return nil, err
 		}
 	}
@@ -54,7 +57,19 @@ func (*endpoint) CertificateEnds(algo.PeerName) time.Time { return time.Time{} }
 func (*endpoint) OwnCertificateEnds() time.Time           { return time.Time{} }
 
 func (e *endpoint) Route(peer algo.PeerName) link.Route {
-	return link.Route{Addr: Addr(string(peer)), Refused: e.Transport.Route(peer).Refused}
+	r := e.Transport.Route(peer)
+	if !e.pinned {
+		r.Addr = Addr(string(peer))
+	}
+	return r
+}
+
+// to returns the route to the machine at which a peer is looked for.
+func (e *endpoint) to(peer algo.PeerName) route {
+	if e.pinned {
+		peer = e.Finds(peer)
+	}
+	return route{e.self, peer}
 }
 
 func (e *endpoint) ClockAhead(peer algo.PeerName) (time.Duration, bool) {
@@ -102,7 +117,7 @@ func (w *World) breakWatches() {
 func (e *endpoint) Watch(ctx context.Context, peer algo.PeerName, lock string, tell func(board.Report)) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	w, call := e.world, &watch{route{e.self, peer}, cancel}
+	w, call := e.world, &watch{e.to(peer), cancel}
 	w.mu.Lock()
 	other := w.across(call.route)
 	w.watches[call] = true
@@ -115,7 +130,7 @@ func (e *endpoint) Watch(ctx context.Context, peer algo.PeerName, lock string, t
 	if other == nil {
 		return errRefused
 	}
-	return board.FollowFor(ctx, other, e.self, lock, func(r board.Report) error {
+	return board.FollowFor(ctx, other, e.name, lock, func(r board.Report) error {
 		if ctx.Err() == nil {
 			tell(r)
 		}
@@ -124,13 +139,14 @@ func (e *endpoint) Watch(ctx context.Context, peer algo.PeerName, lock string, t
 }
 
 func (e *endpoint) Steer(_ context.Context, peer algo.PeerName, lock string, d node.Demand) (*node.HoldState, error) {
+	r := e.to(peer)
 	e.world.mu.Lock()
-	other := e.world.across(route{e.self, peer})
+	other := e.world.across(r)
 	e.world.mu.Unlock()
 	if other == nil {
 		return nil, errRefused
 	}
-	if err := board.Admit(other, e.self); err != nil {
+	if err := board.Admit(other, e.name); err != nil {
 		return nil, err
 	}
 	return other.Steer(lock, d)

@@ -25,7 +25,7 @@ func (w *World) Init(ctx context.Context, cfg conch.Config) (invitation string, 
 	if cfg.Advertise == "" && !cfg.Local {
 		cfg.Advertise = Addr(cfg.Name)
 	}
-	return conch.Init(ctx, w.on(cfg))
+	return conch.Init(ctx, w.on(cfg.Name, cfg))
 }
 
 // HasJoined reports whether the disk of a peer is, or was, that of a member by invitation.
@@ -34,12 +34,15 @@ func (w *World) HasJoined(name string) bool {
 	return r.Configuration.PinsKeys()
 }
 
-// host returns the machine of a peer, whose address is Addr(name).
+// host returns a machine.
 func (w *World) host(name string) join.Host {
 	return join.Host{
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) { return w.Dial(ctx, name, addr) },
 		Bind: func(addr string) (net.Listener, error) { return w.Bind(name, addr) },
 		Disk: w.disk(name),
+
+		Lacks:     func(host string) bool { return w.lacks(name, host) },
+		Successor: func(string) (string, error) { return hostOf(w.Addr(name)), nil },
 	}
 }
 
@@ -54,6 +57,7 @@ type port struct {
 	*Listener
 	world *World
 	name  string
+	addr  string // that the machine had when the port was opened
 }
 
 // Alias gives the machine of a peer a further address, and takes that from any other.
@@ -68,25 +72,26 @@ func (w *World) Alias(addr, name string) {
 func (w *World) Bind(name, addr string) (net.Listener, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	own := w.addrOf(name)
 	switch {
-	case !strings.HasSuffix(Addr(name), addr) && w.aliases[addr] != Addr(name):
+	case !strings.HasSuffix(own, addr) && w.aliases[addr] != Addr(name):
 		return nil, errors.New("cannot assign requested address")
-	case w.ports[Addr(name)] != nil:
+	case w.ports[own] != nil:
 		return nil, errors.New("address already in use")
 	}
-	w.ports[Addr(name)] = &port{NewListener(), w, name}
-	return w.ports[Addr(name)], nil
+	w.ports[own] = &port{NewListener(), w, name, own}
+	return w.ports[own], nil
 }
 
 // Addr implements net.Listener.
-func (p *port) Addr() net.Addr { return address(Addr(p.name)) }
+func (p *port) Addr() net.Addr { return address(p.addr) }
 
 // Close implements net.Listener.
 func (p *port) Close() error {
 	p.world.mu.Lock()
 	defer p.world.mu.Unlock()
-	if p.world.ports[Addr(p.name)] == p {
-		delete(p.world.ports, Addr(p.name))
+	if p.world.ports[p.addr] == p {
+		delete(p.world.ports, p.addr)
 	}
 	return p.Listener.Close()
 }
@@ -94,13 +99,13 @@ func (p *port) Close() error {
 // Dial connects from the machine of a peer to the port of one that is joining or has joined.
 func (w *World) Dial(ctx context.Context, from, addr string) (net.Conn, error) {
 	w.mu.Lock()
-	p := w.ports[cmp.Or(w.aliases[addr], addr)]
+	p, local := w.ports[cmp.Or(w.aliases[addr], addr)], w.addrOf(from)
 	cut := p != nil && w.cuts[route{algo.PeerName(from), algo.PeerName(p.name)}]
 	w.mu.Unlock()
 	if p == nil || cut {
 		return nil, errRefused
 	}
-	near, far := bufferedPipe(address(Addr(from)), address(addr))
+	near, far := bufferedPipe(address(local), address(addr))
 	err := errRefused
 	select {
 	case p.conns <- far:
@@ -169,8 +174,8 @@ func (d *disk) ReadKeys() ([]byte, error) {
 func (d *disk) WriteKeys(data []byte) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.full {
-		return errFull
+	if err := d.write(); err != nil {
+		return err
 	}
 	d.keys = data
 	return nil
@@ -193,6 +198,19 @@ func (d *disk) Enter(name algo.PeerName, r membership.Record) error {
 	if d.blank {
 		d.saved.incarnation, d.saved.floor = state.JoinerNumbers(r)
 	}
+	return nil
+}
+
+// Reenter implements join.Disk.
+func (d *disk) Reenter(_ algo.PeerName, r membership.Record) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err := d.write(); err != nil {
+		return err
+	}
+	clear(d.memos)
+	d.saved, d.blank, d.record, d.former = fromWallClock(), true, &r, nil
+	d.saved.incarnation, d.saved.floor = state.JoinerNumbers(r)
 	return nil
 }
 

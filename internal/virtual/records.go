@@ -13,21 +13,22 @@ func (e *endpoint) Records(self records.Store) func(algo.PeerName) records.Store
 	e.world.mu.Lock()
 	defer e.world.mu.Unlock()
 	e.world.stores[e.self] = self
-	return func(peer algo.PeerName) records.Store { return remoteStore{e.world, route{e.self, peer}} }
+	return func(peer algo.PeerName) records.Store { return remoteStore{e, peer} }
 }
 
 // remoteStore is the store at the end of a route.
 type remoteStore struct {
-	world *World
-	route
+	from *endpoint
+	peer algo.PeerName
 }
 
 // reach returns the store, or nil if the route is cut, or the peer does not run or refuses the caller.
 func (s remoteStore) reach() records.Store {
-	s.world.mu.Lock()
-	other, store := s.world.across(s.route), s.world.stores[s.to]
-	s.world.mu.Unlock()
-	if other == nil || board.Admit(other, s.from) != nil {
+	w, r := s.from.world, s.from.to(s.peer)
+	w.mu.Lock()
+	other, store := w.across(r), w.stores[r.to]
+	w.mu.Unlock()
+	if other == nil || board.Admit(other, s.from.name) != nil {
 		return nil
 	}
 	return store

@@ -6,6 +6,7 @@
 package virtual
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"github.com/conchlock/conch/internal/board"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/transport"
 	"github.com/conchlock/conch/internal/transport/memory"
 )
 
@@ -30,6 +32,8 @@ type World struct {
 	stores  map[algo.PeerName]records.Store // likewise
 	ports   map[string]*port                // by address
 	aliases map[string]string               // See Alias.
+	moved   map[string]string               // See MoveTo.
+	moves   int
 	cuts    map[route]bool
 	watches map[*watch]bool
 	ahead   map[algo.PeerName]time.Duration // See SkewClock.
@@ -52,6 +56,7 @@ func NewWorld() *World {
 		boards:  make(map[algo.PeerName]board.Local),
 		ports:   make(map[string]*port),
 		aliases: make(map[string]string),
+		moved:   make(map[string]string),
 		cuts:    make(map[route]bool),
 		watches: make(map[*watch]bool),
 		ahead:   make(map[algo.PeerName]time.Duration),
@@ -80,16 +85,16 @@ func (w *World) Now() algo.Instant { return algo.Instant(time.Since(w.epoch)) }
 // Join starts a peer, as conch.Join does. An earlier peer of the same name must have been
 // closed. The new one inherits its state, even without a Config.Dir.
 func (w *World) Join(ctx context.Context, cfg conch.Config) (*conch.Peer, error) {
-	return conch.Join(ctx, w.on(cfg))
+	return w.JoinOn(ctx, cfg.Name, cfg)
 }
 
-func (w *World) on(cfg conch.Config) conch.Config {
+func (w *World) on(machine string, cfg conch.Config) conch.Config {
 	return env.On(cfg, env.Peer{
 		Clock:  w.Now,
 		Boot:   "virtual " + w.epoch.Format(time.RFC3339Nano),
-		Listen: w.listen,
-		State:  w.disk(cfg.Name).open,
-		Host:   w.host(cfg.Name),
+		Listen: func(c transport.Config) (env.Network, error) { return w.listen(cmp.Or(machine, string(c.Self)), c) },
+		State:  w.disk(machine).open,
+		Host:   w.host(machine),
 	})
 }
 
@@ -105,7 +110,7 @@ func (w *World) disk(name string) *disk {
 // Crash stops a peer as kill -9 would: it tells nobody and saves nothing. The peer must
 // still be closed.
 func (w *World) Crash(peer *conch.Peer) {
-	name := algo.PeerName(peer.Name())
+	name := algo.PeerName(machineOf(peer))
 	w.links.Crash(name)
 	w.remove(name)
 	env.Open(peer).Node.Fail(fmt.Errorf("peer %s has crashed", name))

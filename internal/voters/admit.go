@@ -78,7 +78,8 @@ func admit(c algo.Configuration, j Joiner, dead []algo.Key, now time.Time) (algo
 		return c, fmt.Errorf("the address for clients: %w", err)
 	}
 	m, known := c.Member(j.Name)
-	if !c.Pins(algo.MemberKey, string(j.Name), j.Key) {
+	moves := j.Invitation != j.Key && c.Pins(algo.MemberKey, string(j.Name), j.Invitation) // Its old key serves as the invitation.
+	if !moves && !c.Pins(algo.MemberKey, string(j.Name), j.Key) {
 		var err error
 		if c, err = spend(c, j.Invitation, now); err != nil {
 			return c, err
@@ -91,7 +92,7 @@ func admit(c algo.Configuration, j Joiner, dead []algo.Key, now time.Time) (algo
 		}
 	}
 	switch {
-	case known && m.Addr != j.Addr && (m.Key == j.Key && m.Votes || m.Key != j.Key && !slices.Contains(dead, m.Key)):
+	case !moves && known && m.Addr != j.Addr && (m.Key == j.Key && m.Votes || m.Key != j.Key && !slices.Contains(dead, m.Key)):
 		return c, fmt.Errorf("the name %s is taken by the member at %s: choose another with --name or, if that machine is gone, run conch remove %[1]s", j.Name, m.Addr)
 	case known && m.Key == j.Key:
 		m.Addr, m.ClientAddr = j.Addr, j.ClientAddr

@@ -35,7 +35,11 @@ func (c *Cluster) AmendAdmitting(ctx context.Context, by records.Author, edit fu
 		if err != nil {
 			return algo.Configuration{}, err
 		}
-		next, admitted, err := edit(s.Configuration)
+		base := s.Configuration
+		if c.Mover != nil {
+			base = c.Mover.Place(base)
+		}
+		next, admitted, err := edit(base)
 		if err != nil || slices.Equal(next.Members, s.Members) && next.Policy.Equal(s.Policy) {
 			return s.Configuration, err
 		}
@@ -88,14 +92,18 @@ func amendment(from, to algo.Configuration, admitted []Joiner) string {
 	for _, m := range to.Members {
 		old, known := from.Member(m.Name)
 		switch {
-		case !known || old.Key == m.Key && old.Addr != m.Addr:
+		case !known:
 			parts = append(parts, joins(m))
+		case old.Addr != m.Addr && old.Key == m.Key:
+			add("%s moves to %s", m.Name, m.Addr)
+		case old.Addr != m.Addr:
+			add("%s rejoins at %s with a new key, and without a vote", m.Name, m.Addr)
 		case old.Key != m.Key && old.Votes:
 			add("%s rejoins with a new key, and loses its vote", m.Name)
 		case old.Key != m.Key:
 			add("%s rejoins with a new key", m.Name)
 		}
-		if i := slices.IndexFunc(admitted, func(j Joiner) bool { return j.Key == m.Key }); i >= 0 && old.Key != m.Key {
+		if i := slices.IndexFunc(admitted, func(j Joiner) bool { return j.Key == m.Key }); i >= 0 && old.Key != m.Key && admitted[i].Invitation != old.Key {
 			add("%s uses the invitation %s", m.Name, admitted[i].Invitation.ID())
 		}
 	}

@@ -33,6 +33,9 @@ type Cluster struct {
 	Node    *node.Node
 	// Route returns the way from this peer to a member.
 	Route func(algo.PeerName) link.Route
+	// Locate says where a member is dialed from now on.
+	Locate func(name algo.PeerName, addr string)
+	Mover  Mover // nil unless the cluster pins keys
 	// ClockAhead returns by how much this peer's wall clock is ahead of a member's. It may be nil.
 	ClockAhead func(algo.PeerName) (_ time.Duration, known bool)
 	Audit      *audit.Log
@@ -53,6 +56,9 @@ func (c *Cluster) Survey() *Survey {
 	s := &Survey{
 		Configuration: m.Configuration, Self: c.Self, Classic: c.Classic, Open: m.Open, Stopped: c.Node.Err(),
 		Peers: make(map[algo.PeerName]Peer, len(m.Peers)),
+	}
+	if c.Mover != nil {
+		s.Moved = c.Mover.Moved()
 	}
 	voters := s.Voters()
 	for _, p := range m.Peers {
@@ -100,6 +106,9 @@ func (c *Cluster) View() (view.Voters, error) {
 func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, progress func(view.Step)) (view.Voters, error) {
 	defer c.reach(ctx, algo.PeerName(change.Add), algo.PeerName(change.Remove), algo.PeerName(change.Move))()
 	progress = c.noteStranger(change, progress)
+	if c.vouches(change) {
+		return c.vouch(ctx, change, by, progress)
+	}
 	if change.DryRun {
 		s := c.Survey()
 		steps, err := Plan(*s, change)

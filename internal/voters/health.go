@@ -15,7 +15,7 @@ import (
 // Health decides whether the peer is ready, and how many failures the cluster survives. It is a pure
 // function, and everything that reports on health shows its result.
 func (s *Survey) Health() view.Health {
-	h := view.Health{Survives: s.survives(s.Configuration), Warnings: slices.Concat(s.warnings(), s.rightsWarnings(), s.staleWarnings()), Local: s.Local()}
+	h := view.Health{Survives: s.survives(s.Configuration), Warnings: slices.Concat(s.moveWarnings(), s.warnings(), s.rightsWarnings(), s.staleWarnings()), Local: s.Local()}
 	var own view.Voter
 	for _, m := range s.deciders(s.Configuration) {
 		v := view.Voter{Name: string(m.Name), State: s.state(m), Reason: s.trouble(m)}

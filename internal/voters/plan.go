@@ -25,7 +25,7 @@ type Change struct {
 	TTL, ReplaceAfter       time.Duration
 	Count                   int
 	Wait                    time.Duration
-	DryRun                  bool
+	DryRun, Vouch           bool
 }
 
 // Check returns what is wrong with a change in any cluster, or nil.
@@ -43,6 +43,8 @@ func (c Change) Check() error {
 		return fmt.Errorf("a TTL of %s: use %s to %s", c.TTL, minTTL, maxTTL)
 	case c.ReplaceAfter > 0 && c.ReplaceAfter < MinReplaceAfter:
 		return fmt.Errorf("a replace-after of %s: use at least %s", c.ReplaceAfter, MinReplaceAfter)
+	case c.Vouch && c.Move == "":
+		return errors.New("only a new address can be vouched for")
 	case c.Wait < 0:
 		return errors.New("wait cannot be negative")
 	case c.Addr != "" && c.Add == "" && c.Move == "":
@@ -215,7 +217,7 @@ func (p *planner) place(m algo.Member, addr string, leaving algo.PeerName) algo.
 	case addr == "" || addr == m.Addr:
 	case p.Peers[m.Name].Up && addr == p.Peers[m.Name].Addr: // If another member has it, that entry is out of date, too.
 		m.Addr = addr
-	case other >= 0:
+	case other >= 0 && (!p.PinsKeys() || p.Peers[p.Members[other].Name].Up): // Keys tell apart who has the address now.
 		p.refuse("%s is the address of %s", addr, p.Members[other].Name)
 	case p.Peers[m.Name].Up:
 		p.refuse("%s still answers at %s, and would be cut off if %s were wrong: stop it or move it first", m.Name, cmp.Or(p.Peers[m.Name].Addr, m.Addr), addr)

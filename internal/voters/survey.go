@@ -38,6 +38,8 @@ type Survey struct {
 	StopsIn time.Duration
 	// Peers has all peers that are known, including this one.
 	Peers map[algo.PeerName]Peer
+	// Moved is the result of Mover.Moved.
+	Moved map[algo.PeerName]string
 }
 
 // Peer is the state of one peer. If it is down, only Reason, Addr, Refuses, Unlinked, Site and Absent are set.

@@ -100,7 +100,10 @@ func changeCommands() []*cobra.Command {
 		changeCommand(&cobra.Command{
 			Use: "address NAME=HOST:PORT", Short: "Tell all peers the new address of a member", Args: exit.Args("a peer with its new address"),
 			Long: "Tell all peers the new address of a member that keeps its directory. Stop or move it\n" +
-				"first: the command refuses while it answers at the old address. Gossip needs none of this.",
+				"first: the command refuses while it answers at the old address.\n\n" +
+				"A cluster made by conch init needs this only if so many voters have moved that it has no\n" +
+				"majority. The command then asks you to confirm that the machine is no copy of the member, and\n" +
+				"needs the same user as conch invite.",
 			Example: "  conch voters address b=10.0.1.2:7400",
 		}, func(c *conch.Change, args []string) (err error) {
 			if c.Move, c.Addr, err = peerAt(args[0]); c.Addr == "" {
@@ -163,6 +166,7 @@ type changeOptions struct {
 	authorFlags
 	viewOptions
 	change conch.Change
+	yes    bool
 }
 
 // changeCommand completes a command with a function that reads its arguments.
@@ -180,6 +184,9 @@ func changeCommand(cmd *cobra.Command, read func(*conch.Change, []string) error)
 	o.addAuthor(cmd)
 	cmd.Flags().DurationVarP(&o.change.Wait, "wait", "w", time.Minute, "how long each step may wait for peers, beyond the TTL")
 	cmd.Flags().BoolVar(&o.change.DryRun, "dry-run", false, "print the steps, and change nothing")
+	if cmd.Name() == "address" {
+		cmd.Flags().BoolVar(&o.yes, "yes", false, "without a majority, vouch that the machine is no copy, and do not ask")
+	}
 	cmd.Flags().BoolVar(&o.json, "json", false, "print the steps and the new configuration as JSON")
 	return cmd
 }
@@ -194,11 +201,18 @@ type changed struct {
 func (o *changeOptions) run(cmd *cobra.Command, c *client.Client) error {
 	if o.change.DryRun {
 		exit.Ignored(cmd, "with --dry-run", "wait", "by", "reason")
+
 	}
 	if _, err := exit.Within(cmd.Context(), c.Status); err != nil {
 		return exit.NoAnswer(c, err)
 	}
 	out, result := show.Fit(cmd.OutOrStdout()), changed{Steps: []view.Step{}}
+	if err := o.vouch(cmd, c); err != nil {
+		if result.Error = err.Error(); o.json {
+			return cmp.Or(o.encode(cmd.OutOrStdout(), &result), err)
+		}
+		return err
+	}
 	v, err := c.ChangeVoters(cmd.Context(), o.change, o.request, func(s view.Step) {
 		if s.State == view.StepWaiting {
 			fmt.Fprintf(show.Fit(cmd.ErrOrStderr()), "waiting for %s\n", s.WaitsFor)

@@ -39,14 +39,36 @@ type typedLock struct {
 	cancel context.CancelFunc // ends the waiting
 }
 
-// read carries out commands until the input ends, which ends nothing else.
-func (c *console) read(ctx context.Context, in io.Reader) {
+// typed is a line of the input, or the error that has ended it.
+type typed struct {
+	line string
+	err  error
+}
+
+// readLines passes on the input until it ends, which ends nothing else.
+func readLines(in io.Reader, lines chan<- typed) {
 	scanner := bufio.NewScanner(in)
 	for scanner.Scan() {
-		c.do(ctx, scanner.Text())
+		lines <- typed{line: scanner.Text()}
 	}
-	if err := scanner.Err(); err != nil && ctx.Err() == nil {
-		c.out.Printf("no more commands are read: %v", err)
+	if err := scanner.Err(); err != nil {
+		lines <- typed{err: err}
+	}
+}
+
+// serve carries out commands until ctx ends.
+func (c *console) serve(ctx context.Context, lines <-chan typed) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case t := <-lines:
+			if t.err == nil {
+				c.do(ctx, t.line)
+			} else if ctx.Err() == nil {
+				c.out.Printf("no more commands are read: %v", t.err)
+			}
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +20,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/daemon"
 	"github.com/conchlock/conch/internal/inbound"
+	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/statedir"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -81,6 +83,26 @@ func Run(cmd *cobra.Command, s settings.Peer) error {
 		}
 	}
 	exit.OutliveReaders()
+	lines := make(chan typed)
+	read := sync.OnceFunc(func() { go readLines(cmd.InOrStdin(), lines) }) // a read of stdin cannot be interrupted: left behind at exit
+	for {
+		err := runOnce(cmd, s, manager, notices, hangUps, func() <-chan typed {
+			read()
+			return lines
+		})
+		// A service manager has been told that the peer stops, and starts it again by itself.
+		if !errors.Is(err, conch.ErrMoved) || manager != nil {
+			return err
+		}
+		notices.Logger().Warn("the address of this machine has changed, so its peer starts again", "peer", s.PeerName())
+		if s.Info, err = join.Inspect(s.Peer.Dir); err != nil { // It may have joined only in this run.
+			return err
+		}
+	}
+}
+
+// runOnce runs one incarnation of the peer. It calls input once that has started.
+func runOnce(cmd *cobra.Command, s settings.Peer, manager *daemon.Notifier, notices *trace.Log, hangUps <-chan os.Signal, input func() <-chan typed) error {
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
 	d, err := start(ctx, s, manager, notices.Logger())
@@ -93,7 +115,7 @@ func Run(cmd *cobra.Command, s settings.Peer) error {
 	announce(d, out)
 
 	console := &console{peer: peer, out: out, quit: cancel, locks: make(map[string]*typedLock)}
-	go console.read(ctx, cmd.InOrStdin()) // a read of stdin cannot be interrupted: left behind at exit
+	go console.serve(ctx, input())
 	failed := make(chan error, 1)
 	var working sync.WaitGroup
 	logger := notices.Logger().With("peer", peer.Name())
@@ -125,7 +147,7 @@ func Run(cmd *cobra.Command, s settings.Peer) error {
 	return errors.Join(err, d.Close())
 }
 
-// start starts the daemon. A member with an invitation may have to wait for its cluster first, and
+// start starts the daemon. A member may have to wait for its cluster first, and
 // tells the service manager so.
 func start(ctx context.Context, s settings.Peer, manager *daemon.Notifier, notices *slog.Logger) (d *daemon.Daemon, err error) {
 	if s.Info.Local && inbound.Serves(s.SocketPath()) {
@@ -136,7 +158,7 @@ func start(ctx context.Context, s settings.Peer, manager *daemon.Notifier, notic
 			return nil, err
 		}
 	}
-	if s.Peer.Invitation != "" {
+	if s.Member && !s.Info.Local {
 		defer manager.ExtendStart("joining its cluster")()
 	}
 	cfg := s.Config

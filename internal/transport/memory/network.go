@@ -97,7 +97,7 @@ func (n *Network) Transport(name algo.PeerName, incarnation algo.Incarnation) *T
 
 // TransportWith is Transport with a configuration of one's own.
 func (n *Network) TransportWith(cfg link.Config) (*Transport, error) {
-	t := &Transport{network: n, self: cfg.Self, addr: Address(cfg.Self), seeds: cfg.Seeds}
+	t := &Transport{network: n, self: cfg.Self, machine: cfg.Self, addr: Address(cfg.Self), seeds: cfg.Seeds}
 	var err error
 	t.links, err = link.New(cfg, t)
 	return t, err
@@ -175,6 +175,20 @@ func (n *Network) Crash(name algo.PeerName) {
 		t.crashed = true
 		delete(n.live, t.addr)
 	}
+	n.breakStreamsLocked(name)
+}
+
+// Unplug ends an alias, and breaks the streams of the transport that it leads to.
+func (n *Network) Unplug(alias string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if t := n.live[n.aliases[alias]]; t != nil {
+		n.breakStreamsLocked(t.machine)
+	}
+	delete(n.aliases, alias)
+}
+
+func (n *Network) breakStreamsLocked(name algo.PeerName) {
 	for w, state := range n.ways {
 		if w.from == name || w.to == name {
 			state.breakStreams()
@@ -193,6 +207,7 @@ func (w *wayState) breakStreams() {
 type Transport struct {
 	network *Network
 	self    algo.PeerName
+	machine algo.PeerName // names it in Cut, Stall and Crash; self, except after RunOn
 	addr    string
 	links   *link.Transport
 	seeds   []algo.PeerName   // If there are any, it finds no other peer by its name alone.
@@ -224,6 +239,23 @@ func Address(name algo.PeerName) string { return "memory:" + string(name) }
 // Hide lets the transport be found at another address than under its name. It is
 // called before Start.
 func (t *Transport) Hide(addr string) { t.addr = addr }
+
+// RunOn lets the network know the transport by another name, so that a peer and its copy can run at
+// one time. It is called before Start.
+func (t *Transport) RunOn(machine algo.PeerName) { t.machine, t.addr = machine, Address(machine) }
+
+// Finds returns the name by which the network knows the transport that this one would reach as a
+// peer, or "" if there is none.
+func (t *Transport) Finds(peer algo.PeerName) algo.PeerName {
+	addr, n := t.Route(peer).Addr, t.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	other := n.live[cmp.Or(n.aliases[addr], addr)]
+	if other == nil || other.self != peer || cmp.Or(t.accepts(other), other.accepts(t)) != nil {
+		return ""
+	}
+	return other.machine
+}
 
 // Addr returns where the transport is found.
 func (t *Transport) Addr() string { return t.addr }
@@ -308,7 +340,10 @@ func (t *Transport) Dial(ctx context.Context, to algo.PeerName, addr string, _ i
 	if other == nil || t.crashed {
 		return nil, errRefused
 	}
-	w := n.wayLocked(t.self, to)
+	if other.self == to {
+		to = other.machine
+	}
+	w := n.wayLocked(t.machine, to)
 	if w.cut {
 		return nil, errRefused
 	}

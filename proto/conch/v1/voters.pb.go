@@ -336,6 +336,7 @@ type ChangeVotersRequest struct {
 	Author        *Author                `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"`
 	Wait          *durationpb.Duration   `protobuf:"bytes,8,opt,name=wait,proto3" json:"wait,omitempty"`                                     // for peers, in each step and beyond the TTL; a minute if absent
 	ReplaceAfter  *durationpb.Duration   `protobuf:"bytes,9,opt,name=replace_after,json=replaceAfter,proto3" json:"replace_after,omitempty"` // negative for never
+	Vouch         bool                   `protobuf:"varint,10,opt,name=vouch,proto3" json:"vouch,omitempty"`                                 // lets move work without a majority, at the risk of two holders; only for a caller that may invite
 	Count         int32                  `protobuf:"varint,11,opt,name=count,proto3" json:"count,omitempty"`                                 // how many voters the cluster keeps: 3, 5, 7 or 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -432,6 +433,13 @@ func (x *ChangeVotersRequest) GetReplaceAfter() *durationpb.Duration {
 		return x.ReplaceAfter
 	}
 	return nil
+}
+
+func (x *ChangeVotersRequest) GetVouch() bool {
+	if x != nil {
+		return x.Vouch
+	}
+	return false
 }
 
 func (x *ChangeVotersRequest) GetCount() int32 {
@@ -607,7 +615,7 @@ const file_conch_v1_voters_proto_rawDesc = "" +
 	"\amanaged\x18\x06 \x01(\bR\amanaged\x12\x18\n" +
 	"\aversion\x18\a \x01(\x04R\aversion\x12'\n" +
 	"\x0fconfigured_addr\x18\b \x01(\tR\x0econfiguredAddr\x12\x17\n" +
-	"\ano_vote\x18\t \x01(\bR\x06noVote\"\xdc\x02\n" +
+	"\ano_vote\x18\t \x01(\bR\x06noVote\"\xf2\x02\n" +
 	"\x13ChangeVotersRequest\x12\x10\n" +
 	"\x03add\x18\x01 \x01(\tR\x03add\x12\x16\n" +
 	"\x06remove\x18\x02 \x01(\tR\x06remove\x12\x12\n" +
@@ -618,6 +626,8 @@ const file_conch_v1_voters_proto_rawDesc = "" +
 	"\x06author\x18\a \x01(\v2\x10.conch.v1.AuthorR\x06author\x12-\n" +
 	"\x04wait\x18\b \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12>\n" +
 	"\rreplace_after\x18\t \x01(\v2\x19.google.protobuf.DurationR\freplaceAfter\x12\x14\n" +
+	"\x05vouch\x18\n" +
+	" \x01(\bR\x05vouch\x12\x14\n" +
 	"\x05count\x18\v \x01(\x05R\x05count\"k\n" +
 	"\x14ChangeVotersResponse\x12\"\n" +
 	"\x04step\x18\x01 \x01(\v2\x0e.conch.v1.StepR\x04step\x12/\n" +
