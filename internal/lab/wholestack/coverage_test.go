@@ -152,4 +152,6 @@ func reachedWithLists() []string {
 }
 
 // reachedByInvitation returns what only TestInvitedStack can reach.
-func reachedByInvitation() []string { return []string{"join", "rejoin", "automatic replacement"} }
+func reachedByInvitation() []string {
+	return []string{"join", "rejoin", "automatic replacement", "move", "crash in a move", "copy", "copy behind a partition"}
+}

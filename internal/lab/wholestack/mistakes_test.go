@@ -21,4 +21,6 @@ func TestMistakes(t *testing.T) {
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^TestWholeStack$", "10m")
 	}
+	dialsCallers := overlay.Edit{In: "../../join/Member.hear", Old: "range q.Vouched", New: "range append(q.Vouched, call)"}
+	overlay.Mistake(t, longtest.Deep(), "a copy is dialed where it calls from", dialsCallers, "^TestInvitedStack$", "10m")
 }

@@ -20,7 +20,7 @@ type operator struct {
 	kinds      []faultKind    // Each is listed as often as it is to be drawn.
 	down       map[string]bool
 	wiped      string        // the peer whose disk this episode has erased
-	empty      string        // the machine that has yet to join or rejoin by invitation
+	empty      string        // the machine that has yet to join or rejoin, and that faults leave alone
 	change     *conch.Change // the change that this episode has begun
 	changed    error         // its result, once background is done
 	snapshot   *snapshot
@@ -86,17 +86,7 @@ func (o *operator) episode() {
 	if o.invited() && o.beginEpisode() {
 		faults--
 	}
-	for range faults {
-		peer := o.fault()
-		longest := 16 * time.Second
-		if o.crowded != "" { // A crowd takes much CPU time.
-			longest = 4 * time.Second
-		}
-		o.wait(upTo(o.rng, longest))
-		o.sendNewcomer(peer)
-		o.relieve()
-		o.visit()
-	}
+	o.causeFaults(faults)
 	if o.rng.IntN(3) == 0 {
 		o.background.Wait()
 		o.probe(!o.gentle)
@@ -108,6 +98,21 @@ func (o *operator) episode() {
 	if o.rng.IntN(4) == 0 && !o.failed() {
 		o.probe(!o.gentle || len(o.voters()) < 5)
 		o.repair()
+	}
+}
+
+// causeFaults causes some faults, and lets programs meet each of them.
+func (o *operator) causeFaults(faults int) {
+	for range faults {
+		peer := o.fault()
+		longest := 16 * time.Second
+		if o.crowded != "" { // A crowd takes much CPU time.
+			longest = 4 * time.Second
+		}
+		o.wait(upTo(o.rng, longest))
+		o.sendNewcomer(peer)
+		o.relieve()
+		o.visit()
 	}
 }
 
@@ -340,8 +345,8 @@ func (o *operator) insist(c conch.Change) {
 	}
 }
 
-// repair ends all faults, does what the manual asks for after them, and waits until all is well.
-func (o *operator) repair() {
+// mend ends all faults, and starts all peers but the empty one.
+func (o *operator) mend() {
 	o.logf("* repair")
 	o.cluster.Heal()
 	o.wires.heal()
@@ -351,7 +356,11 @@ func (o *operator) repair() {
 		}
 	}
 	o.background.Wait()
-	if o.empty != "" {
+}
+
+// repair ends all faults, does what the manual asks for after them, and waits until all is well.
+func (o *operator) repair() {
+	if o.mend(); o.empty != "" {
 		if o.awaitInviters(); o.failed() {
 			return
 		}

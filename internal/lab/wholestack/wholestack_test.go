@@ -85,6 +85,7 @@ func playSeeds(t *testing.T, seeds []int, invited bool, further []string) {
 // run is one cluster with its programs and its operator.
 type run struct {
 	*journal
+	seed     uint64
 	rng      *rand.Rand
 	cluster  *conchtest.Cluster
 	world    *virtual.World
@@ -105,7 +106,7 @@ type run struct {
 }
 
 func newRun(t *testing.T, seed uint64, invited bool) *run {
-	r := &run{journal: newJournal(), rng: rand.New(rand.NewPCG(seed, 1)), managed: invited || seed%2 == 1, gentle: seed/2%4 == 1}
+	r := &run{journal: newJournal(), seed: seed, rng: rand.New(rand.NewPCG(seed, 1)), managed: invited || seed%2 == 1, gentle: seed/2%4 == 1}
 	r.holds, r.records, r.tracer = newHolds(r.journal), newRecords(r.journal), newTracer()
 	peers := 3 + r.rng.IntN(3)
 	r.names = slices.Sorted(maps.Keys(virtual.Peers(peers)))
@@ -148,9 +149,14 @@ func (r *run) play() {
 	}
 	o := newOperator(r)
 	defer o.leave()
-	for range episodes {
-		if o.episode(); r.failed() {
-			break
+	for i := uint64(0); i < episodes && !r.failed(); i++ {
+		switch {
+		case !r.invited() || i != r.seed%3:
+			o.episode()
+		case r.gentle || r.seed%4 == 1:
+			o.moveEpisode()
+		default:
+			o.copyEpisode()
 		}
 	}
 	stop()
