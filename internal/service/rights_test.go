@@ -108,6 +108,8 @@ func callNeeds() map[string]decision {
 
 		"Voters/Get":    {anyCredential, ``},
 		"Voters/Change": {changeVoters, by + `, "ttl": "6s", "dryRun": true`},
+
+		"Voters/Change (vouch)": {socketOnly, by + `, "move": "a", "addr": "a.example:7400", "vouch": true, "dryRun": true`},
 	}
 }
 
