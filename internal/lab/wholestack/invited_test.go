@@ -137,7 +137,7 @@ func (o *operator) checkVoters() {
 	err := eventually(func(context.Context) error {
 		v := o.latest()
 		willing := len(slices.DeleteFunc(slices.Clone(v.Members), func(m view.Member) bool { return m.NoVote }))
-		if want := min(o.wanted, willing-1+willing%2); len(v.Members) != len(o.names) || len(o.voters()) != want || v.Undecided {
+		if want := min(o.wanted, willing); len(v.Members) != len(o.names) || len(o.voters()) != want || v.Undecided {
 			return fmt.Errorf("the cluster should have %d members and %d voters, but has %+v", len(o.names), want, v)
 		}
 		return nil
@@ -149,7 +149,7 @@ func (o *operator) checkVoters() {
 
 // Write gets the log of the peers, and records the automatic changes.
 func (r *run) Write(line []byte) (int, error) {
-	if _, step, found := strings.Cut(strings.TrimSpace(string(line)), `voters was done" `); found {
+	if _, step, found := strings.Cut(strings.TrimSpace(string(line)), `cluster was done" `); found {
 		if r.logf("* %s", step); strings.Contains(step, "has been down") {
 			r.count("automatic replacement")
 		}
