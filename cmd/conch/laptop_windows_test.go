@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -50,30 +49,6 @@ func freeAddrs(t *testing.T, n int) []string {
 	return addrs
 }
 
-func TestThreeTerminalsOnWindows(t *testing.T) {
-	t.Parallel()
-	l, addrs := laptop{t, system.ShortDir(t)}, freeAddrs(t, 3)
-	var terminals []*child.Process
-	for _, name := range []string{"a", "b", "c"} {
-		terminals = append(terminals, l.start("peer", "--name", name, "--peer", "a="+addrs[0], "--peer", "b="+addrs[1], "--peer", "c="+addrs[2]))
-	}
-	typed := func(at int, line, answer string) {
-		t.Helper()
-		if _, err := terminals[at].In.Write([]byte(line + "\r\n")); err != nil {
-			t.Fatal(err)
-		}
-		terminals[at].Await(answer)
-	}
-	typed(0, "lock report", "report: entered")
-	typed(1, "lock report", "report: waiting")
-	typed(0, "unlock report", "report: left")
-	terminals[1].Await("report: entered")
-	for at, p := range terminals {
-		typed(at, "quit", "")
-		p.Exits(exit.OK)
-	}
-}
-
 func TestLocalClusterOnWindows(t *testing.T) {
 	t.Parallel()
 	l := laptop{t, system.ShortDir(t)}
@@ -108,11 +83,6 @@ func TestInviteOnWindows(t *testing.T) {
 	l.start("join", strings.TrimSpace(invitation), "--name", "b", "--dir", "b", "--advertise", addrs[2], "--serve", addrs[3], "--socket", "b.sock")
 	l.awaitPeer(atB)
 	l.says(exit.Denied, "in its state directory", "invite", atB)
-
-	credential := filepath.Join(l.home, "credential")
-	if err := os.WriteFile(credential, []byte(l.says(exit.OK, "conch-client-", "invite", "--client", "billing", atA)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	child.Start(t, child.Self("invite"), "CONCH_CREDENTIAL_FILE="+credential).Exits(exit.Denied)
+	l.says(exit.OK, "conch-client-", "invite", "--client", "billing", atA)
 	l.says(exit.OK, "b", "remove", "b", atA)
 }

@@ -25,7 +25,7 @@ type section settings.Section
 func enterRepeatedly(ctx context.Context, peer *conch.Peer, o section, out *show.Lines) error {
 	random := o.random(peer.Name())
 	mutex := peer.Mutex(o.Lock)
-	awaitPeers(ctx, peer)
+	awaitPeers(ctx, peer, o.patience())
 	for i := 0; o.Entries == 0 || i < o.Entries; {
 		if !pause(ctx, around(random, o.Every)) {
 			return nil
@@ -49,12 +49,22 @@ func enterRepeatedly(ctx context.Context, peer *conch.Peer, o section, out *show
 	return nil
 }
 
+// patience returns how long to wait for the other peers. A run with a kill must not begin while they
+// are still being started, which can take seconds on Windows: nobody would watch the lingering peer yet.
+func (o section) patience() time.Duration {
+	if _, err := os.Stat(o.File); o.Linger > 0 && err != nil {
+		return 30 * time.Second
+	}
+	return time.Second
+}
+
 // awaitPeers waits until every peer is there, so that the first wishes compete
 // as later ones do; but not for long, since a wish says for whom it waits.
-func awaitPeers(ctx context.Context, peer *conch.Peer) {
+func awaitPeers(ctx context.Context, peer *conch.Peer, patience time.Duration) {
+	const every = 5 * time.Millisecond
 	missing := func(p conch.PeerStatus) bool { return !p.Up }
-	for range 200 {
-		if !slices.ContainsFunc(peer.Status().Peers, missing) || !pause(ctx, 5*time.Millisecond) {
+	for range patience / every {
+		if !slices.ContainsFunc(peer.Status().Peers, missing) || !pause(ctx, every) {
 			return
 		}
 	}
