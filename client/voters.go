@@ -47,7 +47,7 @@ func (c *Client) ChangeVoters(ctx context.Context, change conch.Change, r conch.
 	stream, err := voters.Change(ctx, &conchv1.ChangeVotersRequest{
 		Add: change.Add, Remove: change.Remove, Move: change.Move, Addr: change.Addr, ReplaceAfter: durationpb.New(change.ReplaceAfter),
 		Count: int32(change.Count), Vouch: change.Vouch,
-		Ttl:   durationpb.New(change.TTL), Wait: durationpb.New(change.Wait), DryRun: change.DryRun, Author: authorOf(by),
+		Ttl: durationpb.New(change.TTL), Wait: durationpb.New(change.Wait), DryRun: change.DryRun, Author: authorOf(by),
 	})
 	for err == nil {
 		var answer *conchv1.ChangeVotersResponse

@@ -21,7 +21,7 @@ func TestOneCommandAfterTwoMoves(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	invitation := f.write("invitation", f.secret("invite", "--reusable"))
+	invitation := f.write("invitation", f.secrets[0]) // A founding file is reusable.
 	start := func(name, addr, serve string) *child.Process {
 		return child.Start(t, child.Self("peer", "--name", name, "--dir", f.dir+"/"+name, "--invitation-file", invitation, "--advertise", addr, "--serve", serve))
 	}
