@@ -92,6 +92,6 @@ func ExamplePeer_EndHold() {
 	fmt.Println(context.Cause(hold.Context()))
 	fmt.Println("lost:", errors.Is(hold.Unlock(), conch.ErrLost)) // the lock goes on now, not when the lease ends
 	// Output:
-	// the hold is lost: the operator has ended it: it hangs
+	// the hold is lost: the operator forced an unlock: it hangs
 	// lost: true
 }

@@ -282,7 +282,7 @@ func (f onAsked) WithAttrs([]slog.Attr) slog.Handler     { return f }
 func (f onAsked) WithGroup(string) slog.Handler          { return f }
 
 func (f onAsked) Handle(_ context.Context, r slog.Record) error {
-	if strings.HasSuffix(r.Message, "voters was asked for") {
+	if strings.HasSuffix(r.Message, "cluster was asked for") {
 		f()
 	}
 	return nil
