@@ -159,3 +159,16 @@ func TestStopRightAfterALostDisk(t *testing.T) {
 		check()
 	})
 }
+
+// The second voter begins to stop before the third has announced that the first is gone.
+func TestShutdownsWithoutAPause(t *testing.T) {
+	invited(t, quick(), "bcdef", func(f *fleet) {
+		check := f.holdAt("def")
+		for _, name := range []string{"a", "b", "c"} {
+			f.stop(name)
+		}
+		pass(2 * ttl)
+		check()
+		f.works("def", "ABcdeF")
+	})
+}

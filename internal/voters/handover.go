@@ -18,6 +18,9 @@ const (
 	stopTime, stopMargin, closeTime = 25 * time.Second, 5 * time.Second, 2 * time.Second
 	// leavingTurn is the longest time for which a voter that is leaving waits before a step.
 	leavingTurn = 500 * time.Millisecond
+	// newsTime is how long such a voter waits for another to announce that it has lost a link. It is
+	// twice the longest pause between two announcements.
+	newsTime = 2 * time.Second
 )
 
 // departure is when a peer has begun to stop.
@@ -48,7 +51,18 @@ func (c *Cluster) HandOver() {
 	d := c.departure.Load()
 	ctx, cancel := context.WithDeadline(context.Background(), d.deadline)
 	defer cancel()
-	_ = c.await(ctx, func(s *Survey) bool { return !s.delaysStop(d.version) }) // The peer stops in any case.
+	news, cancelNews := context.WithTimeout(ctx, newsTime)
+	defer cancelNews()
+	// The peer stops in any case.
+	_ = c.await(news, func(s *Survey) bool { return !s.awaitsNews() })
+	_ = c.await(ctx, func(s *Survey) bool { return !s.delaysStop(d.version) })
+}
+
+// awaitsNews reports whether this peer is needed for a majority, and misses a voter that another
+// still claims to reach. That voter may have stopped a moment ago, and a spare could take its vote.
+func (s *Survey) awaitsNews() bool {
+	disputed := len(s.votersThatAre(view.MemberDown)) > len(s.absentVoters())
+	return disputed && s.decides() && 2*len(s.staying()) <= len(s.Voters()) && len(s.spares()) > 0
 }
 
 // delaysStop reports whether this peer, which has been leaving since a version, has a step to take,
