@@ -22,12 +22,6 @@ import (
 	"github.com/conchlock/conch/fence"
 )
 
-// hold stands for what conch.Mutex.Lock returns. It is a hold of the lock of that name.
-type hold string
-
-func (h hold) Lock() string     { return string(h) }
-func (hold) Token() fence.Token { return 33 }
-
 // temporary returns a path for an example, and what removes it.
 func temporary(name string) (path string, remove func()) {
 	dir, err := os.MkdirTemp("", "fence")

@@ -69,7 +69,7 @@ func TestSidecarDamage(t *testing.T) {
 		if errors.Is(err, ErrNoToken) || errors.Is(err, ErrLockName) {
 			t.Errorf("%s: %v sounds like the caller's fault", what, err)
 		}
-		for _, part := range []string{path + sidecarSuffix, "remove it"} {
+		for _, part := range []string{f.Path() + sidecarSuffix, "remove it"} {
 			if !strings.Contains(err.Error(), part) {
 				t.Errorf("%s: %q does not say %q", what, err, part)
 			}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // watcher keeps what an Observer is told.
@@ -103,10 +105,10 @@ func TestObserverSeesTheTrace(t *testing.T) {
 	}
 	if sent, received, entered := w.of(conch.Sent), w.of(conch.Received), w.of(conch.Entered); len(sent) == 0 || len(received) == 0 || len(entered) != 5 {
 		t.Fatalf("%d sent, %d received, %d entered", len(sent), len(received), len(entered))
-	} else if sent[0].Message == "" || sent[0].Peer == "a" || received[0].Peer == "a" || entered[0].Lock != "x" || entered[0].Took <= 0 {
+	} else if sent[0].Message == "" || sent[0].Peer == "a" || received[0].Peer == "a" || entered[0].Lock != "x" || !system.Passed(entered[0].Took) {
 		t.Errorf("sent %+v, received %+v, entered %+v", sent[0], received[0], entered[0])
 	}
-	if exits := w.of(conch.Exited); exits[0].Took <= 0 || exits[0].Took > time.Minute {
+	if exits := w.of(conch.Exited); !system.Passed(exits[0].Took) || exits[0].Took > time.Minute {
 		t.Errorf("exited %+v", exits[0])
 	}
 }
@@ -153,7 +155,7 @@ func TestObserverSeesWaits(t *testing.T) {
 	if exits := w.of(conch.Exited); len(exits) != 2 || exits[0].Took < waited {
 		t.Errorf("exited %+v, waited %v", exits, waited)
 	}
-	if handed := w.of(conch.HandedOver); len(handed) != 1 || handed[0].Took <= 0 || handed[0].Took > time.Since(began) {
+	if handed := w.of(conch.HandedOver); len(handed) != 1 || !system.Passed(handed[0].Took) || handed[0].Took > max(time.Since(began), time.Nanosecond) {
 		t.Errorf("handed over %+v", handed)
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // kept returns the lines of a log as ACTION LOCK IDENTITY REPEATED.
@@ -92,6 +94,7 @@ func TestNoDisk(t *testing.T) {
 
 // An entry leaves no file open.
 func TestNothingStaysOpen(t *testing.T) {
+	system.SkipOnWindows(t, "it has no /proc")
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // the collector would close it
 	l := New("a", t.TempDir(), slog.New(slog.DiscardHandler))
 	openAfterEntry := func() int {

@@ -183,7 +183,7 @@ func TestStrangersDoNotFillTheLog(t *testing.T) {
 
 func TestNoHandshakeAfterHangUp(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("hungUp cannot tell")
+		t.Skip("not on Windows: it has no read that never waits, which hungUp needs")
 	}
 	door, hello := newDoor(t)
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -205,9 +205,6 @@ func TestNoHandshakeAfterHangUp(t *testing.T) {
 }
 
 func TestResetIsNoRefusal(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("a reset has another error number")
-	}
 	var log strings.Builder
 	door, hello := newDoor(t)
 	door.Logger = slog.New(slog.NewTextHandler(&log, nil))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/sockio"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 func pair(t *testing.T) (near, far *net.TCPConn) {
@@ -50,6 +51,7 @@ func TestBytesArriveWhole(t *testing.T) {
 }
 
 func TestErrorsAreThoseOfPackageNet(t *testing.T) {
+	system.SkipUnderWine(t, "it reports a reset as the end of the input, now and then")
 	for name, spoil := range map[string]func(near, far *net.TCPConn) error{
 		"deadline": func(near, _ *net.TCPConn) error { return near.SetDeadline(time.Unix(1, 0)) },
 		"closed":   func(near, _ *net.TCPConn) error { return near.Close() },

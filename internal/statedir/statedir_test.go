@@ -121,6 +121,9 @@ func TestOwnDirectory(t *testing.T) {
 		"a local one beside another's":      {map[string]string{"old": local("joined", "id"), "far": keys("joined", "other", elsewhere)}, "id", "old"},
 		"two earlier names":                 {map[string]string{"old": keys("joined", "id", here), "older": keys("joined", "id", here)}, "id", "new"},
 	} {
+		if system.Wine() && what == "a copy of the machine" { // Wine lets a socket bind to a foreign address.
+			continue
+		}
 		home := t.TempDir()
 		for name, text := range tt.dirs {
 			write(t, filepath.Join(home, name), map[string]string{KeysFile: text, StateFile: ""})

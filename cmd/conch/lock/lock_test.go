@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -181,7 +182,11 @@ func TestLockKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer out.Close()
-	holder := exec.Command(os.Args[0], "lock", "x", "--ttl", "5s", "--", "sh", "-c", "setsid sleep 1000 & sleep 1000 & echo in; wait")
+	script := "sleep 1000 & echo in; wait"
+	if runtime.GOOS == "linux" { // Elsewhere, what leaves the process group escapes.
+		script = "setsid sleep 1000 & " + script
+	}
+	holder := exec.Command(os.Args[0], "lock", "x", "--ttl", "5s", "--", "sh", "-c", script)
 	holder.Env = append(os.Environ(), "CONCH_ADDR="+addr)
 	holder.Stdout = in
 	if err := holder.Start(); err != nil {

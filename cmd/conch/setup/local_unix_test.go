@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/statedir"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/view"
 )
 
@@ -79,7 +80,7 @@ func TestLocalCanBeRepeated(t *testing.T) {
 
 func TestLocalKeepsTheKeysOfARunningPeer(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := system.ShortDir(t)
 	line := []string{"init", "--local", "--dir", dir}
 	child.Start(t, child.Self(line...)).Await("listens on")
 	before, err := join.Inspect(dir)

@@ -4,15 +4,18 @@ package system
 import (
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // Windows reports whether the test runs on Windows, or under Wine.
 const Windows = runtime.GOOS == "windows"
+
+// Wine reports whether the test runs under Wine, which sets the variable for every program.
+func Wine() bool { return Windows && os.Getenv("WINECONFIGDIR") != "" }
 
 // SkipOnWindows skips a test for a reason that begins with "it", such as "it has no SIGHUP".
 func SkipOnWindows(t testing.TB, reason string) {
@@ -25,16 +28,8 @@ func SkipOnWindows(t testing.TB, reason string) {
 // SkipUnderWine does the same where Wine differs from Windows.
 func SkipUnderWine(t testing.TB, reason string) {
 	t.Helper()
-	if Windows && os.Getenv("WINECONFIGDIR") != "" { // Wine sets it for every program.
+	if Wine() {
 		t.Skip("not under Wine: " + reason)
-	}
-}
-
-// Need skips a test unless a program is in PATH.
-func Need(t testing.TB, program string) {
-	t.Helper()
-	if _, err := exec.LookPath(program); err != nil {
-		t.Skipf("%s is not installed", program)
 	}
 }
 
@@ -87,6 +82,10 @@ func SetHome(t testing.TB, dir string) {
 	t.Setenv("HOME", dir)
 	t.Setenv("USERPROFILE", dir)
 }
+
+// Passed reports whether a short duration shows that time has passed. The clock of Windows may stand
+// still for milliseconds.
+func Passed(d time.Duration) bool { return d > 0 || Windows && d == 0 }
 
 // HasMode reports whether a file has these permissions, as far as the system has any.
 func HasMode(info os.FileInfo, perm os.FileMode) bool { return Windows || info.Mode().Perm() == perm }
