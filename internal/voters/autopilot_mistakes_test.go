@@ -18,7 +18,7 @@ func autopilotMistakes(t *testing.T) {
 		{"any voter loses a surplus vote", years, "Survey.fullest", "crowds[s.Peers[a].Site] - crowds[s.Peers[b].Site]", "0 * len(crowds)"},
 		{"nothing wakes the autopilot when a voter is dead", years, "Survey.nextTimeout", "wait = soonest(wait, delay-p.Absent)", ""},
 		{"a voter stops without a hand-over", years, "Survey.delaysStop", `m.action != "" || `, `m.action != "" && `},
-		{"members do not probe the second voter", years, "Survey.probes", "maxProbes", "0"},
+		{"members do not probe the second voter", years, "Survey.probed", "maxProbes", "0"},
 		{"a spare need not reach the voters", "Autopilot$", "Survey.choose", "s.unreachedBy(m.spare), ", ""},
 		{"a voter is demoted without a spare", "Autopilot$", "Survey.replacements", `m.spare != ""`, "true"},
 		{"off is no delay at all", "Autopilot$", "Survey.moves", "s.ReplaceAfter > 0", "true"},

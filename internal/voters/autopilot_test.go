@@ -133,6 +133,9 @@ func TestAutopilot(t *testing.T) {
 		"a b c- d?; older=d": "10m1s: a b c? d?",
 		"a b?; older=b":      "",
 		"a b? c?; older=bc":  "1s: a b c?",
+
+		"a b? c?; older=b":     "1s: a b c?",
+		"a b? c?; older=b b/c": "", // The probe of c shows that b would have no majority.
 	} {
 		if got := firstMove(func(*Survey) {}, scene{members, time.Hour}); got != want {
 			t.Errorf("%s: got %q, want %q", members, got, want)
@@ -168,6 +171,17 @@ func TestAutopilotWaits(t *testing.T) {
 	} {
 		if got := firstMove(c.adjust, c.scenes...); got != c.want {
 			t.Errorf("%s: got %q, want %q", what, got, c.want)
+		}
+	}
+}
+
+// The spare that has got the vote may run an older release, which ends the automatic changes.
+func TestStopWaitsForTheNewVoter(t *testing.T) {
+	for _, members := range []string{"a b c?- d; leaving=a", "a b c?- d; leaving=a older=d"} {
+		s := surveyWith(members)
+		s.Version++
+		if !s.delaysStop(s.Version - 1) {
+			t.Errorf("%s: a stops before the others have its version", members)
 		}
 	}
 }

@@ -46,8 +46,11 @@ func (s *Survey) choose() (chosen, held move) {
 // release, so that two sets of rules never compete.
 func (s *Survey) decides() bool {
 	older := func(name algo.PeerName) bool { return s.Peers[name].Older }
-	return s.PinsKeys() && s.votes() && s.changeable() == nil && !slices.ContainsFunc(s.working(), older)
+	return s.changesVotes() && !slices.ContainsFunc(s.working(), older)
 }
+
+// changesVotes reports whether this peer is a voter with a majority, in a cluster that moves its votes by itself.
+func (s *Survey) changesVotes() bool { return s.PinsKeys() && s.votes() && s.changeable() == nil }
 
 // moves lists the moves that are wanted, most urgent first.
 func (s *Survey) moves() (list []move) {

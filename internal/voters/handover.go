@@ -70,7 +70,7 @@ func (s *Survey) awaitsNews() bool {
 func (s *Survey) delaysStop(since uint64) bool {
 	m, _ := s.choose()
 	unsettled := func(name algo.PeerName) bool { return !s.settled(name) }
-	return m.action != "" || s.decides() && s.Version > since && slices.ContainsFunc(s.staying(), unsettled)
+	return m.action != "" || s.changesVotes() && s.Version > since && slices.ContainsFunc(s.staying(), unsettled)
 }
 
 // handOver returns the moves of a voter that is leaving, given those that fill vacant votes. It has

@@ -34,8 +34,8 @@ func (s *Survey) harm(m move) (broken [2]algo.PeerName) {
 	for _, member := range s.Members {
 		name := member.Name
 		mayReach := func(voter algo.PeerName) bool { linked, known := s.Linked(name, voter); return linked || !known }
-		// An older member does not probe. It would keep the cluster at one voter for ever.
-		trusted := len(before) == 1 && s.Peers[name].Older
+		// An older member does not probe. Unless the spare probes it, it would keep the cluster at one voter for ever.
+		trusted := len(before) == 1 && s.Peers[name].Older && (s.Peers[m.member].Older || !slices.Contains(s.probed(), name))
 		reaches := func(voter algo.PeerName) bool { linked, _ := s.Linked(name, voter); return linked || trusted }
 		if running[name] && majority(before, mayReach) && !majority(after, reaches) {
 			// A link to a voter that runs is the one to repair, if there is such a link.
@@ -79,6 +79,11 @@ func (s *Survey) probes() []algo.PeerName {
 	if len(s.Voters()) != 1 || s.votes() {
 		return nil
 	}
+	return s.probed()
+}
+
+// probed lists the spares that all members probe while the cluster has a single voter.
+func (s *Survey) probed() []algo.PeerName {
 	running := s.running()
 	spares := slices.DeleteFunc(s.candidates(), func(name algo.PeerName) bool { return !running[name] })
 	return spares[:min(len(spares), maxProbes)]
