@@ -66,7 +66,7 @@ func (m *Member) retire() {
 // Without an answer, nothing changes.
 func NoteRemoval(ctx context.Context, host Host, o Options, invitation invite.Invitation) error {
 	e, err := load(host, o)
-	if err != nil || e.keys.State != Joined {
+	if err != nil || e.keys.State != Joined || e.keys.movedIn(e.config) { // The next start finishes a move.
 		return err
 	}
 	m, err := e.member(nil)

@@ -84,6 +84,9 @@ func (o obstacle) Error() string { return string(o) }
 
 // round returns nil once the peer can start.
 func (m *mover) round(ctx context.Context) error {
+	if err := m.checkDisk(); err != nil {
+		return err
+	}
 	if m.keys.movedIn(m.known) {
 		if err := m.takeNextKey(); err != nil {
 			return err
@@ -106,6 +109,16 @@ func (m *mover) round(ctx context.Context) error {
 		return obstacle(fmt.Sprintf("this machine does not have its address %s, and takes another one after %s", hostOf(own.Addr), addressWait))
 	}
 	return m.rejoin(ctx, own)
+}
+
+// checkDisk fails if another process has finished the move. Nothing locks the directory while a mover
+// waits, and the end of the old key must not be taken for a removal.
+func (m *mover) checkDisk() error {
+	k, err := readKeys(m.Disk)
+	if err == nil && (k.State == Empty || k.Key.fingerprint() != m.keys.Key.fingerprint()) {
+		return refuse("Dir", "another peer has used it meanwhile: stop that one, and start this one again")
+	}
+	return err
 }
 
 // decidesAlone reports whether a member is a majority by itself.
@@ -198,6 +211,9 @@ func (m *mover) rejoin(ctx context.Context, own algo.Member) error {
 // hear takes the latest version from the replies, and reports whether that is news. It fails if the
 // member was removed.
 func (m *mover) hear(replies []reply) (later bool, err error) {
+	if err := m.checkDisk(); err != nil {
+		return false, err
+	}
 	for _, r := range replies {
 		if r.Configuration != nil && r.Configuration.Version > m.known.Version {
 			m.known, later = algo.Configuration(*r.Configuration), true
@@ -289,6 +305,9 @@ func (m *Member) checkMove(old algo.Member) *reply {
 	// The old key would end safely even so, but the member would lose its holds to a copy.
 	if _, answers := m.ask(m.ctx, old.Addr, hasKey(old.Key)); answers {
 		return &reply{Refusal: errCopy(old)}
+	}
+	if m.cluster.Load().Survey().Peers[old.Name].Present > 0 { // Only this member's link to it may be broken.
+		return &reply{Later: fmt.Sprintf("a voter still reaches %s, so this machine may be a copy of it", old.Name)}
 	}
 	if !m.majorityWithout(old.Name) {
 		return &reply{Later: "the other voters are no majority"}

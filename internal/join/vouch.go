@@ -161,6 +161,9 @@ func (m *Member) Vouch(ctx context.Context, name algo.PeerName, addr string) (te
 	if !answers {
 		return nil, cmp.Or(context.Cause(ctx), refuseChange("%s does not answer at %s: check the address, and start its peer", name, addr))
 	}
+	if string(name) == k.Name && there.Process != m.process && m.displaced() {
+		return nil, refuseChange("%s also runs here, so one of the two machines is a copy: stop that one, and empty its directory", name)
+	}
 	news := []relocation{relocate(moved, addr)}
 	runs := map[algo.PeerName]uint64{name: there.Process}
 	if own, _ := c.Member(algo.PeerName(k.Name)); m.displaced() && own.Name != name {
