@@ -330,7 +330,7 @@ func (p *Peer) Addr() string { return p.listen }
 //
 // In a cluster that machines join by invitation, a voter without which the others would be no
 // majority first lets a spare take the vote of a voter that is down. Close then takes up to 25
-// seconds, or the TTL plus five seconds if that is longer.
+// seconds, or three times the TTL if that is longer.
 func (p *Peer) Close() error {
 	p.voters.HandOver()
 	p.closing.Do(func() {

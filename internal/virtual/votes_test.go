@@ -172,3 +172,23 @@ func TestShutdownsWithoutAPause(t *testing.T) {
 		f.works("def", "ABcdeF")
 	})
 }
+
+// A hand-over takes two versions, however long the TTL is.
+func TestShutdownsWithALongTTL(t *testing.T) {
+	longtest.Skip(t)
+	for _, long := range []time.Duration{20 * time.Second, 5 * time.Minute} {
+		invited(t, quick(), "bcdef", func(f *fleet) {
+			must(f.peers["a"].ChangeVoters(f.t.Context(), conch.Change{TTL: long}, byOperator, nil))
+			pass(3 * long)
+			for _, name := range []string{"a", "b", "c"} {
+				if took := f.timeStop(name); took > 3*long {
+					f.t.Errorf("with the TTL %s, %s has stopped after %s", long, name, took)
+				}
+			}
+			pass(2 * long)
+			if err := f.peers["d"].Ready(); err != nil {
+				f.t.Errorf("with the TTL %s: %v", long, err)
+			}
+		})
+	}
+}

@@ -13,9 +13,11 @@ import (
 // This file delays the stop of a voter without which the others would be no majority.
 
 const (
-	// A stop takes at most stopTime, or the TTL and stopMargin if that is longer. That fits the 30
-	// seconds that Kubernetes allows by default. The last closeTime is left for closing the peer.
-	stopTime, stopMargin, closeTime = 25 * time.Second, 5 * time.Second, 2 * time.Second
+	// A stop takes at most stopTime, which fits the 30 seconds that Kubernetes allows by default, or
+	// stopTTLs times the TTL if that is longer: a hand-over needs two versions, and each settles for a
+	// TTL. The last closeTime is left for closing the peer.
+	stopTime, closeTime = 25 * time.Second, 2 * time.Second
+	stopTTLs            = 3
 	// leavingTurn is the longest time for which a voter that is leaving waits before a step.
 	leavingTurn = 500 * time.Millisecond
 	// newsTime is how long such a voter waits for another to announce that it has lost a link. It is
@@ -31,7 +33,7 @@ type departure struct {
 
 // handOverTime returns for how long a hand-over may delay a stop.
 func handOverTime(ttl algo.Duration) time.Duration {
-	return max(stopTime, time.Duration(ttl)+stopMargin) - closeTime
+	return max(stopTime, stopTTLs*time.Duration(ttl)) - closeTime
 }
 
 // Depart tells the autopilot and the other members that this peer is about to stop. It does not wait,

@@ -52,7 +52,7 @@ spec:
           labelSelector:
             matchLabels:
               app: conch
-      terminationGracePeriodSeconds: 30 # more than 25 seconds, and than the TTL plus five
+      terminationGracePeriodSeconds: 30 # more than 25 seconds, and than three times the TTL
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
