@@ -47,7 +47,8 @@ func TestRestoreAheadOfClock(t *testing.T) {
 			must(w.try(w.joinWithClock(name, invitation, 0)))
 			w.awaitVoters(name, "[a b c]")
 		}
-		if got := token(t, w.peers["a"]); got <= last {
+		// The date of a backup may be wrong, too, so it must not be the only measure of what to skip.
+		if got := token(t, w.peers["a"]); got <= last+conch.Token((300*24*time.Hour).Microseconds()) {
 			t.Errorf("the token %d follows %d", got, last)
 		}
 	})

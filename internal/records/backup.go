@@ -133,7 +133,8 @@ const (
 // is seen under a lower one. After an error, the result says what was done until then.
 //
 // Ahead accepts tokens that are ahead of the clock. The clock then says nothing about the tokens that
-// the saved cluster has used since the backup, so RestoreAll skips one for each microsecond since.
+// the saved cluster has used since the backup, so RestoreAll skips one for each microsecond since,
+// and those of unknownAge.
 func RestoreAll(ctx context.Context, to Source, from io.Reader, ahead bool, by Author) (view.Restored, error) {
 	all := view.Restored{Kept: []string{}, Busy: []string{}}
 	if err := by.Check(); err != nil {
@@ -144,7 +145,7 @@ func RestoreAll(ctx context.Context, to Source, from io.Reader, ahead bool, by A
 		return all, err
 	}
 	if ahead {
-		b.Token += algo.Token(max(0, time.Since(b.At).Microseconds()))
+		b.Token += algo.Token((max(0, time.Since(b.At)) + unknownAge).Microseconds())
 	}
 	if _, err := to.Restore(ctx, Backup{Token: max(b.Token, 1), Ahead: ahead}, by); err != nil {
 		return all, err
@@ -312,3 +313,7 @@ func (c *Cluster) raise(ctx context.Context, above algo.Token, ahead bool) error
 	}
 	return nil
 }
+
+// unknownAge is by how much a backup may be older than it says, because the clock that has dated it
+// was ahead.
+const unknownAge = 365 * 24 * time.Hour

@@ -130,7 +130,8 @@ func Restore() *cobra.Command {
 // confirmAhead explains --ahead-of-clock, and asks whether to go on.
 func (o *backupOptions) confirmAhead(cmd *cobra.Command) error {
 	fmt.Fprintln(show.Fit(cmd.ErrOrStderr()), "The tokens of this cluster will stay ahead of the clock, and that cannot be undone. "+
-		"A cluster that later replaces this one starts from the clock, so resources refuse its tokens until you restore a backup there, too.")
+		"A cluster that later replaces this one starts from the clock, so resources refuse its tokens until you restore a backup there, too. "+
+		"For the same reason, conch voters recover needs --floor from now on.")
 	switch {
 	case o.yes:
 		return nil
