@@ -86,6 +86,16 @@ func TestFullListDropsDeadSpares(t *testing.T) {
 	}
 }
 
+func TestAuditEntryNamesTheRightsOfACredential(t *testing.T) {
+	for encoded, want := range map[string]string{"": "(rights: unlimited)", "locks=bill-%2A&may=take": "(rights: take on bill-*)"} {
+		c := invited("a b")
+		next, err := AddClient(c, algo.Client{Name: "shop", Key: keyOf("shop"), Rights: encoded})
+		if text := amendment(c, next, nil); err != nil || !strings.HasSuffix(text, want) {
+			t.Errorf("got %q, want %s: %v", text, want, err)
+		}
+	}
+}
+
 func TestPinsKindNameAndKeyTogether(t *testing.T) {
 	c, id := invited("a b"), keyOf("once").ID()
 	for _, kind := range []algo.KeyKind{0, algo.MemberKey, algo.ClientKey, algo.InvitationKey} {

@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/rights"
 	"github.com/conchlock/conch/view"
 )
 
@@ -124,7 +125,7 @@ func amendment(from, to algo.Configuration, admitted []Joiner) string {
 	}
 	for _, client := range to.Clients {
 		if !from.Pins(algo.ClientKey, client.Name, client.Key) {
-			add("the client %s gets the credential %s", client.Name, client.Key.ID())
+			add("the client %s gets the credential %s (rights: %s)", client.Name, client.Key.ID(), rights.Decode(client.Rights))
 		}
 	}
 	for _, client := range from.Clients {
