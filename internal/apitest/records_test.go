@@ -237,8 +237,9 @@ func TestEditsAreAudited(t *testing.T) {
 	_, err2 := p.Backup(t.Context(), &file, operator)
 	_, err3 := p.Restore(t.Context(), &file, operator)
 	_, err4 := p.Prune(t.Context(), conch.Pruning{Prefix: "x", Notes: true}, operator)
+	wantPruned(t, p, conch.Pruning{Prefix: "no match", Notes: true}, view.Pruned{})
 	log, err := os.ReadFile(filepath.Join(dir, "audit.log"))
-	if err := errors.Join(err1, err2, err3, err4, err); err != nil || bytes.Contains(log, []byte("secret")) {
+	if err := errors.Join(err1, err2, err3, err4, err); err != nil || bytes.Contains(log, []byte("secret")) || bytes.Contains(log, []byte("no match")) {
 		t.Fatalf("%v\n%s", err, log)
 	}
 	for _, want := range []string{`"note set asked for","lock":"x","by":"the operator"`, `"forget asked for","lock":"x","key":"2026","by":"me","reason":"why not"`, `"backup asked for"`, `"restore asked for","locks":["x"]`,

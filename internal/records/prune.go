@@ -75,7 +75,8 @@ func (c *Cluster) Prune(ctx context.Context, p Pruning, by Author) (view.Pruned,
 // selected locks that it sees.
 func (c *Cluster) PruneFor(ctx context.Context, p Pruning, by Author, may Permit) (r view.Pruned, err error) {
 	locks, err := c.selected(ctx, p, may)
-	if err != nil || p.DryRun {
+	// Without a lock, no right was checked, and the caller must not be able to flood the audit log.
+	if err != nil || p.DryRun || len(locks) == 0 {
 		return view.Pruned{Removed: len(locks)}, err
 	}
 	entry := audit.Access{Prefix: &p.Prefix, Count: len(locks)}
