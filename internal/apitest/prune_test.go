@@ -70,6 +70,22 @@ func TestPruneJobs(t *testing.T) {
 	})
 }
 
+// Counts of attempts have no dates. If they were pruned, a key that has just used up its attempts would run again.
+func TestPruneKeepsCountsOfUnknownAge(t *testing.T) {
+	withEditors(t, func(t *testing.T, _ *conchtest.Cluster, k editor) {
+		for _, key := range []string{"first", "second"} {
+			if err := k.Mutex("x").Do(t.Context(), fail, conch.Once(key), conch.WithAttempts(1)); err == nil {
+				t.Fatal("the job has not failed")
+			}
+		}
+		if _, err := k.Forget(t.Context(), "x", 0, "second", operator); err != nil {
+			t.Fatal(err)
+		}
+		wantPruned(t, k, conch.Pruning{Jobs: true, OlderThan: time.Hour}, view.Pruned{})
+		wantPruned(t, k, conch.Pruning{Jobs: true}, view.Pruned{Removed: 1})
+	})
+}
+
 // A job that runs while Prune waits for its lock is no longer old.
 func TestPruneJudgesAgain(t *testing.T) {
 	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {

@@ -19,8 +19,9 @@ func (m *Memo) Idle(now time.Time, length time.Duration) bool {
 			return false
 		}
 	}
-	// A record from which all listed runs were forgotten does not tell its age.
-	return length == 0 || len(k.GetRuns()) > 0 || k.GetForgotten() == nil
+	// Forgotten runs and counts of attempts have no dates, so they alone do not tell the age of a record.
+	onlyCounts := m.IsJob() && k.GetBegun() == nil && k.GetFailed() == nil
+	return length == 0 || len(k.GetRuns()) > 0 || k.GetForgotten() == nil && !onlyCounts
 }
 
 // ForgetJob is like ForgetAll, but also removes a pause that is over.
