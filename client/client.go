@@ -169,6 +169,9 @@ type Client struct {
 	failure  error            // It says why the latest one has, unless a peer was found since.
 	changed  change           // It is about the fields above, and the state of sessions.
 
+	accepted  target    // The latest session has connected there.
+	refusedAt time.Time // Since then, only other peers have refused the credential. See doubt.
+
 	mixed   bool   // The latest Resolve has found peers of different clusters.
 	callers int    // So many calls wait for a session.
 	wanted  change // It announces each of them.

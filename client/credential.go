@@ -8,10 +8,12 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 )
 
@@ -113,6 +115,26 @@ func (c *Client) learn(addrs []string) {
 // refusesCredential reports whether a peer and the client's credential do not fit.
 func refusesCredential(err error) bool {
 	return errors.Is(err, credential.ErrRevoked) || errors.Is(err, credential.ErrForeign)
+}
+
+// doubtTime is enough for a peer to restart.
+const doubtTime = time.Minute
+
+// doubt turns a refusal of the credential into ErrNoPeer for a while, if the peer that has accepted it last
+// is silent. A peer that is behind, or too old for a limited credential, refuses just as after a revocation.
+// The caller holds c.mu.
+func (c *Client) doubt(failure error) error {
+	own := c.failures[c.accepted]
+	if !refusesCredential(failure) || c.accepted == (target{}) || refusesCredential(own) || errors.Is(own, errNoBetter) {
+		return failure
+	}
+	if c.refusedAt.IsZero() {
+		c.refusedAt = time.Now()
+	}
+	if time.Since(c.refusedAt) >= doubtTime {
+		return failure
+	}
+	return fault.Errorf(ErrNoPeer, "no peer answers at %s, and %s", c.accepted, failure.Error())
 }
 
 // spare returns an error if the credential was refused and nothing depends on another try. Otherwise

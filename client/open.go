@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -142,6 +143,7 @@ func (c *Client) adopt(offer *call, s *session) {
 		s.broken = false
 		go s.via.Swap(offer.link).close() // Closing a dead connection can block.
 	}
+	c.accepted, c.refusedAt = offer.link.target, time.Time{}
 	offer.link, c.failure = nil, nil
 	clear(c.failures)
 	c.announce()
@@ -150,7 +152,7 @@ func (c *Client) adopt(offer *call, s *session) {
 // unreachable tells callers and holds why a round of the search has failed. The caller holds c.mu.
 func (c *Client) unreachable() {
 	if len(c.targets) > 0 { // Otherwise resolve has set the error.
-		c.failure = summarize(c.targets, c.failures)
+		c.failure = c.doubt(summarize(c.targets, c.failures))
 	}
 	if errors.Is(c.failure, ErrOtherCluster) || errors.Is(c.failure, ErrDenied) {
 		for _, h := range c.holds {

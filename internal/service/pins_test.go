@@ -219,6 +219,45 @@ func TestPinnedRevocationWaitsForTheLease(t *testing.T) {
 }
 
 // Every member has the key of the CA, so its signature must grant nothing.
+// A peer that is behind refuses a valid credential, as an older release does with a limited one. So a call
+// waits while the peer that has accepted the credential is silent, but not forever.
+func TestPinnedRefusalByAnotherPeerIsNotFinalAtOnce(t *testing.T) {
+	for _, recovers := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPinned(t).start("a", "b", "c")
+			p.world.SetCut("a", "c", true)
+			p.world.SetCut("b", "c", true)
+			c := p.client(client.Config{Credential: p.invite("billing"), Addr: "a.invalid:7420,c.invalid:7420"})
+			sure(p.peers["b"].Mutex("x").Lock(t.Context()))(t)
+			waited := make(chan error, 1)
+			go func() {
+				_, err := c.Mutex("x").Lock(t.Context())
+				waited <- err
+			}()
+			<-time.After(pinnedTTL)
+			p.stops["a"]()
+			select {
+			case err := <-waited:
+				t.Fatalf("the call has not waited: %v", err)
+			case <-time.After(30 * time.Second):
+			}
+			want := client.ErrDenied
+			if recovers {
+				p.world.SetCut("b", "c", false)
+				want = nil
+			}
+			select {
+			case err := <-waited:
+				if !errors.Is(err, want) {
+					t.Errorf("got %v, want %v", err, want)
+				}
+			case <-time.After(time.Minute):
+				t.Error("the call still waits")
+			}
+		})
+	}
+}
+
 func TestPinnedPortChecksKindNameAndKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPinned(t).start("a")

@@ -8,6 +8,7 @@ import socket
 import subprocess
 import tempfile
 import warnings
+from typing import Any
 
 import pytest
 from peers import LONG, ROOT, Cluster, until
@@ -165,6 +166,33 @@ def test_a_revoked_credential_ends_holds_and_waits(single, connect, background):
         with pytest.raises(conch.Denied, match="revoked.*conch invite --client"):
             refused()
     blocker.release()
+
+
+def test_a_refusal_by_a_peer_that_is_behind_is_not_final(binary: str, connect: Any) -> None:
+    with founded(binary, "abc") as cluster:
+
+        def kill(name: str) -> None:
+            cluster.processes[name].kill()
+            cluster.processes[name].wait()
+
+        def is_refused() -> bool:
+            with pytest.raises((conch.Denied, conch.NoPeer)) as caught:
+                conch.Conch(cluster.tcp["c"], credential=credential)
+            return caught.type is not conch.NoPeer
+
+        cluster.start("b", "c")
+        until(lambda: cluster.voters() == ["a", "b", "c"])
+        kill("c")
+        credential = cluster.invite("--client", "billing")
+        client = connect(f"{cluster.tcp['a']},{cluster.tcp['c']}", credential=credential)
+        kill("a")
+        kill("b")
+        cluster.spawn("c")
+        until(is_refused)
+        with pytest.raises((conch.NoPeer, conch.NotAcquired)):
+            client.lock("x", 2)
+        cluster.spawn("a", "b")
+        client.lock("x", LONG).release()
 
 
 def test_a_limited_hold_outlives_the_peers_in_its_credential(binary, credential, connect):

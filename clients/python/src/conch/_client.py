@@ -30,6 +30,7 @@ from ._waiting import Changes
 
 DEFAULT_TTL = 15.0
 OPEN_TIME = 5.0
+_DOUBT_TIME = 60.0  # It is enough for a peer to restart.
 # With more holds than this, their events are planned for together, after so long for each hold.
 _MANY_HOLDS, _PLAN_DELAY_NS = 32, 20_000
 
@@ -84,6 +85,8 @@ class Client:
         self._offer: tuple[Link, Session] | None = None  # The dial that is ending has made it.
         self._failures: dict[str, ConchError] = {}  # They are of the present round of the search.
         self._failure: ConchError = NoPeer()  # It says why the latest round has failed.
+        self._accepted: Target | None = None  # The latest session has connected there.
+        self._refused_at = math.inf  # Since then, only other peers have refused the credential.
         self._rounds = 0
         self._callers = 0  # So many tasks wait for a session.
         self._unresolved = False  # The addresses lead nowhere, or to two clusters.
@@ -338,6 +341,7 @@ class Client:
         else:
             session.link.close()  # The calls that wait on it fail, and are repeated.
         session.link, session.broken, link.adopted = link, False, True
+        self._accepted, self._refused_at = link.target, math.inf
         self._failures.clear()
         self._failure = NoPeer()
         self.changes.announce()
@@ -350,6 +354,8 @@ class Client:
         texts = "; ".join(dict.fromkeys(map(str, failures.values())))
         refusals = [error for error in failures.values() if not isinstance(error, NoPeer)]
         refusals.sort(key=lambda error: isinstance(error, UNREACHED))
+        if refusals and self._doubts(refusals[0], failures):
+            refusals = []
         failure = self._failure = refusals[0] if refusals else NoPeer(texts or "no peer answers")
         for hold in self._holds.values():
             if hold.ticket and isinstance(failure, (Denied, OtherCluster)):
@@ -361,6 +367,18 @@ class Client:
             self._step(Event("stopping", session=self.current.number))  # So its waiters learn it.
         self._rounds += 1
         self.changes.announce()
+
+    def _doubts(self, refusal: ConchError, failures: dict[str, ConchError]) -> bool:
+        """Report whether to wait for the silent peer that has accepted the credential last.
+
+        A peer that is behind, or too old for a limited credential, refuses as after a revocation.
+        """
+        if not isinstance(refusal, Refused) or not self._accepted:
+            return False
+        if isinstance(failures.get(self._accepted.key()), (Refused, _NoBetter)):
+            return False
+        self._refused_at = min(self._refused_at, now())
+        return now() - self._refused_at < _DOUBT_TIME
 
     def _expire(self) -> None:
         """Give back the holds whose leases are over. Their farewells must precede a keep-alive."""
