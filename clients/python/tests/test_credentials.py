@@ -36,7 +36,9 @@ class Invited(Cluster):
 
     def invite(self, *args, at="a"):
         result = self.run("invite", *args, at=at)
-        assert (result.returncode, result.stderr) == (0, "")
+        expected = "may fail while one machine is down"  # It is due in a cluster of one machine.
+        unexpected = [line for line in result.stderr.splitlines() if expected not in line]
+        assert (result.returncode, unexpected) == (0, [])
         return result.stdout
 
     def voters(self):
