@@ -25,7 +25,7 @@ type section settings.Section
 func enterRepeatedly(ctx context.Context, peer *conch.Peer, o section, out *show.Lines) error {
 	random := o.random(peer.Name())
 	mutex := peer.Mutex(o.Lock)
-	awaitPeers(ctx, peer, o.patience())
+	awaitPeers(ctx, peer, o.patience)
 	for i := 0; o.Entries == 0 || i < o.Entries; {
 		if !pause(ctx, around(random, o.Every)) {
 			return nil
@@ -60,10 +60,10 @@ func (o section) patience() time.Duration {
 
 // awaitPeers waits until every peer is there, so that the first wishes compete
 // as later ones do; but not for long, since a wish says for whom it waits.
-func awaitPeers(ctx context.Context, peer *conch.Peer, patience time.Duration) {
+func awaitPeers(ctx context.Context, peer *conch.Peer, patience func() time.Duration) {
 	const every = 5 * time.Millisecond
 	missing := func(p conch.PeerStatus) bool { return !p.Up }
-	for range patience / every {
+	for waited := time.Duration(0); waited < patience(); waited += every {
 		if !slices.ContainsFunc(peer.Status().Peers, missing) || !pause(ctx, every) {
 			return
 		}
