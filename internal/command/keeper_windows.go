@@ -21,6 +21,7 @@ const keeperEnv = "CONCH_KEEPER"
 type keeper struct {
 	cmd   *exec.Cmd
 	timer windows.Handle
+	ended chan struct{}
 }
 
 // startKeeper starts this program again with arguments that make it call Keep. Without arguments it
@@ -38,12 +39,24 @@ func startKeeper(args []string, j job) (*keeper, error) {
 	if timer == 0 {
 		return nil, os.NewSyscallError("CreateWaitableTimer", err)
 	}
-	k := &keeper{cmd: exec.Command(self, args...), timer: windows.Handle(timer)}
+	k := &keeper{cmd: exec.Command(self, args...), timer: windows.Handle(timer), ended: make(chan struct{})}
 	if err := k.start(windows.Handle(j), k.timer, windows.CurrentProcess()); err != nil {
 		closeHandle(k.timer)
 		return nil, err
 	}
+	go func() {
+		defer close(k.ended)
+		_ = k.cmd.Wait() // It is usually killed.
+	}()
 	return k, nil
+}
+
+// gone returns a channel that is closed when the process has ended.
+func (k *keeper) gone() <-chan struct{} {
+	if k == nil {
+		return nil
+	}
+	return k.ended
 }
 
 // start starts the process with copies of the handles, which no later process inherits.
@@ -84,7 +97,7 @@ func (k *keeper) due() bool {
 func (k *keeper) end() {
 	if k != nil {
 		_ = k.cmd.Process.Kill() // It may have ended already.
-		_ = k.cmd.Wait()
+		<-k.ended
 		closeHandle(k.timer)
 	}
 }

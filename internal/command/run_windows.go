@@ -61,7 +61,9 @@ func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	defer closeHandle(p.Thread)
 	exit := awaitExit(p.Process)
 
-	// The keeper can kill the command from now on, however long this process is suspended after this look.
+	// The first look sets the keeper's timer, which is late if this process was suspended meanwhile. The
+	// second look notices that. After it, the keeper kills the command in time.
+	r.follow(time.Now())
 	if r.follow(time.Now()); r.result.Lost {
 		return Result{Code: 128 + int(syscall.SIGTERM), Lost: true, Err: errors.Join(errEnded, r.job.kill())}
 	}
@@ -124,7 +126,7 @@ func (r *runner) follow(now time.Time) time.Time {
 
 // loop does what has to be done whenever something has happened, until the job is over.
 func (r *runner) loop(ctx context.Context, exit <-chan uint32) {
-	ctxDone, holdDone := ctx.Done(), r.hold.Context().Done()
+	ctxDone, holdDone, keeperGone := ctx.Done(), r.hold.Context().Done(), r.keeper.gone()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -137,6 +139,10 @@ func (r *runner) loop(ctx context.Context, exit <-chan uint32) {
 			ctxDone, r.result.Told = nil, true
 		case <-holdDone:
 			holdDone = nil
+		case <-keeperGone:
+			if keeperGone = nil; !r.keeper.due() {
+				r.warn("the keeper was killed: if this process is suspended, the command will not be ended")
+			}
 		case <-timer.C:
 		}
 		now := time.Now()
