@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -195,7 +196,10 @@ func TestMoveOfADirectory(t *testing.T) {
 		w.stop("c")
 		before := must(state.Inspect(cfg.Dir))
 		w.Move("c")
-		_ = must(w.try(cfg)).Close()
+		unfit := cfg // Its start fails after the move, so no peer changes the new state.
+		unfit.TraceDir = filepath.Join(cfg.Dir, state.File)
+		_, err := w.try(unfit)
+		wantRefusal(t, err, "TraceDir")
 		if now := must(state.Inspect(cfg.Dir)); len(before.Memos) == 0 || len(now.Memos) > 0 || now.Record.ID == before.Record.ID {
 			t.Errorf("the state %+v has become %+v", before, now)
 		}
