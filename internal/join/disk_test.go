@@ -131,14 +131,15 @@ func TestRejoinWithWrongClock(t *testing.T) {
 		w.three()
 		invitation := w.invite("a", conch.Invite{Reusable: true})
 		var last conch.Token
-		for _, years := range []time.Duration{-1, 1, -1} {
+		const year = 365 * 24 * time.Hour
+		for _, offset := range []time.Duration{-year, year, -year} {
 			w.stop("c")
-			c := must(w.try(w.joinWithClock("c", invitation, years*365*24*time.Hour)))
+			c := must(w.try(w.joinWithClock("c", invitation, offset)))
 			w.awaitVoters("c", "[a b c]")
 			w.stop("b") // The vote of c is needed.
 			hold := must(c.Mutex("x").Lock(t.Context()))
 			if token := hold.Token(); token <= last || int64(token) > time.Now().UnixMicro() {
-				t.Errorf("with a clock that is %d years off, the token %d follows %d", years, token, last)
+				t.Errorf("with a clock that is %s off, the token %d follows %d", offset, token, last)
 			}
 			last = hold.Token()
 			must(0, hold.Unlock())

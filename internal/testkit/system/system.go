@@ -90,12 +90,17 @@ func Passed(d time.Duration) bool { return d > 0 || Windows && d == 0 }
 // HasMode reports whether a file has these permissions, as far as the system has any.
 func HasMode(info os.FileInfo, perm os.FileMode) bool { return Windows || info.Mode().Perm() == perm }
 
-// NoFile, NoDir, Refused and InUse return this system's words for a file that does not exist, a file in a
-// directory that does not exist, a port at which nobody listens, and a port that is taken.
-func NoFile() string  { return syscall.ENOENT.Error() }
-func NoDir() string   { return words(syscall.ENOENT, 3) }
+// NoFile returns this system's words for a file that does not exist.
+func NoFile() string { return syscall.ENOENT.Error() }
+
+// NoDir returns this system's words for a file in a directory that does not exist.
+func NoDir() string { return words(syscall.ENOENT, 3) }
+
+// Refused returns this system's words for a port at which nobody listens.
 func Refused() string { return words(syscall.ECONNREFUSED, 10061) }
-func InUse() string   { return words(syscall.EADDRINUSE, 10048) }
+
+// InUse returns this system's words for a port that is taken.
+func InUse() string { return words(syscall.EADDRINUSE, 10048) }
 
 // StatError returns what os.Stat says about a file that does not exist.
 func StatError(path string) string {
