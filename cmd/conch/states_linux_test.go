@@ -16,7 +16,7 @@ import (
 // In these tests, web1 has a cluster that lives, and web2 is the machine in trouble.
 const (
 	atWeb1     = "CONCH_ADDR=unix:living/conch.sock conch "
-	joinWeb1   = "conch join --invitation-file invitation"
+	joinWeb1   = "conch join --invitation-file invitation --no-vote" // With a vote, its lost disk would cost web1 the majority.
 	joinedWeb1 = joinWeb1 + " --no-start; "
 	web2Keys   = " .conch/web2/member.json"
 	// unsummed makes the keys those of an earlier release.

@@ -15,6 +15,7 @@ const (
 	netNameDeleted    = syscall.Errno(64)
 	connectionRefused = syscall.Errno(1225)
 	wsaAddrInUse      = syscall.Errno(10048)
+	wsaAddrNotAvail   = syscall.Errno(10049)
 	wsaNetDown        = syscall.Errno(10050)
 	wsaConnAborted    = syscall.Errno(10053)
 	wsaConnReset      = syscall.Errno(10054)
@@ -38,6 +39,9 @@ func Reset(err error) bool {
 
 // InUse reports whether another socket listens at an address.
 func InUse(err error) bool { return isAny(err, syscall.EADDRINUSE, wsaAddrInUse) }
+
+// NotOwn reports whether a socket cannot be bound because this machine lacks the address.
+func NotOwn(err error) bool { return isAny(err, syscall.EADDRNOTAVAIL, wsaAddrNotAvail) }
 
 func isAny(err error, numbers ...syscall.Errno) bool {
 	return slices.ContainsFunc(numbers, func(n syscall.Errno) bool { return errors.Is(err, n) })

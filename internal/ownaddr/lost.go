@@ -6,12 +6,12 @@ import (
 	"net"
 	"net/netip"
 	"strings"
-	"syscall"
+
+	"github.com/conchlock/conch/internal/neterr"
 )
 
 // Lacks reports whether host is an IP address that this machine certainly does not have.
 func Lacks(host string) bool {
-	const onWindows = syscall.Errno(10049) // WSAEADDRNOTAVAIL
 	ip, err := netip.ParseAddr(host)
 	if err != nil {
 		return false
@@ -20,7 +20,7 @@ func Lacks(host string) bool {
 	if err == nil {
 		_ = conn.Close()
 	}
-	return errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, onWindows)
+	return neterr.NotOwn(err)
 }
 
 // Successor returns the address that has replaced one that this machine lacks. That is the address

@@ -115,7 +115,7 @@ func amendment(from, to algo.Configuration, admitted []Joiner) string {
 	}
 	for _, i := range to.Invitations {
 		if !from.Pins(algo.InvitationKey, i.Key.ID(), i.Key) {
-			add("the invitation %s is made", i.Key.ID())
+			add("the invitation %s is created", i.Key.ID())
 		}
 	}
 	for _, i := range from.Invitations {

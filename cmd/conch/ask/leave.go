@@ -91,7 +91,7 @@ func (o *leaveOptions) run(cmd *cobra.Command, args []string) error {
 		}
 		switch {
 		case l.State == statedir.New || l.State == statedir.ByHand || l.State == statedir.Removed:
-		case l.State == statedir.Founding && l.Name == "":
+		case l.State == statedir.Founding && l.Name == "" && !o.force:
 			return o.forgetInit(cmd, l)
 		case o.force || l.alone() || len(l.members) == 0 && l.State != statedir.Member:
 			return o.abandon(cmd, l, exit.NoPeer, func() error { return nil })

@@ -45,7 +45,7 @@ func TestUnlockSharer(t *testing.T) {
 		code, out, _ = runConch(t, "unlock", "x", "--force", "--reason", "r", "--addr", addr)
 		return code == exit.OK
 	})
-	if !strings.Contains(out, "; its share is free when the holder releases it, in ") {
+	if !strings.Contains(out, "Its share of the lock is free in ") {
 		t.Errorf("unlock: %s", out)
 	}
 	if code := r.Wait(); code != exit.Lost {

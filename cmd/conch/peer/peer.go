@@ -168,6 +168,8 @@ func start(ctx context.Context, s settings.Peer, manager *daemon.Notifier, notic
 	switch {
 	case errors.Is(err, conch.ErrRemoved):
 		return nil, settings.Removed(s.Peer.Dir, s.PeerName())
+	case wrong != nil && wrong.Field == "Name" && s.Info.State == join.Joined && s.Info.Name == s.PeerName() && manager == nil:
+		return nil, s.Explain(err) // The machine is a copy. Only a service manager needs the code that prevents a restart.
 	case s.Member && wrong != nil && (wrong.Field == "Invitation" || wrong.Field == "Name"): // A restart does not help.
 		return nil, exit.With(exit.Misused, s.Explain(err))
 	case err != nil:
