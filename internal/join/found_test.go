@@ -51,7 +51,7 @@ func TestFoundingFile(t *testing.T) {
 
 		// The first host loses its disk on the first day, and again a year later.
 		for _, pause := range []time.Duration{0, 365 * 24 * time.Hour} {
-			w.stop("a", "b", "c", "unlisted")
+			w.stop("unlisted", "a", "b", "c") // A running spare would get a vote.
 			w.Wipe("a")
 			w.pass(pause)
 			w.wantWaiting(file, "a")
