@@ -87,6 +87,8 @@ func TestAdviceWorks(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
 	const removed = joinedWeb1 + atWeb1 + "remove web2; "
+	// A machine that has not finished joining has used no incarnation of the present version.
+	const neverRan = joinedWeb1 + atWeb1 + "invite >/dev/null; "
 	for name, state := range map[string]struct {
 		make     string
 		running  bool
@@ -95,7 +97,7 @@ func TestAdviceWorks(t *testing.T) {
 	}{
 		"new":                 {make: "true", mayFound: true},
 		"founding":            {make: "conch init >said & until grep -q Checking said; do sleep 0.05; done; kill -9 $!; wait; rm said", alone: true},
-		"joining":             {make: joinedWeb1 + unsummed + "rm .conch/web2/state.db; sed -i s/joined/joining/" + web2Keys},
+		"joining":             {make: neverRan + unsummed + "rm .conch/web2/state.db; sed -i s/joined/joining/" + web2Keys},
 		"member":              {make: joinedWeb1},
 		"running member":      {make: joinedWeb1, running: true},
 		"only member":         {make: "conch init --no-start", alone: true},
