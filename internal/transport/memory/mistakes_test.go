@@ -33,7 +33,7 @@ var mistakes = []struct{ what, test, in, old, new string }{
 	{"a rumour breaks what is up", "Links/a_rumour_about_a_peer_that_is_up", "Transport.Locate", "\tif p.up {\n\t\treturn\n\t}\n", ""},
 	{"a new address waits for the end of the pause", "link:NoAddress", "Transport.Locate", "\t\tp.out.cancel(errAgain)\n\t}\n\tp.arouse()\n", "\t\tp.out.cancel(errAgain)\n\t}\n"},
 	{"who is nowhere is dialed", "link:NoAddress", "peer.run", "if p.sleeps() || p.lacksAddress() {", "if false {"},
-	{"nobody rests", "link:Rest", "peer.longestPause", "return pauseRest", "_ = pauseRest"},
+	{"nobody rests", "link:Rest", "peer.longestPause", "return pauseRest\n", "_ = pauseRest\n"},
 	{"a stream from it ends no rest", "link:Rest", "peer.greet", "\tp.arouse()\n", "\tp.kick()\n"},
 	{"a renewed stream is told to be down where it was dialed", "Links/renewed$", "peer.outEnded", "\tcase errors.Is(cause, errRenewed):\n\t\tp.kick()\n", ""},
 	{"a renewed stream is told to be down at the other side", "Links/renewed$", "peer.inEnded", " && left.renews {", " && false {"},
