@@ -1,4 +1,6 @@
-"""The pauses between the attempts of the failover machine. See Back-off in docs/internals/protocol.md.
+"""The pauses between the attempts of the failover machine.
+
+See Back-off in docs/internals/protocol.md.
 
 In these functions, until is the end of the first lease, and grace is what the holds can afford.
 """
