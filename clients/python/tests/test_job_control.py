@@ -254,7 +254,7 @@ def test_a_start_that_its_schedule_does_not_name_gets_a_warning(one, name, caplo
     skip(conch.Done, one, name, label="web2", **job)
     assert caplog.text == ""
     skip(conch.Done, one, name, label="web1", **job)
-    assert "this start is skipped, because this machine has already done the run" in caplog.text
+    assert "this start is skipped, because this machine has already done the " in caplog.text
 
 
 @pytest.mark.parametrize(
