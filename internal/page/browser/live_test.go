@@ -87,5 +87,5 @@ func TestAdminAddress(t *testing.T) {
 	if err := lock.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	p.says("#why", "Held by nobody.")
+	p.says("#why", "Not held.")
 }
