@@ -12,7 +12,7 @@ func autopilotMistakes(t *testing.T) {
 	const years = "TenYears$/^seed=[0-5],"
 	for _, m := range []struct{ what, test, in, old, new string }{
 		{"no step is checked for harm", years, "Survey.choose", ", s.harm(m))", ")"},
-		{"an unknown link counts as broken before a step", years, "Survey.harm", "linked || !known", "linked && known"},
+		{"an unknown link counts as broken before a step", "Autopilot$", "Survey.harm", "linked || !known", "linked && known"},
 		{"one peer's view decides who is dead", years, "Survey.running", "m.Votes && i < len(p.Reaches)", "i < 0"},
 		{"a vote moves between sites that are equally full", years, "Survey.rebalance", "+1 >= most", " >= most"},
 		{"any voter loses a surplus vote", years, "Survey.fullest", "crowds[s.Peers[a].Site] - crowds[s.Peers[b].Site]", "0 * len(crowds)"},
@@ -22,7 +22,7 @@ func autopilotMistakes(t *testing.T) {
 		{"a spare need not reach the voters", "Autopilot$", "Survey.choose", "s.unreachedBy(m.spare), ", ""},
 		{"a voter is demoted without a spare", "Autopilot$", "Survey.replacements", `m.spare != ""`, "true"},
 		{"off is no delay at all", "Autopilot$", "Survey.moves", "s.ReplaceAfter > 0", "true"},
-		{"two sets of rules compete", "Autopilot$", "Survey.decides", "return s.Peers[name].Older", "return false"},
+		{"two sets of rules compete", "OlderVoterDecides$", "Survey.decides", "return s.Peers[name].Older", "return false"},
 		{"an older spare gets the second vote", "MixedReleases$", "Survey.successors", "len(spares) == 1", "false"},
 		{"a spare need not be steady", "AutopilotWaits$", "Survey.replacements", "min(steadyTime, delay)", "0"},
 		{"a spare need not be ready to vote", "AutopilotWaits$", "Survey.readyFor", "s.settled(m.spare)", "true"},

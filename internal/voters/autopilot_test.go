@@ -163,6 +163,7 @@ func TestAutopilotWaits(t *testing.T) {
 		"a spare that cannot vote":          {peer("d", func(p *Peer) { p.Settled = false }), []scene{{"a b c- d?", long}}, ""},
 		"a spare that is ready goes first":  {peer("c", func(p *Peer) { p.Settled = false }), []scene{{"a b c? d?", long}}, "1s: a b c? d"},
 		"a voter that has not announced":    {peer("b", func(p *Peer) { p.Announced, p.Reaches = false, nil }), []scene{{"a b c d; a/c want=5", long}}, ""},
+		"a silent voter may reach the dead": {peer("b", func(p *Peer) { p.Announced, p.Reaches = false, nil }), []scene{{"a b c- d?", long}}, ""},
 		"short outages":                     {usual, []scene{{"a b c- d?", 9 * time.Minute}, {"a b c d?", time.Second}, {"a b c- d?", 9 * time.Minute}}, ""},
 		"time without a majority":           {usual, []scene{{"a b- c- d?", long}, {"a b c- d?", long}}, "1h10m1s: a b c? d?"},
 		"a former voter that is back":       {usual, []scene{{"a b c- d?", time.Minute}, {"a b c? d?", long}}, "1m1s: a b c? d"},
@@ -182,6 +183,16 @@ func TestStopWaitsForTheNewVoter(t *testing.T) {
 		s.Version++
 		if !s.delaysStop(s.Version - 1) {
 			t.Errorf("%s: a stops before the others have its version", members)
+		}
+	}
+}
+
+// A voter of an older release has its own rules, so this peer neither wants a step nor waits for one.
+func TestOlderVoterDecides(t *testing.T) {
+	for _, members := range []string{"a b c?; older=b", "a b c?; older=b leaving=a"} {
+		s := surveyWith(members)
+		if m, _ := s.choose(); m.action != "" || s.delaysStop(s.Version) {
+			t.Errorf("%s: a wants the move %+v", members, m)
 		}
 	}
 }
