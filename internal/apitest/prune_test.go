@@ -91,13 +91,15 @@ func TestPruneJudgesAgain(t *testing.T) {
 	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
 		runs(t, k, "x", "old")
 		<-time.After(time.Minute)
-		hold, done := holdOf(t, c.Peer("b").Mutex("x"), conch.Once("new")), make(chan struct{})
+		hold, done := holdOf(t, c.Peer("b").Mutex("x")), make(chan struct{})
+		go runs(t, c.Peer("c"), "x", "new") // It waits ahead of Prune, and has no record yet.
+		<-time.After(time.Second)
 		go func() {
 			defer close(done)
 			wantPruned(t, k, conch.Pruning{Jobs: true, OlderThan: 30 * time.Second}, view.Pruned{})
 		}()
 		<-time.After(time.Second)
-		if err := errors.Join(hold.Complete(t.Context()), hold.Unlock()); err != nil {
+		if err := hold.Unlock(); err != nil {
 			t.Error(err)
 		}
 		if <-done; runs(t, k, "x", "new") {
