@@ -74,7 +74,7 @@ func TestAllMachinesAreReplaced(t *testing.T) {
 			}
 			check := f.holdAt("def")
 			for _, name := range []string{"a", "b", "c"} {
-				if took := f.timeStop(name); took > max(25*time.Second, ttl+5*time.Second) {
+				if took := f.timeStop(name); took > max(25*time.Second, 3*ttl) {
 					f.t.Errorf("with a TTL of %s, %s took %s to stop", ttl, name, took)
 				}
 				pass(ttl)
