@@ -2,6 +2,7 @@ package apitest
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -92,7 +93,12 @@ func TestPruneJudgesAgain(t *testing.T) {
 		runs(t, k, "x", "old")
 		<-time.After(time.Minute)
 		hold, done := holdOf(t, c.Peer("b").Mutex("x")), make(chan struct{})
-		go runs(t, c.Peer("c"), "x", "new") // It waits ahead of Prune, and has no record yet.
+		go func() { // This job waits ahead of Prune, and has no record yet.
+			succeed := func(context.Context, conch.Token) error { return nil }
+			if err := c.Peer("c").Mutex("x").Do(t.Context(), succeed, conch.Once("new")); err != nil {
+				t.Error(err)
+			}
+		}()
 		<-time.After(time.Second)
 		go func() {
 			defer close(done)
