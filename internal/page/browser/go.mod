@@ -3,7 +3,7 @@ module github.com/conchlock/conch/internal/page/browser
 go 1.26.7
 
 require (
-	github.com/chromedp/cdproto v0.161.4
+	github.com/chromedp/cdproto v0.162.1
 	github.com/chromedp/chromedp v0.24.8
 )
 
