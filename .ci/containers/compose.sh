@@ -1,5 +1,5 @@
-# compose.sh IMAGES RELEASE follows docs/containers.md with podman, and upgrades a cluster from the compose
-# file of the source tree RELEASE. A job has to keep its lock while each peer is recreated.
+# compose.sh IMAGES RELEASES follows docs/containers.md with podman, and upgrades clusters from the compose
+# files of two releases. A job has to keep its lock while each peer is recreated.
 source "$root/.ci/containers/lib.sh"
 
 # docker stands in for Docker's command.
@@ -8,6 +8,7 @@ docker() {
 }
 export -f docker
 export DOCKER_HOST=unix:///run/podman.sock COMPOSE_PROGRESS=quiet
+peers=(conch-0 conch-1 conch-2)
 
 # check_health does what podman leaves to systemd's timers.
 check_health() {
@@ -62,20 +63,25 @@ reboot() {
 	prints before at "$1" note get kept
 }
 
-with_invitation() {
-	local peers=(conch-0 conch-1 conch-2) peer
-	step "starting the peers and the job"
-	mkdir packaging/compose
-	cp "$root/packaging/compose/compose.yaml" packaging/compose
+# start_cluster SOURCE starts the peers and the jobs as the manual of a source tree says. It continues
+# in a new directory, which has the compose file.
+start_cluster() {
+	cd "$(mktemp -d -p "$SANDBOX")"
+	install -D -t packaging/compose "$1/packaging/compose/compose.yaml"
 	check_health &
-	manual 'compose: start'
+	manual_of "$1" 'compose: start'
 	cd packaging/compose
-	prints '^inside, with token [0-9]' manual 'compose: job'
+	prints '^inside, with token [0-9]' manual_of "$1" 'compose: job'
 	kill $!
 	await_peers "${peers[@]}"
 	at conch-0 note set kept before
 	start_long_job
+}
 
+with_invitation() {
+	local peer
+	step "starting the peers and the job"
+	start_cluster "$root"
 	step "recreating each peer"
 	manual 'compose: upgrade'
 	step "killing each peer"
@@ -89,7 +95,21 @@ with_invitation() {
 	prints 'survives 1 failure' at conch-0 status
 	end_long_job conch-0
 	reboot "${peers[@]}"
-	docker compose down
+	docker compose down --volumes
+}
+
+# with_released_invitation RELEASE
+with_released_invitation() {
+	step "a released cluster with an invitation"
+	start_cluster "$1"
+	step "upgrading each peer"
+	cp "$root/packaging/compose/compose.yaml" .
+	manual 'compose: upgrade'
+	prints '^3$' grep -c conch:local <<<"$(docker ps --format '{{.Image}}')"
+	end_long_job conch-0
+	prints before at conch-1 note get kept
+	prints '^inside, with token [0-9]' manual 'compose: job'
+	docker compose down --volumes
 }
 
 # without_encryption RELEASE
@@ -97,7 +117,7 @@ without_encryption() {
 	local peer
 	step "a released cluster without encryption"
 	# Podman refuses the released options of tmpfs, so b and c get anonymous volumes.
-	sed -E -e 's/:local$/:released/' -e '/tmpfs:/d' -e 's|("[bc]-state:.*)\]|\1, "/run/conch"]|' "$1/packaging/docker/compose.yaml" >released.yaml
+	sed -E -e '/tmpfs:/d' -e 's|("[bc]-state:.*)\]|\1, "/run/conch"]|' "$1/packaging/docker/compose.yaml" >released.yaml
 	export COMPOSE_FILE=$PWD/released.yaml
 	docker compose up --detach --no-build a b c
 	for peer in a b c; do soon at $peer status; done
@@ -123,8 +143,8 @@ podman system service --time 0 "$DOCKER_HOST" >podman.log 2>&1 &
 pin_bridges 2>/dev/null &
 soon test -S /run/podman.sock
 trap '[ $? = 0 ] || show_logs' EXIT
-mkdir packaging
 with_invitation
+with_released_invitation "$2/127a091d"
 cd "$SANDBOX"
-without_encryption "$2"
+without_encryption "$2/e6e612e"
 step "done"

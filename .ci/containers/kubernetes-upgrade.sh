@@ -1,10 +1,9 @@
-# kubernetes-upgrade.sh IMAGES RELEASE sets up clusters from the manifests and images of the source tree
-# RELEASE, with and without certificates. It upgrades both, and changes their voters, while a job holds a lock.
+# kubernetes-upgrade.sh IMAGES RELEASES sets up clusters from the manifests and images of releases: with
+# an invitation, with certificates, and with neither. It upgrades them while a job holds a lock, and
+# changes the voters of the last two by hand.
 source "$root/.ci/containers/node.sh"
-release=$2
-
-# released passes manifests on with the images of the release.
-released() { sed -E 's/(image: conch(-job)?):local/\1:released/'; }
+latest=$2/127a091d
+older=$2/e6e612e # the last release that recommended the manifests without an invitation
 
 # run_job runs the example job on stdin.
 run_job() {
@@ -20,12 +19,12 @@ await_released() {
 	at conch-0 note set kept before
 }
 
-# expect_upgraded DIR wants new peers, at which the released job of a directory still works.
+# expect_upgraded wants new peers, which still have the hold and the note.
 expect_upgraded() {
 	kubectl rollout status --timeout 10m statefulset conch
 	prints '^(conch:local ?){3}$' kubectl get pods -l app=conch -o 'jsonpath={.items[*].spec.containers[0].image}'
 	expect_held
-	released <"$release/$1/job.yaml" | run_job
+	prints before at conch-1 note get kept
 }
 
 # change_voters DIR grows and shrinks the cluster twice, since the second time finds the volumes of the first.
@@ -45,16 +44,35 @@ change_voters() {
 	run_job <"$1/job.yaml"
 }
 
+with_invitation() {
+	use_namespace invitation
+	step "a released cluster with an invitation"
+	ln -sfn "$latest/packaging" .
+	manual_of "$latest" 'kubernetes: start'
+	soon prints 'survives 1 failure' at conch-0 status
+	await_released
+	manual_of "$latest" 'kubernetes: cronjob'
+	start_long_job <packaging/kubernetes-invitation/cronjob.yaml
+	step "upgrading"
+	ln -sfn "$root/packaging" .
+	kubectl apply -k packaging/kubernetes-invitation
+	expect_upgraded
+	prints 'survives 1 failure' at conch-0 status
+	prints '^inside, with token [0-9]' manual 'kubernetes: run'
+	expect_no_restarts
+}
+
 with_certificates() {
 	use_namespace tls
 	step "a released cluster with certificates"
 	manual 'kubernetes: secrets'
-	kubectl kustomize "$release/packaging/kubernetes-tls" | released | kubectl apply -f -
+	kubectl kustomize "$older/packaging/kubernetes-tls" | kubectl apply -f -
 	await_released
 	start_long_job <packaging/kubernetes-tls/job.yaml # The manual says to upgrade the jobs first.
 	step "upgrading"
 	manual 'kubernetes: tls'
-	expect_upgraded packaging/kubernetes-tls
+	expect_upgraded
+	run_job <"$older/packaging/kubernetes-tls/job.yaml"
 	manual 'kubernetes: certificates'
 	change_voters packaging/kubernetes-tls
 }
@@ -62,25 +80,30 @@ with_certificates() {
 without_certificates() {
 	use_namespace plain
 	step "a released cluster without certificates, and with the small volumes of earlier releases"
-	released <"$release/packaging/kubernetes/conch.yaml" | sed 's/storage: .*/storage: 64Mi/' | kubectl apply -f -
+	sed 's/storage: .*/storage: 64Mi/' "$older/packaging/kubernetes/conch.yaml" | kubectl apply -f -
 	await_released
-	start_long_job < <(released <"$release/packaging/kubernetes/job.yaml")
+	start_long_job <"$older/packaging/kubernetes/job.yaml"
 	step "applying the wrong manifests does no harm"
 	if kubectl apply -k packaging/kubernetes-invitation; then fail "the StatefulSet was converted"; fi
 	step "upgrading"
 	manual 'kubernetes: volumes'
 	manual 'kubernetes: plain'
-	expect_upgraded packaging/kubernetes
+	expect_upgraded
+	run_job <"$older/packaging/kubernetes/job.yaml"
 	change_voters packaging/kubernetes
 }
 
 start_node "$1"
-# Both mostly wait, so they run at the same time.
-(with_certificates) >tls.log 2>&1 &
-tls=$!
-(without_certificates) >plain.log 2>&1 &
+# The clusters mostly wait, so they run at the same time.
+clusters=(with_invitation with_certificates without_certificates)
+declare -A pid
+for cluster in "${clusters[@]}"; do
+	("$cluster") >"$cluster.log" 2>&1 &
+	pid[$cluster]=$!
+done
 status=0
-wait $! || status=1
-wait $tls || status=1
-cat tls.log plain.log
+for cluster in "${clusters[@]}"; do
+	wait "${pid[$cluster]}" || status=1
+	cat "$cluster.log"
+done
 exit $status

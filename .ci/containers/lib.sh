@@ -37,6 +37,9 @@ manual() {
 	timeout --foreground 10m bash -exo pipefail -c "$commands"
 }
 
+# manual_of RELEASE MARK runs a block of the manual in a release's source tree, with that release's program.
+manual_of() { root=$1 PATH=$1/bin:$PATH manual "$2"; }
+
 # The command of the job that has to keep its lock through all disruptions.
 long_job=(conch lock nightly-long --wait 2m -- sh -c 'echo "inside, with token $CONCH_TOKEN"; exec sleep 3600')
 
