@@ -25,6 +25,7 @@ func testDebian(t *testing.T, source, dir, tarball string) {
 		"var/lib/dpkg/updates/.keep": "",
 		"etc/systemd/system/.keep":   "",
 		"var/lib/conch/votes":        "",
+		"run/conch/state.json":       "", // A peer leaves this behind.
 	} {
 		if err := write(filepath.Join(root, name), text); err != nil {
 			t.Fatal(err)
