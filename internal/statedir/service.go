@@ -17,7 +17,7 @@ const (
 )
 
 // Publish notes the state of the service beside its socket. It does nothing for any other directory.
-// A peer calls it when it starts and when it ends.
+// A peer calls it when it starts and when it ends, and conch leave when it has changed the directory.
 func Publish(path string) {
 	if path == ServiceDir {
 		publish(path, serviceNote)

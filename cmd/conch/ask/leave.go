@@ -258,6 +258,7 @@ func (o *leaveOptions) abandon(cmd *cobra.Command, l leaver, code int, check fun
 		return err
 	}
 	l.awaitStop(cmd)
+	statedir.Publish(l.Path)
 	next := "If its cluster still runs, it lists this machine until you run this at another member: " + l.removal()
 	if l.alone() {
 		next = fmt.Sprintf("Its cluster has ended. To join another one, run %s. To start a new one, run %s.", l.Command("join INVITATION"), l.Command("init"))

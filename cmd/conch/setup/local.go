@@ -68,7 +68,7 @@ func (s *setup) mayBeLocal(cmd *cobra.Command) error {
 
 // serviceIsMember reports whether the service has a cluster, as far as this user can tell.
 func serviceIsMember() bool {
-	d, _ := statedir.Inspect(statedir.ServiceDir)
+	d, _ := statedir.Seen(statedir.ServiceDir)
 	return d.State == statedir.Member || inbound.Serves(statedir.ServiceSocket)
 }
 

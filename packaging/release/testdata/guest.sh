@@ -70,6 +70,11 @@ healthy() { soon "as dora conch status | grep '3 voters, encrypted, survives 1 f
 healthy
 exits 1 'journalctl | grep conch-invite- | grep -v Start' # systemd logs the command lines of web2 and web3.
 exits 77 'as dora conch invite'
+not_local() {
+	exits 1 'HOME=/home/dora as dora timeout 20 conch init --local'
+	said 'makes this machine a member'
+}
+not_local
 as_dora() { ok "HOME=/home/dora as dora bash -e /manual/$1"; }
 as_dora script
 ok "sed '/^MAILTO=/d; s/^0 3 /* * /; s,\$, >>/tmp/dora 2>\&1; echo exit \$? >>/tmp/dora,' /manual/nightly | crontab -u dora -"
@@ -80,6 +85,9 @@ ok 'crontab -u dora /manual/alerts; crontab -u dora -r'
 web2='--addr unix:/home/bob/web2/conch.sock'
 manual stop
 soon "conch status $web2 | grep 'WARNING: voter web1 is down'"
+exits 69 'as dora conch status'
+said 'start it with sudo systemctl enable --now conch'
+not_local
 manual start
 healthy
 
@@ -88,6 +96,8 @@ ok 'conch leave'
 soon '! systemctl is-active conch'
 ok 'sleep 3; journalctl -u conch -o cat | tail; [ "$(systemctl show conch -P ActiveState)/$(systemctl show conch -P NRestarts)" = inactive/0 ]'
 said 'has left its cluster'
+exits 69 'as dora conch lock x -- true'
+said 'web1 has left its cluster'
 ok "conch invite $web2 >invitation"
 exits 1 'conch join --name web2 <invitation'
 said 'conch remove'
@@ -99,7 +109,23 @@ manual upgrade
 healthy
 ok 'apt remove conch; ! systemctl is-active conch; apt install ./conch_1.2.4_amd64.deb; systemctl is-enabled conch; systemctl start conch'
 healthy
+
+echo '=== The service leaves without a majority, and runs a local cluster'
 ok 'systemctl stop web2 web3'
+exits 1 'conch init --local'
+said 'already the member web1'
+exits 1 'conch leave --force'
+said '--yes'
+ok 'conch leave --force --yes'
+said 'conch remove web1'
+soon '! systemctl is-active conch'
+ok 'conch init --local'
+ok 'as dora conch lock x --wait 30s -- conch note set kept before; systemctl restart conch; as dora conch note get kept | grep before; as dora conch status'
+said "only this machine's programs"
+ok 'systemctl stop conch; conch leave --yes'
+exits 69 'as dora conch status'
+said 'local cluster has ended'
+exits 1 'find /var/lib/conch ! -user conch | grep .'
 manual purge
 
 echo "=== A peer in an ordinary user's home, and her cron job"
