@@ -83,11 +83,25 @@ func flagUsages(cmd *cobra.Command) string {
 			more.AddFlag(f)
 		}
 	})
-	text := more.FlagUsagesWrapped(helpWidth())
+	text := listFlags(more)
 	if everyday.HasFlags() {
-		return everyday.FlagUsagesWrapped(helpWidth()) + "\nMore flags:\n" + text
+		return listFlags(everyday) + "\nMore flags:\n" + text
 	}
 	return text
+}
+
+// listFlags describes flags as pflag does, but without "[=true|false]" after each one that needs no value.
+func listFlags(flags *pflag.FlagSet) string {
+	shown := pflag.NewFlagSet("", pflag.ContinueOnError)
+	shown.SortFlags = flags.SortFlags
+	flags.VisitAll(func(f *pflag.Flag) {
+		plain := *f
+		if f.Value.Type() == "bool" {
+			plain.Value = struct{ pflag.Value }{f.Value} // This hides the method IsBoolFlag.
+		}
+		shown.AddFlag(&plain)
+	})
+	return shown.FlagUsagesWrapped(helpWidth())
 }
 
 // pick returns some flags of a command, in the given order.

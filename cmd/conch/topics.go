@@ -61,7 +61,7 @@ func (t topic) page(root *cobra.Command) string {
 	if err != nil || len(t.flags) == 0 {
 		return text
 	}
-	return text + "\nFlags:\n" + pick(cmd, t.flags).FlagUsagesWrapped(helpWidth())
+	return text + "\nFlags:\n" + listFlags(pick(cmd, t.flags))
 }
 
 // topicList lists the topics that belong to a command. The root has all of them.
