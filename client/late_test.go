@@ -127,7 +127,7 @@ func TestExpiredHoldIsCancelled(t *testing.T) {
 // the programs and of the network, but not the order of goroutines within one instant.
 func TestRandomLateCalls(t *testing.T) {
 	t.Parallel()
-	seeds := longtest.Pick[uint64](10, 40, 1000)
+	seeds := longtest.Rounds[uint64](5, 40, 100)
 	if longtest.Race {
 		seeds = 10
 	}

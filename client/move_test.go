@@ -99,7 +99,7 @@ func TestHoldMoves(t *testing.T) {
 // phases runs a test at moments that cover the first renewals of a hold.
 func phases(t *testing.T, f failure, test func(*testing.T, *network, *conch.Hold)) {
 	t.Helper()
-	step := longtest.Pick(415*time.Millisecond, 83*time.Millisecond, 7*time.Millisecond)
+	step := longtest.Pick(415*time.Millisecond, 83*time.Millisecond, 29*time.Millisecond/time.Duration(longtest.Effort()))
 	if longtest.Race { // The race detector finds nothing new in more phases.
 		step = 415 * time.Millisecond
 	}

@@ -14,26 +14,24 @@ import (
 // TestMain lets the heap grow: explorers keep what they reach, so that looking for
 // garbage often costs a fifth of the time and frees little.
 func TestMain(m *testing.M) {
-	if !longtest.Deep() {
+	if longtest.Effort() == 1 {
 		debug.SetGCPercent(400)
 	}
 	os.Exit(m.Run())
 }
 
-// TestConformance runs the suite over every algorithm. For hours of it:
+// TestConformance runs the suite over every algorithm. The deep level explores the small clusters
+// to the end. Run that after a change of an algorithm:
 //
-//	CONCH_TESTS=deep go test ./algo/algotest -run Conformance -parallel 1 -timeout 0 -v
+//	CONCH_TESTS=deep go test ./algo/algotest -run Conformance/relay -timeout 0 -v
+//
+// From an effort of 10 on, the suite takes hours, and 8 GB with -parallel 1.
 func TestConformance(t *testing.T) {
-	conform(t, longtest.Pick(algotest.Quick, algotest.Brief, algotest.Deep))
-}
-
-// TestThorough does the same for about five minutes, in which the small clusters are explored
-// to the end. Run it after a change of an algorithm:
-//
-//	CONCH_TESTS=deep go test ./algo/algotest -run Thorough/relay -v
-func TestThorough(t *testing.T) {
-	longtest.SkipUnlessDeep(t)
-	conform(t, algotest.Usual)
+	deep := algotest.Usual
+	if longtest.Effort() >= 10 {
+		deep = algotest.Deep
+	}
+	conform(t, longtest.Pick(algotest.Quick, algotest.Brief, deep))
 }
 
 func conform(t *testing.T, effort algotest.Effort) {

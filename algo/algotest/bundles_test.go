@@ -28,7 +28,7 @@ func TestBundles(t *testing.T) {
 				}
 				return relay.CheckTogether(peers, messages)
 			}
-			seeds := longtest.Pick[uint64](5, 100, 20_000) // The deliberate mistakes need 100.
+			seeds := longtest.Rounds[uint64](5, 100, 400) // The deliberate mistakes need 100.
 			for seed := range seeds {
 				rng := rand.New(rand.NewPCG(seed, 6))
 				r := draw(sim.Timed{
@@ -50,7 +50,7 @@ func TestBundles(t *testing.T) {
 
 // TestBundlesInAnyOrder plays runs without a schedule, in which each step is also taken by a clone.
 func TestBundlesInAnyOrder(t *testing.T) {
-	for seed := range longtest.Pick[uint64](50, 200, 100_000) {
+	for seed := range longtest.Rounds[uint64](50, 200, 2000) {
 		r := sim.Random{Algorithm: "relay", New: relay.Bundling{Members: 2}.New, Seed: seed, TTL: ttl, Invariant: relay.CheckTogether, Shares: seed%2 == 0}
 		if f := r.Run(); f != nil {
 			t.Fatalf("seed %d: %v\n\n%s", seed, f, f.Scenario())

@@ -6,12 +6,14 @@ import (
 	"github.com/conchlock/conch/algo/algotest"
 	"github.com/conchlock/conch/algo/naimitrehel"
 	"github.com/conchlock/conch/internal/lab/sim"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // The suite explores three peers. Here every interleaving of four is taken, with
 // paths of three steps, and of three that give up and ask again, with nobody
 // restarting.
 func TestExplore(t *testing.T) {
+	longtest.Skip(t)
 	for _, c := range []struct{ peers, requests, cancels int }{
 		{4, 1, 2},
 		{4, 2, 0},

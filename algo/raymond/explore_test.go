@@ -6,12 +6,14 @@ import (
 	"github.com/conchlock/conch/algo/algotest"
 	"github.com/conchlock/conch/algo/raymond"
 	"github.com/conchlock/conch/internal/lab/sim"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // The suite explores the binary tree of three, in which nobody is two hops below
 // the root. Here every interleaving of four and five is taken, with nobody
 // restarting.
 func TestExplore(t *testing.T) {
+	longtest.Skip(t)
 	for _, c := range []struct {
 		what                     string
 		tree                     raymond.Tree

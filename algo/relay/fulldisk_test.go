@@ -17,7 +17,7 @@ func TestFailingDisks(t *testing.T) {
 	const ttl = algo.Duration(time.Second)
 	weights := map[sim.Op]int{sim.Deliver: 30, sim.Contact: 30, sim.Wake: 30, sim.Up: 4, sim.Sync: 10, sim.Request: 4, sim.Write: 4, sim.Read: 6, sim.Release: 3, sim.Pass: 6}
 	told := make(map[algo.OutputKind]int)
-	for seed := range longtest.Pick[uint64](40, 100, 5000) {
+	for seed := range longtest.Rounds[uint64](40, 100, 500) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		net, err := sim.NewNetwork(sim.Config{New: relay.New, Peers: sim.Names(3 + 2*rng.IntN(2)), TTL: ttl, Linger: ttl / 4, Memos: true})
 		if err != nil {

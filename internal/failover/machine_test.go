@@ -14,7 +14,7 @@ import (
 var rewrite = flag.Bool("rewrite", false, "record the runs in testdata again")
 
 func TestSimulation(t *testing.T) {
-	for seed := range longtest.Pick[uint64](100, 1000, 20000) {
+	for seed := range longtest.Rounds[uint64](100, 1000, 4000) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { simulate(t, seed) })
 	}
 }

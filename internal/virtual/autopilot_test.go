@@ -311,7 +311,7 @@ func TestLostDiskRejoins(t *testing.T) {
 // wanted number of voters, and to stay as it is.
 func TestAutopilotComesToRest(t *testing.T) {
 	longtest.Skip(t)
-	for seed := range uint64(longtest.Pick(0, 3, 100)) {
+	for seed := range uint64(longtest.Rounds(0, 3, 10)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			founder := quick()

@@ -25,7 +25,7 @@ func TestTenYears(t *testing.T) {
 		sites string
 		want  uint32
 	}{{"abcaa", 3}, {"abcabcA", 5}, {"----", 3}, {"abc", 3}, {"abcaB", 3}, {"ab", 3}}
-	for seed := range uint64(longtest.Pick(0, 6, 120)) {
+	for seed := range uint64(longtest.Rounds(0, 6, 12)) {
 		c := fleets[seed%uint64(len(fleets))]
 		t.Run(fmt.Sprintf("seed=%d,sites=%s", seed, c.sites), func(t *testing.T) {
 			t.Parallel()

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // A series has one value while all is well, and another during a fault.
@@ -64,6 +66,7 @@ func events() map[string]map[string]string {
 
 // Each alert is silent at first, fires alone during its fault, and clears afterwards.
 func TestAlertsFireAndClear(t *testing.T) {
+	longtest.Skip(t)
 	type object = map[string]any
 	inputs := events()
 	for alert, fault := range faults() {

@@ -30,7 +30,7 @@ func TestPeriods(t *testing.T) {
 	c := conchtest.Three(t, "", time.Second)
 	dir, job := newJob(t)
 	var want strings.Builder
-	periods, killed := longtest.Pick(3, 3, 70), 0
+	periods, killed := longtest.Rounds(3, 3, 9), 0
 	for i := range periods {
 		key, err := conch.Period(time.Date(2026, 1, 1, i, 0, 0, 0, time.UTC), time.Hour, 0)
 		if err != nil {

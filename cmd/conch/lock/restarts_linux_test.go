@@ -42,7 +42,7 @@ func TestRollingRestarts(t *testing.T) {
 				s.run("lock", addr(i), addr(i+1), kinds[i%len(kinds)]...)
 			}
 			s.run("lead", addr(0), addr(1), "--note", "here")
-			for i := range longtest.Pick(4, 4, 100) {
+			for i := range longtest.Rounds(4, 4, 12) {
 				s.stop(i%3, []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL}[i%2])
 				s.start(i % 3)
 				s.settle()

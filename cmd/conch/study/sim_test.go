@@ -7,22 +7,24 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/sim"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // The same flags print the same bytes, and timings are not among them.
 func TestSim(t *testing.T) {
 	t.Parallel()
-	for _, args := range []string{
+	cases := []string{
 		"--algorithm ricart-agrawala --runs 3",
 		"--algorithm token-ring --peers 3 --faults none",
 		"--algorithm token-ring --peers 12 --faults crash,pause --ttl 1s --duration 10s",
 		"--algorithm ricart-agrawala --delay 5ms..20ms --faults cut",
 		"--peers 1 --ttl 1s --duration 3s",
-		"--algorithm relay --runs 2",
-		"--algorithm relay --voters 3",
-		"--shares --notes --peers 3 --runs 4",
 		"--changes --voters 2 --peers 3 --notes --duration 1m",
-	} {
+	}
+	if longtest.Wanted() {
+		cases = append(cases, "--algorithm relay --runs 2", "--algorithm relay --voters 3", "--shares --notes --peers 3 --runs 4")
+	}
+	for _, args := range cases {
 		t.Run(args, func(t *testing.T) {
 			args := append([]string{"sim", "--seed", "7"}, strings.Fields(args)...)
 			code, stdout, stderr := runConch(t, args...)

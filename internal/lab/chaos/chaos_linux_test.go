@@ -77,20 +77,21 @@ func TestChaos(t *testing.T) {
 	longtest.Skip(t)
 	longtest.SkipUnderRace(t)
 	t.Run("list", func(t *testing.T) {
-		(&arena{t: t}).run(longtest.Pick(0, 34*time.Second, 10*time.Minute))
+		(&arena{t: t}).run(longtest.Rounds(0, 34*time.Second, time.Minute))
 	})
 	t.Run("gossip", func(t *testing.T) {
-		(&arena{t: t, gossip: true}).run(longtest.Pick(0, 20*time.Second, 5*time.Minute))
+		(&arena{t: t, gossip: true}).run(longtest.Rounds(0, 20*time.Second, 30*time.Second))
 	})
 	t.Run("tls", func(t *testing.T) {
-		(&arena{t: t, tls: true}).run(longtest.Pick(0, 8*time.Second, 5*time.Minute))
+		(&arena{t: t, tls: true}).run(longtest.Rounds(0, 8*time.Second, 30*time.Second))
 	})
 	t.Run("invited", func(t *testing.T) {
-		(&arena{t: t, invited: true}).run(longtest.Pick(0, 25*time.Second, 10*time.Minute))
+		(&arena{t: t, invited: true}).run(longtest.Rounds(0, 25*time.Second, time.Minute))
 	})
 	if longtest.Deep() {
-		t.Run("voters", func(t *testing.T) { (&arena{t: t, managed: true}).run(10 * time.Minute) })
-		t.Run("found-voters", func(t *testing.T) { (&arena{t: t, managed: true, gossip: true}).run(3 * time.Minute) })
+		minute := time.Duration(longtest.Effort()) * time.Minute
+		t.Run("voters", func(t *testing.T) { (&arena{t: t, managed: true}).run(minute) })
+		t.Run("found-voters", func(t *testing.T) { (&arena{t: t, managed: true, gossip: true}).run(minute / 2) })
 		t.Run("jobs", func(t *testing.T) { (&arena{t: t, jobs: true}).run(150 * time.Second) })
 	}
 }

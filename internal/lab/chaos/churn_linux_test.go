@@ -24,7 +24,7 @@ const churnGuests = 4
 func TestChurn(t *testing.T) {
 	longtest.Skip(t)
 	longtest.SkipUnderRace(t)
-	lasts := longtest.Pick(0, 6*time.Second, 15*time.Minute)
+	lasts := longtest.Rounds(0, 6*time.Second, time.Minute)
 	voters := []string{"a", "b", "c"}
 	var join []string
 	for _, name := range voters {

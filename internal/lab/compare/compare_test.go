@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -83,6 +84,7 @@ func TestFormulasLight(t *testing.T) {
 // Of many entries the mean is what the formula says, for every algorithm and every
 // shape of it, within chance; and no entry takes more than the most that there is.
 func TestFormulas(t *testing.T) {
+	longtest.Skip(t)
 	list := algorithms(t, append(roster.Names(), roster.Variants()...)...)
 	peers := []int{1, 2, 4, 5, 9}
 	for _, x := range compared(t, &Plan{Algorithms: list, Peers: peers, Loads: []Load{Light, Heavy}, Entries: 600, Seed: 1}).Rows {

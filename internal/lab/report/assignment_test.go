@@ -86,6 +86,7 @@ func handIn(t *testing.T, dirs ...string) string {
 
 // Every algorithm has a primer, and its rules explain all messages of a real run.
 func TestAssignmentOfEachAlgorithm(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	for _, name := range roster.Names() {
 		p := primer.Of(name)

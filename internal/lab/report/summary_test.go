@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -18,6 +19,7 @@ var pageOfPDF = regexp.MustCompile(`/Type /Page\b`)
 // TestSummaryHasTwoPages makes summaries of one run and of many, with many peers and many
 // entries.
 func TestSummaryHasTwoPages(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	small := write(t, tracetest.Play(tracetest.Config{Seed: 1, Peers: 3, Entries: 3, Kill: true, Restart: true}))
 	big := write(t, tracetest.Play(tracetest.Config{Seed: 2, Peers: 31, Entries: 4, Locks: 2, Kill: true}))

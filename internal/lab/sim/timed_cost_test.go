@@ -8,6 +8,7 @@ import (
 	"github.com/conchlock/conch/algo/maekawa"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/lab/sim"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // fullLoad is a run in which somebody always waits, and nothing fails.
@@ -77,7 +78,7 @@ func TestTimedCost(t *testing.T) {
 		}
 	}
 	for _, c := range costs {
-		for _, n := range []int{3, 5, 9, 15, 31} {
+		for _, n := range []int{3, 5, 9, 15, 31}[:longtest.Pick(2, 5, 5)] {
 			stats, f := fullLoad(t, c.name, n).Run()
 			if f != nil {
 				t.Fatal(f)

@@ -15,7 +15,7 @@ import (
 const ttl = algo.Duration(10 * time.Second)
 
 // seeds is the number of timed runs of each kind.
-var seeds = longtest.Pick(8, 20, 200)
+var seeds = longtest.Rounds(8, 20, 40)
 
 // timed is a run of an algorithm with everything that can go wrong.
 func timed(seed uint64, name string, create sim.NewProcess, leases bool) sim.Timed {

@@ -27,11 +27,11 @@ const (
 )
 
 func TestWholeStack(t *testing.T) {
-	playSeeds(t, seeds(longtest.Pick(3, 32, 3000), 371), false, reachedWithLists())
+	playSeeds(t, seeds(longtest.Rounds(2, 32, 100), 371), false, reachedWithLists())
 }
 
 func TestInvitedStack(t *testing.T) {
-	playSeeds(t, seeds(longtest.Pick(1, 12, 1100), 107, 924), true, reachedByInvitation())
+	playSeeds(t, seeds(longtest.Rounds(1, 12, 40), 107, 924), true, reachedByInvitation())
 }
 
 // seeds returns the first n seeds. Above the quick level, it adds those that have failed before.

@@ -4,11 +4,14 @@
 //	go test ./...                              quick
 //	CONCH_TESTS=all go test ./...              also the slow tests, as in .ci/run
 //	CONCH_TESTS=deep go test -timeout 0 ./...  also long runs and deliberate mistakes, as in .ci/deep
+//
+// At the deep level, CONCH_EFFORT=N plays N times as many seeds and rounds.
 package longtest
 
 import (
 	"fmt"
 	"os"
+	"strconv"
 	"testing"
 )
 
@@ -28,6 +31,25 @@ func Pick[T any](quick, all, deep T) T {
 	default:
 		panic(fmt.Sprintf("CONCH_TESTS=%s: set it to all or deep, or leave it unset", level))
 	}
+}
+
+// Rounds is [Pick] for a number of seeds or rounds, or a duration. It multiplies deep by [Effort].
+func Rounds[T ~int | ~int64 | ~uint64](quick, all, deep T) T {
+	return Pick(quick, all, deep*T(Effort()))
+}
+
+// Effort returns the value of CONCH_EFFORT, or 1 if that is not set. It panics unless the value is a
+// positive whole number.
+func Effort() int {
+	text := os.Getenv("CONCH_EFFORT")
+	if text == "" {
+		return 1
+	}
+	effort, err := strconv.Atoi(text)
+	if err != nil || effort < 1 {
+		panic(fmt.Sprintf("CONCH_EFFORT=%s: set it to a positive whole number, or leave it unset", text))
+	}
+	return effort
 }
 
 // Wanted reports whether the slow tests are to run.

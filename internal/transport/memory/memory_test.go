@@ -120,7 +120,7 @@ func TestDelay(t *testing.T) {
 
 // Storms of many seeds, at several speeds of the network.
 func TestStorm(t *testing.T) {
-	seeds := longtest.Pick[uint64](15, 50, 150)
+	seeds := longtest.Rounds[uint64](15, 50, 150)
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -135,7 +135,7 @@ func TestStorm(t *testing.T) {
 
 // Tides of many seeds, at several speeds of the network.
 func TestTide(t *testing.T) {
-	seeds := longtest.Pick[uint64](30, 100, 300)
+	seeds := longtest.Rounds[uint64](30, 100, 300)
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
