@@ -148,6 +148,10 @@ func (c *Config) checkSecret() error {
 	switch {
 	case invite.Looks(c.Name):
 		return wrong("Name", "it is an invitation, not a name")
+	case secret.In(c.Site):
+		return wrong("Site", "a secret was given in place of a name")
+	case secret.In(c.Algorithm):
+		return wrong("Algorithm", "a secret was given in place of a name")
 	case invite.Looks(c.Advertise + c.Listen + c.ClientAddr):
 		return wrong("Advertise", "an invitation was given in place of an address")
 	case secret.In(c.Advertise + c.Listen + c.ClientAddr):

@@ -90,6 +90,8 @@ func TestRefusalsChangeNothing(t *testing.T) {
 			{conch.Config{Invitation: good, Advertise: "0.0.0.0", Listen: ":7400"}, "Advertise", "no address"},
 			{conch.Config{Invitation: good, Advertise: strings.Replace(good, "invite-", "client-1.", 1)}, "Advertise", "a credential was given"},
 			{conch.Config{Invitation: good, Advertise: good}, "Advertise", "in place of an address"},
+			{conch.Config{Invitation: good, Site: good}, "Site", "in place of a name"},
+			{conch.Config{Invitation: good, Algorithm: good}, "Algorithm", "in place of a name"},
 			{conch.Config{Invitation: good, TLS: conch.TLS{Optional: true}}, "TLS", "always requires"},
 			{conch.Config{Invitation: good, Peers: virtual.Peers(1)}, "Peers", "no list"},
 			{conch.Config{Invitation: good, VoterCount: 4}, "VoterCount", "3 or 5"},
